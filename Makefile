@@ -275,6 +275,7 @@ pictures: needs-demo build ## Redraw the manual's example plots (records for 3 m
 	$(ANALYZE) diagnose $(TARGET)/fsync3-leader --svg docs/pictures/diagnosis.svg
 	$(RECORDER) sweep docs/pictures/loss.toml --cluster sandbox --force --dir $(RESULTS)
 	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --output docs/pictures/loss.svg
+	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind requests --output docs/pictures/requests.svg
 
 notebooks: needs-etcd needs-demo build python-env ## Record the data of the notebooks anew (20 minutes) and run them
 	notebooks/data/record $(RECORDER) $(ANALYZE)

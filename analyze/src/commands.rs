@@ -57,7 +57,7 @@ pub use etcd::Etcd;
 pub use gate::Gate;
 pub use per_run::{Cdf, List, Summary, Throughput};
 pub use placement::Placements;
-pub use plot::{Data, Drawn, PlotKind, ValueEnum, draw};
+pub use plot::{Data, Drawn, PlotKind, PlotOptions, ValueEnum, draw, parse_time_ns};
 pub use query::Sql;
 pub use recovery::{Recovery, RecoveryBy, RecoveryOptions};
 pub use report::page;

@@ -7,6 +7,7 @@ mod expressions;
 mod key;
 pub mod latency;
 mod pool;
+pub mod requests;
 pub mod summary;
 pub mod throughput;
 mod times;

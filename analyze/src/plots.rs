@@ -10,16 +10,19 @@ pub mod cdf;
 pub(crate) mod compare;
 pub(crate) mod delta;
 pub(crate) mod diagnosis;
+mod figure;
 pub(crate) mod fixed_rate;
 pub(crate) mod grouped;
 mod heading;
 pub(crate) mod latency;
+mod legibility;
 pub(crate) mod members;
 pub(crate) mod overview;
 mod panels;
 pub(crate) mod phases;
 pub(crate) mod placement;
 pub(crate) mod recovery;
+pub(crate) mod requests;
 mod sections;
 pub mod severity;
 mod split;
@@ -28,6 +31,7 @@ pub(crate) mod timeline;
 pub(crate) mod timeouts;
 pub(crate) mod trends;
 
+pub use figure::{Figure, Width};
 pub(crate) use heading::add_warnings;
 pub(crate) use panels::shared_window;
 
@@ -81,14 +85,14 @@ pub(crate) struct LeaderChange {
 }
 
 impl<T> PlottedRun<T> {
-    /// Describes a run that was loaded with [`crate::model::Need::Rates`].
+    /// Describes a run. It has counts only if it was loaded with [`crate::model::Need::Rates`].
     pub(crate) fn new(run: &RunAnalysis, table: T) -> Self {
         let manifest = &run.listed.manifest;
         let leader_changes = run.leader_changes.iter().map(|change| {
             let [from, to] = [change.from, change.to].map(|index| manifest.leader_name(index as usize));
             LeaderChange { at_s: seconds(change.time_ns), from, to }
         });
-
+        let rates = run.results.rates.if_requested().cloned().unwrap_or_default();
         Self {
             run: run.name().to_owned(),
             factors: run.factors.clone(),
@@ -101,9 +105,9 @@ impl<T> PlottedRun<T> {
             end_s: seconds(run.info.phases.end_ns()),
             deadline_ms: run.info.deadline_ms,
             leader_changes: leader_changes.collect(),
-            rates: run.results.rates.to_vec(),
-            backlog: (run.results.rates.iter().find(|rate| matches!(rate.phase, Phase::During | Phase::All)))
+            backlog: (rates.iter().find(|rate| matches!(rate.phase, Phase::During | Phase::All)))
                 .and_then(|rate| rate.backlog.filter(|_| run.is_open_loop())),
+            rates,
             reelections_s: run.reelections_ns().map(seconds).collect(),
             table,
         }
@@ -239,6 +243,14 @@ fn compact_count(count: u64) -> String {
 fn counts(runs: String, operations: u64) -> Vec<String> {
     let (long, short) = (grouped(operations), compact_count(operations));
     vec![format!("{runs}, n = {long}"), format!("{runs}, n = {short}"), runs]
+}
+
+/// Returns how many requests failed, in wordings from long to short.
+fn failure_counts(runs: usize, failed: u64, due: u64) -> Vec<String> {
+    let share = format!("{} of {} failed", grouped(failed), grouped(due));
+    let with_runs = (runs > 1).then(|| format!("{}, {share}", counted(runs, "run")));
+    let short = [grouped(failed), compact_count(failed)].map(|failed| format!("{failed} failed"));
+    with_runs.into_iter().chain([share]).chain(short).collect()
 }
 
 /// The different values, in the order in which they first occur.

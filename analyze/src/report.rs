@@ -22,6 +22,8 @@ use run_folder::manifest::Role;
 
 use crate::conclusions::verdict::Verdict;
 use crate::model::{Analysis, RunAnalysis};
+use crate::plots::Figure;
+use crate::plots::requests::RequestCounts;
 use crate::tables::latency::SplitLatency;
 
 pub(crate) use page::html;
@@ -53,6 +55,8 @@ pub(crate) struct Part {
     pub(crate) analysis: Analysis,
     /// Latency over time for [`Self::leading_split`].
     pub(crate) split_latency: Option<SplitLatency>,
+    /// The requests of [`Self::worst_runs`].
+    pub(crate) requests: Option<RequestCounts>,
 }
 
 impl Part {
@@ -79,6 +83,15 @@ impl Part {
     pub(crate) fn leading_split(&self) -> Option<(&RunAnalysis, &Split)> {
         let verdict = *self.ranked_verdicts().first()?;
         Some((self.first_run(verdict)?, verdict.findings.iter().find_map(|finding| finding.split.as_deref())?))
+    }
+
+    /// Returns the first run of each of the most harmful experiments.
+    pub(crate) fn worst_runs(&self) -> impl Iterator<Item = &RunAnalysis> {
+        self.ranked_verdicts().into_iter().filter_map(|verdict| self.first_run(verdict)).take(3)
+    }
+
+    fn figure(&self) -> Figure {
+        Figure::new(self.subject())
     }
 
     /// Describes the part, for titles of pictures.

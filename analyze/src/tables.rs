@@ -30,6 +30,7 @@ pub mod status_replies;
 pub mod summary;
 pub mod table_row;
 pub mod throughput;
+pub mod time_bins;
 pub mod timeouts;
 pub mod writes;
 

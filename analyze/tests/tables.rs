@@ -6,6 +6,7 @@ use analyze::effects::delta;
 use analyze::load::{Factors, Listed, RunInfo};
 use analyze::model::{Analysis, RunAnalysis};
 use analyze::tables::summary::Summary;
+use analyze::tables::time_bins::Bins;
 use analyze::tables::{latency, throughput};
 use findings::design::Condition;
 use polars::prelude::*;
@@ -285,7 +286,7 @@ fn every_second_is_there_and_what_ends_outside_of_the_workload_is_not() {
     ];
     let mut facts = facts(false);
     facts.phases = Phases::derive(&[], 0, 2_500 * MS);
-    let rows = throughput::rows(&operations(&planted), &facts).expect("rows");
+    let rows = throughput::rows(&operations(&planted), &facts, Bins::SECONDS).expect("rows");
     let found: Vec<_> = rows.iter().map(|row| (row.second, row.length_s, row.ok, row.unknown, row.unsent)).collect();
     assert_eq!(found, [(0, 1.0, 1, 0, 0), (1, 1.0, 1, 0, 0), (2, 0.5, 1, 1, 0)]);
     assert_eq!(rows.iter().map(|row| row.ops_per_s).collect::<Vec<_>>(), [1.0, 1.0, 2.0]);
@@ -300,7 +301,7 @@ fn latency_bins_keep_the_outliers() {
         ("put", 2000, Some(2000), 2007, "ok", 0),
         ("put", 3000, Some(3000), 3001, "ok", 0),
     ];
-    let rows = latency::rows(&operations(&planted), &facts(false), S).expect("rows");
+    let rows = latency::rows(&operations(&planted), &facts(false), Bins::SECONDS).expect("rows");
     let found: Vec<_> = rows.iter().map(|row| (row.from_s, row.ok, row.not_ok)).collect();
     assert_eq!(found, [(0.0, 2, 0), (1.0, 0, 1), (2.0, 1, 0)]);
     let times: Vec<_> = rows

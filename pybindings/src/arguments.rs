@@ -8,7 +8,7 @@ use pyo3::prelude::*;
 
 use crate::errors;
 
-fn invalid(py: Python<'_>, argument: &str, text: &str, problem: &str) -> PyErr {
+pub(crate) fn invalid(py: Python<'_>, argument: &str, text: &str, problem: &str) -> PyErr {
     errors::named(py, "ArgumentError", format!("{argument}=\"{text}\": {problem}"))
 }
 

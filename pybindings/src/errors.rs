@@ -93,10 +93,12 @@ pub(crate) fn internal(py: Python<'_>, panic: &(dyn Any + Send)) -> PyErr {
 /// Returns the argument that corresponds to an option of the command line.
 fn argument(option: OptionName) -> &'static str {
     match option {
+        OptionName::App => "app=True",
         OptionName::Begins => "begins",
         OptionName::By => "by",
         OptionName::Certain => "certain",
         OptionName::Dir => "path",
+        OptionName::From => "from_s",
         OptionName::Hold => "hold_s",
         OptionName::IncludeFailed => "include_failed=True",
         OptionName::Kind => "kind",
@@ -107,7 +109,10 @@ fn argument(option: OptionName) -> &'static str {
         OptionName::Scale => "scale",
         OptionName::Share => "share",
         OptionName::Sweep => "sweep",
+        OptionName::Title => "title",
+        OptionName::To => "to_s",
         OptionName::Where => "where",
+        OptionName::Width => "width",
     }
 }
 

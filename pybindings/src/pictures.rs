@@ -8,7 +8,7 @@ use analyze::commands;
 use analyze::output::image::ImageFile;
 use pyo3::prelude::*;
 
-use crate::arguments::{choice, grouping};
+use crate::arguments::{choice, grouping, invalid, parse};
 use crate::errors::{Failure, message_text, warning_texts};
 use crate::selection::Selection;
 use crate::tables::Answer;
@@ -38,7 +38,24 @@ impl Picture {
 /// A picture before its conversion to Python objects.
 type Drawn = (String, Option<String>, Vec<(&'static str, Answer)>);
 
+/// Further arguments of `plot`, as a dictionary.
+#[derive(Default, FromPyObject)]
+#[pyo3(from_item_all)]
+pub(crate) struct PlotArgs {
+    app: bool,
+    from_s: Option<String>,
+    to_s: Option<String>,
+    title: Option<String>,
+    width: Option<String>,
+}
+
+fn time_ns(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Option<i64>> {
+    text.map(|text| commands::parse_time_ns(&text).map_err(|problem| invalid(py, argument, &text, &problem)))
+        .transpose()
+}
+
 #[pyfunction]
+#[pyo3(signature = (runs, kind, scale, by, condition, args=None))]
 pub(crate) fn draw(
     py: Python<'_>,
     runs: &Selection,
@@ -46,15 +63,23 @@ pub(crate) fn draw(
     scale: Option<&str>,
     by: Vec<String>,
     condition: Option<&str>,
+    args: Option<PlotArgs>,
 ) -> PyResult<(Vec<Picture>, Vec<String>, Vec<String>)> {
-    let kind = kind.map(|kind| choice(py, "kind", kind)).transpose()?;
-    let scale = scale.map(|scale| choice(py, "scale", scale)).transpose()?;
-    let grouping = grouping(py, &by, condition)?;
+    let args = args.unwrap_or_default();
+    let options = commands::PlotOptions {
+        kind: kind.map(|kind| choice(py, "kind", kind)).transpose()?,
+        scale: scale.map(|scale| choice(py, "scale", scale)).transpose()?,
+        grouping: grouping(py, &by, condition)?,
+        app: args.app,
+        from_ns: time_ns(py, "from_s", args.from_s)?,
+        to_ns: time_ns(py, "to_s", args.to_s)?,
+        title: args.title,
+        width: args.width.map(|width| parse(py, "width", &width)).transpose()?,
+    };
     let asked = runs.asked.clone();
     let (drawn, notes, warnings) = apart(py, move || {
         let mut messages = Messages::default();
-        let drawn = commands::draw(&asked, kind, scale, &grouping, &mut messages)
-            .map_err(|error| Failure::of(error, &messages))?;
+        let drawn = commands::draw(&asked, &options, &mut messages).map_err(|error| Failure::of(error, &messages))?;
         let notes: Vec<String> = messages.notes.iter().chain(&messages.warnings).map(message_text).collect();
         let mut pictures: Vec<Drawn> = Vec::with_capacity(drawn.len());
         for picture in drawn {

@@ -30,6 +30,7 @@ WITH_REFERENCES = ["delta", "severity", "placement", "causes", "verdict", "verdi
 ACROSS_EXPERIMENTS = ["etcd", "app", "severity --crossings"]
 TABLES = [*PER_RUN, *WITH_REFERENCES, *ACROSS_EXPERIMENTS, "recovery", "summary --by label"]
 KINDS = ["throughput", "latency", "cdf", "delta", "phases", "recovery", "severity", "placement", "timeouts", "app-severity", "settings"]
+KINDS += ["requests", "histogram"]
 PLOTS = ["plot", *(f"plot --kind {kind}" for kind in KINDS)]
 KINDS_PER_RUN = ["members", "app"]
 TESTED_SEPARATELY = {"plot", "report", "compare", "bundle", "import"}

@@ -13,6 +13,7 @@ use crate::output::text::TextTable;
 use crate::tables::runs::{self, RunRow};
 use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::{Cells, TableRow};
+use crate::tables::time_bins::Bins;
 use crate::tables::{cdf, throughput};
 use crate::{Messages, Result, text};
 
@@ -132,13 +133,15 @@ impl Query for Throughput {
         let frame = if grouping.is_default() {
             let rows = map(&runs, messages, |run| {
                 let facts = run.facts_beforehand()?;
-                let mut parts = throughput::Parts::new(&facts);
+                let mut parts = throughput::Parts::new(&facts, Bins::SECONDS);
                 run.operations_in_parts(&throughput::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
                 Ok(parts.rows())
             })?;
             throughput::ThroughputRow::frame(&rows.concat())?
         } else {
-            super::grouped::table(&runs, &grouping, messages, grouped::throughput::table)?
+            super::grouped::table(&runs, &grouping, messages, |runs, grouping| {
+                grouped::throughput::table(runs, grouping, Bins::SECONDS)
+            })?
         };
         let text = TextTable::by_run(&frame)?;
         Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))

@@ -4,46 +4,41 @@
 //! picture, its data or both, is the same for all kinds and decided here.
 
 mod app;
+mod files;
 mod groups;
 mod kinds;
+mod options;
 pub(super) mod over_time;
+pub(super) mod requests;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use polars::prelude::*;
-use run_folder::RunFolder;
 
 use super::{Answer, TableOutput};
-use crate::grouped::Grouping;
-use crate::load::{self, Listed, Selection, SweepChoice};
+use crate::load::{self, Listed, Run, Selection, SweepChoice};
+use crate::model::RunAnalysis;
 use crate::model::select::all;
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
-use crate::plots::cdf::Scale;
+use crate::plots::Figure;
 use crate::{Error, Message, Messages, Result, plots};
 
 use crate::output::image::ImageFile;
 /// Lists and parses the kinds of plots.
 pub use clap::ValueEnum;
+pub(super) use files::{file_name, path_beside};
 pub use kinds::PlotKind;
 pub(super) use kinds::latency_bin_ns;
+pub use options::{PlotOptions, parse_time_ns};
 
 #[derive(Debug, Args)]
 pub(crate) struct Plot {
     #[command(flatten)]
     runs: Selection,
-    /// Kind of plot: throughput, latency, cdf, delta, members, recovery, ...
-    ///
-    /// The default is throughput, plus median and p99 latency for runs at a fixed rate, or if only some requests were hurt.
-    #[arg(long, value_enum)]
-    kind: Option<PlotKind>,
-    /// Percentile axis scale for --kind cdf [default: nines]
-    #[arg(long, value_enum)]
-    scale: Option<Scale>,
     #[command(flatten)]
-    grouping: Grouping,
+    options: PlotOptions,
     /// Write the plot (svg) or only its data
     #[arg(long, value_enum, default_value = "svg")]
     format: PlotFormat,
@@ -83,19 +78,28 @@ pub struct Drawn {
 
 /// Draws a plot of the selected runs, with its warnings: one picture, or one per run. Without a kind it draws throughput,
 /// and for runs at a fixed rate also latency.
-pub fn draw(
-    selection: &Selection,
-    kind: Option<PlotKind>,
-    scale: Option<Scale>,
-    grouping: &Grouping,
-    messages: &mut Messages,
-) -> Result<Vec<Drawn>> {
-    let mut pictures = kinds::draw(selection, kind, scale, grouping, messages)?;
-    for picture in pictures.iter_mut().filter(|picture| picture.run.is_none()) {
-        picture.svg =
-            plots::add_warnings(std::mem::take(&mut picture.svg), &messages.warning_lines(Message::to_string))?;
+pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Messages) -> Result<Vec<Drawn>> {
+    options.check()?;
+    let figure = Figure {
+        title: options.title.clone(),
+        width: options.width,
+        range: options.range(),
+        ..Figure::new(subject(selection))
+    };
+    let mut pictures = kinds::draw(selection, options, &figure, messages)?;
+    for picture in &mut pictures {
+        let mut svg = std::mem::take(&mut picture.svg);
+        if picture.run.is_none() {
+            svg = plots::add_warnings(svg, &messages.warning_lines(Message::to_string))?;
+        }
+        messages.note_all(figure.describe_height(&svg)?);
+        picture.svg = figure.crop(svg)?;
     }
     Ok(pictures)
+}
+
+fn find_run<'a>(opened: &'a [Run], run: &RunAnalysis) -> &'a Run {
+    opened.iter().find(|opened| opened.listed.run == run.name()).expect("a selected run was opened")
 }
 
 impl Drawn {
@@ -155,7 +159,7 @@ impl Plot {
             // Fails before the runs are read.
             ImageFile::new(path)?;
         }
-        let drawn = draw(&self.runs, self.kind, self.scale, &self.grouping, messages)?;
+        let drawn = draw(&self.runs, &self.options, messages)?;
         match format {
             Some(format) => self.write_table(drawn, format, messages),
             None => self.write_pictures(drawn),
@@ -180,23 +184,18 @@ impl Plot {
             return Err(Error::usage(format!(
                 "--output names one file, but --kind {} writes one per run and {} runs match\n\
                  hint: remove --output, or pass a single run folder to --dir",
-                self.kind.unwrap_or_default(),
+                self.options.kind.unwrap_or_default(),
                 drawn.len()
             )));
         }
-        for drawn in drawn {
+        for mut drawn in drawn {
             let path = match &self.output {
                 Some(path) => path.clone(),
-                None => {
-                    let subject = drawn.run.unwrap_or_else(|| file_name(&self.runs));
-                    path_beside(&self.runs.dir, "plots", subject, |name| {
-                        format!("{}_{name}{}.svg", self.kind.unwrap_or_default(), suffix(&self.grouping))
-                    })?
-                }
+                None => files::claim_default_path(&self.runs, &self.options, &mut drawn)?,
             };
             write_file(&ImageFile::new(&path)?.encode(&drawn.svg)?, &path)?;
             for (at, data) in drawn.tables.into_iter().enumerate().filter(|_| self.with_data) {
-                let path = data_path(&path, (at > 0).then_some(data.name));
+                let path = files::data_path(&path, (at > 0).then_some(data.name));
                 let to = Destination::File(path.clone());
                 output::write(&data.frame, &TextTable::default(), Format::Csv, &to)?;
                 print_path(&path)?;
@@ -204,14 +203,6 @@ impl Plot {
         }
         Ok(())
     }
-}
-
-/// Returns the end of a file name that keeps a grouped picture from replacing the ordinary one.
-fn suffix(grouping: &Grouping) -> String {
-    let keys: String = grouping.by.iter().map(|key| format!("_{}", key.column())).collect();
-    let by = if keys.is_empty() { "" } else { "_by" };
-    let filtered = if grouping.condition.is_some() { "_where" } else { "" };
-    format!("{by}{keys}{filtered}")
 }
 
 /// Writes a file and prints its path.
@@ -224,13 +215,6 @@ fn print_path(path: &Path) -> Result<()> {
     output::write_bytes(format!("{}\n", path.display()).as_bytes(), &Destination::Stdout)
 }
 
-/// Returns the path of a table beside its picture. The name of a further table is appended.
-fn data_path(picture: &Path, name: Option<&str>) -> PathBuf {
-    let mut file = picture.file_stem().unwrap_or_default().to_owned();
-    file.push(name.map_or(".csv".to_owned(), |name| format!("_{name}.csv")));
-    picture.with_file_name(file)
-}
-
 /// Describes the selected runs.
 fn subject(selection: &Selection) -> String {
     let labels = selection.labels().unwrap_or_else(|| "all labels".to_owned());
@@ -238,84 +222,5 @@ fn subject(selection: &Selection) -> String {
         Some(SweepChoice::Latest) => format!("{labels} in the latest sweep"),
         Some(SweepChoice::Id(id)) => format!("{labels} in sweep {id}"),
         None => labels,
-    }
-}
-
-/// Returns the path of a picture or page in a folder beside the runs, and creates the folder. `name` makes the file's
-/// name from that of the run, if `dir` is one, else from `subject`.
-pub(super) fn path_beside(
-    dir: &Path,
-    folder: &str,
-    subject: String,
-    name: impl FnOnce(String) -> String,
-) -> Result<PathBuf> {
-    let run = RunFolder::open(dir).ok().filter(|run| run.manifest_json().exists()).map(|run| run.name());
-    // Run folders are not changed: what is made of one run goes beside its folder.
-    let folder = results_dir(dir).join(folder);
-    fs::create_dir_all(&folder).map_err(Error::output(&folder))?;
-    Ok(folder.join(name(run.unwrap_or(subject))))
-}
-
-/// Returns the folder that contains the run folders: the selected one, or the parent of a single run.
-pub(super) fn results_dir(dir: &Path) -> PathBuf {
-    match RunFolder::open(dir) {
-        // `dir` is a bundle: files go beside it.
-        _ if dir.is_file() => dir.parent().unwrap_or(Path::new("")).to_path_buf(),
-        Ok(run) if run.manifest_json().exists() => {
-            // A path such as `.` has no name to remove.
-            dir.file_name().and(dir.parent()).map_or_else(|| dir.join(".."), Path::to_path_buf)
-        }
-        _ => dir.to_path_buf(),
-    }
-}
-
-const NAME_CHARS_MAX: usize = 100;
-
-/// Returns the patterns and the bundle's name as part of a file name that is valid on every system.
-pub(super) fn file_name(selection: &Selection) -> String {
-    // A folder may have several bundles.
-    let bundle = selection.dir.file_name().filter(|_| selection.dir.is_file()).unwrap_or_default().to_string_lossy();
-    let mut words: Vec<&str> = bundle.split('.').next().filter(|name| !name.is_empty()).into_iter().collect();
-    words.extend(match &selection.sweep {
-        Some(SweepChoice::Id(id)) => Some(id.as_str()),
-        Some(SweepChoice::Latest) => Some("latest"),
-        None => None,
-    });
-    words.extend(selection.patterns.iter().map(load::Pattern::as_str));
-    let mut name = String::new();
-    for c in words.join("_").chars() {
-        let c = if c.is_ascii_alphanumeric() || "-+=,.".contains(c) { c } else { '_' };
-        if c != '_' || !name.ends_with('_') {
-            name.push(c);
-        }
-    }
-    name.truncate(NAME_CHARS_MAX);
-    let name = name.trim_matches(['_', '.']);
-    if name.is_empty() { "all".to_owned() } else { name.to_owned() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn patterns_become_file_names() {
-        for (patterns, expected) in [
-            (&[][..], "all"),
-            (&["*"], "all"),
-            (&["loss*_mid"], "loss_mid"),
-            (&["delay1?0_mid", "baseline"], "delay1_0_mid_baseline"),
-        ] {
-            let patterns = patterns.iter().map(|text| text.parse().expect("a pattern")).collect();
-            let selection = Selection { patterns, ..Selection::of(PathBuf::new()) };
-            assert_eq!(file_name(&selection), expected);
-        }
-    }
-
-    #[test]
-    fn data_lie_beside_their_picture() {
-        let picture = Path::new("plots/delta_delay1.5.svg");
-        assert_eq!(data_path(picture, None), Path::new("plots/delta_delay1.5.csv"));
-        assert_eq!(data_path(picture, Some("runs")), Path::new("plots/delta_delay1.5_runs.csv"));
     }
 }

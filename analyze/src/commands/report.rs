@@ -6,7 +6,7 @@ use clap::Args;
 use run_folder::SweepManifest;
 use run_folder::message::one_line;
 
-use super::plot;
+use super::plot::{self, PlotOptions};
 use crate::effects::delta;
 use crate::load::{self, CapacityRuns, Matches, Run, Selection};
 use crate::model::select::open;
@@ -15,6 +15,7 @@ use crate::report::{self, Part, Tables};
 use crate::tables::KindDetail;
 use crate::tables::latency::SplitLatency;
 use crate::tables::recovery::Rule;
+use crate::tables::time_bins::Bins;
 use crate::{Messages, Result, plots};
 
 /// Text below the options in `--help`.
@@ -71,8 +72,13 @@ pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Me
         let sweep = analysis.runs()[0].factors.sweep.clone();
         // The model reports a plan that is absent or unreadable.
         let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(results, sweep).ok());
-        let mut part = Part { tables: Tables::new(&analysis)?, sweep, plan, analysis, split_latency: None };
+        let mut part =
+            Part { tables: Tables::new(&analysis)?, sweep, plan, analysis, split_latency: None, requests: None };
         part.split_latency = split_latency(&part, &selected)?;
+        let panels = Vec::from_iter(part.worst_runs().map(|run| vec![run]));
+        if !panels.is_empty() {
+            part.requests = Some(plot::requests::count(&panels, &selected, &PlotOptions::default(), messages)?);
+        }
         parts.push(part);
     }
     report::html(&report::Report {
@@ -89,7 +95,7 @@ pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Me
 fn split_latency(part: &Part, opened: &[Run]) -> Result<Option<SplitLatency>> {
     let Some((run, split)) = part.leading_split() else { return Ok(None) };
     let bin_ns = plots::fixed_rate::bin_ns(run.info.phases.end_ns());
-    plot::over_time::read_split(opened, run, split, 0, bin_ns).map(Some)
+    plot::over_time::read_split(opened, run, split, 0, Bins::new(bin_ns)).map(Some)
 }
 
 fn needs() -> Needs {

@@ -7,10 +7,12 @@ use std::ops::Add;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[allow(missing_docs, reason = "`--help` describes them")]
 pub enum OptionName {
+    App,
     Begins,
     By,
     Certain,
     Dir,
+    From,
     Hold,
     IncludeFailed,
     Kind,
@@ -21,16 +23,21 @@ pub enum OptionName {
     Scale,
     Share,
     Sweep,
+    Title,
+    To,
     Where,
+    Width,
 }
 
 impl fmt::Display for OptionName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
+            Self::App => "--app",
             Self::Begins => "--begins",
             Self::By => "--by",
             Self::Certain => "--certain",
             Self::Dir => "--dir",
+            Self::From => "--from",
             Self::Hold => "--hold",
             Self::IncludeFailed => "--include-failed",
             Self::Kind => "--kind",
@@ -41,7 +48,10 @@ impl fmt::Display for OptionName {
             Self::Scale => "--scale",
             Self::Share => "--share",
             Self::Sweep => "--sweep",
+            Self::Title => "--title",
+            Self::To => "--to",
             Self::Where => "--where",
+            Self::Width => "--width",
         })
     }
 }

@@ -7,16 +7,19 @@ use super::times::{self, Times};
 use super::{Grouping, PooledRun};
 use crate::Result;
 use crate::load::Kinds;
+use crate::tables::time_bins::Bins;
 
 const QUANTILES: [(&str, f64); 5] = [("min", 0.0), ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)];
 
-/// Returns a row for each bin of `bin_ns` and group of a pool in which operations were due.
-pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bin_ns: i64) -> Result<DataFrame> {
+/// Returns a row for each bin and group of a pool in which operations were due.
+pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
+    let bin_ns = bins.length_ns;
     let own_keys = grouping.key_columns(&[]);
     let keys = [&["from_ns"], &own_keys[..]].concat();
     let mut times = Times::default();
     let partials = grouping.read(runs, Kinds::Mix, &times::COLUMNS_NEEDED, |operations, info| {
-        let is_measured = col("intended_ns").gt_eq(lit(0)).and(col("intended_ns").lt(lit(info.phases.end_ns())));
+        let span_ns = bins.span_ns(info.phases.end_ns());
+        let is_measured = col("intended_ns").gt_eq(lit(span_ns.start)).and(col("intended_ns").lt(lit(span_ns.end)));
         let from_ns = (col("intended_ns") - col("intended_ns") % lit(bin_ns)).alias("from_ns");
         times.reduce(operations.filter(is_measured).with_column(from_ns), &keys, &[])
     })?;

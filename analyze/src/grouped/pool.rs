@@ -109,7 +109,7 @@ impl Grouping {
     }
 
     /// A condition can fail on values that its check did not have, as in a cast of text.
-    fn blame_condition(&self, error: PolarsError) -> Error {
+    pub(super) fn blame_condition(&self, error: PolarsError) -> Error {
         match &self.condition {
             Some(condition) => condition.failure(&error),
             None => error.into(),
@@ -125,7 +125,8 @@ impl Grouping {
 fn check_members_known(run: &Run, keys: &[OperationKey], part: &DataFrame) -> PolarsResult<()> {
     for key in keys.iter().filter(|key| matches!(key, OperationKey::Member | OperationKey::Role)) {
         let is_unknown = run.listed.manifest.imported.is_some() && part.column(key.source())?.null_count() > 0;
-        polars_ensure!(!is_unknown, ComputeError: "imported run {} does not record which member received each request\n\
+        let detail = if *key == OperationKey::Role { ", or which was slow" } else { "" };
+        polars_ensure!(!is_unknown, ComputeError: "imported run {} does not record which member received each request{detail}\n\
              hint: group by a key other than member or role", run.listed.run);
     }
     Ok(())

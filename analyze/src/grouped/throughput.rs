@@ -6,22 +6,24 @@ use super::expressions::{ascending, columns, count_by_outcome, counts, divide, u
 use super::{Grouping, OperationKey, PooledRun};
 use crate::Result;
 use crate::load::Kinds;
+use crate::tables::time_bins::Bins;
 use crate::tables::{NS_PER_S, seconds};
 
 const COUNTS: [&str; 4] = ["ok", "failed", "unknown", "unsent"];
 
-/// Returns a row for each second and group of a pool. In a pool of several runs, rates are means over the runs.
-pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+/// Returns a row for each bin and group of a pool. In a pool of several runs, rates are means over the runs.
+pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
     let own_keys = grouping.key_columns(&[]);
-    let keys = [&["second"], &own_keys[..]].concat();
-    let partials = grouping.read(runs, Kinds::Mix, &["second", "outcome"], |operations, _| {
-        count_by_outcome(operations.filter(col("second").is_not_null()), &keys, &[]).collect()
+    let keys = [&["from_ns"], &own_keys[..]].concat();
+    let partials = grouping.read(runs, Kinds::Mix, &["second", "end_ns", "outcome"], |operations, _| {
+        let from_ns = (col("end_ns") - col("end_ns") % lit(bins.length_ns)).alias("from_ns");
+        count_by_outcome(operations.filter(col("second").is_not_null()).with_column(from_ns), &keys, &[]).collect()
     })?;
     let counted = partials.clone().lazy().group_by(columns(&keys)).agg(counts());
-    let mut cells = lengths(runs)?.lazy();
+    let mut cells = lengths(runs, bins)?.lazy();
     if !own_keys.is_empty() {
         let groups = groups(runs, grouping, &partials)?.with_row_index("group", None);
-        cells = cells.cross_join(groups, None).sort(["second", "group"], ascending());
+        cells = cells.cross_join(groups, None).sort(["from_ns", "group"], ascending());
     } else if grouping.condition.is_some() && partials.height() == 0 {
         cells = cells.limit(0);
     }
@@ -32,18 +34,25 @@ pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
         divide(col("count") - col("ok"), col("count")).alias("not_ok_share"),
     ];
     let rows = rows.with_columns(COUNTS.map(|name| col(name).fill_null(lit(0)).cast(DataType::UInt64)));
-    Ok(rows.select([&columns(&keys)[..], &[col("length_s")], &columns(&COUNTS), &rates].concat()).collect()?)
+    let mut selected = columns(&[&["second"], &own_keys[..], &["length_s"], &COUNTS].concat());
+    selected.extend(rates.into_iter().chain(bins.range.is_zoomed().then(|| col("from_s"))));
+    Ok(rows.select(selected).collect()?)
 }
 
-/// Returns each second with the time for which workloads ran in it.
-fn lengths(runs: &[PooledRun<'_>]) -> PolarsResult<DataFrame> {
+/// Returns each bin with the time for which workloads ran in it.
+fn lengths(runs: &[PooledRun<'_>], bins: Bins) -> PolarsResult<DataFrame> {
     let ends_ns: Vec<i64> = runs.iter().map(|run| run.info.phases.end_ns()).collect();
     let last_ns = ends_ns.iter().copied().max().unwrap_or(0);
-    let all_seconds: Vec<i64> = (0..(last_ns + NS_PER_S - 1) / NS_PER_S).collect();
-    let lengths_s = all_seconds
+    let starts_ns = Vec::from_iter(bins.starts_ns(last_ns));
+    let lengths_s = starts_ns
         .iter()
-        .map(|second| seconds(ends_ns.iter().map(|end_ns| (end_ns - second * NS_PER_S).clamp(0, NS_PER_S)).sum()));
-    df!("second" => &all_seconds, "length_s" => lengths_s.collect::<Vec<_>>())
+        .map(|from_ns| seconds(ends_ns.iter().map(|end_ns| (end_ns - from_ns).clamp(0, bins.length_ns)).sum()));
+    df!(
+        "from_ns" => &starts_ns,
+        "from_s" => Vec::from_iter(starts_ns.iter().copied().map(seconds)),
+        "second" => Vec::from_iter(starts_ns.iter().map(|from_ns| from_ns / NS_PER_S)),
+        "length_s" => Vec::from_iter(lengths_s),
+    )
 }
 
 /// Returns the groups in order. Grouped by member alone, these include the members that got no request.

@@ -16,7 +16,8 @@ use crate::tables::leader_periods::Leadership;
 use crate::tables::member_events::MemberEvents;
 use crate::tables::recovery::{self, Rule, curve, other_clients};
 use crate::tables::summary::{self, Summary};
-use crate::tables::{KindDetail, causes, cdf, collected, detection, latency, samples, throughput};
+use crate::tables::time_bins::{Bins, TimeRange};
+use crate::tables::{KindDetail, NS_PER_S, causes, cdf, collected, detection, latency, samples, throughput};
 
 /// A part of the model that is computed only on request. Most fill the field of [`super::Results`] with their name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,6 +87,8 @@ pub struct Needs {
     pub recovery: Rule,
     /// Returns the length of a run's latency bins, given all selected runs.
     pub bin_ns: fn(&Run, &[Run]) -> i64,
+    /// The time that latency and throughput are binned for.
+    pub range: TimeRange,
     /// Limits [`Need::Members`] and [`Need::AppRows`], which are large, to the first run of this many experiments.
     pub examples: Option<usize>,
 }
@@ -99,6 +102,7 @@ impl Needs {
             grouping: None,
             recovery: Rule::default(),
             bin_ns: |_, _| 1_000_000_000,
+            range: TimeRange::default(),
             examples: None,
         }
     }
@@ -234,12 +238,20 @@ impl Recording<'_> {
             Need::Settings => {
                 results.settings = if factors.fault.is_none() { settings(run) } else { Vec::new() }.into()
             }
-            Need::Latency => results.latency = latency::rows(operations, info, (needs.bin_ns)(run, selected))?.into(),
+            Need::Latency => {
+                let bins = needs.range.latency_bins((needs.bin_ns)(run, selected), selected);
+                results.latency = latency::rows(operations, info, bins)?.into();
+            }
             Need::Members => {
                 /// Latency in shorter bins could not be compared with samples taken once a second.
                 const BIN_NS_MIN: i64 = 100_000_000;
                 let bin_ns = (needs.bin_ns)(run, std::slice::from_ref(run)).max(BIN_NS_MIN);
-                let seconds = samples::rows(samples, leadership, info)?;
+                let mut seconds = samples::rows(samples, leadership, info)?;
+                let phases = samples::by_phase(&seconds, info);
+                if needs.range.is_zoomed() {
+                    let span_ns = Bins { range: needs.range, ..Bins::SECONDS }.span_ns(info.phases.end_ns());
+                    seconds.retain(|row| span_ns.contains(&(row.second * NS_PER_S)));
+                }
                 let manifest = &run.listed.manifest;
                 results.members = Requested::from(MemberSeries {
                     members: info.members.clone(),
@@ -248,8 +260,12 @@ impl Recording<'_> {
                         .iter()
                         .map(|&index| manifest.member_name(index).to_owned())
                         .collect(),
-                    latency: latency::rows(operations, info, bin_ns)?,
-                    phases: samples::by_phase(&seconds, info),
+                    latency: latency::rows(
+                        operations,
+                        info,
+                        needs.range.latency_bins(bin_ns, std::slice::from_ref(run)),
+                    )?,
+                    phases,
                     seconds,
                     roles: samples::roles(&leadership.role_periods, info),
                 });
@@ -268,7 +284,9 @@ impl Recording<'_> {
                 results.recovery = rows.into();
             }
             Need::RecoveryCurve => results.recovery_curve = curve::rows(operations, compared, &needs.recovery)?.into(),
-            Need::Throughput => results.throughput = throughput::rows(operations, info)?.into(),
+            Need::Throughput => {
+                results.throughput = throughput::rows(operations, info, needs.range.throughput_bins(selected))?.into()
+            }
         }
         Ok(())
     }

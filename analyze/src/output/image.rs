@@ -28,7 +28,7 @@ impl ImageFile {
         let suffix = lowercase_suffix(path);
         let converter_args: Option<&[&str]> = match suffix.as_str() {
             // Twice the size, so that text stays sharp on slides.
-            "png" => Some(&["--format=png", "--zoom=2"]),
+            "png" => Some(&["--format=png", "--zoom=2", "--background-color=white"]),
             "pdf" => Some(&["--format=pdf"]),
             other if UNSUPPORTED.contains(&other) => {
                 return Err(Error::usage(format!(

@@ -9,14 +9,16 @@ use run_folder::AppRow;
 use run_folder::app::{AppKind, AppOutcome};
 use run_folder::phases::Phase;
 
+use super::Figure;
 use super::PlottedRun;
-use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks};
+use super::axis::{Tick, extent, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GRID, INK, Stroke, VERMILLION, text_width};
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, height_with, join_notes};
 use crate::Result;
 use crate::numbers::{counted, grouped};
 use crate::tables::seconds;
+use crate::tables::time_bins::TimeRange;
 
 const PANEL_HEIGHT: f64 = 110.0;
 /// Above each panel, for its title.
@@ -46,9 +48,18 @@ struct Lane<'a> {
 
 /// Draws the application of a run as SVG; `rows` are those that `summary` was made of; `members` is the size of the
 /// cluster, which may be the number of copies.
-pub(crate) fn draw_svg(run: &PlottedRun, summary: &AppSummary, rows: &[AppRow], members: usize) -> Result<String> {
-    let mut series = request_series(summary, rows);
+pub(crate) fn draw_svg(
+    run: &PlottedRun,
+    summary: &AppSummary,
+    rows: &[AppRow],
+    members: usize,
+    figure: &Figure,
+) -> Result<String> {
+    let mut series = request_series(summary, rows, figure.range);
     let mut lanes = lanes(summary, members);
+    for lane in lanes.iter_mut().filter(|_| figure.range.is_zoomed()) {
+        lane.incidents.retain(|incident| figure.range.until(i64::MAX).contains(&incident.time_ns));
+    }
     let omitted = series.len().saturating_sub(PANELS_MAX) + lanes.len().saturating_sub(LANES_MAX);
     series.truncate(PANELS_MAX);
     lanes.truncate(LANES_MAX);
@@ -56,7 +67,7 @@ pub(crate) fn draw_svg(run: &PlottedRun, summary: &AppSummary, rows: &[AppRow], 
     let outcome = describe_outcome(summary);
     let notes = join_notes([Some(outcome.as_str()), omitted.as_deref()]);
     let title = format!("{} in {}", shortened(&summary.spec.name), run.run);
-    let heading = Heading::new(&title, format!("{}: {}. {outcome}", run.run, run.fault), WIDTH);
+    let heading = Heading::for_figure(&title, format!("{}: {}. {outcome}", run.run, run.fault), WIDTH, figure);
     let mut heading = heading
         .context(&run.fault)
         .key_if(!series.is_empty(), Swatch::Symbol("•", BLUE), "request")
@@ -74,10 +85,11 @@ pub(crate) fn draw_svg(run: &PlottedRun, summary: &AppSummary, rows: &[AppRow], 
     }
 
     let left = MARGIN + 10.0 + lanes.iter().map(|lane| text_width(&lane.name, NAME)).fold(44.0, f64::max);
-    let width = WIDTH - left - MARGIN;
+    let width = heading.width - left - MARGIN;
     let first_s = summary.incidents.first().map_or(0.0, |incident| seconds(incident.time_ns));
-    let x = (first_s.min(0.0), run.end_s.max(1e-3));
-    let x_ticks = linear_ticks((0.0, x.1), 10);
+    let shown_s = figure.time_axis(run.end_s.max(1e-3))?;
+    let x = if figure.range.is_zoomed() { shown_s } else { (first_s.min(0.0), shown_s.1) };
+    let x_ticks = Panel::new((left, 0.0), (width, 0.0), shown_s, (0.0, 1.0)).time_ticks(10);
     let too_slow = log_ms(summary.spec.too_slow.ms.into());
     let latencies = series.iter().flat_map(|series| &series.rows).map(|row| log_latency(row));
     let (lowest, highest) = extent(latencies).map_or((0.0, 0.0), |(low, high)| (low.min(too_slow), high.max(too_slow)));
@@ -109,11 +121,11 @@ pub(crate) fn draw_svg(run: &PlottedRun, summary: &AppSummary, rows: &[AppRow], 
     })
 }
 
-/// Groups the requests after the warm-up by name, those with the most failures first.
-fn request_series<'a>(summary: &AppSummary, rows: &'a [AppRow]) -> Vec<RequestSeries<'a>> {
+/// Groups the requests in a range of time by name, those with the most failures first.
+fn request_series<'a>(summary: &AppSummary, rows: &'a [AppRow], range: TimeRange) -> Vec<RequestSeries<'a>> {
     let mut by_name: BTreeMap<String, Vec<&AppRow>> = BTreeMap::new();
     for row in rows.iter().filter(|row| matches!(row.kind, AppKind::Probe | AppKind::Operation)) {
-        if row.intended_ns >= 0 && row.outcome != Some(AppOutcome::Interrupted) {
+        if range.until(i64::MAX).contains(&row.intended_ns) && row.outcome != Some(AppOutcome::Interrupted) {
             by_name.entry(display_name(row)).or_default().push(row);
         }
     }
@@ -196,7 +208,7 @@ fn draw_requests(canvas: &Canvas<'_>, panel: &Panel, summary: &AppSummary, serie
     let y = panel.top() - 14.0;
     let x = canvas.text_until((panel.left(), y), LABEL, &shortened(&series.name))?;
     canvas.vertical_text(
-        (panel.left() - 60.0, f64::midpoint(panel.top(), panel.bottom())),
+        ((panel.left() - 60.0).max(MARGIN), f64::midpoint(panel.top(), panel.bottom())),
         AXIS_TITLE,
         "latency (ms)",
     )?;
@@ -222,7 +234,7 @@ fn draw_lane(canvas: &Canvas<'_>, panel: &Panel, y: f64, lane: &Lane<'_>) -> Res
     canvas.text((panel.left() - 10.0, y), Anchor::Right, NAME, &lane.name)?;
     canvas.line(&[(panel.left(), y), (panel.right(), y)], GRID, 1.0, 0.8)?;
     let (colour, alpha) = if lane.is_harm { (VERMILLION, 1.0) } else { (BLUE, 0.45) };
-    for &(from_s, to_s) in &lane.spans_s {
+    for &(from_s, to_s) in lane.spans_s.iter().filter(|span| span.1 >= panel.x.values.0 && span.0 <= panel.x.values.1) {
         let left = panel.x.at(from_s);
         let right = panel.x.at(to_s).max(left + 1.5);
         canvas.rectangle((left, y - 6.0), (right, y + 6.0), colour, alpha)?;

@@ -1,5 +1,7 @@
 //! Computes positions, ranges and ticks of axes.
 
+use super::canvas::text_width;
+use super::panels::TICK;
 use crate::numbers::{grouped, round_values};
 
 /// A range of values and the range of pixels that shows it.
@@ -16,6 +18,45 @@ impl Axis {
         let share = if to > from { ((value - from) / (to - from)).clamp(0.0, 1.0) } else { 0.5 };
         self.pixels.0 + share * (self.pixels.1 - self.pixels.0)
     }
+
+    pub(super) fn contains(&self, value: f64) -> bool {
+        (self.values.0..=self.values.1).contains(&value)
+    }
+
+    /// Keeps the labelled ticks of a horizontal, logarithmic axis that have room: all, or every nth power of ten.
+    pub(super) fn spaced(&self, mut ticks: Vec<Tick>) -> Vec<Tick> {
+        ticks.retain(|tick| tick.label.is_some());
+        let mut kept = ticks.clone();
+        if ticks.iter().filter(|tick| tick.is_decade()).count() > 1 {
+            ticks.retain(Tick::is_decade);
+        }
+        for step in 1..=ticks.len() {
+            if self.has_room_for(&kept) {
+                break;
+            }
+            kept = ticks.iter().step_by(step).cloned().collect();
+        }
+        self.without_overhang(kept)
+    }
+
+    /// Whether the labels of these ticks stay apart on a horizontal axis.
+    pub(super) fn has_room_for(&self, ticks: &[Tick]) -> bool {
+        ticks.windows(2).all(|pair| {
+            self.at(pair[1].value) - self.at(pair[0].value) >= (pair[0].width() + pair[1].width()) / 2.0 + 5.0
+        })
+    }
+
+    /// Removes the labels that would reach those of the next panel.
+    pub(super) fn without_overhang(&self, mut ticks: Vec<Tick>) -> Vec<Tick> {
+        const OVERHANG_MAX: f64 = 11.5;
+        for tick in &mut ticks {
+            let x = self.at(tick.value);
+            if tick.width() / 2.0 > (x - self.pixels.0).min(self.pixels.1 - x) + OVERHANG_MAX {
+                tick.label = None;
+            }
+        }
+        ticks
+    }
 }
 
 /// A tick and its label; a tick without one is only a fine grid line.
@@ -28,6 +69,10 @@ pub(super) struct Tick {
 impl Tick {
     pub(super) fn new(value: f64, label: impl Into<String>) -> Self {
         Self { value, label: Some(label.into()) }
+    }
+
+    fn width(&self) -> f64 {
+        self.label.as_ref().map_or(0.0, |label| text_width(label, TICK))
     }
 
     /// Whether the value, a logarithm, is that of a power of ten.

@@ -2,7 +2,7 @@
 //!
 //! The backend uses whole pixels, so everything is drawn ten times as large and scaled down by the view box.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 use plotters::backend::SVGBackend;
 use plotters::coord::Shift;
@@ -11,6 +11,8 @@ use plotters::element::{Circle, PathElement, Polygon, Rectangle, Text};
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use plotters::style::{Color, FontStyle, FontTransform, IntoFont, RGBColor, ShapeStyle, TextStyle};
 
+use super::legibility::{TextBox, find_illegible};
+use super::panels::NOTE_LINE;
 use crate::output::text::break_lines;
 use crate::{Error, Result};
 
@@ -126,7 +128,14 @@ pub(super) struct Canvas<'a> {
     hints: RefCell<String>,
     /// Marks with their words, see [`Canvas::hint_at`].
     marks: RefCell<Vec<((f64, f64), String)>>,
+    /// Paths above the drawing, see [`Canvas::overlay`].
+    overlays: RefCell<String>,
+    texts: RefCell<Vec<TextBox>>,
+    has_tiny_panel: Cell<bool>,
 }
+
+/// A straight line between two points.
+pub(super) type Segment = [(f64, f64); 2];
 
 /// Draws a picture and returns its SVG text; `title` and `description` are for screen readers and programs.
 pub(super) fn draw(
@@ -139,7 +148,14 @@ pub(super) fn draw(
     let (width, height) = (width.ceil(), height.ceil());
     let size = ((width * SCALE) as u32, (height * SCALE) as u32);
     let area = SVGBackend::with_string(&mut svg, size).into_drawing_area();
-    let canvas = Canvas { area, hints: RefCell::default(), marks: RefCell::default() };
+    let canvas = Canvas {
+        area,
+        hints: RefCell::default(),
+        marks: RefCell::default(),
+        overlays: RefCell::default(),
+        texts: RefCell::default(),
+        has_tiny_panel: Cell::default(),
+    };
     canvas.area.fill(&PAPER).map_err(failed)?;
     paint(&canvas)?;
     // Dropping the backend ignores errors; presenting it returns them.
@@ -148,6 +164,7 @@ pub(super) fn draw(
         canvas.hint((x - MARK_REACH, y - MARK_REACH), (x + MARK_REACH, y + MARK_REACH), &words);
     }
     let hints = canvas.hints.take();
+    let overlays = canvas.overlays.take();
     drop(canvas);
     let svg = dashed(&svg);
     let body = svg.split_once('>').and_then(|(_, body)| body.rsplit_once("</svg>"));
@@ -158,7 +175,7 @@ pub(super) fn draw(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width:.0}\" height=\"{height:.0}\" \
          viewBox=\"0 0 {view_width} {view_height}\" role=\"img\" aria-labelledby=\"title desc\" \
          stroke-linejoin=\"round\">\n<title id=\"title\">{title}</title>\n<desc id=\"desc\">{description}</desc>{body}\
-         <g fill=\"none\" pointer-events=\"all\">{hints}</g>\n</svg>\n"
+         {overlays}<g fill=\"none\" pointer-events=\"all\">{hints}</g>\n</svg>\n"
     ))
 }
 
@@ -167,6 +184,16 @@ pub(super) fn size(svg: &str) -> Result<(f64, f64)> {
     let [width, height] =
         [" width=\"", " height=\""].map(|name| svg.split_once(name)?.1.split_once('"')?.0.parse().ok());
     width.zip(height).ok_or_else(|| Error::Plot("the picture has no size".to_owned()))
+}
+
+/// Shows `width` pixels of a picture from [`draw`], starting at `left`, and gives its size in a unit of `unit_px` pixels.
+pub(super) fn crop(svg: &str, left: f64, width: f64, (unit, unit_px): (&str, f64)) -> Result<String> {
+    let (_, height) = size(svg)?;
+    let (start, end) =
+        (svg.find("width=").zip(svg.find(" role="))).ok_or_else(|| Error::Plot("no view box".to_owned()))?;
+    let view = [left, 0.0, width, height].map(|px| format!("{:.2}", px * SCALE)).join(" ");
+    let [width, height] = [width, height].map(|px| (1e3 * px / unit_px).round() / 1e3);
+    Ok(format!("{}width=\"{width}{unit}\" height=\"{height}{unit}\" viewBox=\"{view}\"{}", &svg[..start], &svg[end..]))
 }
 
 /// Enlarges a picture from [`draw`], and paints the new area.
@@ -256,6 +283,33 @@ impl Canvas<'_> {
         self.line(&[(x - radius, y + radius), (x + radius, y - radius)], colour, 1.0, 1.3)
     }
 
+    /// Draws many segments with round ends as one compact path, above everything else. One without length is a dot.
+    pub(super) fn overlay(&self, segments: &[Segment], RGBColor(red, green, blue): RGBColor, width: f64) {
+        let mut path = String::new();
+        let mut pen = (0, 0);
+        for [from, to] in segments.iter().map(|segment| segment.map(pixel)) {
+            path += &format!("m{} {}", from.0 - pen.0, from.1 - pen.1);
+            path += &if from == to { "h0".to_owned() } else { format!(" {} {}", to.0 - from.0, to.1 - from.1) };
+            pen = to;
+        }
+        *self.overlays.borrow_mut() += &format!(
+            "<path fill=\"none\" stroke=\"#{red:02X}{green:02X}{blue:02X}\" stroke-width=\"{:.0}\" \
+             stroke-linecap=\"round\" d=\"{path}\"/>\n",
+            width * SCALE
+        );
+    }
+
+    pub(super) fn note_panel_width(&self, width: f64) {
+        self.has_tiny_panel.update(|has_one| has_one || width < 80.0);
+    }
+
+    /// Fails unless all panels and texts so far can be read, and the texts lie within a range of x.
+    pub(super) fn check_legibility(&self, visible_x: (f64, f64)) -> Result<()> {
+        let texts = self.texts.borrow();
+        let illegible = find_illegible(&texts, visible_x).or(self.has_tiny_panel.get().then_some("a panel"));
+        illegible.map_or(Ok(()), |text| Err(Error::Plot(format!("no room for {text:?}"))))
+    }
+
     /// A filled polygon without an outline.
     pub(super) fn polygon(&self, points: &[(f64, f64)], colour: RGBColor, alpha: f64) -> Result<()> {
         let points: Vec<_> = points.iter().copied().map(pixel).collect();
@@ -307,11 +361,19 @@ impl Canvas<'_> {
 
     /// A line of text.
     pub(super) fn text(&self, at: (f64, f64), anchor: Anchor, font: Font, text: &str) -> Result<()> {
+        self.texts.borrow_mut().push(TextBox::horizontal(at, anchor, font, text));
         self.area.draw(&Text::new(shown(text), pixel(at), text_style(anchor, font))).map_err(failed)
+    }
+
+    /// Lines of small text, from a point downwards.
+    pub(super) fn lines(&self, (x, y): (f64, f64), font: Font, lines: &[String]) -> Result<()> {
+        let mut lines = lines.iter().enumerate();
+        lines.try_for_each(|(index, line)| self.text((x, y + index as f64 * NOTE_LINE), Anchor::Left, font, line))
     }
 
     /// A centred line of text that reads upwards.
     pub(super) fn vertical_text(&self, at: (f64, f64), font: Font, text: &str) -> Result<()> {
+        self.texts.borrow_mut().push(TextBox::vertical(at, font, text));
         let style = text_style(Anchor::Middle, font).transform(FontTransform::Rotate270);
         self.area.draw(&Text::new(shown(text), pixel(at), style)).map_err(failed)
     }
@@ -335,6 +397,8 @@ pub(super) fn text_width(text: &str, font: Font) -> f64 {
         'f' | 't' | 'r' | ' ' | '(' | ')' | '-' | '/' => 0.42,
         'm' | 'w' | 'M' | 'W' | '%' | '@' => 0.98,
         c if c.is_ascii_uppercase() => 0.74,
+        // Chinese, Japanese and Korean characters, and emoji.
+        '\u{2e80}'.. => 1.0,
         _ => 0.635,
     };
     let bold = if font.bold { 1.1 } else { 1.0 };
@@ -354,6 +418,20 @@ pub(super) fn elided(text: &str, font: Font, width: f64) -> String {
 pub(super) fn wrapped(text: &str, font: Font, width: f64) -> Vec<String> {
     let words = text.split(' ').filter(|word| !word.is_empty());
     break_lines(words, |line| text_width(line, font) <= width)
+}
+
+/// As [`wrapped`], but also breaks a word that is longer than a line.
+pub(super) fn wrapped_anywhere(text: &str, font: Font, width: f64) -> Vec<String> {
+    let mut lines = Vec::new();
+    for mut line in wrapped(text, font, width) {
+        while let Some((end, _)) =
+            line.char_indices().skip(1).find(|(end, c)| text_width(&line[..end + c.len_utf8()], font) > width)
+        {
+            lines.push(line.drain(..end).collect());
+        }
+        lines.push(line);
+    }
+    lines
 }
 
 #[cfg(test)]

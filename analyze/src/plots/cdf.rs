@@ -8,6 +8,7 @@
 use clap::ValueEnum;
 use polars::prelude::*;
 
+use super::Figure;
 use super::axis::{Tick, extent, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, FAULT_EDGE, Font, GREEN, GRID, INK, LineStyle, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
@@ -66,8 +67,9 @@ pub(crate) fn draw_svg(
     runs: &[PlottedRun<DataFrame>],
     references: &[Option<DataFrame>],
     scale: Scale,
-    subject: &str,
+    figure: &Figure,
 ) -> Result<String> {
+    let subject = &figure.subject;
     let curves = runs.iter().map(|run| curves(&run.table, scale)).collect::<Result<Vec<_>>>()?;
     let reference = |(run, table): (&PlottedRun<_>, &Option<DataFrame>)| match table {
         Some(table) if run.window_s.is_some() => Ok(points(&rows(table, "response_due")?, scale)),
@@ -78,7 +80,7 @@ pub(crate) fn draw_svg(
     for (run, curves) in runs.iter().zip(&curves) {
         description += &format!(" {}{}", run.described(), curves.iter().map(Curve::described).collect::<String>());
     }
-    let mut heading = Heading::from_runs("Latency distribution", runs, description);
+    let mut heading = Heading::from_runs("Latency distribution", runs, description, figure);
     for (phase, style) in PHASES {
         let is_drawn = curves.iter().flatten().any(|curve| curve.phase == phase);
         heading = heading.key_if(is_drawn, Swatch::Line(style, 2.0), if phase == "all" { "whole run" } else { phase });
@@ -96,14 +98,12 @@ pub(crate) fn draw_svg(
     let room = 0.03 * (to - from).max(0.3);
     let most = all().map(|point| point.1).fold(1.0, f64::max) * if scale == Scale::Nines { 1.03 } else { 1.0 };
     let x = (from - room, to + room);
-    // Panels are small: a tick without a label would only be in the way.
-    let x_ticks: Vec<Tick> = log_ticks(x).into_iter().filter(|tick| tick.label.is_some()).collect();
     let y_ticks = scale.ticks(most);
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
-    let left_top = (left_of(&y_ticks), heading.bottom());
-    let layout = Sections::new(&titles, left_top, Shape::Square, (x, (0.0, most)));
+    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, (0.0, most)));
     layout.draw(&heading, ("response time (ms)", Some("percentile")), CAPTION, |canvas, at, panel, labelled| {
         let (label, group) = &groups[at];
+        let x_ticks = panel.x.spaced(log_ticks(x));
         for tick in &x_ticks {
             panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8)?;
         }

@@ -6,6 +6,7 @@ use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 
+use super::Figure;
 use super::axis::{Axis, Tick, factor_ticks, ratio_range};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION, text_width};
 use super::counted;
@@ -35,30 +36,38 @@ const WITHIN_NOISE: RGBColor = RGBColor(0x9C, 0x9C, 0x9C);
 /// Draws [`crate::effects::delta::by_label`] as SVG, a row for each label; the ratios of single runs, from
 /// [`crate::effects::delta::by_run`], stand behind as small dots. Of several kinds of operation only their total is
 /// drawn.
-pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], subject: &str) -> Result<String> {
+pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
     let rows = rows(labels, runs);
     let count = runs.iter().map(|row| &row.run).collect::<BTreeSet<_>>().len();
     let words: Vec<String> = rows.iter().map(Row::described).collect();
     let description = format!("Ratios by label for {subject}. {}", words.join(" "));
-    let heading = Heading::new("Effect of each fault", description, WIDTH);
+    let heading = Heading::for_figure("Effect of each fault", description, WIDTH, figure);
     let correction = describe_correction(labels).map_or(String::new(), |correction| format!("; {correction}"));
     let heading = add_legend(heading.context(&format!("{}; {subject}{correction}", counted(count, "run"))), &rows);
-    let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max).min(WIDTH * 0.4);
+    let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max).min(heading.width * 0.4);
     let left = MARGIN + names + 12.0;
-    let width = (WIDTH - left - MARGIN - 2.0 * PANEL_GAP) / 3.0;
+    let columns = if figure.columns_max >= METRICS.len() { METRICS.len() } else { 1 };
+    let width = (heading.width - left - MARGIN + PANEL_GAP) / columns as f64 - PANEL_GAP;
     let top = heading.bottom() + 50.0;
     let (places, bottom) = place_rows(&rows, top, (ROW, FAMILY_GAP), |a, b| a.first.family == b.first.family);
+    let pitch = bottom - top + 64.0;
+    let end = bottom + (METRICS.len() / columns - 1) as f64 * pitch;
     // Room for the lower ticks and the notes.
-    heading.draw(bottom + 78.0, &caption(&rows), |canvas| {
-        let middle = f64::midpoint(left, WIDTH - MARGIN);
-        canvas.text((middle, bottom + 32.0), Anchor::Middle, AXIS_TITLE, "ratio (1 = no effect)")?;
-        for (row, &y) in rows.iter().zip(&places) {
-            // Long names often differ only at their end, so they shrink instead of being cut.
-            let font = Font { size: NAME.size * (names / text_width(&row.name, NAME)).min(1.0), ..NAME };
-            canvas.text((left - 12.0, y), Anchor::Right, font, &row.name)?;
-        }
+    heading.draw(end + 78.0, &caption(&rows), |canvas| {
+        let middle = f64::midpoint(left, heading.width - MARGIN);
+        canvas.text((middle, end + 32.0), Anchor::Middle, AXIS_TITLE, "ratio (1 = no effect)")?;
+        canvas.note_panel_width(width);
         for (at, metric) in METRICS.into_iter().enumerate() {
-            let from = left + at as f64 * (width + PANEL_GAP);
+            let offset = (at / columns) as f64 * pitch;
+            let [top, bottom] = [top, bottom].map(|y| y + offset);
+            let places = Vec::from_iter(places.iter().map(|y| y + offset));
+            for (row, &y) in rows.iter().zip(&places).filter(|_| at % columns == 0) {
+                // Long names often differ only at their end, so they shrink instead of being cut.
+                let font = Font { size: NAME.size * (names / text_width(&row.name, NAME)).min(1.0), ..NAME };
+                canvas.text((left - 12.0, y), Anchor::Right, font, &row.name)?;
+            }
+            let from = left + (at % columns) as f64 * (width + PANEL_GAP);
             let axis = Axis { values: range(&rows, at), pixels: (from, from + width) };
             canvas.text((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.noise(canvas, &axis, at, y))?;

@@ -4,12 +4,14 @@
 
 use findings::flow::Backlog;
 
+use super::Figure;
 use super::axis::{Axis, extent, linear_ticks, log_ms, log_ticks};
-use super::canvas::{Anchor, BLUE, Canvas, GREEN, INK, LineStyle, Stroke, VERMILLION, elided};
+use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, INK, LineStyle, Stroke, VERMILLION, text_width, wrapped};
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, NOTE, Panel, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
-use super::{PlottedRun, by_experiment, counted, grouped, shared, split};
+use super::throughput::step;
+use super::{PlottedRun, by_experiment, counted, failure_counts, grouped, shared, split};
 use crate::Result;
 use crate::numbers::number;
 use crate::tables::latency::{self, LatencyRow, Quantiles, SplitLatency};
@@ -21,9 +23,11 @@ const THROUGHPUT: LineStyle = (GREEN, Stroke::Solid);
 /// The median is thicker than the other lines, for print in grey.
 pub(super) const THICK: f64 = 2.4;
 pub(super) const THIN: f64 = 1.3;
-const FAILED_ALPHA: f64 = 0.55;
+const FAILED_ALPHA: f64 = 0.3;
 /// Share of a label's area that latency takes.
-const LATENCY_SHARE: f64 = 0.62;
+const LATENCY_SHARE: f64 = 0.58;
+/// The axis of throughput ends at this multiple of the highest offered rate, so that a burst does not flatten a fall.
+const RATE_FACTOR_MAX: f64 = 1.6;
 const PANEL_GAP: f64 = 18.0;
 
 /// The plotted tables of a run.
@@ -35,6 +39,12 @@ pub(crate) struct Series {
     pub(crate) throughput: Vec<ThroughputRow>,
 }
 
+impl Series {
+    fn drawn_bins(&self) -> impl Iterator<Item = &LatencyRow> {
+        self.split.as_ref().map_or(std::slice::from_ref(&self.latency), |split| &split.bins).iter().flatten()
+    }
+}
+
 type Run = PlottedRun<Series>;
 
 /// Returns the length of the latency bins. At 200 requests a second, a p99 needs half a second.
@@ -42,8 +52,9 @@ pub(crate) fn bin_ns(longest_run_ns: i64) -> i64 {
     latency::bin_ns(longest_run_ns, 125).max(500_000_000)
 }
 
-/// Draws the runs as SVG, all with the same scales. `subject` says which runs these are.
-pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
+/// Draws the runs as SVG, all with the same scales.
+pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
     let descriptions: Vec<String> = runs.iter().map(PlottedRun::described).collect();
     let description = format!(
         "Plot of response time and throughput over time for {subject}. In the following throughput figures, \
@@ -52,7 +63,7 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
     );
     let has_failures = runs.iter().flat_map(|run| &run.table.latency).any(|bin| bin.not_ok > 0);
     let has_totals = runs.iter().any(|run| run.table.split.is_none());
-    let mut heading = Heading::from_runs("Latency and throughput", runs, description)
+    let mut heading = Heading::from_runs("Latency and throughput", runs, description, figure)
         .key_if(has_totals, Swatch::Line(P99, THIN), "p99")
         .key_if(has_totals, Swatch::Line(MEDIAN, THICK), "median");
     let names = Vec::from_iter(runs.iter().filter_map(|run| Some(&run.table.split.as_ref()?.names)));
@@ -65,57 +76,68 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
         .key(Swatch::Line(THROUGHPUT, THIN), "throughput")
         .key_if(has_failures, Swatch::Area(INK, FAILED_ALPHA), "failed or timed out")
         .event_keys(runs)
-        .key_if(runs.iter().any(|run| !run.reelections_s.is_empty()), Swatch::Symbol("▼", GREEN), "leader re-elected");
+        .reelection_key(runs);
     let mut groups = by_experiment(runs);
     groups.sort_by(|(_, a), (_, b)| a[0].factors.order_across_sweeps(&b[0].factors));
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
 
-    let time_range = (0.0, runs.iter().map(|run| run.end_s).fold(1.0, f64::max));
-    let time_ticks = linear_ticks(time_range, 6);
+    let time_range = figure.time_axis(runs.iter().map(|run| run.end_s).fold(1.0, f64::max))?;
     let latency_range = latency_range(runs);
     let mut latency_ticks = log_ticks(latency_range);
     latency_ticks.retain(|tick| tick.is_decade());
     let rate_range = rate_range(runs);
     let rate_ticks = linear_ticks(rate_range, 3);
     let left = left_of(&latency_ticks).max(left_of(&rate_ticks));
-    let layout = Sections::new(&titles, (left, heading.bottom()), Shape::Square, (time_range, latency_range));
+    let layout = Sections::new(&titles, &heading, left, Shape::Stacked(180.0), (time_range, latency_range));
 
+    // A mean over the whole fault would misdescribe a part of the run.
+    let has_backlog = runs.iter().any(|run| run.backlog.is_some()) && !figure.range.is_zoomed();
+    let is_clipped = runs.iter().flat_map(whole_bins).any(|bin| bin.ops_per_s > rate_range.1);
+    // A line of text each for the backlog and the peak.
+    let gap = PANEL_GAP + if is_clipped && has_backlog { 11.0 } else { 0.0 };
     let notes = join_notes([
         Some("Throughput counts responses when they arrive. Everything else is plotted when the request was due."),
-        has_failures.then_some("Failed requests count as the deadline."),
+        is_clipped.then_some("Bursts are clipped."),
         runs.iter()
-            .any(|run| run.backlog.is_some())
-            .then_some("Fell behind: requests answered, of those due, under the fault."),
+            .flat_map(|run| run.table.drawn_bins())
+            .any(|bin| bin.ok + bin.not_ok == 0)
+            .then_some("Gaps: no request was due."),
+        has_failures.then_some("Failed requests count as the deadline."),
+        has_backlog.then_some("Fell behind: mean throughput and offered rate during the fault, or the run."),
         (groups.len() < runs.len()).then_some("One line per run."),
+        figure.zoom_note(),
     ]);
     layout.draw(&heading, ("time (s)", None), &notes, |canvas, index, area, labelled| {
         let (_, group) = &groups[index];
         let divide = area.top() + LATENCY_SHARE * (area.bottom() - area.top());
         let upper = Panel { y: Axis { values: latency_range, pixels: (divide, area.top()) }, ..*area };
-        let lower = Panel { y: Axis { values: rate_range, pixels: (area.bottom(), divide + PANEL_GAP) }, ..*area };
+        let lower = Panel { y: Axis { values: rate_range, pixels: (area.bottom(), divide + gap) }, ..*area };
         for window_s in group.iter().filter_map(|run| run.window_s) {
             upper.shade(canvas, window_s, 1.0)?;
             lower.shade(canvas, window_s, 1.0)?;
         }
         upper.axes(canvas, &[], &latency_ticks, Labelled { x: false, ..labelled })?;
-        lower.axes(canvas, &time_ticks, &rate_ticks, labelled)?;
+        lower.axes(canvas, &lower.time_ticks(6), &rate_ticks, labelled)?;
         draw_latency(canvas, &upper, group)?;
         if let Some(split) = group.iter().find_map(|run| run.table.split.as_ref()).filter(|_| shared_names.is_none()) {
-            let name = elided(&split.names[0], NOTE, upper.right() - upper.left() - 8.0);
-            canvas.text((upper.left() + 4.0, upper.top() + 9.0), Anchor::Left, NOTE, &name)?;
+            let name = wrapped(&split.names[0], NOTE, upper.right() - upper.left() - 8.0);
+            canvas.lines((upper.left() + 4.0, upper.top() + 9.0), NOTE, &name)?;
         }
         draw_rates(canvas, &lower, group)?;
-        if let Some(backlog) = Backlog::mean(group.iter().filter_map(|run| run.backlog)) {
+        if let Some(backlog) = Backlog::mean(group.iter().filter_map(|run| run.backlog)).filter(|_| has_backlog) {
             let behind = group.iter().filter(|run| run.backlog.is_some()).count();
             let runs = if behind < group.len() { format!(" in {}", counted(behind, "run")) } else { String::new() };
-            let text = elided(&format!("fell behind{runs}: {backlog} a second"), NOTE, lower.right() - lower.left());
-            canvas.text((lower.left() + 4.0, divide + PANEL_GAP / 2.0), Anchor::Left, NOTE, &text)?;
+            let long = format!("fell behind{runs}: {backlog} a second");
+            let fits = text_width(&long, NOTE) <= lower.right() - lower.left();
+            let text = if fits { long } else { format!("behind{runs}: {backlog}/s") };
+            canvas.text((lower.left(), divide + PANEL_GAP / 2.0), Anchor::Left, Font { size: 10.0, ..NOTE }, &text)?;
         }
         if labelled.y {
             upper.y_title(canvas, "response time (ms)")?;
             lower.y_title(canvas, "requests/s")?;
         }
-        Ok(captions(group))
+        let due = group.iter().map(|run| run.due()).sum();
+        Ok(failure_counts(group.len(), due - group.iter().map(|run| run.acknowledged()).sum::<u64>(), due))
     })
 }
 
@@ -128,14 +150,14 @@ fn latency_range(runs: &[Run]) -> (f64, f64) {
 }
 
 fn rate_range(runs: &[Run]) -> (f64, f64) {
-    let acknowledged = runs.iter().flat_map(whole_seconds).map(|second| second.ops_per_s);
+    let acknowledged = runs.iter().flat_map(whole_bins).map(|second| second.ops_per_s);
     let failed = runs.iter().flat_map(|run| &run.table.latency).map(failed_per_s);
-    (0.0, 1.25 * acknowledged.chain(failed).fold(1.0, f64::max))
+    let offered = runs.iter().flat_map(|run| &run.table.latency).map(|bin| (bin.ok + bin.not_ok) as f64 / bin.length_s);
+    (0.0, (1.25 * acknowledged.chain(failed).fold(1.0, f64::max)).min(RATE_FACTOR_MAX * offered.fold(1.0, f64::max)))
 }
 
-/// Omits a last second that the workload did not fill, which would look like a drop.
-fn whole_seconds(run: &Run) -> impl Iterator<Item = &ThroughputRow> {
-    run.table.throughput.iter().filter(|second| second.length_s >= 1.0)
+fn whole_bins(run: &Run) -> impl Iterator<Item = &ThroughputRow> {
+    run.table.throughput.iter().filter(|bin| bin.is_whole)
 }
 
 fn failed_per_s(bin: &LatencyRow) -> f64 {
@@ -195,22 +217,21 @@ fn draw_rates(canvas: &Canvas<'_>, panel: &Panel, group: &[&Run]) -> Result<()> 
     let mut hints = Vec::new();
     for run in group {
         let mut steps = Vec::new();
-        for row in whole_seconds(run) {
-            let from_s = row.second as f64;
-            steps.extend([(from_s, row.ops_per_s), (from_s + 1.0, row.ops_per_s)]);
-            hints.push(((from_s, from_s + 1.0), format!("{} acknowledged", grouped(row.ok))));
+        for row in whole_bins(run) {
+            steps.extend(step(row.span_s(), row.ops_per_s));
+            hints.push((row.span_s(), format!("{} acknowledged", grouped(row.ok))));
         }
         panel.line(canvas, &steps, THROUGHPUT, alpha(group), THIN)?;
     }
     panel.hints(canvas, hints);
-    Ok(())
+    let clipped = group.iter().flat_map(|run| whole_bins(run)).filter(|bin| bin.ops_per_s > panel.y.values.1);
+    clipped.max_by(|a, b| a.ops_per_s.total_cmp(&b.ops_per_s)).map_or(Ok(()), |peak| label_peak(canvas, panel, peak))
 }
 
-/// Returns how many requests failed, in wordings from long to short.
-fn captions(group: &[&Run]) -> Vec<String> {
-    let due: u64 = group.iter().map(|run| run.due()).sum();
-    let failed = grouped(due - group.iter().map(|run| run.acknowledged()).sum::<u64>());
-    let share = format!("{failed} of {} failed", grouped(due));
-    let with_runs = (group.len() > 1).then(|| format!("{}, {share}", counted(group.len(), "run")));
-    with_runs.into_iter().chain([share, format!("{failed} failed")]).collect()
+/// Writes a clipped rate above its bin.
+fn label_peak(canvas: &Canvas<'_>, panel: &Panel, peak: &ThroughputRow) -> Result<()> {
+    let text = format!("peak {}", grouped(peak.ops_per_s.round() as u64));
+    let reach = text_width(&text, NOTE) / 2.0;
+    let x = panel.x.at(peak.from_s + peak.length_s / 2.0).max(panel.left() + reach).min(panel.right() - reach);
+    canvas.text((x, panel.top() - 7.0), Anchor::Middle, Font { colour: INK, ..NOTE }, &text)
 }

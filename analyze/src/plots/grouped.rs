@@ -4,9 +4,10 @@ mod chart;
 
 use polars::prelude::*;
 
-use super::canvas::{Anchor, Canvas, INK, LineStyle, SERIES, Stroke, elided};
+use super::Figure;
+use super::canvas::{Anchor, Canvas, INK, LineStyle, SERIES, Stroke, elided, wrapped_anywhere};
 use super::heading::{Heading, Swatch};
-use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, Panel, TICK, WIDTH, height_with};
+use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, height_with};
 use crate::grouped::cell_text;
 use crate::tables::group_by;
 use crate::{Error, Message, OptionName, Result};
@@ -17,9 +18,9 @@ pub(crate) use chart::Chart;
 const LINES_MAX: usize = 20;
 const ROWS_MAX: usize = 100;
 
-const PANEL_HEIGHT: f64 = 210.0;
-/// Room above a panel for its titles, and below it and to its left for the labels of ticks.
-const ABOVE: f64 = 44.0;
+const COLUMN_WIDTH_MIN: f64 = 200.0;
+/// Room above a panel for its title, and below it and to its left for the labels of ticks.
+const ABOVE: f64 = 20.0;
 const BELOW: f64 = 30.0;
 const LEFT: f64 = 62.0;
 
@@ -27,6 +28,7 @@ const LEFT: f64 = 62.0;
 pub(crate) struct Layout<'a> {
     /// Columns whose values get a row of panels.
     pub(crate) row_keys: &'a [&'a str],
+    pub(crate) time_axis: (f64, f64),
     /// Columns whose values get a line.
     pub(crate) line_keys: &'a [&'a str],
     /// Returns the time in which the fault was in force, in seconds, for the rows of the table in a row of panels.
@@ -58,15 +60,39 @@ struct Row {
     facets: Vec<Facet>,
 }
 
-/// The width of a column of panels, and the ranges that all panels share.
+impl Row {
+    /// Returns the lines of its fault and of its title, for a narrow picture.
+    fn title_lines(&self, width: f64) -> [Vec<String>; 2] {
+        [(self.fault.as_deref().unwrap_or_default(), AXIS_TITLE.bold()), (&self.title, TICK)]
+            .map(|(text, font)| wrapped_anywhere(text, font, width))
+    }
+}
+
+/// The arrangement of panels, and the ranges that all of them share.
 struct Grid {
-    width: f64,
+    /// The width of all columns.
+    room: f64,
+    columns: usize,
+    is_narrow: bool,
+    title_height: f64,
     x: (f64, f64),
     y: (f64, f64),
 }
 
+impl Grid {
+    fn facet_height(&self) -> f64 {
+        ABOVE + BELOW + if self.is_narrow { 140.0 } else { 210.0 }
+    }
+}
+
 /// Draws a grouped table as SVG. `subtitle` says what it is about.
-pub(crate) fn draw_svg(table: &DataFrame, chart: Chart, layout: &Layout<'_>, subtitle: &str) -> Result<String> {
+pub(crate) fn draw_svg(
+    table: &DataFrame,
+    chart: Chart,
+    layout: &Layout<'_>,
+    subtitle: &str,
+    figure: &Figure,
+) -> Result<String> {
     let names = group_names(table, layout.line_keys)?;
     let parts = split(table, layout.row_keys)?;
     if parts.len() > ROWS_MAX {
@@ -89,15 +115,20 @@ pub(crate) fn draw_svg(table: &DataFrame, chart: Chart, layout: &Layout<'_>, sub
         });
     }
     let lines: Vec<&Line> = rows.iter().flat_map(|row| &row.facets).flat_map(|facet| &facet.lines).collect();
-    let (x, y) = chart.ranges(&lines);
-    let columns = rows.iter().map(|row| row.facets.len()).max().unwrap_or(1);
-    let grid = Grid { width: (WIDTH - 2.0 * MARGIN) / columns as f64, x, y };
+    let (x, y) = chart.ranges(&lines, layout.time_axis);
+    let facets = rows.iter().map(|row| row.facets.len()).max().unwrap_or(1);
+    let room = figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN;
+    let columns = facets.min((room / COLUMN_WIDTH_MIN) as usize).clamp(1, figure.columns_max);
+    let title_lines = rows.iter().map(|row| row.title_lines(room).concat().len()).max().filter(|_| figure.is_narrow());
+    let title_height = 9.0 + title_lines.unwrap_or(1) as f64 * NOTE_LINE;
+    let grid = Grid { title_height, room, columns, is_narrow: figure.is_narrow(), x, y };
+    let row_height = grid.title_height + facets.div_ceil(columns) as f64 * grid.facet_height();
     let title = match layout.line_keys {
         [] => chart.title().to_owned(),
         keys => format!("{} by {}", chart.title(), keys.join(" and ")),
     };
     let description = format!("{title}, {subtitle}. Lines: {}.", names.join("; "));
-    let mut heading = Heading::new(&title, description, WIDTH).context(subtitle);
+    let mut heading = Heading::for_figure(&title, description, WIDTH, figure).context(subtitle);
     for (group, name) in names.iter().enumerate() {
         heading = heading.key(Swatch::Line(style(group), 2.0), name);
     }
@@ -105,13 +136,13 @@ pub(crate) fn draw_svg(table: &DataFrame, chart: Chart, layout: &Layout<'_>, sub
         .key_if(lines.iter().any(|line| !line.marks.is_empty()), Swatch::Symbol("×", INK), "failed or timed out")
         .key_if(rows.iter().any(|row| row.window_s.is_some()), Swatch::FAULT, "fault");
     let top = heading.bottom() + 10.0;
-    let bottom = top + rows.len() as f64 * (ABOVE + PANEL_HEIGHT + BELOW);
+    let bottom = top + rows.len() as f64 * row_height;
     let notes = chart.note();
     heading.draw(height_with(bottom, notes), notes, |canvas| {
         for (index, row) in rows.iter().enumerate() {
-            draw_row(canvas, chart, row, &grid, top + index as f64 * (ABOVE + PANEL_HEIGHT + BELOW))?;
+            draw_row(canvas, chart, row, &grid, top + index as f64 * row_height)?;
         }
-        canvas.text((f64::midpoint(LEFT, WIDTH), bottom + 8.0), Anchor::Middle, AXIS_TITLE, chart.x_title())
+        canvas.text((f64::midpoint(LEFT, heading.width), bottom + 8.0), Anchor::Middle, AXIS_TITLE, chart.x_title())
     })
 }
 
@@ -158,17 +189,25 @@ fn style(group: usize) -> LineStyle {
 }
 
 fn draw_row(canvas: &Canvas<'_>, chart: Chart, row: &Row, grid: &Grid, top: f64) -> Result<()> {
-    let mut title_x = MARGIN + LEFT;
-    if let Some(fault) = &row.fault {
-        title_x = canvas.text_until((title_x, top + 14.0), LABEL, &elided(fault, LABEL, WIDTH / 2.0))? + 10.0;
+    if grid.is_narrow {
+        let [fault, title] = row.title_lines(grid.room);
+        canvas.lines((MARGIN, top + 14.0), AXIS_TITLE.bold(), &fault)?;
+        canvas.lines((MARGIN, top + 14.0 + fault.len() as f64 * NOTE_LINE), TICK, &title)?;
+    } else {
+        let mut title_x = MARGIN + LEFT;
+        if let Some(fault) = &row.fault {
+            title_x = canvas.text_until((title_x, top + 14.0), LABEL, &elided(fault, LABEL, WIDTH / 2.0))? + 10.0;
+        }
+        if !row.title.is_empty() {
+            canvas.text((title_x, top + 14.0), Anchor::Left, TICK, &row.title)?;
+        }
     }
-    if !row.title.is_empty() {
-        canvas.text((title_x, top + 14.0), Anchor::Left, TICK, &row.title)?;
-    }
-    let Grid { width, x, y } = *grid;
-    for (column, facet) in row.facets.iter().enumerate() {
-        let left_top = (MARGIN + column as f64 * width + LEFT, top + ABOVE);
-        let panel = Panel::new(left_top, (width - LEFT, PANEL_HEIGHT), x, y);
+    let width = grid.room / grid.columns as f64;
+    for (index, facet) in row.facets.iter().enumerate() {
+        let column = index % grid.columns;
+        let top = top + grid.title_height + (index / grid.columns) as f64 * grid.facet_height() + ABOVE;
+        let size = (width - LEFT, grid.facet_height() - ABOVE - BELOW);
+        let panel = Panel::new((MARGIN + column as f64 * width + LEFT, top), size, grid.x, grid.y);
         canvas.text((panel.left(), panel.top() - 10.0), Anchor::Left, AXIS_TITLE, &facet.title)?;
         if column == 0 {
             panel.y_title(canvas, chart.y_title())?;
@@ -176,7 +215,7 @@ fn draw_row(canvas: &Canvas<'_>, chart: Chart, row: &Row, grid: &Grid, top: f64)
         if let Some(window_s) = row.window_s {
             panel.shade(canvas, window_s, 1.0)?;
         }
-        let (x_ticks, y_ticks) = chart.ticks(x, y);
+        let (x_ticks, y_ticks) = chart.ticks(&panel);
         panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: true, y: true })?;
         facet.lines.iter().try_for_each(|line| line.draw(canvas, &panel))?;
         // Each line's marks get a row of their own, so that none hides another's.

@@ -2,14 +2,17 @@
 
 use plotters::style::RGBColor;
 
-use super::canvas::{Anchor, Canvas, FAULT, Font, INK, LineStyle, draw, elided, extend, size, text_width, wrapped};
+use super::canvas::{
+    Anchor, Canvas, FAULT, Font, GREEN, INK, LineStyle, draw, elided, extend, size, text_width, wrapped,
+    wrapped_anywhere,
+};
 use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE, WIDTH};
-use super::{PlottedRun, counted, shared};
+use super::{Figure, PlottedRun, counted, shared};
 use crate::Result;
 
 const TITLE: Font = Font::new(19.0, INK).bold();
-const TITLE_Y: f64 = 29.0;
-const CONTEXT_TOP: f64 = 46.0;
+const NARROW_TITLE: Font = Font::new(14.0, INK).bold();
+const TITLE_LINE: f64 = 22.0;
 const CONTEXT_HEIGHT: f64 = 18.0;
 const LEGEND: Font = Font::new(12.0, INK);
 const LEGEND_LINE: f64 = 22.0;
@@ -46,14 +49,19 @@ impl Swatch {
 
 struct LegendEntry {
     swatch: Swatch,
-    text: String,
+    lines: Vec<String>,
     x: f64,
-    row: u32,
+    /// From the top of the legend.
+    y: f64,
 }
 
 impl LegendEntry {
     fn right(&self) -> f64 {
-        self.x + self.swatch.width() + text_width(&self.text, LEGEND)
+        self.x + self.swatch.width() + self.lines.iter().map(|line| text_width(line, LEGEND)).fold(0.0, f64::max)
+    }
+
+    fn bottom(&self) -> f64 {
+        self.y + LEGEND_LINE + self.lines.len().saturating_sub(1) as f64 * NOTE_LINE
     }
 }
 
@@ -66,21 +74,50 @@ fn fit_context(context: &str, font: Font, width: f64) -> String {
     elided(&clauses.join("; "), font, width)
 }
 
+fn title_font(figure: &Figure) -> Font {
+    if figure.is_narrow() { NARROW_TITLE } else { TITLE }
+}
+
 /// The text above a plot, and its description for screen readers and programs.
 pub(super) struct Heading {
+    /// For screen readers, also if no title is drawn.
     title: String,
+    title_lines: Vec<String>,
     description: String,
-    context: Option<String>,
+    context: String,
+    context_lines: Vec<String>,
     legend: Vec<LegendEntry>,
     /// Width of the picture.
-    width: f64,
+    pub(super) width: f64,
+    pub(super) figure: Figure,
     /// Where the context or the legend begins.
     top: f64,
 }
 
 impl Heading {
     pub(super) fn new(title: &str, description: String, width: f64) -> Self {
-        Self { title: title.to_owned(), description, context: None, legend: Vec::new(), width, top: CONTEXT_TOP }
+        Self::for_figure(title, description, width, &Figure::new(""))
+    }
+
+    /// As [`Self::new`], unless the figure has another title or width.
+    pub(super) fn for_figure(title: &str, description: String, width: f64, figure: &Figure) -> Self {
+        let width = figure.layout_width().unwrap_or(width);
+        let shown = figure.title.as_deref().unwrap_or(title).trim();
+        let title_lines = Vec::from_iter(
+            shown.lines().flat_map(|line| wrapped_anywhere(line, title_font(figure), width - 2.0 * MARGIN)),
+        );
+        let margin = if figure.is_narrow() || shown.is_empty() { 6.0 } else { MARGIN };
+        Self {
+            title: if shown.is_empty() { title } else { shown }.to_owned(),
+            top: margin + title_lines.len() as f64 * TITLE_LINE,
+            title_lines,
+            description,
+            context: String::new(),
+            context_lines: Vec::new(),
+            legend: Vec::new(),
+            width,
+            figure: figure.clone(),
+        }
     }
 
     /// Creates a legend for a plot within a page, which has its title.
@@ -89,7 +126,7 @@ impl Heading {
     }
 
     /// Names what the runs have in common: label, fault and workload.
-    pub(super) fn from_runs<T>(what: &str, runs: &[PlottedRun<T>], description: String) -> Self {
+    pub(super) fn from_runs<T>(what: &str, runs: &[PlottedRun<T>], description: String, figure: &Figure) -> Self {
         let label = shared(runs.iter().map(|run| &run.factors.label));
         let title = label.map_or(what.to_owned(), |label| format!("{what}: {label}"));
         let count = counted(runs.len(), "run");
@@ -99,23 +136,43 @@ impl Heading {
             (_, None) => count,
         };
         let workload = shared(runs.iter().map(|run| run.workload.as_str())).unwrap_or("workloads differ");
-        Self::new(&title, description, WIDTH).context(&format!("{subject}; {workload}"))
+        Self::for_figure(&title, description, WIDTH, figure).context(&format!("{subject}; {workload}"))
     }
 
-    /// Sets the line below the title.
-    pub(super) fn context(self, context: &str) -> Self {
-        Self { context: Some(context.to_owned()), ..self }
+    /// Sets the line below the title. A title that was given replaces both.
+    pub(super) fn context(mut self, context: &str) -> Self {
+        context.clone_into(&mut self.context);
+        if self.figure.title.is_some() {
+            self.description += &format!(" {context}.");
+            self.context_lines =
+                wrapped_anywhere(self.figure.filter.trim_end_matches("; "), self.context_font(), self.room());
+        } else if self.figure.is_narrow() {
+            self.context_lines = wrapped_anywhere(context, NOTE, self.room());
+        } else {
+            self.context_lines = vec![fit_context(context, self.context_font(), self.room())];
+        }
+        self
+    }
+
+    fn context_font(&self) -> Font {
+        if text_width(&self.context, SUBTITLE) <= self.room() && !self.figure.is_narrow() { SUBTITLE } else { NOTE }
+    }
+
+    /// The width between the margins.
+    pub(super) fn room(&self) -> f64 {
+        self.width - 2.0 * MARGIN
     }
 
     /// Adds an entry to the legend.
     pub(super) fn key(mut self, swatch: Swatch, text: &str) -> Self {
-        let mut entry = LegendEntry { swatch, text: text.to_owned(), x: MARGIN, row: 0 };
+        let lines = wrapped_anywhere(text, LEGEND, self.room() - swatch.width());
+        let mut entry = LegendEntry { swatch, lines, x: MARGIN, y: 0.0 };
         if let Some(last) = self.legend.last() {
             entry.x = last.right() + 12.0;
-            entry.row = last.row;
-            if entry.right() > self.width - MARGIN {
+            entry.y = last.y;
+            if entry.right() > self.width - MARGIN || last.lines.len() > 1 {
                 entry.x = MARGIN;
-                entry.row += 1;
+                entry.y = last.bottom();
             }
         }
         self.legend.push(entry);
@@ -128,55 +185,66 @@ impl Heading {
 
     /// Adds the legend entries that plots over time share.
     pub(super) fn event_keys<T>(self, runs: &[PlottedRun<T>]) -> Self {
-        let has_fault = runs.iter().any(|run| run.window_s.is_some());
-        let has_changes = runs.iter().any(PlottedRun::has_changes);
+        let has_fault = runs.iter().filter_map(|run| run.window_s).any(|window_s| self.figure.range.overlaps(window_s));
+        let has_changes = runs
+            .iter()
+            .flat_map(|run| &run.leader_changes)
+            .any(|change| self.figure.range.overlaps((change.at_s, change.at_s)));
         self.key_if(has_fault, Swatch::FAULT, "fault").key_if(has_changes, Swatch::Symbol("▼", INK), "leader change")
     }
 
+    pub(super) fn reelection_key<T>(self, runs: &[PlottedRun<T>]) -> Self {
+        self.key_if(
+            runs.iter().any(|run| !run.reelections_s.is_empty()),
+            Swatch::Symbol("▼", GREEN),
+            "leader re-elected",
+        )
+    }
+
     fn legend_top(&self) -> f64 {
-        self.top + if self.context.is_some() { CONTEXT_HEIGHT } else { 0.0 }
+        self.top + self.context_lines.len() as f64 * CONTEXT_HEIGHT
     }
 
     pub(super) fn bottom(&self) -> f64 {
-        self.legend_top() + self.legend.last().map_or(0.0, |last| f64::from(last.row + 1) * LEGEND_LINE)
+        self.legend_top() + self.legend.last().map_or(0.0, LegendEntry::bottom)
     }
 
     pub(super) fn draw_legend(&self, canvas: &Canvas<'_>) -> Result<()> {
         for entry in &self.legend {
-            let y = self.legend_top() + 14.0 + f64::from(entry.row) * LEGEND_LINE;
+            let y = self.legend_top() + 14.0 + entry.y;
             let x = entry.x + entry.swatch.width();
             entry.swatch.draw(canvas, (entry.x, y))?;
-            canvas.text((x, y), Anchor::Left, LEGEND, &elided(&entry.text, LEGEND, self.width - x))?;
+            canvas.lines((x, y), LEGEND, &entry.lines)?;
         }
         Ok(())
     }
 
-    /// Draws a picture with this heading. Captions are written to fit one line; a longer one wraps, because it may hold
-    /// a caveat.
+    /// Draws a picture with this heading. `height` has room for the caption at the default width.
     pub(super) fn draw(
         &self,
         height: f64,
         caption: &str,
         paint: impl FnOnce(&Canvas<'_>) -> Result<()>,
     ) -> Result<String> {
-        let room = self.width - 2.0 * MARGIN;
+        let lines = wrapped_anywhere(caption, NOTE, self.room());
+        let more_lines = lines.len().saturating_sub(wrapped(caption, NOTE, WIDTH - 2.0 * MARGIN).len());
+        let height = height + more_lines as f64 * NOTE_LINE;
         draw((self.width, height), &self.title, &self.description, |canvas| {
-            canvas.text((MARGIN, TITLE_Y), Anchor::Left, TITLE, &elided(&self.title, TITLE, room))?;
-            if let Some(context) = &self.context {
-                let font = if text_width(context, SUBTITLE) <= room { SUBTITLE } else { NOTE };
-                let line = fit_context(context, font, room);
-                canvas.text((MARGIN, CONTEXT_TOP + CONTEXT_HEIGHT / 2.0), Anchor::Left, font, &line)?;
-                if line != *context {
-                    canvas.hint((MARGIN, CONTEXT_TOP), (MARGIN + room, self.legend_top()), context);
-                }
+            for (line, below) in self.title_lines.iter().zip((0..self.title_lines.len()).rev()) {
+                let y = self.top - 17.0 - below as f64 * TITLE_LINE;
+                canvas.text((MARGIN, y), Anchor::Left, title_font(&self.figure), line)?;
+            }
+            for (index, line) in self.context_lines.iter().enumerate() {
+                let y = self.top + (index as f64 + 0.5) * CONTEXT_HEIGHT;
+                canvas.text((MARGIN, y), Anchor::Left, self.context_font(), line)?;
+            }
+            if matches!(&self.context_lines[..], [line] if *line != self.context) {
+                canvas.hint((MARGIN, self.top), (MARGIN + self.room(), self.legend_top()), &self.context);
             }
             self.draw_legend(canvas)?;
             paint(canvas)?;
-            let lines = wrapped(caption, NOTE, room);
-            for (line, below) in lines.iter().zip((0..lines.len()).rev()) {
-                canvas.text((MARGIN, height - 16.0 - below as f64 * NOTE_LINE), Anchor::Left, NOTE, line)?;
-            }
-            Ok(())
+            canvas.lines((MARGIN, height - 1.0 - lines.len() as f64 * NOTE_LINE), NOTE, &lines)?;
+            if self.figure.is_narrow() { canvas.check_legibility(Figure::visible_x(self.width)) } else { Ok(()) }
         })
     }
 }
@@ -190,18 +258,13 @@ pub(crate) fn add_warnings(svg: String, warnings: &[String]) -> Result<String> {
     }
     let (width, height) = size(&svg)?;
     let room = width - 2.0 * MARGIN;
-    let mut lines = Vec::from_iter(warnings.iter().take(SHOWN_MAX).flat_map(|warning| wrapped(warning, WARNING, room)));
+    let mut lines =
+        Vec::from_iter(warnings.iter().take(SHOWN_MAX).flat_map(|warning| wrapped_anywhere(warning, WARNING, room)));
     if warnings.len() > SHOWN_MAX {
-        lines.push(format!("and {} in the command's output", counted(warnings.len() - SHOWN_MAX, "more warning")));
+        let more = counted(warnings.len() - SHOWN_MAX, "more warning");
+        lines.extend(wrapped(&format!("and {more} in the command's output"), WARNING, room));
     }
     extend(&svg, (width, height + lines.len() as f64 * NOTE_LINE + 6.0), |canvas| {
-        lines.iter().enumerate().try_for_each(|(index, line)| {
-            canvas.text(
-                (MARGIN, height + 7.0 + index as f64 * NOTE_LINE),
-                Anchor::Left,
-                WARNING,
-                &elided(line, WARNING, room),
-            )
-        })
+        canvas.lines((MARGIN, height + 7.0), WARNING, &lines)
     })
 }

@@ -4,10 +4,11 @@ mod repeated;
 #[cfg(test)]
 mod tests;
 
-use super::axis::{extent, linear_ticks, log_ms, log_ticks, milliseconds};
+use super::Figure;
+use super::axis::{extent, log_ms, log_ticks, milliseconds};
 use super::canvas::{Anchor, BLUE, Canvas, INK, LineStyle, Stroke, VERMILLION, text_width};
 use super::heading::{Heading, Swatch};
-use super::panels::{Labelled, MARGIN, NOTE, Panel, WIDTH};
+use super::panels::{Labelled, MARGIN, NOTE, Panel, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{MANY_REPEATS, PlottedRun, by_experiment, compact_count, counted, grouped};
 use crate::Result;
@@ -41,14 +42,15 @@ pub(crate) fn draw_svg(
     runs: &[Run],
     summaries: &[Vec<SummaryRow>],
     across: &[Vec<RepeatsRow>],
-    subject: &str,
+    figure: &Figure,
 ) -> Result<String> {
+    let subject = &figure.subject;
     let bands: Vec<Bands> = runs.iter().map(|run| Bands::new(&run.table, run.deadline_ms)).collect();
     let mut description = format!("Response times for {subject}.");
     for (run, summary) in runs.iter().zip(summaries) {
         description += &format!(" {}{}", run.described(), described(summary));
     }
-    let heading = Heading::from_runs("Latency", runs, description);
+    let heading = Heading::from_runs("Latency", runs, description, figure);
     let most = by_experiment(runs).iter().map(|(_, group)| group.len()).max().unwrap_or(0);
     if runs.len() > PANELS_OF_REPEATS && most >= MANY_REPEATS {
         return repeated::draw_svg(runs, across, heading);
@@ -61,7 +63,11 @@ pub(crate) fn draw_svg(
         .key_if(bands.iter().any(|bands| bands.service_is_apart), Swatch::Line(SERVICE, 1.8), "service time (p50, p99)")
         .key_if(bands.iter().any(|bands| bands.not_ok > 0), Swatch::Symbol("×", INK), "failed")
         .event_keys(runs);
-    if runs.len() == 1 { one_panel(&runs[0], &bands[0], &heading) } else { small_multiples(runs, &bands, &heading) }
+    if runs.len() == 1 && !figure.is_narrow() {
+        one_panel(&runs[0], &bands[0], &heading)
+    } else {
+        small_multiples(runs, &bands, &heading)
+    }
 }
 
 /// The quantiles in words.
@@ -210,14 +216,14 @@ fn curve(bins: &[Bin], of: impl Fn(&Bin) -> f64) -> Vec<(f64, f64)> {
     first.into_iter().chain(bins.iter().map(|bin| (bin.middle_s(), of(bin)))).chain(last).collect()
 }
 
-fn ranges(end_s: impl Iterator<Item = f64>, bands: &[Bands]) -> ((f64, f64), (f64, f64)) {
+fn latency_range(bands: &[Bands]) -> (f64, f64) {
     let (lowest, highest) = extent(bands.iter().flat_map(Bands::logs)).unwrap_or((0.0, 1.0));
     let room = 0.06 * (highest - lowest).max(0.5);
-    ((0.0, end_s.fold(1e-3, f64::max)), (lowest - room / 2.0, highest + room))
+    (lowest - room / 2.0, highest + room)
 }
 
-fn not_acknowledged(bands: &[Bands]) -> String {
-    match bands.iter().map(|bands| bands.not_ok).sum::<u64>() {
+fn not_acknowledged(runs: &[Run]) -> String {
+    match runs.iter().map(|run| run.due() - run.acknowledged()).sum::<u64>() {
         0 => String::new(),
         count => format!(
             " ×: {} failed or timed out; percentiles count failures as the deadline.",
@@ -227,24 +233,25 @@ fn not_acknowledged(bands: &[Bands]) -> String {
 }
 
 fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
-    let bands_of_all = std::slice::from_ref(bands);
-    let (x, y) = ranges(std::iter::once(run.end_s), bands_of_all);
+    let x = heading.figure.time_axis(run.end_s.max(1e-3))?;
+    let y = latency_range(std::slice::from_ref(bands));
     let y_ticks = log_ticks(y);
     let left = left_of(&y_ticks);
     let top = heading.bottom() + if run.has_changes() { 28.0 } else { 16.0 };
-    let panel = Panel::new((left, top), (WIDTH - left - MARGIN, PLOT_HEIGHT), x, y);
+    let panel = Panel::new((left, top), (heading.width - left - MARGIN, PLOT_HEIGHT), x, y);
     let note = format!(
         "{} of {} operations acknowledged; {} s bins.{}",
         grouped(run.acknowledged()),
         grouped(run.due()),
         bands.bins().next().map_or(0.0, |bin| ((bin.to_s - bin.from_s) * 1e3).round() / 1e3),
-        not_acknowledged(bands_of_all),
+        not_acknowledged(std::slice::from_ref(run)),
     );
+    let note = join_notes([Some(note.as_str()), heading.figure.zoom_note()]);
     heading.draw(panel.bottom() + 84.0, &note, |canvas| {
         if let Some(window) = run.window_s {
             panel.shade(canvas, window, 1.0)?;
         }
-        panel.axes(canvas, &linear_ticks(x, 10), &y_ticks, Labelled { x: true, y: true })?;
+        panel.axes(canvas, &panel.time_ticks(10), &y_ticks, Labelled { x: true, y: true })?;
         bands.draw(canvas, &panel, 1.0)?;
         panel.leader_changes(canvas, &run.leader_changes)?;
         if let Some(slowest) = bands.slowest() {
@@ -260,19 +267,20 @@ fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
 }
 
 fn small_multiples(runs: &[Run], bands: &[Bands], heading: &Heading) -> Result<String> {
-    let (x, y) = ranges(runs.iter().map(|run| run.end_s), bands);
+    let x = heading.figure.time_axis(runs.iter().map(|run| run.end_s).fold(1e-3, f64::max))?;
+    let y = latency_range(bands);
     let y_ticks = log_ticks(y);
     let titles: Vec<_> = (0..runs.len()).map(|index| numbered_title(runs, index)).collect();
-    let left_top = (left_of(&y_ticks), heading.bottom());
-    let layout = Sections::new(&titles, left_top, Shape::Flat, (x, y));
+    let layout = Sections::new(&titles, heading, left_of(&y_ticks), Shape::Flat, (x, y));
     let y_ticks = layout.readable(y_ticks);
-    let note = format!("n: acknowledged operations. Dot: slowest response.{}", not_acknowledged(bands));
+    let note = format!("n: acknowledged operations. Dot: slowest response.{}", not_acknowledged(runs));
+    let note = join_notes([Some(note.as_str()), heading.figure.zoom_note()]);
     layout.draw(heading, (X_TITLE, Some(Y_TITLE)), &note, |canvas, at, panel, labelled| {
         let run = &runs[at];
         if let Some(window) = run.window_s {
             panel.shade(canvas, window, 1.0)?;
         }
-        panel.axes(canvas, &linear_ticks(x, 6), &y_ticks, labelled)?;
+        panel.axes(canvas, &panel.time_ticks(6), &y_ticks, labelled)?;
         bands[at].draw(canvas, panel, 0.7)?;
         run.leader_changes.iter().try_for_each(|change| panel.marker(canvas, change.at_s, INK))?;
         let count = run.acknowledged();

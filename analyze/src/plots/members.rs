@@ -1,6 +1,7 @@
 //! Draws one run with panels for its members (leader, disk, peers, replication) below those for its clients. All panels
 //! share one time axis.
 
+use super::Figure;
 use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks, spread};
 use super::canvas::{
     Anchor, BLUE, Canvas, FAULT_EDGE, Font, GREY, INK, LineStyle, PAPER, SERIES, Stroke, VERMILLION, text_width,
@@ -8,6 +9,7 @@ use super::canvas::{
 use super::heading::{Heading, Swatch};
 use super::latency::Bands;
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, height_with, join_notes};
+use super::throughput::step;
 use super::{PlottedRun, grouped};
 use crate::Result;
 use crate::model::MemberSeries;
@@ -41,21 +43,20 @@ const SHOWN: [(&str, Option<&str>); 8] = [
 type Run = PlottedRun<Vec<ThroughputRow>>;
 
 /// Draws a run as SVG. Metrics that were never sampled have no panel; the description names them.
-pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
-    // Whole seconds, as in the plot of throughput.
-    let whole = run.table.iter().filter(|row| row.length_s >= 1.0);
-    let throughput: Vec<(f64, f64)> = whole.map(|row| (row.second as f64, row.ops_per_s)).collect();
+pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Result<String> {
+    let whole = run.table.iter().filter(|row| row.is_whole);
+    let throughput = Vec::from_iter(whole.map(|row| (row.span_s(), row.ops_per_s)));
     let bands = Bands::new(&sampled.latency, run.deadline_ms);
     let lines = SHOWN.into_iter().filter_map(|(name, failures)| Lines::new(sampled, name, failures));
     let (panels, missing): (Vec<Lines>, Vec<Lines>) = lines.partition(|lines| !lines.is_empty());
 
-    let x = (0.0, run.end_s.max(1e-3));
+    let x = figure.time_axis(run.end_s.max(1e-3))?;
     let names: Vec<String> = sampled.members.iter().map(|name| shown_name(name, &sampled.targets)).collect();
     let missing: Vec<&str> = missing.iter().map(|lines| lines.metric.meaning).collect();
     let not_sampled = (!missing.is_empty()).then(|| format!("Not sampled: {}.", missing.join("; ")));
     let description =
         join_notes([Some(run.described().as_str()), Some(described(&sampled.phases).as_str()), not_sampled.as_deref()]);
-    let mut heading = Heading::new(&format!("Members of {}", run.run), description, WIDTH)
+    let mut heading = Heading::for_figure(&format!("Members of {}", run.run), description, WIDTH, figure)
         .context(&format!("{}; {}", run.fault, run.workload));
     for (member, name) in names.iter().enumerate() {
         heading = heading.key(Swatch::Line(style(member), 2.0), name);
@@ -66,7 +67,7 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
     let captions = names.iter().map(|name| text_width(name, CAPTION)).fold(110.0, f64::max).min(220.0);
     let lane_names = sampled.members.iter().map(|name| text_width(name, TICK)).fold(0.0, f64::max);
     let left = (MARGIN + 62.0).max(MARGIN + lane_names.min(150.0) + 10.0);
-    let width = WIDTH - left - captions - NAME_GAP - MARGIN;
+    let width = heading.width - left - captions - NAME_GAP - MARGIN;
     let ribbon_height = LANE * sampled.members.len().max(1) as f64;
     // Panels below each other: their tops, and where the last one ends.
     let mut bottom = heading.bottom() + 8.0;
@@ -84,14 +85,15 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
     } else {
         not_sampled
     };
-    let notes = join_notes([Some("Gaps in a line: no samples."), omitted.as_deref()]);
+    let notes = join_notes([Some("Gaps in a line: no samples."), omitted.as_deref(), figure.zoom_note()]);
 
     heading.draw(height_with(bottom + 22.0, &notes), &notes, |canvas| {
         let highest = throughput.iter().map(|point| point.1).fold(1.0, f64::max) * 1.08;
         let panel = panel_at(0, (0.0, highest));
         base(canvas, run, &panel, ("client throughput", "ops/s"), &linear_ticks((0.0, highest), 3))?;
-        steps(canvas, &panel, &throughput, (BLUE, Stroke::Solid), 1.4)?;
-        panel.hints(canvas, throughput.iter().map(|&(s, rate)| ((s, s + 1.0), format!("{} ops/s", number(rate)))));
+        let corners = Vec::from_iter(throughput.iter().flat_map(|&(span_s, rate)| step(span_s, rate)));
+        panel.line(canvas, &corners, (BLUE, Stroke::Solid), 1.0, 1.4)?;
+        panel.hints(canvas, throughput.iter().map(|&(span_s, rate)| (span_s, format!("{} ops/s", number(rate)))));
         panel.leader_changes(canvas, &run.leader_changes)?;
         let not_ok = match run.due() - run.acknowledged() {
             0 => "all acknowledged".to_owned(),
@@ -120,7 +122,7 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
             base(canvas, run, &panel, (lines.metric.meaning, lines.metric.unit), &ticks)?;
             lines.draw(canvas, &panel, &names)?;
         }
-        for tick in linear_ticks(x, 10) {
+        for tick in panel.time_ticks(10) {
             let label = tick.label.unwrap_or_default();
             canvas.text((panel.x.at(tick.value), bottom + 6.0), Anchor::Middle, TICK, &label)?;
         }
@@ -202,8 +204,9 @@ fn base(canvas: &Canvas<'_>, run: &Run, panel: &Panel, (name, unit): (&str, &str
     if let Some(window) = run.window_s {
         panel.shade(canvas, window, 1.0)?;
     }
-    panel.axes(canvas, &linear_ticks(panel.x.values, 10), ticks, Labelled { x: false, y: true })?;
-    run.leader_changes.iter().try_for_each(|change| panel.vertical(canvas, panel.x.at(change.at_s), INK, 0.8, 0.9))
+    panel.axes(canvas, &panel.time_ticks(10), ticks, Labelled { x: false, y: true })?;
+    let mut changes = run.leader_changes.iter().filter(|change| panel.x.contains(change.at_s));
+    changes.try_for_each(|change| panel.vertical(canvas, panel.x.at(change.at_s), INK, 0.8, 0.9))
 }
 
 /// Words beside a panel.
@@ -299,7 +302,7 @@ fn ribbon(canvas: &Canvas<'_>, panel: &Panel, sampled: &MemberSeries) -> Result<
         let y = top_of(member) + LANE / 2.0 - 2.0;
         canvas.text((panel.left() - 8.0, y), Anchor::Right, TICK, &shortened(name, 20))?;
     }
-    for row in sampled.roles.iter().filter(|row| row.to_s >= 0.0) {
+    for row in sampled.roles.iter().filter(|row| row.to_s >= panel.x.values.0 && row.from_s <= panel.x.values.1) {
         let Some(member) = sampled.members.iter().position(|name| *name == row.member) else { continue };
         // By lightness too, for those who print in grey.
         let (colour, alpha, text) = match row.standing {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use plotters::style::RGBColor;
 
-use super::axis::{Axis, Tick};
+use super::axis::{Axis, Tick, linear_ticks};
 use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, text_width, wrapped};
 use super::{LeaderChange, PlottedRun};
 use crate::Result;
@@ -74,6 +74,13 @@ impl Panel {
         (self.x.at(x), self.y.at(y))
     }
 
+    /// Returns round ticks of the time axis: at most `most` steps, and fewer if their labels need the room.
+    pub(super) fn time_ticks(&self, most: usize) -> Vec<Tick> {
+        let most = most.min((((self.right() - self.left()) / 45.0) as usize).max(6));
+        let mut choices = (1..=most).rev().map(|steps| linear_ticks(self.x.values, steps));
+        self.x.without_overhang(choices.find(|ticks| self.x.has_room_for(ticks)).unwrap_or_default())
+    }
+
     /// A vertical line over the whole height, `x` in pixels.
     pub(super) fn vertical(&self, canvas: &Canvas<'_>, x: f64, colour: RGBColor, alpha: f64, width: f64) -> Result<()> {
         canvas.line(&[(x, self.top()), (x, self.bottom())], colour, alpha, width)
@@ -107,6 +114,9 @@ impl Panel {
 
     /// Shades the time in which a fault was in force.
     pub(super) fn shade(&self, canvas: &Canvas<'_>, (from_s, to_s): (f64, f64), alpha: f64) -> Result<()> {
+        if to_s < self.x.values.0 || from_s > self.x.values.1 {
+            return Ok(());
+        }
         let (from, to) = (self.x.at(from_s), self.x.at(to_s));
         canvas.rectangle((from, self.top()), (to, self.bottom()), FAULT, alpha)?;
         [from, to].into_iter().try_for_each(|edge| self.vertical(canvas, edge, FAULT_EDGE, alpha, 0.7))
@@ -114,6 +124,7 @@ impl Panel {
 
     /// Grid lines, the base line, ticks and their labels.
     pub(super) fn axes(&self, canvas: &Canvas<'_>, x: &[Tick], y: &[Tick], labelled: Labelled) -> Result<()> {
+        canvas.note_panel_width(self.right() - self.left());
         for tick in y {
             let at = self.y.at(tick.value);
             let width = if tick.label.is_some() { 0.8 } else { 0.3 };
@@ -145,6 +156,7 @@ impl Panel {
 
     /// Marks leader changes by lines over the whole height. Changes too close for labels of their own share one.
     pub(super) fn leader_changes(&self, canvas: &Canvas<'_>, changes: &[LeaderChange]) -> Result<()> {
+        let changes = &Vec::from_iter(changes.iter().filter(|change| self.x.contains(change.at_s)))[..];
         for change in changes {
             self.vertical(canvas, self.x.at(change.at_s), INK, 0.8, 0.9)?;
             self.marker(canvas, change.at_s, INK)?;
@@ -192,6 +204,9 @@ impl Panel {
 
     /// A triangle at the upper edge, inside, where no title stands.
     pub(super) fn marker(&self, canvas: &Canvas<'_>, at_s: f64, colour: RGBColor) -> Result<()> {
+        if !self.x.contains(at_s) {
+            return Ok(());
+        }
         let (x, y) = (self.x.at(at_s), self.top());
         canvas.polygon(&[(x - 5.0, y), (x + 5.0, y), (x, y + 10.0)], colour, 1.0)
     }

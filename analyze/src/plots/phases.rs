@@ -4,6 +4,7 @@
 use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 
+use super::Figure;
 use super::axis::{Tick, extent, log_ms, log_ticks, milliseconds};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION};
 use super::heading::{Heading, Swatch};
@@ -30,7 +31,8 @@ const SYMBOLS: [&str; 4] = ["◆", "●", "■", "▲"];
 
 /// Draws labels as marks with intervals, and runs as dots beside them, as SVG. Runs in which the leader changed are
 /// dots only.
-pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject: &str) -> Result<String> {
+pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
     let kind = super::shared(shown.iter().map(|label| label.first.main_kind())).unwrap_or("all");
     let of_label: Vec<Vec<Level>> =
         shown.iter().map(|label| label.rows.iter().filter_map(Level::new).collect()).collect();
@@ -45,7 +47,7 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
     } else {
         ""
     };
-    let mut heading = Heading::new("Latency before, during and after the fault", description, WIDTH)
+    let mut heading = Heading::for_figure("Latency before, during and after the fault", description, WIDTH, figure)
         .context(&format!("{}; {kind} operations{means}", counted(count, "run")));
     for (phase, (name, colour)) in PHASES.into_iter().enumerate() {
         let is_drawn = levels().any(|level| level.phase == phase) || dots.iter().any(|dot| dot.phase == phase);
@@ -67,7 +69,7 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
     let y = (lowest - room, highest + room);
     let y_ticks = log_ticks(y);
     let titles: Vec<_> = shown.iter().map(panel_title).collect();
-    let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Square, (x, y));
+    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
     let y_ticks = layout.readable(y_ticks);
     let notes = join_notes([
         Some("n: acknowledged operations. Percentiles with too few samples are omitted."),

@@ -6,6 +6,7 @@ mod colour;
 
 use self::cells::{Grid, METRICS, Row, Spot, factor, grids, interval, log10};
 use self::colour::{Ramp, on};
+use super::Figure;
 use super::axis::{Axis, log_ticks};
 use super::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, PAPER, text_width, wrapped};
 use super::counted;
@@ -36,11 +37,12 @@ const RATIO: f64 = 13.5;
 const INTERVAL: f64 = 11.0;
 
 /// Draws [`crate::effects::placement::rows`] as SVG, of experiments and all operations.
-pub(crate) fn draw_svg(placements: &[PlacementRow], subject: &str) -> Result<String> {
+pub(crate) fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
     let grids = grids(placements);
     let title = "Slowdown by slow member and client placement";
     let runs = counted(grids.iter().map(Grid::runs).sum(), "run");
-    let heading = Heading::new(title, described(&grids, &sentences(placements), subject), WIDTH)
+    let heading = Heading::for_figure(title, described(&grids, &sentences(placements), subject), WIDTH, figure)
         .context(&format!("{runs}; response time with the fault divided by response time without it"));
     let rows = || grids.iter().flat_map(|grid| &grid.rows);
     let names = rows().map(|row| text_width(&row.target, NAME).max(text_width(&row.traffic, TRAFFIC)));
@@ -55,14 +57,14 @@ pub(crate) fn draw_svg(placements: &[PlacementRow], subject: &str) -> Result<Str
     heading.draw(bottom + KEY + lines as f64 * NOTE_LINE + 16.0, &notes, |canvas| {
         let mut y = top;
         for grid in &grids {
-            draw_grid(canvas, grid, &ramp, (left, y))?;
+            draw_grid(canvas, grid, &ramp, (left, y), heading.width - MARGIN)?;
             y += height(grid);
         }
         draw_key(canvas, &ramp, bottom)
     })
 }
 
-fn draw_grid(canvas: &Canvas<'_>, grid: &Grid<'_>, ramp: &Ramp, (left, top): (f64, f64)) -> Result<()> {
+fn draw_grid(canvas: &Canvas<'_>, grid: &Grid<'_>, ramp: &Ramp, (left, top): (f64, f64), right: f64) -> Result<()> {
     canvas.text((MARGIN, top + 8.0), Anchor::Left, SECTION, &grid.heading)?;
     let first = top + 16.0 + ABOVE;
     for (at, row) in grid.rows.iter().enumerate() {
@@ -71,7 +73,7 @@ fn draw_grid(canvas: &Canvas<'_>, grid: &Grid<'_>, ramp: &Ramp, (left, top): (f6
         canvas.text((MARGIN, y + ROW / 2.0 + 8.0), Anchor::Left, TRAFFIC, &row.traffic)?;
     }
     let gaps = PANEL_GAP * (METRICS.len() - 1) as f64;
-    let panel = (WIDTH - left - MARGIN - gaps) / METRICS.len() as f64;
+    let panel = (right - left - gaps) / METRICS.len() as f64;
     let width = panel / grid.columns.len().max(1) as f64;
     for (panel_at, (metric, name)) in METRICS.into_iter().enumerate() {
         let from = left + panel_at as f64 * (panel + PANEL_GAP);

@@ -2,15 +2,16 @@
 
 use plotters::style::RGBColor;
 
+use super::Figure;
 use super::axis::{Tick, linear_ticks, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, GREEN, INK, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, Panel, TICK, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{DAGGER, PlottedRun, by_experiment, counted, grouped};
-use crate::Result;
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::recovery::{RecoveryRow, RecoveryTime, Rule};
+use crate::{Error, OptionName, Result};
 
 /// Shares above this one are drawn at it: what is caught up at once would make everything else flat.
 const SHARE_MAX: f64 = 2.0;
@@ -24,23 +25,33 @@ const X_TITLE: &str = "time since the fault ended (s)";
 /// A run with the curve around the fault's end, and its recovery by kind of operation.
 pub(crate) type RecoveredRun = PlottedRun<(Vec<CurveRow>, Vec<RecoveryRow>)>;
 
-/// Draws the runs as SVG with a panel for each label; all panels have the same scales. `subject` says which runs these
-/// are.
-pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Result<String> {
+/// Draws the runs as SVG with a panel for each label; all panels have the same scales.
+pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
     let recoveries: Vec<RunRecovery<'_>> = runs.iter().filter_map(RunRecovery::new).collect();
     let groups = by_experiment(runs);
     let words: Vec<String> = recoveries.iter().map(RunRecovery::described).collect();
     let description = format!("Throughput around the end of the fault for {subject}. {}", words.join(" "));
     let held = format!("recovered (≥ {} % of normal for {} s)", rule.share_percent, rule.hold_s);
     let has_recovered = recoveries.iter().any(|run| run.dipped() && run.recovery_s().is_some());
-    let heading = Heading::from_runs("Recovery", runs, description)
+    let heading = Heading::from_runs("Recovery", runs, description, figure)
         .key(Swatch::Line((BLUE, Stroke::Solid), 1.3), "throughput (1 = before the fault)")
         .key(Swatch::Area(VERMILLION, 0.22), "lost throughput")
         .key_if(has_recovered, Swatch::Line((GREEN, Stroke::Solid), 2.2), &held)
         .key(Swatch::FAULT, "fault")
         .key_if(runs.iter().any(PlottedRun::has_changes), Swatch::Symbol(DAGGER, INK), "leader changed");
 
-    let x = visible_range(&recoveries);
+    let mut x = visible_range(&recoveries);
+    if figure.range.is_zoomed() {
+        let (from_s, to_s) = figure.time_axis(recoveries.iter().map(RunRecovery::observed_s).fold(1e-3, f64::max))?;
+        let first_s = recoveries.iter().flat_map(|run| run.points).map(|point| point.since_s).fold(0.0, f64::min);
+        if to_s <= first_s {
+            return Err(Error::usage(
+                OptionName::To + " is before the run\nhint: this plot's time counts from the fault's end",
+            ));
+        }
+        x = (if figure.range.from_ns.is_some() { from_s.max(first_s) } else { first_s }, to_s);
+    }
     let is_visible = |at: &&CurveRow| at.until_s > x.0 && at.since_s < x.1;
     let points = || recoveries.iter().flat_map(|run| run.points.iter()).filter(is_visible);
     let share = points().map(|at| at.share).fold(1.1, f64::max).min(SHARE_MAX);
@@ -51,7 +62,7 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Res
     // The lower part is too flat for labels between powers of ten.
     lower_ticks.retain(Tick::is_decade);
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
-    let layout = Sections::new(&titles, (left, heading.bottom()), Shape::Square, (x, upper_y));
+    let layout = Sections::new(&titles, &heading, left, Shape::Stacked(190.0), (x, upper_y));
     layout.draw(&heading, (X_TITLE, None), &caption(runs, share >= SHARE_MAX), |canvas, at, whole, labelled| {
         let own: Vec<&RunRecovery<'_>> = recoveries.iter().filter(|run| run.run.experiment == *groups[at].0).collect();
         let (upper, lower) = split_panel(whole, upper_y, lower_y);
@@ -67,7 +78,7 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Res
         }
         own.iter().try_for_each(|run| run.draw_lost(canvas, &upper))?;
         upper.axes(canvas, &[], &upper_ticks, Labelled { x: false, ..labelled })?;
-        let x_ticks = linear_ticks(x, (((lower.right() - lower.left()) / 50.0) as usize).max(5));
+        let x_ticks = lower.time_ticks((((lower.right() - lower.left()) / 50.0) as usize).max(5));
         lower.axes(canvas, &x_ticks.into_iter().map(signed).collect::<Vec<_>>(), &lower_ticks, labelled)?;
         canvas.line(&[upper.at((x.0, 1.0)), upper.at((x.1, 1.0))], FAULT_EDGE, 1.0, 0.9)?;
         for run in &own {
@@ -164,7 +175,9 @@ impl<'a> RunRecovery<'a> {
 
     /// The recovery, and the time for which the level was held.
     fn draw_hold(&self, canvas: &Canvas<'_>, panel: &Panel, rule: &Rule, place: usize) -> Result<()> {
-        let Some(at_s) = self.recovery_s().filter(|_| self.dipped()) else { return Ok(()) };
+        let Some(at_s) = self.recovery_s().filter(|&at_s| self.dipped() && panel.x.contains(at_s)) else {
+            return Ok(());
+        };
         let y = panel.bottom() - 6.0 - 5.0 * place as f64;
         let (from, to) = (panel.x.at(at_s), panel.x.at(at_s + rule.hold_s));
         canvas.line(&[(from, y), (to, y)], GREEN, 1.0, 2.2)?;

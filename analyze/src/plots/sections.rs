@@ -3,7 +3,7 @@
 use super::axis::Tick;
 use super::canvas::{Anchor, Canvas, Font, INK, elided, text_width, wrapped};
 use super::heading::Heading;
-use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, NOTE_LINE, Panel, TICK, WIDTH, height_with};
+use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, NOTE_LINE, Panel, TICK, height_with};
 use super::{PlottedRun, distinct, group_by_key, shared};
 use crate::Result;
 use crate::load::Factors;
@@ -12,6 +12,7 @@ const COLUMN_GAP: f64 = 24.0;
 const ROW_GAP: f64 = 16.0;
 /// Room below a panel for the labels of its x axis.
 const X_LABELS: f64 = 24.0;
+const HEIGHT_MIN: f64 = 110.0;
 const TITLE_LINES_MAX: usize = 3;
 /// Least room for the counts next to a label.
 const COUNTS_WIDTH: f64 = 100.0;
@@ -23,6 +24,8 @@ pub(super) enum Shape {
     Flat,
     /// For two axes that weigh the same.
     Square,
+    /// Square, but at least this high, for a panel that is divided into rows.
+    Stacked(f64),
 }
 
 /// The name of a panel.
@@ -78,6 +81,7 @@ pub(super) struct Sections {
     /// The ranges that every panel shows.
     ranges: ((f64, f64), (f64, f64)),
     title_font: Font,
+    is_narrow: bool,
     /// Height of the line for counts, if they do not fit next to the labels.
     counts_height: f64,
 }
@@ -86,7 +90,8 @@ impl Sections {
     /// Places a panel for each title.
     pub(super) fn new(
         titles: &[PanelTitle<'_>],
-        (left, top): (f64, f64),
+        heading: &Heading,
+        left: f64,
         shape: Shape,
         ranges: ((f64, f64), (f64, f64)),
     ) -> Self {
@@ -96,17 +101,32 @@ impl Sections {
             5 | 6 | 9 => 3,
             _ => 4,
         };
-        let width = (WIDTH - left - MARGIN - COLUMN_GAP * (columns - 1) as f64) / columns as f64;
+        let room = heading.width - left - MARGIN + COLUMN_GAP;
+        // With many panels, small ones are better than a picture that is higher than a page.
+        let width_min = if titles.len() > 3 { 100.0 } else { 160.0 };
+        let columns = columns.min((room / (width_min + COLUMN_GAP)) as usize).clamp(1, heading.figure.columns_max);
+        let width = room / columns as f64 - COLUMN_GAP;
+        let is_narrow = heading.figure.is_narrow();
+        let square = (width * if is_narrow { 0.65 } else { 0.95 }).clamp(HEIGHT_MIN, 300.0);
         let height = match shape {
-            Shape::Flat => (width * 0.6).min(190.0),
-            Shape::Square => (width * 0.95).min(300.0),
+            Shape::Flat => (width * 0.6).clamp(HEIGHT_MIN, 190.0),
+            Shape::Square => square,
+            Shape::Stacked(height) => square.max(height),
         };
-        let title_font = Font::new(if columns < 4 { 12.0 } else { 11.0 }, INK).bold();
+        let title_font = Font::new(if columns < 4 && !is_narrow { 12.0 } else { 11.0 }, INK).bold();
         let is_crowded =
             titles.iter().any(|title| title.details.is_some() || text_width(&title.label, NOTE) + COUNTS_WIDTH > width);
         let counts_height = if is_crowded { NOTE_LINE } else { 0.0 };
-        let mut layout =
-            Self { cells: Vec::new(), left, bottom: top, size: (width, height), ranges, title_font, counts_height };
+        let mut layout = Self {
+            cells: Vec::new(),
+            left,
+            bottom: heading.bottom(),
+            size: (width, height),
+            ranges,
+            title_font,
+            is_narrow,
+            counts_height,
+        };
         for row in panel_order(titles).chunks(columns) {
             layout.add_row(row, titles);
         }
@@ -129,6 +149,10 @@ impl Sections {
         self.bottom = top + self.size.1 + X_LABELS;
     }
 
+    pub(super) fn panel_size(&self) -> (f64, f64) {
+        self.size
+    }
+
     /// Titles may reach into the gap between columns.
     fn title_width(&self) -> f64 {
         self.size.0 + COLUMN_GAP / 2.0
@@ -136,7 +160,7 @@ impl Sections {
 
     fn wrap_fault(&self, fault: &str) -> Vec<String> {
         let mut lines = wrapped(fault, self.title_font, self.title_width());
-        if lines.len() > TITLE_LINES_MAX {
+        if lines.len() > TITLE_LINES_MAX && !self.is_narrow {
             let rest = lines.split_off(TITLE_LINES_MAX - 1).join(" ");
             lines.push(elided(&rest, self.title_font, self.title_width()));
         }
@@ -172,7 +196,7 @@ impl Sections {
                     cell.panel.y_title(canvas, y_title)?;
                 }
             }
-            let middle = f64::midpoint(self.left, self.cells.last().map_or(WIDTH, |cell| cell.panel.right()));
+            let middle = f64::midpoint(self.left, self.cells.last().map_or(heading.width, |cell| cell.panel.right()));
             canvas.text((middle, self.bottom + 12.0), Anchor::Middle, AXIS_TITLE, x_title)
         })
     }

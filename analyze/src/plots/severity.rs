@@ -5,6 +5,7 @@
 mod curves;
 mod panel;
 
+use super::Figure;
 use super::axis::ratio_range;
 use super::canvas::{BLUE, GREY, INK, Stroke};
 use super::heading::{Heading, Swatch};
@@ -36,18 +37,18 @@ pub fn draw_svg(
     severity: &[SeverityRow],
     crossings: &[CrossingRow],
     runs: &[DeltaRow],
-    subject: &str,
+    figure: &Figure,
 ) -> Result<String> {
+    let subject = &figure.subject;
     let panels = panels(severity, crossings, runs);
     let curves = || panels.iter().flat_map(|panel| &panel.curves);
     let metrics = distinct(panels.iter().map(|panel| panel.of.metric));
     let kinds = distinct(panels.iter().map(|panel| panel.of.fault_kind));
-    let columns = metrics.len().max(1) as f64;
-    let pitch = (WIDTH - 2.0 * MARGIN) / columns;
+    let columns = metrics.len().clamp(1, figure.columns_max);
     let words: Vec<String> = curves().map(Line::described).collect();
     let description = format!("Ratios by fault severity for {subject}. {}", words.join(" "));
     let title = "Performance by fault severity";
-    let mut heading = Heading::new(title, description, WIDTH);
+    let mut heading = Heading::for_figure(title, description, WIDTH, figure);
     for (symbol, colour, label) in distinct(curves().map(|curve| (curve.symbol(), curve.colour, curve.label()))) {
         heading = heading.key(Swatch::Symbol(symbol, colour), &label);
     }
@@ -78,11 +79,13 @@ pub fn draw_svg(
         26.0 + PLOT_HEIGHT + 46.0 + strips as f64 * STRIP + 34.0
     };
     let top = heading.bottom() + 14.0;
-    heading.draw(top + kinds.iter().map(row_height).sum::<f64>() + 8.0, CAPTION, |canvas| {
+    let pitch = heading.room() / columns as f64;
+    let rows_per_kind = metrics.len().div_ceil(columns) as f64;
+    heading.draw(top + rows_per_kind * kinds.iter().map(row_height).sum::<f64>() + 8.0, CAPTION, |canvas| {
         let mut y = top;
-        for kind in &kinds {
+        for (kind, metrics) in kinds.iter().flat_map(|kind| metrics.chunks(columns).map(move |row| (kind, row))) {
             for panel in panels.iter().filter(|panel| panel.of.fault_kind == *kind) {
-                let at = metrics.iter().position(|metric| *metric == panel.of.metric).unwrap_or(0);
+                let Some(at) = metrics.iter().position(|metric| *metric == panel.of.metric) else { continue };
                 let left_top = (MARGIN + at as f64 * pitch, y);
                 panel.draw(canvas, left_top, pitch - Y_LABELS - NAMES, range(&panels, panel.of.metric))?;
             }

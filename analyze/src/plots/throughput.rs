@@ -5,10 +5,11 @@ mod by_label;
 use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 
+use super::Figure;
 use super::axis::{Tick, linear_ticks, spread};
 use super::canvas::{Anchor, Canvas, FAINT, Font, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, text_width};
 use super::heading::{Heading, Swatch};
-use super::panels::{Labelled, MARGIN, NOTE, Panel, WIDTH, common_window, join_notes};
+use super::panels::{Labelled, MARGIN, NOTE, Panel, common_window, join_notes};
 use super::sections::{PanelTitle, left_of};
 use super::{
     DAGGER, Group, MANY_REPEATS, PlottedRun, by_experiment, compact_count, counted, grouped, is_pooled, shared,
@@ -35,26 +36,28 @@ const X_TITLE: &str = "time (s)";
 
 type Run = PlottedRun<Vec<ThroughputRow>>;
 
-/// Draws operations as SVG, counted by run. `subject` says which runs these are.
+/// Draws operations as SVG, counted by run.
 ///
 /// Repeats of a label share its colour. With more labels than there are colours, or with many repeats of several
 /// labels, each label gets a panel of its own, by families and with the baselines in grey. Of many repeats the middle
 /// one of each second is a line, `across` (for each label, see [`super::combine_repeats`]), in the band between the least and
 /// the most. A last second that the workload did not fill is not drawn: it would look like a drop.
-pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], subject: &str) -> Result<String> {
+pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
     let lines: Vec<Line> = runs.iter().map(Line::new).collect();
-    let across: Vec<Repeated> = across.iter().map(|rows| Repeated::new(rows)).collect();
+    let bin_s = runs.iter().flat_map(|run| &run.table).map(|row| row.length_s).fold(0.0, f64::max);
+    let across: Vec<Repeated> = across.iter().map(|rows| Repeated::new(rows, bin_s)).collect();
     let labels = by_experiment(runs);
     let words: Vec<String> = runs.iter().map(PlottedRun::described).collect();
     let description = format!("Acknowledged operations per second for {subject}. {}", words.join(" "));
-    let heading = Heading::from_runs("Throughput", runs, description);
+    let heading = Heading::from_runs("Throughput", runs, description, figure);
     let most = labels.iter().map(|(_, group)| group.len()).max().unwrap_or(0);
     let is_one = labels.len() == 1 || labels.len() <= SERIES.len() && most < MANY_REPEATS;
     let names_fit = runs.iter().all(|run| {
         text_width(&run.planned_fault, FAULT_NAME).max(text_width(&run.experiment.to_string(), COUNT))
             <= CAPTION_WIDTH_MAX
     });
-    let picture = if is_one && names_fit { one_panel } else { by_label::draw_svg };
+    let picture = if is_one && names_fit && !figure.is_narrow() { one_panel } else { by_label::draw_svg };
     picture(runs, &lines, &across, heading)
 }
 
@@ -62,26 +65,25 @@ pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], subject: &str) 
 /// begin before the fault does.
 struct Line {
     points: Vec<(f64, f64)>,
-    /// Seconds, and the share of what ended in them that was not acknowledged, where some was not.
-    not_ok: Vec<(f64, f64)>,
+    /// The bins in which some of the operations that ended were not acknowledged.
+    not_ok: Vec<ThroughputRow>,
     end_s: f64,
 }
 
 impl Line {
     fn new(run: &Run) -> Self {
-        let whole = run.table.iter().filter(|row| row.length_s >= 1.0);
-        let not_ok = |row: &ThroughputRow| Some((row.second as f64, row.not_ok_share.filter(|&share| share > 0.0)?));
+        let whole = run.table.iter().filter(|row| row.is_whole);
         Self {
-            points: whole.flat_map(|row| step(row.second as f64, row.ops_per_s)).collect(),
-            not_ok: run.table.iter().filter_map(not_ok).collect(),
+            points: whole.flat_map(|row| step(row.span_s(), row.ops_per_s)).collect(),
+            not_ok: run.table.iter().filter(|row| row.not_ok_share > Some(0.0)).cloned().collect(),
             end_s: run.end_s,
         }
     }
 }
 
-/// The start and the end of a second, at its rate.
-fn step(second: f64, rate: f64) -> [(f64, f64); 2] {
-    [(second, rate), (second + 1.0, rate)]
+/// The start and the end of a bin, at its rate.
+pub(super) fn step((from_s, to_s): (f64, f64), rate: f64) -> [(f64, f64); 2] {
+    [(from_s, rate), (to_s, rate)]
 }
 
 /// The rates of steps, to show them under the pointer.
@@ -98,9 +100,10 @@ struct Repeated {
 }
 
 impl Repeated {
-    fn new(rows: &[RepeatsRow]) -> Self {
+    fn new(rows: &[RepeatsRow], bin_s: f64) -> Self {
         let steps = |rate: fn(&Repeats) -> Option<f64>| {
-            let points = rows.iter().filter_map(|row| Some(step(row.second, rate(&row.columns[0])?)));
+            let points =
+                rows.iter().filter_map(|row| Some(step((row.second, row.second + bin_s), rate(&row.columns[0])?)));
             points.flatten().collect()
         };
         Self { middle: steps(|rates| rates.median), least: steps(|rates| rates.min), most: steps(|rates| rates.max) }
@@ -115,10 +118,10 @@ impl Repeated {
     }
 }
 
-fn ranges(lines: &[Line]) -> ((f64, f64), (f64, f64)) {
+fn ranges(lines: &[Line], figure: &Figure) -> Result<((f64, f64), (f64, f64))> {
     let end_s = lines.iter().map(|line| line.end_s).fold(1.0, f64::max);
     let highest = lines.iter().flat_map(|line| &line.points).map(|point| point.1).fold(1.0, f64::max);
-    ((0.0, end_s), (0.0, highest * 1.06))
+    Ok((figure.time_axis(end_s)?, (0.0, highest * 1.06)))
 }
 
 /// Returns the style of each label for lines that share a panel: colours are ordered by value if all faults are of one
@@ -188,19 +191,20 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading
     }
     let has_changes = runs.iter().any(PlottedRun::has_changes);
 
-    let (x, y) = ranges(lines);
+    let (x, y) = ranges(lines, &heading.figure)?;
     let y_ticks = linear_ticks(y, 6);
     let left = left_of(&y_ticks);
     let strips_top = heading.bottom() + 16.0;
     let strips_height = strips.len() as f64 * STRIP_HEIGHT;
     let top = strips_top + strips_height + if has_changes { 16.0 } else { 0.0 };
-    let width = WIDTH - left - widths.fold(60.0, f64::max) - NAME_GAP - MARGIN;
+    let width = heading.width - left - widths.fold(60.0, f64::max) - NAME_GAP - MARGIN;
     let panel = Panel::new((left, top), (width, PLOT_HEIGHT), x, y);
     let has_not_ok = lines.iter().any(|line| !line.not_ok.is_empty());
     let shares = Panel::new((left, panel.bottom() + 28.0), (width, SHARES_HEIGHT), x, (0.0, 1.0));
     let lowest = if has_not_ok { shares } else { panel };
     let note = join_notes([
-        Some("n: acknowledged operations. An incomplete last second is omitted."),
+        Some("n: acknowledged operations. Operations count when they end. An incomplete last bin is omitted."),
+        heading.figure.zoom_note(),
         (banded.is_some() && has_changes).then_some("Median and range exclude runs with a leader change."),
     ]);
 
@@ -218,7 +222,7 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading
             let middle = strips_top + strips_height / 2.0 - 1.5;
             canvas.text((panel.right() + NAME_GAP, middle), Anchor::Left, NOTE, "fault periods")?;
         }
-        panel.axes(canvas, &linear_ticks(x, 10), &y_ticks, Labelled { x: !has_not_ok, y: true })?;
+        panel.axes(canvas, &panel.time_ticks(10), &y_ticks, Labelled { x: !has_not_ok, y: true })?;
         let (alpha, width) = match runs.len() {
             _ if banded.is_some() => (0.35, 0.6),
             MANY_RUNS.. => (0.55, 0.9),
@@ -269,17 +273,18 @@ fn draw_shares(
     canvas: &Canvas<'_>,
     panel: &Panel,
     window: Option<(f64, f64)>,
-    runs: &[(RGBColor, &Vec<(f64, f64)>)],
+    runs: &[(RGBColor, &Vec<ThroughputRow>)],
 ) -> Result<()> {
     panel.y_title(canvas, "failed (%)")?;
     if let Some(window) = window {
         panel.shade(canvas, window, 1.0)?;
     }
     let ticks = [Tick::new(0.0, "0"), Tick::new(1.0, "100")];
-    panel.axes(canvas, &linear_ticks(panel.x.values, 10), &ticks, Labelled { x: true, y: true })?;
+    panel.axes(canvas, &panel.time_ticks(10), &ticks, Labelled { x: true, y: true })?;
     for (colour, shares) in runs {
-        for &(second, share) in *shares {
-            let (from, to) = (panel.at((second, share)), panel.at((second + 1.0, 0.0)));
+        for row in *shares {
+            let from = panel.at((row.from_s, row.not_ok_share.unwrap_or_default()));
+            let to = panel.at((row.span_s().1, 0.0));
             canvas.rectangle(from, to, *colour, if runs.len() == 1 { 0.8 } else { 0.35 })?;
             canvas.line(&[from, (to.0, from.1)], *colour, 1.0, 1.4)?;
         }

@@ -2,6 +2,7 @@
 
 use plotters::style::RGBColor;
 
+use super::Figure;
 use super::axis::{extent, linear_ticks};
 use super::canvas::{Anchor, Canvas, Font, INK, SERIES, text_width};
 use super::heading::Heading;
@@ -29,18 +30,19 @@ struct Line<'a> {
     rows: Vec<&'a TimeoutsRow>,
 }
 
-/// Draws the rows as SVG, with a line for each heartbeat interval, fault and sweep. `subject` says which runs these are.
-pub(crate) fn draw_svg(rows: &[TimeoutsRow], subject: &str) -> Result<String> {
+/// Draws the rows as SVG, with a line for each heartbeat interval, fault and sweep.
+pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
     let lines = lines(rows);
     let words: Vec<String> = rows.iter().map(described).collect();
     let description = format!("Needless elections and failover by election timeout for {subject}. {}", words.join(" "));
-    let heading = Heading::new("Elections and failover time by election timeout", description, WIDTH);
+    let heading = Heading::for_figure("Elections and failover time by election timeout", description, WIDTH, figure);
     let runs = rows.iter().map(|row| row.runs as usize).sum();
     let fault =
         shared(rows.iter().map(|row| row.fault.as_str())).map_or(String::new(), |fault| format!("; faults: {fault}"));
     let heading = heading.context(&format!("{}{fault}", counted(runs, "run")));
     let names = lines.iter().map(|line| text_width(&line.name, NAME)).fold(0.0, f64::max) + 26.0;
-    let width = WIDTH - LEFT - MARGIN - names;
+    let width = heading.width - LEFT - MARGIN - names;
     let top = heading.bottom() + 30.0;
     let most_ms = rows.iter().map(|row| row.election_timeout_ms as f64).fold(0.0, f64::max);
     let x = (0.0, 1.05 * most_ms);
@@ -57,7 +59,7 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], subject: &str) -> Result<String> {
             panel.y_title(canvas, y_title)?;
             panel.axes(
                 canvas,
-                &linear_ticks(x, 8),
+                &panel.time_ticks(8),
                 &linear_ticks(panel.y.values, 5),
                 Labelled { x: is_last, y: true },
             )?;

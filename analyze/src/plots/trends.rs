@@ -4,6 +4,7 @@ use findings::text::numbers;
 use findings::{Level, Quantity, Unit};
 use run_folder::phases::Phase;
 
+use super::Figure;
 use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks};
 use super::canvas::{self, Anchor, Canvas, Font, GREY, INK, LineStyle, SERIES, Stroke, elided, text_width};
 use super::distinct;
@@ -38,9 +39,16 @@ pub(crate) fn curves(trends: &[Trend]) -> Vec<&str> {
 }
 
 /// Draws the plot of `--kind settings`.
-pub(crate) fn draw_svg(trend: &Trend, subject: &str) -> Result<String> {
-    let grid = Grid::new(std::slice::from_ref(trend), &BY_SETTING, 190.0, WIDTH - 2.0 * MARGIN);
-    let heading = Heading::new(&format!("Performance by {}", trend.varied), grid.describe(), WIDTH);
+pub(crate) fn draw_svg(trend: &Trend, figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
+    let grid = Grid::new(
+        std::slice::from_ref(trend),
+        &BY_SETTING,
+        190.0,
+        figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN,
+        figure.columns_max,
+    );
+    let heading = Heading::for_figure(&format!("Performance by {}", trend.varied), grid.describe(), WIDTH, figure);
     let heading = grid.add_keys(heading.context(&format!("runs without a fault; {subject}")));
     let top = heading.bottom() + 8.0;
     heading.draw(top + grid.height() + 34.0, CAPTION, |canvas| grid.draw(canvas, (MARGIN, top)))
@@ -48,7 +56,13 @@ pub(crate) fn draw_svg(trend: &Trend, subject: &str) -> Result<String> {
 
 /// Draws the plot that opens a report: a panel for each trend and quantity.
 pub(crate) fn draw_overview(trends: &[Trend], quantities: &[Quantity], width: f64) -> Result<String> {
-    let grid = Grid::new(trends, quantities, if trends.len() * quantities.len() > 3 { 88.0 } else { 180.0 }, width);
+    let grid = Grid::new(
+        trends,
+        quantities,
+        if trends.len() * quantities.len() > 3 { 88.0 } else { 180.0 },
+        width,
+        usize::MAX,
+    );
     let legend = grid.add_keys(Heading::legend_only(width));
     canvas::draw((width, legend.bottom() + grid.height()), "Results by what was varied", &grid.describe(), |canvas| {
         legend.draw_legend(canvas)?;
@@ -92,7 +106,7 @@ struct Grid<'a> {
 }
 
 impl<'a> Grid<'a> {
-    fn new(trends: &'a [Trend], quantities: &'a [Quantity], area_height: f64, width: f64) -> Self {
+    fn new(trends: &'a [Trend], quantities: &'a [Quantity], area_height: f64, width: f64, columns_max: usize) -> Self {
         let columns = if width < 500.0 {
             2
         } else if quantities.len() == 4 {
@@ -100,6 +114,7 @@ impl<'a> Grid<'a> {
         } else {
             3
         };
+        let columns = columns_max.min(columns);
         Self {
             trends,
             quantities,

@@ -44,6 +44,7 @@ const SECTIONS: &[(&str, &str, &[Topic])] = &[
         &[
             Topic::Open("effects", "Relative change", results::effects),
             Topic::Open("severity", "Effect by fault strength", results::severity),
+            Topic::Open("requests", "Every request", results::requests),
             Topic::Open("latency", "Latency over time", results::latency),
             Topic::Folded("throughput", "Throughput over time", results::throughput),
             Topic::Folded("levels", "Response time before, during and after the fault", results::levels),

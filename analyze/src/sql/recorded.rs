@@ -286,10 +286,13 @@ impl Deriver<'_> {
         let harmful = faults.filter(|fault| fault.applied_ns.is_some() && !harmless.contains(&fault.kind.as_str()));
         let slow_members: Vec<usize> = harmful.filter_map(|fault| fault.target.try_into().ok()).collect();
         let (first_ns, last_ns) = self.leadership.known_ns().unwrap_or_default();
+        // If an import does not say whom its fault hit, no member is known to be healthy.
+        let is_known =
+            self.run.listed.manifest.imported.is_none() || self.run.factors.fault.is_none() || !slow_members.is_empty();
         let members = self.members(rows)?;
         let operations = members.iter().zip(integers(rows, "intended_ns")?.into_no_null_iter());
         let indices = operations.map(|(member, due_ns)| {
-            let member = member? as usize;
+            let member = member.filter(|_| is_known)? as usize;
             let sampled_ns =
                 Some(due_ns.clamp(first_ns, last_ns)).filter(|time_ns| time_ns.abs_diff(due_ns) <= SAMPLE_REACH_NS);
             let position = match sampled_ns.and_then(|time_ns| self.leadership.leader_at(time_ns)) {

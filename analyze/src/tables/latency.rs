@@ -9,6 +9,7 @@ use stats::sorted::{Sorted, Values};
 use super::factors::ExperimentColumns;
 use super::repeats::{self, Repeats};
 use super::table_row::table_row;
+use super::time_bins::Bins;
 use super::{Counts, Operation, seconds};
 use crate::load::RunInfo;
 
@@ -75,10 +76,10 @@ struct Bin {
     service_ns: Values,
 }
 
-/// Returns quantiles of latency in bins of `bin_ns` nanoseconds, from time 0 to the end of the workload. An operation
+/// Returns quantiles of latency in each bin. An operation
 /// belongs to the bin of its intended start. `operations` has the columns [`COLUMNS_NEEDED`].
-pub fn rows(operations: &DataFrame, info: &RunInfo, bin_ns: i64) -> PolarsResult<Vec<LatencyRow>> {
-    rows_where(operations, info, bin_ns, |_| true)
+pub fn rows(operations: &DataFrame, info: &RunInfo, bins: Bins) -> PolarsResult<Vec<LatencyRow>> {
+    rows_where(operations, info, bins, |_| true)
 }
 
 /// Latency over time of the requests that were hurt, and of the others.
@@ -95,15 +96,9 @@ impl SplitLatency {
     pub const COLUMNS_NEEDED: [&str; 6] = ["kind", "endpoint", "intended_ns", "start_ns", "end_ns", "outcome"];
 
     /// Bins the operations of the split's repeat with the index `repeat`.
-    pub fn new(
-        operations: &DataFrame,
-        info: &RunInfo,
-        bin_ns: i64,
-        split: &Split,
-        repeat: usize,
-    ) -> PolarsResult<Self> {
+    pub fn new(operations: &DataFrame, info: &RunInfo, bins: Bins, split: &Split, repeat: usize) -> PolarsResult<Self> {
         let [hurt, others] = [true, false].map(|is_hurt| {
-            rows_where(operations, info, bin_ns, |operation| {
+            rows_where(operations, info, bins, |operation| {
                 let member = operation.asked(info.members.len()).unwrap_or(usize::MAX);
                 Kind::named(operation.kind).is_some_and(|kind| split.is_hurt(repeat, member, kind)) == is_hurt
             })
@@ -115,17 +110,18 @@ impl SplitLatency {
 fn rows_where(
     operations: &DataFrame,
     facts: &RunInfo,
-    bin_ns: i64,
+    bins: Bins,
     is_wanted: impl Fn(&Operation<'_>) -> bool,
 ) -> PolarsResult<Vec<LatencyRow>> {
     let end_ns = facts.phases.end_ns();
-    let bins = usize::try_from((end_ns + bin_ns - 1) / bin_ns).unwrap_or(0);
-    let mut bins = vec![Bin::default(); bins];
+    let bin_ns = bins.length_ns;
+    let span_ns = bins.span_ns(end_ns);
+    let mut bins = vec![Bin::default(); bins.starts_ns(end_ns).count()];
     for operation in super::operations(operations)? {
-        if !(0..end_ns).contains(&operation.intended_ns) || !is_wanted(&operation) {
+        if !span_ns.contains(&operation.intended_ns) || !is_wanted(&operation) {
             continue;
         }
-        let bin = &mut bins[(operation.intended_ns / bin_ns) as usize];
+        let bin = &mut bins[((operation.intended_ns - span_ns.start) / bin_ns) as usize];
         bin.counts.add(operation.outcome);
         if operation.is_ok() {
             bin.response_ns.push(operation.response_ns());
@@ -135,7 +131,7 @@ fn rows_where(
         }
     }
     let row = |(at, Bin { counts, response_ns, service_ns }): (usize, Bin)| {
-        let from_ns = at as i64 * bin_ns;
+        let from_ns = span_ns.start + at as i64 * bin_ns;
         let [response_ns, service_ns] = [response_ns, service_ns].map(Sorted::new);
         let times =
             [(&response_ns, response_ns.len()), (&service_ns, service_ns.len()), (&response_ns, counts.due() as usize)];

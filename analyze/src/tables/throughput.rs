@@ -7,7 +7,8 @@ use polars::prelude::*;
 use super::factors::ExperimentColumns;
 use super::groups::measured_parts;
 use super::repeats::{self, Repeats};
-use super::table_row::table_row;
+use super::table_row::{TableRow, table_row};
+use super::time_bins::{Bins, TimeRange};
 use super::{Counts, NS_PER_S, integers, outcomes, seconds};
 use crate::load::RunInfo;
 use run_folder::phases::Phase;
@@ -31,11 +32,29 @@ table_row! {
         not_ok_share: Option<f64>, "share",
             "share of the operations finishing in this second that were not acknowledged; null if none finished";
     }
+    unprinted {
+        /// Differs from `second` in the shorter bins of a zoomed plot.
+        from_s: f64,
+        /// False for a last bin that the workload did not fill, which would look like a drop in a plot.
+        is_whole: bool,
+    }
 }
 
-/// Counts the operations of one run, with the columns [`COLUMNS_NEEDED`], in each second of the workload.
-pub fn rows(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<ThroughputRow>> {
-    let mut parts = Parts::new(facts);
+impl ThroughputRow {
+    pub(crate) fn span_s(&self) -> (f64, f64) {
+        (self.from_s, self.from_s + self.length_s)
+    }
+}
+
+/// Returns plotted rows, with the column `from_s` if the plot is zoomed.
+pub(crate) fn plotted_frame(rows: &[ThroughputRow], range: TimeRange) -> PolarsResult<DataFrame> {
+    let from_s = Column::new("from_s".into(), Vec::from_iter(rows.iter().map(|row| row.from_s)));
+    ThroughputRow::frame(rows)?.hstack(range.is_zoomed().then_some(from_s).as_slice())
+}
+
+/// Counts the operations of one run, with the columns [`COLUMNS_NEEDED`], in each bin.
+pub fn rows(operations: &DataFrame, facts: &RunInfo, bins: Bins) -> PolarsResult<Vec<ThroughputRow>> {
+    let mut parts = Parts::new(facts, bins);
     parts.add(operations)?;
     Ok(parts.rows())
 }
@@ -43,25 +62,25 @@ pub fn rows(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<Through
 /// Counts a run whose operations are read in parts.
 pub struct Parts<'a> {
     facts: &'a RunInfo,
+    bins: Bins,
     counts: Vec<Counts>,
 }
 
 impl<'a> Parts<'a> {
     /// Starts without operations.
-    pub fn new(facts: &'a RunInfo) -> Self {
-        let seconds = usize::try_from((facts.phases.end_ns() + NS_PER_S - 1) / NS_PER_S).unwrap_or(0);
-        Self { facts, counts: vec![Counts::default(); seconds] }
+    pub fn new(facts: &'a RunInfo, bins: Bins) -> Self {
+        Self { facts, bins, counts: vec![Counts::default(); bins.starts_ns(facts.phases.end_ns()).count()] }
     }
 
     /// Counts the next part.
     pub fn add(&mut self, operations: &DataFrame) -> PolarsResult<()> {
-        let end_ns = self.facts.phases.end_ns();
+        let span_ns = self.bins.span_ns(self.facts.phases.end_ns());
         for rows in operations.clone().split_chunks() {
             let due_ns = integers(&rows, "intended_ns")?.cont_slice()?;
             let ended_ns = integers(&rows, "end_ns")?.cont_slice()?;
             for ((&due_ns, &ended_ns), outcome) in due_ns.iter().zip(ended_ns).zip(outcomes(&rows)?) {
-                if due_ns >= 0 && (0..end_ns).contains(&ended_ns) {
-                    self.counts[(ended_ns / NS_PER_S) as usize].add(outcome);
+                if due_ns >= 0 && span_ns.contains(&ended_ns) {
+                    self.counts[((ended_ns - span_ns.start) / self.bins.length_ns) as usize].add(outcome);
                 }
             }
         }
@@ -70,13 +89,16 @@ impl<'a> Parts<'a> {
 
     /// Returns the counts, as [`rows`] does.
     pub fn rows(self) -> Vec<ThroughputRow> {
-        let Self { facts, counts } = self;
-        let rows = (0..).zip(counts).map(|(second, counts)| {
-            let length_s = seconds((facts.phases.end_ns() - second * NS_PER_S).min(NS_PER_S));
+        let Self { facts, bins, counts } = self;
+        let end_ns = facts.phases.end_ns();
+        let rows = bins.starts_ns(end_ns).zip(counts).map(|(from_ns, counts)| {
+            let length_s = seconds((end_ns - from_ns).min(bins.length_ns));
             ThroughputRow {
                 run: facts.run.clone(),
                 label: facts.label.clone(),
-                second,
+                second: from_ns / NS_PER_S,
+                from_s: seconds(from_ns),
+                is_whole: from_ns + bins.length_ns <= end_ns,
                 length_s,
                 ok: counts.ok,
                 failed: counts.failed,
@@ -104,8 +126,8 @@ table_row! {
 
 /// Combines repeats second by second, without the last second where the workload did not fill it.
 pub fn across(name: &ExperimentName, leader_changed: bool, runs: &[&Vec<ThroughputRow>]) -> Vec<RepeatsRow> {
-    let whole = runs.iter().flat_map(|rows| rows.iter()).filter(|row| row.length_s >= 1.0);
-    let found = repeats::across(whole.map(|row| (row.second as f64, [Some(row.ops_per_s), row.not_ok_share])));
+    let whole = runs.iter().flat_map(|rows| rows.iter()).filter(|row| row.is_whole);
+    let found = repeats::across(whole.map(|row| (row.from_s, [Some(row.ops_per_s), row.not_ok_share])));
     let row = |(second, runs, columns)| RepeatsRow {
         label: name.label.clone(),
         experiment: name.into(),

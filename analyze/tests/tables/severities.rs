@@ -179,7 +179,8 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
         let text = text::severity::crossings(&found, false).expect("text").to_string();
         assert!(text.contains("> 20 ms") && text.contains("runs at 40 ms had no successful"), "{text}");
         let by_run = delta::by_run(&model(&runs));
-        let picture = plots::severity::draw_svg(&table, &found, &by_run, "made up").expect("a picture");
+        let picture =
+            plots::severity::draw_svg(&table, &found, &by_run, &plots::Figure::new("made up")).expect("a picture");
         assert!(picture.contains("40 ms (all requests failed in a run)"), "{picture}");
         assert!(picture.matches(">\n†\n<").count() > 1, "a mark in addition to the legend: {picture}");
     }

@@ -325,26 +325,45 @@ class Tables:
         a, b = (self._name(), self._selected()), (other._name(), other._selected())
         return computed_table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
 
-    def plot(self, kind: str | None = None, *, scale: str | None = None, by: _Keys = None, where: str | None = None) -> Plot:
+    def plot(
+        self,
+        kind: str | None = None,
+        *,
+        scale: str | None = None,
+        by: _Keys = None,
+        where: str | None = None,
+        app: bool = False,
+        from_s: float | None = None,
+        to_s: float | None = None,
+        title: str | None = None,
+        width: str | float | None = None,
+    ) -> Plot:
         """Draws a plot.
 
         Args:
-            kind: ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``, ``severity``, ``placement``,
-                ``timeouts``, ``app-severity``, ``settings``,
+            kind: ``requests``, ``histogram``, ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``,
+                ``severity``, ``placement``, ``timeouts``, ``app-severity``, ``settings``,
                 or ``members`` or ``app``, which need a single run.
                 The default plot shows throughput. For fixed-rate runs, it also shows median and p99 latency.
             scale: For a ``cdf``: ``"nines"`` (90 %, 99 % and 99.9 % evenly spaced) or ``"linear"``.
-            by, where: As in :meth:`summary`, with a line for each group; for ``throughput``, ``latency``, ``cdf`` and ``delta``.
+            by, where: As in :meth:`summary`, with a colour for each group; for the first six kinds.
+            app: For ``requests`` and ``histogram``: draws the application's requests, whose ``kind`` is their name.
+            from_s, to_s: The range of the time axis, in seconds.
+            title: Replaces the heading; ``""`` removes it.
+            width: Lays the plot out for a width, such as ``"85mm"``, ``"7in"`` or ``1200`` pixels.
 
         Raises:
-            ArgumentError: The kind is unknown or needs a single run, the grouping is invalid, or there are too many lines.
+            ArgumentError: The kind is unknown or needs a single run, an argument is invalid, or the plot does not fit.
             NoRunsError: No run has data for this plot.
         """
         if kind in ("members", "app") and isinstance(self, Sized) and len(self) != 1:
             raise ArgumentError(
                 f"plot({kind!r}) draws one run, but {len(self)} are selected\nhint: select one, as in runs[0].plot({kind!r})"
             )
-        pictures, notes, caveats = _core.draw(self._selected(), kind, scale, _keys(by), where)
+        args: dict[str, object] = {"app": app, "title": title}
+        for name, value in (("from_s", from_s), ("to_s", to_s), ("width", width)):
+            args[name] = None if value is None else str(value)
+        pictures, notes, caveats = _core.draw(self._selected(), kind, scale, _keys(by), where, args)
         for message in caveats:
             warnings.warn(message, LaggardWarning, stacklevel=2)
         return Plot(kind or "throughput", pictures[0], notes)

@@ -1,13 +1,14 @@
 //! The plots of applications, and the tables that they draw.
 
 use super::kinds::check_picture_count;
-use super::{Data, Drawn, PlotKind, subject};
+use super::{Data, Drawn, PlotKind};
 use crate::commands::app::select_with_app;
 use crate::effects::app;
 use crate::effects::app::severity::{self, AppSeverityRow};
 use crate::load::{Kinds, Selection};
 use crate::model::select::{all, map};
 use crate::model::{Analysis, Need, Needs};
+use crate::plots::Figure;
 use crate::plots::PlottedRun;
 use crate::sql::recorded::Recorded;
 use crate::tables::table_row::TableRow;
@@ -17,25 +18,29 @@ const ROW_COLUMNS: [&str; 11] =
     ["run", "kind", "name", "program", "copy", "intended_ns", "end_ns", "outcome", "detail", "phase", "response_ms"];
 
 /// Draws one picture for each run that has an application.
-pub(super) fn draw_runs(selection: &Selection, messages: &mut Messages) -> Result<Vec<Drawn>> {
+pub(super) fn draw_runs(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Vec<Drawn>> {
     let runs = select_with_app(selection, messages)?;
     check_picture_count(PlotKind::App, runs.len())?;
     let analysis = Analysis::from_runs(&runs, &Needs::new(&[Need::Rates, Need::App]), messages)?;
     let loaded = analysis.selected().filter_map(|analysed| {
         Some((runs.iter().find(|run| run.listed.run == analysed.name())?, analysed, analysed.results.app.as_ref()?))
     });
-    map(&loaded.collect::<Vec<_>>(), messages, |&(run, analysed, summary)| {
+    let pictures = map(&loaded.collect::<Vec<_>>(), messages, |&(run, analysed, summary)| {
         let info = analysed.info.clone();
-        let svg = plots::app::draw_svg(&PlottedRun::new(analysed, ()), summary, &run.app_rows()?, info.members.len())?;
+        let plotted = PlottedRun::new(analysed, ());
+        let rows = run.app_rows()?;
+        let svg = figure.fit(|figure| plots::app::draw_svg(&plotted, summary, &rows, info.members.len(), figure));
         let rows = all(Recorded::App.read(run, &info, Kinds::All, &ROW_COLUMNS)?.collect::<Result<_>>()?)?;
         let totals = app::rows(&[analysed], Some(&info.run));
         let totals = Data::with_text("phases", app::frame(&totals, true)?, text::app::table(&totals));
-        Drawn::for_run(&run.listed, svg, vec![Data::new("rows", rows), totals])
-    })
+        // An unreadable run is skipped, but a picture that cannot be drawn as requested ends the command.
+        Ok(svg.and_then(|svg| Drawn::for_run(&run.listed, svg, vec![Data::new("rows", rows), totals])))
+    })?;
+    pictures.into_iter().collect()
 }
 
 /// Draws the applications' outcomes over the values of faults.
-pub(super) fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+pub(super) fn draw_severity(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let runs = select_with_app(selection, messages)?;
     let analysis = Analysis::from_runs(&runs, &Needs::new(&[Need::References, Need::App]), messages)?;
     let rows = severity::rows(&analysis)?;
@@ -46,6 +51,6 @@ pub(super) fn draw_severity(selection: &Selection, messages: &mut Messages) -> R
                      hint: record a sweep with an application and several fault values",
         ));
     }
-    let svg = plots::app::severity::draw_svg(&rows, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::app::severity::draw_svg(&rows, figure))?;
     Ok(Drawn { svg, run: None, tables: vec![Data::new("points", AppSeverityRow::frame(&rows)?)] })
 }

@@ -3,14 +3,15 @@
 use findings::text::fault::describe_faults;
 use polars::prelude::*;
 
-use super::{Data, Drawn};
+use super::{Data, Drawn, PlotKind, PlotOptions};
 use crate::commands::grouped;
 use crate::grouped::{Grouping, cdf, latency, throughput};
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::numbers::counted;
 use crate::plots::grouped::{Chart, Layout, draw_svg};
-use crate::plots::shared;
-use crate::tables::{ALL_KINDS, latency::bin_ns, runs};
+use crate::plots::{Figure, shared};
+use crate::tables::time_bins::longest_ns;
+use crate::tables::{ALL_KINDS, latency::bin_ns, runs, seconds};
 use crate::{Error, Messages, Result};
 
 /// Fewer bins than for a whole run, since each group has only a share of the operations.
@@ -18,24 +19,34 @@ const BINS: usize = 60;
 
 pub(super) fn draw(
     selection: &Selection,
-    chart: Chart,
-    requested: &Grouping,
+    options: &PlotOptions,
+    figure: &Figure,
     messages: &mut Messages,
 ) -> Result<Drawn> {
+    let requested = &options.grouping;
     let (mut runs, grouping) = grouped::select_runs(selection, CapacityRuns::LeaveOut, requested, messages)?;
     runs.runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
     let grouping = &grouping.with_experiments_apart(&runs);
-    let (name, table) = match chart {
-        Chart::Latency => {
-            let longest_ns = runs.iter().map(|run| run.listed.manifest.clock.workload_end_ns).max().unwrap_or(0);
-            let bin_ns = bin_ns(longest_ns, BINS);
-            (
-                "bins",
-                grouped::table(&runs, grouping, messages, |runs, grouping| latency::table(runs, grouping, bin_ns))?,
-            )
+    let end_ns = longest_ns(runs.iter()).max(1);
+    let time_axis = figure.time_axis(seconds(end_ns))?;
+    let (chart, name, table) = match options.kind {
+        Some(PlotKind::Latency) => {
+            let bins = figure.range.latency_bins(bin_ns(end_ns, BINS), &runs);
+            let table =
+                grouped::table(&runs, grouping, messages, |runs, grouping| latency::table(runs, grouping, bins))?;
+            (Chart::Latency, "bins", table)
         }
-        Chart::Throughput => ("seconds", grouped::table(&runs, grouping, messages, throughput::table)?),
-        Chart::Cdf(_) => ("runs", grouped::table(&runs, grouping, messages, cdf::table)?),
+        Some(PlotKind::Cdf) => (
+            Chart::Cdf(options.scale.unwrap_or_default()),
+            "runs",
+            grouped::table(&runs, grouping, messages, cdf::table)?,
+        ),
+        _ => {
+            let bins = figure.range.throughput_bins(&runs);
+            let table =
+                grouped::table(&runs, grouping, messages, |runs, grouping| throughput::table(runs, grouping, bins))?;
+            (Chart::Throughput(bins.length_s()), "seconds", table)
+        }
     };
     let drawn = if let Chart::Cdf(_) = chart { drawn_distributions(&table, grouping)? } else { table.clone() };
     let explanations = grouped::notes(requested, &runs, drawn.height() == 0, grouping.pools_runs());
@@ -58,6 +69,7 @@ pub(super) fn draw(
     };
     let layout = Layout {
         row_keys: &row_keys,
+        time_axis,
         line_keys: &line_keys,
         window_s: &window_s,
         fault: &|rows: &DataFrame| {
@@ -70,7 +82,8 @@ pub(super) fn draw(
     let workload = shared(runs.iter().map(|run| runs::workload_in_words(&run.listed.manifest.spec.workload)));
     let context =
         format!("{count}; {}{}", condition_clause(requested), workload.as_deref().unwrap_or("workloads differ"));
-    let svg = draw_svg(&drawn, chart, &layout, &context)?;
+    let figure = Figure { filter: condition_clause(requested), ..figure.clone() };
+    let svg = figure.fit(|figure| draw_svg(&drawn, chart, &layout, &context, figure))?;
     messages.note_all(explanations);
     Ok(Drawn { svg, run: None, tables: vec![Data::new(name, table)] })
 }

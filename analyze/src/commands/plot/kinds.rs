@@ -5,7 +5,7 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::{Data, Drawn, app, groups, over_time, subject};
+use super::{Data, Drawn, PlotOptions, app, groups, over_time, requests};
 use crate::commands::placement::NOTHING as NO_PLACEMENT;
 use crate::commands::severity::NOTHING as NO_SEVERITY;
 use crate::commands::{grouped, load_ratios, metrics_of_data};
@@ -19,8 +19,8 @@ use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{all, map, select};
 use crate::model::{Analysis, Need, Needs};
 use crate::numbers::counted;
+use crate::plots::Figure;
 use crate::plots::cdf::Scale;
-use crate::plots::grouped::Chart;
 use crate::plots::{self, PlottedRun};
 use crate::tables::latency::{self, LatencyRow};
 use crate::tables::recovery::curve::CurveRow;
@@ -28,7 +28,8 @@ use crate::tables::recovery::{RecoveryRow, Rule};
 use crate::tables::samples::{self as members, MemberPhaseRow, RoleRow};
 use crate::tables::summary::SummaryRow;
 use crate::tables::table_row::TableRow;
-use crate::tables::throughput::ThroughputRow;
+use crate::tables::throughput;
+use crate::tables::time_bins::longest_ns;
 use crate::tables::timeouts::{self, TimeoutsOfRun, TimeoutsRow};
 use crate::{Error, Message, Messages, OptionName, Result, text};
 
@@ -40,6 +41,10 @@ pub enum PlotKind {
     Throughput,
     /// Response time percentiles over time
     Latency,
+    /// Every request, by due time and response time
+    Requests,
+    /// Share of requests by response time, in each phase
+    Histogram,
     /// Latency distribution before, during and after the fault
     Cdf,
     /// Effect of each fault, with confidence intervals
@@ -70,71 +75,52 @@ impl fmt::Display for PlotKind {
     }
 }
 
-/// Checks the options, and draws a kind of plot.
+/// Draws a kind of plot.
 pub(super) fn draw(
     selection: &Selection,
-    kind: Option<PlotKind>,
-    scale: Option<Scale>,
-    grouping: &Grouping,
+    options: &PlotOptions,
+    figure: &Figure,
     messages: &mut Messages,
 ) -> Result<Vec<Drawn>> {
-    let is_default = kind.is_none();
-    let kind = kind.unwrap_or_default();
-    if scale.is_some() && kind != PlotKind::Cdf {
-        return Err(Error::usage(
-            OptionName::Scale
-                + " only applies to "
-                + OptionName::Kind
-                + format!(" cdf, not {kind}\nhint: remove ")
-                + OptionName::Scale,
-        ));
-    }
-    if *grouping != Grouping::default() && kind != PlotKind::Delta {
-        let chart = match kind {
-            PlotKind::Throughput => Chart::Throughput,
-            PlotKind::Latency => Chart::Latency,
-            PlotKind::Cdf => Chart::Cdf(scale.unwrap_or_default()),
-            _ => {
-                let problem = OptionName::Kind
-                    + format!(" {kind} does not support ")
-                    + OptionName::By
-                    + " or "
-                    + OptionName::Where;
-                return Err(Error::usage(problem + "\nhint: use a kind that does: throughput, latency, cdf or delta"));
-            }
-        };
-        if is_default {
+    let is_default = options.kind.is_none();
+    let is_grouped = options.grouping != Grouping::default();
+    let drawn = match options.kind.unwrap_or_default() {
+        PlotKind::Requests | PlotKind::Histogram => requests::draw(selection, options, figure, messages),
+        PlotKind::Delta => draw_delta(selection, &options.grouping, figure, messages),
+        PlotKind::Throughput | PlotKind::Latency | PlotKind::Cdf if is_grouped => {
             let note =
                 Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; use ");
-            messages.note(note + OptionName::Kind + " latency");
+            if is_default {
+                messages.note(note + OptionName::Kind + " latency");
+            }
+            groups::draw(selection, options, figure, messages)
         }
-        return Ok(vec![groups::draw(selection, chart, grouping, messages)?]);
-    }
-    let draw = match kind {
-        PlotKind::Throughput => return Ok(vec![over_time::draw(selection, is_default, messages)?]),
-        PlotKind::Latency => draw_latency,
-        PlotKind::Cdf => return Ok(vec![draw_cdf(selection, scale.unwrap_or_default(), messages)?]),
-        PlotKind::Delta => return Ok(vec![draw_delta(selection, grouping, messages)?]),
-        PlotKind::Phases => draw_phases,
-        PlotKind::Members => return draw_members(selection, messages),
-        PlotKind::Recovery => draw_recovery,
-        PlotKind::Severity => draw_severity,
-        PlotKind::Placement => draw_placement,
-        PlotKind::Timeouts => draw_timeouts,
-        PlotKind::App => return app::draw_runs(selection, messages),
-        PlotKind::Settings => draw_settings,
-        PlotKind::AppSeverity => app::draw_severity,
+        kind if is_grouped => {
+            let problem =
+                OptionName::Kind + format!(" {kind} does not support ") + OptionName::By + " or " + OptionName::Where;
+            Err(Error::usage(
+                problem + "\nhint: use a kind that does: requests, histogram, throughput, latency, cdf or delta",
+            ))
+        }
+        PlotKind::Throughput => over_time::draw(selection, is_default, figure, messages),
+        PlotKind::Latency => draw_latency(selection, figure, messages),
+        PlotKind::Cdf => draw_cdf(selection, options.scale.unwrap_or_default(), figure, messages),
+        PlotKind::Phases => draw_phases(selection, figure, messages),
+        PlotKind::Recovery => draw_recovery(selection, figure, messages),
+        PlotKind::Severity => draw_severity(selection, figure, messages),
+        PlotKind::Placement => draw_placement(selection, figure, messages),
+        PlotKind::Timeouts => draw_timeouts(selection, figure, messages),
+        PlotKind::Settings => draw_settings(selection, figure, messages),
+        PlotKind::AppSeverity => app::draw_severity(selection, figure, messages),
+        PlotKind::Members => return draw_members(selection, figure, messages),
+        PlotKind::App => return app::draw_runs(selection, figure, messages),
     };
-    Ok(vec![draw(selection, messages)?])
+    Ok(vec![drawn?])
 }
 
 /// Returns one length of latency bins for all these runs, so that repeats can be drawn over each other.
 pub(in crate::commands) fn latency_bin_ns<'a>(runs: impl Iterator<Item = &'a Run> + Clone) -> i64 {
     latency::bin_ns(longest_ns(runs.clone()), plots::latency::bins(runs.count()))
-}
-
-pub(super) fn longest_ns<'a>(runs: impl Iterator<Item = &'a Run>) -> i64 {
-    runs.filter_map(|run| Some(run.facts_beforehand().ok()?.phases.end_ns())).max().unwrap_or(0)
 }
 
 /// Checks the number of runs for a kind that draws one picture for each.
@@ -150,7 +136,7 @@ pub(super) fn check_picture_count(kind: PlotKind, runs: usize) -> Result<()> {
     Ok(())
 }
 
-fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
     let runs = map(&opened, messages, |run| {
         let (operations, samples) =
@@ -168,14 +154,15 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
                      hint: record them with `recorder tune`",
         ));
     }
-    let svg = plots::timeouts::draw_svg(&rows, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::timeouts::draw_svg(&rows, figure))?;
     let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, text::timeouts::table(&rows));
     Ok(Drawn { svg, run: None, tables: vec![table] })
 }
 
-fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let needs = Needs {
         bin_ns: |_, runs| latency_bin_ns(runs.iter()),
+        range: figure.range,
         ..Needs::new(&[Need::Rates, Need::Latency, Need::Summary])
     };
     let analysis = Analysis::load(selection, &needs, messages)?;
@@ -183,7 +170,7 @@ fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn>
     let summaries: Vec<Vec<_>> =
         analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
     let across = plots::combine_repeats(&runs, latency::across);
-    let svg = plots::latency::draw_svg(&runs, &summaries, &across, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::latency::draw_svg(&runs, &summaries, &across, figure))?;
     let bins: Vec<LatencyRow> = runs.into_iter().flat_map(|run| run.table).collect();
     let phases: Vec<SummaryRow> = summaries.concat();
     let tables = vec![
@@ -198,12 +185,12 @@ fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn>
     Ok(Drawn { svg, run: None, tables })
 }
 
-fn draw_cdf(selection: &Selection, scale: Scale, messages: &mut Messages) -> Result<Drawn> {
+fn draw_cdf(selection: &Selection, scale: Scale, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Rates, Need::Cdf]), messages)?;
     let runs = PlottedRun::all(&analysis, |results| DataFrame::clone(&results.cdf));
     let references: Vec<_> =
         analysis.selected().map(|run| reference_cdf(&analysis, run)).collect::<PolarsResult<_>>()?;
-    let svg = plots::cdf::draw_svg(&runs, &references, scale, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
     let mut baselines = Vec::new();
     for (run, reference) in runs.iter().zip(references) {
         let Some(mut frame) = reference else { continue };
@@ -219,7 +206,7 @@ fn draw_cdf(selection: &Selection, scale: Scale, messages: &mut Messages) -> Res
     Ok(Drawn { svg, run: None, tables })
 }
 
-fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Messages) -> Result<Drawn> {
+fn draw_delta(selection: &Selection, grouping: &Grouping, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let (analysis, opened) = grouped::load_effects(selection, grouping, messages)?;
     let labels = delta::by_label(&analysis);
     let runs = delta::by_run(&analysis);
@@ -229,14 +216,16 @@ fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Message
     }
     plots::grouped::check_line_count(delta::group_count(&labels), &grouping.key_columns(&[]))?;
     messages.note_all(grouping_notes);
-    let svg = plots::delta::draw_svg(&labels, &runs, &(groups::condition_clause(grouping) + &subject(selection)))?;
+    let filter = groups::condition_clause(grouping);
+    let figure = Figure { subject: filter.clone() + &figure.subject, filter, ..figure.clone() };
+    let svg = figure.fit(|figure| plots::delta::draw_svg(&labels, &runs, figure))?;
     let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
     Ok(Drawn { svg, run: None, tables: vec![labels, runs] })
 }
 
-fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+fn draw_severity(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
     let metrics = metrics_of_data(&severity::USUAL, &severity::USUAL);
     let mut points = severity::rows(&analysis, &metrics)?;
@@ -250,14 +239,14 @@ fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     points.retain(|row| severity::USUAL.contains(&row.curve.metric));
     found.retain(|row| severity::USUAL.contains(&row.curve.metric));
     let runs = delta::by_run(&analysis);
-    let svg = plots::severity::draw_svg(&points, &found, &runs, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::severity::draw_svg(&points, &found, &runs, figure))?;
     let points = Data::with_text("points", all_points, text::severity::table(&points, false)?);
     let found = Data::with_text("crossings", all_crossings, text::severity::crossings(&found, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
     Ok(Drawn { svg, run: None, tables: vec![points, found, runs] })
 }
 
-fn draw_settings(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+fn draw_settings(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::Summary, Need::Resources, Need::Settings]), messages)?;
     let trend = trends::by_setting(&trends::experiments(&analysis)).ok_or_else(|| {
         Error::nothing(
@@ -266,29 +255,29 @@ fn draw_settings(selection: &Selection, messages: &mut Messages) -> Result<Drawn
                      hint: record a sweep whose experiment has a list, such as nodes = [1, 3]",
         )
     })?;
-    let svg = plots::trends::draw_svg(&trend, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::trends::draw_svg(&trend, figure))?;
     let table = Data::new("labels", SettingRow::frame(&SettingRow::from_trend(&trend))?);
     Ok(Drawn { svg, run: None, tables: vec![table] })
 }
 
-fn draw_placement(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+fn draw_placement(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
     messages.warn_all(placement::warnings(&analysis));
     let rows = placement::rows(&analysis)?;
     if rows.is_empty() {
         return Err(Error::nothing(NO_PLACEMENT));
     }
-    let svg = plots::placement::draw_svg(&rows, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::placement::draw_svg(&rows, figure))?;
     let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&analysis))?);
     Ok(Drawn { svg, run: None, tables: vec![table, runs] })
 }
 
-fn draw_phases(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+fn draw_phases(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
     let labels = levels::by_label(&analysis);
     let runs = levels::by_run(&analysis);
-    let svg = plots::phases::draw_svg(&labels, &runs, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::phases::draw_svg(&labels, &runs, figure))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
@@ -296,7 +285,7 @@ fn draw_phases(selection: &Selection, messages: &mut Messages) -> Result<Drawn> 
     Ok(Drawn { svg, run: None, tables })
 }
 
-fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let rule = Rule::default();
     let analysis =
         Analysis::load(selection, &Needs::new(&[Need::Rates, Need::Recovery, Need::RecoveryCurve]), messages)?;
@@ -320,7 +309,7 @@ fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn
             messages.warn(format!("skipped {runs}: the recovery plot needs data before and after the fault"));
         }
     }
-    let svg = plots::recovery::draw_svg(&runs, &rule, &subject(selection))?;
+    let svg = figure.fit(|figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
     let (curves, recovery): (Vec<Vec<CurveRow>>, Vec<Vec<RecoveryRow>>) = runs.into_iter().map(|run| run.table).unzip();
     let (curves, recovery) = (CurveRow::frame(&curves.concat())?, RecoveryRow::frame(&recovery.concat())?);
     let tables = vec![Data::new("curves", curves), Data::new("recovery", recovery)];
@@ -328,27 +317,29 @@ fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn
 }
 
 /// Draws one picture a run: lines of three members of three repeats in one panel could not be read.
-fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Drawn>> {
+fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Vec<Drawn>> {
     let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
     check_picture_count(PlotKind::Members, runs.len())?;
     let needs = Needs {
         bin_ns: |_, runs| latency_bin_ns(runs.iter()),
+        range: figure.range,
         ..Needs::new(&[Need::Rates, Need::Throughput, Need::Members])
     };
     let analysis = Analysis::from_runs(&runs, &needs, messages)?;
     let mut runs: Vec<_> = analysis.selected().map(|run| (run, &*run.results.members)).collect();
     runs.sort_by_key(|(run, _)| run.name());
-    map(&runs, messages, |(run, sampled)| {
+    let pictures = runs.iter().map(|(run, sampled)| {
         let plotted = PlottedRun::new(run, run.results.throughput.to_vec());
-        let svg = plots::members::draw_svg(&plotted, sampled)?;
+        let svg = figure.fit(|figure| plots::members::draw_svg(&plotted, sampled, figure))?;
         let text = text::samples::table(&sampled.seconds, &[]);
         let tables = vec![
             Data::with_text("members", members::frame(&sampled.seconds, &[])?, text),
             Data::new("phases", MemberPhaseRow::frame(&sampled.phases)?),
             Data::new("standings", RoleRow::frame(&sampled.roles)?),
-            Data::new("throughput", ThroughputRow::frame(&plotted.table)?),
+            Data::new("throughput", throughput::plotted_frame(&plotted.table, figure.range)?),
             Data::new("latency", LatencyRow::frame(&sampled.latency)?),
         ];
         Drawn::for_run(&run.listed, svg, tables)
-    })
+    });
+    pictures.collect()
 }

@@ -7,26 +7,28 @@ use findings::Split;
 use polars::prelude::{Column, DataFrame};
 use run_folder::spec::Pacing;
 
-use super::kinds::longest_ns;
-use super::{Data, Drawn, subject};
+use super::{Data, Drawn, find_run};
 use crate::conclusions::observed::find_split;
 use crate::load::CapacityRuns;
 use crate::load::{Run, Selection};
 use crate::model::select::{all, map, select};
 use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
+use crate::plots::Figure;
 use crate::plots::PlottedRun;
 use crate::plots::fixed_rate::{self, Series};
 use crate::tables::latency::{self, LatencyRow, SplitLatency};
 use crate::tables::table_row::TableRow;
 use crate::tables::throughput::{self, ThroughputRow};
+use crate::tables::time_bins::{Bins, longest_ns};
 use crate::{Messages, Result, plots};
 
 /// Draws throughput. If `is_default` and any run has a fixed rate, or hurt only some of its requests, it draws latency too.
-pub(super) fn draw(selection: &Selection, is_default: bool, messages: &mut Messages) -> Result<Drawn> {
+pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
     let has_fixed_rate = is_default && opened.iter().any(has_fixed_rate);
     let mut needs = Needs {
         bin_ns: |_, runs| fixed_rate::bin_ns(longest_ns(runs.iter())),
+        range: figure.range,
         ..Needs::new(&[Need::Rates, Need::Throughput])
     };
     needs.parts.extend(has_fixed_rate.then_some(Need::Latency));
@@ -36,25 +38,27 @@ pub(super) fn draw(selection: &Selection, is_default: bool, messages: &mut Messa
 
     let across = plots::combine_repeats(&runs, throughput::across);
     let seconds: Vec<ThroughputRow> = runs.iter().flat_map(|run| run.table.clone()).collect();
-    let mut tables = vec![
-        Data::new("seconds", ThroughputRow::frame(&seconds)?),
-        Data::new("labels", throughput::RepeatsRow::frame(&across.concat())?),
-    ];
+    let mut labels = throughput::RepeatsRow::frame(&across.concat())?;
+    if figure.range.is_zoomed() {
+        labels.rename("second", "from_s".into())?;
+    }
+    let mut tables =
+        vec![Data::new("seconds", throughput::plotted_frame(&seconds, figure.range)?), Data::new("labels", labels)];
     let splits = if is_default { find_splits(&analysis) } else { HashMap::new() };
     if !has_fixed_rate && splits.is_empty() {
-        let svg = plots::throughput::draw_svg(&runs, &across, &subject(selection))?;
+        let svg = figure.fit(|figure| plots::throughput::draw_svg(&runs, &across, figure))?;
         return Ok(Drawn { svg, run: None, tables });
     }
-    let bin_ns = fixed_rate::bin_ns(longest_ns(opened.iter()));
+    let bins = figure.range.latency_bins(fixed_rate::bin_ns(longest_ns(opened.iter())), &opened);
     let series = map(&Vec::from_iter(analysis.selected()), messages, |run| {
-        Ok(PlottedRun::new(run, series(run, &opened, splits.get(run.name()), bin_ns)?))
+        Ok(PlottedRun::new(run, series(run, &opened, splits.get(run.name()), bins)?))
     })?;
     let bins: Vec<LatencyRow> = series.iter().flat_map(|run| run.table.latency.clone()).collect();
     tables.push(Data::new("latency", LatencyRow::frame(&bins)?));
     if !splits.is_empty() {
         tables.push(Data::new("split", split_frame(series.iter().filter_map(|run| run.table.split.as_ref()))?));
     }
-    Ok(Drawn { svg: fixed_rate::draw_svg(&series, &subject(selection))?, run: None, tables })
+    Ok(Drawn { svg: figure.fit(|figure| fixed_rate::draw_svg(&series, figure))?, run: None, tables })
 }
 
 /// Returns the split of each run that has one, with the run's index among its repeats.
@@ -69,12 +73,12 @@ fn find_splits(analysis: &Analysis) -> HashMap<&str, (Arc<Split>, usize)> {
 }
 
 /// Reads the operations again for whatever the model lacks, because a split is known only once all repeats are loaded.
-fn series(run: &RunAnalysis, opened: &[Run], split: Option<&(Arc<Split>, usize)>, bin_ns: i64) -> Result<Series> {
+fn series(run: &RunAnalysis, opened: &[Run], split: Option<&(Arc<Split>, usize)>, bins: Bins) -> Result<Series> {
     let latency = match run.results.latency.if_requested() {
         Some(bins) => bins.clone(),
-        None => latency::rows(&find(opened, run).operations(&latency::COLUMNS_NEEDED)?, &run.info, bin_ns)?,
+        None => latency::rows(&find_run(opened, run).operations(&latency::COLUMNS_NEEDED)?, &run.info, bins)?,
     };
-    let split = split.map(|(split, repeat)| read_split(opened, run, split, *repeat, bin_ns)).transpose()?;
+    let split = split.map(|(split, repeat)| read_split(opened, run, split, *repeat, bins)).transpose()?;
     Ok(Series { latency, split, throughput: run.results.throughput.to_vec() })
 }
 
@@ -84,14 +88,10 @@ pub(in crate::commands) fn read_split(
     run: &RunAnalysis,
     split: &Split,
     repeat: usize,
-    bin_ns: i64,
+    bins: Bins,
 ) -> Result<SplitLatency> {
-    let operations = find(opened, run).operations(&SplitLatency::COLUMNS_NEEDED)?;
-    Ok(SplitLatency::new(&operations, &run.info, bin_ns, split, repeat)?)
-}
-
-fn find<'a>(opened: &'a [Run], run: &RunAnalysis) -> &'a Run {
-    opened.iter().find(|opened| opened.listed.run == run.name()).expect("a selected run was opened")
+    let operations = find_run(opened, run).operations(&SplitLatency::COLUMNS_NEEDED)?;
+    Ok(SplitLatency::new(&operations, &run.info, bins, split, repeat)?)
 }
 
 /// Returns the bins of all sides, with their names in the column `requests`.

@@ -7,6 +7,7 @@ use super::shortened;
 use crate::Result;
 use crate::effects::app::severity::AppSeverityRow;
 use crate::numbers::counted;
+use crate::plots::Figure;
 use crate::plots::axis::{Tick, linear_ticks};
 use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, PAPER, Stroke, VERMILLION, text_width, wrapped};
 use crate::plots::heading::Heading;
@@ -44,8 +45,9 @@ struct Point {
     range: Option<(f64, f64)>,
 }
 
-/// Draws the rows as SVG. `subject` says which runs these are.
-pub(crate) fn draw_svg(rows: &[AppSeverityRow], subject: &str) -> Result<String> {
+/// Draws the rows as SVG.
+pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<String> {
+    let subject = &figure.subject;
     let curves: Vec<Curve<'_>> = rows.chunk_by(|a, b| a.curve == b.curve).collect();
     let mut outcomes = vec![Outcome::Failed, Outcome::Incidents, Outcome::Inactive];
     outcomes.retain(|outcome| rows.iter().any(|row| outcome.point(row).is_some()));
@@ -56,14 +58,15 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], subject: &str) -> Result<String>
     repeats.sort_unstable();
     let least = if repeats.len() > 1 { format!("{} to ", repeats[0]) } else { String::new() };
     let most = counted(repeats.last().copied().unwrap_or(0), "run");
-    let heading = Heading::new(&title, format!("Outcomes for {subject}. {}", description.join(" ")), WIDTH);
+    let heading =
+        Heading::for_figure(&title, format!("Outcomes for {subject}. {}", description.join(" ")), WIDTH, figure);
     let heading = heading.context(&format!("{least}{most} per fault value"));
     let is_censored = rows.iter().any(|row| row.inactive_censored == Some(true));
     let notes = join_notes([Some(NOTES), is_censored.then_some(CENSORED_NOTE)]);
 
-    let blocks = curves.len().div_ceil(COLUMNS_MAX).max(1);
+    let blocks = curves.len().div_ceil(COLUMNS_MAX.min(figure.columns_max)).max(1);
     let columns = curves.len().div_ceil(blocks).max(1);
-    let column_width = (WIDTH - 2.0 * MARGIN) / columns as f64;
+    let column_width = heading.room() / columns as f64;
     let block_height = TITLE_HEIGHT + outcomes.len() as f64 * (PANEL_HEIGHT + GAP) + FOOT_HEIGHT;
     let bottom = heading.bottom() + blocks as f64 * block_height;
     heading.draw(height_with(bottom - 20.0, &notes), &notes, |canvas| {

@@ -5,14 +5,15 @@ use polars::prelude::*;
 use super::{Facet, Line, Point, split};
 use crate::plots::axis::{Tick, extent, linear_ticks, log_ms, log_ticks};
 use crate::plots::cdf::Scale;
+use crate::plots::panels::Panel;
 
 /// What a picture shows of a table.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Chart {
     /// Of [`crate::grouped::latency`].
     Latency,
-    /// Of [`crate::grouped::throughput`].
-    Throughput,
+    /// Of [`crate::grouped::throughput`], with the seconds in a bin.
+    Throughput(f64),
     /// Of [`crate::grouped::cdf`], with one kind and time for each line.
     Cdf(Scale),
 }
@@ -38,7 +39,7 @@ impl Chart {
     pub(super) fn title(self) -> &'static str {
         match self {
             Self::Latency => "Latency",
-            Self::Throughput => "Throughput",
+            Self::Throughput(_) => "Throughput",
             Self::Cdf(_) => "Latency distribution",
         }
     }
@@ -46,7 +47,7 @@ impl Chart {
     pub(super) fn x_title(self) -> &'static str {
         match self {
             Self::Latency => "scheduled time (s)",
-            Self::Throughput => "completion time (s)",
+            Self::Throughput(_) => "completion time (s)",
             Self::Cdf(_) => "response time (ms)",
         }
     }
@@ -54,7 +55,7 @@ impl Chart {
     pub(super) fn y_title(self) -> &'static str {
         match self {
             Self::Latency => "response time (ms)",
-            Self::Throughput => "operations per second",
+            Self::Throughput(_) => "operations per second",
             Self::Cdf(_) => "percentile",
         }
     }
@@ -64,7 +65,7 @@ impl Chart {
             Self::Latency => {
                 "Failed operations count as the deadline. In bins with fewer than 100 operations, p99 is the maximum."
             }
-            Self::Throughput => "An incomplete last second is omitted.",
+            Self::Throughput(_) => "An incomplete last bin is omitted.",
             Self::Cdf(_) => "Lines stop early if operations failed or there are too few samples.",
         }
     }
@@ -75,7 +76,7 @@ impl Chart {
                 ("median".to_owned(), rows.clone(), "response_due_p50_ms"),
                 ("p99".to_owned(), rows.clone(), "response_due_p99_ms"),
             ],
-            Self::Throughput => vec![
+            Self::Throughput(_) => vec![
                 ("acknowledged".to_owned(), rows.clone(), "ops_per_s"),
                 ("failed, timed out or not sent".to_owned(), with_not_ok_rate(rows)?, "not_ok_per_s"),
             ],
@@ -112,10 +113,11 @@ impl Chart {
                     marks.extend((not_ok > Some(0.0)).then_some(x));
                 }
             }
-            Self::Throughput => {
-                let seconds = middles(rows, "second", 1.0)?.into_iter().zip(values).zip(numbers(rows, "length_s")?);
+            Self::Throughput(bin_s) => {
+                let start = if rows.column("from_s").is_ok() { "from_s" } else { "second" };
+                let seconds = middles(rows, start, bin_s)?.into_iter().zip(values).zip(numbers(rows, "length_s")?);
                 // The rate of a last second that the workload did not fill would be noise.
-                let whole = seconds.filter(|(_, length_s)| *length_s >= Some(1.0));
+                let whole = seconds.filter(|(_, length_s)| *length_s >= Some(bin_s));
                 points.extend(whole.map(|(((x, _), value), _)| Some((x, value?))));
             }
             Self::Cdf(scale) => {
@@ -127,25 +129,23 @@ impl Chart {
         Ok(Line { group, pieces, marks })
     }
 
-    pub(super) fn ranges(self, lines: &[&Line]) -> ((f64, f64), (f64, f64)) {
+    pub(super) fn ranges(self, lines: &[&Line], time_axis: (f64, f64)) -> ((f64, f64), (f64, f64)) {
         let points: Vec<Point> = lines.iter().flat_map(|line| line.pieces.iter().flatten().copied()).collect();
-        let marks = lines.iter().flat_map(|line| line.marks.iter().copied());
-        let x = extent(points.iter().map(|point| point.0).chain(marks)).unwrap_or((0.0, 1.0));
+        let x = extent(points.iter().map(|point| point.0)).unwrap_or((0.0, 1.0));
         let y = extent(points.iter().map(|point| point.1)).unwrap_or((0.0, 1.0));
         match self {
-            Self::Latency => ((0.0, x.0 + x.1), padded(y)),
-            Self::Throughput => ((0.0, x.1 + 0.5), (0.0, y.1.max(1.0) * 1.08)),
+            Self::Latency => (time_axis, padded(y)),
+            Self::Throughput(_) => (time_axis, (0.0, y.1.max(1.0) * 1.08)),
             Self::Cdf(_) => (padded(x), (0.0, y.1.max(1.0) * 1.03)),
         }
     }
 
-    pub(super) fn ticks(self, x: (f64, f64), y: (f64, f64)) -> (Vec<Tick>, Vec<Tick>) {
+    pub(super) fn ticks(self, panel: &Panel) -> (Vec<Tick>, Vec<Tick>) {
+        let y = panel.y.values;
         match self {
-            Self::Latency => (linear_ticks(x, 8), log_ticks(y)),
-            Self::Throughput => (linear_ticks(x, 8), linear_ticks(y, 6)),
-            Self::Cdf(scale) => {
-                (log_ticks(x).into_iter().filter(|tick| tick.label.is_some()).collect(), scale.ticks(y.1))
-            }
+            Self::Latency => (panel.time_ticks(8), log_ticks(y)),
+            Self::Throughput(_) => (panel.time_ticks(8), linear_ticks(y, 6)),
+            Self::Cdf(scale) => (panel.x.spaced(log_ticks(panel.x.values)), scale.ticks(y.1)),
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use super::{Run, X_TITLE, Y_TITLE};
 use crate::Result;
-use crate::plots::axis::{extent, linear_ticks, log_ms, log_ticks, milliseconds};
+use crate::plots::axis::{extent, log_ms, log_ticks, milliseconds};
 use crate::plots::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, Font, INK, LineStyle, Stroke, VERMILLION};
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::{Panel, TICK, join_notes};
@@ -21,7 +21,8 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: He
     let end_s = runs.iter().map(|run| run.end_s).fold(1e-3, f64::max);
     let (lowest, highest) = extent(curves.iter().flatten().flat_map(Curves::logs)).unwrap_or((0.0, 1.0));
     let room = 0.04 * (highest - lowest).max(0.5);
-    let (x, y) = ((0.0, end_s), (lowest - room, highest + room));
+    let x = heading.figure.time_axis(end_s)?;
+    let y = (lowest - room, highest + room);
     let y_ticks = log_ticks(y);
     let baselines = backgrounds(&groups);
     for (name, style) in QUANTILES.into_iter().rev() {
@@ -31,17 +32,18 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: He
     let heading = heading
         .key(Swatch::Line((INK, Stroke::Dotted), 1.2), "max")
         .key_if(baselines.iter().any(Option::is_some), Swatch::Line((FAULT_EDGE, Stroke::Solid), 1.2), "baseline")
-        .key_if(has_failures, Swatch::Symbol("×", INK), "failed or timed out (not in percentiles)")
+        .key_if(has_failures, Swatch::Symbol("×", INK), "failed or timed out")
         .event_keys(runs);
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
-    let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Flat, (x, y));
+    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Flat, (x, y));
     let y_ticks = layout.readable(y_ticks);
-    layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption(runs, &groups, &curves), |canvas, at, panel, labelled| {
+    let caption = join_notes([Some(caption(runs, &groups, &curves).as_str()), heading.figure.zoom_note()]);
+    layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption, |canvas, at, panel, labelled| {
         let (_, group) = &groups[at];
         if let Some(window) = group.iter().find_map(|run| run.window_s) {
             panel.shade(canvas, window, 1.0)?;
         }
-        panel.axes(canvas, &linear_ticks(x, 6), &y_ticks, labelled)?;
+        panel.axes(canvas, &panel.time_ticks(6), &y_ticks, labelled)?;
         if let Some(baseline) = baselines[at] {
             let steady = curves[baseline].iter().filter(|curves| !curves.is_changed);
             for (curve, (_, (_, stroke))) in steady.flat_map(|curves| curves.quantiles.iter().zip(QUANTILES)) {

@@ -3,6 +3,7 @@ use run_folder::manifest::Role;
 
 use super::*;
 use crate::load::RunInfo;
+use crate::tables::time_bins::Bins;
 use crate::tables::{latency, summary, throughput};
 use run_folder::phases::Phases;
 
@@ -25,7 +26,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
     let phases = Phases::derive(&[], 0, OPERATIONS * 100_000);
     let (run, label) = ("20270115_080000_x".to_owned(), "x".to_owned());
     let facts = RunInfo { run, label, phases, deadline_ms: 5000.0, members: vec!["etcd0".to_owned()] };
-    let table = latency::rows(&operations, &facts, latency::bin_ns(phases.end_ns(), bins(1))).expect("rows");
+    let table = latency::rows(&operations, &facts, Bins::new(latency::bin_ns(phases.end_ns(), bins(1)))).expect("rows");
     let factors = crate::load::Factors {
         is_failed: false,
         has_real_fault: false,
@@ -63,7 +64,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
 #[test]
 fn one_slow_operation_of_600_000_and_one_without_an_answer_are_seen() {
     let (run, summary) = one_slow();
-    let svg = draw_svg(std::slice::from_ref(&run), &[summary], &[], "x").expect("a picture");
+    let svg = draw_svg(std::slice::from_ref(&run), &[summary], &[], &Figure::new("x")).expect("a picture");
     let document = roxmltree::Document::parse(&svg).expect("XML");
     let number = |node: roxmltree::Node<'_, '_>, name: &str| -> f64 {
         node.attribute(name).expect(name).parse().expect("a number")

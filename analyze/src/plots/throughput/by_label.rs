@@ -13,7 +13,7 @@ use crate::plots::{DAGGER, DAGGER_NOTE, backgrounds, by_experiment, counted_runs
 
 pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading) -> Result<String> {
     let groups = by_experiment(runs);
-    let (x, y) = ranges(lines);
+    let (x, y) = ranges(lines, &heading.figure)?;
     let y_ticks = linear_ticks(y, 4);
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
     // What the baselines show stands behind every label.
@@ -25,16 +25,17 @@ pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], headin
         .event_keys(runs);
     let caption = join_notes([
         Some("n: acknowledged operations."),
-        has_failures.then_some("Bars: share of requests that failed (100 % is a quarter of the panel height)."),
+        heading.figure.zoom_note(),
+        has_failures.then_some("Bars: share that failed, at the time of failure (100 % is a quarter of the panel)."),
         runs.iter().any(Run::has_changes).then_some(DAGGER_NOTE),
     ]);
-    let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Flat, (x, y));
+    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Flat, (x, y));
     layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption, |canvas, at, panel, labelled| {
         let (label, group) = &groups[at];
         if let Some(window) = group.iter().find_map(|run| run.window_s) {
             panel.shade(canvas, window, 1.0)?;
         }
-        panel.axes(canvas, &linear_ticks(x, 6), &y_ticks, labelled)?;
+        panel.axes(canvas, &panel.time_ticks(6), &y_ticks, labelled)?;
         let of = |label: &ExperimentName| -> Vec<(&Run, &Line)> {
             runs.iter().zip(lines).filter(|(run, _)| run.experiment == *label).collect()
         };
@@ -78,13 +79,13 @@ pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], headin
 
 /// Draws the share that was not acknowledged in whole seconds as bars that hang from the upper edge.
 fn not_acknowledged<'a>(canvas: &Canvas<'_>, panel: &Panel, own: impl Iterator<Item = &'a Line>) -> Result<()> {
-    let whole = |line: &'a Line| line.not_ok.iter().copied().filter(|(second, _)| second + 1.0 <= line.end_s);
-    let mut shares: Vec<(f64, f64)> = own.flat_map(whole).collect();
+    let whole = own.flat_map(|line| &line.not_ok).filter(|row| row.is_whole);
+    let mut shares = Vec::from_iter(whole.filter_map(|row| Some((row.span_s(), row.not_ok_share?))));
     // Of each second the run with most of it.
-    shares.sort_by(|a, b| a.0.total_cmp(&b.0).then(b.1.total_cmp(&a.1)));
-    shares.dedup_by_key(|(second, _)| *second);
-    for (second, share) in shares {
-        let (from, to) = (panel.x.at(second), panel.x.at(second + 1.0));
+    shares.sort_by(|a, b| a.0.0.total_cmp(&b.0.0).then(b.1.total_cmp(&a.1)));
+    shares.dedup_by_key(|(span_s, _)| *span_s);
+    for ((from_s, to_s), share) in shares {
+        let [from, to] = [from_s, to_s].map(|at_s| panel.x.at(at_s));
         // A share that is too small to be seen is drawn a pixel high.
         let length = (share * 0.25 * (panel.bottom() - panel.top())).max(1.0);
         canvas.rectangle((from, panel.top()), (to, panel.top() + length), VERMILLION, 0.8)?;

@@ -1,0 +1,148 @@
+//! The plots of single requests: `requests` and `histogram`.
+
+use polars::prelude::*;
+
+use super::{Data, Drawn, PlotKind, PlotOptions, find_run};
+use crate::commands::app::select_with_app;
+use crate::commands::grouped::notes;
+use crate::grouped::requests::{self, APP_COLUMNS, Grid};
+use crate::grouped::{Grouping, Key, OperationKey, PooledRun};
+use crate::load::{CapacityRuns, Run, Selection, reading_order};
+use crate::model::select::{all, map, select};
+use crate::model::{Analysis, Needs, Pooling, RunAnalysis};
+use crate::plots::requests::{COLOURS, RequestCounts, RequestPanel, histogram, scatter};
+use crate::plots::{Figure, PlottedRun};
+use crate::tables::seconds;
+use crate::tables::time_bins::longest_ns;
+use crate::{Error, Message, Messages, OptionName, Result};
+
+const PANELS_MAX: usize = 100;
+
+pub(super) fn draw(
+    selection: &Selection,
+    options: &PlotOptions,
+    figure: &Figure,
+    messages: &mut Messages,
+) -> Result<Drawn> {
+    let is_histogram = options.kind == Some(PlotKind::Histogram);
+    if options.app && selection.of_kind.is_some() {
+        let problem =
+            OptionName::App + " cannot be combined with a kind of etcd operation\nhint: select requests by name with ";
+        return Err(Error::usage(problem + OptionName::Where + " \"kind = 'NAME'\""));
+    }
+    let mut opened = if options.app {
+        select_with_app(selection, messages)?
+    } else {
+        select(selection, CapacityRuns::LeaveOut, messages)?
+    };
+    let grouping = options.grouping.select_runs(&mut opened.runs)?;
+    check_grouping(&grouping, options.app)?;
+    let (from_s, to_s) = figure.time_axis(seconds(longest_ns(opened.iter()).max(1)))?;
+    let analysis = Analysis::from_runs(&opened, &Needs::new(&[]), messages)?;
+    let pools_repeats = !grouping.has("run") && (is_histogram || grouping.pools_runs());
+    let mut panels = analysis.repeats(if pools_repeats { Pooling::Repeats } else { Pooling::Run });
+    panels.sort_by(|a, b| a[0].factors.order_across_sweeps(&b[0].factors));
+    if panels.len() > PANELS_MAX {
+        let problem = format!("the plot would have {} panels (at most {PANELS_MAX})", panels.len());
+        return Err(Error::usage(Message::from(problem) + "\nhint: select fewer runs with " + OptionName::Pattern));
+    }
+    let mut counts = count(&panels, &opened, &PlotOptions { grouping, ..options.clone() }, messages)?;
+    check_groups(&counts)?;
+
+    let scope = [
+        options.app.then(|| "to the application".to_owned()),
+        selection.of_kind.map(|kind| format!("of the kind {kind}")),
+        figure.range.is_zoomed().then(|| format!("due from {from_s} to {to_s} s")),
+        options.grouping.condition.as_ref().map(|condition| format!("where {}", condition.as_str())),
+    ];
+    let scope = Vec::from_iter(scope.into_iter().flatten()).join(", ");
+    if counts.groups.is_empty() {
+        let problem = format!("nothing to plot: after the warm-up, there are no requests {scope}");
+        return Err(Error::nothing(format!("{}\nhint: `analyze summary` counts the requests", problem.trim_end())));
+    }
+    counts.scope = (!scope.is_empty()).then(|| format!("Only requests {scope}."));
+    messages.note_all(notes(&Grouping { condition: None, ..options.grouping.clone() }, &opened, false, pools_repeats));
+    let draw_svg = if is_histogram { histogram::draw_svg } else { scatter::draw_svg };
+    let svg = figure.fit(|figure| draw_svg(&counts, figure))?;
+    Ok(Drawn { svg, run: None, tables: vec![Data::new("cells", frame(&counts)?)] })
+}
+
+/// Counts the requests of each panel.
+pub(in crate::commands) fn count(
+    panels: &[Vec<&RunAnalysis>],
+    opened: &[Run],
+    options: &PlotOptions,
+    messages: &mut Messages,
+) -> Result<RequestCounts> {
+    let range = options.range();
+    let end_ns = panels.iter().flatten().map(|run| run.info.phases.end_ns()).max().unwrap_or(0);
+    // Cells are no larger than a dot, and panels are smaller if there are several.
+    let mut grid = Grid { range, end_ns, columns: if panels.len() > 4 { 500 } else { 1000 }, rows_per_decade: 100 };
+    let mut grouping = options.grouping.clone();
+    let keys = grouping.key_columns(&[]);
+    if options.kind == Some(PlotKind::Histogram) {
+        grid = Grid { columns: 1, rows_per_decade: 10, ..grid };
+        grouping.by.push(Key::Operation(OperationKey::Phase));
+    }
+    let runs =
+        Vec::from_iter(panels.iter().enumerate().flat_map(|(index, runs)| runs.iter().map(move |&run| (index, run))));
+    let counted = map(&runs, messages, |&(index, run)| {
+        let pooled = PooledRun { run: find_run(opened, run), info: run.info.clone() };
+        let mut plotted = PlottedRun::new(run, ());
+        if let Some(app) = pooled.run.app_name().filter(|_| options.app) {
+            plotted.workload = format!("application {app}");
+        }
+        Ok((index, plotted, requests::count(&pooled, &grouping, &grid, options.app)?))
+    })?;
+    let mut panels = Vec::from_iter(panels.iter().map(|_| RequestPanel::default()));
+    for (index, run, layers) in counted {
+        panels[index].runs.push(run);
+        panels[index].layers.extend(layers);
+    }
+    panels.retain(|panel| !panel.runs.is_empty());
+    let mut groups = Vec::from_iter(panels.iter().flat_map(|panel| &panel.layers).map(|layer| layer.name(&keys)));
+    groups.sort_by(|a, b| reading_order(a, b));
+    groups.dedup();
+    Ok(RequestCounts { panels, grid, keys, groups, scope: None, is_app: options.app })
+}
+
+fn check_grouping(grouping: &Grouping, is_app: bool) -> Result<()> {
+    if let Some(factor) =
+        grouping.factors().iter().find(|factor| !["run", "label", "experiment"].contains(&factor.name))
+    {
+        let problem = format!(" {}: this plot has a panel for each run or label", factor.name);
+        return Err(Error::usage(OptionName::By + problem + "\nhint: use run, label, member, role or kind"));
+    }
+    let filtered = Vec::from_iter(grouping.condition.iter().flat_map(|condition| condition.columns()));
+    let mut columns = grouping.key_columns(&[]).into_iter().chain(filtered.iter().map(PlSmallStr::as_str));
+    if let Some(column) = columns.find(|column| is_app && !APP_COLUMNS.contains(column)) {
+        let problem = format!(": an application's requests have no {column}\nhint: use kind, phase or outcome");
+        return Err(Error::usage(OptionName::App + problem));
+    }
+    Ok(())
+}
+
+fn check_groups(counts: &RequestCounts) -> Result<()> {
+    if counts.groups.len() <= COLOURS.len() {
+        return Ok(());
+    }
+    let keys = counts.keys.join(",");
+    let problem = format!(" {keys}: the plot would need {} colours (at most {})", counts.groups.len(), COLOURS.len());
+    Err(Error::usage(OptionName::By + problem + "\nhint: use fewer keys, or select groups with " + OptionName::Where))
+}
+
+fn frame(counts: &RequestCounts) -> Result<DataFrame> {
+    let mut frames = Vec::new();
+    for RequestPanel { runs, layers } in &counts.panels {
+        let first = &runs[0];
+        let names = df!(
+            "label" => [first.factors.label.as_str()],
+            "experiment" => [first.experiment.within_sweep()],
+            "sweep" => [first.factors.sweep.as_deref()],
+        )?;
+        for layer in layers {
+            frames.push(layer.frame(&names, &counts.grid)?);
+        }
+    }
+    all(frames)
+}

@@ -1,0 +1,172 @@
+//! How a plot is presented: its title, width and range of time.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::canvas;
+use super::panels::WIDTH;
+use crate::tables::seconds;
+use crate::tables::time_bins::TimeRange;
+use crate::{Error, OptionName, Result};
+
+/// Units and their length in CSS pixels.
+const UNITS: [(&str, f64); 4] = [("px", 1.0), ("mm", PX_PER_MM), ("cm", 10.0 * PX_PER_MM), ("in", 96.0)];
+const PX_PER_MM: f64 = 96.0 / 25.4;
+/// A page has margins already, so a plot with a given width loses this much of its left and right one.
+const CROPPED: (f64, f64) = (16.0, 12.0);
+
+/// The width of a picture, in the unit in which it was given.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Width {
+    value: f64,
+    unit: &'static str,
+    unit_px: f64,
+}
+
+impl Width {
+    fn px(self) -> f64 {
+        self.value * self.unit_px
+    }
+
+    /// Returns a round width that is about a tenth larger.
+    fn larger(self) -> Self {
+        let scale = if self.value < 30.0 { 10.0 } else { 0.2 };
+        Self { value: (1.08 * self.value * scale).ceil() / scale, ..self }
+    }
+}
+
+impl FromStr for Width {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (unit, unit_px) = UNITS.into_iter().find(|(unit, _)| text.ends_with(unit)).unwrap_or(UNITS[0]);
+        let number = text.strip_suffix(unit).unwrap_or(text).trim();
+        let width = number.parse().ok().map(|value| Self { value, unit, unit_px });
+        width
+            .filter(|width| (150.0..=5000.0).contains(&width.px()))
+            .ok_or_else(|| "expected a width from 150px (40mm) to 5000px, such as 85mm, 3.3in or 1200px".to_owned())
+    }
+}
+
+impl fmt::Display for Width {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.value, self.unit)
+    }
+}
+
+/// What every kind of plot needs to know besides its data.
+#[derive(Debug, Clone)]
+pub struct Figure {
+    /// Says which runs are shown.
+    pub(crate) subject: String,
+    /// Replaces the heading; an empty one removes it.
+    pub(crate) title: Option<String>,
+    /// Says which operations are counted. It stays if the heading is replaced.
+    pub(crate) filter: String,
+    pub(crate) width: Option<Width>,
+    pub(crate) range: TimeRange,
+    /// Limits the panels in a row.
+    pub(crate) columns_max: usize,
+}
+
+impl Figure {
+    /// Shows whole runs, with the default title and width.
+    pub fn new(subject: impl Into<String>) -> Self {
+        Self {
+            subject: subject.into(),
+            title: None,
+            filter: String::new(),
+            width: None,
+            range: TimeRange::default(),
+            columns_max: 4,
+        }
+    }
+
+    /// Returns the width to lay out, margins included, if one was given.
+    pub(super) fn layout_width(&self) -> Option<f64> {
+        self.width.map(|width| width.px() + CROPPED.0 + CROPPED.1)
+    }
+
+    /// Whether there is less room than plots are designed for, so that their texts must be checked.
+    pub(super) fn is_narrow(&self) -> bool {
+        self.layout_width().is_some_and(|width| width < WIDTH)
+    }
+
+    /// Returns the range of x that remains after [`Self::crop`].
+    pub(super) fn visible_x(layout_width: f64) -> (f64, f64) {
+        (CROPPED.0, layout_width - CROPPED.1)
+    }
+
+    /// Returns what a caption must add for a plot whose counts ignore the zoom.
+    pub(super) fn zoom_note(&self) -> Option<&'static str> {
+        self.range.is_zoomed().then_some("Counts are for whole runs.")
+    }
+
+    /// Returns the ends of the time axis in seconds, for runs that end at `end_s`.
+    pub(crate) fn time_axis(&self, end_s: f64) -> Result<(f64, f64)> {
+        let from_s = self.range.from_ns.map_or(0.0, seconds);
+        if from_s >= end_s {
+            let problem = format!(
+                " {from_s} is beyond the plot's end at {end_s:.1} s\nhint: use an earlier time on its axis, or longer runs"
+            );
+            return Err(Error::usage(OptionName::From + problem));
+        }
+        Ok((from_s, self.range.to_ns.map_or(end_s, seconds).min(end_s)))
+    }
+
+    /// Draws a plot with as many columns as fit its width. If none do, the error names a width that works.
+    pub(crate) fn fit(&self, draw: impl Fn(&Self) -> Result<String>) -> Result<String> {
+        let Some(requested) = self.width else { return draw(self) };
+        let mut figure = self.clone();
+        let mut width = requested;
+        loop {
+            match draw(&figure) {
+                Ok(svg) if width == requested => return Ok(svg),
+                Ok(_) => break,
+                Err(Error::Plot(_)) if figure.columns_max > 1 => figure.columns_max -= 1,
+                Err(Error::Plot(_)) if figure.is_narrow() => {
+                    width = width.larger();
+                    figure.width = Some(width);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        let problem = format!(" {requested} is too narrow for this plot: texts would overlap or be smaller than 7 pt");
+        Err(Error::usage(OptionName::Width + problem + format!("\nhint: it fits a width of {width}")))
+    }
+
+    /// Returns a note if a picture for print is too high for a page.
+    pub(crate) fn describe_height(&self, svg: &str) -> Result<Option<String>> {
+        const PAGE_MM: f64 = 260.0;
+        let height_mm = canvas::size(svg)?.1 / PX_PER_MM;
+        let is_too_high = self.width.is_some_and(|width| width.unit != "px") && height_mm > PAGE_MM;
+        Ok(is_too_high.then(|| format!("the plot is {height_mm:.0} mm high, which is more than a page")))
+    }
+
+    /// Gives a finished picture the requested width and unit.
+    pub(crate) fn crop(&self, svg: String) -> Result<String> {
+        match self.width {
+            Some(width) => canvas::crop(&svg, CROPPED.0, width.px(), (width.unit, width.unit_px)),
+            None => Ok(svg),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(81), ..Default::default() })]
+
+        #[test]
+        fn accepted_widths_round_trip(text in "(-?[0-9]{0,4}(\\.[0-9])?|nan|inf) ?(px|mm|cm|in|µm|)") {
+            if let Ok(width) = text.parse::<Width>() {
+                prop_assert_eq!(width.to_string().parse(), Ok(width));
+                prop_assert!(width.larger().px() > width.px() && width.px() >= 150.0);
+            }
+        }
+    }
+}

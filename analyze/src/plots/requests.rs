@@ -1,0 +1,126 @@
+//! What the two plots of single requests share: their data, headings and colours.
+
+pub(crate) mod histogram;
+pub(crate) mod scatter;
+
+use plotters::style::RGBColor;
+use run_folder::operation::Outcome;
+
+use super::axis::extent;
+use super::heading::{Heading, Swatch};
+use super::panels::join_notes;
+use super::sections::PanelTitle;
+use super::{DAGGER, DAGGER_NOTE, Figure, PlottedRun, failure_counts, grouped};
+use crate::grouped::requests::{Cell, FASTEST_MS, Grid, Layer};
+
+/// The colours of groups. The first four differ in lightness, for print in grey.
+pub(crate) const COLOURS: [RGBColor; 8] = [
+    RGBColor(0x2B, 0x8C, 0xCB),
+    RGBColor(0xF0, 0xA0, 0x10),
+    RGBColor(0x33, 0x10, 0x66),
+    RGBColor(0xB0, 0x30, 0x10),
+    RGBColor(0x00, 0x9E, 0x73),
+    RGBColor(0xCC, 0x79, 0xA7),
+    RGBColor(0x88, 0xCC, 0xEE),
+    RGBColor(0x77, 0x77, 0x77),
+];
+
+/// The requests of one run, or of pooled repeats.
+#[derive(Default)]
+pub(crate) struct RequestPanel {
+    pub(crate) runs: Vec<PlottedRun>,
+    pub(crate) layers: Vec<Layer>,
+}
+
+impl RequestPanel {
+    fn count(&self, is_counted: impl Fn(Outcome) -> bool) -> u64 {
+        self.layers.iter().map(|layer| layer.count(&is_counted)).sum()
+    }
+
+    fn captions(&self) -> Vec<String> {
+        match self.count(|_| true) {
+            0 => vec!["no requests".to_owned()],
+            due => failure_counts(self.runs.len(), due - self.count(|outcome| outcome == Outcome::Ok), due),
+        }
+    }
+}
+
+/// The counted requests of a picture.
+pub(crate) struct RequestCounts {
+    pub(crate) panels: Vec<RequestPanel>,
+    pub(crate) grid: Grid,
+    /// The keys whose values get a colour.
+    pub(crate) keys: Vec<&'static str>,
+    /// Those values, in the order of [`COLOURS`].
+    pub(crate) groups: Vec<String>,
+    /// Says which requests are shown, unless they are all that went to etcd.
+    pub(crate) scope: Option<String>,
+    pub(crate) is_app: bool,
+}
+
+impl RequestCounts {
+    fn runs(&self) -> Vec<PlottedRun> {
+        self.panels.iter().flat_map(|panel| panel.runs.clone()).collect()
+    }
+
+    fn cells(&self) -> impl Iterator<Item = &Cell> {
+        self.panels.iter().flat_map(|panel| &panel.layers).flat_map(|layer| layer.counts.keys())
+    }
+
+    fn group_index(&self, layer: &Layer) -> usize {
+        let name = layer.name(&self.keys);
+        self.groups.iter().position(|group| *group == name).unwrap_or_default()
+    }
+
+    /// Returns a range of log10 of milliseconds that has these cells and at least one power of ten.
+    fn latency_axis(&self, is_shown: impl Fn(&Cell) -> bool) -> (f64, f64) {
+        let rows = self.cells().filter(|cell| is_shown(cell)).filter_map(|cell| cell.row);
+        let edges = rows.flat_map(|row| [row, row + 1]).map(|row| self.grid.log_ms(row));
+        let (low, high) = extent(edges).unwrap_or((0.0, 3.0));
+        let room = ((1.3 - (high - low)) / 2.0).max(0.03 * (high - low));
+        (low - room, high + room)
+    }
+
+    fn heading(&self, title: &str, figure: &Figure) -> Heading {
+        let mut description = format!("{title} for {}.", figure.subject);
+        for panel in &self.panels {
+            let runs = Vec::from_iter(panel.runs.iter().map(|run| format!("{} ({})", run.run, run.fault)));
+            let ok = grouped(panel.count(|outcome| outcome == Outcome::Ok));
+            description += &format!(" {}: {ok} of {} succeeded.", runs.join(", "), grouped(panel.count(|_| true)));
+        }
+        let mut heading = Heading::from_runs(title, &self.runs(), description, figure);
+        for (name, colour) in self.groups.iter().zip(COLOURS) {
+            heading = heading.key_if(!self.keys.is_empty(), Swatch::Area(colour, 1.0), name);
+        }
+        heading
+    }
+
+    fn is_pooled(&self) -> bool {
+        self.panels.iter().any(|panel| panel.runs.len() > 1)
+    }
+
+    /// Surrounds a plot's notes with those that both plots need.
+    fn caption(&self, [first, second]: [Option<&str>; 2]) -> String {
+        let is_clamped = self.cells().any(|cell| cell.row == Some(self.grid.row(0.0)));
+        let clamped = is_clamped.then(|| format!("Times below {FASTEST_MS} ms are drawn at that value."));
+        let has_dagger = self.is_pooled() && self.runs().iter().any(PlottedRun::has_changes);
+        join_notes([self.scope.as_deref(), first, second, clamped.as_deref(), has_dagger.then_some(DAGGER_NOTE)])
+    }
+
+    /// Names the panels, and tells apart those of one experiment.
+    fn titles(&self) -> Vec<PanelTitle<'_>> {
+        let titles = self.panels.iter().enumerate().map(|(index, panel)| {
+            let first = &panel.runs[0];
+            let mut title = PanelTitle::new(&Vec::from_iter(&panel.runs));
+            let [earlier, all] = [&self.panels[..index], &self.panels]
+                .map(|panels| panels.iter().filter(|other| other.runs[0].experiment == first.experiment).count());
+            if all > 1 && !self.is_pooled() {
+                title.label += &format!(" #{}", earlier + 1);
+            } else if self.is_pooled() && first.has_changes() {
+                title.label += &format!(" {DAGGER}");
+            }
+            title
+        });
+        titles.collect()
+    }
+}

@@ -1,0 +1,217 @@
+//! Draws each request at its due time and response time. Requests that would cover each other share a darker dot.
+
+use std::collections::BTreeMap;
+
+use plotters::style::RGBColor;
+use run_folder::operation::Outcome;
+
+use super::{COLOURS, RequestCounts, RequestPanel};
+use crate::Result;
+use crate::grouped::requests::Grid;
+use crate::plots::Figure;
+use crate::plots::axis::{Axis, log_ticks};
+use crate::plots::canvas::{Canvas, GREEN, INK, Segment};
+use crate::plots::heading::{Heading, Swatch};
+use crate::plots::panels::Panel;
+use crate::plots::sections::{Sections, Shape, left_of};
+
+/// The requests in a dot of each shade.
+const SHADES: [&str; 4] = ["1 to 9", "10 to 99", "100 to 999", "1,000 or more"];
+/// Keeps the SVG below 1 MB.
+const MARKS_MAX: usize = 60_000;
+/// Room at the top of a panel for the marks of elections, and again for those of unsent requests.
+const LANE: f64 = 11.0;
+const DOT_SPACING: f64 = 1.7;
+const CROSS_RADIUS: f64 = 2.3;
+
+/// In the order of drawing.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Mark {
+    Dot,
+    Cross,
+    Bar,
+}
+
+/// The requests that share a mark.
+#[derive(Default)]
+struct Cluster {
+    count: u64,
+    /// A bit for each group that has requests in it.
+    groups: u8,
+    /// The sum of the requests' columns.
+    column_sum: u64,
+}
+
+impl Cluster {
+    fn shade(&self) -> usize {
+        (self.count.ilog10() as usize).min(SHADES.len() - 1)
+    }
+
+    /// Groups take turns where they overlap, so that none hides another.
+    fn group(&self, turn: i32) -> usize {
+        let mut groups = (0..COLOURS.len()).filter(|group| self.groups >> group & 1 == 1);
+        groups.nth(turn.rem_euclid(self.groups.count_ones() as i32) as usize).unwrap_or_default()
+    }
+}
+
+/// A panel's marks by row and column.
+type Clusters = BTreeMap<(Mark, i32, i32), Cluster>;
+
+/// The columns and rows of cells that a dot covers. Whole numbers avoid stripes.
+#[derive(Clone, Copy)]
+struct Resolution {
+    columns: i32,
+    rows: i32,
+}
+
+impl Resolution {
+    fn new(spacing: f64, grid: &Grid, (width, height): (f64, f64), (low, high): (f64, f64)) -> Self {
+        let rows = f64::from(grid.rows_per_decade) * (high - low);
+        Self {
+            columns: (spacing * f64::from(grid.columns) / width).ceil() as i32,
+            rows: (spacing * rows / height).ceil() as i32,
+        }
+    }
+
+    /// Crosses and bars need more room than dots to keep their shape.
+    fn for_mark(self, mark: Mark) -> Self {
+        if mark == Mark::Dot { self } else { Self { columns: 3 * self.columns, ..self } }
+    }
+}
+
+pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<String> {
+    let x = figure.time_axis(crate::tables::seconds(counts.grid.end_ns.max(1)))?;
+    let y = counts.latency_axis(|_| true);
+    let y_ticks = log_ticks(y);
+    let titles = counts.titles();
+    let heading = counts.heading("Every request", figure);
+    // The legend depends on the marks, and these on the size of the panels.
+    let size = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y)).panel_size();
+    let mut spacing = DOT_SPACING;
+    let (resolution, clusters) = loop {
+        let resolution = Resolution::new(spacing, &counts.grid, size, y);
+        let clusters = Vec::from_iter(counts.panels.iter().map(|panel| cluster(counts, panel, resolution)));
+        if clusters.iter().map(Clusters::len).sum::<usize>() <= MARKS_MAX {
+            break (resolution, clusters);
+        }
+        spacing *= 1.3;
+    };
+    let has_unsent = counts.cells().any(|cell| cell.outcome == Outcome::Unsent);
+    let has_failures = counts.cells().any(|cell| matches!(cell.outcome, Outcome::Failed | Outcome::Unknown));
+    let heading = add_shades(heading, counts, &clusters)
+        .key_if(
+            has_failures,
+            Swatch::Symbol("×", INK),
+            if counts.is_app { "failed or too slow" } else { "failed or timed out" },
+        )
+        .key_if(has_unsent, Swatch::Symbol("|", INK), "not sent")
+        .event_keys(&counts.runs())
+        .reelection_key(&counts.runs());
+    let caption = counts.caption([
+        (counts.groups.len() > 1).then_some("Colours alternate where groups overlap."),
+        has_failures.then_some("The height of a cross is the time until its request ended."),
+    ]);
+    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
+    let y_ticks = layout.readable(y_ticks);
+    layout.draw(
+        &heading,
+        ("scheduled time (s)", Some("response time (ms)")),
+        &caption,
+        |canvas, index, area, labelled| {
+            let requests = &counts.panels[index];
+            let top = area.top() + if has_unsent { 2.0 * LANE } else { LANE };
+            let panel = Panel { y: Axis { values: y, pixels: (area.bottom(), top) }, ..*area };
+            requests
+                .runs
+                .iter()
+                .filter_map(|run| run.window_s)
+                .try_for_each(|window| area.shade(canvas, window, 1.0))?;
+            panel.axes(canvas, &panel.time_ticks(10), &y_ticks, labelled)?;
+            for run in &requests.runs {
+                let changes = run.leader_changes.iter().map(|change| (change.at_s, INK));
+                let elections = changes.chain(run.reelections_s.iter().map(|&at_s| (at_s, GREEN)));
+                for (at_s, colour) in elections.filter(|&(at_s, _)| area.x.contains(at_s)) {
+                    area.vertical(canvas, area.x.at(at_s), colour, 0.6, 0.8)?;
+                    area.marker(canvas, at_s, colour)?;
+                }
+            }
+            draw_marks(canvas, &panel, counts, &clusters[index], resolution, spacing);
+            Ok(requests.captions())
+        },
+    )
+}
+
+fn cluster(counts: &RequestCounts, panel: &RequestPanel, resolution: Resolution) -> Clusters {
+    let mut clusters = Clusters::new();
+    for layer in &panel.layers {
+        let group = counts.group_index(layer);
+        for (cell, count) in &layer.counts {
+            let mark = match cell.outcome {
+                Outcome::Ok => Mark::Dot,
+                Outcome::Failed | Outcome::Unknown => Mark::Cross,
+                Outcome::Unsent => Mark::Bar,
+            };
+            let Resolution { columns, rows } = resolution.for_mark(mark);
+            let row = cell.row.unwrap_or_default().div_euclid(rows);
+            let cluster = clusters.entry((mark, row, cell.column / columns)).or_default();
+            cluster.count += count;
+            cluster.column_sum += count * cell.column as u64;
+            cluster.groups |= 1 << group;
+        }
+    }
+    clusters
+}
+
+/// Shades would make groups look alike in grey, so only a single group has them.
+fn add_shades(mut heading: Heading, counts: &RequestCounts, clusters: &[Clusters]) -> Heading {
+    let dots = clusters.iter().flatten().filter(|((mark, ..), _)| *mark == Mark::Dot && counts.groups.len() == 1);
+    let shades = dots.map(|(_, cluster)| cluster.shade() + 1).max().unwrap_or(0);
+    for (shade, count) in SHADES[..shades].iter().enumerate() {
+        let unit = if shade == 0 { " responses" } else { "" };
+        heading = heading.key(Swatch::Symbol("●", darken(COLOURS[0], shade)), &format!("{count}{unit}"));
+    }
+    heading
+}
+
+fn darken(RGBColor(red, green, blue): RGBColor, shade: usize) -> RGBColor {
+    let [red, green, blue] = [red, green, blue].map(|value| (f64::from(value) * (1.0 - 0.28 * shade as f64)) as u8);
+    RGBColor(red, green, blue)
+}
+
+fn draw_marks(
+    canvas: &Canvas<'_>,
+    panel: &Panel,
+    counts: &RequestCounts,
+    clusters: &Clusters,
+    resolution: Resolution,
+    spacing: f64,
+) {
+    let grid = &counts.grid;
+    let has_groups = counts.groups.len() > 1;
+    let mut paths: BTreeMap<(Mark, usize), Vec<Segment>> = BTreeMap::new();
+    for (&(mark, row, column), cluster) in clusters {
+        let Resolution { columns, rows } = resolution.for_mark(mark);
+        // The middle of a wide cluster could put a failure before the fault that caused it.
+        let mean = (cluster.column_sum / cluster.count) as i32;
+        let [from, to] = if mark == Mark::Dot { [column * columns, (column + 1) * columns] } else { [mean, mean + 1] };
+        let x = panel.x.at(f64::midpoint(grid.time_s(from), grid.time_s(to)));
+        let y = panel.y.at(f64::midpoint(grid.log_ms(row * rows), grid.log_ms((row + 1) * rows)));
+        let style = if has_groups { cluster.group(row + column) } else { cluster.shade() };
+        let path = paths.entry((mark, style)).or_default();
+        match mark {
+            Mark::Dot => path.push([(x, y); 2]),
+            Mark::Cross => path.extend(
+                [CROSS_RADIUS, -CROSS_RADIUS].map(|rise| [(x - CROSS_RADIUS, y - rise), (x + CROSS_RADIUS, y + rise)]),
+            ),
+            Mark::Bar => path.push([(x, panel.top() - LANE), (x, panel.top() - 3.0)]),
+        }
+    }
+    for ((mark, style), path) in paths {
+        let colour = match mark {
+            _ if has_groups => COLOURS[style],
+            Mark::Dot => darken(COLOURS[0], style),
+            Mark::Cross | Mark::Bar => INK,
+        };
+        canvas.overlay(&path, colour, if mark == Mark::Dot { 1.7 * spacing } else { 1.1 });
+    }
+}
