@@ -223,7 +223,9 @@ def test_pdf_has_the_requested_width(plot, tmp_path, width, points):
 @pytest.mark.parametrize("title", ["<script>a & b</script></svg>", 'stroke-width="x" width="1" 延迟'])
 def test_title_replaces_the_heading_as_text(picture, title):
     usual, titled, bare = (picture(f"--pattern switch {option}") for option in ["", f"--title {shlex.quote(title)}", "--title ''"])
-    assert texts(titled) == [title, *texts(usual)[2:]] and texts(bare) == texts(usual)[2:]
+    start = texts(usual).index("Latency and throughput: switch")
+    before, after = texts(usual)[:start], texts(usual)[start + 2 :]
+    assert texts(titled) == [*before, title, *after] and texts(bare) == before + after
     assert int(bare.get("height")) < int(titled.get("height"))
 
 

@@ -213,7 +213,7 @@ fn sweeps_have_parts_of_their_own() {
     for anchor in ["part1-effects", "part2-effects", "methods"] {
         assert!(tree.descendants().any(|node| node.attribute("id") == Some(anchor)), "no {anchor}");
     }
-    assert_eq!(named(&tree, "svg").count(), 20, "nine figures of each sweep, the first at two widths; no severity");
+    assert_eq!(named(&tree, "svg").count(), 22, "ten figures of each sweep, the first at two widths; no severity");
 }
 
 #[test]

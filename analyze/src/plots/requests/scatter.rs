@@ -8,16 +8,16 @@ use run_folder::operation::Outcome;
 use super::{COLOURS, RequestCounts, RequestPanel};
 use crate::Result;
 use crate::grouped::requests::Grid;
-use crate::plots::Figure;
 use crate::plots::axis::{Axis, log_ticks};
 use crate::plots::canvas::{Canvas, GREEN, INK, Segment};
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::Panel;
 use crate::plots::sections::{Sections, Shape, left_of};
+use crate::plots::{Figure, grouped};
 
 /// The requests in a dot of each shade.
 const SHADES: [&str; 4] = ["1 to 9", "10 to 99", "100 to 999", "1,000 or more"];
-/// Keeps the SVG below 1 MB.
+/// Limits the size of the SVG; a dot takes about 8 bytes.
 const MARKS_MAX: usize = 60_000;
 /// Room at the top of a panel for the marks of elections, and again for those of unsent requests.
 const LANE: f64 = 11.0;
@@ -136,9 +136,27 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<String
                 }
             }
             draw_marks(canvas, &panel, counts, &clusters[index], resolution, spacing);
+            area.hints(canvas, hints(requests, &counts.grid));
             Ok(requests.captions())
         },
     )
+}
+
+/// Returns the counts in slices of time, to be shown under the pointer.
+fn hints(panel: &RequestPanel, grid: &Grid) -> impl Iterator<Item = ((f64, f64), String)> {
+    const SLICES: i32 = 20;
+    let columns = grid.columns / SLICES;
+    let mut slices: BTreeMap<i32, (u64, u64)> = BTreeMap::new();
+    for (cell, count) in panel.layers.iter().flat_map(|layer| &layer.counts) {
+        let (failed, due) = slices.entry(cell.column - cell.column % columns).or_default();
+        *due += count;
+        if cell.outcome != Outcome::Ok {
+            *failed += count;
+        }
+    }
+    slices.into_iter().map(move |(first, (failed, due))| {
+        ((grid.time_s(first), grid.time_s(first + columns)), format!("{} of {} failed", grouped(failed), grouped(due)))
+    })
 }
 
 fn cluster(counts: &RequestCounts, panel: &RequestPanel, resolution: Resolution) -> Clusters {
