@@ -9,7 +9,7 @@ use super::{COLOURS, RequestCounts, RequestPanel};
 use crate::Result;
 use crate::grouped::requests::Grid;
 use crate::plots::axis::{Axis, log_ticks};
-use crate::plots::canvas::{Canvas, GREEN, INK, Segment};
+use crate::plots::canvas::{Canvas, GREEN, INK, PAPER, Segment};
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::Panel;
 use crate::plots::sections::{Sections, Shape, left_of};
@@ -17,11 +17,10 @@ use crate::plots::{Figure, grouped};
 
 /// The requests in a dot of each shade.
 const SHADES: [&str; 4] = ["1 to 9", "10 to 99", "100 to 999", "1,000 or more"];
-/// Limits the size of the SVG; a dot takes about 8 bytes.
-const MARKS_MAX: usize = 60_000;
 /// Room at the top of a panel for the marks of elections, and again for those of unsent requests.
 const LANE: f64 = 11.0;
-const DOT_SPACING: f64 = 1.7;
+/// The least and the greatest distance between dots.
+const DOT_SPACING: (f64, f64) = (1.7, 6.0);
 const CROSS_RADIUS: f64 = 2.3;
 
 /// In the order of drawing.
@@ -80,6 +79,22 @@ impl Resolution {
 }
 
 pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<String> {
+    draw_within(counts, figure, 950_000)
+}
+
+/// Makes the dots coarser until the SVG has at most `bytes_max`, as far as it stays readable.
+pub(crate) fn draw_within(counts: &RequestCounts, figure: &Figure, bytes_max: usize) -> Result<String> {
+    let mut spacing = DOT_SPACING.0;
+    loop {
+        let svg = draw(counts, figure, spacing)?;
+        spacing *= 1.3;
+        if svg.len() <= bytes_max || spacing > DOT_SPACING.1 {
+            return Ok(svg);
+        }
+    }
+}
+
+fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<String> {
     let x = figure.time_axis(crate::tables::seconds(counts.grid.end_ns.max(1)))?;
     let y = counts.latency_axis(|_| true);
     let y_ticks = log_ticks(y);
@@ -87,15 +102,8 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<String
     let heading = counts.heading("Every request", figure);
     // The legend depends on the marks, and these on the size of the panels.
     let size = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y)).panel_size();
-    let mut spacing = DOT_SPACING;
-    let (resolution, clusters) = loop {
-        let resolution = Resolution::new(spacing, &counts.grid, size, y);
-        let clusters = Vec::from_iter(counts.panels.iter().map(|panel| cluster(counts, panel, resolution)));
-        if clusters.iter().map(Clusters::len).sum::<usize>() <= MARKS_MAX {
-            break (resolution, clusters);
-        }
-        spacing *= 1.3;
-    };
+    let resolution = Resolution::new(spacing, &counts.grid, size, y);
+    let clusters = Vec::from_iter(counts.panels.iter().map(|panel| cluster(counts, panel, resolution)));
     let has_unsent = counts.cells().any(|cell| cell.outcome == Outcome::Unsent);
     let has_failures = counts.cells().any(|cell| matches!(cell.outcome, Outcome::Failed | Outcome::Unknown));
     let heading = add_shades(heading, counts, &clusters)
@@ -207,6 +215,7 @@ fn draw_marks(
     let grid = &counts.grid;
     let has_groups = counts.groups.len() > 1;
     let mut paths: BTreeMap<(Mark, usize), Vec<Segment>> = BTreeMap::new();
+    let mut previous = None;
     for (&(mark, row, column), cluster) in clusters {
         let Resolution { columns, rows } = resolution.for_mark(mark);
         // The middle of a wide cluster could put a failure before the fault that caused it.
@@ -216,8 +225,13 @@ fn draw_marks(
         let y = panel.y.at(f64::midpoint(grid.log_ms(row * rows), grid.log_ms((row + 1) * rows)));
         let style = if has_groups { cluster.group(row + column) } else { cluster.shade() };
         let path = paths.entry((mark, style)).or_default();
+        let follows_same = previous.replace((style, row, column)) == Some((style, row, column - 1));
         match mark {
-            Mark::Dot => path.push([(x, y); 2]),
+            // Neighbouring dots form one segment, which keeps a dense picture small.
+            Mark::Dot => match path.last_mut().filter(|_| follows_same) {
+                Some([_, end]) => *end = (x, y),
+                None => path.push([(x, y); 2]),
+            },
             Mark::Cross => path.extend(
                 [CROSS_RADIUS, -CROSS_RADIUS].map(|rise| [(x - CROSS_RADIUS, y - rise), (x + CROSS_RADIUS, y + rise)]),
             ),
@@ -225,6 +239,10 @@ fn draw_marks(
         }
     }
     for ((mark, style), path) in paths {
+        if mark == Mark::Cross {
+            // An outline keeps a failure visible among dark dots.
+            canvas.overlay(&path, PAPER, 2.8);
+        }
         let colour = match mark {
             _ if has_groups => COLOURS[style],
             Mark::Dot => darken(COLOURS[0], style),

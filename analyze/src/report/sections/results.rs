@@ -229,7 +229,9 @@ pub(super) fn latency(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
 
 pub(super) fn requests(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let Some(counts) = &part.requests else { return Ok(None) };
-    let svg = plots::requests::scatter::draw_svg(counts, &part.figure())?;
+    // Less than a quarter of the rest of a report.
+    let bytes_max = 20_000 * (1 + counts.panels.len());
+    let svg = plots::requests::scatter::draw_within(counts, &part.figure(), bytes_max)?;
     Ok(Some(numbers.figure(&svg, "Every request in the first run of up to three experiments, chosen by their harm.")))
 }
 
