@@ -55,9 +55,9 @@ fn pandas_agrees(recorded: &Recorded, all: &serde_json::Value) {
     let script = workspace().join("tests/fixtures/older_percentiles.py");
     let found = run(Command::new(python).arg(script).arg(recorded.folder.dir())).expect_code(0);
     let found: serde_json::Value = serde_json::from_str(&found.stdout).expect("valid JSON");
-    assert_eq!(found["service"]["ok"], all["ok"]);
+    assert_eq!(found["response"]["ok"], all["ok"]);
     for name in ["p50", "p90", "p95", "p99", "p99_9", "max", "mean"] {
-        let (pandas, ours) = (found["service"][name].as_f64(), all[format!("service_{name}_ms")].as_f64());
+        let (pandas, ours) = (found["response"][name].as_f64(), all[format!("response_{name}_ms")].as_f64());
         let off = (pandas.expect("a number") - ours.expect("a number")).abs();
         // Milliseconds are whole there.
         assert!(off <= 0.5, "{name}: {pandas:?} ms by pandas, {ours:?} by the summary");
@@ -66,7 +66,7 @@ fn pandas_agrees(recorded: &Recorded, all: &serde_json::Value) {
         let ops = found[seconds].as_array().expect("seconds").iter().filter_map(serde_json::Value::as_u64);
         assert_eq!(Some(ops.sum()), all["ok"].as_u64(), "{seconds}");
     }
-    assert_eq!(found["median_ms"].as_f64().expect("a median"), found["service"]["p50"]);
+    assert_eq!(found["median_ms"].as_f64().expect("a median"), found["response"]["p50"]);
     // To the last answer, which may come after the last second.
     let ends_ns = recorded.longs("end_ns").into_iter().flatten();
     let elapsed_ns = ends_ns.chain([recorded.manifest.clock.workload_end_ns]).max().expect("operations");

@@ -13,7 +13,7 @@ use crate::tables::table_row::{TableRow, table_row};
 use crate::tables::time_bins::TimeRange;
 use crate::tables::{group_by, integers, ms, outcomes, seconds};
 
-/// The columns of an application's requests, named as those of operations.
+/// The columns of an application's requests, with the names that `operations` uses.
 pub(crate) const APP_COLUMNS: [&str; 6] = ["kind", "phase", "outcome", "intended_ns", "end_ns", "response_ms"];
 /// A logarithm has no zero, so the lowest row also has everything faster.
 pub(crate) const FASTEST_MS: f64 = 0.01;

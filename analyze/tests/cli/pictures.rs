@@ -233,7 +233,7 @@ fn shares_are_nines_or_even_and_end_where_answers_do() {
     assert_eq!(code, 2);
     assert_snapshot!(err, @"
     error: --scale only applies to --kind cdf, not latency
-    hint: remove --scale
+    hint: change the kind, or remove --scale
     ");
     let (code, _, err) = analyze_in(results.path(), &["plot", "--with-data", "--format", "csv"]);
     assert_eq!(code, 2);
