@@ -45,6 +45,7 @@ impl Cluster {
             identity::check_one_cluster(&sources, &files)?;
         }
         identity::complete_ids(&mut sources, &listings);
+        identity::identify_silent_endpoint(&mut sources, &marks.marks);
         let groups = identity::group(&sources, &listings);
         if groups.len() > MEMBERS_MAX {
             return Err(Error::TooManyMembers { count: groups.len() });

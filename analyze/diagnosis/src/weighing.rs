@@ -41,7 +41,10 @@ pub(crate) fn weigh(cluster: &Cluster, observations: Observations) -> Vec<Weighe
         }
         weighed.push(Weighed { observation: health, stage: Stage::Open });
     }
-    order::sort(cluster, merge(weighed))
+    let mut sorted = order::sort(cluster, merge(cluster, weighed));
+    // A member that is cut off ends and ranks like a lost quorum, but must not be called one.
+    sorted.iter_mut().filter(|one| one.observation.is_isolation).for_each(|one| one.observation.cause = Cause::Network);
+    sorted
 }
 
 fn names_cause(weighed: &Weighed) -> bool {
@@ -62,23 +65,26 @@ fn limit_to_input(cluster: &Cluster, observation: &mut Observation) {
 }
 
 /// Merges the episodes of one cause on one member, and all observations whose cause is unknown.
-fn merge(weighed: Vec<Weighed>) -> Vec<Weighed> {
+fn merge(cluster: &Cluster, weighed: Vec<Weighed>) -> Vec<Weighed> {
     let groups = by_key(weighed.into_iter().map(|one| {
-        let Observation { cause, confidence, member, .. } = one.observation;
+        let Observation { cause, confidence, member, is_isolation, .. } = one.observation;
         let member = member.filter(|_| cause != Cause::Unknown);
-        ((one.stage >= Stage::Over, confidence, cause, member), one)
+        ((one.stage >= Stage::Over, confidence, cause, member, is_isolation), one)
     }));
-    groups.into_values().filter_map(merge_group).collect()
+    groups.into_values().filter_map(|group| merge_group(cluster, group)).collect()
 }
 
 /// Keeps the worst observation, with the times of all. Episodes of slowness have alike evidence, so only the worst keeps it.
-fn merge_group(mut group: Vec<Weighed>) -> Option<Weighed> {
+fn merge_group(cluster: &Cluster, mut group: Vec<Weighed>) -> Option<Weighed> {
     group.sort_by(|one, other| {
         let [one, other] = [&one.observation, &other.observation];
         other.is_fatal.cmp(&one.is_fatal).then(other.weight.total_cmp(&one.weight))
     });
     let mut group = group.into_iter();
     let Weighed { observation: mut worst, mut stage } = group.next()?;
+    if group.len() > 0 && worst.span.is_some() && !matches!(worst.cause, Cause::Unknown | Cause::Failure(_)) {
+        worst.limit_evidence_to_worst_episode(cluster);
+    }
     for Weighed { observation: other, stage: other_stage } in group {
         stage = stage.min(other_stage);
         worst.weight += other.weight;

@@ -97,3 +97,8 @@ impl TimeFormat {
         format!("{start_date} {start}{until} {}", self.zone())
     }
 }
+
+/// Adds the count in a whole log to that of an episode, if they differ.
+pub(crate) fn of_total(count: u64, total: u64) -> String {
+    if total > count { format!(" ({total} in its whole log)") } else { String::new() }
+}

@@ -134,7 +134,7 @@ fn every_number_of_a_status_counts() {
         ("20 MB, false, true, 7, 12, 12, ", "m2:2379 stuck_learner possible"),
         ("900 MB, false, false, 7, 90000, 90000, ", "- unknown possible"),
         ("2.0 GB, false, false, 7, 90000, 90000, ", "- quota_nearly_reached possible"),
-        ("20 MB, false, false, 7, 90000, 90000, etcdserver: no leader", "m2:2379 quorum_lost possible"),
+        ("20 MB, false, false, 7, 90000, 90000, etcdserver: no leader", "m2:2379 network possible"),
     ] {
         let place = place_with(&format!("{leader}http://m2:2379, b2, 3.5.9, {other}\n"));
         assert_eq!(answers(place.path(), "input"), [answer], "{other}");
@@ -179,4 +179,44 @@ fn peers_get_their_names_from_the_initial_cluster() {
         r#""msg":"added member","added-peer-id":"b2","added-peer-peer-urls":["https://192.0.2.2:2380"]"#,
     );
     assert!(flowing_text(place_with(&log).path(), "input").contains(" cp2: state unknown"));
+}
+
+#[test]
+fn misleading_inputs_get_true_statements() {
+    let place = unpack("misleading");
+    for (input, cause, words) in [
+        ("first-start-called-trouble", "none", "Nothing wrong"),
+        ("member-was-never-added", "membership_mismatch", "Next If this member is not in etcdctl member list"),
+        ("quorum-claimed-for-isolated-member", "network", "had no leader, but c3c3c3c3c3c3c3c3"),
+        ("quorum-claimed-for-isolated-member/db1.log", "quorum_lost", "Whether only"),
+        ("rejected-joiner-blames-its-peers", "certificate_name", "the rejected certificate above"),
+        ("rejected-joiner-blames-its-peers/new.log", "member_unreachable", "unreachable, or rejected it"),
+        ("stalls-are-counted-not-weighed/stalled.metrics", "disk", "counted 25 slow requests"),
+        ("stalls-are-counted-not-weighed/steady.metrics", "none", "30 of them over 128 ms"),
+    ] {
+        let text = flowing_text(place.path(), input);
+        assert!(findings(place.path(), input)[0]["cause"] == cause && text.contains(words), "{input}: {text}");
+    }
+    let text = flowing_text(place.path(), "quorum-claimed-for-isolated-member");
+    assert_eq!(
+        (text.matches("; no metrics").count(), text.matches("running when last seen").count()),
+        (3, 2),
+        "{text}"
+    );
+
+    fs::write(place.path().join("first-start-called-trouble/m3.log"), "in another format\n").unwrap();
+    let summary = findings(place.path(), "first-start-called-trouble")[0]["summary"].to_string();
+    assert!(summary.contains("Nothing was read from first-start-called-trouble/m3.log"), "{summary}");
+}
+
+#[test]
+fn the_evidence_of_one_episode_gives_the_total() {
+    let place = Workplace::new();
+    let log = [10, 15, 600, 1200, 1800].map(|second| line(second, "warn", r#""msg":"slow fdatasync","took":"2s""#));
+    fs::write(place.path().join("a1.log"), log.join("\n")).unwrap();
+    let text = flowing_text(place.path(), "a1.log");
+    assert!(
+        text.contains("Worst episode: ") && text.contains("2 WAL syncs of more than 1 s (5 in its whole log)"),
+        "{text}"
+    );
 }

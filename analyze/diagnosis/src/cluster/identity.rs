@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use itertools::Itertools;
 
 use crate::error::Error;
+use crate::input::marks::Mark;
 use crate::input::{FileSummary, Listing, Source};
 
 /// Returns the id of a source that is one member.
@@ -60,6 +61,22 @@ pub(super) fn complete_ids(sources: &mut [Source], listings: &BTreeMap<u64, List
             .or(named.map(|(id, _)| id).exactly_one().ok())
             .or(probed.difference(&own_peers).exactly_one().ok().filter(|_| !own_peers.is_empty()));
         source.ids.extend(id);
+    }
+}
+
+/// Gives an id to the only endpoint without a status, if one log names exactly the other endpoints as its peers.
+pub(super) fn identify_silent_endpoint(sources: &mut [Source], marks: &[Mark]) {
+    let endpoints = sources.iter().filter(|source| !source.statuses.is_empty());
+    let responding: BTreeSet<u64> = endpoints.filter_map(single_id).collect();
+    let others = sources.iter().filter_map(single_id).filter(|id| !responding.contains(id));
+    let Ok(id) = others.unique().exactly_one() else { return };
+    let mentioned: BTreeSet<u64> = marks.iter().filter_map(|mark| mark.peer).filter(|peer| *peer != id).collect();
+    let silent = sources.iter_mut().filter(|source| source.ids.is_empty() && !source.statuses.is_empty());
+    if let Ok(silent) = silent.exactly_one()
+        && responding.len() > 1
+        && mentioned == responding
+    {
+        silent.ids.insert(id);
     }
 }
 

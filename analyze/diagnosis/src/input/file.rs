@@ -45,6 +45,11 @@ impl FileSummary {
         self.log_lines + self.samples + self.client_errors > 0 || self.rows > 0 || self.has_used_entries
     }
 
+    /// Whether nothing in it was used, although it has lines or the user named it.
+    pub(crate) fn is_skipped(&self) -> bool {
+        !self.is_used() && (self.is_named || self.other_lines > 0)
+    }
+
     /// Whether the user can expect that it was read, and all or a part of it was not.
     pub(crate) fn is_not_understood(&self) -> bool {
         self.problem.is_some() || self.is_named && !self.is_used() && self.other_lines > 0

@@ -188,8 +188,10 @@ fn find_lost_quorum(cluster: &Cluster, member: &Member, case: &mut Case) {
         let text = format!("{} had no leader, and started {}", member.label, counted(count(&elections), "election"));
         observation.evidence.push((text, elections[0].location));
         for (peer, marks) in &missing {
-            let state = if is_refusing(marks) { "refused connections" } else { "did not respond" };
-            observation.evidence.push((format!("{} {state}", cluster.members[*peer].label), marks[0].location));
+            let state = if is_refusing(marks) { "refused connections from" } else { "did not respond to" };
+            observation
+                .evidence
+                .push((format!("{} {state} {}", cluster.members[*peer].label, member.label), marks[0].location));
         }
         observation.set_likely(are_down);
         observation.reporters.insert(member.index);

@@ -9,7 +9,7 @@ use super::case::Case;
 use super::observation::{Cause, Observation, Wanted};
 use super::round_trips;
 use super::symptoms::{self, EPISODE_GAP_NS};
-use super::syncs::{OPERATIONS, SLOW_MEAN_S, STALL_S, describe, mean_sync_s};
+use super::syncs::{LONG_STALL_S, OPERATIONS, SLOW_MEAN_S, STALL_S, describe, mean_sync_s};
 use crate::cluster::Cluster;
 use crate::cluster::member::Member;
 use crate::cluster::series::{Change, merge};
@@ -17,7 +17,7 @@ use crate::input::Location;
 use crate::input::marks::{COMPLAINTS, Mark, count, longest};
 use crate::input::page::Histogram;
 use crate::span::{self, Span};
-use crate::words::{counted, duration, if_timed};
+use crate::words::{counted, duration, if_timed, of_total};
 
 const STALLS_MIN: f64 = 3.0;
 /// Load and maintenance elsewhere raise the mean, but hardly above this.
@@ -58,7 +58,9 @@ impl Signal<'_> {
 }
 
 fn is_slow(samples: &Histogram) -> bool {
-    samples.mean() >= Some(SLOW_MEAN_S) || samples.count_above(STALL_S) >= STALLS_MIN
+    samples.mean() >= Some(SLOW_MEAN_S)
+        || samples.count_above(STALL_S) >= STALLS_MIN
+        || samples.count_above(LONG_STALL_S) > 0.0
 }
 
 pub(super) fn find(cluster: &Cluster, case: &mut Case) {
@@ -163,8 +165,9 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, signals: &[Signal<'_>],
     if let Some(worst) = longest(&logged) {
         let syncs = counted(count(&logged), "WAL sync");
         let text = format!(
-            "{} logged {syncs} of more than 1 s{}",
+            "{} logged {syncs} of more than 1 s{}{}",
             member.label,
+            of_total(count(&logged), member.log.count(EventKind::SlowSync)),
             if_timed("; the longest took ", worst.longest)
         );
         observation.evidence.push((text, worst.location));

@@ -28,6 +28,10 @@ const CLEAR_DRIFT_NS: i64 = 60 * SECOND;
 /// Every learner is refused a promotion until it has caught up, which mostly takes less time.
 const CATCH_UP_S: f64 = 60.0;
 
+const ADD_MEMBER: &str = "If this member is not in etcdctl member list, it was never added: run etcdctl member add with \
+    --learner, which keeps the quorum as it is, and start the member with the settings that this prints. Then promote it:\n  \
+    https://etcd.io/docs/v3.6/op-guide/runtime-configuration/#add-a-new-member-as-learner";
+
 /// Reports the failures that are causes.
 pub(super) fn find_primary(cluster: &Cluster, case: &mut Case) {
     for (failure, tallies) in by_failure(cluster).filter(|(failure, _)| !failure.is_secondary()) {
@@ -199,6 +203,13 @@ fn add(cluster: &Cluster, case: &mut Case, failure: Failure, member: Option<usiz
             observation.headline = Some("Likely cause: a member's address has changed".to_owned());
             observation.advice = Some(failure.advice().to_owned());
         }
+        Failure::MembershipMismatch if tallies.iter().any(|tally| has_signature(tally, "member count is unequal")) => {
+            observation.first_step = Some(ADD_MEMBER.to_owned());
+        }
+        Failure::MemberUnreachable if tallies.iter().all(|tally| has_signature(tally, "cannot fetch cluster info")) => {
+            observation.headline = Some("A member could not join, because no peer sent it the member list".to_owned());
+            observation.open.push("Whether its peers were unreachable, or rejected it.".to_owned());
+        }
         Failure::MemberRemoved => observation.open.push("Whether the removal was intended.".to_owned()),
         Failure::ClockDrift => observation.open.push("Which of the clocks is right.".to_owned()),
         Failure::StuckLearner if !tallies.iter().any(|tally| is_lasting(tally)) => {
@@ -221,6 +232,10 @@ fn add(cluster: &Cluster, case: &mut Case, failure: Failure, member: Option<usiz
                 Failure::ClockDrift | Failure::QuotaReached | Failure::FileLimit | Failure::StuckLearner
             );
     if is_outage { case.add_outage(observation) } else { case.observations.push(observation) }
+}
+
+fn has_signature(tally: &Tally, start: &str) -> bool {
+    matches!(tally.problem.kind, ProblemKind::Known(signature, _) if signature.text.starts_with(start))
 }
 
 /// Whether a member missed its data folder after it had begun to serve clients.
@@ -248,7 +263,12 @@ fn from_tallies(cluster: &Cluster, member: Option<usize>, cause: Cause, tallies:
         .iter()
         .sorted_by_key(|tally| (Reverse(tally.problem.level), tally.peer().is_none(), Reverse(tally.count)));
     let distinct = worst_first.unique_by(|tally| (tally.member(), tally.problem.kind));
-    observation.evidence = distinct.take(EVIDENCE_MAX).map(|tally| describe(cluster, tally)).collect();
+    observation.evidence.extend(distinct.take(EVIDENCE_MAX).map(|&tally| {
+        // The same message may have been logged at several levels, and in several files.
+        let alike =
+            tallies.iter().filter(|other| (other.reporter, other.problem.kind) == (tally.reporter, tally.problem.kind));
+        describe(cluster, &Tally { count: alike.map(|other| other.count).sum(), ..tally.clone() })
+    }));
     observation
 }
 

@@ -6,6 +6,7 @@ use serde::Serialize;
 use strum::Display;
 use telemetry::failure::Failure;
 
+use crate::cluster::Cluster;
 use crate::input::Location;
 use crate::span::Span;
 
@@ -95,6 +96,8 @@ pub(crate) struct Observation {
     pub(crate) is_current: bool,
     /// Whether it is so vague that it matters only if no cause is known.
     pub(crate) is_fallback: bool,
+    /// For a missing leader: whether another member had one.
+    pub(crate) is_isolation: bool,
 }
 
 impl Observation {
@@ -119,6 +122,7 @@ impl Observation {
             is_warning: false,
             is_current: false,
             is_fallback: false,
+            is_isolation: false,
         }
     }
 
@@ -132,6 +136,17 @@ impl Observation {
             let mut new = other.evidence;
             new.retain(|(_, location)| self.evidence.iter().all(|(_, known)| known != location || known.line == 0));
             self.evidence.extend(new);
+        }
+    }
+
+    /// Says that the evidence covers one of several episodes, so that its counts are not read as totals.
+    pub(crate) fn limit_evidence_to_worst_episode(&mut self, cluster: &Cluster) {
+        let has_scrapes = cluster.members.iter().any(|member| member.metrics.covered.is_some());
+        // A single page of metrics has only totals.
+        for (text, _) in
+            self.evidence.iter_mut().filter(|(_, location)| has_scrapes || cluster.files[location.file].log_lines > 0)
+        {
+            text.insert_str(0, "Worst episode: ");
         }
     }
 

@@ -10,7 +10,7 @@ use crate::cluster::series::within;
 use crate::input::Location;
 use crate::input::marks::{COMPLAINTS, LARGE_BYTES, Mark, SLOW_REQUESTS, count, longest};
 use crate::span::Span;
-use crate::words::{bytes, counted, if_timed};
+use crate::words::{bytes, counted, if_timed, of_total};
 
 /// Symptoms that are closer than this are one episode.
 pub(super) const EPISODE_GAP_NS: i64 = 30 * SECOND;
@@ -38,10 +38,12 @@ pub(super) const COUNTERS: [(Metric, &str); 4] = [
 
 /// Returns the number of slow requests, each of which may have a line of several kinds.
 pub(super) fn count_requests(marks: &[&Mark]) -> u64 {
-    let count_kinds =
-        |kinds: &[EventKind]| marks.iter().filter(|mark| kinds.contains(&mark.kind)).map(|mark| mark.count).sum();
-    let applied: u64 = count_kinds(&[EventKind::SlowRead, EventKind::SlowApply, EventKind::SlowLogin]);
-    applied.max(count_kinds(&[EventKind::RequestTrace])).max(count_kinds(&[EventKind::RequestStats]))
+    count_requests_with(|kind| marks.iter().filter(|mark| mark.kind == kind).map(|mark| mark.count).sum())
+}
+
+fn count_requests_with(lines: impl Fn(EventKind) -> u64) -> u64 {
+    let applied = lines(EventKind::SlowRead) + lines(EventKind::SlowApply) + lines(EventKind::SlowLogin);
+    applied.max(lines(EventKind::RequestTrace)).max(lines(EventKind::RequestStats))
 }
 
 /// Describes the slow requests of each member within a span.
@@ -52,7 +54,9 @@ pub(super) fn slow_requests(cluster: &Cluster, span: Span) -> Vec<(String, Locat
 pub(super) fn slow_requests_on(member: &Member, span: Span) -> Option<(String, Location)> {
     let marks = member.log.marks(&SLOW_REQUESTS, span);
     if let Some(worst) = longest(&marks) {
-        let requests = counted(count_requests(&marks), "slow request");
+        let count = count_requests(&marks);
+        let requests =
+            counted(count, "slow request") + &of_total(count, count_requests_with(|kind| member.log.count(kind)));
         let took = if_timed(", taking up to ", worst.longest);
         return Some((format!("{} logged {requests}{took}", member.label), worst.location));
     }

@@ -11,6 +11,8 @@ use crate::words::{counted, duration};
 pub(super) const SLOW_MEAN_S: f64 = 0.01;
 /// A bucket's bound. Longer operations delay heartbeats.
 pub(super) const STALL_S: f64 = 0.128;
+/// A bucket's bound. A single longer sync can cause an election, and etcd logs it.
+pub(super) const LONG_STALL_S: f64 = 1.024;
 pub(super) const OPERATIONS: [(Metric, &str); 2] = [(Metric::WalSync, "WAL sync"), (Metric::WalWrite, "WAL write")];
 
 pub(super) fn mean_sync_s(member: &Member, span: Span) -> Option<f64> {
@@ -24,7 +26,7 @@ pub(super) fn describe(samples: &Histogram, noun: &str) -> String {
         Some(mean_s) => format!("{operations} took {} on average", duration(mean_s)),
         None => format!("{operations} of unknown duration"),
     };
-    let tails = [STALL_S, 0.512].map(|bound| (samples.count_above(bound), bound));
+    let tails = [STALL_S, 0.512, LONG_STALL_S].map(|bound| (samples.count_above(bound), bound));
     for (count, bound) in tails.into_iter().filter(|(count, _)| *count > 0.0) {
         text += &format!(", {count:.0} of them over {}", duration(bound));
     }

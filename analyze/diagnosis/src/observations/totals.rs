@@ -14,8 +14,8 @@ use crate::input::Location;
 use crate::input::page::Histogram;
 use crate::words::{counted, duration};
 
-/// Any long uptime has a few stalls.
-const STALLS_MIN: f64 = 20.0;
+/// Stalls matter from one of these numbers on, if they are also this share of the operations.
+const STALLS_MIN: [(f64, f64); 2] = [(20.0, 1e-4), (3.0, 1e-2)];
 /// A bucket's bound. Usual commits take a few milliseconds.
 const COMMIT_STALL_S: f64 = 0.512;
 /// Fewer syncs all belong to a member's start.
@@ -59,11 +59,21 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
     }
 }
 
+/// Whether operations above `stall_s` were long or frequent enough to matter. Any long uptime has a few short ones.
+fn has_stalls(operations: &Histogram, stall_s: f64) -> bool {
+    // Buckets double, so a stall counts once, twice or four times by its length.
+    let [short, medium, long, very_long] = [1.0, 2.0, 4.0, 8.0].map(|factor| operations.count_above(factor * stall_s));
+    let weight = short + medium + 2.0 * long;
+    very_long > 0.0
+        || long >= STALLS_MIN[0].0
+        || STALLS_MIN.iter().any(|(count, share)| weight >= count.max(share * operations.count()))
+}
+
 fn judge_commits(member: &Member, totals: &Totals) -> Option<Observation> {
     let (commits, location) =
         totals.histogram(Metric::Commit, None).filter(|(commits, _)| commits.count() >= SYNCS_MIN)?;
     let stalls = commits.count_above(COMMIT_STALL_S);
-    if stalls < STALLS_MIN || commits.mean() >= Some(disk::SLOW_COMMIT_S) {
+    if !has_stalls(&commits, COMMIT_STALL_S) || commits.mean() >= Some(disk::SLOW_COMMIT_S) {
         return disk::judge_commits(member, None, &commits, location);
     }
     let mut observation = Observation::new(Some(member.index), Cause::Disk, None, stalls * COMMIT_STALL_S);
@@ -88,7 +98,7 @@ fn judge_commits(member: &Member, totals: &Totals) -> Option<Observation> {
 fn judge_disk(member: &Member, totals: &Totals) -> Option<Observation> {
     let (syncs, location) = totals.histogram(Metric::WalSync, None)?;
     let is_slow = syncs.mean() >= Some(SLOW_MEAN_S) && (syncs.count() >= SYNCS_MIN || !totals.is_since_start());
-    if !is_slow && syncs.count_above(STALL_S) < STALLS_MIN {
+    if !is_slow && !has_stalls(&syncs, STALL_S) {
         return None;
     }
     let mut observation =
@@ -101,6 +111,8 @@ fn judge_disk(member: &Member, totals: &Totals) -> Option<Observation> {
         );
     }
     observation.evidence.push((text, location));
+    let counters = judge_counters(member, totals).into_iter().flat_map(|counters| counters.evidence);
+    observation.evidence.extend(describe_slow_requests(member, totals).into_iter().chain(counters).dedup());
     observation.open.push(
         "Whether the process was paused or starved of CPU time, which also makes disk syncs look slow.".to_owned(),
     );
@@ -167,13 +179,18 @@ fn judge_counters(member: &Member, totals: &Totals) -> Option<Observation> {
     (!observation.evidence.is_empty()).then_some(observation)
 }
 
+fn describe_slow_requests(member: &Member, totals: &Totals) -> Option<(String, Location)> {
+    let (count, location) = totals.count(Metric::SlowRequests).filter(|(count, _)| *count > 0.0)?;
+    Some((format!("{} counted {} {}", member.label, counted(count as u64, "slow request"), period(totals)), location))
+}
+
 /// Says so if a member learned of new leaders far more often than the others.
 pub(super) fn describe_lost_contact(cluster: &Cluster, member: &Member) -> Option<(String, Location)> {
     let changes = |member: &Member| member.metrics.totals.as_ref()?.count(Metric::LeaderChanges);
     let (own, location) = changes(member)?;
     let others = cluster.others(member).filter_map(changes).map(|(count, _)| count).collect_vec();
     let text = format!(
-        "{} counted {own} leader changes, but its peers counted {}. In most cases, it had only lost contact with the \
+        "{} counted {own} leader changes in all, but its peers counted {}. In most cases, it had only lost contact with the \
          leader",
         member.label,
         others.iter().join(" and ")
@@ -192,6 +209,7 @@ pub(super) fn describe_normal(cluster: &Cluster, member: &Member) -> Vec<(String
             .map(|(syncs, location)| (format!("{}: {}", member.label, syncs::describe(&syncs, "WAL sync")), location)),
     );
     if member.metrics.covered.is_none() {
+        evidence.extend(describe_slow_requests(member, totals).filter(|_| !evidence.is_empty()));
         evidence.extend(round_trips(cluster, member, totals).into_iter().map(|link| link.evidence));
     }
     evidence

@@ -20,12 +20,14 @@ use crate::grouping::by_key;
 use crate::input::Location;
 use crate::input::marks::{Mark, SLOW_REQUESTS, count, longest};
 use crate::span::{self, Span};
-use crate::words::counted;
+use crate::words::{counted, of_total};
 
 /// Requests are slightly slow below this time, if there are no more than so many in a log of at least this length.
 const SLIGHT_NS: i64 = SECOND / 2;
 const SLIGHT_PER_HOUR: f64 = 20.0;
 const SLIGHT_LOG_MIN_S: f64 = 300.0;
+/// A longer wait for the first leader is reported, since it may have been an outage.
+const FIRST_WAIT_MAX_NS: i64 = 90 * SECOND;
 /// Waits that are spent within the member, and not for others.
 const LOCAL_WAITS: [EventKind; 2] = [EventKind::LateHeartbeat, EventKind::SlowApply];
 
@@ -35,6 +37,11 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
     for member in &cluster.members {
         let mut spans = spans(member, Span::ALWAYS);
         spans.retain(|span| !case.is_attributed(span.widened(AFTERMATH_NS)) && !is_wait_for_peers(cluster, *span));
+        if let Some(start) = first_start(cluster, member) {
+            spans.retain(|span| {
+                !start.overlaps(*span) || find_mark(member, &[EventKind::RequestFailed], *span).is_none()
+            });
+        }
         spans.retain(|span| !has_drift || find_mark(member, &[EventKind::ClockDrift], *span).is_none());
         if !are_slight_delays(member, &spans) {
             unexplained.extend(spans);
@@ -46,6 +53,9 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
         // There can be very many, and only the worst is shown with its evidence.
         let Some(&(symptoms, worst)) = episodes.iter().max() else { continue };
         let mut observation = describe(cluster, member.map(|member| &cluster.members[member]), worst, symptoms);
+        if episodes.len() > 1 {
+            observation.limit_evidence_to_worst_episode(cluster);
+        }
         observation.recurrences = episodes.into_iter().map(|(_, span)| span).collect();
         case.observations.push(observation);
     }
@@ -56,6 +66,16 @@ fn is_wait_for_peers(cluster: &Cluster, span: Span) -> bool {
     let until_later = Span::new(span.start_ns, span.start_ns + 2 * EPISODE_GAP_NS);
     let connected = cluster.marks(&[EventKind::PeerConnected], until_later);
     span.length_ns() == 0 && connected.iter().any(|mark| is_forming(cluster, span.hull(mark.span)))
+}
+
+/// Returns the time until a member first served clients, if that was soon after its own start or a peer's. Until then,
+/// it fails to publish itself.
+fn first_start(cluster: &Cluster, member: &Member) -> Option<Span> {
+    let [started, ready] =
+        [EventKind::Started, EventKind::Ready].map(|kind| Some(member.log.all(&[kind]).first()?.span));
+    let (started, ready) = started.zip(ready).filter(|(started, ready)| started <= ready)?;
+    let recent_starts = cluster.marks(&[EventKind::Started], Span::new(ready.end_ns - EPISODE_GAP_NS, ready.end_ns));
+    Some(started.hull(ready)).filter(|wait| !recent_starts.is_empty() && wait.length_ns() < FIRST_WAIT_MAX_NS)
 }
 
 fn find_mark<'a>(member: &'a Member, kinds: &[EventKind], span: Span) -> Option<&'a Mark> {
@@ -138,10 +158,9 @@ fn other_symptoms(member: &Member, span: Span) -> Vec<(String, Location)> {
     ];
     for (kinds, noun) in logged {
         let marks = member.log.marks(kinds, span);
-        evidence.extend(
-            longest(&marks)
-                .map(|mark| (format!("{} logged {}", member.label, counted(count(&marks), noun)), mark.location)),
-        );
+        let total = of_total(count(&marks), kinds.iter().map(|kind| member.log.count(*kind)).sum());
+        let text = format!("{} logged {}{total}", member.label, counted(count(&marks), noun));
+        evidence.extend(longest(&marks).map(|mark| (text, mark.location)));
     }
     for (metric, noun) in &COUNTERS[1..] {
         let raised = member.metrics.increase(*metric, span).filter(|change| change.value > 0.0 && !member.has_log());

@@ -14,6 +14,7 @@ use crate::span::Span;
 use crate::words::{TimeFormat, counted};
 
 const RUNNING: &str = "running when last seen";
+const UNREACHABLE: &str = "unreachable from its peers";
 
 /// Returns a line with the member's state, role, version, restarts and the time that the input covers.
 pub(crate) fn describe(cluster: &Cluster, member: &Member) -> String {
@@ -41,7 +42,7 @@ fn last_state(cluster: &Cluster, member: &Member) -> &'static str {
     let by_peers: [(&[EventKind], &str); 4] = [
         (&[EventKind::PeerConnected], RUNNING),
         (&REFUSALS, "refusing connections"),
-        (&[EventKind::PeerUnhealthy], "unreachable from its peers"),
+        (&[EventKind::PeerUnhealthy], UNREACHABLE),
         (&[EventKind::PeerRemoved], "removed"),
     ];
     let losses = cluster.marks_about(member, &[EventKind::PeerLost], Span::ALWAYS);
@@ -77,6 +78,10 @@ fn last_state(cluster: &Cluster, member: &Member) -> &'static str {
     }
     states.extend(member.log.covered.iter().map(|span| span.end_ns).chain(scraped).map(|time_ns| (time_ns, RUNNING)));
     states.extend((member.metrics.pages > 0 || !member.statuses.is_empty()).then_some((0, RUNNING)));
+    // A probe also fails if the member that sends it is cut off.
+    if member.status().is_some_and(|status| !status.has_error) {
+        states.retain(|(_, state)| *state != UNREACHABLE);
+    }
     states.into_iter().max().map_or("state unknown", |(_, state)| state)
 }
 

@@ -5,10 +5,11 @@ use telemetry::log::EventKind;
 use telemetry::metrics::Metric;
 use telemetry::time::SECOND;
 
+use super::recovery::find_leader;
 use crate::cluster::Cluster;
 use crate::cluster::member::Member;
 use crate::cluster::series::within;
-use crate::observations::{Cause, Observation};
+use crate::observations::{Cause, Confidence, Observation};
 use crate::span::Span;
 
 pub(super) fn resolve(cluster: &Cluster, mut observations: Vec<Observation>) -> Vec<Observation> {
@@ -67,8 +68,11 @@ fn has_failed_probes(cluster: &Cluster, observation: &Observation) -> bool {
 /// A leader that another member knows at the same time rules out a lost quorum.
 fn check_for_leader(cluster: &Cluster, observation: &mut Observation) {
     let mut others = cluster.members.iter().filter(|member| !observation.reporters.contains(&member.index));
+    let is_current = observation.is_current || lasts_to_the_end(cluster, observation);
     let Some(witness) = others.find(|member| {
-        observation.is_current && cluster.knows_leader(member)
+        let is_earlier =
+            member.metrics.covered.zip(observation.span).is_some_and(|(seen, span)| seen.end_ns < span.start_ns);
+        is_current && !is_earlier && cluster.knows_leader(member)
             || observation.span.is_some_and(|span| has_kept_leader(member, span))
     }) else {
         return;
@@ -79,7 +83,26 @@ fn check_for_leader(cluster: &Cluster, observation: &mut Observation) {
     observation.member = observation.reporters.first().copied().filter(|_| observation.reporters.len() == 1);
     observation.advice = Some("Check the connections to the other members' peer ports.".to_owned());
     observation.open.clear();
+    if !observation.is_current && !observation.span.is_some_and(|span| has_kept_leader(witness, span)) {
+        observation.open.push(format!(
+            "Whether {} was seen at that time. If it was earlier or later, the quorum may have been lost.",
+            witness.label
+        ));
+    }
+    observation.is_isolation = true;
     observation.set_likely(false);
+}
+
+/// Whether the reporters were last seen without a leader, and nothing shows that their peers were down.
+fn lasts_to_the_end(cluster: &Cluster, observation: &Observation) -> bool {
+    let Some(end_ns) = observation.end_ns().filter(|_| observation.confidence == Confidence::Possible) else {
+        return false;
+    };
+    !observation.reporters.is_empty()
+        && observation.reporters.iter().map(|member| &cluster.members[*member]).all(|member| {
+            let has_good_status = member.status().is_some() && !cluster.reports_no_leader(member);
+            find_leader(member, end_ns).is_none() && !has_good_status && !cluster.knows_leader(member)
+        })
 }
 
 /// Whether a member had a leader in several scrapes that cover a span, and in all of them.

@@ -9,13 +9,15 @@ use super::recovery::{Stage, Weighed};
 use crate::cluster::Cluster;
 use crate::observations::symptoms::{self, AFTERMATH_NS};
 use crate::observations::{Cause, Confidence, Observation};
-use crate::span;
+use crate::span::{self, Span};
 
 /// An unexplained episode comes before a finding if it has this many times as many symptoms, and at least so many.
 const LARGER: u64 = 4;
 const SYMPTOMS_MIN: u64 = 20;
 /// It must also be further from the finding than this.
 const NEAR_NS: i64 = 60 * SECOND;
+/// Excerpts of two logs may show different attempts to join, up to this far apart.
+const RETRY_NS: i64 = 600 * SECOND;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
@@ -51,6 +53,7 @@ pub(super) fn sort(cluster: &Cluster, mut weighed: Vec<Weighed>) -> Vec<Weighed>
         let Observation { confidence, cause, weight, member, .. } = one.observation;
         (rank(one), confidence, cause.failure(), Reverse((weight * 1e3) as u64), cause, member)
     });
+    put_rejection_first(&mut weighed);
     if let Some(unknown) = weighed.iter().position(|one| one.observation.cause == Cause::Unknown) {
         let Some(span) = weighed[unknown].observation.span else { return weighed };
         let unexplained = symptoms::count_all(cluster, span);
@@ -64,6 +67,25 @@ pub(super) fn sort(cluster: &Cluster, mut weighed: Vec<Weighed>) -> Vec<Weighed>
         weighed[larger.map_or(0, |position| position + 1)..=unknown].rotate_right(1);
     }
     weighed
+}
+
+/// Moves a rejected certificate before the exit of a member that could not join at about that time.
+fn put_rejection_first(weighed: &mut [Weighed]) -> Option<()> {
+    let exit = weighed.iter().position(|one| {
+        one.observation.cause == Cause::Failure(Failure::MemberUnreachable) && one.observation.is_fatal
+    })?;
+    let around = weighed[exit].observation.spans().reduce(Span::hull).map(|span| span.widened(RETRY_NS));
+    let distance = weighed[exit..].iter().position(|Weighed { observation, stage }| {
+        // Scanners and health checks cause the errors about settings.
+        let is_rejection =
+            observation.cause.failure().is_some_and(|failure| failure.is_tls() && failure != Failure::TlsSettings);
+        let is_near = around.is_none_or(|around| observation.spans().any(|span| span.overlaps(around)));
+        is_rejection && *stage == Stage::Open && (is_near || observation.span.is_none())
+    })?;
+    weighed[exit].observation.first_step =
+        Some("If the rejected certificate above is this member's, fix that first.".to_owned());
+    weighed[exit..=exit + distance].rotate_right(1);
+    Some(())
 }
 
 fn count_explained(cluster: &Cluster, observation: &Observation) -> u64 {

@@ -120,7 +120,7 @@ fn find_recovery(cluster: &Cluster, observation: &Observation) -> Option<(String
 }
 
 /// Returns the sign that a member has had a leader since a time.
-fn find_leader(member: &Member, time_ns: i64) -> Option<(String, Location)> {
+pub(super) fn find_leader(member: &Member, time_ns: i64) -> Option<(String, Location)> {
     // Before 3.5, Raft's lines have whole seconds.
     let after = Span::after(time_ns - SECOND / 10);
     let elected = member.log.marks(&[EventKind::LeaderElected, EventKind::BecameLeader], after);
