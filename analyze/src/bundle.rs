@@ -69,3 +69,12 @@ pub(crate) fn hex(digest: Sha256) -> String {
 fn sha256(bytes: &[u8]) -> String {
     hex(Sha256::new_with_prefix(bytes))
 }
+
+/// Whether a path is a regular file that is compressed like a bundle, or named so.
+pub(crate) fn is_compressed(path: &Path) -> bool {
+    let mut magic = [0; 4];
+    path.extension().is_some_and(|extension| extension == "zst")
+        || path.is_file()
+            && std::fs::File::open(path).and_then(|mut file| std::io::Read::read_exact(&mut file, &mut magic)).is_ok()
+            && u32::from_le_bytes(magic) == zstd::zstd_safe::MAGICNUMBER
+}

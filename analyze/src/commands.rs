@@ -23,14 +23,16 @@ mod plot;
 mod query;
 mod recovery;
 mod report;
+mod run_args;
 mod samples;
 mod severity;
 mod verdict;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use clap::{Args, Subcommand};
+use cli_help::FormatShortcuts;
 use polars::prelude::DataFrame;
 
 use crate::bundle::Session;
@@ -43,6 +45,7 @@ use crate::output::{self, Destination, Format};
 use crate::tables::metric::Metric;
 use crate::tables::table_row::TableRow;
 use crate::{Error, Message, Messages, OptionName, Result, text};
+use run_args::RunArgs;
 
 pub use crate::gate::rule::Rule as GateRule;
 pub use app::{App, AppBy};
@@ -134,7 +137,7 @@ macro_rules! tables {
         impl TableCommand {
             fn write(&self, messages: &mut Messages) -> Result<()> {
                 match self {
-                    $(Self::$command(args) => args.output.write(args.query.answer(&args.runs, messages)?, messages),)*
+                    $(Self::$command(table) => table.write(messages),)*
                 }
             }
         }
@@ -213,11 +216,18 @@ struct SqlTable {
 #[derive(Debug, Args)]
 pub(crate) struct Table<Q: Args> {
     #[command(flatten)]
-    runs: Selection,
-    #[command(flatten)]
     query: Q,
     #[command(flatten)]
+    runs: RunArgs,
+    #[command(flatten)]
     output: TableOutput,
+}
+
+impl<Q: Args + Query> Table<Q> {
+    fn write(&self, messages: &mut Messages) -> Result<()> {
+        let answer = self.query.answer(&self.runs.selection(messages)?, messages)?;
+        self.output.write(answer, messages)
+    }
 }
 
 /// The options of a table, which the command line and Python both build. `Default` has the command line's defaults.
@@ -231,24 +241,42 @@ pub trait Query {
 
 /// Format and destination of a table.
 #[derive(Debug, Clone, PartialEq, Args)]
-pub struct TableOutput {
+struct TableOutput {
     /// Output format: table, json, csv or parquet
-    #[arg(long, value_enum, default_value = "table")]
-    pub format: Format,
+    ///
+    /// Default: the format that the extension of --output names, or else table.
+    #[arg(long, value_enum)]
+    format: Option<Format>,
+    #[command(flatten)]
+    shortcuts: FormatShortcuts,
     /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
-    pub output: Option<PathBuf>,
+    output: Option<PathBuf>,
+}
+
+/// Points out a file whose name promises another format than the `default` one that it gets.
+fn check_file_name(output: Option<&Path>, default: &str, advice: &str, messages: &mut Messages) {
+    let problem = output.and_then(|path| cli_help::misleading_file_name(path, default));
+    messages.note_all(problem.map(|problem| format!("{problem}; {advice}")));
 }
 
 impl TableOutput {
+    fn new(format: Option<Format>, output: Option<PathBuf>) -> Self {
+        Self { format, shortcuts: FormatShortcuts::default(), output }
+    }
+
     /// Writes a table. Text has the warnings below it. They also stay in `messages`, for standard error, unless the
     /// reader would then see them twice.
     fn write(&self, mut answer: Answer, messages: &mut Messages) -> Result<()> {
         let destination = Destination::new(self.output.clone());
+        let format = self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or_else(|| {
+            check_file_name(self.output.as_deref(), "aligned text", "use --format json, csv or parquet", messages);
+            Format::Table
+        });
         let text = &mut answer.text;
         text.notes.extend(messages.warning_lines(Message::to_string));
-        output::write(&answer.frame, text, self.format, &destination)?;
-        if self.format == Format::Table {
+        output::write(&answer.frame, text, format, &destination)?;
+        if format == Format::Table {
             messages.notes.retain(|note| !text.leads.iter().chain(&text.notes).any(|line| *line == note.to_string()));
             if destination.is_shared_with_stderr() {
                 messages.warnings.clear();

@@ -2,23 +2,28 @@
 //!
 //! The files of such a folder ([`source`]) are parsed ([`logs`], [`texts`]), combined ([`run`]) and written with the
 //! same writers as a recording ([`write`]). People have edited these files with other programs, whose formats
-//! [`lines`], [`log_format`] and [`number`] handle. Values that no file contains stay unknown: null where the format allows
+//! [`log_format`] detects. Values that no file contains stay unknown: null where the format allows
 //! it, and else a placeholder that the manifest lists as unknown ([`run_folder::manifest::Imported::unknown`]).
 //!
-//! The operations of one folder are held in memory, with 20 bytes for each ([`operations`]).
+//! The operations of one folder are held in memory, with 28 bytes for each ([`operations`]).
 
+mod cells;
+mod columns;
 mod consistency;
 mod lines;
 mod log_format;
 mod logs;
 mod number;
 mod operations;
+mod requests;
 mod run;
 mod source;
 #[cfg(test)]
 mod tests;
 mod texts;
+mod timing;
 mod window;
+mod words;
 mod write;
 
 pub(crate) use source::Source;
@@ -34,17 +39,17 @@ use crate::{Error, Result};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Args)]
 pub(crate) struct Options {
-    /// Skip invalid lines instead of rejecting the folder
+    /// Skip invalid lines unless they are most of a file
     #[arg(long = "lenient")]
     pub(crate) is_lenient: bool,
     /// When the fault started, in seconds into the run
     ///
-    /// Used only if metadata.txt has no inject_at.
+    /// Used only if the log has no phases, and metadata.txt no inject_at.
     #[arg(long = "inject-at", value_name = "SECONDS", value_parser = parse_seconds)]
     pub(crate) at_ms: Option<u64>,
     /// Duration of the fault in seconds, or `end`
     ///
-    /// Used only if metadata.txt has no inject_for.
+    /// Used only if the log has no phases, and metadata.txt no inject_for.
     #[arg(long = "inject-for", value_name = "SECONDS", value_parser = parse_end)]
     pub(crate) lasts: Option<StatedEnd>,
 }
@@ -69,13 +74,26 @@ pub(crate) enum StatedEnd {
     OfRun,
 }
 
-/// Returns the older recordings at `asked`: those in the folder itself, or those in its direct subfolders, ordered by
-/// name.
+/// Returns the advice to import a file or folder, if it has a log of the older scripts.
+pub(crate) fn hint(path: &Path) -> Option<String> {
+    let sources = if path.is_file() { vec![Source::containing(path).ok()??] } else { sources(path).ok()? };
+    let mut with_log = sources.iter().filter(|source| source.latency_log().is_some());
+    with_log.any(|source| RunFolder::RECORDED.iter().all(|file| !source.dir.join(file).exists())).then(|| {
+        let path = run_folder::shell::quoted(&path.to_string_lossy());
+        format!("convert the older scripts' files with `analyze import {path}`, and use the folders that it prints")
+    })
+}
+
+/// Returns the older recordings at `asked`: that of a file, those in a folder itself, or those in its direct subfolders,
+/// ordered by name.
 pub(crate) fn sources(asked: &Path) -> Result<Vec<Source>> {
     let cannot_read = |error: std::io::Error| Error::import(asked, format!("cannot be read: {error}"));
+    if asked.is_file() {
+        return Ok(vec![Source::containing(asked).map_err(cannot_read)?.unwrap_or_else(|| Source::from_log(asked))]);
+    }
     if !asked.is_dir() {
         return Err(Error::nothing(format!(
-            "{}: no such folder\nhint: specify a results folder written by the older scripts",
+            "{}: no such file or folder\nhint: specify a latency log, or a folder written by the older scripts",
             asked.display()
         )));
     }
@@ -93,7 +111,7 @@ pub(crate) fn sources(asked: &Path) -> Result<Vec<Source>> {
     if below.is_empty() {
         return Err(Error::nothing(format!(
             "{}: nothing to import in this folder or its direct subfolders\n\
-             hint: specify a folder that contains any of {}",
+             hint: specify a latency log, or a folder that contains any of {}",
             asked.display(),
             RunFolder::OLDER.join(", ")
         )));

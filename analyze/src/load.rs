@@ -6,6 +6,7 @@ mod for_checks;
 mod frames;
 pub(crate) mod imported;
 mod listed;
+mod location;
 mod matches;
 mod missing;
 mod parts;
@@ -35,13 +36,15 @@ use crate::{Error, Message, Messages, OptionName, Result, interruption};
 
 use listed::FAULT_COLUMNS_NEEDED;
 
-pub(crate) use catalog::Catalog;
 pub use catalog::Entry;
+pub(crate) use catalog::{Catalog, is_run_folder};
 pub use findings::design::Factors;
 pub(crate) use findings::overview::reading_order;
 pub(crate) use for_checks::OlderFiles;
 pub use frames::read_source;
 pub use listed::Listed;
+pub use location::check_file;
+pub(crate) use location::{open_catalog, parent_dir};
 pub(crate) use matches::latest_sweep;
 pub use matches::{Matches, find};
 pub use missing::MissingRun;

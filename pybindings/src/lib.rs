@@ -36,6 +36,12 @@ mod _core {
     #[pymodule_export]
     use crate::tables::{Answer, column_units};
 
+    /// Returns the known name that an unknown one was probably meant to be.
+    #[pyo3::pyfunction]
+    fn suggest(word: &str, known: Vec<String>) -> Option<String> {
+        cli_help::suggest(word, &Vec::from_iter(known.iter().map(String::as_str))).map(str::to_owned)
+    }
+
     #[pymodule_init]
     fn init(module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
         crate::work::begin();

@@ -31,6 +31,7 @@ impl Place {
             return Ok(Self { path, unpacked: None });
         }
         apart(py, move || {
+            load::check_file(&path)?;
             let unpacked = Unpacked::new(&path)?;
             Ok::<_, analyze::Error>(Self { path: unpacked.results(), unpacked: Some(Arc::new(unpacked)) })
         })

@@ -50,6 +50,9 @@ fn execute(command: &mut Command, credentials: &Credentials) -> Result<u8> {
     if let Some(places) = command.places_mut() {
         places.credentials = credentials.clone();
     }
+    if let Command::Sweep(args) = command {
+        args.resolve_preset()?;
+    }
     let command = &*command;
     if let Some(code) = client_host::record(command)? {
         return Ok(code);

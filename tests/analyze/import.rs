@@ -173,7 +173,7 @@ fn what_cannot_be_used_is_refused_by_file_and_line() {
     let nothing = run(&mut place.analyze("import .")).expect_code(3);
     assert_snapshot!(nothing.stderr, @"
     error: .: nothing to import in this folder or its direct subfolders
-    hint: specify a folder that contains any of anomaly.log, latency.log, metadata.txt, summary.txt, throughput.csv
+    hint: specify a latency log, or a folder that contains any of anomaly.log, latency.log, metadata.txt, summary.txt, throughput.csv
     ");
     run(&mut place.analyze("import nowhere")).expect_code(3);
 }
@@ -236,4 +236,84 @@ fn older_files_of_a_recorded_run_give_its_numbers_back() {
     // A run folder itself is nothing to import.
     let refused = run(&mut place.analyze("import etcd_bench_results --dir imported")).expect_code(3);
     assert!(refused.stderr.contains("already a run folder"), "{}", refused.stderr);
+}
+
+/// Links to invented logs in the forms of other scripts.
+fn with_other_logs() -> Workplace {
+    let place = Workplace::new();
+    for entry in fs::read_dir(workspace().join("tests/fixtures/other_logs")).unwrap().map(Result::unwrap) {
+        std::os::unix::fs::symlink(entry.path(), place.path().join(entry.file_name())).unwrap();
+    }
+    place
+}
+
+/// Imports a path, and returns its run folder.
+fn import_path(place: &Workplace, args: &str) -> String {
+    run(&mut place.analyze(&format!("import {args}"))).expect_code(0).stdout.trim().to_owned()
+}
+
+#[test]
+fn statuses_kinds_and_phases_are_read() {
+    let place = with_other_logs();
+    fs::write(place.path().join("per_op_latency.csv"), "op,seconds\n1,0.40\n2,NaN\n3,0.40\n").unwrap();
+    for (path, kind, phase, ok, unknown, median_ms) in [
+        ("failures-become-successes/status", "put", "all", 400, 200, 5.0),
+        ("failures-become-successes/kinds/latency.csv", "get", "all", 20, 0, 0.41),
+        ("empty-last-column/run", "put", "all", 58, 2, 5.0),
+        ("disk-delay-scripts/wal", "put", "all", 40, 0, 400.0),
+        ("disk-delay-scripts/io", "put", "during", 97, 0, 165.0),
+        ("per_op_latency.csv", "put", "all", 2, 1, 400.0),
+    ] {
+        let rows = place.table(&format!("summary {}", import_path(&place, path)));
+        let row = rows.iter().find(|row| row["kind"] == kind && row["phase"] == phase).expect(path);
+        assert!(row["ok"] == ok && row["unknown"] == unknown, "{path}: {row}");
+        assert!((row["service_p50_ms"].as_f64().unwrap() / median_ms - 1.0).abs() < 0.05, "{path}: {row}");
+    }
+    assert_eq!(by_label(place.table("list"))["fs-delay-100ms"]["fault"], "fsync 100ms");
+}
+
+#[test]
+fn what_a_log_lacks_passes_no_gate() {
+    let place = with_other_logs();
+    fs::write(place.path().join("gaps.csv"), "end_ms,latency_ms,status\n10,2,ok\n20,2,failed\n?,2,failed\n").unwrap();
+    let [leader, status, wal, gaps] = [
+        "unmeasured-failures-shown-as-zero",
+        "failures-become-successes/status",
+        "disk-delay-scripts/wal",
+        "gaps.csv --lenient",
+    ]
+    .map(|path| import_path(&place, path));
+    for (folder, rule, code) in [
+        (&leader, "error_rate<1%", 5),
+        (&leader, "unknown==0", 5),
+        (&leader, "p50<200ms", 0),
+        (&status, "error_rate<1%", 4),
+        (&status, "failed==0", 5),
+        (&status, "before.error_rate<1%", 0),
+        (&wal, "error_rate<1%", 0),
+        (&wal, "throughput>1", 5),
+        (&gaps, "error_rate<60%", 5),
+        (&gaps, "error_rate<10%", 4),
+    ] {
+        run(&mut place.analyze(&format!("gate {folder} {rule}"))).expect_code(code);
+    }
+    assert_snapshot!(run(&mut place.analyze(&format!("verdict {leader} {status}"))).expect_code(0).stdout);
+}
+
+#[test]
+fn other_commands_point_to_import() {
+    let place = with_other_logs();
+    for path in [
+        "no-hint-to-import/old",
+        "no-hint-to-import/old/baseline/latency.log",
+        "empty-last-column/run",
+        "disk-delay-scripts/io",
+    ] {
+        for command in
+            ["summary --dir", "plot", "bundle -o x.tar.zst", "compare", "diagnose", "diagram --type timeline --run"]
+        {
+            let stderr = run(&mut place.analyze(&format!("{command} {path}"))).stderr;
+            assert!(stderr.contains(&format!("`analyze import {path}")), "{command} {path}: {stderr}");
+        }
+    }
 }

@@ -351,7 +351,7 @@ impl Quantity {
     }
 
     /// Whether it is a share of failed requests.
-    pub(crate) fn is_failed_share(self) -> bool {
+    pub fn is_failed_share(self) -> bool {
         self.measure() == Self::Failed
     }
 

@@ -27,7 +27,11 @@ const START: &[Page] = &[
     },
     Page {
         name: "verdict",
-        examples: &["analyze verdict", "analyze verdict --pattern disk", "analyze verdict --sweep latest --by run"],
+        examples: &[
+            "analyze verdict",
+            "analyze verdict etcd_bench_results/*_disk",
+            "analyze verdict --sweep latest --by run",
+        ],
         common: &["pattern", "sweep", "dir", "by", "findings", "format", "output"],
         hidden: &[],
     },
@@ -80,7 +84,7 @@ const MEASUREMENTS: &[Page] = &[
         examples: &[
             "analyze summary --pattern 'loss*'",
             "analyze summary --by member --where \"kind = 'put'\"",
-            "analyze summary --sweep latest --format csv --output summary.csv",
+            "analyze summary --sweep latest --output summary.csv",
         ],
         common: &["pattern", "sweep", "dir", "by", "where", "wide", "format", "output"],
         hidden: &[],

@@ -1,12 +1,14 @@
 //! `analyze bundle`: packs recordings into one checksummed file, or verifies one.
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use clap::Args;
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, Status};
 
+use super::RunArgs;
 use crate::bundle::{self, Parts, Reason};
 use crate::load::{self, CapacityRuns, Catalog, Run, Selection, Terms};
 use crate::model::select;
@@ -33,13 +35,8 @@ so publish the printed SHA-256 as well.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Bundle {
-    /// Runs to pack: run folders, or run names in --dir
-    ///
-    /// By default, all runs selected by --pattern and --sweep are packed.
-    #[arg(value_name = "RUN", conflicts_with_all = ["patterns", "sweep"])]
-    names: Vec<String>,
     #[command(flatten)]
-    runs: Selection,
+    runs: RunArgs,
     /// Bundle file to write, such as paper.tar.zst
     #[arg(long, short, value_name = "FILE", required_unless_present = "verify")]
     output: Option<PathBuf>,
@@ -55,7 +52,7 @@ pub(crate) struct Bundle {
     #[arg(
         long,
         value_name = "FILE",
-        conflicts_with_all = ["names", "patterns", "sweep", "include_failed", "output", "force", "no_report"]
+        conflicts_with_all = ["args", "patterns", "sweep", "include_failed", "output", "force", "no_report"]
     )]
     verify: Option<PathBuf>,
 }
@@ -94,8 +91,7 @@ impl Bundle {
 
     /// Returns the selected runs, those that they are compared with, and the report on them.
     fn parts(&self, messages: &mut Messages) -> Result<Parts> {
-        let dir = &self.runs.dir;
-        if dir.is_file() {
+        if let Some(dir) = self.runs.dir.as_ref().filter(|dir| dir.is_file()) {
             return Err(Error::usage(format!(
                 "--dir {} is a file, but runs can only be bundled from a folder\n\
                  hint: if it is a bundle, unpack it first with `zstd -d < {} | tar x`",
@@ -103,16 +99,22 @@ impl Bundle {
                 quoted(&dir.to_string_lossy())
             )));
         }
-        let named = self.names.iter().map(|name| select::named(name, dir)).collect::<Result<Vec<_>>>()?;
-        let dir = if named.is_empty() { dir.clone() } else { results_of(&named)? };
-        let names = named.iter().map(RunFolder::name).collect();
-        let matches = load::find(&Selection { dir, names, ..self.runs.clone() })?;
+        let selection = self.runs.selection(messages)?;
+        if let Some(other) = selection.other_dirs.first() {
+            return Err(Error::usage(format!(
+                "cannot bundle runs from different results folders: {} and {}\n\
+                 hint: create one bundle per results folder",
+                selection.dir.display(),
+                other.display()
+            )));
+        }
+        let matches = load::find(&selection)?;
         matches.report_folders(messages);
         let found = Vec::from_iter(matches.entries.iter().map(|entry| entry.folder.clone()));
         let matches = matches.in_whole_folder()?;
         let catalog = &matches.catalog;
         let results = catalog.dir.clone();
-        let selection = &Selection { dir: results.clone(), ..self.runs.clone() };
+        let selection = &Selection { dir: results.clone(), names: BTreeSet::new(), ..selection };
         let include_failed = selection.include_failed;
         let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: true, of_kind: None };
         // The bundle has its own notes on runs that are left out, without paths of this machine.
@@ -149,21 +151,6 @@ impl Bundle {
 
 fn runs(count: usize) -> String {
     if count == 1 { "1 run".to_owned() } else { format!("{count} runs") }
-}
-
-/// Returns the folder that contains all of these runs.
-fn results_of(runs: &[RunFolder]) -> Result<PathBuf> {
-    let parent = |run: &RunFolder| run.dir().parent().map(Path::to_path_buf).unwrap_or_default();
-    let results = runs.first().map(parent).unwrap_or_default();
-    match runs.iter().find(|run| parent(run) != results) {
-        None => Ok(results),
-        Some(other) => Err(Error::usage(format!(
-            "cannot bundle runs from different results folders: {} is not in {}\n\
-             hint: create one bundle per results folder",
-            other.dir().display(),
-            results.display()
-        ))),
-    }
 }
 
 /// Returns the run that this one reproduces, if it is complete and in the same folder: the two are compared with each

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use cli_help::FormatShortcuts;
 
 use super::{Answer, SQL_TABLES, TABLES};
 use crate::columns::{self, DocumentedTable};
@@ -20,8 +21,12 @@ pub(crate) struct Columns {
     /// Output format: table, json, csv, parquet or markdown
     ///
     /// In json, csv and parquet, placeholders in column names are expanded.
-    #[arg(long, value_enum, default_value = "table")]
-    format: ColumnsFormat,
+    ///
+    /// Default: the format that the extension of --output names, or else table.
+    #[arg(long, value_enum)]
+    format: Option<ColumnsFormat>,
+    #[command(flatten)]
+    shortcuts: FormatShortcuts,
     /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
@@ -45,7 +50,7 @@ impl Columns {
     pub(super) fn write(&self) -> Result<()> {
         let table = self.table.as_deref();
         let to = Destination::new(self.output.clone());
-        let format = match self.format {
+        let format = match self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or(ColumnsFormat::Table) {
             ColumnsFormat::Markdown => {
                 return output::write_bytes(columns::markdown(&find_tables(table)?).as_bytes(), &to);
             }

@@ -4,11 +4,13 @@ use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
+use cli_help::FormatShortcuts;
 use diagnosis::Diagnosis;
+use run_folder::shell::quoted;
 
 use crate::output::image::ImageFile;
 use crate::output::{self, Destination};
-use crate::{Error, Messages, Result, interruption, plots, report, text};
+use crate::{Error, Messages, Result, import, interruption, load, plots, report, text};
 
 pub(super) const HELP: &str = "\
 Reads logs of etcd 3.3 to 3.7 with any prefix or JSON envelope, saved /metrics pages, raw Prometheus samples, etcdctl \
@@ -38,8 +40,12 @@ pub(crate) struct Diagnose {
     #[arg(value_name = "PATH", required = true)]
     paths: Vec<PathBuf>,
     /// Output format: text or json
-    #[arg(long, value_enum, default_value = "text")]
-    format: DiagnosisFormat,
+    ///
+    /// Default: the format that the extension of --output names, or else text.
+    #[arg(long, value_enum)]
+    format: Option<DiagnosisFormat>,
+    #[command(flatten)]
+    shortcuts: FormatShortcuts,
     /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
@@ -71,7 +77,10 @@ pub fn diagnose(paths: &[PathBuf]) -> Result<RenderedDiagnosis> {
     let diagnosis: Diagnosis =
         diagnosis::diagnose(paths, &|| interruption::check().is_err()).map_err(|error| match error {
             diagnosis::Error::Interrupted => Error::Interrupted,
-            diagnosis::Error::NoInput(_) => Error::nothing(error.to_string()),
+            diagnosis::Error::NoInput(_) => {
+                let hint = paths.iter().find_map(|path| hint_for_recordings(path));
+                Error::nothing(format!("{error}{}", hint.map_or(String::new(), |hint| format!("\nhint: {hint}"))))
+            }
             _ => Error::usage(error.to_string()),
         })?;
     let svg = plots::diagnosis::draw(&diagnosis)?;
@@ -82,6 +91,14 @@ pub fn diagnose(paths: &[PathBuf]) -> Result<RenderedDiagnosis> {
         svg,
         notes: [diagnosis.notes, diagnosis.members].concat(),
     })
+}
+
+/// Names the command for recorded requests, which are no input of a diagnosis.
+fn hint_for_recordings(path: &Path) -> Option<String> {
+    if path.is_dir() && load::open_catalog(path, &[]).is_ok() {
+        return Some(format!("for recorded runs, use `analyze verdict {}`", quoted(&path.to_string_lossy())));
+    }
+    import::hint(path)
 }
 
 impl Diagnose {
@@ -98,7 +115,11 @@ impl Diagnose {
         if let Some(path) = &self.html {
             output::write_extra_file(rendered.html.as_bytes(), "--html", path)?;
         }
-        let findings = match self.format {
+        let format = self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or_else(|| {
+            super::check_file_name(self.output.as_deref(), "text", "use --json, --html or --svg", messages);
+            DiagnosisFormat::Text
+        });
+        let findings = match format {
             DiagnosisFormat::Text => rendered.text,
             DiagnosisFormat::Json => {
                 messages.note_all(rendered.notes);

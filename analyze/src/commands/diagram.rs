@@ -29,7 +29,7 @@ pub(crate) struct Diagram {
     subject: Subject,
     /// Output format: mermaid, graphviz, ascii or svg
     ///
-    /// Default: svg if --output ends in .svg, .png or .pdf, otherwise mermaid.
+    /// Default: svg if --output ends in .svg, .png or .pdf, graphviz for .dot or .gv, otherwise mermaid.
     #[arg(long, value_enum)]
     format: Option<Language>,
     /// Draw this run instead of textbook Raft
@@ -92,7 +92,10 @@ const MERMAID_CHARS_MAX: usize = 50_000;
 /// Draws the diagram.
 pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
     let picture = asked.output.as_ref().filter(|file| ImageFile::has_image_suffix(file));
-    let language = asked.format.unwrap_or(if picture.is_some() { Language::Svg } else { Language::Mermaid });
+    let language = asked
+        .format
+        .or_else(|| cli_help::format_from_extension(asked.output.as_ref()?))
+        .unwrap_or(if picture.is_some() { Language::Svg } else { Language::Mermaid });
     if language == Language::Svg && asked.subject != Subject::Timeline {
         return Err(Error::usage(format!(
             "SVG output is only available for --type timeline, not {}\n\

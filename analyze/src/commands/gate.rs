@@ -4,19 +4,20 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use cli_help::FormatShortcuts;
 use run_folder::message::one_line;
 
-use super::{Answer, CANNOT_TELL, FAILED, Query, TableOutput};
+use super::{Answer, CANNOT_TELL, FAILED, Query, RunArgs, TableOutput};
 use crate::columns::DocumentedTable;
 use crate::gate::evaluate::{self, GateRow, Verdict};
 use crate::gate::file;
-use crate::gate::rule::{RULES_MAX, Rule};
+use crate::gate::rule::{Limit, RULES_MAX, Rule, Unit};
 use crate::load::{self, CapacityRuns, Entry, Matches, Selection};
 use crate::model::Analysis;
 use crate::model::select::select;
 use crate::output::{self, Destination, Format};
 use crate::tables::table_row::{Cells, TableRow};
-use crate::{Error, Message, Messages, OptionName, Result, text};
+use crate::{Error, Message, Messages, OptionName, Result, bundle, text};
 
 pub(super) const HELP: &str = "\
 A rule is QUANTITY OP LIMIT:
@@ -72,11 +73,13 @@ The verdict is `pass` (exit code 0) if the limit is met and `fail` (4) if it is 
   - a run of the label cannot be evaluated, or its recording ended too early
   - `sure` is set and the interval contains the limit";
 
+const ARGS_HELP: &str = "A RULES.toml or quoted rules; also results folders, run folders, bundles or labels";
+
 /// The rules of `analyze gate`.
 #[derive(Debug, Default, Args)]
 pub struct Gate {
-    /// Rules file; required unless --rule is used
-    #[arg(value_name = "RULES.toml")]
+    /// A file with rules.
+    #[arg(skip)]
     pub file: Option<PathBuf>,
     /// Rule to check, such as 'put.p99 <= 50ms' (repeatable)
     ///
@@ -86,14 +89,19 @@ pub struct Gate {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_arg("args", |arg| arg.value_name("ARGS").help(ARGS_HELP).long_help(None)))]
 pub(crate) struct GateArgs {
     #[command(flatten)]
     gate: Gate,
     #[command(flatten)]
-    runs: Selection,
+    runs: RunArgs,
     /// Output format
-    #[arg(long, value_enum, default_value = "table")]
-    format: GateFormat,
+    ///
+    /// Default: the format that the extension of --output names, or else table.
+    #[arg(long, value_enum)]
+    format: Option<GateFormat>,
+    #[command(flatten)]
+    shortcuts: FormatShortcuts,
     /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
@@ -124,9 +132,28 @@ enum GateFormat {
 }
 
 impl GateArgs {
+    /// Separates the arguments that are rules from those that select runs.
+    fn split_args(&self) -> Result<(Gate, RunArgs)> {
+        let mut gate = Gate { file: None, rules: self.gate.rules.clone() };
+        let mut runs = self.runs.clone();
+        for arg in std::mem::take(&mut runs.args) {
+            let text = arg.to_string_lossy();
+            let is_toml = arg.extension().is_some_and(|extension| extension == "toml");
+            if !arg.exists() && (text.contains(['<', '>']) || text.contains("==")) {
+                gate.rules.push(text.parse().map_err(|problem| Error::usage(format!("rule {text:?}: {problem}")))?);
+            } else if !is_toml && (arg.is_dir() || !arg.exists() || bundle::is_compressed(&arg)) {
+                runs.args.push(arg);
+            } else if let Some(first) = gate.file.replace(arg.clone()) {
+                let problem = format!("{} and {text}: only one rules file can be used", first.display());
+                return Err(Error::usage(format!("{problem}\nhint: merge them, or run a gate for each")));
+            }
+        }
+        Ok((gate, runs))
+    }
+
     /// Checks the runs and writes the verdicts.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let judged = self.gate.judge(&self.runs, messages);
+        let judged = self.split_args().and_then(|(gate, runs)| gate.judge(&runs.selection(messages)?, messages));
         let warnings = &messages.warning_lines(Message::to_string);
         // The files are written first, so that they do not depend on a reader of standard output. They are written after an
         // error too, or a pass from an earlier job would remain in them.
@@ -140,16 +167,17 @@ impl GateArgs {
         }
         let rows = judged?;
         let to = Destination::new(self.output.clone());
-        let format = match self.format {
-            GateFormat::Markdown | GateFormat::Junit => {
-                return output::write_bytes(format_report(self.format, Ok(&rows), warnings)?.as_bytes(), &to);
+        let format = match self.shortcuts.resolve(self.format, self.output.as_deref()) {
+            Some(format @ (GateFormat::Markdown | GateFormat::Junit)) => {
+                return output::write_bytes(format_report(format, Ok(&rows), warnings)?.as_bytes(), &to);
             }
-            GateFormat::Table => Format::Table,
-            GateFormat::Json => Format::Json,
-            GateFormat::Csv => Format::Csv,
-            GateFormat::Parquet => Format::Parquet,
+            Some(GateFormat::Table) => Some(Format::Table),
+            Some(GateFormat::Json) => Some(Format::Json),
+            Some(GateFormat::Csv) => Some(Format::Csv),
+            Some(GateFormat::Parquet) => Some(Format::Parquet),
+            None => None,
         };
-        TableOutput { format, output: self.output.clone() }
+        TableOutput::new(format, self.output.clone())
             .write(Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows)), messages)
     }
 }
@@ -202,6 +230,7 @@ impl Gate {
             );
             return Err(Error::usage(Message::from(problem) + OptionName::Rule));
         }
+        messages.warn_all(rules.iter().filter_map(describe_full_share));
         let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
         let analysis = Analysis::from_runs(&runs, &evaluate::needs(&rules), messages)?;
         check_labels(&rules, &runs.matches, &analysis)?;
@@ -217,6 +246,13 @@ impl Gate {
         };
         Ok(rows)
     }
+}
+
+/// Warns of a share whose limit is a bare 1, which is easily meant as a percentage.
+fn describe_full_share(rule: &Rule) -> Option<String> {
+    let is_full = rule.condition.quantity.unit == Unit::Share && rule.condition.limit == Limit::Number(1.0);
+    (is_full && !rule.text.contains('%'))
+        .then(|| format!("rule {:?}: the limit 1 means 100 %; for one percent, write 1%", rule.text))
 }
 
 /// Refuses a name in a rule that matches no run, because a typo would exempt runs in silence. A narrower selection may

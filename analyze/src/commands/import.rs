@@ -12,7 +12,17 @@ pub(super) const HELP: &str = "\
 A folder written by the older scripts must contain latency.log (`end_ms,latency_ms` or `start_ms,latency_ms`, header \
 optional) or latencies_ms.log. It may also contain anomaly.log (`end_ms,PUT_FAILED`), throughput.csv, summary.txt, \
 benchmark.log and metadata.txt (key=value). Semicolons, decimal commas, UTF-16 and times in seconds are accepted. \
-throughput.csv alone cannot be imported, because it has no individual operations.
+throughput.csv alone cannot be imported, because it has no individual operations. per_op_latency.csv and \
+latency_data.csv of the scripts for disk delays are read too, and so is any log that you name.
+
+A header gives the units (latency_us, start_s), and may add these columns; all others are named and ignored:
+  status     ok, success, failed, timeout and similar words, or an HTTP status
+  success    true or 1 for a success
+  exit_code  0 for a success
+  error      empty for a success
+  operation  put, get, txn, delete, list, or YCSB's names such as READ and UPDATE-FAILED
+  phase      during or fault; before, baseline or after
+A latency of NaN is a failure. Without such a column or anomaly.log, failed requests count as not measured.
 
 Each folder becomes a run folder, named after its label and the time in its name (or the time of its first operation). \
 Source folders are never modified, and the same files are imported only once. Unreadable or inconsistent data is \
@@ -24,16 +34,16 @@ before sending (coordinated omission). Results for imported runs carry a note ab
 unknown, because they may have been applied.
 
 The fault is read from metadata.txt or from a label such as loss20_mid, delay100_full or slowleader_mid20ms. Its time \
-window is shown only if metadata.txt or --inject-at and --inject-for specify it. Because the window was not measured, \
+window is shown only if the phases, metadata.txt or --inject-at and --inject-for specify it. Because the window was not measured, \
 half a second on each side of its start and end is excluded from the phases.
 
 A folder is rejected if it has lines that cannot be parsed or fall outside the run's time range. Use --lenient to skip \
-and count those lines instead.";
+and count those lines instead, unless they are most of a file. Failures are then only a lower bound.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Import {
-    /// Folder written by the older scripts, or its parent folder
-    #[arg(value_name = "DIR", required = true)]
+    /// Folder written by the older scripts, its parent folder, or a latency log
+    #[arg(value_name = "PATH", required = true)]
     folders: Vec<PathBuf>,
     /// Results folder to import into
     ///

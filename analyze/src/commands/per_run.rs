@@ -54,7 +54,7 @@ impl Query for List {
         matches.report_folders(messages);
         matches.find_missing(messages)?;
         messages.warn_all(warnings::about_runs(&listed));
-        if selection.patterns.is_empty() && !matches.catalog.is_single_run {
+        if !matches.catalog.is_single_run && matches.has_whole_sweeps() {
             messages.warn_all(load::incomplete_parts(&matches.catalog.dir, &listed));
         }
         let rows = runs::rows(&listed);

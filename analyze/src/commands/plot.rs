@@ -14,9 +14,10 @@ pub(super) mod requests;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use cli_help::FormatShortcuts;
 use polars::prelude::*;
 
-use super::{Answer, TableOutput};
+use super::{Answer, RunArgs, TableOutput, check_file_name};
 use crate::load::{self, Listed, Run, Selection, SweepChoice};
 use crate::model::RunAnalysis;
 use crate::model::select::all;
@@ -36,12 +37,16 @@ pub use options::{PlotOptions, parse_time_ns};
 #[derive(Debug, Args)]
 pub(crate) struct Plot {
     #[command(flatten)]
-    runs: Selection,
+    runs: RunArgs,
     #[command(flatten)]
     options: PlotOptions,
     /// Write the plot (svg) or only its data
-    #[arg(long, value_enum, default_value = "svg")]
-    format: PlotFormat,
+    ///
+    /// Default: the format that the extension of --output names, or else svg.
+    #[arg(long, value_enum)]
+    format: Option<PlotFormat>,
+    #[command(flatten)]
+    shortcuts: FormatShortcuts,
     /// Also write the plotted data as CSV next to the plot
     #[arg(long)]
     with_data: bool,
@@ -143,7 +148,8 @@ impl Data {
 impl Plot {
     /// Draws the plot and writes the output.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let format = match self.format {
+        let data_file = self.output.as_deref().filter(|_| !self.with_data);
+        let format = match self.shortcuts.resolve(self.format, data_file).unwrap_or(PlotFormat::Svg) {
             PlotFormat::Svg => None,
             PlotFormat::Table => Some(Format::Table),
             PlotFormat::Json => Some(Format::Json),
@@ -158,11 +164,15 @@ impl Plot {
         if let (Some(path), None) = (&self.output, format) {
             // Fails before the runs are read.
             ImageFile::new(path)?;
+            if !ImageFile::has_image_suffix(path) {
+                check_file_name(Some(path), "SVG", "use a name that ends in .svg, .png or .pdf", messages);
+            }
         }
-        let drawn = draw(&self.runs, &self.options, messages)?;
+        let selection = self.runs.selection(messages)?;
+        let drawn = draw(&selection, &self.options, messages)?;
         match format {
             Some(format) => self.write_table(drawn, format, messages),
-            None => self.write_pictures(drawn),
+            None => self.write_pictures(drawn, &selection),
         }
     }
 
@@ -175,11 +185,11 @@ impl Plot {
             text = texts.into_iter().reduce(TextTable::followed_by).unwrap_or_default();
         }
         let frame = all(first.into_iter().map(|data| data.frame).collect())?;
-        TableOutput { format, output: self.output.clone() }.write(Answer::new(frame, text), messages)
+        TableOutput::new(Some(format), self.output.clone()).write(Answer::new(frame, text), messages)
     }
 
     /// Writes pictures, and their tables if requested, and prints the path of each file.
-    fn write_pictures(&self, drawn: Vec<Drawn>) -> Result<()> {
+    fn write_pictures(&self, drawn: Vec<Drawn>, selection: &Selection) -> Result<()> {
         if self.output.is_some() && drawn.len() > 1 {
             return Err(Error::usage(format!(
                 "--output names one file, but --kind {} writes one per run and {} runs match\n\
@@ -191,7 +201,7 @@ impl Plot {
         for mut drawn in drawn {
             let path = match &self.output {
                 Some(path) => path.clone(),
-                None => files::claim_default_path(&self.runs, &self.options, &mut drawn)?,
+                None => files::claim_default_path(selection, &self.options, &mut drawn)?,
             };
             write_file(&ImageFile::new(&path)?.encode(&drawn.svg)?, &path)?;
             for (at, data) in drawn.tables.into_iter().enumerate().filter(|_| self.with_data) {

@@ -7,6 +7,7 @@ use run_folder::SweepManifest;
 use run_folder::message::one_line;
 
 use super::plot::{self, PlotOptions};
+use super::{RunArgs, check_file_name};
 use crate::effects::delta;
 use crate::load::{self, CapacityRuns, Matches, Run, Selection};
 use crate::model::select::open;
@@ -29,7 +30,7 @@ The report is one HTML file that works offline and has no scripts. Collapsed det
 #[derive(Debug, Args)]
 pub(crate) struct Report {
     #[command(flatten)]
-    runs: Selection,
+    runs: RunArgs,
     /// HTML file to write
     ///
     /// Default: a file in DIR/reports/, named after the sweep or the patterns.
@@ -40,12 +41,14 @@ pub(crate) struct Report {
 impl Report {
     /// Writes the page and prints its path.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let page = page(&self.runs, messages)?;
+        let selection = self.runs.selection(messages)?;
+        let page = page(&selection, messages)?;
+        check_file_name(self.output.as_deref(), "HTML", "a browser can print it as PDF", messages);
         let path = match &self.output {
             Some(path) => path.clone(),
             None => {
-                let subject = plot::file_name(&self.runs);
-                plot::path_beside(&self.runs.dir, "reports", subject, |name| format!("{name}.html"))?
+                let subject = plot::file_name(&selection);
+                plot::path_beside(&selection.dir, "reports", subject, |name| format!("{name}.html"))?
             }
         };
         plot::write_file(page.as_bytes(), &path)
@@ -64,14 +67,14 @@ pub fn page(selection: &Selection, messages: &mut Messages) -> Result<String> {
 /// Returns the page for these runs of a selection.
 pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Messages) -> Result<String> {
     let selected = open(matches, CapacityRuns::LeaveOut, messages)?;
-    let results = &selected.matches.catalog.dir;
+    let plans = selected.matches.catalog.plans()?;
     let analysis = Analysis::from_runs(&selected, &needs(), messages)?;
     messages.warn_all(delta::warnings(&analysis));
     let mut parts = Vec::new();
     for analysis in analysis.split_by_sweep() {
         let sweep = analysis.runs()[0].factors.sweep.clone();
         // The model reports a plan that is absent or unreadable.
-        let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(results, sweep).ok());
+        let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(plans.get(sweep)?, sweep).ok());
         let mut part =
             Part { tables: Tables::new(&analysis)?, sweep, plan, analysis, split_latency: None, requests: None };
         part.split_latency = split_latency(&part, &selected)?;
@@ -124,9 +127,6 @@ fn subject(selection: &Selection, parts: &[Part]) -> String {
 
 /// Returns the command that makes the page again, quoted for a shell.
 fn command(selection: &Selection) -> String {
-    if !selection.names.is_empty() {
-        let names = selection.names.iter().map(|name| format!("{name:?}")).collect::<Vec<_>>().join(", ");
-        return format!("laggard.report(laggard.open(DIR).filter(name=[{names}]))");
-    }
-    format!("analyze report {}", selection.options("DIR"))
+    let args = selection.other_dirs.iter().map(|_| "OTHER_DIR").chain(selection.names.iter().map(String::as_str));
+    format!("analyze report {}", Vec::from_iter(args.chain([selection.options("DIR").as_str()])).join(" "))
 }

@@ -17,7 +17,9 @@ use std::collections::HashMap;
 
 use findings::HeldBack;
 use findings::text::interference::describe_runs;
+use run_folder::Manifest;
 use run_folder::manifest::Role;
+use run_folder::operation::Outcome;
 use run_folder::phases::Phase;
 
 use super::rule::{HealthMetric, Limit, Of, Op, Reference, Rule, Source, Unit};
@@ -26,6 +28,7 @@ use crate::load::Entry;
 use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use crate::numbers::number;
 use crate::tables::factors::ExperimentColumns;
+use crate::tables::metric::Metric;
 use crate::tables::table_row::{enum_cells, table_row};
 
 const NO_BASELINE: &str = "no baseline: record a run without a fault, with the same workload and cluster, in the same sweep (or the same \
@@ -253,11 +256,47 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
             requests::pool(rule, metric, group, analysis).map(|pooled| pooled.judge(rule, blank.clone()))
         }
     };
+    let judged = match used.iter().find_map(|run| find_unmeasured(rule, &run.listed.manifest)) {
+        // The failures that were recorded can still break a limit.
+        Some(_) if judged.as_ref().is_ok_and(|row| has_too_many_failures(rule, row)) => judged,
+        Some(what) => Err(format!("not measured: the imported files do not record {what}")),
+        None => judged,
+    };
     let row = judged.unwrap_or_else(|why| GateRow { why: Some(why), ..blank });
     match find_gap(rule, group, analysis) {
         Some(gap) if row.verdict == Verdict::Pass => GateRow { verdict: Verdict::CannotTell, why: Some(gap), ..row },
         _ => row,
     }
+}
+
+/// Returns what a rule needs, but the files of an imported run lack.
+fn find_unmeasured(rule: &Rule, manifest: &Manifest) -> Option<&'static str> {
+    let is_about_phases = rule.condition.quantity.phase != Phase::All
+        || matches!(rule.condition.limit, Limit::Relative { to: Reference::Phase(_), .. });
+    match rule.condition.quantity.source {
+        Source::Summary(Metric::NotOkShare | Metric::Count(Some(_))) if !manifest.has_all_failures() => {
+            Some("all failed requests")
+        }
+        Source::Summary(Metric::Count(Some(Outcome::Failed | Outcome::Unsent))) if manifest.imported.is_some() => {
+            Some("how requests failed; use error_rate")
+        }
+        Source::Summary(Metric::Throughput) if !manifest.knows("clock.workload_end_ns") => {
+            Some("the length of the run")
+        }
+        Source::Summary(Metric::Throughput) if is_about_phases && !manifest.knows("operations.end_ns") => {
+            Some("the times of requests")
+        }
+        Source::Recovery(_) if !manifest.knows("operations.end_ns") => Some("the times of requests"),
+        _ => None,
+    }
+}
+
+fn has_too_many_failures(rule: &Rule, row: &GateRow) -> bool {
+    let is_about_failures = matches!(
+        rule.condition.quantity.source,
+        Source::Summary(Metric::NotOkShare | Metric::Count(Some(Outcome::Unknown)))
+    );
+    is_about_failures && row.verdict == Verdict::Fail && row.limit_of.is_none() && row.observed > row.limit
 }
 
 /// Returns missing data that could change the result of a rule for these runs.

@@ -4,7 +4,6 @@ use std::str::FromStr;
 
 use clap::ValueEnum;
 
-use crate::load::sort_by_likeness;
 use crate::sql::factors::{FACTORS, Factor};
 use crate::tables::table_row::{Documented, documented};
 
@@ -95,11 +94,7 @@ impl FromStr for Key {
         let usual: Vec<&str> = operation_keys.iter().map(|key| key.column()).chain(["run", "label"]).collect();
         let mut known = usual.clone();
         known.extend(FACTORS.iter().flat_map(|factor| factor.plan_name.into_iter().chain([factor.name])));
-        sort_by_likeness(&mut known, &name.to_lowercase());
-        Err(format!(
-            "unknown key; did you mean {}?\nhint: use one of {}, or a column of the factors table",
-            known[0],
-            usual.join(", ")
-        ))
+        let question = cli_help::suggest(name, &known).map_or(String::new(), |key| format!("; did you mean {key}?"));
+        Err(format!("unknown key{question}\nhint: use one of {}, or a column of the factors table", usual.join(", ")))
     }
 }

@@ -1,9 +1,10 @@
 //! Checks whether the files of a recording agree with each other.
 
-use super::log_format::SHELL_OPS_PER_S_MAX;
-use super::logs::{self, Answer, Failure};
+use super::logs;
+use super::operations::Request;
 use super::source::Source;
 use super::texts::Pairs;
+use super::timing::SHELL_OPS_PER_S_MAX;
 use crate::Result;
 
 /// The files with a name for each value.
@@ -25,14 +26,9 @@ impl Texts {
 }
 
 /// Compares the values that several files have. The log takes precedence.
-pub(super) fn cross_check(
-    source: &Source,
-    answers: &[Answer],
-    failures: &[Failure],
-    texts: &Texts,
-    notes: &mut Vec<String>,
-) -> Result<()> {
-    let lines = answers.len() as u64;
+pub(super) fn cross_check(source: &Source, requests: &[Request], texts: &Texts, notes: &mut Vec<String>) -> Result<()> {
+    let answers = requests.iter().filter(|request| request.is_acknowledged());
+    let lines = answers.clone().count() as u64;
     if let Some(path) = source.file("throughput.csv") {
         match logs::throughput(&path)? {
             // The scripts count once a second, and never after the last put.
@@ -43,7 +39,8 @@ pub(super) fn cross_check(
             }
         }
     }
-    let (Some(first), Some(last_ns)) = (answers.first(), answers.iter().map(|answer| answer.end_ns).max()) else {
+    let (Some(first), Some(last_ns)) = (answers.clone().next(), answers.clone().map(|answer| answer.end_ns).max())
+    else {
         return Ok(());
     };
     let elapsed_ms = (last_ns - first.start_ns) as f64 / 1e6;
@@ -57,7 +54,7 @@ pub(super) fn cross_check(
     let is_said = |key: &str| texts.each().iter().any(|(_, pairs)| pairs.number(key).is_some());
     let mut took_ns: Vec<i64> = Vec::new();
     if ["p50_ms", "p95_ms", "p99_ms", "max_ms"].into_iter().any(is_said) {
-        took_ns = answers.iter().map(|answer| answer.end_ns - answer.start_ns).collect();
+        took_ns = answers.map(|answer| answer.end_ns - answer.start_ns).collect();
         took_ns.sort_unstable();
     }
     let quantile = |share: f64| {
@@ -71,7 +68,7 @@ pub(super) fn cross_check(
         ("p99_ms", quantile(0.99), 1.0, 0.02),
         ("max_ms", quantile(1.0), 1.0, 0.0),
         ("elapsed_ms", Some(elapsed_ms), 5000.0, 0.1),
-        ("total_ops", Some(lines as f64), failures.len() as f64, 0.0),
+        ("total_ops", Some(lines as f64), requests.len() as f64 - lines as f64, 0.0),
     ];
     for (name, pairs) in texts.each() {
         for (key, value, slack, share) in known {

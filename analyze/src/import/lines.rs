@@ -30,7 +30,7 @@ pub(super) struct Lines {
 pub(super) struct Line {
     /// From 1.
     pub(super) number: usize,
-    /// Without its end, and without blanks around it.
+    /// Without its end, and without blanks around it. A tab at its start stays, since it may follow an empty cell.
     pub(super) text: String,
     /// Whether it has a line end; the last line of a killed script may have none.
     pub(super) is_ended: bool,
@@ -58,12 +58,16 @@ impl Lines {
         while let Some(is_ended) = self.fill()? {
             self.number += 1;
             let text = String::from_utf8_lossy(&self.bytes);
-            let text = text.trim_start_matches('\u{feff}').trim();
+            let text = text.trim_start_matches(['\u{feff}', ' ']).trim_end();
             if !text.is_empty() {
                 return Ok(Some(Line { number: self.number, text: text.to_owned(), is_ended }));
             }
         }
         Ok(None)
+    }
+
+    pub(super) fn error(&self, problem: String) -> Error {
+        Error::import(&self.path, problem)
     }
 
     /// Reads a line into `bytes`, and returns whether it has a line end; `None` at the end of the file.
@@ -82,7 +86,7 @@ impl Lines {
             self.bytes.extend_from_slice(&buffer[..end.unwrap_or(buffer.len())]);
             if self.bytes.len() > LINE_BYTES_MAX {
                 let problem = format!("line {} is longer than the limit of {LINE_BYTES_MAX} bytes", self.number + 1);
-                return Err(Error::import(&self.path, problem));
+                return Err(self.error(problem));
             }
             self.after_return = end.is_some_and(|end| buffer[end] == b'\r');
             let read = end.map_or(buffer.len(), |end| end + 1);

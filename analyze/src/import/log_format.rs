@@ -1,38 +1,32 @@
-//! Detects the format of a latency log from its first lines: header, delimiter, decimal separator and units. People
-//! edit such files with other programs, and write them with their own scripts.
+//! Detects the format of a latency log from its first lines, and parses its rows. People edit such files with other
+//! programs, and write them with their own scripts.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::lines::{Line, Lines, name};
-use super::logs::Answer;
+use run_folder::operation::Kind;
+
+use super::cells::{DELIMITERS, Row, Rows, Splitter, is_separator};
+use super::columns::{Columns, is_number};
+use super::lines::{Line, Lines};
 use super::number::{Number, PLAIN, Style, Unit};
+use super::operations::{Request, Status};
+use super::timing::Sample;
+use super::words;
 use crate::{Error, Result};
 
-/// Number of lines that the detection reads.
-const SAMPLE_LINES: usize = 1000;
+/// Number of rows that the detection reads.
+const SAMPLE_ROWS: usize = 1000;
 /// Limit on the lines above the header.
 const TITLE_LINES_MAX: usize = 20;
-const DELIMITERS: [char; 5] = [';', '\t', '|', ',', ' '];
-/// Limit on the rate of a script: a loop in a shell starts a program for each operation, and reaches some hundred per
-/// second.
-pub(super) const SHELL_OPS_PER_S_MAX: f64 = 5000.0;
-/// Plausible latencies in seconds: no answer comes over a network in less time, and no script waits longer.
-const LATENCY_S: std::ops::Range<f64> = 20e-6..600.0;
-/// Plausible average number of concurrent operations of a script; with a wrong unit it is wrong by a factor of a
-/// thousand.
-const UNDER_WAY: std::ops::Range<f64> = 0.002..64.0;
-const KNOWN_HEADERS: &str = "end_ms,latency_ms or start_ms,latency_ms";
+const HEADER_HINT: &str = "hint: use a header such as end_ms,latency_ms or start_s,latency_us,status,operation,phase";
 
-/// The columns of an operation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Columns {
-    count: usize,
-    time: Option<usize>,
-    /// Whether the time is that of the operation's end; `None` if it is not known.
-    is_end: Option<bool>,
-    latency: usize,
-    /// Units in the header.
-    units: [Option<Unit>; 2],
+/// What other files, or the log's name, say about it. Its header takes precedence.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Conventions {
+    /// Whether times are ends.
+    pub(super) is_end: Option<bool>,
+    pub(super) latency_unit: Option<Unit>,
 }
 
 /// The meaning of commas in a file where they also separate cells.
@@ -45,126 +39,93 @@ enum Commas {
     InBoth,
 }
 
-/// The format of a log.
+/// Why a row cannot be read. The text follows `line N`.
+#[derive(Debug)]
+pub(super) enum RowError {
+    /// `--lenient` may skip it.
+    Malformed(String),
+    /// Skipping it could hide all failures.
+    UnknownWord(String),
+}
+
 #[derive(Debug, Clone)]
-pub(super) struct Form {
+pub(super) struct LogFormat {
     delimiter: char,
-    columns: Columns,
+    pub(super) columns: Columns,
     commas: Commas,
     style: Style,
     pub(super) time_unit: Unit,
     latency_unit: Unit,
     is_end: bool,
-    header: Option<String>,
-    /// Number of the last line before the operations.
+    /// Number of the last line before the requests.
     above: usize,
 }
 
-impl Columns {
-    fn of_header(header: &str, delimiter: char) -> Option<Self> {
-        let cells = cells(header, delimiter);
-        if delimiter == ' ' && cells.len() > 2 {
-            // A sentence.
-            return None;
-        }
-        // `Latency (ms)` is `latency_ms`.
-        let name = |cell: &String| {
-            let words = cell.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-            words.collect::<Vec<_>>().join("_").to_ascii_lowercase()
-        };
-        let names: Vec<String> = cells.iter().map(name).collect();
-        let at = |known: &str| {
-            names.iter().enumerate().find_map(|(at, name)| {
-                let unit = name.strip_prefix(known)?;
-                if unit.is_empty() {
-                    return Some((at, None));
-                }
-                Some((at, Some(Unit::of_symbol(unit.strip_prefix('_')?)?)))
-            })
-        };
-        let (latency, latency_unit) = at("latency")?;
-        let known = [("end", Some(true)), ("start", Some(false)), ("timestamp", None), ("time", None)];
-        let time = known.into_iter().find_map(|(name, is_end)| Some((at(name)?, is_end)));
-        if time.is_none() && names.len() > 1 {
-            return None;
-        }
-        Some(Self {
-            count: names.len(),
-            time: time.map(|((at, _), _)| at),
-            is_end: time.and_then(|(_, is_end)| is_end),
-            latency,
-            units: [time.and_then(|((_, unit), _)| unit), latency_unit],
-        })
-    }
-
-    /// Of lines without a header, of which this is one.
-    fn of_numbers(line: &str, delimiter: char) -> Option<Self> {
-        let cells = cells(line, delimiter);
-        let is_number = |cell: &String| {
-            cell.starts_with(|c: char| c.is_ascii_digit() || c == '.')
-                && cell.chars().all(|c| c.is_ascii_digit() || ".,eE+'".contains(c))
-        };
-        if !cells.iter().all(is_number) {
-            return None;
-        }
-        let is_time = |at: usize| cells.get(at).is_some_and(|cell| cell.len() >= 9);
-        let [time, latency] = match cells.len() {
-            1 => [None, Some(0)],
-            // `start,end,latency`, and not a latency with a decimal comma.
-            3 if is_time(0) && is_time(1) => [Some(1), Some(2)],
-            _ => [Some(0), Some(1)],
-        };
-        let count = if time == Some(1) { 3 } else { cells.len().min(2) };
-        let is_end = (time == Some(1)).then_some(true);
-        Some(Self { count, time, is_end, latency: latency?, units: [None; 2] })
-    }
-}
-
-impl Form {
-    /// Detects the format and adds notes about it; `None` for a file without lines. Without a header, `is_end` has the
-    /// meaning of the first column if other files contain it.
-    pub(super) fn of(path: &Path, is_end: Option<bool>, notes: &mut Vec<String>) -> Result<Option<Self>> {
+impl LogFormat {
+    /// Detects the format, and adds notes on what was assumed; `None` for a file without lines.
+    pub(super) fn detect(path: &Path, conventions: Conventions, notes: &mut Vec<String>) -> Result<Option<Self>> {
         let mut lines = Lines::open(path)?;
-        let mut sample = Vec::new();
-        while sample.len() < SAMPLE_LINES
+        let mut head = Vec::new();
+        while head.len() < TITLE_LINES_MAX
             && let Some(line) = lines.next()?
         {
-            if !is_rule(&line.text) {
-                sample.push(line);
+            head.extend(Some(line).filter(|line| !is_separator(&line.text)));
+        }
+        if head.is_empty() {
+            return Ok(None);
+        }
+        let mut format = Self::from_head(&head, notes).map_err(|line| {
+            let problem = format!("line {} is not a recognized header: {:?}", line.number, shortened(&line.text));
+            Error::import(path, format!("{problem}\n{HEADER_HINT}"))
+        })?;
+        let mut rows = format.rows(path)?;
+        let mut sample = Vec::new();
+        while sample.len() < SAMPLE_ROWS
+            && let Some(row) = rows.next()?
+        {
+            sample.push(row);
+        }
+        format.refine(&sample, conventions, notes).map_err(|problem| Error::import(path, problem))?;
+        Ok(Some(format))
+    }
+
+    pub(super) fn rows(&self, path: &Path) -> Result<Rows> {
+        Rows::open(path, self.delimiter, self.above)
+    }
+
+    /// Finds the delimiter and the columns, or returns the line that should have been a header.
+    fn from_head<'a>(head: &'a [Line], notes: &mut Vec<String>) -> Result<Self, &'a Line> {
+        let mut candidates = Vec::new();
+        for mut splitter in DELIMITERS.map(Splitter::new) {
+            for (position, line) in head.iter().enumerate() {
+                let cells = splitter.split(&line.text).unwrap_or_default();
+                // Words between blanks are a title, unless they also name a time.
+                let header =
+                    Columns::from_header(&cells).filter(|columns| splitter.delimiter != ' ' || columns.time.is_some());
+                let columns = header.or_else(|| Columns::from_numbers(&cells));
+                candidates.extend(columns.map(|columns| (position, splitter.delimiter, columns)));
             }
         }
-        let Some(first) = sample.first() else { return Ok(None) };
-        // A format with one column is only tried when no line has several: `Latency` may be a title.
-        let found = [false, true].into_iter().find_map(|is_single| {
-            sample.iter().take(TITLE_LINES_MAX).enumerate().find_map(|(at, line)| {
-                let columns = |of: fn(&str, char) -> Option<Columns>| {
-                    DELIMITERS.into_iter().find_map(|delimiter| {
-                        let columns = of(&line.text, delimiter)?;
-                        ((columns.count == 1) == is_single).then_some((delimiter, columns))
-                    })
-                };
-                let header = columns(Columns::of_header).map(|found| (at + 1, Some(line.text.clone()), found));
-                header.or_else(|| columns(Columns::of_numbers).map(|found| (at, None, found)))
-            })
-        });
-        let unknown = |line: &Line| {
-            let problem = format!("line {} is not a recognized header", line.number);
-            Error::import(path, format!("{problem}: {:?}\nhint: use the header {KNOWN_HEADERS}", shortened(&line.text)))
-        };
-        let Some((from, header, (delimiter, columns))) = found else { return Err(unknown(first)) };
-        let titles = &sample[..from - usize::from(header.is_some())];
-        if let (None, Some(above)) = (&header, titles.last())
-            && cells(&above.text, delimiter).len() == columns.count
-        {
-            return Err(unknown(above));
+        // A single column comes last, because `Latency` may be a title.
+        let best = candidates.into_iter().min_by_key(|(position, _, columns)| (columns.count == 1, *position));
+        let (position, delimiter, columns) = best.ok_or(&head[0])?;
+        let has_header = !columns.names.is_empty();
+        let mut titles = &head[..position];
+        if !has_header {
+            // Lines that begin like requests are invalid rows, which must not be skipped as titles.
+            let mut splitter = Splitter::new(delimiter);
+            let rows = Vec::from_iter(titles.iter().map(|line| splitter.split(&line.text).unwrap_or_default()));
+            let count = rows.iter().take_while(|cells| !cells.first().is_some_and(|cell| is_number(cell))).count();
+            titles = &titles[..count];
+            let width = splitter.split(&head[position].text).map_or(0, |cells| cells.len());
+            if let Some(last) = titles.last().filter(|_| [columns.count, width].contains(&rows[count - 1].len())) {
+                return Err(last);
+            }
         }
-        let name = name(path);
         notes.extend(titles.iter().map(|line| {
-            format!("{name}: skipped line {}, which is not an operation: {:?}", line.number, shortened(&line.text))
+            format!("skipped line {}, which is not an operation: {:?}", line.number, shortened(&line.text))
         }));
-
-        let above = from.checked_sub(1).map_or(0, |above| sample[above].number);
-        let mut form = Self {
+        Ok(Self {
             delimiter,
             columns,
             commas: Commas::Separators,
@@ -172,239 +133,204 @@ impl Form {
             time_unit: Unit::Milliseconds,
             latency_unit: Unit::Milliseconds,
             is_end: true,
-            header,
-            above,
-        };
-        let rows: Vec<Vec<String>> = sample[from..].iter().map(|line| cells(&line.text, delimiter)).collect();
-        form.find_commas(&rows);
-        form.find_style(&rows);
-        if form.style.decimal == ',' {
-            notes.push(format!("{name}: uses decimal commas"));
+            above: if has_header { head[position].number } else { titles.last().map_or(0, |line| line.number) },
+        })
+    }
+
+    /// Completes the format from the first rows.
+    fn refine(&mut self, rows: &[Row], conventions: Conventions, notes: &mut Vec<String>) -> Result<(), String> {
+        let Some(first) = rows.first() else { return Ok(()) };
+        let ignored = self.columns.check(&first.cells)?;
+        notes.extend((!ignored.is_empty()).then(|| format!("ignored columns: {}", ignored.join(", "))));
+        self.commas = self.find_commas(rows)?;
+        self.style = self.find_style(rows);
+        notes.extend((self.style.decimal == ',').then(|| "uses decimal commas".to_owned()));
+        let mut sample = Sample::default();
+        for (time, latency) in rows.iter().flat_map(|row| self.numbers(&row.cells)) {
+            sample.times.extend(latency.and(time).map(Number::value));
+            sample.latencies.extend(latency.map(Number::value));
         }
-        let numbers = sample[from..].iter().filter_map(|line| form.numbers(&line.text).ok());
-        let numbers: Vec<_> = numbers.map(|(time, latency)| (time.map(Number::value), latency.value())).collect();
-        if numbers.is_empty()
-            && let Some(line) = sample.get(from)
-            && let Err(problem) = form.numbers(&line.text)
+        if rows.iter().all(|row| self.parse(&row.cells).is_err())
+            && sample.latencies.is_empty()
+            && let Err(RowError::Malformed(problem)) = self.parse(&first.cells)
         {
-            return Err(Error::import(path, format!("line {} {problem}, and no other line is valid", line.number)));
+            return Err(format!("line {} {problem}, and no other line is valid", first.line.number));
         }
-        form.find_units(&numbers, &name, notes).map_err(|problem| Error::import(path, problem))?;
-        form.find_is_end(&numbers, is_end, &name, notes);
-        Ok(Some(form))
+        self.find_units(&sample, conventions, notes)?;
+        self.find_is_end(&sample, conventions, notes);
+        Ok(())
     }
 
-    /// Whether lines have the time of their operation.
-    pub(super) fn is_timed(&self) -> bool {
-        self.columns.time.is_some()
-    }
-
-    /// Whether a line is skipped without a note: a line above the header, a separator, or a repeated header.
-    pub(super) fn skips(&self, line: &Line) -> bool {
-        line.number <= self.above || is_rule(&line.text) || self.header.as_ref() == Some(&line.text)
-    }
-
-    /// Parses the operation of a line. Without a time it begins at 0.
-    pub(super) fn answer(&self, line: &str) -> Result<Answer, String> {
-        let (time, latency) = self.numbers(line)?;
-        let impossible = || "has a time that is out of range".to_owned();
-        let latency_ns = latency.ns(self.latency_unit).ok_or_else(impossible)?;
-        let Some(time) = time else { return Ok(Answer { start_ns: 0, end_ns: latency_ns }) };
-        let time_ns = time.ns(self.time_unit).ok_or_else(impossible)?;
-        let start_ns = if self.is_end { time_ns - latency_ns } else { time_ns };
-        let end_ns = start_ns + latency_ns;
-        Ok(Answer { start_ns, end_ns })
-    }
-
-    /// Parses the time and the latency of a line, in the units of the file.
-    fn numbers(&self, line: &str) -> Result<(Option<Number>, Number), String> {
-        let mut cells = cells(line, self.delimiter);
-        match (self.commas, cells.len()) {
-            (Commas::Separators, _) | (_, 2) => {}
-            (Commas::InLatency, 3) => cells = vec![cells[0].clone(), cells[1..].join(",")],
-            (Commas::InBoth, 4) => cells = cells.chunks(2).map(|number| number.join(",")).collect(),
-            _ => return Err("has decimal commas that cannot be distinguished from column separators".to_owned()),
+    fn find_commas(&self, rows: &[Row]) -> Result<Commas, String> {
+        let longer = Vec::from_iter(rows.iter().map(|row| row.cells.len()).filter(|count| *count > self.columns.count));
+        if 2 * longer.len() <= rows.len() {
+            return Ok(Commas::Separators);
         }
-        if cells.len() != self.columns.count {
-            return Err("has the wrong number of columns".to_owned());
+        let may_be_decimal = self.delimiter == ',' && self.columns.count == 2 && self.columns.time.is_some();
+        // A status would be in every row, and have few values.
+        let values = BTreeSet::from_iter(rows.iter().filter_map(|row| row.cells.last()));
+        let may_be_status = 100 * longer.len() > 95 * rows.len() && values.len() < 10;
+        if self.columns.names.is_empty() && (!may_be_decimal || may_be_status) {
+            let decimals = if may_be_decimal { "; if the commas are decimal, name only two columns" } else { "" };
+            return Err(format!("has {} columns, but no header\n{HEADER_HINT}{decimals}", longer[0]));
         }
-        let read = |at: usize| Number::read(&cells[at], self.style);
-        let time = self.columns.time.map(|at| match read(at) {
-            Some(time) if time.is_rounded() => {
-                Err(format!("has a timestamp that was rounded by a spreadsheet ({})", cells[at]))
-            }
-            Some(time) => Ok(time),
-            None => Err(format!("has no valid timestamp (expected {}, such as 1700000000000.5)", self.time_unit)),
+        let most = [(3, Commas::InLatency), (4, Commas::InBoth)].into_iter().find(|(count, _)| {
+            may_be_decimal && 2 * longer.iter().filter(|other| *other == count).count() > rows.len()
         });
-        let latency = read(self.columns.latency);
-        Ok((
-            time.transpose()?,
-            latency.ok_or_else(|| format!("has no valid latency (expected {}, such as 2.5)", self.latency_unit))?,
-        ))
+        Ok(most.map_or(Commas::Separators, |(_, commas)| commas))
     }
 
-    fn find_commas(&mut self, rows: &[Vec<String>]) {
-        let most_have = |count: usize| 2 * rows.iter().filter(|row| row.len() == count).count() > rows.len();
-        if self.delimiter == ',' && self.columns.count == 2 {
-            let found = [(3, Commas::InLatency), (4, Commas::InBoth)].into_iter().find(|(count, _)| most_have(*count));
-            self.commas = found.map_or(Commas::Separators, |(_, commas)| commas);
+    fn find_style(&self, rows: &[Row]) -> Style {
+        let times = rows.iter().filter_map(|row| row.cells.get(self.columns.time?.index));
+        let latencies = rows.iter().filter_map(|row| row.cells.get(self.columns.latency.index));
+        // An epoch time has so many digits that a separator of groups occurs several times.
+        let grouping = ['.', ',', '\'', '\u{a0}', '\u{202f}']
+            .into_iter()
+            .find(|grouping| times.clone().any(|cell| cell.matches(*grouping).count() > 1));
+        let has_commas = self.commas != Commas::Separators || times.chain(latencies).any(|cell| cell.contains(','));
+        Style { decimal: if has_commas && grouping != Some(',') { ',' } else { '.' }, grouping }
+    }
+
+    fn find_units(&mut self, sample: &Sample, conventions: Conventions, notes: &mut Vec<String>) -> Result<(), String> {
+        if let Some(time) = sample.constant_time() {
+            return Err(format!(
+                "every line has the same timestamp ({time}), probably because of an overflow in the program that wrote \
+                 the file"
+            ));
         }
-    }
-
-    fn find_style(&mut self, rows: &[Vec<String>]) {
-        let has = |wanted: char| rows.iter().flatten().any(|cell| cell.contains(wanted));
-        // Milliseconds of the epoch have so many digits that something stands more than once between them, or nothing.
-        let groups = |grouping: char| {
-            let of_time = rows.iter().filter_map(|row| row.get(self.columns.time?));
-            of_time.clone().any(|cell| cell.matches(grouping).count() > 1)
-        };
-        let grouping = ['.', ',', '\'', '\u{a0}', '\u{202f}'].into_iter().find(|grouping| groups(*grouping));
-        let decimal = match grouping {
-            Some(',') => '.',
-            _ if self.commas != Commas::Separators || has(',') => ',',
-            _ => '.',
-        };
-        self.style = Style { decimal, grouping };
-    }
-
-    /// Determines the units of both columns. The header is used unless its units are implausible.
-    fn find_units(
-        &mut self,
-        numbers: &[(Option<f64>, f64)],
-        name: &str,
-        notes: &mut Vec<String>,
-    ) -> Result<(), String> {
-        let [named_time, named_latency] = self.columns.units;
-        let times = || numbers.iter().filter_map(|(time, _)| *time);
-        let (first, last) = (times().fold(f64::INFINITY, f64::min), times().fold(0.0, f64::max));
-        // Two operations have no rate yet.
-        let ops_per_s = |unit: Unit| match numbers.len() {
-            0..20 => 0.0,
-            many => many as f64 / ((last - first) * unit.seconds()),
-        };
-        let is_possible = |unit: Unit| ops_per_s(unit) <= SHELL_OPS_PER_S_MAX;
-        if self.is_timed() && !numbers.is_empty() {
-            let of_epoch = Unit::of_epoch(first);
-            let usual = named_time.or(of_epoch).unwrap_or(Unit::Milliseconds);
-            self.time_unit = match (is_possible(usual), of_epoch) {
-                (true, _) => usual,
-                // The size of an epoch time is more reliable than a header that may have been copied.
-                (false, Some(unit)) => unit,
-                (false, None) if named_time.is_some() => usual,
-                (false, None) => Unit::ALL.into_iter().find(|unit| is_possible(*unit)).unwrap_or(usual),
-            };
-            if first == last && numbers.len() >= 20 {
-                return Err(format!(
-                    "every line has the same timestamp ({first}), probably because of an overflow in the program that \
-                     wrote the file"
-                ));
-            }
-            if named_time.is_none() && !is_possible(self.time_unit) {
-                return Err(format!(
-                    "{:.0} operations per second is implausibly high for the older benchmark scripts\n\
-                     hint: if the timestamps are correct, add a header line with the units, as in {}",
-                    ops_per_s(self.time_unit),
-                    self.as_header(self.time_unit, self.time_unit)
-                ));
-            }
-            if self.time_unit != named_time.unwrap_or(Unit::Milliseconds) {
-                notes.push(format!("{name}: assuming timestamps are in {}, based on their magnitude", self.time_unit));
+        if self.columns.names.is_empty() && sample.counts_rows() {
+            return Err("cannot tell whether the first column has times or row numbers\n\
+                        hint: add a header such as end_s,latency_ms or id,latency_s"
+                .to_owned());
+        }
+        // The scripts write milliseconds and no header.
+        let default = self.columns.names.is_empty().then_some(Unit::Milliseconds);
+        if let Some(time) = self.columns.time {
+            self.time_unit = sample.time_unit(time.unit).map_err(|problem| self.ask_for_units(&problem))?;
+            if Some(self.time_unit) != time.unit.or(default) {
+                notes.push(format!("assuming timestamps are in {}, based on their magnitude", self.time_unit));
             }
         }
-
-        let mut latencies: Vec<f64> = numbers.iter().map(|(_, latency)| *latency).collect();
-        latencies.sort_by(f64::total_cmp);
-        let median = latencies.get(latencies.len() / 2).copied().unwrap_or(0.0);
-        // Whole milliseconds may be 0.
-        let fits = |unit: Unit| median == 0.0 || LATENCY_S.contains(&(median * unit.seconds()));
-        let under_way = |unit: Unit| ops_per_s(self.time_unit) * median * unit.seconds();
-        let is_likely = |unit: Unit| fits(unit) && (numbers.len() < 20 || UNDER_WAY.contains(&under_way(unit)));
-        let usual = named_latency.unwrap_or(self.time_unit);
-        let is_right =
-            if named_latency.is_some() || usual == Unit::Milliseconds { fits(usual) } else { is_likely(usual) };
-        let likely: Vec<_> = Unit::ALL.into_iter().filter(|unit| is_likely(*unit)).collect();
-        self.latency_unit = match likely[..] {
-            _ if is_right => usual,
-            [unit] => unit,
-            _ => {
-                return Err(format!(
-                    "cannot determine the unit of the latencies (median: {median})\n\
-                     hint: add a header line with the units, as in {}",
-                    self.as_header(self.time_unit, Unit::Milliseconds)
-                ));
-            }
-        };
-        if self.latency_unit != named_latency.unwrap_or(Unit::Milliseconds) {
-            notes.push(format!("{name}: assuming latencies are in {}, based on their magnitude", self.latency_unit));
+        let named = self.columns.latency.unit.or(conventions.latency_unit);
+        self.latency_unit =
+            sample.latency_unit(named, self.time_unit).map_err(|problem| self.ask_for_units(&problem))?;
+        if Some(self.latency_unit) != named.or(default) {
+            notes.push(format!("assuming latencies are in {}, based on their magnitude", self.latency_unit));
         }
         Ok(())
     }
 
-    /// Returns a header that describes this file.
-    fn as_header(&self, time: Unit, latency: Unit) -> String {
-        match self.is_timed() {
-            true => format!("`end_{}{}latency_{}`", time.symbol(), self.delimiter, latency.symbol()),
-            false => format!("`latency_{}`", latency.symbol()),
-        }
+    fn ask_for_units(&self, problem: &str) -> String {
+        let time = self.columns.time.map(|_| format!("end_{}{}", self.time_unit.symbol(), self.delimiter));
+        format!(
+            "{problem}\nhint: give the file's units (s, ms, us or ns) in its header, as in `{}latency_ms`",
+            time.unwrap_or_default()
+        )
     }
 
-    /// Determines whether the time is that of the end. Scripts add a line when an operation has ended, so ends are in
-    /// order.
-    fn find_is_end(&mut self, numbers: &[(Option<f64>, f64)], told: Option<bool>, name: &str, notes: &mut Vec<String>) {
-        if !self.is_timed() {
-            return;
-        }
-        if let Some(is_end) = self.columns.is_end {
-            self.is_end = is_end;
-            return;
-        }
-        let latency = self.latency_unit.seconds() / self.time_unit.seconds();
-        let backward = |share: f64| {
-            let ends = numbers.iter().filter_map(|(time, took)| Some((*time)? + share * took * latency));
-            let ends: Vec<f64> = ends.collect();
-            ends.windows(2).filter(|pair| pair[1] < pair[0]).count()
+    fn find_is_end(&mut self, sample: &Sample, conventions: Conventions, notes: &mut Vec<String>) {
+        let known = self.columns.is_end.or(conventions.is_end);
+        let scale = self.latency_unit.seconds() / self.time_unit.seconds();
+        let sign = sample.sign_of_starts(scale).filter(|_| known.is_none());
+        self.is_end = known.unwrap_or(sign.is_none());
+        let Some(time) = self.columns.time.filter(|_| self.columns.is_end.is_none()) else { return };
+        let assumption = match self.columns.names.get(time.index) {
+            Some(name) => format!("assuming the column {name:?}"),
+            None => "has no header; assuming the first column".to_owned(),
         };
-        let is_end = told.unwrap_or_else(|| backward(0.0) <= 2 * backward(1.0));
-        self.is_end = is_end;
-        let what = if is_end { "end_ms" } else { "start_ms" };
-        let why = if told.is_none() && !is_end {
-            ", because the lines appear to be ordered by timestamp + latency (the end time)"
-        } else {
-            ""
+        let meaning = if self.is_end { "end" } else { "start" };
+        let reason = sign.map_or(String::new(), |sign| format!(", because {sign}"));
+        notes.push(format!("{assumption} is {meaning}_{}{reason}", self.time_unit.symbol()));
+    }
+
+    /// Parses a row. In a log without times, its request begins at 0.
+    pub(super) fn parse(&self, cells: &[String]) -> Result<Request, RowError> {
+        let (time, latency) = self.numbers(cells).map_err(RowError::Malformed)?;
+        let (kind, is_failed_kind) =
+            self.word(cells, self.columns.kind, words::parse_kind)?.unwrap_or((Kind::Put, false));
+        // The script for disk delays writes NaN for a failure.
+        let is_nan =
+            cell(cells, self.columns.latency.index).eq_ignore_ascii_case("nan") && self.columns.statuses.is_empty();
+        let has_failed = is_failed_kind || is_nan || self.has_failed_status(cells)?;
+        let status = match (has_failed, latency) {
+            (false, Some(_)) => Status::Acknowledged,
+            (true, Some(_)) => Status::Failed,
+            (true, None) => Status::FailedWithoutLatency,
+            (false, None) => {
+                let problem = format!("has no valid latency (expected {}, such as 2.5)", self.latency_unit);
+                return Err(RowError::Malformed(problem));
+            }
         };
-        let header =
-            if self.header.is_some() { "the header does not specify start or end times" } else { "has no header" };
-        notes.push(format!("{name}: {header}; assuming the first column is {what}{why}"));
+        let latency_ns = to_ns(latency, self.latency_unit)?;
+        let start_ns = to_ns(time, self.time_unit)? - if self.is_end && time.is_some() { latency_ns } else { 0 };
+        let is_under_fault = self.word(cells, self.columns.phase, words::is_fault_phase)?;
+        Ok(Request { start_ns, end_ns: start_ns + latency_ns, kind, status, is_under_fault })
+    }
+
+    /// One column that reports a failure is enough, but all must report a success.
+    fn has_failed_status(&self, cells: &[String]) -> Result<bool, RowError> {
+        for index in &self.columns.possible_statuses {
+            self.word(cells, Some(*index), words::check_ignored)?;
+        }
+        let mut result = Ok(false);
+        for (index, column) in &self.columns.statuses {
+            match self.word(cells, Some(*index), |cell| column.is_failure(cell)) {
+                Ok(Some(true)) => return Ok(true),
+                Ok(_) => {}
+                Err(error) => result = Err(error),
+            }
+        }
+        result
+    }
+
+    /// Parses the word in a column, if the log has that column.
+    fn word<T>(
+        &self,
+        cells: &[String],
+        index: Option<usize>,
+        parse: impl Fn(&str) -> Result<T, &'static str>,
+    ) -> Result<Option<T>, RowError> {
+        let Some(index) = index else { return Ok(None) };
+        parse(cell(cells, index)).map(Some).map_err(|advice| {
+            RowError::UnknownWord(format!(
+                "has {:?} in the column {:?}, whose meaning is unknown\nhint: {advice}, or rename it to `unused`",
+                shortened(cell(cells, index)),
+                self.columns.names[index]
+            ))
+        })
+    }
+
+    /// Returns the time if the log has times, and the latency if it is valid, in the units of the file.
+    fn numbers(&self, cells: &[String]) -> Result<(Option<Number>, Option<Number>), String> {
+        let cells = match (self.commas, cells.len()) {
+            (Commas::Separators, _) | (_, 2) => cells,
+            (Commas::InLatency, 3) => &[cells[0].clone(), cells[1..].join(",")],
+            (Commas::InBoth, 4) => &[cells[..2].join(","), cells[2..].join(",")],
+            _ => return Err("has decimal commas that cannot be distinguished from column separators".to_owned()),
+        };
+        if cells.len() > self.columns.count {
+            return Err("has too many columns".to_owned());
+        }
+        let time =
+            self.columns.time.map(|time| cell(cells, time.index)).map(|text| match Number::read(text, self.style) {
+                Some(time) if time.is_rounded() => {
+                    Err(format!("has a timestamp that was rounded by a spreadsheet ({text})"))
+                }
+                Some(time) => Ok(time),
+                None => Err(format!("has no valid timestamp (expected {}, such as 1700000000000.5)", self.time_unit)),
+            });
+        Ok((time.transpose()?, Number::read(cell(cells, self.columns.latency.index), self.style)))
     }
 }
 
-/// Splits a line into cells without quotes.
-fn cells(line: &str, delimiter: char) -> Vec<String> {
-    // Of a table in Markdown.
-    let line = if delimiter == '|' { line.trim_matches('|') } else { line };
-    let mut cells = vec![String::new()];
-    let mut is_quoted = false;
-    for c in line.chars() {
-        match c {
-            '"' => is_quoted = !is_quoted,
-            _ if c == delimiter && !is_quoted => cells.push(String::new()),
-            _ => cells.last_mut().expect("there is one").push(c),
-        }
-    }
-    let is_blank = |cell: &String| cell.trim().is_empty();
-    // Spreadsheets fill every row up to the longest one; several blanks are one delimiter.
-    while cells.len() > 1 && cells.last().is_some_and(is_blank) {
-        cells.pop();
-    }
-    if delimiter == ' ' {
-        cells.retain(|cell| !is_blank(cell));
-    }
-    cells.iter().map(|cell| cell.trim().to_owned()).collect()
+/// A row may end before its last cells if they are empty.
+fn cell(cells: &[String], index: usize) -> &str {
+    cells.get(index).map_or("", String::as_str)
 }
 
-/// Whether a line is a separator, or metadata of Excel.
-fn is_rule(line: &str) -> bool {
-    line.chars().all(|c| "-=+|:_;, \t\"`".contains(c)) || line.starts_with("sep=")
+fn to_ns(number: Option<Number>, unit: Unit) -> Result<i64, RowError> {
+    let ns = number.map_or(Some(0), |number| number.ns(unit));
+    ns.ok_or_else(|| RowError::Malformed("has a time that is out of range".to_owned()))
 }
 
 fn shortened(text: &str) -> String {

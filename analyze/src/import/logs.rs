@@ -1,12 +1,16 @@
 //! Parses `latency.log`, `anomaly.log` and `throughput.csv`.
 
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use run_folder::operation::Kind;
 
-use super::lines::{Lines, name};
-use super::log_format::Form;
+use super::cells::{Row, Rows};
+use super::lines::name;
+use super::log_format::{Conventions, LogFormat, RowError};
 use super::number::{Number, PLAIN, Unit};
+use super::operations::{Request, Status};
+use crate::numbers::counted;
 use crate::{Error, Result};
 
 const NS_PER_S: f64 = 1e9;
@@ -15,143 +19,135 @@ const NAMED_MAX: usize = 3;
 /// Whole milliseconds are often the same by chance.
 const DOUBLED_SHARE: usize = 20;
 
-/// An acknowledged operation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Answer {
-    pub(super) start_ns: i64,
-    pub(super) end_ns: i64,
+/// The content of `latency.log` or `anomaly.log`.
+#[derive(Debug, Default)]
+pub(super) struct Log {
+    /// In the order of their start, or of the file if it has no times.
+    pub(super) requests: Vec<Request>,
+    /// Unit of the times; absent if the file has none, so that every request begins at 0.
+    pub(super) time_unit: Option<Unit>,
+    /// Whether its rows say which requests failed.
+    pub(super) has_statuses: bool,
+    pub(super) has_kinds: bool,
+    /// Whether a line was skipped that may have been a failure.
+    pub(super) may_lack_failures: bool,
+    invalid_lines: usize,
+    first_problems: Vec<String>,
+    pub(super) notes: Vec<String>,
 }
 
-/// An operation that was not acknowledged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Failure {
-    /// Number of its line.
-    pub(super) line: usize,
-    pub(super) kind: Kind,
-    pub(super) end_ns: i64,
-}
-
-/// Collects invalid lines: they refuse the file, or are only counted if the user allows it.
-#[derive(Debug)]
-pub(super) struct Unusable<'a> {
-    path: &'a Path,
-    is_lenient: bool,
-    count: usize,
-    named: Vec<String>,
-}
-
-impl<'a> Unusable<'a> {
-    pub(super) fn new(path: &'a Path, is_lenient: bool) -> Self {
-        Self { path, is_lenient, count: 0, named: Vec::new() }
-    }
-
-    /// Adds an invalid line.
-    pub(super) fn push(&mut self, line: usize, problem: &str) -> Result<()> {
-        if !self.is_lenient {
-            let problem = format!("line {line} {problem}\nhint: fix the line, or use --lenient to skip invalid lines");
-            return Err(Error::import(self.path, problem));
-        }
-        self.count += 1;
-        if self.named.len() < NAMED_MAX {
-            self.named.push(format!("line {line} {problem}"));
+impl Log {
+    /// Adds a row, or returns why the file is refused.
+    fn add(&mut self, row: &Row, request: Result<Request, RowError>) -> Result<(), String> {
+        let number = row.line.number;
+        match request {
+            Ok(request) => self.requests.push(request),
+            // The script was killed while it wrote the line.
+            Err(_) if !row.line.is_ended => {
+                self.notes.push(format!("skipped line {number}, which is truncated"));
+                self.may_lack_failures = self.has_statuses;
+            }
+            Err(RowError::UnknownWord(problem)) => return Err(format!("line {number} {problem}")),
+            Err(RowError::Malformed(problem)) => {
+                self.may_lack_failures = true;
+                self.invalid_lines += 1;
+                self.first_problems
+                    .extend((self.invalid_lines <= NAMED_MAX).then(|| format!("line {number} {problem}")));
+            }
         }
         Ok(())
     }
 
-    pub(super) fn note(self) -> Option<String> {
-        let lines = if self.count == 1 { "line" } else { "lines" };
-        let more = if self.count > self.named.len() { "; ..." } else { "" };
-        (self.count > 0)
-            .then(|| format!("{}: skipped {} {lines}: {}{more}", name(self.path), self.count, self.named.join("; ")))
+    /// Refuses invalid lines unless they may be skipped, and puts the file's name before the notes.
+    fn finish(mut self, path: &Path, is_lenient: bool) -> Result<Self> {
+        if let Some(first) = self.first_problems.first() {
+            let invalid = self.invalid_lines;
+            if invalid > self.requests.len() {
+                let total = invalid + self.requests.len();
+                let hint = format!(
+                    "fix or remove the file; with {invalid} of {total} lines invalid, --lenient does not apply"
+                );
+                return Err(Error::import(path, format!("{first}\nhint: {hint}")));
+            }
+            if !is_lenient {
+                return Err(Error::import(
+                    path,
+                    format!("{first}\nhint: fix the line, or use --lenient to skip invalid lines"),
+                ));
+            }
+            let more = if invalid > NAMED_MAX { "; ..." } else { "" };
+            self.notes.push(format!("skipped {}: {}{more}", counted(invalid, "line"), self.first_problems.join("; ")));
+        }
+        self.notes = self.notes.iter().map(|note| format!("{}: {note}", name(path))).collect();
+        Ok(self)
     }
 }
 
-/// Content of `latency.log`.
-#[derive(Debug, Default)]
-pub(super) struct Latencies {
-    /// In the order of their start.
-    pub(super) answers: Vec<Answer>,
-    /// Unit of the times; absent if the file has none, so that every answer begins at 0.
-    pub(super) time_unit: Option<Unit>,
-    pub(super) notes: Vec<String>,
-}
-
-/// Reads `latency.log`. Without a header, `is_end` has the meaning of its first column if other files contain it.
-pub(super) fn latency(path: &Path, is_end: Option<bool>, is_lenient: bool) -> Result<Latencies> {
-    let mut notes = Vec::new();
-    let Some(form) = Form::of(path, is_end, &mut notes)? else { return Ok(Latencies::default()) };
-    let mut unusable = Unusable::new(path, is_lenient);
-    let mut answers = Vec::new();
-    let mut lines = Lines::open(path)?;
-    while let Some(line) = lines.next()? {
-        if form.skips(&line) {
+/// Reads `latency.log`.
+pub(super) fn latency(path: &Path, conventions: Conventions, is_lenient: bool) -> Result<Log> {
+    let mut log = Log::default();
+    let Some(format) = LogFormat::detect(path, conventions, &mut log.notes)? else { return Ok(log) };
+    let columns = &format.columns;
+    // The script for disk delays has NaN for every failure.
+    log.has_statuses = !columns.statuses.is_empty() || columns.names == ["op", "seconds"];
+    let mut rows = format.rows(path)?;
+    while let Some(row) = rows.next()? {
+        // Concatenated files repeat their header.
+        if row.cells == columns.names {
             continue;
         }
-        match form.answer(&line.text) {
-            Ok(answer) => {
-                if !line.is_ended {
-                    notes.push(format!(
-                        "{}: line {} has no trailing newline and may be truncated",
-                        name(path),
-                        line.number
-                    ));
-                }
-                answers.push(answer);
-            }
-            // The script was killed while it wrote the line.
-            Err(_) if !line.is_ended => {
-                notes.push(format!("{}: skipped line {}, which is truncated", name(path), line.number));
-            }
-            Err(problem) => unusable.push(line.number, &problem)?,
+        let request = format.parse(&row.cells);
+        if request.is_ok() && !row.line.is_ended {
+            log.notes.push(format!("line {} has no trailing newline and may be truncated", row.line.number));
+        }
+        log.add(&row, request).map_err(|problem| Error::import(path, problem))?;
+    }
+    log.time_unit = columns.time.map(|_| format.time_unit);
+    log.has_statuses |= log.requests.iter().any(|request| request.status == Status::Failed);
+    log.has_kinds = columns.kind.is_some();
+    if log.time_unit.is_some() {
+        log.requests.sort_unstable_by_key(|request| (request.start_ns, request.end_ns));
+        let doubled = log.requests.windows(2).filter(|pair| pair[0] == pair[1]).count();
+        if doubled > 0 && log.requests.len() / doubled < DOUBLED_SHARE {
+            log.notes.push(format!("found duplicate lines ({doubled}); each is imported as a separate operation"));
         }
     }
-    notes.extend(unusable.note());
-    answers.sort_unstable();
-    let doubled = answers.windows(2).filter(|pair| pair[0] == pair[1]).count();
-    if doubled > 0 && form.is_timed() && answers.len() / doubled < DOUBLED_SHARE {
-        notes.push(format!(
-            "{}: found duplicate lines ({doubled}); each is imported as a separate operation",
-            name(path)
-        ));
-    }
-    Ok(Latencies { answers, time_unit: form.is_timed().then_some(form.time_unit), notes })
+    log.finish(path, is_lenient)
 }
 
-/// Reads `anomaly.log`, whose times are of the same unit as those of `latency.log`.
-pub(super) fn anomalies(path: &Path, unit: Unit, is_lenient: bool, notes: &mut Vec<String>) -> Result<Vec<Failure>> {
-    let mut unusable = Unusable::new(path, is_lenient);
-    let mut rows = Vec::new();
-    let mut lines = Lines::open(path)?;
-    while let Some(line) = lines.next()? {
-        if line.number == 1 && line.text.to_ascii_lowercase().starts_with("end_ms") {
+/// Reads `anomaly.log`, whose times have the unit of `latency.log`, and must lie in `run_ns`.
+pub(super) fn anomalies(path: &Path, unit: Unit, run_ns: &RangeInclusive<i64>, is_lenient: bool) -> Result<Log> {
+    let mut log = Log { has_statuses: true, ..Log::default() };
+    let mut rows = Rows::open_simple(path)?;
+    while let Some(row) = rows.next()? {
+        if row.line.number == 1 && row.cells.first().is_some_and(|cell| cell.eq_ignore_ascii_case("end_ms")) {
             continue;
         }
-        let failure = line.text.split_once([',', ';', '\t']).and_then(|(time, what)| {
-            let [time, kind] = [time, what].map(|cell| cell.trim().trim_matches('"').to_ascii_lowercase());
-            let kind = Kind::ALL.iter().copied().find(|known| kind.strip_suffix("_failed") == Some(known.as_str()))?;
-            Some(Failure { line: line.number, kind, end_ns: Number::read(&time, PLAIN)?.ns(unit)? })
-        });
-        match failure {
-            Some(failure) => rows.push(failure),
-            None if !line.is_ended => {
-                notes.push(format!("{}: skipped line {}, which is truncated", name(path), line.number));
-            }
-            None => unusable.push(line.number, "is malformed (expected a line such as 1700000000000.5,PUT_FAILED)")?,
-        }
+        let failure = match parse_anomaly(&row.cells, unit) {
+            Some(failure) if run_ns.contains(&failure.end_ns) => Ok(failure),
+            Some(_) => Err("is outside the time range of latency.log, so it comes from another clock or run"),
+            None => Err("is malformed (expected a line such as 1700000000000.5,PUT_FAILED)"),
+        };
+        let failure = failure.map_err(|problem| RowError::Malformed(problem.to_owned()));
+        log.add(&row, failure).map_err(|problem| Error::import(path, problem))?;
     }
-    notes.extend(unusable.note());
-    Ok(rows)
+    log.finish(path, is_lenient)
+}
+
+fn parse_anomaly(cells: &[String], unit: Unit) -> Option<Request> {
+    let [time, event] = cells else { return None };
+    let kind = Kind::named(event.to_ascii_lowercase().strip_suffix("_failed")?)?;
+    let end_ns = Number::read(time, PLAIN)?.ns(unit)?;
+    Some(Request { start_ns: end_ns, end_ns, kind, status: Status::FailedWithoutLatency, is_under_fault: None })
 }
 
 /// Returns the number of operations in `throughput.csv`, in total and in the busiest second, which are compared with
 /// the lines of `latency.log`.
 pub(super) fn throughput(path: &Path) -> Result<Option<(u64, u64)>> {
     let (mut sum, mut most) = (0_u64, 0);
-    let mut lines = Lines::open(path)?;
-    while let Some(line) = lines.next()? {
-        let second = line.text.split_once([',', ';', '\t']);
-        let ops = second.and_then(|(_, ops)| ops.trim().trim_matches('"').parse::<u64>().ok());
-        match ops {
+    let mut rows = Rows::open_simple(path)?;
+    while let Some(Row { line, cells }) = rows.next()? {
+        match cells.get(1).and_then(|ops| ops.parse::<u64>().ok()) {
             Some(ops) => {
                 sum = sum.saturating_add(ops);
                 most = most.max(ops);
@@ -176,17 +172,23 @@ mod tests {
 
     const NS_PER_MS: i64 = 1_000_000;
 
-    fn latency_of(text: &str, is_lenient: bool) -> Result<Latencies, String> {
+    fn latency_of(text: &str, is_lenient: bool) -> Result<Log, String> {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("latency.log");
         fs::write(&path, text).expect("a file");
-        latency(&path, None, is_lenient)
+        latency(&path, Conventions::default(), is_lenient)
             .map_err(|error| error.to_string().replace(&*path.to_string_lossy(), "latency.log"))
     }
 
     #[test]
     fn every_header_that_there_was() {
-        let expected = [Answer { start_ns: 98_000_000, end_ns: 100_000_000 }];
+        let expected = [Request {
+            start_ns: 98_000_000,
+            end_ns: 100_000_000,
+            kind: Kind::Put,
+            status: Status::Acknowledged,
+            is_under_fault: None,
+        }];
         for text in [
             "end_ms,latency_ms\n100,2\n",
             "\u{feff}END_MS, LATENCY_MS\r\n100,2\r\n",
@@ -199,19 +201,21 @@ mod tests {
             "Puts on Monday\nsep=;\n\nend_ms;latency_ms;;\n100;2;;\n;;;\n",
             "end_s\tlatency_us\n0.1\t2000\n",
             "\"end_ms\",\"latency_ms\"\n\"100\",\"2,0\"\n",
+            "duration,60\nend_ms,latency_ms,method\n100,2,POST\n",
+            "end_ms,latency_ms,status\n100,2,ok\n200,2",
             "end_ms latency_ms\n100   2\n",
             "end_ms,latency_ms\n100,2\nend_ms,latency_ms\n",
         ] {
-            assert_eq!(latency_of(text, false).expect(text).answers, expected, "{text:?}");
+            assert_eq!(latency_of(text, false).expect(text).requests, expected, "{text:?}");
         }
         let texts = ["time,took\n1,2\n", "GET /index.html 200\nGET /a 200\n", "2024-08-17 14:15:03 12\n"];
         insta::assert_snapshot!(texts.map(|text| latency_of(text, false).unwrap_err()).join("\n"), @r#"
         latency.log: line 1 is not a recognized header: "time,took"
-        hint: use the header end_ms,latency_ms or start_ms,latency_ms
+        hint: use a header such as end_ms,latency_ms or start_s,latency_us,status,operation,phase
         latency.log: line 1 is not a recognized header: "GET /index.html 200"
-        hint: use the header end_ms,latency_ms or start_ms,latency_ms
+        hint: use a header such as end_ms,latency_ms or start_s,latency_us,status,operation,phase
         latency.log: line 1 is not a recognized header: "2024-08-17 14:15:03 12"
-        hint: use the header end_ms,latency_ms or start_ms,latency_ms
+        hint: use a header such as end_ms,latency_ms or start_s,latency_us,status,operation,phase
         "#);
     }
 
@@ -223,7 +227,7 @@ mod tests {
     #[test]
     fn the_same_log_as_other_programs_save_it() {
         let plain = latency_of(&log(|end, took| format!("{end},{took}")), false).unwrap();
-        assert_eq!((plain.answers.len(), plain.notes.len()), (100, 1), "{:?}", plain.notes);
+        assert_eq!((plain.requests.len(), plain.notes.len()), (100, 1), "{:?}", plain.notes);
         let comma = |number: f64| number.to_string().replace('.', ",");
         let grouped = |ms: i64| {
             let digits = ms.to_string();
@@ -242,9 +246,9 @@ mod tests {
             "end_ms,latency_ms\n".to_owned() + &log(|end, took| format!("{end},{}", took / 1e3)),
         ] {
             let found = latency_of(&text, false).unwrap_or_else(|error| panic!("{error}\n{}", &text[..80]));
-            let differ = |(one, other): (&Answer, &Answer)| (one.start_ns - other.start_ns).abs() > 1000;
-            assert!(!plain.answers.iter().zip(&found.answers).any(differ), "{}", &text[..80]);
-            assert_eq!(found.answers.len(), 100);
+            let differ = |(one, other): (&Request, &Request)| (one.start_ns - other.start_ns).abs() > 1000;
+            assert!(!plain.requests.iter().zip(&found.requests).any(differ), "{}", &text[..80]);
+            assert_eq!(found.requests.len(), 100);
             notes.push(found.notes.join("\n"));
         }
         insta::assert_snapshot!(notes.join("\n\n"));
@@ -257,7 +261,7 @@ mod tests {
         let error = latency_of(&fast, false).unwrap_err();
         let (_, header) = error.split_once("as in `").expect("an example");
         let header = header.trim_end_matches('`');
-        assert_eq!(latency_of(&format!("{header}\n{fast}"), false).unwrap().answers.len(), 100);
+        assert_eq!(latency_of(&format!("{header}\n{fast}"), false).unwrap().requests.len(), 100);
         let error = latency_of(&log(|_, took| format!("2147483647,{took}")), true).unwrap_err();
         insta::assert_snapshot!(error, @"latency.log: every line has the same timestamp (2147483647), probably because of an overflow in the program that wrote the file");
         let rounded = log(|_, took| format!("1.72E+12,{took}"));
@@ -274,28 +278,28 @@ mod tests {
         let starts: String = rows.iter().map(|(start, took)| format!("{start},{took}\n")).collect();
         let ends: String = rows.iter().map(|(start, took)| format!("{},{took}\n", start + took)).collect();
         let [starts, ends] = [starts, ends].map(|text| latency_of(&text, false).unwrap());
-        assert_eq!(starts.answers, ends.answers);
+        assert_eq!(starts.requests, ends.requests);
         insta::assert_snapshot!(starts.notes[0], @"latency.log: has no header; assuming the first column is start_ms, because the lines appear to be ordered by timestamp + latency (the end time)");
     }
 
     #[test]
     fn lines_that_cannot_be_read_are_named_or_counted() {
-        let text = "end_ms,latency_ms\n100,2\n100,x\n1e5,2\n100\n100,2,3\n300,1\n";
+        let text = "end_ms,latency_ms\n100,2\n100,x\n1e5,2\n100\n100,2,3\n300,1\n400,1\n500,1\n";
         let error = latency_of(text, false).unwrap_err();
         insta::assert_snapshot!(error, @"
         latency.log: line 3 has no valid latency (expected milliseconds, such as 2.5)
         hint: fix the line, or use --lenient to skip invalid lines
         ");
         let parsed = latency_of(text, true).expect("lenient");
-        assert_eq!(parsed.answers.len(), 2);
+        assert_eq!(parsed.requests.len(), 4);
         assert_eq!(parsed.notes.len(), 1);
-        insta::assert_snapshot!(parsed.notes[0], @"latency.log: skipped 4 lines: line 3 has no valid latency (expected milliseconds, such as 2.5); line 4 has a timestamp that was rounded by a spreadsheet (1e5); line 5 has the wrong number of columns; ...");
+        insta::assert_snapshot!(parsed.notes[0], @"latency.log: skipped 4 lines: line 3 has no valid latency (expected milliseconds, such as 2.5); line 4 has a timestamp that was rounded by a spreadsheet (1e5); line 5 has no valid latency (expected milliseconds, such as 2.5); ...");
     }
 
     #[test]
     fn rows_are_sorted_and_doubled_ones_stay() {
         let parsed = latency_of("end_ms,latency_ms\n300,1\n100,2\n300,1\n", false).expect("lines");
-        let ends: Vec<_> = parsed.answers.iter().map(|answer| answer.end_ns / NS_PER_MS).collect();
+        let ends: Vec<_> = parsed.requests.iter().map(|answer| answer.end_ns / NS_PER_MS).collect();
         assert_eq!(ends, [100, 300, 300]);
         insta::assert_snapshot!(parsed.notes[0], @"latency.log: found duplicate lines (1); each is imported as a separate operation");
     }
@@ -303,14 +307,40 @@ mod tests {
     #[test]
     fn a_line_that_was_being_written_when_the_script_died() {
         let parsed = latency_of("end_ms,latency_ms\n100,2\n30", false).expect("lines");
-        assert_eq!((parsed.answers.len(), parsed.notes.len()), (1, 1), "{:?}", parsed.notes);
+        assert_eq!((parsed.requests.len(), parsed.notes.len()), (1, 1), "{:?}", parsed.notes);
         let parsed = latency_of("end_ms,latency_ms\n100,2\n300,1", false).expect("lines");
-        assert_eq!((parsed.answers.len(), parsed.notes.len()), (2, 1), "{:?}", parsed.notes);
+        assert_eq!((parsed.requests.len(), parsed.notes.len()), (2, 1), "{:?}", parsed.notes);
+    }
+
+    #[test]
+    fn ambiguous_and_mostly_invalid_logs_are_refused_even_if_lenient() {
+        let logs = [
+            log(|end, took| format!("{end},{took:.0},503")),
+            log(|end, took| format!("{end};{took};0")),
+            log(|end, took| format!("{end},{took},FAILED")),
+            log(|end, took| format!("{end},{}", took / 20.0)),
+            log(|end, took| format!("{end},{}", took * 1e3)),
+            log(|end, took| format!("{},{took}", end % 10_000 / 20)),
+            "1,400\n2,400\n3,400\n".to_owned(),
+            "0.4\n0.5\n".to_owned(),
+            "end_ms,elapsed_ms,duration_ms\n100,2,3\n".to_owned(),
+            "elapsed_s,time_ms\n1,2\n".to_owned(),
+            "end_ms,latency_ms,state\n100,2,done\n200,2,FAILED\n".to_owned(),
+            "end_ms,latency_ms,failed\n100,2,0\n200,2,\n".to_owned(),
+            "sec,latency_ms\n1,2\n".to_owned(),
+            "end_ms,latency_ms,status\n100,2,0\n".to_owned(),
+            "end_ms,latency_ms,status\n100,2,ok\n200,2,ok\n300,2,\n".to_owned(),
+            "end_ms,latency_ms,operation\n100,2,compact\n".to_owned(),
+            "end_ms,latency_ms,phase\n100,2,B\n".to_owned(),
+            "end_ms,latency_ms,error\n100,2,\"lost\n200,2,\n".to_owned(),
+            "end_ms,latency_ms\n100,2\n200,x\n300,x\n".to_owned(),
+        ];
+        insta::assert_snapshot!(logs.map(|text| latency_of(&text, true).expect_err(&text)).join("\n\n"));
     }
 
     #[test]
     fn numbers_alone_are_latencies() {
         let parsed = latency_of("52\n48\n", false).expect("lines");
-        assert_eq!((parsed.answers[1].end_ns, parsed.time_unit), (52 * NS_PER_MS, None));
+        assert_eq!((parsed.requests[0].end_ns, parsed.time_unit), (52 * NS_PER_MS, None));
     }
 }

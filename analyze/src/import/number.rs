@@ -99,8 +99,11 @@ impl Unit {
 
     pub(super) fn of_symbol(symbol: &str) -> Option<Self> {
         match symbol {
-            "sec" | "seconds" => Some(Self::Seconds),
-            _ => Self::ALL.into_iter().find(|unit| unit.symbol() == symbol),
+            "sec" | "secs" => Some(Self::Seconds),
+            "millis" | "msec" => Some(Self::Milliseconds),
+            "micros" | "usec" => Some(Self::Microseconds),
+            "nanos" | "nsec" => Some(Self::Nanoseconds),
+            _ => Self::ALL.into_iter().find(|unit| [unit.symbol(), unit.parts().2].contains(&symbol)),
         }
     }
 

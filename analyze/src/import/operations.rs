@@ -1,70 +1,66 @@
-//! Converts the operations of a log to rows, in the order of a run folder. Rows are created while they are written, so
-//! that a log takes 20 bytes of memory a line.
-
-use std::iter::from_fn;
+//! Converts the requests of a log to rows, in the order of a run folder. Rows are created while they are written, so
+//! that a log takes 28 bytes of memory a line.
 
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome, UNKNOWN};
 
-use super::logs::{Answer, Failure};
+/// A line of a log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Request {
+    pub(super) start_ns: i64,
+    pub(super) end_ns: i64,
+    pub(super) kind: Kind,
+    pub(super) status: Status,
+    /// `None` without a column of phases.
+    pub(super) is_under_fault: Option<bool>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Status {
+    Acknowledged,
+    Failed,
+    /// Its start is unknown, and set to its end.
+    FailedWithoutLatency,
+}
+
+impl Request {
+    pub(super) fn is_acknowledged(&self) -> bool {
+        self.status == Status::Acknowledged
+    }
+}
 
 /// Operations that are converted on demand.
 #[derive(Debug)]
 pub(super) struct Operations {
-    /// Ordered by start.
-    answers: Vec<Answer>,
-    /// Indices of `answers`, ordered by end.
+    requests: Vec<Request>,
+    /// Indices of `requests`, ordered by end.
     by_end: Vec<u32>,
-    /// Ordered by end.
-    failures: Vec<Failure>,
     zero_ns: i64,
     endpoint: u8,
 }
 
 impl Operations {
-    /// Takes answers ordered by start. Time 0 of the run is `zero_ns` in the log.
-    pub(super) fn new(answers: Vec<Answer>, mut failures: Vec<Failure>, zero_ns: i64, endpoint: u8) -> Self {
-        let mut by_end: Vec<u32> = (0..answers.len() as u32).collect();
-        by_end.sort_by_key(|at| answers[*at as usize].end_ns);
-        failures.sort_by_key(|failure| failure.end_ns);
-        Self { answers, by_end, failures, zero_ns, endpoint }
+    /// Numbers the requests in the given order. Time 0 of the run is `zero_ns` in the log.
+    pub(super) fn new(requests: Vec<Request>, zero_ns: i64, endpoint: u8) -> Self {
+        let mut by_end: Vec<u32> = (0..requests.len() as u32).collect();
+        by_end.sort_by_key(|index| requests[*index as usize].end_ns);
+        Self { requests, by_end, zero_ns, endpoint }
     }
 
-    /// Returns an iterator over all operations, ordered by end.
+    /// Returns all operations, ordered by end.
     pub(super) fn in_order(&self) -> impl Iterator<Item = Operation> {
-        let mut answered = self
-            .by_end
-            .iter()
-            .map(|at| {
-                let answer = self.answers[*at as usize];
-                self.operation(i64::from(*at), Kind::Put, Some(answer.start_ns), answer.end_ns)
-            })
-            .peekable();
-        let failures = (self.answers.len() as i64..).zip(&self.failures);
-        let mut failed =
-            failures.map(|(op_id, failure)| self.operation(op_id, failure.kind, None, failure.end_ns)).peekable();
-        from_fn(move || match (answered.peek(), failed.peek()) {
-            (Some(answer), Some(failure)) if failure.end_ns < answer.end_ns => failed.next(),
-            (None, _) => failed.next(),
-            _ => answered.next(),
+        self.by_end.iter().map(|index| {
+            let request = self.requests[*index as usize];
+            let start_ns = request.start_ns - self.zero_ns;
+            Operation {
+                start_ns: (request.status != Status::FailedWithoutLatency).then_some(start_ns),
+                end_ns: request.end_ns - self.zero_ns,
+                // A request that failed may still have been executed.
+                outcome: if request.is_acknowledged() { Outcome::Ok } else { Outcome::Unknown },
+                error: (!request.is_acknowledged()).then_some(ErrorKind::Other),
+                value_bytes: UNKNOWN,
+                ..Operation::due(i64::from(*index), UNKNOWN, request.kind, start_ns, self.endpoint)
+            }
         })
-    }
-
-    /// Creates a row. Only acknowledged operations have a known start. For the others it is not known whether they were
-    /// executed.
-    fn operation(&self, op_id: i64, kind: Kind, start_ns: Option<i64>, end_ns: i64) -> Operation {
-        let (outcome, error) = match start_ns {
-            Some(_) => (Outcome::Ok, None),
-            None => (Outcome::Unknown, Some(ErrorKind::Other)),
-        };
-        let intended_ns = start_ns.unwrap_or(end_ns) - self.zero_ns;
-        Operation {
-            start_ns: start_ns.map(|start_ns| start_ns - self.zero_ns),
-            end_ns: end_ns - self.zero_ns,
-            outcome,
-            error,
-            value_bytes: UNKNOWN,
-            ..Operation::due(op_id, UNKNOWN, kind, intended_ns, self.endpoint)
-        }
     }
 }

@@ -1,7 +1,6 @@
 //! Combines the files of one older recording into a manifest, faults and operations, and reports contradictions.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use chrono::{DateTime, Utc};
 use run_folder::manifest::{self, Clock, Cluster, Host, Leaders, Member, Rows};
@@ -14,10 +13,9 @@ use run_folder::{BASE_FORMAT_VERSION, FaultEvent, Label, Manifest, RunFolder, Ru
 
 use super::Options;
 use super::consistency::{Texts, cross_check};
-use super::lines::name;
-use super::logs::{self, Answer, Failure, Latencies, Unusable, in_seconds};
-use super::number::Unit;
-use super::operations::Operations;
+use super::logs::in_seconds;
+use super::operations::{Operations, Request};
+use super::requests;
 use super::source::Source;
 use super::texts::{self, Fault, Pairs};
 use super::window::Window;
@@ -28,8 +26,6 @@ const NS_PER_S: i64 = 1_000_000_000;
 /// Smallest time that is taken for one since the Unix epoch, which is in 1973; a clock that begins at boot reaches it
 /// after three years.
 const EPOCH_FROM_NS: i64 = 100_000_000_000 * NS_PER_MS;
-/// Distance of a failed operation from the acknowledged ones beyond which it must be from another clock.
-const FAILURE_SLACK_NS: i64 = 60 * NS_PER_S;
 const DAY_NS: i64 = 24 * 3600 * NS_PER_S;
 const RUN_NS_MAX: i64 = 366 * DAY_NS;
 
@@ -45,7 +41,7 @@ pub(super) struct Older {
 }
 
 pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Older> {
-    let Some(log) = source.file("latency.log").or_else(|| source.file("latencies_ms.log")) else {
+    let Some(log) = source.latency_log() else {
         let problem = "latency.log is missing; per-second counts and averages alone cannot be imported";
         return Err(Error::import(&source.dir, problem));
     };
@@ -56,26 +52,12 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
     };
     let metadata = &texts.metadata;
     let mut notes: Vec<String> = texts.each().into_iter().flat_map(|(_, pairs)| pairs.notes.clone()).collect();
-    // The script for slow leaders writes down when each put was begun.
-    let is_end = metadata.is_of_script().then(|| metadata.get("follower").is_some());
-    let Latencies { mut answers, time_unit, notes: of_log } = logs::latency(&log, is_end, options.is_lenient)?;
-    notes.extend(of_log);
-    if is_end == Some(false) {
-        let note = "latency.log: may include failed puts, because the slow-leader script does not distinguish them from \
-             successful ones";
-        notes.push(note.to_owned());
-    }
-    if time_unit.is_none() {
-        notes.push(spread(&mut answers, &texts, &log));
-    }
-    let failures = failures(source, &answers, time_unit, options, &mut notes)?;
-    cross_check(source, &answers, &failures, &texts, &mut notes)?;
+    let requests = requests::read(source, &log, &texts, options.is_lenient, &mut notes)?;
+    cross_check(source, &requests.all, &texts, &mut notes)?;
 
-    // When a failed operation began is not known.
-    let failed = || failures.iter().map(|failure| failure.end_ns);
-    let first_ns = answers.first().map(|answer| answer.start_ns).into_iter().chain(failed()).min();
-    let last_due_ns = answers.last().map(|answer| answer.start_ns).into_iter().chain(failed()).max();
-    let last_ns = answers.iter().map(|answer| answer.end_ns).chain(failed()).max();
+    let first_ns = requests.all.iter().map(|request| request.start_ns).min();
+    let last_due_ns = requests.all.iter().map(|request| request.start_ns).max();
+    let last_ns = requests.all.iter().map(|request| request.end_ns).max();
     let (Some(first_ns), Some(last_due_ns), Some(last_ns)) = (first_ns, last_due_ns, last_ns) else {
         return Err(Error::import(log, "no operations found in this file or in anomaly.log"));
     };
@@ -86,14 +68,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
         ));
     }
     let zero_ns = zero(first_ns, metadata, &mut notes);
-    if failures.iter().any(|failure| failure.kind != Kind::Put) {
-        let note =
-            "anomaly.log: contains operations other than puts, but all acknowledged operations are imported as puts";
-        notes.push(note.to_owned());
-    }
     let (end_ns, duration_ms) = end(last_due_ns - zero_ns, last_ns - zero_ns, &texts);
-    let asks_one_member = metadata.get("endpoints").is_some_and(|endpoints| !endpoints.contains(','));
-    let operations = Operations::new(answers, failures, zero_ns, if asks_one_member { 0 } else { ENDPOINT_UNKNOWN });
 
     let (stamp, rest) = folder::split_stamp(&source.name).unzip();
     let names =
@@ -103,11 +78,20 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
     let mut unknown = Unknown(Vec::new());
     unknown.extend("operations", "intended_ns worker key value_bytes");
     unknown.0.extend(["samples".to_owned(), "host".to_owned()]);
-    if time_unit.is_none() {
+    if !requests.are_timed {
         unknown.extend("operations", "start_ns end_ns");
     }
-    let fault = texts::fault(metadata, label.as_str());
-    let window = Window::of(metadata, &label, options, if is_epoch { zero_ns } else { 0 }, end_ns, time_unit.is_some());
+    if !requests.has_duration {
+        unknown.extend("clock", "workload_end_ns");
+    }
+    let marked = Window::from_phases(&requests.all, zero_ns, end_ns).map_err(|problem| Error::import(&log, problem))?;
+    let fault = match texts::fault(metadata, label.as_str()) {
+        Fault::None if marked.is_some() => Fault::Unknown,
+        fault => fault,
+    };
+    let window = marked.unwrap_or_else(|| {
+        Window::of(metadata, &label, options, if is_epoch { zero_ns } else { 0 }, end_ns, requests.are_timed)
+    });
     let (fault, faults) = faults(fault, &window, metadata, &label, &mut unknown);
     notes.extend(window.note);
     let spec = RunSpec {
@@ -118,7 +102,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
             backend: Backend::Endpoints,
             ..ClusterSpec::sandbox(unknown.unless(metadata.whole("nodes"), "spec.cluster.nodes"))
         },
-        workload: workload(duration_ms, metadata, &mut unknown),
+        workload: workload(duration_ms, mix(&requests.all), metadata, &mut unknown),
         fault,
         also: Vec::new(),
     };
@@ -146,6 +130,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
             sha256: sha256.to_owned(),
             files: source.names(),
             unknown: unknown.0,
+            has_all_failures: Some(requests.has_all_failures),
         }),
         store: None,
         interference: None,
@@ -177,6 +162,8 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
         // The folder has no time of the run, so the modification time of the file is used.
         None => log.metadata().and_then(|data| data.modified()).map(DateTime::<Utc>::from).unwrap_or_default(),
     };
+    let has_one_endpoint = metadata.get("endpoints").is_some_and(|endpoints| !endpoints.contains(','));
+    let operations = Operations::new(requests.all, zero_ns, if has_one_endpoint { 0 } else { ENDPOINT_UNKNOWN });
     Ok(Older { manifest, operations, faults, time })
 }
 
@@ -200,63 +187,6 @@ impl Unknown {
         self.note(&value, name);
         value.unwrap_or_default()
     }
-}
-
-/// Returns the failed operations, without those that are far from the acknowledged ones.
-fn failures(
-    source: &Source,
-    answers: &[Answer],
-    time_unit: Option<Unit>,
-    options: Options,
-    notes: &mut Vec<String>,
-) -> Result<Vec<Failure>> {
-    let Some(path) = source.file("anomaly.log") else { return Ok(Vec::new()) };
-    let unit = time_unit.unwrap_or(Unit::Milliseconds);
-    let mut rows = logs::anomalies(&path, unit, options.is_lenient, notes)?;
-    if time_unit.is_none() && !answers.is_empty() && !rows.is_empty() {
-        let count = rows.len();
-        notes.push(format!(
-            "anomaly.log: skipped {count} failures, because the latency log has no timestamps to align them with"
-        ));
-        return Ok(Vec::new());
-    }
-    let last_ns = answers.iter().map(|answer| answer.end_ns).max();
-    if let (Some(first), Some(last_ns)) = (answers.first(), last_ns) {
-        let run = first.start_ns.saturating_sub(FAILURE_SLACK_NS)..=last_ns.saturating_add(FAILURE_SLACK_NS);
-        let mut outside = Unusable::new(&path, options.is_lenient);
-        for failure in rows.iter().filter(|failure| !run.contains(&failure.end_ns)) {
-            outside.push(
-                failure.line,
-                "is outside the time range of latency.log, so it comes from another clock or run",
-            )?;
-        }
-        notes.extend(outside.note());
-        rows.retain(|failure| run.contains(&failure.end_ns));
-    }
-    Ok(rows)
-}
-
-/// Gives times to answers without any, evenly over the length of the run, and returns a note about it.
-fn spread(answers: &mut [Answer], texts: &Texts, log: &Path) -> String {
-    let count = answers.len() as i64;
-    let rate = texts.number("throughput_ops_per_s").filter(|rate| *rate > 0.0);
-    let elapsed_ns = texts.number("elapsed_ms").map(|ms| ms * 1e6).or_else(|| Some(count as f64 * 1e9 / rate?));
-    let longest_ns = answers.iter().map(|answer| answer.end_ns).max().unwrap_or(0);
-    let (elapsed_ns, how) = match elapsed_ns.filter(|ns| *ns < RUN_NS_MAX as f64) {
-        Some(ns) => ((ns as i64).max(longest_ns), "the duration of the run"),
-        None => (
-            answers.iter().map(|answer| answer.end_ns).fold(0, i64::saturating_add),
-            "the sum of their latencies, as if there were one client",
-        ),
-    };
-    for (at, answer) in (0..).zip(answers.iter_mut()) {
-        let room_ns = i128::from(elapsed_ns - answer.end_ns);
-        answer.start_ns = (room_ns * at / i128::from(count)) as i64;
-        answer.end_ns += answer.start_ns;
-    }
-    answers.sort_unstable();
-    let name = name(log);
-    format!("{name}: has latencies but no timestamps; assuming the operations were spread evenly over {how}")
 }
 
 /// Returns the run's time 0 on the clock of `latency.log`: the start in `metadata.txt`, else that of the first
@@ -294,7 +224,15 @@ fn end(last_due_ns: i64, last_end_ns: i64, texts: &Texts) -> (i64, Option<u64>) 
     (elapsed_ns.map_or(last_end_ns.max(last_due_ns + 1), |ns| ns.round() as i64), None)
 }
 
-fn workload(duration_ms: Option<u64>, metadata: &Pairs, unknown: &mut Unknown) -> WorkloadSpec {
+/// Returns the kinds that occur. Their weights are unknown.
+fn mix(requests: &[Request]) -> Mix {
+    let [put, get, get_serializable, txn, delete, list] =
+        [Kind::Put, Kind::Get, Kind::GetSerializable, Kind::Txn, Kind::Delete, Kind::List]
+            .map(|kind| u32::from(requests.iter().any(|request| request.kind == kind)));
+    Mix { put, get, get_serializable, txn, delete, list }
+}
+
+fn workload(duration_ms: Option<u64>, mix: Mix, metadata: &Pairs, unknown: &mut Unknown) -> WorkloadSpec {
     let others = "pacing operations mix rate_per_s connections keys key_distribution key_bytes value_bytes deadline_ms \
                   warm_up_ms attachment";
     unknown.extend("spec.workload", others);
@@ -307,7 +245,7 @@ fn workload(duration_ms: Option<u64>, metadata: &Pairs, unknown: &mut Unknown) -
         duration_ms,
         operations: None,
         concurrency: unknown.unless(metadata.whole("concurrency"), "spec.workload.concurrency"),
-        mix: Mix::PUTS,
+        mix,
         rate_per_s: None,
         load: None,
         connections: 0,
@@ -342,11 +280,19 @@ fn faults(
     label: &Label,
     unknown: &mut Unknown,
 ) -> (Option<FaultSpec>, Vec<FaultEvent>) {
+    let event = window.at_ns.map(|asked_ns| FaultEvent {
+        kind: "unknown".to_owned(),
+        target: -1,
+        asked_ns,
+        asked_clear_ns: window.clear_ns,
+        evidence: "imported: the original files do not show whether the fault was active".to_owned(),
+        ..FaultEvent::default()
+    });
     let effect = match fault {
         Fault::Known(effect) if !window.is_too_late => effect,
         Fault::Unknown if !window.is_too_late => {
             unknown.extend("spec", "fault");
-            return (None, Vec::new());
+            return (None, event.into_iter().collect());
         }
         _ => return (None, Vec::new()),
     };
@@ -361,10 +307,10 @@ fn faults(
         for_ms: length_ns.filter(|_| !window.to_end).map(|length_ns| (length_ns / NS_PER_MS) as u64),
         ..FaultSpec::new(effect, target.clone().unwrap_or(Target::Follower))
     };
-    let event = window.at_ns.map(|asked_ns| FaultEvent {
+    let event = event.map(|event| FaultEvent {
         kind: effect.kind().to_owned(),
         delay_us: match effect {
-            Effect::Delay { delay_us, .. } => Some(delay_us as f64),
+            Effect::Delay { delay_us, .. } | Effect::Fsync { delay_us, .. } => Some(delay_us as f64),
             _ => None,
         },
         loss_percent: match effect {
@@ -372,11 +318,7 @@ fn faults(
             _ => None,
         },
         target_asked: target.map_or(String::new(), |target| target.to_string()),
-        target: -1,
-        asked_ns,
-        asked_clear_ns: window.clear_ns,
-        evidence: "imported: the original files do not show whether the fault was active".to_owned(),
-        ..FaultEvent::default()
+        ..event
     });
     (Some(spec), event.into_iter().collect())
 }

@@ -11,6 +11,11 @@ use crate::{Error, Result, bundle};
 
 /// Names of files of the oldest scripts.
 const OLDEST: [&str; 2] = ["benchmark.log", "latencies_ms.log"];
+/// The logs of the two scripts for disk delays, without their extension.
+const WAL_LOG: &str = "per_op_latency";
+const IO_LOG: &str = "latency_data";
+/// `latency_per_sec.csv` has no single requests.
+const AVERAGES: &str = "per_sec";
 /// Limit on the size of a log: that of 50 million operations. Two tables of a run take as much memory as its log.
 const LOG_BYTES_MAX: u64 = 1 << 30;
 
@@ -47,15 +52,35 @@ impl Source {
                 .map(|name| (known, name.clone()))
         };
         let files: Vec<_> = RunFolder::OLDER.into_iter().chain(OLDEST).filter_map(find).collect();
+        names.retain(|name| files.iter().all(|(_, used)| used != name));
         let mut sources = Vec::new();
         if !files.is_empty() {
             sources.push(Self { dir: dir.to_owned(), name, files });
         }
         sources.extend(names.iter().filter_map(|file| {
-            let label = stem(file)?.strip_prefix("latency_").map(str::to_owned)?;
+            let stem = stem(file)?;
+            let label = stem.strip_prefix("latency_").filter(|label| *label != AVERAGES);
+            let label = label.or((stem == WAL_LOG).then_some(WAL_LOG))?.to_owned();
             Some(Self { dir: dir.to_owned(), name: label, files: vec![("latency.log", file.clone())] })
         }));
         Ok(sources)
+    }
+
+    /// Returns the recording that a file belongs to by its name, if any.
+    pub(super) fn containing(file: &Path) -> io::Result<Option<Self>> {
+        let sources = Self::of(&Self::from_log(file).dir)?;
+        Ok(sources.into_iter().find(|source| source.files.iter().any(|(_, name)| file.ends_with(name))))
+    }
+
+    /// Takes a file with any name for a latency log.
+    pub(super) fn from_log(file: &Path) -> Self {
+        let dir = file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        Self { dir: dir.to_owned(), name, files: vec![("latency.log", super::lines::name(file))] }
+    }
+
+    pub(super) fn latency_log(&self) -> Option<PathBuf> {
+        self.file("latency.log").or_else(|| self.file("latencies_ms.log"))
     }
 
     pub(super) fn file(&self, name: &str) -> Option<PathBuf> {
@@ -106,6 +131,9 @@ impl std::fmt::Display for Source {
 /// `latency.log`.
 fn original(name: &str) -> Option<&'static str> {
     let stem = stem(name)?;
+    if [WAL_LOG, IO_LOG].contains(&stem.as_str()) {
+        return Some("latency.log");
+    }
     let known = RunFolder::OLDER.into_iter().chain(OLDEST);
     known.into_iter().find(|known| known.split_once('.').is_some_and(|(known, _)| known == stem))
 }

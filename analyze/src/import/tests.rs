@@ -6,7 +6,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
-use run_folder::operation::{self, Outcome};
+use run_folder::operation::{self, Kind, Outcome};
 use run_folder::reader;
 
 use super::number::NS_MAX;
@@ -156,10 +156,52 @@ proptest! {
 }
 
 proptest! {
+    #![proptest_config(config(200))]
+
+    #[test]
+    fn failures_and_kinds_survive_extra_empty_and_quoted_cells(
+        delimiter in select(b",;\t"),
+        quote_style in select(&[csv::QuoteStyle::Necessary, csv::QuoteStyle::Always]),
+        order in Just([0, 1, 2, 3, 4]).prop_shuffle(),
+        (status, success, failure) in select(&[
+            ("error", "", "rpc error: \"lost\",\nretrying; later"),
+            ("Status", "SUCCESS", "DeadlineExceeded"),
+            ("status_code", "200", "503"),
+            ("success", "1", "0"),
+            ("exit_code", "0", "1"),
+        ]),
+        rows in vec((100..90_000_i64, any::<[bool; 3]>(), "[a-c1,;\t\" |\n]{0,6}"), 1..30),
+    ) {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("latency.csv");
+        let mut writer = csv::WriterBuilder::new().delimiter(delimiter).quote_style(quote_style).from_path(path).unwrap();
+        writer.write_record(order.map(|column| ["end_ms", "Latency (µs)", status, "operation", "remark"][column])).unwrap();
+        let mut expected = Vec::new();
+        for (end_ms, (latency_us, [is_ok, is_read, is_timed], remark)) in (EPOCH_MS..).step_by(10).zip(rows) {
+            let latency_us = (is_ok || is_timed).then_some(latency_us);
+            let (outcome, word) = if is_ok { (Outcome::Ok, success) } else { (Outcome::Unknown, failure) };
+            let (kind, name) = if is_read { (Kind::Get, "READ") } else { (Kind::Put, "put") };
+            let cells = [&end_ms.to_string(), &latency_us.map_or(String::new(), |us| us.to_string()), word, name, &remark];
+            writer.write_record(order.map(|column| cells[column])).unwrap();
+            expected.push((latency_us, outcome, kind));
+        }
+        writer.flush().unwrap();
+
+        let older = run::read(&sources(dir.path()).unwrap()[0], "", Options::default()).unwrap();
+
+        let rows = older.operations.in_order();
+        let imported = rows.map(|row| (row.start_ns.map(|ns| (row.end_ns - ns) / NS_PER_US), row.outcome, row.kind));
+        prop_assert_eq!(Vec::from_iter(imported), expected);
+        prop_assert!(older.manifest.has_all_failures());
+        prop_assert!(older.manifest.warnings.iter().any(|note| note == r#"latency.csv: ignored columns: "remark""#));
+    }
+}
+
+proptest! {
     #![proptest_config(config(600))]
 
     #[test]
-    fn no_text_in_a_log_panics(text in "(end_ms|latency_ms|17239950|[,;\t\n\r\".e9| ä\u{feff}-]){0,60}", is_lenient: bool) {
+    fn no_text_in_a_log_panics(text in "(end_ms|latency_ms|status|phase|fault|NaN|17239950|[,;\t\n\r\".e9| ä\u{feff}-]){0,60}", is_lenient: bool) {
         read_or_refuse(&[("latency.log", text.as_bytes())], is_lenient);
     }
 

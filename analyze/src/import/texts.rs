@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use run_folder::Label;
-use run_folder::spec::{Effect, Target};
+use run_folder::spec::{Distribution, Effect, Target};
 
 use super::lines::{Lines, name};
 use super::number::{Number, PLAIN, Style, Unit};
@@ -190,27 +190,40 @@ fn effect(text: &str) -> Option<Effect> {
         return None;
     }
     if text.contains("loss") {
-        let loss_percent = number_after(text, "loss")?;
+        let (loss_percent, _) = number_after(text, "loss")?;
         return (loss_percent <= 100.0).then_some(Effect::Loss { loss_percent });
     }
     // `latency_20ms.log` and `latency_x20ms.log` beside each other have no other label.
     let is_bare = text.trim_start_matches('x').strip_suffix("ms").is_some_and(|number| number.parse::<f64>().is_ok());
-    let ms = match text.contains("delay") {
-        true => number_after(text, "delay")?,
-        false if text.contains("slow") || is_bare => {
-            number_before(text, "ms").or_else(|| number_after(text, "slow"))?
-        }
-        false => return None,
-    };
-    (ms > 0.0 && ms < 1e6).then(|| Effect::delay((ms * 1e3).round() as u64))
+    let is_disk = ["fsync", "fsdelay", "fs-delay", "fs_delay", "disk"].iter().any(|word| text.contains(word));
+    if !(is_disk || is_bare || text.contains("delay") || text.contains("slow")) {
+        return None;
+    }
+    let ms = ms_after(text, "delay")
+        .or_else(|| number_before(text, "ms"))
+        .or_else(|| Some(number_before(text, "us")? / 1e3))
+        .or_else(|| ms_after(text, "slow"))
+        .filter(|ms| *ms > 0.0 && *ms < 1e6)?;
+    let delay_us = (ms * 1e3).round() as u64;
+    Some(if is_disk { disk_delay(delay_us) } else { Effect::delay(delay_us) })
 }
 
-/// Returns the number after a word, with at most a space or a similar separator between them.
-fn number_after(text: &str, word: &str) -> Option<f64> {
-    let rest = &text[text.find(word)? + word.len()..];
-    let rest = rest.trim_start_matches([' ', '_', '-', '=']);
+fn disk_delay(delay_us: u64) -> Effect {
+    Effect::Fsync { delay_us, jitter_us: 0, distribution: Distribution::Uniform }
+}
+
+/// Returns the number after a word and the rest, with at most a space or a similar separator between them.
+fn number_after<'a>(text: &'a str, word: &str) -> Option<(f64, &'a str)> {
+    let rest = text.split_once(word)?.1.trim_start_matches([' ', '_', '-', '=']);
     let end = rest.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(rest.len());
-    rest[..end].trim_end_matches('.').parse().ok()
+    Some((rest[..end].trim_end_matches('.').parse().ok()?, &rest[end..]))
+}
+
+/// Returns the time after a word in milliseconds, which is also its default unit.
+fn ms_after(text: &str, word: &str) -> Option<f64> {
+    let (number, rest) = number_after(text, word)?;
+    let unit = rest.split(|c: char| !c.is_ascii_alphabetic()).next().and_then(Unit::of_symbol);
+    Some(unit.map_or(number, |unit| number * unit.seconds() * 1e3))
 }
 
 /// The number that ends right before a unit.
@@ -278,6 +291,11 @@ mod tests {
             ("slowfollower_full2.5ms", Fault::Known(Effect::delay(2_500))),
             ("20ms", Fault::Known(Effect::delay(20_000))),
             ("x5ms", Fault::Known(Effect::delay(5_000))),
+            ("delay2s", Fault::Known(Effect::delay(2_000_000))),
+            ("delay500us_30s", Fault::Known(Effect::delay(500))),
+            ("fs-delay-100ms", Fault::Known(disk_delay(100_000))),
+            ("etcd_fsdelay_delay_etcd2_300000us", Fault::Known(disk_delay(300_000))),
+            ("etcd_fsdelay_baseline_etcd2_0us", Fault::None),
             ("0ms", Fault::None),
             ("loss_mid", Fault::Unknown),
             ("loss200_mid", Fault::Unknown),

@@ -3,12 +3,15 @@
 use run_folder::Label;
 
 use super::logs::in_seconds;
+use super::operations::Request;
 use super::texts::Pairs;
 use super::{Options, StatedEnd};
 
 const NS_PER_MS: i64 = 1_000_000;
 /// Delay of the fault in the public script for slow followers, compared with the requested time.
 const FOLLOWER_SCRIPT_LATER_NS: i64 = 1_000_000_000;
+/// Concurrent clients notice a new phase at slightly different times.
+const PHASE_OVERLAP_NS: i64 = 500_000_000;
 
 /// The requested window of the fault, as far as it is known.
 #[derive(Debug, Default)]
@@ -24,6 +27,29 @@ pub(super) struct Window {
 }
 
 impl Window {
+    /// Returns the window that a log's column of phases marks, if it marks one.
+    pub(super) fn from_phases(requests: &[Request], zero_ns: i64, end_ns: i64) -> Result<Option<Self>, &'static str> {
+        let marked = requests.iter().filter(|request| request.is_under_fault == Some(true));
+        let starts_ns = marked.map(|request| request.start_ns);
+        let Some((first_ns, last_ns)) = starts_ns.clone().min().zip(starts_ns.max()) else { return Ok(None) };
+        let others = requests.iter().filter(|request| request.is_under_fault == Some(false));
+        if others
+            .clone()
+            .any(|other| other.start_ns - first_ns > PHASE_OVERLAP_NS && last_ns - other.end_ns > PHASE_OVERLAP_NS)
+        {
+            return Err("the column of phases marks several faults\nhint: split the file, so that each part has one");
+        }
+        let clear_ns = others.map(|other| other.start_ns).filter(|start_ns| *start_ns > last_ns).min();
+        let at_ns = (first_ns - zero_ns).max(0);
+        Ok(Some(Self {
+            at_ns: Some(at_ns),
+            clear_ns: Some(clear_ns.map_or(end_ns, |clear_ns| (clear_ns - zero_ns).max(at_ns))),
+            to_end: clear_ns.is_none(),
+            is_too_late: false,
+            note: Some(format!("the column of phases sets the start of the fault to {:.1} s", in_seconds(at_ns))),
+        }))
+    }
+
     pub(super) fn of(
         metadata: &Pairs,
         label: &Label,
@@ -32,7 +58,9 @@ impl Window {
         end_ns: i64,
         is_timed: bool,
     ) -> Self {
-        let is_full = label.as_str().split('_').any(|word| word.starts_with("full"));
+        // The script for disk delays injects its fault before the first put.
+        let is_full =
+            label.as_str().split('_').any(|word| word.starts_with("full")) || label.as_str().contains("fsdelay_delay");
         let is_of_script = metadata.is_of_script();
         let mut window = Self::default();
         let mut at_ns = metadata.seconds("inject_at").map(|number| since_zero(number, zero_unix_ns));

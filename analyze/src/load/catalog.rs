@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use findings::design::Factors;
 use run_folder::folder::MANIFEST;
-use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, Status};
+use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, Status, SweepManifest};
 
 use super::{each, parts};
 use crate::Result;
@@ -19,6 +19,8 @@ use crate::import::Source;
 pub(crate) struct Catalog {
     /// The results folder.
     pub(crate) dir: PathBuf,
+    /// The results folders that were read together with it.
+    pub(crate) other_dirs: Vec<PathBuf>,
     /// Each recording once, in order of time.
     pub(crate) entries: Vec<Entry>,
     pub(crate) skipped: Vec<SkippedFolder>,
@@ -118,12 +120,26 @@ impl Entry {
 impl Catalog {
     /// Lists a results folder, or the single run that `dir` is.
     pub(crate) fn read(dir: &Path) -> Result<Self> {
-        if dir.join(MANIFEST).exists() && looks_like_run(dir) {
+        if is_run_folder(dir) {
             let run = RunFolder::open(dir)?;
             let entries = Vec::from_iter(Entry::read(run.dir()));
             let dir = run.dir().parent().unwrap_or(dir).to_owned();
-            return Ok(Self { dir, entries, skipped: Vec::new(), is_single_run: true });
+            return Ok(Self { dir, entries, is_single_run: true, ..Self::default() });
         }
+        Self::read_all(&[dir.to_owned()])
+    }
+
+    /// Lists one or more results folders as if they were one.
+    pub(super) fn read_all(dirs: &[PathBuf]) -> Result<Self> {
+        let mut candidates = dirs.iter().map(|dir| Self::find_candidates(dir)).collect::<Result<Vec<_>>>()?.concat();
+        // One folder may be inside another.
+        candidates.sort_unstable();
+        candidates.dedup();
+        let candidates = each(&candidates, |path| Ok((path.clone(), Entry::read(path))));
+        Ok(Self::from_candidates(dirs, candidates.into_iter().collect::<Result<_>>()?))
+    }
+
+    fn find_candidates(dir: &Path) -> Result<Vec<PathBuf>> {
         let mut candidates = subfolders(dir).map_err(run_folder::Error::io(dir, "cannot read the results folder"))?;
         let nested = Vec::from_iter(
             candidates.iter().filter(|path| !path.ends_with("sweeps")).flat_map(|path| subfolders(path)),
@@ -138,17 +154,16 @@ impl Catalog {
         );
         candidates.extend(bundled.into_iter().flatten());
         candidates.retain(|path| looks_like_run(path));
-        let candidates = each(&candidates, |path| Ok((path.clone(), Entry::read(path))));
-        Ok(Self::from_candidates(dir, candidates.into_iter().collect::<Result<_>>()?))
+        Ok(candidates)
     }
 
-    fn from_candidates(dir: &Path, mut candidates: Vec<(PathBuf, Option<Entry>)>) -> Self {
+    fn from_candidates(dirs: &[PathBuf], mut candidates: Vec<(PathBuf, Option<Entry>)>) -> Self {
         // Complete originals come before their copies, and imported runs before their sources.
         candidates.sort_by_cached_key(|(path, entry)| {
             let flaws = entry
                 .as_ref()
                 .map_or([true; 3], |entry| [entry.manifest.is_none(), !entry.is_complete(), entry.is_renamed()]);
-            (path.parent() != Some(dir), flaws, path.clone())
+            (is_nested(path, dirs), flaws, path.clone())
         });
         let mut by_name: BTreeMap<String, Entry> = BTreeMap::new();
         // Copies share a seed, so only these runs need to be compared.
@@ -163,9 +178,9 @@ impl Catalog {
                 continue;
             }
             let reason = match (&entry, original) {
-                _ if is_from_scripts => SkipReason::NotImported(dir.to_owned()),
+                _ if is_from_scripts => SkipReason::NotImported(dirs[0].clone()),
                 (_, Some(original)) => SkipReason::CopyOf(original.folder.name()),
-                _ if path.parent() != Some(dir) => SkipReason::InSubfolder,
+                _ if is_nested(&path, dirs) => SkipReason::InSubfolder,
                 (None, _) => SkipReason::NoManifest,
                 (Some(entry), _) if by_name.contains_key(&entry.folder.name()) => SkipReason::NameTaken,
                 (Some(entry), _) => {
@@ -178,7 +193,16 @@ impl Catalog {
         }
         let mut entries = Vec::from_iter(by_name.into_values());
         parts::mark_superseded(&mut entries);
-        Self { dir: dir.to_owned(), entries, skipped, is_single_run: false }
+        Self { dir: dirs[0].clone(), other_dirs: dirs[1..].to_vec(), entries, skipped, is_single_run: false }
+    }
+
+    /// Returns the id of each sweep that has a plan, with the first results folder that has it.
+    pub(crate) fn plans(&self) -> Result<BTreeMap<String, &Path>> {
+        let mut plans = BTreeMap::new();
+        for dir in self.other_dirs.iter().rev().chain([&self.dir]) {
+            plans.extend(SweepManifest::ids(dir)?.into_iter().map(|id| (id, dir.as_path())));
+        }
+        Ok(plans)
     }
 
     /// Returns the run with this name.
@@ -201,9 +225,17 @@ fn subfolders(dir: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(folders)
 }
 
+fn is_nested(path: &Path, dirs: &[PathBuf]) -> bool {
+    dirs.iter().all(|dir| path.parent() != Some(dir))
+}
+
+pub(crate) fn is_run_folder(dir: &Path) -> bool {
+    dir.join(MANIFEST).exists() && looks_like_run(dir)
+}
+
 /// A manifest alone is no sign of a run, because other programs use its file name too.
 fn looks_like_run(dir: &Path) -> bool {
-    const SIGNS: [&str; 4] = ["faults.parquet", "operations.journal", "latency.log", "latencies_ms.log"];
+    const SIGNS: [&str; 5] = ["faults.parquet", "operations.journal", "latency.log", "latency.csv", "latencies_ms.log"];
     RunFolder::from_name(dir).is_some() || SIGNS.iter().any(|file| dir.join(file).exists())
 }
 

@@ -12,8 +12,8 @@ use run_folder::shell::quoted;
 use run_folder::{Status, SweepManifest};
 
 use super::catalog::{Catalog, Entry, SkipReason, SkippedFolder};
-use super::{CapacityRuns, Pattern, Run, Selection, SweepChoice, Terms, no_match, open};
-use crate::{Error, Message, Messages, OptionName, Result, bundle};
+use super::{CapacityRuns, Pattern, Run, Selection, SweepChoice, Terms, no_match, open, open_catalog};
+use crate::{Error, Message, Messages, OptionName, Result};
 
 /// The runs that a selection matches, in any state.
 #[derive(Debug, Clone)]
@@ -29,16 +29,7 @@ pub struct Matches {
 /// Finds the selected runs. It is an error if the folder or the sweep has none, or if a pattern matches none of them.
 pub fn find(selection: &Selection) -> Result<Matches> {
     let dir = &selection.dir;
-    if !dir.exists() {
-        let hint = "specify the folder that `recorder` wrote to, or a file created by `analyze bundle`";
-        return Err(Error::nothing(OptionName::Dir + format!(" {}: no such folder\nhint: {hint}", dir.display())));
-    }
-    let catalog = Catalog::read(&bundle::results(dir)?)?;
-    if catalog.entries.is_empty() {
-        let hint = describe_skipped(&catalog.skipped).into_iter().reduce(|all, hint| all + "\nhint: " + hint);
-        let hint = hint.unwrap_or("record one with `recorder slow-follower`, or specify another folder".into());
-        return Err(Error::nothing(OptionName::Dir + format!(" {}: no runs found\nhint: ", dir.display()) + hint));
-    }
+    let catalog = open_catalog(dir, &selection.other_dirs)?;
     let sweep = selection.sweep.as_ref().map(|choice| resolve_sweep(&catalog, choice, dir)).transpose()?;
     let mut matches = Matches { entries: Vec::new(), selection: selection.clone(), sweep, catalog };
     selection.patterns.iter().try_for_each(|pattern| matches.check_pattern(pattern))?;
@@ -55,8 +46,8 @@ pub(crate) fn latest_sweep(catalog: &Catalog) -> Result<Option<String>> {
             starts_ns.entry(place.sweep.clone()).or_insert(manifest.clock.origin_unix_ns);
         }
     }
-    for id in SweepManifest::ids(&catalog.dir)?.into_iter().filter(|_| !catalog.is_single_run) {
-        let planned_ns = SweepManifest::read(&catalog.dir, &id).ok().map(|plan| plan.started_unix_ns);
+    for (id, dir) in catalog.plans()?.into_iter().filter(|_| !catalog.is_single_run) {
+        let planned_ns = SweepManifest::read(dir, &id).ok().map(|plan| plan.started_unix_ns);
         let start_ns = planned_ns.or(starts_ns.get(&id).copied()).or_else(|| split_stamp(&id)?.0.timestamp_nanos_opt());
         starts_ns.insert(id, start_ns.unwrap_or(i64::MAX));
     }
@@ -100,6 +91,11 @@ impl Matches {
         self.is_in_sweep(entry)
             && self.selection.has_label(&entry.labels())
             && (names.is_empty() || names.contains(&entry.folder.name()))
+    }
+
+    /// Whether no pattern or name excludes a run of the selected sweeps.
+    pub(crate) fn has_whole_sweeps(&self) -> bool {
+        self.catalog.entries.iter().all(|entry| !self.is_in_sweep(entry) || self.is_selected(entry))
     }
 
     fn check_pattern(&self, pattern: &Pattern) -> Result<()> {

@@ -1,6 +1,7 @@
 //! Finds the runs that a selection should have, but that give no results. Any of them may be the one with the harm.
 
 use std::collections::{BTreeSet, HashSet};
+use std::path::Path;
 
 use findings::design::Factors;
 use run_folder::manifest::Role;
@@ -100,14 +101,14 @@ impl Matches {
             return Ok(Vec::new());
         }
         let mut inventory = Inventory::new(self);
-        let plans = SweepManifest::ids(&self.catalog.dir)?;
+        let plans = self.catalog.plans()?;
         for id in BTreeSet::from_iter(self.entries.iter().filter_map(Entry::sweep)) {
-            if !plans.iter().any(|plan| plan == id) {
+            if !plans.contains_key(id) {
                 messages.warn(format!("cannot check whether the sweep is complete: sweeps/{id}.json is missing"));
             }
         }
-        for id in plans.iter().filter(|id| self.sweep.as_ref().is_none_or(|sweep| sweep == *id)) {
-            inventory.add_plan(id, messages);
+        for (id, dir) in plans.iter().filter(|(id, _)| self.sweep.as_ref().is_none_or(|sweep| sweep == *id)) {
+            inventory.add_plan(id, dir, messages);
         }
         inventory.missing.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(inventory.missing)
@@ -178,7 +179,7 @@ impl<'a> Inventory<'a> {
         }
     }
 
-    /// Python and bundles select runs by name, and cannot name an absent one. It is implied if the whole folder, its
+    /// A selection by name cannot name an absent run. It is implied if the whole folder, its
     /// whole sweep or its whole experiment is selected.
     fn is_implied(&self, run: &MissingRun) -> bool {
         self.excluded.is_empty()
@@ -191,8 +192,8 @@ impl<'a> Inventory<'a> {
     }
 
     /// Adds the runs of a sweep's plan that have no readable manifest.
-    fn add_plan(&mut self, id: &str, messages: &mut Messages) {
-        let plan = match SweepManifest::read(&self.matches.catalog.dir, id) {
+    fn add_plan(&mut self, id: &str, dir: &Path, messages: &mut Messages) {
+        let plan = match SweepManifest::read(dir, id) {
             Ok(plan) => plan,
             Err(error) => {
                 let reason = format!("cannot read the sweep's plan: {}", one_line(&error.to_string()));
@@ -224,13 +225,13 @@ impl<'a> Inventory<'a> {
             Vec::from_iter(self.missing.iter().filter(|run| run.is_selected && run.sweep.as_deref() == Some(id)));
         if missing.iter().any(|run| run.name.is_none()) {
             let problem = format!("sweep {id} is missing {}; ", counted(missing.len(), "run"));
-            messages.warn(Message::from(problem) + self.next_step(&plan));
+            messages.warn(Message::from(problem) + self.next_step(&plan, dir));
         }
     }
 
     /// `--resume` continues only the newest sweep of a plan.
-    fn next_step(&self, plan: &SweepManifest) -> Message {
-        match SweepManifest::newest(&self.matches.catalog.dir, &plan.name) {
+    fn next_step(&self, plan: &SweepManifest, dir: &Path) -> Message {
+        match SweepManifest::newest(dir, &plan.name) {
             Ok(Some(newest)) if newest.id != plan.id && plan.parts.is_none() => {
                 Message::from(format!("its plan was recorded again as {}; select that with ", newest.id))
                     + OptionName::Sweep

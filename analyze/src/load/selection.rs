@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use clap::Args;
 use run_folder::operation::Kind;
 use run_folder::shell::quoted;
 use wildmatch::WildMatch;
@@ -52,29 +51,21 @@ impl FromStr for Pattern {
 }
 
 /// Selects runs.
-#[derive(Debug, Clone, PartialEq, Args)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct Selection {
-    /// Results folder, run folder or bundle to read
-    #[arg(long, value_name = "DIR", default_value = run_folder::DEFAULT_RESULTS_DIR)]
+    /// A results folder, a run folder or a bundle.
     pub dir: PathBuf,
+    /// More results folders or bundles, which are read as if their runs were in `dir`.
+    pub other_dirs: Vec<PathBuf>,
     /// Names of runs; empty for all runs.
-    #[arg(skip)]
     pub names: BTreeSet<String>,
-    /// Select runs by label, such as 'loss*_mid'
-    ///
-    /// Supports the wildcards * and ?. Can be repeated.
-    #[arg(long = "pattern", value_name = "GLOB")]
+    /// Patterns of labels; empty for all labels.
     pub patterns: Vec<Pattern>,
-    /// Select the runs of one sweep: its id, or `latest`
-    #[arg(long, value_name = "ID")]
+    /// The sweep; `None` for all runs.
     pub sweep: Option<SweepChoice>,
-    /// Include failed runs whose files are complete
-    #[arg(long)]
+    /// Whether to include failed runs whose files are complete.
     pub include_failed: bool,
-    /// Select one operation kind, such as get, lease or watch
-    ///
-    /// By default, all kinds in the run's --mix are included.
-    #[arg(long = "of", value_name = "KIND", value_parser = parse_kind)]
+    /// The kind of operation; `None` for all kinds of the mix.
     pub of_kind: Option<Kind>,
 }
 
@@ -92,6 +83,7 @@ impl Selection {
     pub fn of(dir: impl Into<PathBuf>) -> Self {
         Self {
             dir: dir.into(),
+            other_dirs: Vec::new(),
             names: BTreeSet::new(),
             patterns: Vec::new(),
             sweep: None,
@@ -100,7 +92,7 @@ impl Selection {
         }
     }
 
-    /// Returns the selection as options for a shell, without the names of runs, which have no option.
+    /// Returns the selection as options for a shell, without the names of runs and the other folders.
     pub(crate) fn options(&self, dir: &str) -> String {
         let mut options = Vec::from_iter(self.sweep.as_ref().map(|sweep| match sweep {
             SweepChoice::Latest => "--sweep latest".to_owned(),
@@ -168,11 +160,22 @@ pub fn no_match(origin: Message, pattern: &Pattern, mut labels: Vec<&str>, dir: 
     labels.truncate(NEAR_MISSES);
     let more =
         if count > labels.len() { format!(" ({count} labels in total; see `analyze list`)") } else { String::new() };
+    let text = pattern.as_str();
+    let mistake = if Path::new(text).exists() {
+        format!("\nhint: {text} is a path; put a pattern in quotes, so that the shell does not expand it")
+    } else if text.contains(',') {
+        "\nhint: pass each pattern separately, not joined by commas".to_owned()
+    } else if text.contains(".*") {
+        format!("\nhint: patterns are not regular expressions; use '{}'", text.replace(".*", "*"))
+    } else if labels.iter().any(|label| label.contains(text)) {
+        format!("\nhint: a pattern must match the whole label, as '*{text}*' does")
+    } else {
+        String::new()
+    };
     Error::nothing(
         origin
             + format!(
-                " {:?} matches no label in {}\nhint: the closest labels are {}{more}",
-                pattern.as_str(),
+                " {text:?} matches no label in {}{mistake}\nhint: the closest labels are {}{more}",
                 dir.display(),
                 labels.join(", ")
             ),

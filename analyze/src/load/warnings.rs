@@ -4,6 +4,7 @@ use findings::HeldBack;
 use findings::design::group;
 use findings::text::fault::idle_caveat;
 use findings::text::{enumerate, interference};
+use run_folder::Manifest;
 
 use super::{Listed, imported, parts};
 use crate::numbers::counted;
@@ -23,6 +24,8 @@ pub(crate) fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> 
         describe_distortion(&runs, |run| interference::describe(&run.manifest)),
         describe_distortion(&runs, |run| run.held_back.as_ref().map(HeldBack::to_string)),
         imported::note(runs.iter().copied()),
+        describe_unmeasured(&runs, "failed requests", Manifest::has_all_failures),
+        describe_unmeasured(&runs, "the times of requests", |manifest| manifest.knows("operations.end_ns")),
         describe_unsampled(&runs),
     ];
     let idle_faults = runs.iter().filter_map(|run| Some(format!("{}: {}", run.run, idle_caveat(&run.faults)?)));
@@ -36,6 +39,12 @@ fn describe_distortion(runs: &[&Listed], cause: fn(&Listed) -> Option<String>) -
     let others = Vec::from_iter(distorted.map(|(run, _)| run));
     let others = if others.is_empty() { String::new() } else { format!(" (also affected: {})", enumerate(&others, 2)) };
     Some(format!("results may be distorted in {run}: {cause}{others}"))
+}
+
+/// Names the imported runs whose files lack something that tables have numbers for.
+fn describe_unmeasured(runs: &[&Listed], what: &str, is_measured: fn(&Manifest) -> bool) -> Option<String> {
+    let names = Vec::from_iter(runs.iter().filter(|run| !is_measured(&run.manifest)).map(|run| &run.run));
+    (!names.is_empty()).then(|| format!("{what} were not measured, or only in part, in {}", enumerate(&names, 3)))
 }
 
 fn describe_unsampled(runs: &[&Listed]) -> Option<String> {

@@ -12,7 +12,7 @@ use run_folder::shell::quoted;
 use crate::load::{self, CapacityRuns, Catalog, Entry, Matches, MissingRun, Run, Selection, Terms, warnings};
 use crate::numbers::counted;
 use crate::tables;
-use crate::{Error, Messages, Result, bundle, interruption};
+use crate::{Error, Messages, Result, bundle, import, interruption};
 
 /// The valid runs of a selection, in order of time. It dereferences to them.
 pub(crate) struct OpenRuns {
@@ -116,6 +116,9 @@ pub(crate) fn all(frames: Vec<DataFrame>) -> Result<DataFrame> {
 /// has only one run.
 pub(crate) fn named(asked: &str, dir: &Path) -> Result<RunFolder> {
     let path = Path::new(asked);
+    if let Some(hint) = import::hint(path) {
+        return Err(Error::import(path, format!("not a run folder\nhint: {hint}")));
+    }
     if path.is_dir() {
         return Ok(RunFolder::open(path)?);
     }

@@ -126,7 +126,9 @@ impl Query {
 
     /// Returns the commands that export `tables`, and run the query on them.
     fn duckdb_commands(&self, tables: &[&str], selection: &Selection) -> String {
-        let options = selection.options(&selection.dir.to_string_lossy());
+        let mut options = selection.options(&selection.dir.to_string_lossy());
+        let other_dirs = selection.other_dirs.iter().map(|dir| quoted(&dir.to_string_lossy()));
+        options.extend(other_dirs.chain(selection.names.iter().cloned()).map(|arg| format!(" {arg}")));
         let exports = tables.iter().map(|table| {
             format!("  analyze query 'SELECT * FROM {table}' {options} --format parquet --output {table}.parquet\n")
         });

@@ -10,7 +10,6 @@ use sqlparser::parser::{Parser, ParserError, ParserOptions};
 use sqlparser::tokenizer::{Location, Token, Tokenizer};
 
 use super::tree::protect_quotes;
-use crate::load::sort_by_likeness;
 
 /// Limits that keep the recursion over a syntax tree within the stack.
 pub(super) const SQL_BYTES_MAX: usize = 20_000;
@@ -98,9 +97,8 @@ fn point_at(sql: &str, location: Location, problem: &str, detail: &str) -> Strin
 
 /// Describes a name that is not among the known ones, and suggests the nearest. `noun` is `column` or `table`.
 pub(super) fn unknown_name(sql: &str, noun: &str, name: &Ident, known: &[&str], advice: &str) -> String {
-    let mut known = known.to_vec();
-    sort_by_likeness(&mut known, &name.value.to_lowercase());
-    let nearest = known.first().map(|nearest| format!("\nhint: the closest match is {nearest}")).unwrap_or_default();
+    let nearest = cli_help::suggest(&name.value, known);
+    let nearest = nearest.map(|nearest| format!("\nhint: the closest match is {nearest}")).unwrap_or_default();
     let problem = point_at(sql, name.span.start, &format!("unknown {noun} {name}"), "");
     format!("{problem}{nearest}\nhint: {advice}")
 }

@@ -27,10 +27,12 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from laggard import _core
 from laggard import errors as errors
 from laggard._diagnosis import Diagnosis, diagnose
+from laggard._hints import unknown_attribute
 from laggard._plot import Plot
 from laggard._runs import Run, Runs, write_report
 from laggard._runs import open as open
@@ -60,3 +62,11 @@ def report(runs: Runs | Run, path: str | os.PathLike[str] = "report.html") -> Pa
         OutputError: The file cannot be written.
     """
     return write_report(runs, path)
+
+
+# Type checkers would accept every attribute.
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> object:
+        method = name if hasattr(Runs, name) else "summary"
+        raise unknown_attribute("laggard", name, ["open", *__all__], f"open the runs first, as in laggard.open(path).{method}()")

@@ -10,11 +10,13 @@ import operator
 import os
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from fnmatch import fnmatch
 from html import escape
 from pathlib import Path
 from typing import Any, overload
 
 from laggard import _core, errors
+from laggard._hints import explain_arguments
 from laggard._plot import write_text
 from laggard._table import Table
 from laggard._tables import Tables, computed_table, words
@@ -25,6 +27,7 @@ __all__ = ["Run", "Runs", "open"]
 _StrPath = str | os.PathLike[str]
 
 
+@explain_arguments
 def open(  # noqa: A001
     path: _StrPath = "etcd_bench_results",
     pattern: str | Iterable[str] | None = None,
@@ -53,9 +56,7 @@ def open(  # noqa: A001
         BundleError: The file is not a bundle, or is incomplete.
     """
     if not Path(path).exists():
-        missing = FolderNotFoundError(
-            f"{path} does not exist\nhint: pass the results folder that `recorder` wrote to, a run folder, or a bundle"
-        )
+        missing = FolderNotFoundError(f"{path} does not exist\nhint: {_path_hint(Path(path))}")
         missing.errno, missing.filename = errno.ENOENT, str(path)
         raise missing
     patterns = words("pattern", pattern)
@@ -66,8 +67,16 @@ def open(  # noqa: A001
             raise getattr(errors, error_class)(left_out[0])
         raise NoRunsError(f"no matching runs in {path}")
     for message in left_out:
-        warnings.warn(message, LaggardWarning, stacklevel=2)
+        warnings.warn(message, LaggardWarning, stacklevel=3)
     return Runs(source, [Run(run, source) for run in found], patterns, left_out)
+
+
+def _path_hint(path: Path) -> str:
+    """The next step for a path that does not exist, and may end in a label."""
+    for folder in (path.parent, path.parent / "etcd_bench_results"):
+        if any(fnmatch(manifest.parent.name, f"*_{path.name}") for manifest in folder.glob("*/manifest.json")):
+            return f"select labels with laggard.open({str(folder)!r}, pattern={path.name!r})"
+    return "pass the results folder that `recorder` wrote to, a run folder, or a bundle"
 
 
 class _Source:
@@ -337,15 +346,23 @@ class Runs(Tables, Sequence["Run"]):
         known = {field for run in self._runs for field in run._by_field()}
         for field in wanted:
             if field not in known:
-                near = difflib.get_close_matches(field, sorted(known), n=4, cutoff=0.4)
-                raise UnknownFieldError(
-                    f"unknown manifest field {field}" + (f"\nhint: the closest fields are {', '.join(near)}" if near else "")
-                )
+                raise UnknownFieldError(f"unknown manifest field {field}\nhint: {self._field_hint(field, wanted[field])}")
         conditions = {field: self._condition(field, value) for field, value in wanted.items()}
         found = [run for run in chosen if all(holds(run._by_field().get(field)) for field, holds in conditions.items())]
         if not found:
             raise NoRunsError(f"no run matches the filter\nhint: the available labels are {', '.join(self.labels)}")
         return self._of(found)
+
+    def _field_hint(self, field: str, wanted: object) -> str:
+        """Names a field that has the wanted value, or else the fields with such a name."""
+        if field == "pattern":
+            return f"use label={wanted!r}"
+        values = [item for run in self._runs for item in run._by_field().items()]
+        near = sorted({name for name, _ in values if field in name or _core.suggest(field, [name, name.rpartition(".")[2]])})
+        matching = [name for name, value in values if isinstance(wanted, (str, int, float)) and value == wanted and name in near]
+        if matching:
+            return f"use {matching[0].replace('.', '__')}={wanted!r}"
+        return f"the closest fields are {', '.join(near[:4])}" if near else "runs[0].manifest shows the fields"
 
     def _condition(self, field: str, wanted: object) -> Callable[[object], bool]:
         """What a field must be, as a function of it."""
@@ -359,6 +376,7 @@ class Runs(Tables, Sequence["Run"]):
             return lambda value: value in matching
         return lambda value: bool(value == wanted)
 
+    @explain_arguments
     def operations(self, columns: str | Iterable[str] | None = None) -> Table:
         """One row for each scheduled operation of these runs, including failed and unsent ones, and the warm-up.
 
@@ -383,9 +401,9 @@ class Runs(Tables, Sequence["Run"]):
         known = [column for table, column, _ in _core.column_units() if table == "operations"]
         for name in names:
             if name not in known:
-                raise ArgumentError(
-                    f"unknown column {name!r}\nhint: the columns are {', '.join(known)}; factors() has the settings of each run"
-                )
+                meant = _core.suggest(name, known)
+                hint = f"use {meant!r}" if meant else f"the columns are {', '.join(known)}; factors() has the settings of each run"
+                raise ArgumentError(f"unknown column {name!r}\nhint: {hint}")
         selected = ", ".join(f'"{name}"' for name in names) or "*"
         answer = _core.query(self._selected(), f"SELECT {selected} FROM operations")
         if len(answer.unreadable) >= len(self):

@@ -12,6 +12,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any, SupportsIndex
 
 from laggard import _core
+from laggard._hints import unknown_attribute
 from laggard.errors import ArgumentError, LaggardError, MissingDependencyError, UnreadableRunError
 
 if TYPE_CHECKING:
@@ -51,6 +52,15 @@ class Table:
         self.name = name
         self._plot_notes = tuple(plot_notes)
         self._rows = rows
+
+    # Type checkers would accept every attribute and index.
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> object:
+            raise unknown_attribute("Table", name, dir(Table), "for a dataframe's methods and columns, call .to_pandas() first")
+
+        def __getitem__(self, key: object) -> object:
+            raise TypeError(f"a Table cannot be indexed\nhint: convert it first: table.to_pandas()[{key!r}]")
 
     @property
     def columns(self) -> list[str]:

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sized
 from typing import TYPE_CHECKING
 
 from laggard import _core
+from laggard._hints import explain_method_arguments, unknown_attribute
 from laggard._plot import Plot
 from laggard._table import Table
 from laggard.errors import ArgumentError, LaggardWarning
@@ -41,10 +42,11 @@ def _keys(by: _Keys) -> list[str]:
 def computed_table(name: str, answer: _core.Answer) -> Table:
     """A table, whose warnings are also raised, because pandas drops ``attrs`` in a merge."""
     for message in answer.warnings:
-        warnings.warn(message, LaggardWarning, stacklevel=3)
+        warnings.warn(message, LaggardWarning, stacklevel=4)
     return Table(name, answer)
 
 
+@explain_method_arguments
 class Tables:
     """The tables of `analyze` for one or more runs, with the same names, columns and values.
 
@@ -53,6 +55,13 @@ class Tables:
     """
 
     __slots__ = ()
+
+    # Type checkers would accept every attribute.
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> object:
+            advice = "make a table first, such as runs.summary().to_pandas() or runs.operations().to_pandas()"
+            raise unknown_attribute(type(self).__name__, name, dir(type(self)), advice)
 
     def _selected(self) -> _core.Selection:
         raise NotImplementedError
@@ -365,5 +374,5 @@ class Tables:
             args[name] = None if value is None else str(value)
         pictures, notes, caveats = _core.draw(self._selected(), kind, scale, _keys(by), where, args)
         for message in caveats:
-            warnings.warn(message, LaggardWarning, stacklevel=2)
+            warnings.warn(message, LaggardWarning, stacklevel=3)
         return Plot(kind or "throughput", pictures[0], notes)

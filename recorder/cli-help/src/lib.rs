@@ -3,9 +3,16 @@
 //! `-h` shows the first paragraph of an option's doc comment, without clap's list of possible values. For a common
 //! option, that paragraph must fit on one line and name the values that matter.
 
+mod format;
+mod hints;
+mod suggest;
+
 use std::io::{self, Write};
 
 use clap::{Arg, Command, Parser};
+
+pub use format::{FormatShortcuts, format_from_extension, misleading_file_name};
+pub use suggest::suggest;
 
 /// The parts of a program's help that its clap definition does not have.
 #[derive(Debug)]
@@ -43,8 +50,10 @@ impl Help {
     pub fn parse<P: Parser>(&self) -> P {
         // Valid arguments never reach the help, so it cannot slow down or change their parsing.
         P::try_parse().unwrap_or_else(|error| {
-            let program = self.add_short_help(self.add_long_help(P::command()));
-            print_and_exit(&program.try_get_matches().err().unwrap_or(error))
+            let mut program = self.add_short_help(self.add_long_help(P::command()));
+            let mut error = program.try_get_matches_from_mut(std::env::args_os()).err().unwrap_or(error);
+            self.replace_tips(&mut error, &program, std::env::args_os().skip(1));
+            print_and_exit(&error)
         })
     }
 

@@ -80,6 +80,9 @@ pub struct Imported {
     /// Fields of the manifest and columns of the tables whose values are placeholders, because no older file contains
     /// them; for example `spec.workload.pacing` and `operations.intended_ns`.
     pub unknown: Vec<String>,
+    /// Whether the files recorded every failed request; absent in earlier imports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub has_all_failures: Option<bool>,
 }
 
 impl Imported {
@@ -456,6 +459,13 @@ impl Manifest {
     /// Whether the value of a field (named as in [`Imported::unknown`]) is known. Recorded runs have no unknown fields.
     pub fn knows(&self, field: &str) -> bool {
         self.imported.as_ref().is_none_or(|imported| !imported.lacks(field))
+    }
+
+    /// Whether every failed request is a row that says so.
+    pub fn has_all_failures(&self) -> bool {
+        self.imported.as_ref().is_none_or(|imported| {
+            imported.has_all_failures.unwrap_or_else(|| imported.files.iter().any(|file| file == "anomaly.log"))
+        })
     }
 
     /// Returns the name of a leader by index, which may be outside the members.

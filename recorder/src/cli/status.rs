@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use cli_help::FormatShortcuts;
 
 use super::ClusterKind;
 use super::ClusterParser;
@@ -37,11 +38,22 @@ pub struct StatusCommand {
     #[arg(long, value_name = "TIME", num_args = 0..=1, default_missing_value = "1s")]
     pub watch: Option<String>,
     /// Format: table, json, ascii, mermaid or graphviz
-    #[arg(long, value_enum, default_value = "table")]
-    pub format: StatusFormat,
+    ///
+    /// Default: the format that the extension of --output names, or else table.
+    #[arg(long, value_enum)]
+    format: Option<StatusFormat>,
+    #[command(flatten)]
+    shortcuts: FormatShortcuts,
     /// Write to this file instead of standard output; --watch replaces it on each update
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
+}
+
+impl StatusCommand {
+    /// Returns the chosen format.
+    pub fn format(&self) -> StatusFormat {
+        self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or(StatusFormat::Table)
+    }
 }
 
 /// How a status is written.

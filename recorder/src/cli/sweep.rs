@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use recorder_system::error::{Error, Result};
 use run_folder::Part;
 use run_folder::part::PARTS_MAX;
 
-use super::Places;
+use super::{Places, name_of};
 
 pub(super) const SWEEP_HELP: &str = "\
 Advanced examples:
@@ -30,7 +31,7 @@ Exit codes:
 /// `recorder sweep`.
 #[derive(Debug, Clone, Args)]
 pub struct SweepCommand {
-    /// TOML file that describes the runs [default: the slow-follower-short preset]
+    /// TOML file that describes the runs, or a preset [default: slow-follower-short]
     #[arg(value_name = "PLAN.toml", conflicts_with = "preset")]
     pub plan: Option<PathBuf>,
     /// Built-in plan: quick, slow-follower, slow-leader, versions, ...
@@ -91,6 +92,23 @@ pub struct SweepCommand {
     /// Places that the runs need on this machine.
     #[command(flatten)]
     pub places: Places,
+}
+
+impl SweepCommand {
+    /// Takes the name of a plan that does not exist for that of a preset.
+    pub(crate) fn resolve_preset(&mut self) -> Result<()> {
+        let Some(plan) = self.plan.take_if(|plan| plan.is_dir() || plan.try_exists().is_ok_and(|exists| !exists))
+        else {
+            return Ok(());
+        };
+        let preset = Preset::from_str(&plan.to_string_lossy(), false).map_err(|_| {
+            let presets = Vec::from_iter(Preset::value_variants().iter().map(name_of));
+            Error::usage(format!("cannot read the plan {}: no such file or preset", plan.display()))
+                .hint(format!("pass a TOML file, or one of {}", presets.join(", ")))
+        })?;
+        self.preset = Some(preset);
+        Ok(())
+    }
 }
 
 /// What makes the parts of a sweep.

@@ -170,7 +170,7 @@ impl FromText for Mix {
                 "list" => &mut mix.list,
                 _ => {
                     return Err(Error::new(format!("unknown operation kind {kind:?}"))
-                        .hint("use put, get, get_serializable, txn, delete or list"));
+                        .hint("use put, get, get_serializable, txn, delete or list, with weights as in put=1,get=4"));
                 }
             };
             if std::mem::replace(slot, weight) != 0 {

@@ -43,7 +43,7 @@ pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u
         return Err(Error::usage(format!("--watch interval {interval} is too short"))
             .hint(format!("use {INTERVAL_MS_MIN}ms or more")));
     }
-    if typed.output.is_none() && matches!(typed.format, StatusFormat::Mermaid | StatusFormat::Graphviz) {
+    if typed.output.is_none() && matches!(typed.format(), StatusFormat::Mermaid | StatusFormat::Graphviz) {
         return Err(
             Error::usage("--watch needs an output file for the mermaid and graphviz formats").hint("use --output FILE")
         );
@@ -57,10 +57,10 @@ pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u
 
 /// Writes a status, with the problems on standard error; returns the exit code.
 fn print(status: &ClusterStatus, typed: &StatusCommand) -> Result<u8> {
-    if typed.format == StatusFormat::Table {
+    if typed.format() == StatusFormat::Table {
         terminal::line(&status.about);
     }
-    write(&text(status, typed.format).join("\n"), typed.output.as_deref())?;
+    write(&text(status, typed.format()).join("\n"), typed.output.as_deref())?;
     for alarm in &status.other_alarms {
         terminal::line(format_args!("alarm {alarm}"));
     }

@@ -35,8 +35,6 @@ pub(crate) const CLIENT_AT: &str = "client-at";
 pub(crate) const WINDOW: &str = "window";
 /// The label of the options in `[run]`, which are the experiment of a plan with only `[[etcd]]` blocks.
 const LABEL_OF_RUN: &str = "run";
-/// Similarity to a known key from which an unknown one is reported as a typing error.
-const LIKE: f64 = 0.75;
 
 /// A value and its line.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -255,9 +253,10 @@ impl Source<'_> {
                     .hint("move it to the top of the plan; each run's seed is derived from it"),
             );
         }
-        let likeness = |known: &&&str| strsim::jaro_winkler(word, known);
-        let nearest = known.iter().max_by(|a, b| likeness(a).total_cmp(&likeness(b)));
-        if let Some(nearest) = nearest.filter(|nearest| likeness(nearest) > LIKE) {
+        // Keys are options without their dashes.
+        let options = Vec::from_iter(known.iter().map(|key| format!("--{key}")));
+        let option = cli_help::suggest(word, &Vec::from_iter(options.iter().map(String::as_str)));
+        if let Some(nearest) = option.and_then(|option| option.trim_start_matches('-').split(' ').next()) {
             return self
                 .error(span, Error::new(format!("unknown key {word:?}")).hint(format!("did you mean {nearest:?}?")));
         }

@@ -8,7 +8,7 @@ use run_folder::{RunFolder, SweepManifest, input};
 
 use crate::load::{self, Catalog, Pattern, Selection, SweepChoice};
 use crate::model::select::named;
-use crate::{Error, Messages, Result, bundle};
+use crate::{Error, Messages, Result, bundle, import};
 
 /// Far more than any plan that a sweep was recorded from.
 const PLAN_MIB_MAX: u64 = 16;
@@ -104,6 +104,9 @@ fn without_labels(typed: &str, catalog: &Catalog, all: impl Fn(&Path) -> Selecti
             if !is_run && !Catalog::read(&path)?.entries.is_empty() {
                 return Ok(Some(Resolved::of_set(format!("results folder {}", path.display()), all(&path))));
             }
+            if let Some(hint) = import::hint(&path) {
+                return Err(Error::nothing(format!("{}: no runs found\nhint: {hint}", path.display())));
+            }
             if let Ok(run) = RunFolder::open(&path) {
                 return of_run(run);
             }
@@ -113,6 +116,7 @@ fn without_labels(typed: &str, catalog: &Catalog, all: impl Fn(&Path) -> Selecti
                 let (dir, id) = sweep_of_file(&path, dir)?;
                 return of_sweep(id, &dir);
             }
+            load::check_file(&path)?;
             return match <[RunFolder; 1]>::try_from(RunFolder::list(&bundle::results(&path)?)?) {
                 Ok([run]) => of_run(run),
                 Err(_) => Ok(Some(Resolved::of_set(format!("bundle {}", path.display()), all(&path)))),

@@ -35,6 +35,9 @@ pub(super) fn claim_default_path(selection: &Selection, options: &PlotOptions, d
 fn selection_hash(selection: &Selection, options: &PlotOptions, run: Option<&str>) -> String {
     let bundle = selection.dir.file_name().filter(|_| selection.dir.is_file()).unwrap_or_default();
     let runs = run.map_or_else(|| selection.options(&bundle.to_string_lossy()), str::to_owned);
+    let named = (run.is_none() && !(selection.names.is_empty() && selection.other_dirs.is_empty()))
+        .then(|| format!("{:?}{:?}", selection.names, selection.other_dirs));
+    let runs = runs + &named.unwrap_or_default();
     let PlotOptions { kind, scale, grouping, app, from_ns, to_ns, title: _, width: _ } = options;
     let condition = grouping.condition.as_ref().map(|condition| condition.as_str());
     let shown =
@@ -87,7 +90,7 @@ fn results_dir(dir: &Path) -> PathBuf {
 
 const NAME_CHARS_MAX: usize = 100;
 
-/// Returns the patterns and the bundle's name as part of a file name that is valid on every system.
+/// Returns the selection as part of a file name that is valid on every system.
 pub(in crate::commands) fn file_name(selection: &Selection) -> String {
     // A folder may have several bundles.
     let bundle = selection.dir.file_name().filter(|_| selection.dir.is_file()).unwrap_or_default().to_string_lossy();
@@ -98,6 +101,8 @@ pub(in crate::commands) fn file_name(selection: &Selection) -> String {
         None => None,
     });
     words.extend(selection.patterns.iter().map(load::Pattern::as_str));
+    words.extend(selection.other_dirs.iter().filter_map(|dir| dir.file_name()?.to_str()));
+    words.extend(selection.names.iter().map(String::as_str));
     let mut name = String::new();
     for c in words.join("_").chars() {
         let c = if c.is_ascii_alphanumeric() || "-+=,.".contains(c) { c } else { '_' };

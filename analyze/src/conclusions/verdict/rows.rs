@@ -7,13 +7,14 @@ use findings::design::{ExperimentName, with_details};
 use findings::text::fault::{describe_faults, idle_caveat};
 use findings::text::{self, Subject, interference};
 use findings::variants::{Variant, count_pairs};
-use findings::{Answer, Finding, HeldBack, MARGIN, Observations, Reference};
+use findings::{Answer, Finding, HeldBack, MARGIN, Observations, Quantity, Reference};
 use polars::prelude::*;
 use run_folder::Manifest;
 use run_folder::in_words::imitation_caveat;
 use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phase;
+use run_folder::spec::{Effect, Target};
 
 use super::clients_in_words;
 use super::columns::{EffectColumns, is_beyond_noise, lost_p};
@@ -290,6 +291,26 @@ fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str
     lines
 }
 
+/// Doubts an imported fault that had less effect than it should have, since nothing confirms it.
+fn unconfirmed_fault_caveat(run: &RunAnalysis, findings: &[Finding]) -> Option<&'static str> {
+    let manifest = &run.listed.manifest;
+    let fault = manifest.spec.fault.as_ref().filter(|_| manifest.imported.is_some() && run.factors.has_real_fault)?;
+    let median = findings.iter().find(|finding| finding.quantity == Quantity::Median)?;
+    let added_us = (median.level.as_ref()?.value - median.reference.as_ref()?.value) * 1e3;
+    let is_on_leader = fault.target == Target::Leader
+        || run.factors.label.contains("leader")
+        || manifest.leaders.injection.is_some_and(|leader| manifest.fault_targets.contains(&leader));
+    match fault.effect {
+        _ if median.level.as_ref()?.is_lower_bound() => None,
+        Effect::Delay { delay_us, .. } if is_on_leader && added_us < delay_us as f64 / 2.0 => Some(
+            "The median rose by less than half of the delay, so that member may not have been the leader, or the fault \
+             may not have worked.",
+        ),
+        _ if findings.iter().any(Finding::is_harm) => None,
+        _ => Some("The imported files do not show whether the fault worked."),
+    }
+}
+
 fn clients(group: &[&RunAnalysis]) -> Option<String> {
     let clients = clients_in_words(&group[0].listed.manifest);
     (!clients.is_empty() && group.iter().all(|run| clients_in_words(&run.listed.manifest) == clients))
@@ -327,6 +348,9 @@ fn verdict(
     if let Some(caveat) = group.iter().find_map(|run| idle_caveat(&run.listed.faults)) {
         headline = format!("{headline} {caveat}");
     }
+    if let Some(caveat) = unconfirmed_fault_caveat(first, &findings) {
+        headline = format!("{headline} {caveat}");
+    }
     if let Some(held) = HeldBack::sum(group.iter().filter_map(|run| run.listed.held_back)) {
         headline = format!("{headline} {}.", text::capitalized(&held.to_string()));
     }
@@ -351,6 +375,7 @@ fn verdict(
     let differs = (first.is_benchmark() && benchmark.len() > 1).then_some(is_better);
     let has_interval = [throughput, p50].into_iter().chain(p99).any(|effect| effect.ratio_low.is_some());
     let others = group.iter().fold(OtherClients::default(), |sum, run| sum + *run.results.other_clients);
+    let has_all_failures = group.iter().chain(&baselines).all(|run| run.listed.manifest.has_all_failures());
     let row = VerdictRow {
         run: (pooling == Pooling::Run).then(|| first.name().to_owned()),
         label: first.factors.label.clone(),
@@ -374,9 +399,9 @@ fn verdict(
         response_p50: EffectColumns(p50),
         response_p99: EffectColumns(p99.unwrap_or_default()),
         interval: effects.and_then(|row| row.interval).filter(|_| has_interval),
-        not_ok_share: not_ok.value,
-        not_ok_share_reference: not_ok.reference,
-        not_ok_p: effects.and_then(lost_p),
+        not_ok_share: not_ok.value.filter(|share| has_all_failures || *share > 0.0),
+        not_ok_share_reference: not_ok.reference.filter(|_| has_all_failures),
+        not_ok_p: effects.and_then(lost_p).filter(|_| has_all_failures),
         has_effect: beyond_noise.chain(differs).chain(has_harm.then_some(true)).max(),
         baselines: effects.and_then(|row| row.baselines),
         leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),

@@ -311,17 +311,7 @@ fn unknown(what: &str, typed: &str, known: impl IntoIterator<Item = &'static str
 
 /// Returns a question that suggests the closest known name, where one is close enough.
 pub(in crate::gate) fn near<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    const LIKENESS_MIN: f64 = 0.75;
-    const TYPO_BYTES_MAX: usize = 100;
-    // Comparing a megabyte with every name would take seconds.
-    if typed.len() > TYPO_BYTES_MAX {
-        return String::new();
-    }
-    let likeness = |name: &str| strsim::jaro_winkler(typed, name);
-    let nearest = known.into_iter().max_by(|a, b| likeness(a).total_cmp(&likeness(b)));
-    nearest
-        .filter(|name| likeness(name) >= LIKENESS_MIN)
-        .map_or(String::new(), |name| format!(" (did you mean {name}?)"))
+    cli_help::suggest(typed, &Vec::from_iter(known)).map_or(String::new(), |name| format!(" (did you mean {name}?)"))
 }
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ const GONE_PAUSE: Duration = Duration::from_millis(200);
 pub(super) async fn watch(typed: &StatusCommand, interval: Duration, mut source: Source) -> Result<u8> {
     let mut signals = signals::install()?;
     let mut observer = Observer::default();
-    let is_drawn = matches!(typed.format, StatusFormat::Table | StatusFormat::Ascii);
+    let is_drawn = matches!(typed.format(), StatusFormat::Table | StatusFormat::Ascii);
     let is_in_place = is_drawn && typed.output.is_none() && io::stdout().is_terminal();
     let mut screen = is_in_place.then(Screen::default);
     let mut updates = tokio::time::interval(interval);
@@ -48,7 +48,7 @@ pub(super) async fn watch(typed: &StatusCommand, interval: Duration, mut source:
         };
         let changes = observer.compare(&status, Instant::now());
         let is_open = match &mut screen {
-            Some(screen) => screen.redraw(&status, changes, &observer, typed.format, interval),
+            Some(screen) => screen.redraw(&status, changes, &observer, typed.format(), interval),
             None => print(typed, &status, &changes, is_first)?,
         };
         if !is_open {
@@ -72,11 +72,11 @@ async fn request_status(source: &mut Source) -> Result<Option<ClusterStatus>> {
 fn print(typed: &StatusCommand, status: &ClusterStatus, changes: &[Change], is_first: bool) -> Result<bool> {
     let lines = changes.iter().map(|change| format!("{}  {}", change.time, change.text));
     if typed.output.is_some() {
-        super::write(&super::text(status, typed.format).join("\n"), typed.output.as_deref())?;
+        super::write(&super::text(status, typed.format()).join("\n"), typed.output.as_deref())?;
         lines.for_each(terminal::line);
         return Ok(true);
     }
-    if typed.format == StatusFormat::Json {
+    if typed.format() == StatusFormat::Json {
         #[derive(serde::Serialize)]
         struct StatusWithChanges<'s> {
             #[serde(flatten)]
@@ -86,7 +86,7 @@ fn print(typed: &StatusCommand, status: &ClusterStatus, changes: &[Change], is_f
         let json = serde_json::to_string(&StatusWithChanges { status, changes });
         return terminal::data_if_open(json.expect("a status has only string keys"));
     }
-    let first = if is_first { super::text(status, typed.format) } else { Vec::new() };
+    let first = if is_first { super::text(status, typed.format()) } else { Vec::new() };
     let lines: Vec<_> = first.into_iter().chain(lines).collect();
     if lines.is_empty() { Ok(true) } else { terminal::data_if_open(lines.join("\n")) }
 }

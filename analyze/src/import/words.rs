@@ -1,0 +1,107 @@
+//! Parses the words in a log's columns of status, kind and phase. An unknown word is an error, never a success.
+
+use run_folder::operation::Kind;
+
+const SUCCESS: &str = "ok pass passed succeeded success successful true yes";
+const FAILURE: &str = "aborted canceled cancelled deadline err error fail failed failure false ko no refused timed \
+                       timeout unavailable unknown unsent";
+const NO_ERROR: &str = "0 false n_a na nan nil no none null ok success";
+const KINDS: [(Kind, &str); 6] = [
+    (Kind::Put, "insert put set update write"),
+    (Kind::Get, "get range read"),
+    (Kind::GetSerializable, "get_serializable"),
+    (Kind::Txn, "cas transaction txn"),
+    (Kind::Delete, "del delete"),
+    (Kind::List, "list scan"),
+];
+
+/// How a column says whether a request failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum StatusColumn {
+    /// By a word or an HTTP status. Its 0 and 1 could each mean either.
+    Status,
+    /// True or 1 for a success.
+    Success,
+    /// True or 1 for a failure.
+    Failed,
+    /// 0 for a success.
+    ExitCode,
+    /// Empty, false or 0 for a success.
+    Error,
+}
+
+impl StatusColumn {
+    pub(super) fn from_name(name: &str) -> Option<Self> {
+        let names = [
+            (Self::Status, "code http_code http_status outcome response_code result status status_code"),
+            (Self::Success, "is_ok ok succeeded success"),
+            (Self::ExitCode, "exit exit_code exit_status grpc_code rc return_code"),
+            (Self::Error, "err error error_code error_message error_msg errors exception failure"),
+            (Self::Failed, "failed is_error"),
+        ];
+        names.into_iter().find(|(_, names)| is_among(name, names)).map(|(column, _)| column)
+    }
+
+    /// Returns whether a cell reports a failure, or else what it should hold.
+    pub(super) fn is_failure(self, cell: &str) -> Result<bool, &'static str> {
+        let word = snake_case(cell);
+        // pandas saves whole numbers as `0.0`.
+        match (self, cell.strip_suffix(".0").unwrap_or(cell).parse::<i64>()) {
+            (Self::Error | Self::ExitCode, Ok(code)) => Ok(code != 0),
+            (Self::Error, _) => Ok(!(cell.is_empty() || cell == "-" || is_among(&word, NO_ERROR))),
+            (Self::Success, Ok(flag @ (0 | 1))) => Ok(flag == 0),
+            (Self::Failed, _) if is_among(&word, "0 0_0 false no") => Ok(false),
+            (Self::Failed, _) if is_among(&word, "1 1_0 true yes") => Ok(true),
+            (Self::Failed, _) => Err("write true or false in that column"),
+            (Self::Status, Ok(code @ (200..300 | 400..600))) => Ok(code >= 400),
+            (Self::Status, Ok(_)) => Err("name the column exit_code if 0 is a success, or success if 1 is"),
+            _ if is_among(&word, SUCCESS) => Ok(false),
+            _ if !word.starts_with("no_err") && word.split('_').any(|part| is_among(part, FAILURE)) => Ok(true),
+            _ => Err("write ok or failed in that column"),
+        }
+    }
+}
+
+/// Refuses a word that would report a failure if its column were a status.
+pub(super) fn check_ignored(cell: &str) -> Result<(), &'static str> {
+    let is_failure =
+        ["error", "fail", "failed", "failure", "timeout"].iter().any(|word| cell.eq_ignore_ascii_case(word));
+    if is_failure { Err("name the column status if it says which requests failed") } else { Ok(()) }
+}
+
+/// Returns the kind of a request, and whether its name reports a failure, as YCSB's `UPDATE-FAILED` does.
+pub(super) fn parse_kind(cell: &str) -> Result<(Kind, bool), &'static str> {
+    let word = snake_case(cell);
+    let failed = word.rsplit_once('_').filter(|(_, last)| is_among(last, FAILURE)).map(|(name, _)| name);
+    let kind = KINDS.iter().find(|(_, names)| is_among(failed.unwrap_or(&word), names));
+    kind.map(|(kind, _)| (*kind, failed.is_some())).ok_or("write put, get, txn, delete or list in that column")
+}
+
+/// Returns whether a phase is the fault's.
+pub(super) fn is_fault_phase(cell: &str) -> Result<bool, &'static str> {
+    let word = snake_case(cell);
+    if is_among(&word, "during fault faulty inject injected injection") {
+        Ok(true)
+    } else if is_among(&word, "after baseline before healthy normal post pre recovery warm_up warmup") {
+        Ok(false)
+    } else {
+        Err("write before, during or after in that column")
+    }
+}
+
+pub(super) fn is_among(word: &str, words: &str) -> bool {
+    words.split(' ').any(|other| other == word)
+}
+
+/// Converts `Latency (µs)` and `latencyUs` to `latency_us`.
+pub(super) fn snake_case(text: &str) -> String {
+    let mut spaced = String::new();
+    for c in text.replace(['µ', 'μ'], "u").replace("timeStamp", "timestamp").replace("TimeStamp", "timestamp").chars()
+    {
+        if c.is_uppercase() && spaced.ends_with(char::is_lowercase) {
+            spaced.push(' ');
+        }
+        spaced.push(if c.is_alphanumeric() { c } else { ' ' });
+    }
+    Vec::from_iter(spaced.split_whitespace()).join("_").to_lowercase()
+}
