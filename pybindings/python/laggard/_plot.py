@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from laggard import _core
+from laggard._hints import unknown_attribute
 from laggard._table import Table
 from laggard.errors import LaggardError, OutputError
 
@@ -38,6 +40,12 @@ class Plot:
             OutputError: The file cannot be written, or ``rsvg-convert`` is missing.
         """
         return _write(_core.write_image, path, self.svg)
+
+    # Type checkers would accept every attribute.
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> object:
+            raise unknown_attribute("Plot", name, dir(Plot), "pass options to plot(), or draw its .data yourself")
 
     def _repr_svg_(self) -> str:
         return self.svg

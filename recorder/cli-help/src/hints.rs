@@ -16,7 +16,9 @@ const PROGRAMS: [(&str, &[&str]); 2] = [
 
 impl Help {
     pub(crate) fn replace_tips(&self, error: &mut Error, program: &Command, args: impl Iterator<Item = OsString>) {
-        let command = args.fold(program, |command, arg| command.find_subcommand(arg).unwrap_or(command));
+        let invalid = context(error, ContextKind::InvalidArg);
+        let parsed = args.take_while(|arg| arg.to_string_lossy().split('=').next() != Some(invalid));
+        let command = parsed.fold(program, |command, arg| command.find_subcommand(arg).unwrap_or(command));
         let tip = match error.kind() {
             ErrorKind::UnknownArgument if command.has_subcommands() => {
                 Some(format!("options follow the command; '{} -h' lists the commands", full_name(command)))
@@ -46,8 +48,12 @@ impl Help {
         let options = option_names(command);
         let options = Vec::from_iter(options.iter().map(String::as_str));
         let word = arg.trim_start_matches('-');
-        if word != arg && word.starts_with(|c: char| c.is_ascii_digit()) {
+        let is_number = word.starts_with(|c: char| c.is_ascii_digit());
+        if is_number && word != arg {
             return "join a negative value to its option with '='".to_owned();
+        }
+        if is_number && options.contains(&"--value") {
+            return format!("for the level of a fault, use '--value {arg}'");
         }
         let replacement = find_synonym(word, &options)
             .map(str::to_owned)
@@ -93,6 +99,9 @@ fn command_tip(word: &str, parent: &Command) -> String {
     });
     match replacement {
         Some(replacement) => format!("use '{program} {replacement}'"),
+        None if names.contains(&"verdict") => {
+            format!("begin with a command, such as 'verdict'; '{program} -h' lists them")
+        }
         None => format!("begin with a command; '{program} -h' lists them"),
     }
 }
