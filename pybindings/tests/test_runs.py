@@ -64,7 +64,7 @@ def test_filters(runs: laggard.Runs) -> None:
     assert set(either.labels) == {"loss5_full", "loss5_mid", "loss20_full", "loss20_mid"}
     long = runs.filter(lambda run: run.manifest["rows"]["operations"] > 10, label="loss*_mid")
     assert set(long.labels) == {"loss5_mid", "loss20_mid"}
-    with pytest.raises(errors.UnknownFieldError, match=r"closest fields are .*spec\.fault\.target") as wrong:
+    with pytest.raises(errors.UnknownFieldError, match=r"use spec__fault__target='leader'") as wrong:
         runs.filter(spec__fault__targt="leader")
     assert isinstance(wrong.value, KeyError)
     with pytest.raises(errors.NoRunsError, match="available labels are"):

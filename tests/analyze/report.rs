@@ -16,14 +16,14 @@ const PAPER: u32 = 703;
 #[test]
 fn a_recorded_sweep_becomes_a_page_for_screens_phones_and_paper() {
     let place = Workplace::with_runs(SWEEPS, &["baseline", "slowleader_full20ms", "slowleader_mid20ms"]);
-    let printed = run(&mut place.analyze("report --sweep latest")).expect_code(0);
+    let selected = "20261224_020448_leader";
+    let printed = run(&mut place.analyze(&format!("report --sweep {selected}"))).expect_code(0);
     let page = place.path().join(printed.stdout.trim());
     let text = fs::read_to_string(&page).expect("the printed path is a file");
 
     let mut runs = RunFolder::list(&place.results()).expect("runs");
     let sweep = |run: &RunFolder| run.manifest().expect("a manifest").sweep.expect("a sweep").sweep;
-    let latest = sweep(runs.last().expect("a run"));
-    runs.retain(|run| sweep(run) == latest);
+    runs.retain(|run| sweep(run) == selected);
     assert_eq!(runs.len(), 12, "three repeats of two labels, each with two baselines");
     for run in &runs {
         assert!(text.contains(&run.name()), "{} is not in the page", run.name());
