@@ -12,6 +12,8 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
+import textwrap
 import time
 import urllib.parse
 import urllib.request
@@ -21,28 +23,30 @@ from typing import Any
 
 POLL_S = 0.5
 # Some metrics appear only after the first failure, or the first probe of a peer.
-POLLS_PER_METRICS_CHECK = 20
+POLLS_PER_METRICS_CHECK = 4
 
 STRING = r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`"""
-# Everything in an expression that contains letters. Only the last alternative is a metric.
+# An expression's parentheses, and all that contains letters. Only `labels` and `name` select series.
 TOKEN = re.compile(
-    rf"""{STRING} | \#.* | \[[^\]]*\] | \d[\w.]*
+    rf"""{STRING} | \#.* | \[[^\]]*\] | \d[\w.]* | [()] | \b(?i:or|and|unless)\b(?!:)
     | \b(?i:by|without|on|ignoring|group_left|group_right)\s*\([^)]*\)
-    | \{{(?:{STRING}|[^}}])*\}}
+    | (?P<labels>\{{(?:{STRING}|[^}}])*\}})
     | (?P<function>\w+)\s*(?=\(|\b(?i:by|without)\b)
     | (?P<name>[a-zA-Z_:][\w:]*)\s*(?P<matchers>\{{(?:{STRING}|[^}}])*\}})?""",
     re.VERBOSE,
 )
-JOB_MATCHER = re.compile(rf"\bjob\s*(?:=~|!~|!=|=)\s*(?:{STRING})")
+# A YAML key with all that is nested in it. Python has no YAML parser, and promtool checks the result.
+GROUPS_BLOCK = re.compile(r"^( +)groups:.*(?:\n(?:\1[ -].*| *$))*", re.MULTILINE)
 KEYWORDS = {"and", "or", "unless", "bool", "offset", "atan2", "group_left", "group_right", "inf", "nan"}
-# With these, an expression can have a result although a metric is missing.
-TOLERATES_MISSING = {"or", "unless", "absent", "absent_over_time"}
+# With these, a missing series gives a result.
+ABSENCE_FUNCTIONS = {"absent", "absent_over_time"}
 
 
 def configure(config_file: Path) -> None:
     rule_files = [file for file in os.environ.get("ALERT_RULES", "").split(":") if file]
     if not rule_files:
         sys.exit("set ALERT_RULES to a file with Prometheus's alert rules")
+    rule_files = [plain for file in rule_files for plain in unwrap(Path(file), config_file.parent)]
     run_promtool("rules", *rule_files)
     interval = os.environ.get("ALERT_INTERVAL", "30s")
     endpoints = [urllib.parse.urlsplit(url) for url in os.environ["ETCDCTL_ENDPOINTS"].split(",")]
@@ -51,7 +55,7 @@ def configure(config_file: Path) -> None:
         "job_name": os.environ.get("ALERT_JOB", "etcd"),
         "scheme": endpoints[0].scheme,
         "tls_config": {key: os.path.abspath(os.environ[name]) for key, name in tls_variables.items() if os.environ.get(name)},
-        "static_configs": [{"targets": [endpoint.netloc for endpoint in endpoints]}],
+        "static_configs": [{"targets": [endpoint.netloc for endpoint in endpoints], "labels": site_labels()}],
     }
     config = {
         "global": {"scrape_interval": interval, "evaluation_interval": interval},
@@ -61,6 +65,41 @@ def configure(config_file: Path) -> None:
     # JSON is valid YAML.
     config_file.write_text(json.dumps(config))
     run_promtool("config", str(config_file))
+
+
+def site_labels() -> dict[str, str]:
+    """Returns the labels that a site's service discovery would add."""
+    labels = {}
+    for pair in filter(None, os.environ.get("ALERT_LABELS", "").split(",")):
+        name, _, value = pair.strip().partition("=")
+        if not re.fullmatch(r"[a-zA-Z]\w*", name) or not value:
+            sys.exit(f"ALERT_LABELS: {pair!r} is not a label; write namespace=kube-system,cluster=prod")
+        if name == "instance":
+            sys.exit("ALERT_LABELS: instance tells the members apart; remove it")
+        labels[name] = value.strip('"')
+    return labels
+
+
+def unwrap(file: Path, folder: Path) -> list[str]:
+    """Returns a rules file, or writes one into `folder` for each PrometheusRule of Kubernetes in it."""
+    # promtool reports a missing file.
+    text = file.read_text(encoding="utf-8-sig", errors="replace") if file.is_file() else ""
+    if not re.search(r"""\bkind["']?: *["']?PrometheusRule""", text):
+        return [str(file)]
+    try:
+        document = json.loads(text)
+        specs = [json.dumps(item["spec"]) for item in document.get("items", [document])]
+    except (ValueError, KeyError):
+        text = re.sub(r"(?m)^ *#.*\n", "", text)
+        specs = [textwrap.dedent(block[0]) for block in GROUPS_BLOCK.finditer(text)]
+    if not specs:
+        sys.exit(f"{file}: found no spec.groups; save it with: kubectl get prometheusrule NAME -o json")
+    paths = []
+    for spec in specs:
+        with tempfile.NamedTemporaryFile("w", dir=folder, prefix=f"{file.name}.", encoding="utf-8", delete=False) as plain:
+            plain.write(spec)
+            paths.append(plain.name)
+    return paths
 
 
 def run_promtool(subject: str, *files: str) -> None:
@@ -94,41 +133,49 @@ class Prometheus:
             time.sleep(POLL_S)
 
 
-def selectors(expression: str) -> tuple[list[str], set[str]]:
-    """Returns an expression's metrics, each with its matcher of `job`, and its operators and functions."""
-    metrics = []
-    words = set()
-    for token in TOKEN.finditer(expression):
-        word = token["function"] or token["name"]
-        if token["name"] and word.lower() not in KEYWORDS:
-            # Other labels, such as an error code, may appear only under a fault.
-            job = ",".join(JOB_MATCHER.findall(token["matchers"] or ""))
-            metrics.append(f"{word}{{{job}}}" if job else word)
-        elif word:
-            words.add(word.lower())
-    return metrics, words
+def find_missing(prometheus: Prometheus, tokens: Iterator[re.Match[str]]) -> str | None:
+    """Consumes tokens up to a closing parenthesis. Returns a selector without series if that leaves them without a result."""
+    # `or` binds least, and needs only one of its operands.
+    alternatives: list[str | None] = [None]
+    is_required = True
+    previous = ""
+    for token in tokens:
+        word = (token["function"] or token["name"] or token[0]).lower()
+        missing = None
+        if word == ")":
+            break
+        if word == "(":
+            missing = find_missing(prometheus, tokens)
+        elif word in ("or", "and", "unless"):
+            is_required = word != "unless"
+            alternatives += [None] if word == "or" else []
+        elif token["labels"] or (token["name"] and word not in KEYWORDS and token["name"] != "ALERTS"):
+            missing = None if prometheus.series(token[0]) else token[0].strip()
+        if is_required and previous not in ABSENCE_FUNCTIONS:
+            alternatives[-1] = alternatives[-1] or missing
+        previous = word
+    return alternatives[0] if all(alternatives) else None
 
 
-def find_obstacle(prometheus: Prometheus, rule: dict[str, Any], recorded: set[str]) -> str | None:
-    """Returns why a rule is unable to fire. In doubt, it is able to."""
+def find_obstacle(prometheus: Prometheus, rule: dict[str, Any]) -> str | None:
+    """Returns why a rule is unable to fire."""
     if rule.get("lastError"):
         return f"its evaluation fails: {rule['lastError']}"
-    metrics, words = selectors(rule["query"])
-    missing = [metric for metric in metrics if metric.split("{")[0] not in recorded and not prometheus.series(metric)]
-    tolerated = words & TOLERATES_MISSING
-    if not missing or (tolerated and (len(missing) < len(metrics) or tolerated - {"or", "unless"})):
+    missing = find_missing(prometheus, TOKEN.finditer(rule["query"]))
+    if missing is None:
         return None
-    return f"etcd exported no {missing[0]}"
+    metric = missing.partition("{")[0]
+    advice = " (ALERT_JOB and ALERT_LABELS set labels)" if metric and prometheus.series(metric) else ""
+    return f"etcd exported no {missing}{advice}"
 
 
 def describe_rules(prometheus: Prometheus) -> list[dict[str, Any]]:
     """Returns a record for each alert's name. Of several rules with one name, the slowest that can fire counts."""
     rules = list(prometheus.rules())
-    recorded = {rule["name"] for rule in rules if rule["type"] == "recording"} | {"ALERTS"}
     records = [
         # The condition is seen after a scrape and an evaluation, and then has to last.
         {"laggard_rule": rule["name"], "needs_s": rule["duration"] + 2 * rule["interval"]}
-        | {"obstacle": find_obstacle(prometheus, rule, recorded)}
+        | {"obstacle": find_obstacle(prometheus, rule)}
         for rule in rules
         if rule["type"] == "alerting"
     ]

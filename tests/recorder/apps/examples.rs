@@ -41,7 +41,7 @@ groups:
   - alert: SlowDisk
     expr: rate(etcd_disk_wal_fsync_duration_seconds_sum{job="store"}[4s]) / rate(etcd_disk_wal_fsync_duration_seconds_count[4s]) > 0.4
   - alert: Quiet
-    expr: sum by (job) (up{instance=~"or|absent"}) < 0 or never_exported
+    expr: sum by (job) (up{instance!~"or|absent"}) < 0 or never_exported
     for: 3s
   - alert: Patient
     expr: up == 1
@@ -54,14 +54,37 @@ groups:
     expr: vector(1)
 "#;
 
+const KUBERNETES_RULES: &str = r#"
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+spec:
+  groups:
+  - name: site
+    rules:
+    - alert: OwnNamespace
+      expr: etcd_server_has_leader{namespace="kube-system"} > 1 unless never_exported
+
+# A comment between rules.
+    - alert: OtherNamespace
+      expr: (up or vector(0)) and etcd_server_has_leader{namespace="other"} unless absent(up)
+    - record: site:leader
+      expr: etcd_server_has_leader{cluster="prod"}
+    - alert: ThroughRecording
+      expr: site:leader < 1
+metadata:
+  name: etcd
+"#;
+
 fn record_alerts(place: &Workplace, rules: &str) -> Command {
     std::fs::write(place.path().join("rules.yml"), rules).unwrap();
+    std::fs::write(place.path().join("site.yml"), KUBERNETES_RULES).unwrap();
     for name in ["alerts.toml", "alerts.py"] {
         std::fs::copy(workspace().join("docs/examples/alerts").join(name), place.path().join(name)).unwrap();
     }
     let mut command = place.recorder("run disk --app alerts.toml --fault fsync --value 600ms --at 2 --for 8");
     command.args(["--duration", "11", "--warm-up", "0"]);
-    command.envs([("ALERT_RULES", "rules.yml"), ("ALERT_JOB", "store"), ("ALERT_INTERVAL", "1s")]);
+    command.envs([("ALERT_RULES", "rules.yml:site.yml"), ("ALERT_JOB", "store"), ("ALERT_INTERVAL", "1s")]);
+    command.env("ALERT_LABELS", "namespace=kube-system");
     command
 }
 
@@ -88,7 +111,7 @@ fn prometheus_alerts_become_events_with_their_member() {
     let verdict = verdict.split_whitespace().collect::<Vec<_>>().join(" ");
     for expected in [
         &format!("The alert SlowDisk fired for {target} after "),
-        "; 1 rule stayed silent;",
+        "; 2 rules stayed silent;",
         "Watchdog fired before the fault",
         "Patient not tested, because the fault was too short",
         "NeedsExtensive unable to fire, because etcd exported no grpc_server_handling_seconds_bucket",
@@ -103,6 +126,10 @@ fn prometheus_alerts_become_events_with_their_member() {
         ("alerts.SlowDisk>=1", 0),
         ("alerts>=1", 0),
         ("alerts.Quiet==0", 0),
+        ("alerts.OwnNamespace==0", 0),
+        ("alerts.OtherNamespace==0", cannot_tell),
+        ("alerts.OtherNamespace>=1", cannot_tell),
+        ("alerts.ThroughRecording==0", cannot_tell),
         ("alerts.Quiet>=1", fails),
         ("before.alerts.Quiet==0", cannot_tell),
         ("alerts.Patient==0", cannot_tell),
