@@ -266,16 +266,15 @@ bench-logs: ## Time and memory of analyze diagnose on 1 GB of logs, next to jq (
 	tests/benches/logs $(TARGET)/$(PROFILE:dev=debug)/analyze
 
 pictures: PLOT = $(ANALYZE) plot --dir notebooks/data/recorded.tar.zst
-pictures: needs-demo build ## Redraw the manual's example plots (records for 3 minutes); docs/results/ and docs/tune.md have their own commands
+pictures: needs-build build ## Redraw the manual's example plots; docs/results/ and docs/tune.md have their own commands
 	$(PLOT) --kind latency --pattern 'slowleader_mid5*' --output docs/pictures/latency.svg
 	$(PLOT) --kind cdf --pattern 'delay*_full' --pattern loss5_full --output docs/pictures/cdf.svg
 	$(PLOT) --kind delta --sweep 20261229_103126_follower --output docs/pictures/delta.svg
 	$(PLOT) --kind latency --by label,role --pattern delay50_follower_clients_round-robin --output docs/pictures/by-member.svg
 	tar -xf tests/fixtures/incidents/recorded.tar.zst -C $(TARGET) --exclude label.json fsync3-leader
 	$(ANALYZE) diagnose $(TARGET)/fsync3-leader --svg docs/pictures/diagnosis.svg
-	$(RECORDER) sweep docs/pictures/loss.toml --cluster sandbox --force --dir $(RESULTS)
-	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --output docs/pictures/loss.svg
-	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind requests --output docs/pictures/requests.svg
+	$(ANALYZE) plot docs/pictures/loss.tar.zst 'loss*_mid' --output docs/pictures/loss.svg
+	$(ANALYZE) plot docs/pictures/loss.tar.zst --kind requests --output docs/pictures/requests.svg
 
 notebooks: needs-etcd needs-demo build python-env ## Record the data of the notebooks anew (20 minutes) and run them
 	notebooks/data/record $(RECORDER) $(ANALYZE)
