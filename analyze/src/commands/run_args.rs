@@ -221,6 +221,9 @@ fn has_label(catalog: &Catalog, pattern: &Pattern) -> bool {
 }
 
 fn unusable_path(path: &Path) -> Error {
+    if matches!(path.to_string_lossy().to_uppercase().split_whitespace().next(), Some("SELECT" | "WITH")) {
+        return Error::nothing("RUNS: expected runs, but got a query\nhint: use this order: analyze query SQL RUNS");
+    }
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let parent = parent_dir(path);
     let hint = if name.parse::<Pattern>().is_ok() && RunFolder::list(parent).is_ok_and(|runs| !runs.is_empty()) {

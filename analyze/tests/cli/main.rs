@@ -266,10 +266,12 @@ fn what_cannot_be_found_is_said_with_what_is_near() {
     let empty = tempfile::tempdir().expect("a folder");
     let errors = [
         refusal(results.path(), &["summary", "--pattern", "dealy20*"], 3),
-        refusal(&results.path().join("nowhere"), &["list"], 3),
+        refusal(&empty.path().join("nowhere"), &["list"], 3),
         refusal(empty.path(), &["plot"], 3),
     ];
     assert_snapshot!("nothing_found", errors.concat());
+    let error = refusal(&results.path().join("nowhere"), &["list"], 3);
+    assert!(error.contains(&format!("use --dir {}\n", results.path().display())), "{error}");
 }
 
 #[test]

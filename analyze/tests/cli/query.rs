@@ -169,3 +169,11 @@ fn recorded_text_is_no_formula_in_csv_and_unchanged_in_json() {
     assert_eq!(csv, expected, "{err}");
     assert_eq!(column(results.path(), &sql), json!(texts));
 }
+
+#[test]
+fn runs_before_the_query_get_a_hint_about_the_order() {
+    let results = two_repeats();
+    let (code, _, err) = analyze_in(results.path(), &["query", "delay20_mid", "select run from runs"]);
+    assert_eq!(code, 3);
+    assert!(err.contains("hint: use this order: analyze query SQL RUNS"), "{err}");
+}
