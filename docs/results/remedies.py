@@ -1,22 +1,18 @@
 #!/usr/bin/env python3
-"""Prints the figures of remedies.md, and draws its picture, from the newest sweep: remedies.py PICTURE.png"""
+"""Prints the figures of remedies.toml's sweep, which must be the newest one."""
 
 from __future__ import annotations
 
 import csv
 import statistics
 import subprocess
-import sys
 from collections import defaultdict
 from dataclasses import dataclass
-
-from matplotlib.figure import Figure  # type: ignore[import-not-found]
 
 QUERY = "SELECT run, label, name, intended_ns, response_ms, outcome FROM app"
 SLOW_MS = 50
 # One second after the fault's start, when a move of the leader is over.
 FROM_S = 2
-STRATEGIES_DRAWN = ["default", "hedged", "least-request"]
 
 
 @dataclass
@@ -58,31 +54,11 @@ def print_figures(label: str, runs: list[list[Request]]) -> None:
     print(*cells, sep="\t")
 
 
-def draw(runs: dict[str, dict[str, list[Request]]], path: str) -> None:
-    figure = Figure(figsize=(10, 3.4), layout="constrained")
-    panels = figure.subplots(1, len(STRATEGIES_DRAWN), sharey=True)
-    for panel, strategy in zip(panels, STRATEGIES_DRAWN, strict=True):
-        first_run = min(runs[f"follower-delay_client-rate=400-strategy={strategy}"].items())[1]
-        panel.axvspan(1, 6, color="0.93", zorder=0)
-        for kind, colour, marker in [("get", "#0072b2", "o"), ("put", "#e69f00", "s")]:
-            points = [(request.due_s, request.response_ms) for request in first_run if request.kind == kind]
-            panel.scatter(*zip(*points), s=4, color=colour, marker=marker, linewidths=0, label=kind)
-        panel.set(title=strategy, xlabel="time (s)", xlim=(0, 7), yscale="log")
-    panels[0].set(ylabel="response time (ms)")
-    panels[0].set_yticks([1, 10, 100], labels=["1", "10", "100"])
-    panels[-1].legend(markerscale=3, loc="center right")
-    figure.suptitle("Each request at 400 a second; in the grey area a follower has 100 ms of delay")
-    figure.savefig(path, dpi=100)
-
-
 def main() -> None:
-    if len(sys.argv) != 2:
-        sys.exit(__doc__)
     runs = read_runs()
     print("label", "hurt, % (range of the runs)", "median, ms", "hurt puts, their median", "hurt gets", sep="\t")
     for label, by_run in sorted(runs.items()):
         print_figures(label, list(by_run.values()))
-    draw(runs, sys.argv[1])
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -23,13 +24,17 @@ const (
 	requestTimeout = time.Second
 	hedgeAfter     = 20 * time.Millisecond
 	keys           = 100
+	// Until all members are connected, the balancer has no choice.
+	connectTime = time.Second
 )
 
 var (
 	rate      = flag.Int("rate", 100, "requests per second")
 	gets      = flag.Int("gets", 50, "percentage of the requests that are gets; the others are puts")
 	strategy  = flag.String("strategy", "default", "default, keepalive, require-leader, least-request or hedged")
-	streamsAt = flag.String("streams-at", "", "keep a watch and a lease stream open at this endpoint")
+	rowName   = flag.String("name", "", "report requests under this name instead of put and get")
+	streams   = flag.String("streams", "none", "keep a watch and a lease stream open: none, shared or separate (on a second client)")
+	streamsAt = flag.String("streams-at", "", "keep them open at this endpoint, instead of letting the balancer choose")
 
 	// Unlike an encoder, a logger may be used concurrently.
 	operations = log.New(os.Stdout, "", 0)
@@ -52,6 +57,7 @@ func main() {
 	case "require-leader":
 		ctx = clientv3.WithRequireLeader(ctx)
 	case "least-request":
+		// Only for frequent, concurrent requests. A stream on this client can steer them to the slow member.
 		config.DialOptions = []grpc.DialOption{
 			// clientv3 asks for round-robin through a service config.
 			grpc.WithDisableServiceConfig(),
@@ -66,6 +72,11 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	if err := placeStreams(ctx, client); err != nil {
+		log.Fatal(err)
+	}
+	// Copies that start together would send in step.
+	time.Sleep(rand.N(time.Second / time.Duration(*rate)))
 	// Each request has a goroutine and counts from when it was due, so that a slow one neither delays nor hides others.
 	for due := time.Now(); ; due = due.Add(time.Second / time.Duration(*rate)) {
 		time.Sleep(time.Until(due))
@@ -84,12 +95,37 @@ func connect(ctx context.Context, config clientv3.Config) (*clientv3.Client, err
 	if err != nil {
 		return nil, err
 	}
-	if _, err := concurrency.NewSession(client); err != nil {
-		return nil, err
-	}
-	created := <-client.Watch(ctx, "client/idle", clientv3.WithCreatedNotify())
+	err = openStreams(ctx, client)
 	client.SetEndpoints(endpoints...)
-	return client, created.Err()
+	return client, err
+}
+
+// placeStreams opens the streams where a balancer puts them, as in a program that has been running for a while.
+func placeStreams(ctx context.Context, client *clientv3.Client) (err error) {
+	switch *streams {
+	case "none":
+		return nil
+	case "shared":
+	case "separate":
+		// Least-request counts a stream as an outstanding request, so it must not see any.
+		if client, err = clientv3.New(clientv3.Config{Endpoints: client.Endpoints()}); err != nil {
+			return err
+		}
+	default:
+		return fmt.Errorf("unknown -streams %q; see -help", *streams)
+	}
+	client.ActiveConnection().Connect()
+	time.Sleep(connectTime)
+	return openStreams(ctx, client)
+}
+
+func openStreams(ctx context.Context, client *clientv3.Client) error {
+	created := <-client.Watch(ctx, "client/idle", clientv3.WithCreatedNotify())
+	if err := created.Err(); err != nil {
+		return err
+	}
+	_, err := concurrency.NewSession(client)
+	return err
 }
 
 type getFunc func(ctx context.Context, client *clientv3.Client, key string) error
@@ -124,7 +160,7 @@ func send(ctx context.Context, client *clientv3.Client, get getFunc, due time.Ti
 // report prints the line of JSON that the recorder turns into a row.
 func report(name string, due time.Time, failure error) {
 	operation := map[string]any{
-		"laggard_operation": name,
+		"laggard_operation": cmp.Or(*rowName, name),
 		"start_unix_s":      float64(due.UnixNano()) / 1e9,
 		"duration_s":        time.Since(due).Seconds(),
 	}
