@@ -6,3 +6,4 @@ mod help;
 mod interface;
 mod schedule;
 mod scripts;
+mod studies;

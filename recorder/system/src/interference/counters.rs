@@ -18,7 +18,7 @@ const SECTOR_BYTES: u64 = 512;
 /// Totals at one time.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Counters {
-    /// The kernel measures idle time exactly, whereas it only samples busy time at its ticks.
+    /// More accurate than the busy time, though a load in step with the kernel's tick can still skew it.
     pub(super) idle_s: f64,
     pub(super) steal_s: f64,
     pub(super) own_cpu_s: f64,

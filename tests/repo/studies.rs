@@ -1,0 +1,66 @@
+//! Checks the main tables of the studies against their data.
+
+use std::fs;
+
+use end_to_end::workspace;
+
+fn read(file: &str) -> String {
+    fs::read_to_string(workspace().join("docs/results").join(file)).unwrap()
+}
+
+/// Returns the rows of a page's first table, without the header and the first column.
+fn first_table(page: &str) -> Vec<Vec<&str>> {
+    let rows = page.lines().skip_while(|line| !line.starts_with('|')).take_while(|line| line.starts_with('|'));
+    rows.skip(2).map(|row| row.split_terminator('|').skip(2).map(str::trim).collect()).collect()
+}
+
+/// Returns a column's values in the repeats of one experiment, in ascending order.
+fn repeats<const N: usize>(csv: &str, label: &str, column: &str) -> [f64; N] {
+    let mut rows = csv.lines().map(|line| Vec::from_iter(line.split(',')));
+    let index = rows.next().unwrap().iter().position(|name| *name == column).unwrap();
+    let mut values = Vec::from_iter(rows.filter(|row| row[1] == label).map(|row| row[index].parse().unwrap()));
+    values.sort_by(f64::total_cmp);
+    values.try_into().unwrap()
+}
+
+#[test]
+fn remedies_table_matches_its_data() {
+    let csv = read("streams/runs.csv");
+    let expected = ["round-robin", "shared-client", "separate-client"].map(|client| {
+        [(1, ""), (5, ""), (20, ""), (400, "_busy")].map(|(rate, suffix)| {
+            let label = format!("{client}{suffix}");
+            let mean = repeats::<6>(&csv, &label, &format!("rate{rate}_mean_percent")).iter().sum::<f64>() / 6.0;
+            let [.., worst] = repeats::<6>(&csv, &label, &format!("rate{rate}_worst_percent"));
+            format!("{mean:.0} / **{worst:.0}**")
+        })
+    });
+    assert_eq!(first_table(&read("remedies.md")), expected);
+}
+
+#[test]
+fn congestion_control_table_matches_its_data() {
+    let csv = read("congestion-control.csv");
+    let expected = ["cubic_rate20", "cubic_rate200", "cubic_rate500", "bbr_rate200"].map(|clients| {
+        [10, 20, 30, 40].map(|loss| {
+            match repeats(&csv, &format!("{clients}_loss{loss}"), "last_third_failed_percent") {
+                [_, _, 0.0] => "none".to_owned(),
+                [low, middle, high] => format!("{low:.0}, {middle:.0}, {high:.0}"),
+            }
+        })
+    });
+    assert_eq!(first_table(&read("congestion-control.md")), expected);
+}
+
+#[test]
+fn placement_table_matches_its_data() {
+    let csv = read("placement.csv");
+    let expected = ["follower", "leader"].map(|slow| {
+        ["target", "healthy-follower", "round-robin"].map(|attach| {
+            let label = format!("slow-{slow}_all_at-{attach}");
+            let [median] = repeats(&csv, &label, "median_ms");
+            let [p90] = repeats(&csv, &label, "p90_ms");
+            format!("{median:.1} / {p90:.1}")
+        })
+    });
+    assert_eq!(first_table(&read("placement.md")), expected);
+}
