@@ -42,9 +42,11 @@ fn congestion_control_table_matches_its_data() {
     let csv = read("congestion-control.csv");
     let expected = ["cubic_rate20", "cubic_rate200", "cubic_rate500", "bbr_rate200"].map(|clients| {
         [10, 20, 30, 40].map(|loss| {
-            match repeats(&csv, &format!("{clients}_loss{loss}"), "last_third_failed_percent") {
-                [_, _, 0.0] => "none".to_owned(),
-                [low, middle, high] => format!("{low:.0}, {middle:.0}, {high:.0}"),
+            let label = format!("{clients}_loss{loss}");
+            let (suffix, note) = if csv.contains(&format!("{label}_long")) { ("_long", " (90 s)") } else { ("", "") };
+            match repeats(&csv, &format!("{label}{suffix}"), "last_third_failed_percent") {
+                [_, _, 0.0] => format!("none{note}"),
+                [low, middle, high] => format!("{low:.0}, {middle:.0}, {high:.0}{note}"),
             }
         })
     });
@@ -63,4 +65,29 @@ fn placement_table_matches_its_data() {
         })
     });
     assert_eq!(first_table(&read("placement.md")), expected);
+}
+
+/// Describes the smallest of five doubling faults at which a column is above zero. The table shows `scale` times the fault.
+fn threshold(csv: &str, family: &str, column: &str, first_ms: u32, scale: f64) -> String {
+    let values_ms = [1, 2, 4, 8, 16].map(|factor| factor * first_ms);
+    let shown_s = values_ms.map(|ms| scale * f64::from(ms) / 1000.0);
+    match values_ms.iter().position(|ms| repeats(csv, &format!("{family}_{ms}"), column) != [0.0]) {
+        Some(index) => format!("{} s ({} s)", shown_s[index], shown_s[index - 1]),
+        None => format!("not up to {} s", shown_s[4]),
+    }
+}
+
+#[test]
+fn applications_table_matches_its_data() {
+    let csv = read("applications.csv");
+    let faults = [("fsync_leader", 250, 500, 1.0), ("fsync_all", 250, 500, 1.0), ("delay_all", 125, 125, 2.0)];
+    let expected = faults.map(|(fault, kubernetes_ms, patroni_ms, scale)| {
+        [
+            threshold(&csv, &format!("kubernetes_{fault}"), "failed", kubernetes_ms, scale),
+            threshold(&csv, &format!("kubernetes_{fault}"), "exits", kubernetes_ms, scale),
+            threshold(&csv, &format!("patroni_{fault}"), "inactive_s", patroni_ms, scale),
+        ]
+    });
+    let page = read("applications.md");
+    assert_eq!(Vec::from_iter(first_table(&page).iter().map(|row| &row[..3])), expected);
 }
