@@ -113,6 +113,8 @@ python-env: needs-python $(TESTED)/made ## Make an environment with the module, 
 README_TEST := pybindings/tests/test_readme.py
 junit = $(if $(JUNIT_DIR),--junit-xml $(JUNIT_DIR)/$(1).xml)
 
+# Many container images turn the cache of byte code off, and then every subprocess compiles pandas again.
+test-python: export PYTHONDONTWRITEBYTECODE =
 test-python: needs-demo python-env ## Test `import laggard`: types, pytest, notebooks
 	cargo build --workspace --bins --example generate-runs
 ifdef TEST

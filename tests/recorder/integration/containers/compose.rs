@@ -61,7 +61,7 @@ impl Project {
 
 impl Drop for Project {
     fn drop(&mut self) {
-        self.compose("down --volumes");
+        self.compose("down --volumes --timeout 1");
     }
 }
 
