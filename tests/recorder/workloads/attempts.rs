@@ -5,8 +5,9 @@ use end_to_end::run;
 use end_to_end::user_home::Home;
 use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 
-/// Records puts while a follower stands still for 4 seconds. Returns the puts that were due then, and their attempts.
-fn record(then: &str) -> (Vec<Operation>, Vec<Operation>) {
+/// Records puts while a follower stands still for 4 seconds. Returns the puts that were due then, the attempts
+/// that began then, and the recording.
+fn record(then: &str) -> (Vec<Operation>, Vec<Operation>, Recorded) {
     let home = Home::new();
     let fault = "--fault pause --target follower --at 2 --for 4";
     let clients = format!("--on-timeout {then} --attempt-timeout 200ms --rate 100 --warm-up 0 --duration 8");
@@ -20,7 +21,7 @@ fn record(then: &str) -> (Vec<Operation>, Vec<Operation>) {
         recorded.rows().into_iter().filter(is_during).partition(|row| row.kind == Kind::Put);
     assert!(attempts.iter().all(|row| row.kind == Kind::PutAttempt), "{attempts:?}");
     assert_eq!(puts.len(), 290);
-    (puts, attempts)
+    (puts, attempts, recorded)
 }
 
 fn longest_s(puts: &[Operation]) -> f64 {
@@ -30,19 +31,31 @@ fn longest_s(puts: &[Operation]) -> f64 {
 #[test]
 fn the_next_member_answers_in_place_of_one_that_stands_still() {
     for (then, error) in [("next-member", ErrorKind::Deadline), ("hedge", ErrorKind::Cancelled)] {
-        let (puts, attempts) = record(then);
+        let (puts, _, recorded) = record(then);
         assert!(puts.iter().all(|put| put.outcome == Outcome::Ok), "{then}");
         assert!((0.2..1.5).contains(&longest_s(&puts)), "{then}: {} s", longest_s(&puts));
-        // A third of the puts was sent to that member first.
-        let given_up = attempts.iter().filter(|attempt| attempt.error == Some(error)).count();
-        let answered = attempts.iter().filter(|attempt| attempt.outcome == Outcome::Ok).count();
-        assert!((80..=120).contains(&given_up) && (80..=120).contains(&answered), "{then}: {given_up}, {answered}");
+        let paused = u8::try_from(recorded.faults[0].target).unwrap();
+        let attempts = Vec::from_iter(recorded.rows().into_iter().filter(|row| row.kind == Kind::PutAttempt));
+        let mut sent_to_paused = 0;
+        // A stall of the machine rightly repeats puts to healthy members too, so their number has no fixed limit.
+        for put in &puts {
+            let Some(first) = attempts.iter().find(|attempt| attempt.start_ns == put.start_ns) else { continue };
+            assert!(first.end_ns - put.intended_ns >= 200_000_000, "{then}: repeated too early: {first:?}");
+            let answered = attempts.iter().filter(|row| row.outcome == Outcome::Ok && row.end_ns == put.end_ns);
+            assert_eq!(Vec::from_iter(answered.map(|row| row.endpoint)), [put.endpoint], "{then}: {put:?}");
+            if first.endpoint == paused {
+                assert_eq!(first.error, Some(error), "{then}: {first:?}");
+                assert_ne!(put.endpoint, paused, "{then}: {put:?}");
+                sent_to_paused += 1;
+            }
+        }
+        assert!((96..=97).contains(&sent_to_paused), "{then}: {sent_to_paused} is not a third of the puts");
     }
 }
 
 #[test]
 fn the_same_member_does_not_answer_either() {
-    let (puts, attempts) = record("retry");
+    let (puts, attempts, _) = record("retry");
     assert!(longest_s(&puts) > 2.5, "{} s", longest_s(&puts));
     assert!(attempts.len() > 500, "five a second for each: {}", attempts.len());
 }
