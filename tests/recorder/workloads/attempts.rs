@@ -31,13 +31,12 @@ fn longest_s(puts: &[Operation]) -> f64 {
 #[test]
 fn the_next_member_answers_in_place_of_one_that_stands_still() {
     for (then, error) in [("next-member", ErrorKind::Deadline), ("hedge", ErrorKind::Cancelled)] {
-        let (puts, _, recorded) = record(then);
+        let (puts, attempts_during, recorded) = record(then);
         assert!(puts.iter().all(|put| put.outcome == Outcome::Ok), "{then}");
         assert!((0.2..1.5).contains(&longest_s(&puts)), "{then}: {} s", longest_s(&puts));
         let paused = u8::try_from(recorded.faults[0].target).unwrap();
         let attempts = Vec::from_iter(recorded.rows().into_iter().filter(|row| row.kind == Kind::PutAttempt));
         let mut sent_to_paused = 0;
-        // A stall of the machine rightly repeats puts to healthy members too, so their number has no fixed limit.
         for put in &puts {
             let Some(first) = attempts.iter().find(|attempt| attempt.start_ns == put.start_ns) else { continue };
             assert!(first.end_ns - put.intended_ns >= 200_000_000, "{then}: repeated too early: {first:?}");
@@ -50,6 +49,14 @@ fn the_next_member_answers_in_place_of_one_that_stands_still() {
             }
         }
         assert!((96..=97).contains(&sent_to_paused), "{then}: {sent_to_paused} is not a third of the puts");
+
+        // An attempt that stalls at a healthy member is rightly repeated, possibly at the paused one.
+        let healthy = attempts.iter().filter(|row| row.endpoint != paused);
+        let stalled = healthy.filter(|row| row.end_ns - row.intended_ns > 190_000_000).count();
+        let given_up = attempts_during.iter().filter(|attempt| attempt.error == Some(error)).count();
+        let answered = attempts_during.iter().filter(|attempt| attempt.outcome == Outcome::Ok).count();
+        assert!(given_up <= 120 + 2 * stalled, "{then}: {given_up} given up, {stalled} stalled");
+        assert!(answered <= 120 + stalled, "{then}: {answered} answered, {stalled} stalled");
     }
 }
 
