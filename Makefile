@@ -85,9 +85,13 @@ else
 	.ci/nextest --tests
 endif
 
-test-as-user: needs-test build-tests ## As root: run the recorder's part of `make test` as an ordinary user
-	.ci/nextest --tests --filterset 'package(/^recorder/) | package(run-folder) | test(/^recorder::/)' \
+TESTS_recorder := package(/^recorder/) | package(run-folder) | test(/^recorder::/)
+TESTS_others := not ($(TESTS_recorder))
+
+test-as-user: needs-test build-tests ## As root: run `make test` as an ordinary user, and then as root the tests that this skipped (PART=recorder or others)
+	.ci/nextest --tests $(if $(PART),--filterset '$(TESTS_$(PART))') \
 		--config 'target."cfg(unix)".runner = ["unshare", "--mount", "$(CURDIR)/.ci/as-user"]'
+	.ci/nextest --tests --no-tests pass --filterset "$$(.ci/skipped --filterset target/nextest/default/junit.xml)"
 
 test-integration: test-live ## Run the other tests of CI: test-live, test-python and the short test-netem
 	$(MAKE) test-python

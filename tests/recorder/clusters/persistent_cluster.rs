@@ -120,7 +120,7 @@ fn an_unprivileged_user_can_do_all_of_it() {
     let home = Home::of_nobody();
     goes_through_its_life(&home);
     if !nix::unistd::geteuid().is_root() {
-        return;
+        return end_to_end::skip("only root can connect to another user's sandbox");
     }
     // Who gets past the folder, as root does, is not answered all the same.
     home.up("");
@@ -346,6 +346,8 @@ fn a_state_folder_that_others_could_have_made_is_refused() {
         std::fs::set_permissions(home.state_folder(), PermissionsExt::from_mode(0o700)).unwrap();
         std::os::unix::fs::chown(home.state_folder(), Some(NOBODY), None).unwrap();
         refused("belongs to another user");
+    } else {
+        end_to_end::skip("only root can give a folder to another user");
     }
     std::fs::remove_dir(home.state_folder()).unwrap();
     assert_eq!(std::fs::read_dir(&elsewhere).unwrap().count(), 0, "nothing was written through the link");
