@@ -39,7 +39,7 @@ pub use keys::ETCD_KEYS;
 pub(crate) use places::host_name;
 pub use places::{ExternalOptions, Places};
 use run::{AUTO, WAIT};
-pub use run::{FaultKind, RunCommand, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
+pub use run::{FaultKind, LoadArgs, RunCommand, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
 use status::StatusCommand;
 pub use sweep::{Preset, Scheduler, SweepCommand};
 pub use torture::TortureCommand;

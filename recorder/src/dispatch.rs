@@ -62,11 +62,11 @@ fn execute(command: &mut Command, credentials: &Credentials) -> Result<u8> {
             let options = like::complete(&args.options)?;
             match options.find {
                 Some(aim) => severity_search::record(&args.label, aim, &options),
-                None => run::record(plan::run(&args.label, &options)?, &options.shared),
+                None => run::record(plan::run(&args.label, &options)?, &options.shared, options.repeat.unwrap_or(1)),
             }
         }
-        Command::SlowLeader(typed) => run::record(plan::slow_leader(typed)?, &typed.shared),
-        Command::SlowFollower(typed) => run::record(plan::slow_follower(typed)?, &typed.shared),
+        Command::SlowLeader(typed) => run::record(plan::slow_leader(typed)?, &typed.shared, 1),
+        Command::SlowFollower(typed) => run::record(plan::slow_follower(typed)?, &typed.shared, 1),
         Command::Sweep(typed) => sweep::record(typed),
         Command::Torture(typed) => random_faults::record(typed),
         Command::Tune(typed) => tune::record(typed),

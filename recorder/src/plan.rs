@@ -28,7 +28,7 @@ use run_folder::Label;
 use run_folder::spec::{Attachment, ClientPlace, ClusterSpec, FaultSpec, Load, Pacing, RunSpec, Target, WorkloadSpec};
 
 use crate::cli::fault::FaultArgs;
-use crate::cli::{FaultKind, Places, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
+use crate::cli::{FaultKind, LoadArgs, Places, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
 use fault::WindowOptions;
 use parts::workload;
 pub(crate) use parts::{DB_BYTES_MAX, DB_BYTES_MIN, OPEN_CONCURRENCY, OWN_OPEN_CONCURRENCY};
@@ -52,8 +52,8 @@ pub(crate) fn planned_run(command: &str, spec: RunSpec, places: &Places) -> Plan
 
 /// Length of a slow-leader run without a given one.
 const SLOW_LEADER_DEFAULT_MS: u64 = 120_000;
-/// Number of puts in a slow-leader run.
-const SLOW_LEADER_OPERATIONS: u64 = 10_000;
+/// Number of puts that `slow-leader` and `slow-follower` pace evenly.
+const SCRIPT_OPERATIONS: u64 = 10_000;
 const RUN_DEFAULT_MS: u64 = 30_000;
 /// The default load next to an application: enough to measure etcd, and too little to disturb it.
 const APP_RATE_PER_S: f64 = 20.0;
@@ -115,17 +115,7 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
     if load.is_some_and(|load| load.0 <= 0.0) {
         return Err(OptionError::new("--load", "must be greater than 0%"));
     }
-    let pacing = match (options.pacing, rate_option) {
-        (None, None) => Pacing::Closed,
-        (None, Some(_)) => Pacing::Constant,
-        (Some(Pacing::Constant | Pacing::Poisson), None) => {
-            return Err(OptionError::new("--pacing", "requires --rate or --load when set to constant or poisson"));
-        }
-        (Some(Pacing::Closed | Pacing::Even), Some(option)) => {
-            return Err(OptionError::new(option, "can only be used with --pacing constant or poisson"));
-        }
-        (Some(pacing), _) => pacing,
-    };
+    let pacing = choose_pacing(options.pacing, rate_option, Pacing::Closed)?;
     if let Some(rate) = rate {
         check_rate(rate, duration_ms)?;
     }
@@ -157,6 +147,41 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
     Ok(workload)
 }
 
+/// Checks `--pacing` against the option that sets a rate, if one was given.
+fn choose_pacing(requested: Option<Pacing>, rate_option: Option<&str>, default: Pacing) -> Result<Pacing, OptionError> {
+    match (requested, rate_option) {
+        (None, None) => Ok(default),
+        (None, Some(_)) => Ok(Pacing::Constant),
+        (Some(Pacing::Constant | Pacing::Poisson), None) => {
+            Err(OptionError::new("--pacing", "requires a rate when set to constant or poisson").hint("add --rate 200"))
+        }
+        (Some(Pacing::Closed | Pacing::Even), Some(option)) => {
+            Err(OptionError::new(option, "can only be used with --pacing constant or poisson"))
+        }
+        (Some(pacing), _) => Ok(pacing),
+    }
+}
+
+/// Plans the workload of `slow-leader` or `slow-follower`, given the command's defaults.
+fn script_workload(
+    load: &LoadArgs,
+    duration_ms: u64,
+    default_pacing: Pacing,
+    default_attachment: Attachment,
+    shared: &SharedOptions,
+) -> Result<WorkloadSpec, OptionError> {
+    let pacing = choose_pacing(load.pacing, load.rate.map(|_| "--rate"), default_pacing)?;
+    if let Some(rate) = load.rate {
+        check_rate(rate, Some(duration_ms))?;
+    }
+    Ok(WorkloadSpec {
+        duration_ms: Some(duration_ms),
+        operations: (pacing == Pacing::Even).then_some(SCRIPT_OPERATIONS),
+        rate_per_s: load.rate,
+        ..workload(pacing, default_attachment, shared)?
+    })
+}
+
 /// Returns the default length of a run. With an application it counts from the fault's end, after which harm may come.
 fn default_run_ms(options: &RunOptions) -> u64 {
     let fault_end_ms = options.at.unwrap_or_default().0 + options.lasting.unwrap_or_default().0;
@@ -176,8 +201,8 @@ fn check_rate(rate: f64, duration_ms: Option<u64>) -> Result<(), OptionError> {
         return Err(OptionError::new("--rate", cause));
     }
     if duration_ms.is_some_and(|duration_ms| rate * (duration_ms as f64) < 1000.0) {
-        return Err(OptionError::new("--rate", "is too low to send even one operation within --duration")
-            .hint("increase --rate or --duration"));
+        return Err(OptionError::new("--rate", "is too low to send even one operation during the run")
+            .hint("increase --rate or the duration"));
     }
     Ok(())
 }
@@ -203,11 +228,7 @@ pub(crate) fn slow_leader(args: &SlowLeaderCommand) -> Result<PlannedRun, Option
         0 => SLOW_LEADER_DEFAULT_MS,
         duration_ms => duration_ms,
     };
-    let workload = WorkloadSpec {
-        duration_ms: Some(duration_ms),
-        operations: Some(SLOW_LEADER_OPERATIONS),
-        ..workload(Pacing::Even, Attachment::RoundRobin, shared)?
-    };
+    let workload = script_workload(&args.load, duration_ms, Pacing::Even, Attachment::RoundRobin, shared)?;
     let names = WindowOptions { first: Some(["inject_at_seconds", "duration_seconds"]), duration: "the run duration" };
     planned("slow-leader", &args.label, workload, fault.into_iter().collect(), shared, names)
 }
@@ -222,8 +243,7 @@ pub(crate) fn slow_follower(args: &SlowFollowerCommand) -> Result<PlannedRun, Op
     }
     let fault = FaultArgs::from_cli(args.fault_type, Some(&args.fault_value), "fault_value", Target::Follower, shared);
     let fault = first_fault(&fault, shared)?.map(|fault| FaultSpec { at_ms: args.inject_at_s.0, ..fault });
-    let workload =
-        WorkloadSpec { duration_ms: Some(duration_ms), ..workload(Pacing::Closed, Attachment::Target, shared)? };
+    let workload = script_workload(&args.load, duration_ms, Pacing::Closed, Attachment::Target, shared)?;
     let names = WindowOptions { first: Some(["inject_at_s", "the window"]), duration: "duration_s" };
     planned("slow-follower", &args.label, workload, fault.into_iter().collect(), shared, names)
 }

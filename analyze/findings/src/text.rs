@@ -38,7 +38,7 @@ impl<'a> Subject<'a> {
         let responder = match (&spec.workload.attachment, spec.fault.as_ref().map(|fault| &fault.target)) {
             (Attachment::RoundRobin | Attachment::Balanced, _) => "the cluster",
             _ if spec.workload.on_timeout.is_some() => "the cluster",
-            (Attachment::Target, Some(Target::Follower)) => "the follower",
+            (Attachment::Target, Some(Target::Follower)) | (Attachment::Follower, _) => "the follower",
             _ => "the clients' member",
         };
         Self { kind, fault, responder, noun: if spec.fault.is_some() && !spec.has_fault() { "task" } else { "fault" } }

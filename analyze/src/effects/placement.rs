@@ -79,6 +79,7 @@ impl Placement {
         let typed = &manifest.spec.workload.attachment;
         let member = match typed {
             Attachment::Leader => manifest.leaders.start.filter(|leader| *leader < manifest.cluster.members.len()),
+            Attachment::Follower => manifest.follower_at_start(),
             Attachment::Member(name) => manifest.cluster.members.iter().position(|member| member.name == *name),
             Attachment::RoundRobin | Attachment::Balanced | Attachment::Target | Attachment::HealthyFollower => None,
         };
@@ -87,7 +88,9 @@ impl Placement {
             _ if is_hit || fault.target == Target::All => Clients::Slow,
             Attachment::Target => Clients::Slow,
             Attachment::RoundRobin | Attachment::Balanced => Clients::All,
-            Attachment::Leader | Attachment::Member(_) | Attachment::HealthyFollower => Clients::Healthy,
+            Attachment::Leader | Attachment::Follower | Attachment::Member(_) | Attachment::HealthyFollower => {
+                Clients::Healthy
+            }
         };
         let attachment = if is_hit { Attachment::Target } else { typed.clone() };
         let client_at = manifest.spec.workload.client_at.clone();
@@ -106,7 +109,7 @@ impl Placement {
         };
         let of_attachment = match self.attachment {
             Attachment::Target => 0,
-            Attachment::HealthyFollower => 1,
+            Attachment::HealthyFollower | Attachment::Follower => 1,
             Attachment::Leader => 2,
             Attachment::Member(_) => 3,
             Attachment::RoundRobin => 4,

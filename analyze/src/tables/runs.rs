@@ -213,6 +213,7 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
         Attachment::RoundRobin => "clients use all members in turn".to_owned(),
         Attachment::Balanced => "clients balanced across connected members".to_owned(),
         Attachment::Leader => "clients connected to the leader".to_owned(),
+        Attachment::Follower => "clients connected to a follower".to_owned(),
         Attachment::Target => "clients connected to the fault target".to_owned(),
         Attachment::HealthyFollower => "clients connected to a healthy follower".to_owned(),
         Attachment::Member(name) => format!("clients connected to {name}"),

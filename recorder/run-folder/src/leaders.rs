@@ -50,6 +50,11 @@ pub fn changes(mut samples: Vec<(i64, i8, i64)>, members: usize) -> Vec<LeaderCh
     changes
 }
 
+/// Returns the second member or, if that is the leader, the next one.
+pub fn follower(members: usize, leader: usize) -> usize {
+    if leader == 1 { 2 % members } else { 1 % members }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -70,12 +70,9 @@ pub use sweep::SweepManifest;
 pub use writer::{AppWriter, FaultsWriter, OperationsWriter, SamplesWriter};
 
 /// Version of everything in a run folder. It is raised when a reader of the older version would misread the newer one;
-/// added columns and manifest fields do not raise it. Version 2 allows several faults in a run: a reader without `also`
-/// would take such a run for one with a single fault. Version 3 has maintenance and leases; version 4 has lists, locks,
-/// watches, repeated requests, Kubernetes' leases, upgrades and replaced members; version 5 has members on several hosts,
-/// version 6 responses of members outside the endpoints, version 7 applications and further kinds of clients, and
-/// version 8 bursts of load. Each run is written in the lowest version that has all of it, so that older programs go on reading the others.
-pub const FORMAT_VERSION: u32 = 11;
+/// added columns and manifest fields do not raise it. docs/formats.md lists the versions. Each run is written in the lowest
+/// version that can hold it, so that older programs go on reading the others.
+pub const FORMAT_VERSION: u32 = 12;
 /// The lowest version that is written.
 pub const BASE_FORMAT_VERSION: u32 = 2;
 

@@ -468,6 +468,11 @@ impl Manifest {
         })
     }
 
+    /// Returns the member that clients with `--attach follower` used.
+    pub fn follower_at_start(&self) -> Option<usize> {
+        Some(crate::leaders::follower(self.cluster.members.len().max(1), self.leaders.start?))
+    }
+
     /// Returns the name of a leader by index, which may be outside the members.
     pub fn leader_name(&self, index: usize) -> String {
         let members = &self.cluster.members;

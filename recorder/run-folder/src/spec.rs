@@ -57,7 +57,9 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if matches!(self.cluster.congestion_control, Some(CongestionControl::Bbr | CongestionControl::Reno)) {
+        if workload.attachment == Attachment::Follower {
+            12
+        } else if matches!(self.cluster.congestion_control, Some(CongestionControl::Bbr | CongestionControl::Reno)) {
             11
         } else if self.faults().any(|fault| matches!(fault.peer, Some(Peer::Zone { .. }))) {
             10
@@ -117,6 +119,7 @@ impl RunSpec {
         match (&self.workload.attachment, self.fault.as_ref().map(|fault| &fault.target)) {
             (Attachment::Target, Some(Target::Leader)) => Attachment::Leader,
             (Attachment::Target, Some(Target::Member(name))) => Attachment::Member(name.clone()),
+            (Attachment::Follower, _) => Attachment::Target,
             (attachment, _) => attachment.clone(),
         }
     }
@@ -451,6 +454,8 @@ pub enum Attachment {
     Balanced,
     /// The member that leads just before the warm-up.
     Leader,
+    /// The member that [`Target::Follower`] selects just before the warm-up, whether or not it has a fault.
+    Follower,
     /// The fault's target: chosen just before the warm-up, and again when the fault is injected; without a fault, the
     /// follower that would be hit by default.
     Target,

@@ -47,6 +47,7 @@ const START: &[Page] = &[
             "at",
             "for",
             "duration",
+            "repeat",
             "rate",
             "concurrency",
             "attach",
@@ -67,6 +68,7 @@ const START: &[Page] = &[
             "# Record a short sweep, then show what each fault did",
             "recorder sweep --preset quick",
             "analyze verdict --sweep latest",
+            "recorder sweep leader-or-follower  # which is worse?",
             "# Compare etcd versions; `recorder doctor` lists the installed ones",
             "recorder sweep --preset versions --print-plan > plan.toml  # then edit the list under [[etcd]]",
             "recorder sweep plan.toml --repeat 3",
@@ -84,7 +86,7 @@ const EXPERIMENTS: &[Page] = &[
             "recorder slow-leader 0ms 0 baseline none 0",
             "recorder slow-leader 20ms 60 slowleader_mid20ms delay 30",
         ],
-        common: &["attach", "cluster", "nodes", "etcd", "dir"],
+        common: &["pacing", "rate", "attach", "cluster", "nodes", "etcd", "dir"],
         hidden: &[],
     },
     Page {
@@ -94,7 +96,7 @@ const EXPERIMENTS: &[Page] = &[
             "recorder slow-follower 100ms 120 delay100_mid delay 60",
             "recorder slow-follower 20% 120 loss20_full loss 0",
         ],
-        common: &["attach", "concurrency", "cluster", "nodes", "etcd", "dir"],
+        common: &["pacing", "rate", "attach", "concurrency", "cluster", "nodes", "etcd", "dir"],
         hidden: &[],
     },
     Page {

@@ -112,6 +112,12 @@ options! {
         /// Request rate as a percentage of the cluster's capacity, which is measured first in a short run (open loop)
         #[arg(long, value_name = "PERCENT", help_heading = "Workload")]
         pub load: Option<Percent>,
+        /// Number of runs to record [default: 1; with --find: 3]
+        ///
+        /// Use 3 or more to distinguish an effect from noise. Each run has the next higher seed. With --find, this is the
+        /// number of runs for each fault value.
+        #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Workload")]
+        pub repeat: Option<u32>,
         /// Search a range, such as --value 1ms..100ms, for the fault strength that has this effect
         ///
         /// The effect is a remaining percentage of throughput (50%), a response time (p99=100ms; also p50, p90 and
@@ -119,9 +125,6 @@ options! {
         /// app.failed=10%).
         #[arg(long, value_name = "AIM", requires = "value", help_heading = "Search")]
         pub find: Option<SearchTarget>,
-        /// Runs per fault value with --find; use 3 or more to distinguish an effect from noise [default: 3]
-        #[arg(long, value_name = "N", requires = "find", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Search")]
-        pub repeat: Option<u32>,
         /// Stop --find once it has narrowed the fault value to within this percentage; at least 1% [default: 10%]
         #[arg(long, value_name = "PERCENT", requires = "find", help_heading = "Search")]
         pub tolerance: Option<Percent>,
@@ -152,6 +155,9 @@ pub struct SlowLeaderCommand {
     pub fault_type: FaultKind,
     /// When the fault starts, in seconds after the warm-up
     pub inject_at_seconds: Millis,
+    /// When requests are sent.
+    #[command(flatten)]
+    pub load: LoadArgs,
     /// Options shared by all runs.
     #[command(flatten)]
     pub shared: SharedOptions,
@@ -173,9 +179,25 @@ pub struct SlowFollowerCommand {
     pub fault_type: FaultKind,
     /// When the fault starts, in seconds after the warm-up
     pub inject_at_s: Millis,
+    /// When requests are sent.
+    #[command(flatten)]
+    pub load: LoadArgs,
     /// Options shared by all runs.
     #[command(flatten)]
     pub shared: SharedOptions,
+}
+
+/// The load of `slow-leader` and `slow-follower`.
+#[derive(Debug, Args)]
+pub struct LoadArgs {
+    /// How requests are spread over time; 'closed' measures lost throughput
+    ///
+    /// 'even' sends 10,000 requests. [default: even for slow-leader, closed for slow-follower; with --rate: constant]
+    #[arg(long, value_enum, help_heading = "Workload")]
+    pub pacing: Option<Pacing>,
+    /// Requests per second, sent even when etcd is slow (open loop)
+    #[arg(long, value_name = "N", help_heading = "Workload")]
+    pub rate: Option<f64>,
 }
 
 /// The `--mechanism` that leaves the choice to the recorder.
@@ -233,10 +255,11 @@ options! {
         #[arg(long, value_parser = mechanism_parser(), default_value = AUTO, help_heading = "Fault")]
         // Not `Option`, which clap takes for an argument that may be missing.
         pub mechanism: std::option::Option<Mechanism>,
-        /// Where requests go: round-robin, leader, target, a member, ...
+        /// Where requests go: round-robin, leader, follower, target, ...
         ///
-        /// 'target' is the member with the fault. Also accepts 'healthy-follower', and 'balanced' (all connected
-        /// members, as in etcd's Go client). [default: round-robin; for slow-follower: target]
+        /// 'target' is the member with the fault, and 'follower' the one that --target follower selects. Also accepts a
+        /// member's name, 'healthy-follower', and 'balanced' (all connected members, as in etcd's Go client).
+        /// [default: round-robin; for slow-follower: target]
         #[arg(long, value_name = "MEMBERS", value_parser = Attachment::from_text, help_heading = "Workload")]
         pub attach: Option<Attachment>,
         /// Where the clients connect from

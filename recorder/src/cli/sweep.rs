@@ -34,7 +34,7 @@ pub struct SweepCommand {
     /// TOML file that describes the runs, or a preset [default: slow-follower-short]
     #[arg(value_name = "PLAN.toml", conflicts_with = "preset")]
     pub plan: Option<PathBuf>,
-    /// Built-in plan: quick, slow-follower, slow-leader, versions, ...
+    /// Built-in plan: quick, leader-or-follower, versions, ...
     #[arg(long, value_enum)]
     pub preset: Option<Preset>,
     /// Number of times to record each run [default: from the plan, or 1]
@@ -135,6 +135,9 @@ pub enum Preset {
     SlowFollowerStudy,
     /// Like slow-follower-study, with a slow leader and clients that do not share its link
     SlowLeaderStudy,
+    /// The same delays on the leader, on a follower with clients and on one without, with ten closed-loop clients and
+    /// three repeats: under 15 minutes
+    LeaderOrFollower,
     /// A fixed delay, varying the target, affected traffic and client location: 18 runs, plus baselines and controls
     Placement,
     /// A follower that pauses for 10 s, with etcd 3.5, 3.6 and 3.7, which must be installed: 3 runs

@@ -74,6 +74,19 @@ impl FromText for PathBuf {
     }
 }
 
+/// Returns a hint that lists the members, and the roles that an option accepts instead of a name.
+pub(crate) fn members_hint(option: &str, members: &[String]) -> String {
+    let names = format!("the members are {}", members.join(", "));
+    let roles = match option.trim_start_matches('-') {
+        "target" => "leader, follower, all, all-but-leader or used",
+        "peer" => "leader or other-follower",
+        "attach" => "leader, follower, target, healthy-follower, round-robin or balanced",
+        "client-at" => "own, host or target",
+        _ => return names,
+    };
+    format!("use {roles}, or a name; {names}")
+}
+
 // Names of members are checked when the run is planned, because they depend on the cluster.
 impl FromText for Target {
     fn from_text(text: &str) -> Result<Self, Error> {
@@ -105,6 +118,7 @@ impl FromText for Attachment {
             "balanced" => Self::Balanced,
             "leader" => Self::Leader,
             "target" => Self::Target,
+            "follower" => Self::Follower,
             "healthy-follower" => Self::HealthyFollower,
             name => Self::Member(name.to_owned()),
         })

@@ -58,6 +58,12 @@ pub(crate) fn print_result(folder: &RunFolder) -> Result<()> {
     for warning in &manifest.warnings {
         terminal::line(format_args!("warning: {warning}"));
     }
+    if manifest.command == "slow-leader" && manifest.spec.workload.pacing != Pacing::Closed {
+        terminal::line(
+            "note: a fixed rate shows only whether the cluster kept up; to measure lost throughput, record with --pacing \
+             closed, the default of slow-follower",
+        );
+    }
     terminal::line(totals(&manifest));
     terminal::result_path(folder.dir())
 }
@@ -111,7 +117,7 @@ fn totals(manifest: &Manifest) -> String {
 pub(crate) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepProgress) -> Result<()> {
     let manifest = folder.manifest()?;
     let rate = manifest.generator.as_ref().map_or(0.0, |generator| generator.achieved_rate_per_s);
-    let mut line = format!("{} {}: {rate:.0} ops/s", sweep_progress.numbered(), manifest.spec.label);
+    let mut line = format!("{} {}: {rate:.0} ops/s over the whole run", sweep_progress.numbered(), manifest.spec.label);
     let disturbed = interference::describe(&manifest).map_or(String::new(), |load| format!("; disturbed: {load}"));
     let events = run_folder::reader::faults(folder)?;
     let (faults, warnings) = (manifest.spec.faults().count(), manifest.warnings.len());
@@ -182,7 +188,8 @@ pub(crate) fn in_words(spec: &RunSpec, version: &str) -> String {
         Pacing::Closed => format!("closed loop with {} workers, {amount}", workload.concurrency),
         Pacing::Even => format!("{amount}, evenly paced"),
         Pacing::Constant => {
-            format!("open loop, {} operations per second, {amount}", workload.rate_per_s.unwrap_or(0.0))
+            let rate = (workload.rate_per_s.unwrap_or(0.0) * 1e4).round() / 1e4;
+            format!("open loop, {rate} operations per second, {amount}")
         }
         Pacing::Poisson => {
             format!("open loop, {} operations per second (Poisson), {amount}", workload.rate_per_s.unwrap_or(0.0))
@@ -193,6 +200,7 @@ pub(crate) fn in_words(spec: &RunSpec, version: &str) -> String {
         Attachment::RoundRobin => "round-robin over all members".to_owned(),
         Attachment::Balanced => "balanced across the reachable members".to_owned(),
         Attachment::Leader => "connected to the leader".to_owned(),
+        Attachment::Follower => "connected to a follower".to_owned(),
         Attachment::Target => "connected to the fault target".to_owned(),
         Attachment::HealthyFollower => "connected to a healthy follower".to_owned(),
         Attachment::Member(name) => format!("connected to {name}"),

@@ -13,7 +13,7 @@ use run_folder::spec::{
 };
 
 use crate::cli::conditions::{ConditionOptions, Latency};
-use crate::cli::values::FromText;
+use crate::cli::values::{FromText, members_hint};
 use crate::cli::{ClusterKind, Places};
 
 /// Returns the conditions of a cluster with `nodes` members.
@@ -52,7 +52,7 @@ impl Names<'_> {
         let zones =
             if zones.is_empty() { "use --zone to define a zone".to_owned() } else { format!("the zones are {zones}") };
         OptionError::invalid(option, format!("unknown member or zone {name:?}"))
-            .hint(format!("the members are {}; {zones}", self.members.join(", ")))
+            .hint(format!("{}; {zones}", members_hint(option, &self.members)))
     }
 
     fn check_zones(&self) -> Result<(), OptionError> {

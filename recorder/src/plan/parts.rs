@@ -11,6 +11,7 @@ use run_folder::spec::{
 
 use super::{app, conditions, first_given, other_clients, value_size};
 use crate::cli::SharedOptions;
+use crate::cli::values::members_hint;
 
 const CLOSED_CONCURRENCY: u32 = 16;
 /// The default of an open loop on other people's clusters, which it protects.
@@ -48,8 +49,8 @@ pub(super) fn check_member(option: &str, name: &str, nodes: u8) -> Result<(), Op
         return Ok(());
     }
     Err(OptionError::invalid(option, format!("unknown member {name:?}")).hint(format!(
-        "the members are {}; add --cluster docker to use the member names of running containers",
-        names.join(", ")
+        "{}; add --cluster docker to use the member names of running containers",
+        members_hint(option, &names)
     )))
 }
 

@@ -15,6 +15,7 @@ impl Preset {
             Self::SlowLeader => include_str!("presets/slow-leader.toml"),
             Self::SlowFollowerStudy => include_str!("presets/slow-follower-study.toml"),
             Self::SlowLeaderStudy => include_str!("presets/slow-leader-study.toml"),
+            Self::LeaderOrFollower => include_str!("presets/leader-or-follower.toml"),
             Self::Placement => include_str!("presets/placement.toml"),
             Self::Maintenance => include_str!("presets/maintenance.toml"),
             Self::Versions => include_str!("presets/versions.toml"),

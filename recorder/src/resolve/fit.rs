@@ -1,6 +1,5 @@
 //! Adapts the specs of runs to their cluster, and refuses what it does not support.
 
-use itertools::Itertools;
 use nix::unistd::geteuid;
 use recorder_cluster::cluster::containers;
 use recorder_cluster::etcd::{installed, member_name};
@@ -13,7 +12,7 @@ use run_folder::spec::{
 };
 
 use super::{Location, ResolvedCluster, capabilities, resolve_versions};
-use crate::cli::values::Nodes;
+use crate::cli::values::{Nodes, members_hint};
 use crate::plan;
 use crate::plan::small_clusters::{self, check_partners};
 
@@ -48,6 +47,7 @@ impl ResolvedCluster {
                 spec.fault.iter_mut().chain(&mut spec.also).try_for_each(resolve_upgrade)?;
             }
             spec.workload.client_at = self.place_clients(&spec.workload.client_at, needs)?;
+            self.fit_attachment(spec)?;
             self.check_faults(spec)?;
         }
         Ok(())
@@ -60,6 +60,23 @@ impl ResolvedCluster {
             Location::Containers(containers) => containers.is_own,
             Location::Endpoints(_) => false,
         }
+    }
+
+    /// Checks `--attach follower`. A member with that name takes precedence over the role.
+    fn fit_attachment(&self, spec: &mut RunSpec) -> Result<()> {
+        let attachment = &mut spec.workload.attachment;
+        if *attachment != Attachment::Follower {
+            return Ok(());
+        }
+        let name = attachment.to_string();
+        if self.location.running_members().is_some_and(|members| members.contains(&name)) {
+            *attachment = Attachment::Member(name);
+        } else if spec.cluster.nodes == 1 {
+            return Err(
+                Error::usage("--attach follower: there is only one member to connect to").hint("remove --attach")
+            );
+        }
+        Ok(())
     }
 
     /// Raises an open loop's default limit, so that requests to a slow member do not hold back the others.
@@ -234,8 +251,9 @@ fn check_names(spec: &RunSpec, members: &[String]) -> Result<()> {
         named.push(("--client-at", name));
     }
     match named.into_iter().find(|(_, name)| !members.contains(name)) {
-        Some((option, name)) => Err(Error::usage(format!("{option}: unknown member {name:?}"))
-            .hint(format!("the members are {}", members.iter().join(", ")))),
+        Some((option, name)) => {
+            Err(Error::usage(format!("{option}: unknown member {name:?}")).hint(members_hint(option, members)))
+        }
         None => Ok(()),
     }
 }

@@ -124,7 +124,7 @@ fn heading(row: &Placed, has_sweeps: bool, has_places: bool) -> String {
 fn grid<'a>(heading: String, cells: &[&'a Placed]) -> Grid<'a> {
     let order = |attachment: &Attachment| match attachment {
         Attachment::Target => 0,
-        Attachment::HealthyFollower => 1,
+        Attachment::HealthyFollower | Attachment::Follower => 1,
         Attachment::Leader => 2,
         Attachment::Member(_) => 3,
         Attachment::RoundRobin => 4,

@@ -25,6 +25,7 @@ impl Route {
         let member = match attachment {
             Attachment::RoundRobin | Attachment::Balanced => return Self::RoundRobin(names.len()),
             Attachment::Leader => Some(leader),
+            Attachment::Follower => Some(follower),
             Attachment::Target if targets.contains(&follower) => Some(follower),
             Attachment::Target => targets.first().copied(),
             Attachment::HealthyFollower => members.find(|index| *index != leader && !hit.contains(index)),
@@ -71,6 +72,8 @@ mod tests {
         };
         check(Attachment::RoundRobin, 0, &[1], None);
         check(Attachment::Leader, 2, &[1], Some(2));
+        check(Attachment::Follower, 0, &[1], Some(1));
+        check(Attachment::Follower, 1, &[1], Some(2));
         check(Attachment::Target, 0, &[1], Some(1));
         check(Attachment::Target, 0, &[0], Some(0));
         check(Attachment::Target, 2, &[0, 1, 2], Some(1));

@@ -1,5 +1,6 @@
 //! Resolves a fault's target to members at injection time.
 
+pub use run_folder::leaders::follower;
 use run_folder::spec::{Peer, Target};
 
 /// Returns the indices of the members that `target` selects while `leader` leads; `None` when that depends on the
@@ -17,11 +18,6 @@ pub fn resolve(target: &Target, names: &[String], leader: Option<usize>) -> Opti
         Target::All => Some((0..names.len()).collect()),
         Target::AllButLeader => leader.map(|leader| (0..names.len()).filter(|index| *index != leader).collect()),
     }
-}
-
-/// Returns the second member or, if that is the leader, the next one.
-pub fn follower(members: usize, leader: usize) -> usize {
-    if leader == 1 { 2 % members } else { 1 % members }
 }
 
 /// Returns the indices of the members that `peer` selects for a fault on `target`, while `leader` leads; none if that

@@ -233,14 +233,16 @@ fn attach_clients(
     }
     let is_hit = context.route.sticky_member().is_some_and(|member| targets.contains(&member));
     // The clients are attached to the first fault's target.
-    let follows = context.spec.workload.attachment == Attachment::Target;
+    let attachment = &context.spec.workload.attachment;
+    let follows = *attachment == Attachment::Target;
+    let is_intended = follows || (*attachment == Attachment::Follower && fault.target == Target::Follower);
     if follows && stretch.number == 0 && !is_hit {
         context.route.move_to(targets[0]);
         let name = &names[targets[0]];
         injected.warnings.push(format!(
             "the leader changed before the fault was injected, so the clients switched to the new target {name}"
         ));
-    } else if !follows && is_hit && touches_clients(fault) {
+    } else if !is_intended && is_hit && touches_clients(fault) {
         injected.warnings.push(
             "the clients are connected to the member with the fault; use --attach to choose another member if this is \
              not intended"
