@@ -35,7 +35,7 @@ pub enum Error {
     #[error(transparent)]
     Run(#[from] run_folder::Error),
     /// A Parquet file of a run cannot be decoded, or its content breaks the format.
-    #[error("{}: {problem}\nhint: record this run again or exclude it; other runs are not affected", path.display())]
+    #[error("{}: {problem}\nhint: record this run again, or move it to the subfolder excluded/; other runs are not affected", path.display())]
     Unreadable {
         /// The file.
         path: PathBuf,

@@ -37,7 +37,7 @@ use crate::{Error, Message, Messages, OptionName, Result, interruption};
 use listed::FAULT_COLUMNS_NEEDED;
 
 pub use catalog::Entry;
-pub(crate) use catalog::{Catalog, is_run_folder};
+pub(crate) use catalog::{Catalog, EXCLUDED, is_run_folder};
 pub use findings::design::Factors;
 pub(crate) use findings::overview::reading_order;
 pub(crate) use for_checks::OlderFiles;
@@ -105,7 +105,7 @@ pub fn open(entries: &[Entry], terms: Terms, messages: &mut Messages) -> Vec<Run
     let mut runs = open_as(entries, terms, messages, |folder, manifest| {
         let faults = reader::faults(folder)?;
         let held_back = undamaged(&folder.operations_parquet(), || Ok(HeldBack::read(folder, &manifest)?))?;
-        let factors = Factors::new(&manifest);
+        let factors = Factors::new(&manifest, &faults);
         let listed = Listed { run: folder.name(), label: factors.label.clone(), manifest, faults, held_back };
         Ok(Run {
             folder: folder.clone(),
@@ -409,5 +409,5 @@ pub(crate) fn test_condition() -> Arc<findings::design::Condition> {
     use run_folder::synthetic::{Shape, write_run};
     let results = tempfile::tempdir().unwrap();
     let folder = write_run(results.path(), &Shape::busy(1, 1), Default::default()).unwrap();
-    Factors::new(&folder.manifest().unwrap()).condition
+    Factors::new(&folder.manifest().unwrap(), &[]).condition
 }

@@ -22,11 +22,11 @@ pub(crate) mod select;
 use std::collections::{BTreeMap, HashSet};
 
 use findings::design::{Condition, Design, RatioTo, describe_differences, group, name_experiments, with_details};
-use findings::text::enumerate;
+use findings::text::{enumerate, interference};
 use run_folder::manifest::Role;
 
 use self::select::OpenRuns;
-use crate::load::{CapacityRuns, Listed, MissingRun, Selection, warnings};
+use crate::load::{CapacityRuns, EXCLUDED, Listed, MissingRun, Selection, warnings};
 use crate::numbers::counted;
 use crate::tables::metric::Metric;
 use crate::{Messages, Result};
@@ -85,6 +85,13 @@ impl Analysis {
         }
         let references = whole_folder.open_references(selected, messages)?;
         runs.extend(select::map_readable(&references, messages, |run| read::read_reference(run, needs))?);
+        let has_faults = runs.iter().any(|run| run.is_selected && run.factors.fault.is_some());
+        if has_faults && runs.iter().any(|run| !run.is_selected && is_partly_selected(run, &runs)) {
+            messages.note(format!(
+                "baselines and controls that are not selected still serve as references; to exclude a run, move it to the \
+                 subfolder {EXCLUDED}/"
+            ));
+        }
         let analysis = Self::new(runs, missing);
         messages.warn_all(analysis.reference_warnings());
         Ok(analysis)
@@ -123,7 +130,12 @@ impl Analysis {
             warnings.push(format!("ignored {} {reason}: {names}", counted(runs.len(), "baseline")));
         }
         let dependent = Vec::from_iter(self.selected().filter(|run| run.ratio_to() == RatioTo::Baselines));
-        let mut missing = Vec::from_iter(self.missing.iter().filter(|missing| !missing.is_selected));
+        warnings.extend(dependent.iter().find_map(|run| {
+            let baselines: Vec<_> = self.baselines(run).map(|baseline| &baseline.listed.manifest).collect();
+            interference::distant_baselines(&run.listed.manifest, &baselines)
+        }));
+        let mut missing =
+            Vec::from_iter(self.missing.iter().filter(|missing| !missing.is_selected && !missing.is_excluded));
         missing.retain(|missing| dependent.iter().any(|run| missing.may_be_baseline_of(&run.factors)));
         warnings.extend(
             missing.first().map(|first| format!("{} missing ({})", counted(missing.len(), "baseline"), first.reason)),
@@ -204,7 +216,8 @@ impl Analysis {
         let mut missing = self
             .missing
             .iter()
-            .filter(|missing| missing.is_selected && runs.iter().any(|run| missing.may_repeat(&run.factors)));
+            .filter(|missing| missing.is_selected && !missing.is_excluded)
+            .filter(|missing| runs.iter().any(|run| missing.may_repeat(&run.factors)));
         let first = missing.next()?;
         Some(format!("{} missing ({})", counted(1 + missing.count(), "repeat"), first.reason))
     }
@@ -218,6 +231,11 @@ impl Analysis {
         let analyses = sweeps.into_values().map(|runs| Self::new(runs, self.missing.clone()));
         analyses.filter(|analysis| analysis.selected().next().is_some()).collect()
     }
+}
+
+/// Whether another repeat of a run is selected, as after an attempt to filter this one out.
+fn is_partly_selected(run: &RunAnalysis, runs: &[RunAnalysis]) -> bool {
+    runs.iter().any(|other| other.is_selected && other.factors.is_repeat(&run.factors))
 }
 
 /// Sets [`RunAnalysis::family_name`] for the selected runs.

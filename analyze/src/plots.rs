@@ -119,10 +119,10 @@ impl<T> PlottedRun<T> {
         let mut baselines = analysis.repeats(Pooling::Repeats);
         baselines.retain(|runs| runs.iter().all(|run| design.is_baseline(run.id)));
         let runs = analysis.selected().map(|run| {
-            let baseline = baselines
-                .iter()
-                .map(|runs| runs[0])
-                .find(|other| design.cohort_id(other.id) == design.cohort_id(run.id));
+            let baseline = baselines.iter().map(|runs| runs[0]).find(|other| {
+                design.cohort_id(other.id) == design.cohort_id(run.id)
+                    && other.factors.extension == run.factors.extension
+            });
             let baseline = baseline.map(|baseline| baseline.experiment.clone()).filter(|name| *name != run.experiment);
             Self { baseline, ..Self::new(run, table(&run.results)) }
         });

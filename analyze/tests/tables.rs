@@ -93,7 +93,7 @@ static MANIFEST: LazyLock<Manifest> = LazyLock::new(|| {
 
 /// Runs are comparable if they get the same `version`.
 fn condition(version: &str) -> Arc<Condition> {
-    let mut condition = Factors::new(&MANIFEST).condition;
+    let mut condition = Factors::new(&MANIFEST, &[]).condition;
     version.clone_into(&mut Arc::make_mut(&mut condition).setup.etcd_version);
     condition
 }

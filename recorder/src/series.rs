@@ -99,7 +99,14 @@ impl Series {
         progress: SweepProgress,
     ) -> Result<RunOutcome> {
         let index = self.manifest.runs.len();
-        let run = SweepRun { number: index + 1, repeat, role, spec: planned.spec.clone(), attempts: Vec::new() };
+        let run = SweepRun {
+            number: index + 1,
+            repeat,
+            role,
+            extension: None,
+            spec: planned.spec.clone(),
+            attempts: Vec::new(),
+        };
         let planned = PlannedRun { sweep: Some(self.position(&run)), ..planned };
         self.manifest.runs.push(run);
         self.save()?;
@@ -112,8 +119,8 @@ impl Series {
 
     /// Returns what ties a run's folder to this series.
     pub(crate) fn position(&self, run: &SweepRun) -> SweepPlace {
-        let SweepRun { number, repeat, role, .. } = *run;
-        SweepPlace { sweep: self.manifest.id.clone(), number, repeat, role, part: self.manifest.part }
+        let SweepRun { number, repeat, role, extension, .. } = *run;
+        SweepPlace { sweep: self.manifest.id.clone(), number, repeat, role, part: self.manifest.part, extension }
     }
 
     /// Marks the series as ended, unless it has been marked before.

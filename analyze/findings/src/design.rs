@@ -6,7 +6,8 @@
 //!
 //! A cohort's *references* are its runs without a fault, and its *controls* with a null fault. Those without an election
 //! are *quiet*, and show normal variation. The quiet runs without a fault are its *baselines*. If a sweep was recorded on
-//! several machines, a run is compared only with the baselines of its own repeat.
+//! several machines, a run is compared only with the baselines of its own repeat. Whole-run faults that were added to a
+//! sweep later are compared only with the baselines that were added for them.
 //!
 //! # Use
 //!
@@ -22,7 +23,7 @@ use run_folder::phases::Phase;
 
 use crate::NOISE_FLOOR_MIN;
 
-pub use factors::{Condition, ExternalMember, Factors, Setup};
+pub use factors::{BaselineKey, Condition, ExternalMember, Factors, Setup};
 pub use names::{ExperimentName, describe_differences, flatten_json, name_experiments, with_details};
 
 /// The index of a run in the list given to [`Design::new`].
@@ -143,7 +144,9 @@ impl Design {
     /// Returns the other runs that a run is compared with.
     pub fn baselines(&self, run: RunId) -> impl Iterator<Item = RunId> {
         self.quiet_runs[self.cohort_ids[run]].iter().copied().filter(move |&other| {
-            other != run && self.is_baseline(other) && self.factors(other).block == self.factors(run).block
+            other != run
+                && self.is_baseline(other)
+                && self.factors(other).baseline_key() == self.factors(run).baseline_key()
         })
     }
 
@@ -206,15 +209,16 @@ impl Design {
     fn ratios_to_baselines(&self, quiet_values: &[(RunId, PhaseValues)]) -> Vec<(RunId, f64)> {
         let mut logs_by_block: BTreeMap<_, Vec<f64>> = BTreeMap::new();
         for (run, values) in quiet_values.iter().filter(|(run, _)| self.is_baseline(*run)) {
-            logs_by_block.entry(&self.factors(*run).block).or_default().extend(values.whole.map(f64::ln));
+            logs_by_block.entry(self.factors(*run).baseline_key()).or_default().extend(values.whole.map(f64::ln));
         }
         let totals = BTreeMap::from_iter(
             logs_by_block.into_iter().map(|(block, logs)| (block, (logs.iter().sum::<f64>(), logs.len() as f64))),
         );
         let ratios = quiet_values.iter().filter_map(|&(run, values)| {
-            let Factors { fault, block, .. } = self.factors(run);
-            let value = if fault.is_none() { values.whole } else { values.during.filter(|_| values.before.is_none()) }?;
-            let &(sum, count) = totals.get(block)?;
+            let factors = self.factors(run);
+            let value =
+                if factors.fault.is_none() { values.whole } else { values.during.filter(|_| values.before.is_none()) }?;
+            let &(sum, count) = totals.get(&factors.baseline_key())?;
             // A baseline is left out of its own mean.
             let (sum, count) = if self.is_baseline(run) { (sum - value.ln(), count - 1.0) } else { (sum, count) };
             (count > 0.0).then(|| (run, value / (sum / count).exp()))

@@ -155,7 +155,7 @@ fn member_names(manifest: &Manifest) -> Vec<String> {
 /// When the folder cannot be read.
 pub fn read_facts(folder: &RunFolder, manifest: &Manifest) -> Result<RunFacts> {
     let elections = MemberFacts::read(folder, manifest)?.elections;
-    Ok(RunFacts { factors: Factors::new(manifest), elections, is_selected: true })
+    Ok(RunFacts { factors: Factors::new(manifest, &reader::faults(folder)?), elections, is_selected: true })
 }
 
 /// The quantities that have a noise floor.
@@ -194,7 +194,8 @@ impl Recording {
             if has_fault { phases } else { Phases::middle_third(manifest.spec.workload.warm_up_ms, phases.end_ns()) };
         let bootstrap = Bootstrap::new(compared, !has_fault);
         let mut tally = bootstrap.tally();
-        let mut groups = GroupCollector::new(&manifest, &reader::faults(folder)?, phases);
+        let faults = reader::faults(folder)?;
+        let mut groups = GroupCollector::new(&manifest, &faults, phases);
         let mut writes = Writes::default();
         let summary = RunSummary::read_with(folder, &manifest, compared, |operation, timing| {
             bootstrap.add(&mut tally, timing);
@@ -238,7 +239,7 @@ impl Recording {
             levels: RunLevels::new(has_fault, |phase| summary.levels(phase, &intervals, &failures), members.resources),
             kind: summary.kind,
             groups: groups.finish(),
-            factors: Factors::new(&manifest),
+            factors: Factors::new(&manifest, &faults),
             manifest,
             phases,
             observations,

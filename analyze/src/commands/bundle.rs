@@ -132,6 +132,7 @@ impl Bundle {
         let is_out = |folder: &&RunFolder| !opened.iter().any(|run| run.folder.name() == folder.name());
         let mut left_out: Vec<String> =
             found.iter().filter(is_out).map(|folder| format!("{}: {}", folder.name(), reason(folder))).collect();
+        left_out.extend(matches.describe_excluded());
         let companions = matches.open_references(&opened, messages)?;
         let report = if self.no_report { None } else { page(selection, &opened, messages)? };
         if report.is_none() {

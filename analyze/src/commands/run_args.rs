@@ -13,7 +13,7 @@ use crate::model::select;
 use crate::{Error, Messages, Result, bundle};
 
 /// The folders next to the runs, which the shell includes in `RESULTS/*`.
-const OUTPUT_FOLDERS: [&str; 3] = ["plots", "reports", "sweeps"];
+const OUTPUT_FOLDERS: [&str; 4] = ["plots", "reports", "sweeps", load::EXCLUDED];
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct RunArgs {

@@ -76,13 +76,11 @@ pub fn experiments(analysis: &Analysis) -> Vec<Experiment> {
 
 /// Returns a run's condition without what differs between variants of etcd: their capacity, and their members.
 fn without_etcd(run: &RunAnalysis) -> Condition {
-    let Condition { mut setup, mut faults } = Condition::clone(&run.factors.condition);
+    let Condition { mut setup, faults } = Condition::clone(&run.factors.condition);
     setup.workload = run.listed.manifest.spec.as_planned().workload;
     setup.cluster.etcd = Default::default();
     setup.etcd_version.clear();
     setup.external_members.clear();
-    // A reproduced run has the mechanism that `auto` stood for.
-    faults.iter_mut().for_each(|fault| fault.mechanism = None);
     Condition { setup, faults }
 }
 

@@ -69,7 +69,7 @@ impl Placement {
     /// The reason why a run with a fault has no place in the table, to be printed after its name.
     pub fn of(run: &Listed) -> Result<Option<Self>, &'static str> {
         let manifest = &run.manifest;
-        let Some(fault) = manifest.spec.fault.clone() else { return Ok(None) };
+        let Some(fault) = manifest.spec.with_used_mechanisms(&run.faults).fault else { return Ok(None) };
         if !manifest.knows("spec.fault.target") || !manifest.knows("spec.workload.attachment") {
             return Err("its fault target or the member its clients used is unknown");
         }

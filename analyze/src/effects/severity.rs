@@ -57,7 +57,7 @@ pub struct Aim {
 impl Aim {
     /// Derives it from a run's manifest; `None` for a run without a fault.
     pub fn of(run: &Listed) -> Option<Self> {
-        let spec = &run.manifest.spec;
+        let spec = run.manifest.spec.with_used_mechanisms(&run.faults);
         let fault = spec.fault.as_ref()?;
         let same = FaultSpec { effect: fault.effect.without_severity(), ..fault.clone() };
         let faults = serde_json::json!([same, spec.also]).to_string();

@@ -4,15 +4,17 @@
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::{fs, io};
 
 use findings::design::Factors;
-use run_folder::folder::MANIFEST;
+use run_folder::folder::{MANIFEST, subfolders};
 use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, Status, SweepManifest};
 
-use super::{each, parts};
+use super::{each, parent_dir, parts};
 use crate::Result;
 use crate::import::Source;
+
+/// The subfolder for runs that the user does not want in any result.
+pub(crate) const EXCLUDED: &str = "excluded";
 
 /// The contents of a results folder.
 #[derive(Debug, Clone, Default)]
@@ -52,7 +54,9 @@ pub(crate) struct SkippedFolder {
 pub(super) enum SkipReason {
     /// It has the same recording as the run with this name.
     CopyOf(String),
-    /// It is in a subfolder, which may be an archive.
+    /// It is in the subfolder [`EXCLUDED`].
+    Excluded,
+    /// It is in another subfolder, which may be an archive.
     InSubfolder,
     /// A different recording has the same time and label.
     NameTaken,
@@ -87,8 +91,9 @@ impl Entry {
         [&self.folder].into_iter().chain(&by_name).map(|folder| folder.label().to_string()).collect()
     }
 
+    /// Returns the factors, with mechanisms as they were requested.
     pub(super) fn factors(&self) -> Option<Factors> {
-        self.manifest.as_deref().map(Factors::new)
+        self.manifest.as_deref().map(|manifest| Factors::new(manifest, &[]))
     }
 
     pub(super) fn sweep(&self) -> Option<&str> {
@@ -180,6 +185,7 @@ impl Catalog {
             let reason = match (&entry, original) {
                 _ if is_from_scripts => SkipReason::NotImported(dirs[0].clone()),
                 (_, Some(original)) => SkipReason::CopyOf(original.folder.name()),
+                _ if is_nested(&path, dirs) && parent_dir(&path).ends_with(EXCLUDED) => SkipReason::Excluded,
                 _ if is_nested(&path, dirs) => SkipReason::InSubfolder,
                 (None, _) => SkipReason::NoManifest,
                 (Some(entry), _) if by_name.contains_key(&entry.folder.name()) => SkipReason::NameTaken,
@@ -209,20 +215,6 @@ impl Catalog {
     pub(crate) fn get(&self, name: &str) -> Option<&RunFolder> {
         self.entries.iter().map(|entry| &entry.folder).find(|folder| folder.name() == name)
     }
-}
-
-/// Omits hidden folders, in which the recorder and other programs keep temporary files.
-fn subfolders(dir: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut folders = Vec::new();
-    for entry in fs::read_dir(dir)? {
-        let entry = entry?;
-        let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-        // A link whose target is gone may have been a run.
-        if !is_hidden && !entry.file_type()?.is_file() && !entry.path().is_file() {
-            folders.push(entry.path());
-        }
-    }
-    Ok(folders)
 }
 
 fn is_nested(path: &Path, dirs: &[PathBuf]) -> bool {

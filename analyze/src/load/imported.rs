@@ -8,6 +8,8 @@ use run_folder::phases::Phases;
 /// Uncertainty of the edges that older files contain, in nanoseconds. Scripts count from their own start, shortly
 /// before their first operation, and ran programs to inject and to remove faults.
 const GUARD_NS: i64 = 500_000_000;
+/// The slow-follower script starts a whole-run fault this late. The clients are still starting then, so it is no reference.
+const START_UP_NS: i64 = 1_000_000_000;
 
 /// Returns the phases of a run whose workload ended at `end_ns`. Imported runs have no measured edges of a fault; the
 /// requested ones are used instead, with wide guard bands, where both are known.
@@ -22,7 +24,9 @@ pub(crate) fn phases(run: &Listed, end_ns: i64) -> Phases {
         FaultEvent { applied_ns, cleared_ns, ..fault.clone() }
     };
     let faults: Vec<FaultEvent> = run.faults.iter().map(asked).collect();
-    Phases::derive(&faults, warm_up_ms, end_ns).with_guard(GUARD_NS)
+    let phases = Phases::derive(&faults, warm_up_ms, end_ns).with_guard(GUARD_NS);
+    let is_whole_run = phases.window().is_some_and(|window| window.from_ns <= START_UP_NS && window.to_ns >= end_ns);
+    if is_whole_run { phases.without_before() } else { phases }
 }
 
 const NAMED_MAX: usize = 3;

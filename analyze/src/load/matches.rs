@@ -11,7 +11,7 @@ use run_folder::folder::split_stamp;
 use run_folder::shell::quoted;
 use run_folder::{Status, SweepManifest};
 
-use super::catalog::{Catalog, Entry, SkipReason, SkippedFolder};
+use super::catalog::{Catalog, EXCLUDED, Entry, SkipReason, SkippedFolder};
 use super::{CapacityRuns, Pattern, Run, Selection, SweepChoice, Terms, no_match, open, open_catalog};
 use crate::{Error, Message, Messages, OptionName, Result};
 
@@ -135,9 +135,19 @@ impl Matches {
         })
     }
 
+    /// Names the excluded runs of the selected sweeps, whatever their labels, because they may have been references.
+    pub(crate) fn describe_excluded(&self) -> Option<String> {
+        let excluded = self.catalog.skipped.iter().filter(|folder| {
+            folder.reason == SkipReason::Excluded && folder.entry.as_ref().is_none_or(|entry| self.is_in_sweep(entry))
+        });
+        let names: Vec<String> = excluded.map(|folder| folder_name(&folder.dir)).collect();
+        (!names.is_empty()).then(|| format!("{}: in the subfolder {EXCLUDED}/", names.join(", ")))
+    }
+
     /// Names the folders that are not read, and those that are read under another name.
     pub fn report_folders(&self, messages: &mut Messages) {
-        messages.warn_all(describe_skipped(self.skipped()));
+        messages.warn_all(describe_skipped(self.skipped().filter(|folder| folder.reason != SkipReason::Excluded)));
+        messages.note_all(self.describe_excluded().map(|runs| format!("left out {runs}")));
         for Entry { folder, .. } in self.entries.iter().filter(|entry| entry.is_renamed()) {
             messages.note(format!("the folder {} holds the run {}", folder_name(folder.dir()), folder.name()));
         }
@@ -178,10 +188,11 @@ pub(super) fn describe_skipped<'a>(folders: impl IntoIterator<Item = &'a Skipped
                 format!("a copy of {original}, which counts once").into()
             }
             SkipReason::CopyOf(_) => format!("copies of other runs, in {parent}; each recording counts once").into(),
+            SkipReason::Excluded => format!("in the subfolder {EXCLUDED}/").into(),
             SkipReason::InSubfolder => {
                 Message::from(format!("in the subfolder {parent}; pass that to "))
                     + OptionName::Dir
-                    + ", or move the runs up or away"
+                    + format!(", move the runs up, or move them to {EXCLUDED}/")
             }
             SkipReason::NameTaken => {
                 "a different run has the same time and label; change the time in the folder's name".into()

@@ -26,6 +26,8 @@ pub struct MissingRun {
     pub role: Role,
     /// Whether it would be selected. Other runs matter only if they are baselines.
     pub is_selected: bool,
+    /// Whether the user excluded it. Only gates still count it as missing.
+    pub is_excluded: bool,
     /// Why it is missing, as in `the run is unfinished`.
     pub reason: String,
     /// From its manifest, if it has one.
@@ -35,7 +37,16 @@ pub struct MissingRun {
 impl MissingRun {
     fn new(sweep: Option<&str>, reason: String) -> Self {
         let sweep = sweep.map(str::to_owned);
-        Self { name: None, labels: Vec::new(), sweep, role: Role::Experiment, is_selected: true, reason, factors: None }
+        Self {
+            name: None,
+            labels: Vec::new(),
+            sweep,
+            role: Role::Experiment,
+            is_selected: true,
+            is_excluded: false,
+            reason,
+            factors: None,
+        }
     }
 
     fn from_entry(entry: &Entry, reason: String) -> Self {
@@ -63,7 +74,12 @@ impl MissingRun {
     /// Whether it may be a repeat of a run with these factors.
     pub fn may_repeat(&self, other: &Factors) -> bool {
         match &self.factors {
-            Some(factors) => factors.is_repeat(other),
+            // The mechanism that it used is not known.
+            Some(factors) => {
+                factors.label == other.label
+                    && factors.is_comparable(other)
+                    && factors.condition.has_same_faults(&other.condition)
+            }
             None => self.sweep == other.sweep && self.labels.first().is_none_or(|label| *label == other.label),
         }
     }
@@ -152,10 +168,11 @@ impl<'a> Inventory<'a> {
         }
         for folder in matches.catalog.skipped.iter().filter(|folder| !matches!(folder.reason, SkipReason::CopyOf(_))) {
             let reason = describe_skipped([folder])[0].to_string();
+            let is_excluded = folder.reason == SkipReason::Excluded;
             match &folder.entry {
-                None => inventory.add(MissingRun::new(None, reason)),
+                None => inventory.add(MissingRun { is_excluded, ..MissingRun::new(None, reason) }),
                 Some(entry) if matches.is_expected(entry) && inventory.register(entry) => {
-                    inventory.add(MissingRun::from_entry(entry, reason));
+                    inventory.add(MissingRun { is_excluded, ..MissingRun::from_entry(entry, reason) });
                 }
                 Some(_) => {}
             }

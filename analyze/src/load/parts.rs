@@ -141,7 +141,14 @@ mod tests {
             ("a", 2, 4, false),
         ];
         let write = |(second, &(host, repeat, number, _)): (i64, &(&str, u32, usize, bool))| {
-            let place = SweepPlace { sweep: "s".to_owned(), number, repeat, role: Role::Baseline, part: Some(part) };
+            let place = SweepPlace {
+                sweep: "s".to_owned(),
+                number,
+                repeat,
+                role: Role::Baseline,
+                part: Some(part),
+                extension: None,
+            };
             let shape = Shape { place: Some(place), ..Shape::busy(1, 1) };
             let folder = write_run(results.path(), &shape, DateTime::from_timestamp(second, 0).unwrap()).unwrap();
             let mut manifest = folder.manifest().unwrap();

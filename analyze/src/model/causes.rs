@@ -5,7 +5,7 @@ pub(crate) mod tests;
 
 use std::collections::BTreeMap;
 
-use findings::design::Design;
+use findings::design::{BaselineKey, Design};
 use run_folder::spec::Effect;
 
 use super::RunAnalysis;
@@ -36,7 +36,7 @@ pub(super) fn judge(runs: &mut [RunAnalysis], design: &Design) {
             let ratios = later.filter_map(|later| ratio(later, row.before?));
             known.ratios.extend(ratios.map(|ratio| (run.factors.label.as_str(), ratio)));
             if let Some(level) = row.all.filter(|_| design.is_baseline(run.id)) {
-                known.levels.entry(&run.factors.block).or_default().push(level);
+                known.levels.entry(run.factors.baseline_key()).or_default().push(level);
             }
         }
     }
@@ -64,7 +64,7 @@ struct Quiet<'a> {
     /// Labels, and ratios between the parts of a run.
     ratios: Vec<(&'a str, f64)>,
     /// Values of whole baselines, by block.
-    levels: BTreeMap<&'a Option<(u32, String)>, Vec<f64>>,
+    levels: BTreeMap<BaselineKey<'a>, Vec<f64>>,
 }
 
 impl Quiet<'_> {
@@ -98,7 +98,7 @@ fn judged_row(row: &CausesRow, has_before: bool, is_bound: bool, quiet: &Quiet<'
     let (compared, reference, noise) = match has_before {
         true => ("during/before", row.before, quiet.noise(&row.factors.label)),
         false => {
-            let levels = quiet.levels.get(&row.factors.block);
+            let levels = quiet.levels.get(&row.factors.baseline_key());
             ("during/baseline", levels.map(|levels| mean(levels)), quiet.level_noise())
         }
     };

@@ -75,7 +75,7 @@ impl TimeoutsOfRun {
             disturbances.add_write(write.start_ns.unwrap_or(write.intended_ns), write.end_ns);
         }
         let manifest = &run.manifest;
-        let mut condition = Condition::clone(&Factors::new(manifest).condition);
+        let mut condition = Condition::clone(&Factors::new(manifest, &run.faults).condition);
         condition.setup.cluster.etcd = Default::default();
         Ok(Some(Self {
             condition,

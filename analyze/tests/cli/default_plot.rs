@@ -69,8 +69,14 @@ fn panels_of_several_sweeps_are_in_one_order() {
     for (sweep, label) in [("demo", "loss5_mid"), ("demo", "loss20_mid"), ("grid", "loss10_mid")] {
         plant(results.path(), label, &slow_middle(), true, |manifest| {
             manifest.spec.workload.pacing = Pacing::Constant;
-            manifest.sweep =
-                Some(SweepPlace { sweep: sweep.to_owned(), number: 1, repeat: 1, role: Role::Experiment, part: None });
+            manifest.sweep = Some(SweepPlace {
+                sweep: sweep.to_owned(),
+                number: 1,
+                repeat: 1,
+                role: Role::Experiment,
+                part: None,
+                extension: None,
+            });
         });
     }
     let (_, path, _) = analyze_in(results.path(), &["plot"]);

@@ -135,7 +135,8 @@ fn runs_are_compared_with_baselines_of_their_own_machine() {
             let run = plant(dir, label, &operations, has_fault, |manifest| {
                 manifest.host.id = format!("machine{repeat}");
                 let (number, part) = (10 * repeat as usize + times as usize, Some(Part { number: repeat, of: 2 }));
-                manifest.sweep = Some(SweepPlace { sweep: SWEEP.to_owned(), number, repeat, role, part });
+                manifest.sweep =
+                    Some(SweepPlace { sweep: SWEEP.to_owned(), number, repeat, role, part, extension: None });
             });
             plant_steady_leader(&run);
             if has_fault {

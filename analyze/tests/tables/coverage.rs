@@ -53,6 +53,7 @@ pub(super) fn measured(experiment: usize, run: usize, label: &str, summary: Summ
         sweep: Some(cohort.clone()),
         repeat: None,
         block: None,
+        extension: None,
         condition: super::condition("a"),
     };
     RunAnalysis { is_selected: !is_baseline, ..analysed(&name, factors, 0, summary) }

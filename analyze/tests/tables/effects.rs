@@ -89,6 +89,7 @@ fn measured_of(planted: Planted, rows: &[Row]) -> RunAnalysis {
         sweep: None,
         repeat: None,
         block: None,
+        extension: None,
         condition: super::condition(planted.cohort),
     };
     let summary = summarise(&operations(rows), &facts, planted.fault.is_none());

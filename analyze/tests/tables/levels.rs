@@ -23,6 +23,7 @@ fn summarised(run: &str, label: &str, phases: &[(Phase, u64, f64)], leader_chang
         sweep: None,
         repeat: None,
         block: None,
+        extension: None,
         condition: super::condition("a"),
     };
     let times = |ms: f64| Times {

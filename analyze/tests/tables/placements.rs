@@ -84,6 +84,7 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
             sweep: Some("sweep".to_owned()),
             repeat: None,
             block: None,
+            extension: None,
             condition: super::condition("a"),
             label,
         };
@@ -93,7 +94,7 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
         run.is_selected = !is_baseline;
         run.listed.manifest.spec.fault = planted.fault.clone();
         run.listed.manifest.spec.workload.attachment = planted.attachment.clone();
-        run.factors.condition = Factors::new(&run.listed.manifest).condition;
+        run.factors.condition = Factors::new(&run.listed.manifest, &[]).condition;
         runs.push(run);
     }
     runs

@@ -40,6 +40,7 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Run
         sweep: None,
         repeat: None,
         block: None,
+        extension: None,
         condition: super::condition("a"),
     };
     let summary = summarise(&operations(&rows), &facts, false);

@@ -144,6 +144,11 @@ impl RunFolder {
         format!("{}_{}", self.stamp, self.label)
     }
 
+    /// The name of its folder.
+    pub(crate) fn dir_name(&self) -> String {
+        self.dir.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
     /// UTC time of the start as `YYYYMMDD_HHMMSS`, unique in the results folder.
     pub fn stamp(&self) -> &str {
         &self.stamp
@@ -158,6 +163,20 @@ impl RunFolder {
     pub fn manifest(&self) -> Result<Manifest> {
         Manifest::read(&self.manifest_json())
     }
+}
+
+/// Lists the folders that may hold runs. Omits hidden ones, in which the recorder and other programs keep temporary files.
+pub fn subfolders(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut folders = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+        // A link whose target is gone may have been a run.
+        if !is_hidden && !entry.file_type()?.is_file() && !entry.path().is_file() {
+            folders.push(entry.path());
+        }
+    }
+    Ok(folders)
 }
 
 /// Whether a name has the form of a run folder's name (and of a sweep's id), `<YYYYMMDD_HHMMSS>_<LABEL>`.

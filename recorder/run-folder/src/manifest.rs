@@ -109,6 +109,16 @@ pub struct SweepPlace {
     /// The part of the sweep that made it; absent where one machine makes the whole sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part: Option<Part>,
+    /// Whole-run faults that were added to a sweep later form an *extension* with their baselines, because the machine's
+    /// speed may have changed. Extensions are numbered from 1; absent for all other runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub extension: Option<u32>,
+}
+
+/// Returns the lowest version of the format that can hold a run.
+pub fn format_version(spec: &RunSpec, extension: Option<u32>) -> u32 {
+    const WITH_EXTENSIONS: u32 = 12;
+    spec.format_version().max(extension.map_or(0, |_| WITH_EXTENSIONS))
 }
 
 /// The purpose of a run in a sweep.

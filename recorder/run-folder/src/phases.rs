@@ -273,6 +273,14 @@ impl Phases {
         self
     }
 
+    /// Adds the time before the fault to its edge, for a fault that was meant to last the whole run but began late.
+    pub fn without_before(mut self) -> Self {
+        if let Some(fault) = &mut self.fault {
+            fault.began.from_ns = 0;
+        }
+        self
+    }
+
     /// The fault's window; `None` in a run without a fault in force.
     #[inline]
     pub fn window(&self) -> Option<Window> {

@@ -137,6 +137,21 @@ pub fn check(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     check_but_operations(folder, manifest)
 }
 
+/// As [`check`], but also decodes every row, which finds damage within a file.
+pub(crate) fn verify(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
+    // The decoder panics on some kinds of damage.
+    let decoded = std::panic::catch_unwind(|| {
+        check(folder, manifest)?;
+        faults(folder)?;
+        final_state(folder)?;
+        if manifest.rows.app.is_some() {
+            each_app_row(folder, drop)?;
+        }
+        operations(folder, &[])?.chain(samples(folder, &[])?).try_for_each(|batch| batch.map(drop))
+    });
+    decoded.unwrap_or_else(|_| Err(damaged(folder, folder.dir(), "a table cannot be decoded".to_owned())))
+}
+
 /// As [`check`], but without counting the operations, for callers that do so anyway. Only their columns are checked.
 pub fn check_but_operations(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     open::<Operation>(folder, &folder.operations_parquet())?;

@@ -22,7 +22,7 @@ pub use self::etcd::{EtcdSpec, Version, is_version};
 pub use self::fault::{Direction, FaultSpec, Mechanism, Peer, Scope, Shape, Target, ms_as_typed};
 pub use self::other_clients::{LeaseKind, LeaseSpec, LockKind, LockSpec, OnTimeout, TimeoutSpec, WatchKind};
 use crate::operation::Kind;
-use crate::{BASE_FORMAT_VERSION, Label};
+use crate::{BASE_FORMAT_VERSION, FaultEvent, Label};
 
 /// Of more faults than this, equal ones are described once.
 const FAULTS_NAMED_MAX: usize = 4;
@@ -96,6 +96,17 @@ impl RunSpec {
         let load = load.map(|load| Load { percent: load.percent, capacity_per_s: 0.0, capacity_run: String::new() });
         let rate_per_s = self.workload.rate_per_s.filter(|_| load.is_none());
         Self { seed: 0, workload: WorkloadSpec { load, rate_per_s, ..self.workload.clone() }, ..self.clone() }
+    }
+
+    /// Returns the spec with the mechanisms that these rows of faults show, in place of `auto`.
+    pub fn with_used_mechanisms(&self, events: &[FaultEvent]) -> Self {
+        let mut spec = self.clone();
+        for (fault, number) in spec.fault.iter_mut().chain(&mut spec.also).zip(0..) {
+            let event = events.iter().find(|event| event.number.unwrap_or(0) == number);
+            let used = event.and_then(|event| serde_json::from_value(event.mechanism.as_str().into()).ok());
+            fault.mechanism = used.or(fault.mechanism);
+        }
+        spec
     }
 
     /// Whether the run is a control: it has faults, and none of them does anything.

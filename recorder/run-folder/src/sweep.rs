@@ -5,7 +5,9 @@
 //! are finished is determined from the run folders; the sweep's manifest only repeats it for readers, because two
 //! records of one fact differ after the first `kill -9`.
 
-use std::collections::BTreeSet;
+mod attempts;
+
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,8 +15,8 @@ use std::path::{Path, PathBuf};
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::manifest::{Role, Status, read_json, replace_json};
-use crate::{BASE_FORMAT_VERSION, Error, Label, Part, Result, RunFolder, RunSpec, folder, lock};
+use crate::manifest::{Role, Status, format_version, read_json, replace_json};
+use crate::{BASE_FORMAT_VERSION, Error, Label, Part, Result, RunSpec, folder, lock};
 
 /// Name of the folder in the results folder that holds the sweeps' manifests.
 const SWEEPS: &str = "sweeps";
@@ -58,6 +60,9 @@ pub struct SweepManifest {
     /// The machine that makes it, see [`crate::manifest::Host::id`].
     #[serde(skip)]
     pub host: String,
+    /// The result of [`Self::verify_attempts`]: why each of these run folders cannot be read.
+    #[serde(skip)]
+    pub unreadable: BTreeMap<String, String>,
     /// Wall-clock time of the beginning, in nanoseconds since the Unix epoch.
     pub started_unix_ns: i64,
     /// Wall-clock time of the end of the last run; absent while runs remain.
@@ -86,6 +91,9 @@ pub struct SweepRun {
     pub repeat: u32,
     /// Purpose of the run.
     pub role: Role,
+    /// See [`crate::manifest::SweepPlace::extension`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub extension: Option<u32>,
     /// The run's definition.
     pub spec: RunSpec,
     /// Attempts at the run. When a sweep is resumed, a run without a finished attempt gets another one.
@@ -153,6 +161,7 @@ impl SweepManifest {
             parts: None,
             part: None,
             host: String::new(),
+            unreadable: BTreeMap::new(),
             started_unix_ns: now.timestamp_nanos_opt().unwrap_or(0),
             ended_unix_ns: None,
             runs: Vec::new(),
@@ -170,7 +179,8 @@ impl SweepManifest {
     }
 
     fn write_to(&self, path: &Path) -> Result<()> {
-        let format_version = self.runs.iter().map(|run| run.spec.format_version()).max().unwrap_or(BASE_FORMAT_VERSION);
+        let versions = self.runs.iter().map(|run| format_version(&run.spec, run.extension));
+        let format_version = versions.max().unwrap_or(BASE_FORMAT_VERSION);
         replace_json(path, &Self { format_version, ..self.clone() })
     }
 
@@ -246,82 +256,6 @@ impl SweepManifest {
             format!("rename the file to {}.json", manifest.id),
         ))
     }
-
-    /// Returns the folder for superseded attempts.
-    pub fn attempts_folder(&self, results: &Path) -> PathBuf {
-        results.join(SWEEPS).join(format!("{}.attempts", self.id))
-    }
-
-    /// Returns the superseded attempts that have been set aside.
-    pub fn superseded_attempts(&self, results: &Path) -> Result<Vec<RunFolder>> {
-        RunFolder::list(&self.attempts_folder(results))
-    }
-
-    /// Moves superseded attempts to another folder, so that programs that do not read manifests skip them.
-    pub fn set_superseded_aside(&self, results: &Path) -> Result<()> {
-        let aside = self.attempts_folder(results);
-        for attempt in self.runs.iter().flat_map(SweepRun::superseded) {
-            let (from, to) = (results.join(&attempt.run), aside.join(&attempt.run));
-            if from.is_dir() {
-                fs::create_dir_all(&aside).map_err(Error::io(&aside, "cannot create the folder"))?;
-                fs::rename(&from, &to)
-                    .map_err(Error::io(&from, "cannot move the folder of this run's previous attempt"))?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Finds the attempts at each run among the run folders in `results`, ordered by time.
-    pub fn find_attempts(&mut self, results: &Path) -> Result<()> {
-        self.runs.iter_mut().for_each(|run| run.attempts.clear());
-        let aside = self.attempts_folder(results);
-        let mut folders = if aside.is_dir() { RunFolder::list(&aside)? } else { Vec::new() };
-        folders.extend(RunFolder::list(results)?);
-        folders.sort_by_key(RunFolder::name);
-        for folder in folders {
-            let Ok(manifest) = folder.manifest() else { continue };
-            // Finished, and yet replaced: by a run on another machine, or because it was disturbed.
-            if manifest.status == Status::Finished && folder.dir().starts_with(&aside) {
-                continue;
-            }
-            let place = manifest.sweep.filter(|place| place.sweep == self.id && place.part == self.part);
-            let run = place.and_then(|place| self.runs.iter_mut().find(|run| run.number == place.number));
-            if let Some(run) = run {
-                run.attempts.push(Attempt { run: folder.name(), status: manifest.status, host: manifest.host.id });
-            }
-        }
-        if self.part.is_some() {
-            self.fail_partial_repeats_of_others();
-        }
-        Ok(())
-    }
-
-    /// Machines differ, so a single one makes a repeat. What another has finished of one counts as failed unless it has
-    /// finished all of it; so does the capacity that it measured, as long as any run remains.
-    fn fail_partial_repeats_of_others(&mut self) {
-        let attempts = self.runs.iter().flat_map(|run| &run.attempts);
-        let hosts: BTreeSet<String> = attempts.map(|attempt| attempt.host.clone()).collect();
-        let mut partial = BTreeSet::new();
-        for run in self.runs.iter().filter(|run| run.role != Role::Capacity) {
-            let lacks = |host: &&String| !run.finished_attempts().any(|attempt| attempt.host == **host);
-            partial.extend(hosts.iter().filter(lacks).map(|host| (run.repeat, host.clone())));
-        }
-        let mut any_remains = false;
-        // Backwards, because the runs that measure the capacity come first.
-        for run in self.runs.iter_mut().rev() {
-            for attempt in run.attempts.iter_mut().filter(|attempt| attempt.host != self.host) {
-                let is_replaced = match run.role {
-                    Role::Capacity => any_remains,
-                    _ => partial.contains(&(run.repeat, attempt.host.clone())),
-                };
-                if is_replaced && attempt.status == Status::Finished {
-                    let reason = "its repeat is made again on another machine".to_owned();
-                    attempt.status = Status::Failed { reason, recovered: false };
-                }
-            }
-            any_remains |= run.finished().is_none();
-        }
-    }
 }
 
 fn path(results: &Path, id: &str) -> PathBuf {
@@ -370,6 +304,7 @@ impl Drop for SweepLock {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::RunFolder;
     use crate::manifest::SweepPlace;
     use crate::synthetic::{Shape, write_run};
 
@@ -410,7 +345,8 @@ mod tests {
     /// Writes a finished run that the machine `host` made at `second`.
     fn finish(sweep: &SweepManifest, results: &Path, number: usize, host: &str, second: i64) {
         let SweepRun { repeat, role, .. } = sweep.runs[number - 1];
-        let place = Some(SweepPlace { sweep: sweep.id.clone(), number, repeat, role, part: sweep.part });
+        let place =
+            Some(SweepPlace { sweep: sweep.id.clone(), number, repeat, role, part: sweep.part, extension: None });
         let shape = Shape { place, ..Shape::busy(1, 1) };
         let folder = write_run(results, &shape, DateTime::from_timestamp(second, 0).unwrap()).unwrap();
         let mut manifest = folder.manifest().unwrap();
@@ -433,7 +369,14 @@ mod tests {
         ];
         sweep.runs = (1..)
             .zip(roles)
-            .map(|(number, (repeat, role))| SweepRun { number, repeat, role, spec: spec.clone(), attempts: Vec::new() })
+            .map(|(number, (repeat, role))| SweepRun {
+                number,
+                repeat,
+                role,
+                extension: None,
+                spec: spec.clone(),
+                attempts: Vec::new(),
+            })
             .collect();
         let remaining = |sweep: &mut SweepManifest, host: &str| -> Vec<usize> {
             sweep.keep_to(Part { number: 1, of: 1 }, host.to_owned());
@@ -463,7 +406,14 @@ mod tests {
         let results = dir.path();
         let mut sweep = sweep(results);
         let spec = write_run(results, &Shape::busy(1, 1), DateTime::default()).unwrap().manifest().unwrap().spec;
-        sweep.runs.push(SweepRun { number: 1, repeat: 1, role: Role::Baseline, spec, attempts: Vec::new() });
+        sweep.runs.push(SweepRun {
+            number: 1,
+            repeat: 1,
+            role: Role::Baseline,
+            extension: None,
+            spec,
+            attempts: Vec::new(),
+        });
         finish(&sweep, results, 1, "a", 10);
         finish(&sweep, results, 1, "a", 20);
         sweep.find_attempts(results).unwrap();

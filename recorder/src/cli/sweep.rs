@@ -81,9 +81,12 @@ pub struct SweepCommand {
     #[arg(long, value_enum, value_name = "SCHEDULER", requires = "parts", conflicts_with_all = ["part", "dry_run", "until", "print_plan", "resume"])]
     pub print: Option<Scheduler>,
     /// Continue the latest sweep of this plan, keeping its finished runs
+    ///
+    /// Also records added repeats and values, and replaces runs that failed, were excluded or cannot be read.
     #[arg(long)]
     pub resume: bool,
-    /// Start a new sweep even if this plan has an unfinished one; with --resume, continue even if the plan has changed
+    /// Start a new sweep even if this plan has an unfinished one; with --resume, continue even if runs of the plan were
+    /// changed or removed
     #[arg(long)]
     pub force: bool,
     /// Do not ask for confirmation if the sweep takes more than 12 hours

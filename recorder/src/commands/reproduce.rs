@@ -38,6 +38,12 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
     cluster.fit([&mut planned.spec])?;
     let outcome = run::record_fitted(planned, places)?;
     if let (0, Some(repeated)) = (outcome.code, outcome.finished.first()) {
+        if manifest.sweep.is_some() {
+            terminal::line(
+                "note: this run is not part of the original's sweep; to add repeats there, use `recorder sweep PLAN --resume \
+                 --repeat N`",
+            );
+        }
         let original = quoted(&original.dir().to_string_lossy());
         terminal::line(format_args!("next: analyze compare {original} {}", quoted(&repeated.to_string_lossy())));
     }
@@ -88,7 +94,7 @@ fn spec_to_repeat(original: &RunFolder, manifest: &Manifest, places: &Places) ->
             spec.workload.concurrency = plan::OPEN_CONCURRENCY;
         }
     } else {
-        use_same_mechanism(&mut spec, original)?;
+        spec = spec.with_used_mechanisms(&reader::faults(original)?);
     }
     if (spec.cluster.backend == Backend::Hosts) == places.hosts.is_empty() {
         spec.workload.client_at = ClientPlace::Auto;
@@ -175,15 +181,4 @@ fn move_from_containers_to_sandbox(spec: &mut RunSpec) {
     for fault in spec.fault.iter_mut().chain(&mut spec.also) {
         fault.mechanism.take_if(|mechanism| *mechanism == Mechanism::Engine);
     }
-}
-
-/// Replaces the mechanism `auto` by the one that was used.
-fn use_same_mechanism(spec: &mut RunSpec, original: &RunFolder) -> Result<()> {
-    let events = reader::faults(original)?;
-    for (number, fault) in spec.fault.iter_mut().chain(&mut spec.also).enumerate() {
-        let event = events.iter().find(|event| event.number.unwrap_or(0) == number as i64);
-        let mechanism = event.and_then(|event| serde_json::from_value(event.mechanism.as_str().into()).ok());
-        fault.mechanism = mechanism.or(fault.mechanism);
-    }
-    Ok(())
 }

@@ -15,6 +15,7 @@ mod source;
 mod summary;
 mod until;
 
+use recorder_cluster::hosts;
 use recorder_system::error::Result;
 use run_folder::SweepManifest;
 use run_folder::sweep::{SweepLock, SweepRun};
@@ -49,8 +50,14 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
     let cluster = resolve_cluster(&draft, source, args)?;
     let (mut manifest, mut until) = draft.finish(&cluster, args)?;
     let whole = args.part.map(|part| parts::Whole::split(&mut manifest, part)).transpose()?;
-    if results.is_dir() {
+    if results.is_dir() && hosts::is_client_host() {
+        // Only the manifests of earlier runs were copied here.
         manifest.find_attempts(results)?;
+    } else if results.is_dir() {
+        manifest.verify_attempts(results)?;
+    }
+    for (run, cause) in &manifest.unreadable {
+        terminal::line(format_args!("warning: {run} cannot be read, so it does not count as finished: {cause}"));
     }
 
     if args.dry_run {
@@ -96,6 +103,6 @@ fn resolve_cluster(draft: &Draft, source: &PlanSource, args: &SweepCommand) -> R
 }
 
 fn sweep_run(number: usize, planned: &Planned) -> SweepRun {
-    let Planned { repeat, role, spec } = planned.clone();
-    SweepRun { number, repeat, role, spec, attempts: Vec::new() }
+    let Planned { repeat, role, extension, spec } = planned.clone();
+    SweepRun { number, repeat, role, extension, spec, attempts: Vec::new() }
 }

@@ -6,6 +6,7 @@
 
 mod combination;
 mod expansion;
+mod extension;
 mod labels;
 #[cfg(test)]
 mod properties;
@@ -45,6 +46,8 @@ pub(crate) struct Planned {
     pub repeat: u32,
     /// Its role in the sweep.
     pub role: Role,
+    /// See [`run_folder::manifest::SweepPlace::extension`].
+    pub extension: Option<u32>,
     /// The run's spec.
     pub spec: RunSpec,
 }
@@ -87,7 +90,7 @@ impl SweepPlan {
                 check_size(file, expansion.count, bases.len(), repeat)?;
             }
         }
-        let default_count = kinds.len().div_ceil(RUNS_PER_BASELINE * bases.len().max(1)) + 1;
+        let default_count = file.earlier_baselines.unwrap_or(default_rounds(kinds.len(), bases.len()));
         let count = file.baselines.map_or(default_count, |count| count as usize);
         let baselines = if count == 0 { Vec::new() } else { labelled(file, bases)? };
         check_labels(file, &kinds, &baselines)?;
@@ -102,13 +105,18 @@ impl SweepPlan {
             }
             for (role, spec) in interleaved(&order, &baselines, count) {
                 let spec = RunSpec { seed: u64::from(random.random::<u32>()), ..spec.clone() };
-                runs.push(Planned { repeat, role: *role, spec });
+                runs.push(Planned { repeat, role: *role, extension: None, spec });
             }
         }
         // Another generator, so that the number of repeats does not change these runs.
         let capacities = capacity_runs(&runs, &mut Xoshiro256PlusPlus::seed_from_u64(!seed));
         Ok(Self { seed, repeat, runs: [capacities, runs].concat() })
     }
+}
+
+/// Returns how often each baseline is recorded in a repeat, unless the plan sets that.
+fn default_rounds(experiments: usize, workloads: usize) -> usize {
+    experiments.div_ceil(RUNS_PER_BASELINE * workloads.max(1)) + 1
 }
 
 /// Refuses a plan early, by the least number of runs that it can have with so many workloads.
@@ -182,7 +190,7 @@ fn capacity_runs(runs: &[Planned], random: &mut Xoshiro256PlusPlus) -> Vec<Plann
             // Different workloads have different capacities, and runs with one label are pooled.
             let label = if found.is_empty() { CAPACITY.to_owned() } else { format!("{CAPACITY}{}", found.len() + 1) };
             let spec = RunSpec { label: Label::new(label).expect("a valid label"), ..spec };
-            found.push(Planned { repeat: 1, role: Role::Capacity, spec });
+            found.push(Planned { repeat: 1, role: Role::Capacity, extension: None, spec });
         }
     }
     found
@@ -190,11 +198,7 @@ fn capacity_runs(runs: &[Planned], random: &mut Xoshiro256PlusPlus) -> Vec<Plann
 
 /// Returns the runs of one repeat with `count` rounds of baselines: before the first run, after the last one, and
 /// evenly between; a single round comes first.
-fn interleaved<'a>(
-    runs: &[&'a (Role, RunSpec)],
-    baselines: &'a [(Role, RunSpec)],
-    count: usize,
-) -> Vec<&'a (Role, RunSpec)> {
+fn interleaved<'a, T>(runs: &[&'a T], baselines: &'a [T], count: usize) -> Vec<&'a T> {
     let mut order = Vec::new();
     let mut rounds = 0;
     for at in 0..=runs.len() {

@@ -3,9 +3,9 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use run_folder::Manifest;
 use run_folder::manifest::{Role, Status};
 use run_folder::spec::{Backend, ClusterSpec, FaultSpec, RunSpec, WorkloadSpec};
+use run_folder::{FaultEvent, Manifest};
 use serde_json::json;
 
 use crate::overview::reading_order;
@@ -68,6 +68,13 @@ pub struct Condition {
 }
 
 impl Condition {
+    /// Whether both have the same faults, by whichever mechanisms.
+    pub fn has_same_faults(&self, other: &Self) -> bool {
+        let [own, others] =
+            [self, other].map(|side| side.faults.iter().map(|fault| FaultSpec { mechanism: None, ..fault.clone() }));
+        own.eq(others)
+    }
+
     /// An arbitrary order that does not depend on when runs were recorded.
     pub fn order(&self, other: &Self) -> Ordering {
         if self == other { Ordering::Equal } else { self.sort_key().cmp(&other.sort_key()) }
@@ -77,6 +84,13 @@ impl Condition {
         let Setup { workload, cluster, etcd_version, congestion_control, external_members } = &self.setup;
         (json!([workload, cluster, etcd_version, congestion_control, self.faults]).to_string(), external_members)
     }
+}
+
+/// Runs of a cohort have the same baselines if this is equal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct BaselineKey<'a> {
+    block: Option<&'a (u32, String)>,
+    extension: Option<u32>,
 }
 
 /// The factors of a run.
@@ -106,14 +120,16 @@ pub struct Factors {
     /// The repeat and the machine, in a sweep whose parts were made separately: only baselines of the same block are
     /// references, because machines differ.
     pub block: Option<(u32, String)>,
+    /// Only baselines of the same [extension](run_folder::manifest::SweepPlace::extension) are references.
+    pub extension: Option<u32>,
     /// Its setup and faults.
     pub condition: Arc<Condition>,
 }
 
 impl Factors {
-    /// Reads the factors from a manifest.
-    pub fn new(manifest: &Manifest) -> Self {
-        let spec = &manifest.spec;
+    /// Reads the factors from a manifest, and the mechanisms that were used from the run's rows of faults.
+    pub fn new(manifest: &Manifest, events: &[FaultEvent]) -> Self {
+        let spec = &manifest.spec.with_used_mechanisms(events);
         let label = spec.label.as_str();
         let place = manifest.sweep.as_ref();
         let is_known = manifest.knows("spec.fault");
@@ -133,6 +149,7 @@ impl Factors {
             is_failed: matches!(manifest.status, Status::Failed { .. }),
             repeat: place.map(|place| place.repeat),
             block: place.filter(|place| place.part.is_some()).map(|place| (place.repeat, manifest.host.id.clone())),
+            extension: place.and_then(|place| place.extension),
             condition: Arc::new(Condition { setup: Setup::new(manifest), faults: spec.faults().cloned().collect() }),
             sweep: place.map(|place| place.sweep.clone()),
         }
@@ -143,9 +160,14 @@ impl Factors {
         self.sweep == other.sweep && self.condition.setup == other.condition.setup
     }
 
+    /// Returns what the run shares with its baselines, besides the cohort.
+    pub fn baseline_key(&self) -> BaselineKey<'_> {
+        BaselineKey { block: self.block.as_ref(), extension: self.extension }
+    }
+
     /// Whether both runs are of one experiment.
     pub fn is_repeat(&self, other: &Self) -> bool {
-        self.sweep == other.sweep && self.is_repeat_across_sweeps(other)
+        self.sweep == other.sweep && self.extension == other.extension && self.is_repeat_across_sweeps(other)
     }
 
     /// Whether both runs would be of one experiment if they were of one sweep.
@@ -172,6 +194,7 @@ impl Factors {
             .then_with(|| self.value.unwrap_or(0.0).total_cmp(&other.value.unwrap_or(0.0)))
             .then_with(|| reading_order(&self.label, &other.label))
             .then_with(|| self.sweep.cmp(&other.sweep))
+            .then_with(|| self.extension.cmp(&other.extension))
             .then_with(|| self.condition.order(&other.condition))
     }
 }

@@ -63,7 +63,11 @@ pub fn name_experiments<'a>(runs: impl IntoIterator<Item = &'a Factors>) -> Vec<
         let sweeps = group(namesakes, |&a, &b| runs[a].sweep == runs[b].sweep);
         for sweep in &sweeps {
             let differences = describe_differences(sweep.iter().map(|&run| &*runs[run].condition));
-            for (&run, differences) in sweep.iter().zip(differences) {
+            let spans_extensions = sweep.iter().any(|&run| runs[run].extension != runs[sweep[0]].extension);
+            for (&run, mut differences) in sweep.iter().zip(differences) {
+                if spans_extensions && let Some(number) = runs[run].extension {
+                    differences.push(format!("extension {number}"));
+                }
                 names[run].differences = differences;
                 names[run].needs_sweep = sweeps.len() > 1;
             }

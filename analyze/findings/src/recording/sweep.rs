@@ -75,6 +75,13 @@ impl Sweep {
         text::benchmark_headline(&Vec::from_iter(variants))
     }
 
+    /// Warns of the first whole-run fault whose baselines are from another time.
+    pub fn distant_baselines(&self) -> Option<String> {
+        self.runs.iter().enumerate().filter(|(_, run)| run.factors.fault.is_some()).find_map(|(id, run)| {
+            interference::distant_baselines(&run.manifest, &self.map(&self.used_baselines(&[id]), |run| &run.manifest))
+        })
+    }
+
     /// Returns the labels of the controls that show harm.
     pub fn harmed_controls(&self) -> Vec<&str> {
         let harmed = self.groups(Pooling::Repeats, Role::Control).filter(|runs| {

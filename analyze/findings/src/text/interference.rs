@@ -101,3 +101,21 @@ fn disturbed_share(run: &Manifest) -> f64 {
         interference.episodes.iter().map(|load| seconds(load.to_ns).min(to_s) - seconds(load.from_ns).max(from_s));
     overlaps_s.map(|overlap_s| overlap_s.max(0.0)).sum::<f64>() / (to_s - from_s)
 }
+
+/// Warns if a run was recorded long before or after all its baselines, as when a sweep is resumed the next day.
+pub fn distant_baselines(run: &Manifest, baselines: &[&Manifest]) -> Option<String> {
+    const NS_PER_MINUTE: i64 = 60_000_000_000;
+    const GAP_MINUTES_MAX: i64 = 30;
+    let gaps_ns = baselines.iter().map(|baseline| {
+        let later_start_ns = run.clock.origin_unix_ns.max(baseline.clock.origin_unix_ns);
+        later_start_ns.saturating_sub(run.clock.ended_unix_ns.min(baseline.clock.ended_unix_ns))
+    });
+    let minutes = gaps_ns.min()? / NS_PER_MINUTE;
+    (run.sweep.is_some() && minutes > GAP_MINUTES_MAX).then(|| {
+        format!(
+            "{minutes} minutes lie between a run of {} and its nearest baseline, so a change in the machine's speed can look \
+             like an effect",
+            run.spec.label
+        )
+    })
+}

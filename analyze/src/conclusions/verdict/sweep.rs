@@ -69,7 +69,8 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> SweepVerdictRow {
     let about_faults = (first.is_some() || benchmark.is_none()).then(|| headline(first, count(&judged, |_| true)));
     let mut headline = Vec::from_iter(about_faults.into_iter().chain(benchmark)).join(" ");
     let has_faults = all.iter().any(|verdict| verdict.row.factors.fault.is_some());
-    let missing = analysis.missing().iter().filter(|run| run.is_selected && run.sweep == *sweep).count();
+    let missing =
+        analysis.missing().iter().filter(|run| run.is_selected && !run.is_excluded && run.sweep == *sweep).count();
     if missing > 0 {
         headline += &format!(" The sweep is missing {}.", counted(missing, "run"));
     }

@@ -42,8 +42,9 @@ impl MatchBy {
             Self::Strength => a.value == b.value,
             Self::OnlyLabel => true,
         };
-        is_match.then(|| match (a.condition.faults == b.condition.faults, a.condition.setup == b.condition.setup) {
-            (true, true) => Shared::Everything,
+        is_match.then(|| match (a.condition.has_same_faults(&b.condition), a.condition.setup == b.condition.setup) {
+            (true, true) if a.condition == b.condition => Shared::Everything,
+            (true, true) => Shared::AllButMechanisms,
             (true, false) => Shared::Faults,
             (false, true) => Shared::Setup,
             (false, false) => Shared::Nothing,
@@ -55,6 +56,7 @@ impl MatchBy {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Shared {
     Everything,
+    AllButMechanisms,
     Faults,
     Setup,
     Nothing,
@@ -122,7 +124,7 @@ impl<'a> Pairing<'a> {
             Vec::from_iter(side.repeats(Pooling::AcrossSweeps).into_iter().map(|runs| Arm::new(side, runs)))
         });
         let mut pairs = Vec::new();
-        for least in [Shared::Everything, Shared::Faults, Shared::Setup, Shared::Nothing] {
+        for least in [Shared::Everything, Shared::AllButMechanisms, Shared::Faults, Shared::Setup, Shared::Nothing] {
             for a in &arms_a {
                 if let Some(b) = only_counterpart(a, &arms_b, match_by, least)
                     && only_counterpart(b, &arms_a, match_by, least).is_some()

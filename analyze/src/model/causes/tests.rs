@@ -85,6 +85,7 @@ pub(crate) fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) 
         sweep: None,
         repeat: None,
         block: None,
+        extension: None,
         condition: crate::load::test_condition(),
     };
     let scene = Scene {

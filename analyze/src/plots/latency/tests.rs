@@ -39,6 +39,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         sweep: None,
         repeat: None,
         block: None,
+        extension: None,
         condition: crate::load::test_condition(),
     };
     let run = PlottedRun {

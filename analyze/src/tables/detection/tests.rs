@@ -40,6 +40,7 @@ fn factors() -> Factors {
         sweep: None,
         repeat: None,
         block: None,
+        extension: None,
         condition: crate::load::test_condition(),
     }
 }

@@ -72,6 +72,7 @@ fn factors() -> Factors {
         sweep: None,
         repeat: None,
         block: None,
+        extension: None,
         condition: crate::load::test_condition(),
     }
 }

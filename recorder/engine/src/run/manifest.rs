@@ -20,7 +20,10 @@ const OUTSIDE_MEMBERS_FORMAT_VERSION: u32 = 6;
 
 pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
     Manifest {
-        format_version: planned.spec.format_version(),
+        format_version: run_folder::manifest::format_version(
+            &planned.spec,
+            planned.sweep.as_ref().and_then(|place| place.extension),
+        ),
         tool_version: env!("CARGO_PKG_VERSION").into(),
         command: planned.command.clone(),
         spec: planned.spec.clone(),

@@ -71,7 +71,7 @@ fn run(
         median_service_ns: median_service_ns as u64,
         fault,
         seed: random.below(1 << 32),
-        place: Some(SweepPlace { sweep: sweep.id.clone(), number: 0, repeat, role, part: None }),
+        place: Some(SweepPlace { sweep: sweep.id.clone(), number: 0, repeat, role, part: None, extension: None }),
         duration_ms: Some(sweep.seconds * 1000),
         is_unused_link: label.starts_with("unusedlink"),
         leader_change_ms: None,

@@ -71,6 +71,10 @@ impl Draft {
         if self.keeps_host_congestion_control {
             self.plan.runs.iter_mut().for_each(|run| run.spec.cluster.congestion_control = None);
         }
+        if let Some(earlier) = &mut self.earlier {
+            resume::hide_passwords(earlier);
+            self.plan.assign_extensions(&earlier.runs);
+        }
         let mut until =
             self.until.as_ref().map(|(_, precision)| Until::new(*precision, &mut self.plan, self.earlier.as_ref()));
         let etcd_version = self.check_requirements(args)?;

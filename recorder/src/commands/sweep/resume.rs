@@ -15,6 +15,7 @@ use crate::cli::{Preset, SweepCommand};
 use crate::plan::OPEN_CONCURRENCY;
 use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
+use crate::ui::terminal;
 
 /// Maximum number of differences that are listed.
 const LISTED_MAX: usize = 20;
@@ -56,6 +57,7 @@ pub(super) fn overrides(args: &SweepCommand, earlier: Option<&SweepManifest>) ->
 /// Plans the sweep. Earlier releases put the paths of etcd binaries into labels, and added baselines to experiments
 /// without a fault. A sweep that began so continues so, because its remaining runs must be repeats of the finished ones.
 pub(super) fn plan(file: &PlanFile, asked: &Asked, earlier: Option<&SweepManifest>) -> Result<SweepPlan> {
+    let file = &PlanFile { earlier_baselines: earlier.and_then(count_baselines), ..file.clone() };
     let with_versions = file.with_versions_in_labels();
     let current = SweepPlan::new(&with_versions, asked)?;
     let Some(earlier) = earlier else { return Ok(current) };
@@ -68,6 +70,13 @@ pub(super) fn plan(file: &PlanFile, asked: &Asked, earlier: Option<&SweepManifes
         .chain(older)
         .min_by_key(|plan| labels.difference(&plan.runs.iter().map(|run| &run.spec.label).collect()).count());
     Ok(closest.expect("there is the current plan"))
+}
+
+/// Returns how often a sweep records each baseline in a repeat; `None` if it has none.
+fn count_baselines(sweep: &SweepManifest) -> Option<usize> {
+    let baselines = sweep.runs.iter().filter(|run| run.role == Role::Baseline && run.extension.is_none());
+    let first = baselines.clone().next()?;
+    Some(baselines.filter(|run| run.repeat == first.repeat && run.spec.label == first.spec.label).count())
 }
 
 /// Whether an older release began the sweep, with the host's congestion control, and the plan still asks for no other.
@@ -102,20 +111,20 @@ pub(super) fn preset_as_recorded(args: &SweepCommand, preset: Preset, name: &Lab
     Ok(earlier.map(|sweep| sweep.plan).filter(|plan| preset.has_had(plan)))
 }
 
+/// Earlier releases recorded passwords within URLs, which the planned runs no longer have.
+pub(super) fn hide_passwords(earlier: &mut SweepManifest) {
+    let apps = earlier.runs.iter_mut().filter_map(|run| run.spec.workload.app.as_deref_mut());
+    apps.for_each(secrets::hide_in_definition);
+}
+
 /// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders.
-/// `etcd_version` is that of the installed etcd, if it matters. Fails with a list of the differences, unless `--force`.
+/// `etcd_version` is that of the installed etcd, if it matters. Runs may be added; any other difference needs `--force`.
 pub(super) fn merge(
-    mut earlier: SweepManifest,
+    earlier: SweepManifest,
     plan: &SweepPlan,
     typed: &SweepCommand,
     etcd_version: Option<&str>,
 ) -> Result<SweepManifest> {
-    // Earlier releases recorded passwords within URLs, which the planned runs no longer have.
-    earlier
-        .runs
-        .iter_mut()
-        .filter_map(|run| run.spec.workload.app.as_deref_mut())
-        .for_each(secrets::hide_in_definition);
     let mut old: Vec<Option<&SweepRun>> = earlier.runs.iter().map(Some).collect();
     let mut runs = Vec::new();
     let mut added = Vec::new();
@@ -144,7 +153,13 @@ pub(super) fn merge(
     if let Some(version) = etcd_version.filter(|version| *version != earlier.etcd_version) {
         differ("etcd version", &earlier.etcd_version, &version);
     }
-    lines.extend(differences(&removed, &added));
+    // More baselines in a recorded repeat would change the results of its runs.
+    if added.iter().any(|new| earlier.runs.iter().any(|old| is_same(old, new))) {
+        lines.push("the number of baselines has increased".to_owned());
+    }
+    if !removed.is_empty() {
+        lines.extend(differences(&removed, &added));
+    }
     if !lines.is_empty() && !typed.force {
         let count = lines.len();
         lines.truncate(LISTED_MAX);
@@ -158,11 +173,16 @@ pub(super) fn merge(
         ))
         .hint("use --force to resume anyway, or omit --resume and use another --dir to start a new sweep"));
     }
-    Ok(SweepManifest { runs, ..earlier })
+    if added.iter().any(|run| run.extension.is_some()) {
+        terminal::line("note: added whole-run faults get separate baselines, because a machine's speed drifts");
+    }
+    let ended_unix_ns = if added.is_empty() { earlier.ended_unix_ns } else { None };
+    Ok(SweepManifest { runs, ended_unix_ns, ..earlier })
 }
 
 fn is_same(old: &SweepRun, new: &Planned) -> bool {
-    (old.repeat, old.role) == (new.repeat, new.role) && old.spec.as_planned() == new.spec.as_planned()
+    (old.repeat, old.role, old.extension) == (new.repeat, new.role, new.extension)
+        && old.spec.as_planned() == new.spec.as_planned()
 }
 
 /// Describes the differences, in a line for each label. For a run in both, it lists the changed fields.

@@ -59,6 +59,9 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
     if !harmed.is_empty() {
         terminal::line(text::harmed_controls(&harmed));
     }
+    if let Some(warning) = sweep.distant_baselines() {
+        terminal::line(format_args!("warning: {warning}"));
+    }
     caveats.iter().for_each(terminal::line);
     terminal::line(format_args!("\nnext: {}", next_commands(manifest, results).join("\n      ")));
 }

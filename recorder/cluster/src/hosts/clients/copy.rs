@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use recorder_system::error::{Error, Result};
-use run_folder::{RunFolder, Status, SweepManifest};
+use run_folder::folder::{MANIFEST, subfolders};
+use run_folder::{Manifest, Status, SweepManifest};
 
 use crate::hosts::ssh::sha256;
 
@@ -39,9 +40,9 @@ pub(super) fn pack_manifests(results: &Path) -> Result<Option<File>> {
     if !results.exists() {
         return Ok(None);
     }
-    let runs = RunFolder::list(results)?;
-    let finished = runs.iter().filter(|run| run.manifest().is_ok_and(|manifest| manifest.status == Status::Finished));
-    let mut paths: Vec<_> = finished.map(RunFolder::manifest_json).collect();
+    let folders = subfolders(results).map_err(failed("read", results))?;
+    let mut paths: Vec<_> = folders.iter().map(|folder| folder.join(MANIFEST)).collect();
+    paths.retain(|path| Manifest::read(path).is_ok_and(|manifest| manifest.status == Status::Finished));
     paths.extend(Some(SweepManifest::folder(results)).filter(|sweeps| sweeps.exists()));
     if paths.is_empty() {
         return Ok(None);
@@ -49,7 +50,7 @@ pub(super) fn pack_manifests(results: &Path) -> Result<Option<File>> {
     let mut archive = create_archive(results)?;
     let output = archive.try_clone().map_err(failed("write to", results))?;
     let names = paths.iter().map(|path| path.strip_prefix(results).expect("it is in the results folder"));
-    let packed = run_tar(Command::new("tar").args(["cf", "-", "-C"]).arg(results).args(names).stdout(output));
+    let packed = run_tar(Command::new("tar").args(["cf", "-", "-C"]).arg(results).arg("--").args(names).stdout(output));
     packed.and_then(|()| archive.rewind()).map_err(failed("pack the manifests in", results))?;
     Ok(Some(archive))
 }
