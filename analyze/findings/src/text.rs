@@ -7,6 +7,7 @@ pub mod fault;
 mod headline;
 pub mod interference;
 mod list;
+pub mod load;
 pub mod numbers;
 mod split;
 mod variants;

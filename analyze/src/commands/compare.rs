@@ -5,6 +5,7 @@ mod side;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use findings::text::load;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
 
@@ -162,7 +163,8 @@ impl Compare {
         let pairing = Pairing::new(sides.each_ref());
         let conclusion = Conclusion::new(&pairing, self.margin);
         messages.warn_all(describe_shared_runs(&pairing));
-        let mut answer = if a.run.is_some() && b.run.is_some() {
+        messages.warn_all(describe_different_loads(&pairing));
+        let (mut answer, effects) = if a.run.is_some() && b.run.is_some() {
             self.two_runs(&pairing, messages)?
         } else {
             self.two_sets(&pairing, [&a.name, &b.name], &conclusion, metrics, messages)?
@@ -170,9 +172,13 @@ impl Compare {
         if self.findings {
             return Answer::from_findings(&conclusion.rows());
         }
-        answer.text.leads.splice(..0, [conclusion.sentences(), conclusion.lines(), vec![String::new()]].concat());
+        if pairing.runs().concat().iter().any(|run| run.is_open_loop()) {
+            answer.text.legend(load::FIXED_RATE_NOTE);
+        }
+        let sentences = conclusion.sentences(&effects);
+        answer.text.leads.splice(..0, [sentences.clone(), conclusion.lines(), vec![String::new()]].concat());
         answer.text.hint("use --findings to list all findings, or --format csv for all numbers");
-        messages.note_all(conclusion.sentences());
+        messages.note_all(sentences);
         Ok(answer)
     }
 
@@ -190,7 +196,7 @@ impl Compare {
         })
     }
 
-    fn two_runs(&self, pairing: &Pairing<'_>, messages: &mut Messages) -> Result<Answer> {
+    fn two_runs(&self, pairing: &Pairing<'_>, messages: &mut Messages) -> Result<(Answer, Vec<CompareRow>)> {
         // Two single runs always form a pair, whatever their labels.
         let arms @ [arm_a, arm_b] = &pairing.pairs[0];
         let [a, b] = [arm_a.runs[0], arm_b.runs[0]];
@@ -206,7 +212,8 @@ impl Compare {
             write_plot(&rows, (a.name(), b.name()), pairing, path, messages)?;
         }
         messages.note_all((!self.findings).then(|| text::compare::overall(&rows)));
-        Ok(Answer::new(frame, text::compare::table(&rows, &differences::of_runs(&a.listed, &b.listed))))
+        let text = text::compare::table(&rows, &differences::of_runs(&a.listed, &b.listed));
+        Ok((Answer::new(frame, text), rows))
     }
 
     fn two_sets(
@@ -216,7 +223,7 @@ impl Compare {
         conclusion: &Conclusion,
         metrics: &[Metric],
         messages: &mut Messages,
-    ) -> Result<Answer> {
+    ) -> Result<(Answer, Vec<CompareRow>)> {
         let mut compared = sets::compare_sets(pairing, names, &metrics_of_data(metrics, &sets::USUAL), self.margin);
         let frame = CompareRow::frame(&compared.rows)?;
         compared.rows.retain(|row| metrics.contains(&row.metric));
@@ -245,13 +252,20 @@ impl Compare {
         );
         messages.note_all((!self.findings).then(|| text::compare_sets::overall(&compared)));
         let matching = text::compare_sets::describe_matching(pairing.match_by);
-        Ok(Answer::new(frame, text).with_notes(matching.map(str::to_owned), messages))
+        Ok((Answer::new(frame, text).with_notes(matching.map(str::to_owned), messages), compared.rows))
     }
 }
 
 fn warn_of_left_out(left_out: &[Vec<String>; 2], messages: &mut Messages) {
     let sides = ["A", "B"].into_iter().zip(left_out).filter(|(_, names)| !names.is_empty());
     messages.warn_all(sides.map(|(side, names)| format!("only in {side}, not compared: {}", names.join(", "))));
+}
+
+fn describe_different_loads(pairing: &Pairing<'_>) -> Option<String> {
+    pairing.pairs.iter().find_map(|pair| {
+        let [a, b] = pair.each_ref().map(|arm| load::describe(&arm.runs[0].listed.manifest.spec.workload));
+        (a != b).then(|| format!("A and B have different loads, which alone can cause differences: {a} in A; {b} in B"))
+    })
 }
 
 fn describe_shared_runs(pairing: &Pairing<'_>) -> Option<String> {

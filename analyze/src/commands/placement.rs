@@ -1,12 +1,13 @@
 //! `analyze placement`: shows the effect of a slow member by the location of the fault and of the clients.
 
 use clap::Args;
+use findings::text::load::FIXED_RATE_NOTE;
 
 use super::{Answer, Query};
 use crate::columns::DocumentedTable;
 use crate::effects::placement::{self, PlacementRow};
 use crate::load::Selection;
-use crate::model::{Need, Needs};
+use crate::model::{Need, Needs, RunAnalysis};
 use crate::tables::metric::Metric;
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
@@ -60,7 +61,10 @@ impl Query for Placements {
         if rows.is_empty() {
             return Err(Error::nothing(NOTHING));
         }
-        let text = text::placement::table(&rows, self.wide)?;
+        let mut text = text::placement::table(&rows, self.wide)?;
+        if analysis.selected().any(RunAnalysis::is_open_loop) {
+            text.note(FIXED_RATE_NOTE);
+        }
         Ok(Answer::new(PlacementRow::frame(&rows)?, text))
     }
 }

@@ -20,6 +20,9 @@ leader change are shown as separate points and excluded from the curve.
 latency. A fault starts to matter at a loss of --begins percent (by default throughput x0.9, latency x1.11) and is \
 clearly harmful at --certain percent (x0.5, x2).
 
+At a fixed rate, throughput cannot show how much capacity a fault costs. `kept the rate` means that every run had 99 % \
+of its requests acknowledged during the fault, apart from those that a steady delay moves past its end.
+
 The logarithm of the ratio is interpolated linearly between measured strengths. A crossing is the strength at which \
 the loss reaches one of these thresholds. A crossing outside the measured range \
 is shown with < or >, never extrapolated. Its 95 % interval contains every strength at which a t test over the runs \

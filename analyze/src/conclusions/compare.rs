@@ -9,15 +9,32 @@ use findings::variants::compare_all;
 use super::finding_rows::{self, FindingRow};
 use super::variants::{self, observe_variant};
 use crate::effects::compare::pairing::Pairing;
+use crate::effects::compare::{CompareRow, Verdict, main_rows};
 use crate::numbers::counted;
 
 /// The most labels whose differences are spelled out.
 const LABELS_MAX: usize = 4;
 
+/// The comparison of an experiment of A with its counterpart in B.
+#[derive(Debug)]
+struct LabelFindings {
+    name_a: String,
+    name_b: String,
+    /// B against A, and A against B.
+    pairs: Vec<Variants>,
+}
+
+impl LabelFindings {
+    fn name(&self) -> String {
+        let Self { name_a, name_b, .. } = self;
+        if name_a == name_b { name_a.clone() } else { format!("{name_a} (A) and {name_b} (B)") }
+    }
+}
+
 /// The findings of each label that both sides have.
 #[derive(Debug)]
 pub struct Conclusion {
-    labels: Vec<(String, Vec<Variants>)>,
+    labels: Vec<LabelFindings>,
     /// Sentences about the conditions of the sides that can explain a difference.
     caveats: Vec<String>,
 }
@@ -29,7 +46,8 @@ impl Conclusion {
         let labels = pairing.pairs.iter().map(|[a, b]| {
             let sides =
                 [("B", b), ("A", a)].map(|(side, arm)| observe_variant(side.to_owned(), &arm.runs, arm.analysis));
-            (a.name.clone(), compare_all(&sides, pairing.pairs.len(), margin))
+            let pairs = compare_all(&sides, pairing.pairs.len(), margin);
+            LabelFindings { name_a: a.name.clone(), name_b: b.name.clone(), pairs }
         });
         Self { labels: labels.collect(), caveats: caveats(pairing) }
     }
@@ -40,36 +58,41 @@ impl Conclusion {
     }
 
     /// Returns the labels that differ or may differ, the worst first.
-    fn ranked(&self) -> Vec<(&str, &[Variants], &Finding)> {
-        let labels = self
-            .labels
-            .iter()
-            .filter_map(|(label, pairs)| Some((label.as_str(), &pairs[..], variants::worst(pairs)?.findings.first()?)));
+    fn ranked(&self) -> Vec<(&LabelFindings, &Finding)> {
+        let labels =
+            self.labels.iter().filter_map(|label| Some((label, variants::worst(&label.pairs)?.findings.first()?)));
         let mut labels: Vec<_> = labels.filter(|(.., worst)| worst.is_harm() || worst.is_suspect()).collect();
         labels.sort_by(|(.., a), (.., b)| a.cmp_by_harm(b));
         labels
     }
 
-    /// Returns the conclusion in sentences, the most important first.
-    pub fn sentences(&self) -> Vec<String> {
-        [self.differences(), self.caveats.clone()].concat()
+    /// Returns the conclusion in sentences, the most important first. `effects` are the rows that are shown with it.
+    pub fn sentences(&self, effects: &[CompareRow]) -> Vec<String> {
+        [self.differences(&main_rows(effects)), self.caveats.clone()].concat()
     }
 
-    fn differences(&self) -> Vec<String> {
+    fn differences(&self, effects: &[&CompareRow]) -> Vec<String> {
+        let differing = effects.iter().filter(|row| row.verdict == Verdict::Differ).count();
+        if differing > 0 && !self.has_difference() {
+            return vec![format!(
+                "A and B differ in {differing} of {}. Their absolute values do not show that either side is worse.",
+                counted(effects.len(), "effect")
+            )];
+        }
         if self.labels.len() <= 1 {
-            return self.labels.iter().map(|(_, pairs)| variants_headline(pairs)).collect();
+            return self.labels.iter().map(|label| variants_headline(&label.pairs)).collect();
         }
         let ranked = self.ranked();
         let mut sentences = Vec::new();
         if !self.has_difference() {
             sentences.push(format!(
-                "No difference was found between A and B for any of the {} labels, but one may still exist.",
+                "No difference {} between A and B for any of the {} labels, but one may still exist.",
+                if ranked.is_empty() { "was found" } else { "is certain" },
                 self.labels.len()
             ));
         }
-        sentences.extend(
-            ranked.iter().take(LABELS_MAX).map(|(label, pairs, _)| format!("{label}: {}", variants_headline(pairs))),
-        );
+        let worst = ranked.iter().take(LABELS_MAX);
+        sentences.extend(worst.map(|(label, _)| format!("{}: {}", label.name(), variants_headline(&label.pairs))));
         sentences.extend(
             (ranked.len() > LABELS_MAX).then(|| {
                 format!("A and B differ, or may differ, for {} more of the labels.", ranked.len() - LABELS_MAX)
@@ -80,13 +103,14 @@ impl Conclusion {
 
     /// Returns the list of findings, if a single label is compared.
     pub fn lines(&self) -> Vec<String> {
-        if let [(_, pairs)] = &self.labels[..] { variants::lines(pairs) } else { Vec::new() }
+        if let [label] = &self.labels[..] { variants::lines(&label.pairs) } else { Vec::new() }
     }
 
     /// Returns every finding of B against A.
     pub fn rows(&self) -> Vec<FindingRow> {
-        let rows = self.labels.iter().flat_map(|(label, pairs)| {
-            finding_rows::variant_rows(&Variants { name: format!("B, {label}"), ..pairs[0].clone() }, None)
+        let rows = self.labels.iter().flat_map(|LabelFindings { name_a, name_b, pairs }| {
+            let pair = Variants { name: format!("B, {name_b}"), other: format!("A, {name_a}"), ..pairs[0].clone() };
+            finding_rows::variant_rows(&pair, None)
         });
         rows.collect()
     }

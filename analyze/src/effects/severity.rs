@@ -13,6 +13,7 @@
 pub mod crossings;
 mod rows;
 
+use findings::text::load;
 use findings::{Contrast, Scale};
 use polars::prelude::*;
 use run_folder::manifest::Role;
@@ -108,6 +109,8 @@ struct Point {
     lost: usize,
     /// The noise floor, a factor.
     noise: Option<f64>,
+    /// Whether all runs kept their fixed rate; `None` without one.
+    kept_rate: Option<bool>,
 }
 
 impl Point {
@@ -220,11 +223,15 @@ fn curves(analysis: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<Curve>> {
     let mut curves: Vec<Curve> = Vec::new();
     for mut runs in group_by_curve(&runs, analysis)? {
         let OnCurve { aim, comparison, .. } = runs[0];
+        let manifest = &comparison.run.listed.manifest;
         runs.sort_by(|a, b| a.by_severity(b));
         for metric in self::metrics().filter(|metric| metrics.contains(metric)) {
             let mut name = CurveName {
                 title: comparison.run.family_name.clone(),
                 is_total: comparison.is_total(),
+                load: load::describe(&manifest.spec.workload),
+                kept_rate: kept_rate(&runs),
+                target_has_clients: if manifest.imported.is_none() { manifest.spec.target_has_clients() } else { None },
                 sweep: comparison.run.factors.sweep.clone(),
                 family: comparison.run.factors.family.clone(),
                 target: aim.target.clone(),
@@ -283,5 +290,10 @@ fn point(runs: &[&OnCurve<'_>], metric: Metric, analysis: &Analysis) -> Point {
         is_bound: repeats.is_lower_bound(metric),
         lost: repeats.0.iter().filter(|run| run.is_lost(metric)).count(),
         noise: repeats.first().noise(analysis, metric),
+        kept_rate: kept_rate(runs),
     }
+}
+
+fn kept_rate(runs: &[&OnCurve<'_>]) -> Option<bool> {
+    runs[0].comparison.run.is_open_loop().then(|| runs.iter().all(|run| run.comparison.changed.has_kept_rate()))
 }

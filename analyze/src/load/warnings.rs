@@ -3,7 +3,7 @@
 use findings::HeldBack;
 use findings::design::group;
 use findings::text::fault::idle_caveat;
-use findings::text::{enumerate, interference};
+use findings::text::{enumerate, interference, load};
 use run_folder::Manifest;
 
 use super::{Listed, imported, parts};
@@ -12,10 +12,11 @@ use crate::numbers::counted;
 /// Returns what a reader of any number from these runs must know.
 pub(crate) fn about_runs<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
     let runs = Vec::from_iter(runs);
-    about_each_run(runs.iter().copied()).into_iter().chain(different_machines(&runs)).collect()
+    let different_loads = load::describe_differences(runs.iter().map(|run| &run.manifest));
+    about_each_run(runs.iter().copied()).into_iter().chain(different_machines(&runs)).chain(different_loads).collect()
 }
 
-/// As [`about_runs`], without comparing their machines.
+/// As [`about_runs`], without comparing their machines and loads.
 pub(crate) fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
     let mut runs = Vec::from_iter(runs);
     runs.sort_by_key(|run| &run.run);

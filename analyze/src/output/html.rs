@@ -48,8 +48,8 @@ pub fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup {
                 }
             }
         }
-        @if !table.notes.is_empty() {
-            ul .notes { @for note in &table.notes { li { (note) } } }
+        @if !(table.legends.is_empty() && table.notes.is_empty()) {
+            ul .notes { @for note in table.legends.iter().chain(&table.notes) { li { (note) } } }
         }
     }
 }

@@ -114,6 +114,7 @@ pub struct TextTable {
     /// Number of further rows of the frame that were not formatted.
     pub(crate) omitted_rows: usize,
     pub(crate) leads: Vec<String>,
+    pub(super) legends: Vec<String>,
     pub(crate) notes: Vec<String>,
     hints: Vec<String>,
 }
@@ -186,7 +187,12 @@ impl TextTable {
         self.leads.push(lead.to_owned());
     }
 
-    /// Adds a sentence below the table; it is wrapped in text.
+    /// Explains the printed headings or marks. Data frames have others, so it does not accompany them.
+    pub fn legend(&mut self, legend: &str) {
+        self.legends.push(legend.to_owned());
+    }
+
+    /// Adds a sentence below the table that is also true for the data frame; it is wrapped in text.
     pub fn note(&mut self, note: &str) {
         self.notes.push(note.to_owned());
     }
@@ -210,7 +216,7 @@ impl TextTable {
     /// Returns the table without groups and notes, for several tables of one kind that share them.
     pub fn bare(mut self) -> Self {
         self.rows.iter_mut().for_each(|(group, _)| *group = None);
-        Self { leads: Vec::new(), notes: Vec::new(), hints: Vec::new(), ..self }
+        Self { leads: Vec::new(), legends: Vec::new(), notes: Vec::new(), hints: Vec::new(), ..self }
     }
 
     /// Returns the first rows of the table without hints about the command line, for use in pages.
@@ -219,7 +225,7 @@ impl TextTable {
         let count = self.rows.len() + self.omitted_rows;
         if count > rows_max {
             self.rows.truncate(rows_max);
-            self.notes.insert(0, format!("showing the first {rows_max} of {count} rows"));
+            self.legends.insert(0, format!("showing the first {rows_max} of {count} rows"));
         }
         self
     }
@@ -291,9 +297,10 @@ impl fmt::Display for TextTable {
             group_before = group;
             self.write_line(f, cells, &widths)?;
         }
-        if !(self.notes.is_empty() && self.hints.is_empty()) {
+        if !(self.legends.is_empty() && self.notes.is_empty() && self.hints.is_empty()) {
             writeln!(f)?;
         }
+        write_wrapped(f, &self.legends)?;
         write_wrapped(f, &self.notes)?;
         write_wrapped(f, &self.hints)
     }

@@ -53,8 +53,12 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], figure: &Figure) 
     let (places, bottom) = place_rows(&rows, top, (ROW, FAMILY_GAP), |a, b| a.first.family == b.first.family);
     let pitch = bottom - top + 64.0;
     let end = bottom + (METRICS.len() / columns - 1) as f64 * pitch;
+    let mut caption = caption(&rows);
+    if labels.iter().any(|row| row.has_fixed_rate) {
+        caption += " At a fixed rate, a throughput ratio of 1 means only that the cluster kept the rate.";
+    }
     // Room for the lower ticks and the notes.
-    heading.draw(end + 78.0, &caption(&rows), |canvas| {
+    heading.draw(end + 78.0, &caption, |canvas| {
         let middle = f64::midpoint(left, heading.width - MARGIN);
         canvas.text((middle, end + 32.0), Anchor::Middle, AXIS_TITLE, "ratio (1 = no effect)")?;
         canvas.note_panel_width(width);

@@ -10,7 +10,7 @@ use super::axis::ratio_range;
 use super::canvas::{BLUE, GREY, INK, Stroke};
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, MARGIN};
-use super::{counted, distinct};
+use super::{counted, distinct, shared};
 use crate::Result;
 use crate::effects::delta::DeltaRow;
 use crate::effects::severity::SeverityRow;
@@ -49,7 +49,13 @@ pub fn draw_svg(
     let description = format!("Ratios by fault severity for {subject}. {}", words.join(" "));
     let title = "Performance by fault severity";
     let mut heading = Heading::for_figure(title, description, WIDTH, figure);
-    for (symbol, colour, label) in distinct(curves().map(|curve| (curve.symbol(), curve.colour, curve.label()))) {
+    let shared_load = shared(severity.iter().map(|row| &row.load));
+    let keys = curves().map(|curve| {
+        let label =
+            if shared_load.is_some() { curve.label() } else { format!("{}; {}", curve.label(), curve.rows[0].load) };
+        (curve.symbol(), curve.colour, label)
+    });
+    for (symbol, colour, label) in distinct(keys) {
         heading = heading.key(Swatch::Symbol(symbol, colour), &label);
     }
     let of_first = panels.iter().filter(|panel| panel.of.metric == metrics[0]).flat_map(|panel| &panel.curves);
@@ -57,8 +63,9 @@ pub fn draw_svg(
     let points: Vec<_> = curves().flat_map(|curve| &curve.points).collect();
     let has_single = points.iter().any(|point| point.row.runs == 1 && point.interval.is_some());
     let single = if has_single { "; intervals from a single run do not cover variation between runs" } else { "" };
+    let load = shared_load.map_or(String::new(), |load| format!(", {load}"));
     let heading = heading
-        .context(&format!("{count}{single}"))
+        .context(&format!("{count}{load}{single}"))
         .key_if(points.iter().any(|point| point.runs.len() > 1), Swatch::Symbol("•", GREY), "single run")
         .key(Swatch::Line((BLUE, Stroke::Dashed), 1.6), "below the tested range")
         .key_if(panels.iter().any(|panel| !panel.noise.is_empty()), Swatch::Area(FLOOR, 1.0), "normal variation")

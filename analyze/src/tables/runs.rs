@@ -3,6 +3,7 @@
 use chrono::{DateTime, SecondsFormat};
 use findings::text::fault::describe_faults;
 use findings::text::interference;
+use findings::text::load;
 use run_folder::in_words::beside_the_mix;
 use run_folder::interference::Interference;
 use run_folder::manifest::Role;
@@ -163,32 +164,13 @@ pub fn fault_in_words(run: &Listed) -> String {
     }
 }
 
-fn format_rate(per_s: f64) -> String {
-    let scale = if per_s < 1.0 { 1e4 } else { 10.0 };
-    format!("{} ops/s", (per_s * scale).round() / scale)
-}
-
 /// Returns the workload of a run in words, as in `closed loop, 16 workers; puts only; clients connected to etcd0`.
 pub fn workload_in_words(workload: &WorkloadSpec) -> String {
     // Recorded runs have at least one worker, imported ones may have an unknown number.
     if workload.concurrency == 0 {
         return "unknown workload".to_owned();
     }
-    let load = match workload.pacing {
-        Pacing::Closed => format!("closed loop, {} workers", workload.concurrency),
-        Pacing::Even => match (workload.operations, workload.duration_ms) {
-            (Some(operations), Some(duration_ms)) if duration_ms > 0 => {
-                format!("evenly paced, {}", format_rate(operations as f64 * 1e3 / duration_ms as f64))
-            }
-            _ => "evenly paced".to_owned(),
-        },
-        Pacing::Constant => format!("open loop, {}", format_rate(workload.rate_per_s.unwrap_or(0.0))),
-        Pacing::Poisson => format!("open loop, {} Poisson", format_rate(workload.rate_per_s.unwrap_or(0.0))),
-    };
-    let load = match &workload.load {
-        Some(share) => format!("{load} ({:.0} % of capacity)", share.percent),
-        None => load,
-    };
+    let load = load::describe(workload);
     let load = match workload.connections {
         0..=1 => load,
         connections => format!("{load}, {connections} connections to each member"),

@@ -218,6 +218,20 @@ impl SummaryRow {
         Kind::named(&self.kind).is_none_or(Kind::is_of_mix)
     }
 
+    /// Whether 99 % of an open loop's requests were acknowledged within their phase, or only moved past its end by a
+    /// steady delay.
+    pub(crate) fn has_kept_rate(&self) -> bool {
+        const SHARE_MIN: f64 = 0.99;
+        let (Some(ops_per_s), Some(length_s), Some(mean_ms)) = (self.ops_per_s, self.length_s, self.response().mean_ms)
+        else {
+            return false;
+        };
+        let required = SHARE_MIN * self.count as f64;
+        // By Little's law, a steady delay keeps this many requests in flight. A growing backlog has twice as many.
+        let in_flight = (self.count as f64 / length_s * mean_ms / 1e3).ceil();
+        self.backlog.is_none() && self.ok as f64 >= required && ops_per_s * length_s + in_flight >= required
+    }
+
     /// Returns end - start.
     pub fn service(&self) -> &Times {
         &self.times[0]

@@ -28,8 +28,8 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .right("inactive", |row| duration(row.inactive_s, row.inactive_censored))
         .right("overlap", |row| duration(row.overlap_s, row.overlap_censored))
         .table();
-    text.note("slow requests also count as failed; a percentile with >= is among those without success, which count as the deadline");
-    text.note(
+    text.legend("slow requests also count as failed; a percentile with >= is among those without success, which count as the deadline");
+    text.legend(
         "inactive: time with no active application copy; overlap: time with several; >=: ongoing when the run \
          ended",
     );

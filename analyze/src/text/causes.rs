@@ -42,12 +42,12 @@ pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable>
         .text("judged", |row| or_missing(row.judged.map(Judgement::as_str)))
         .table();
     let hidden = causes.len() - shown.len();
-    text.note("from: before the fault (or the baselines, for a whole-run fault); to: during or after the fault");
+    text.legend("from: before the fault (or the baselines, for a whole-run fault); to: during or after the fault");
     text.note(&format!(
         "raised: the metric grew at least x{RATIO_LEAST}, by a meaningful amount, and more than it normally varies \
          (noise)"
     ));
-    text.note(&format!("rows hidden because they are normal or lack data: {hidden}"));
+    text.legend(&format!("rows hidden because they are normal or lack data: {hidden}"));
     text.hint("use --wide or --format csv for all rows");
     Ok(text)
 }

@@ -22,10 +22,10 @@ pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
     let quantiles =
         SHOWN.map(|(fraction, name)| col("value_ms").filter(col("fraction").eq(lit(fraction))).first().alias(name));
     let mut table = TextTable::by_run(&cdf.clone().lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
-    table.note(
+    table.legend(
         "times are in ms; response_due covers all scheduled operations and ranks unacknowledged ones as the slowest",
     );
-    table.note("a percentile is shown as - if there were too few operations, or too many timeouts, to compute it");
+    table.legend("a percentile is shown as - if there were too few operations, or too many timeouts, to compute it");
     table.hint("use --format csv for the full distribution");
     Ok(table)
 }

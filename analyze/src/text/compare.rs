@@ -119,13 +119,15 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
     }
     text.lead(&overall(compared));
     text.lead("");
-    text.note("effect: the value divided by its pre-fault value; shown in ops/s or ms if there is no pre-fault period");
-    text.note(
+    text.legend(
+        "effect: the value divided by its pre-fault value; shown in ops/s or ms if there is no pre-fault period",
+    );
+    text.legend(
         "agree: the 95 % interval of B/A is entirely within the tolerance (margin); differ: it is entirely outside",
     );
     text.note("the intervals come from single runs and exclude run-to-run variation");
     if compared.iter().any(|row| row.effect_a_is_at_least || row.effect_b_is_at_least) {
-        text.note(super::delta::NOTE_BOUND);
+        text.legend(super::delta::NOTE_BOUND);
     }
     text.note("");
     if differing.is_empty() {

@@ -113,21 +113,21 @@ fn effects_table(compared: &SetComparison, (runs_a, runs_b): (usize, usize)) -> 
     text.lead(&overall(compared));
     text.lead("");
     if rows.len() < compared.rows.len() {
-        text.note("all kinds of operation are combined");
+        text.legend("all kinds of operation are combined");
     }
-    text.note("effect: ratio to the value without the fault (rows marked `all` or `during` show ops/s or ms)");
-    text.note(
+    text.legend("effect: ratio to the value without the fault (rows marked `all` or `during` show ops/s or ms)");
+    text.legend(
         "agree: the interval of B/A is within the tolerance (margin); differ: it is outside that and normal \
          variation",
     );
     if rows.iter().any(|row| row.effect_a_is_at_least || row.effect_b_is_at_least) {
-        text.note(NOTE_BOUND);
+        text.legend(NOTE_BOUND);
     }
     if rows.iter().any(CompareRow::is_share) {
-        text.note("not_ok_share is compared as a difference (B - A), in percentage points");
+        text.legend("not_ok_share is compared as a difference (B - A), in percentage points");
     }
     if rows.iter().any(is_within_run) {
-        text.note("w: one side has a single run, so the interval excludes its run-to-run variation");
+        text.legend("w: one side has a single run, so the interval excludes its run-to-run variation");
     }
     let mut lost: Vec<String> = Vec::new();
     for row in &rows {

@@ -1,5 +1,6 @@
 //! Prints the effects.
 
+use findings::text::load::FIXED_RATE_NOTE;
 use findings::text::numbers::shares_by_run;
 use findings::{Estimate, MARGIN};
 use polars::prelude::*;
@@ -48,9 +49,9 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     }
     let mut text = text.right("not ok", lost).table();
     if rows.len() < delta.len() {
-        text.note(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
+        text.legend(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
     }
-    text.note("ratios are relative to no fault; * marks a significant change; not ok: unacknowledged operations");
+    text.legend("ratios are relative to no fault; * marks a significant change; not ok: unacknowledged operations");
     if let Some(correction) = describe_correction(&rows) {
         text.note(&format!("significance is after {correction}"));
     }
@@ -65,7 +66,7 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
         shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())
     };
     if has_intervals && has(&lacks_interval) {
-        text.note(
+        text.legend(
             "a dash means no interval: too little data, a lower bound, or baselines that are compared with each other",
         );
     }
@@ -79,7 +80,7 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
         ));
     }
     if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
-        text.note(NOTE_WITHIN_RUN);
+        text.legend(NOTE_WITHIN_RUN);
     }
     common_notes(&mut text, &rows);
     Ok(text)
@@ -111,7 +112,9 @@ pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
             .under(&above);
     }
     let mut text = text.right("not ok", lost).table();
-    text.note("from: value without the fault; to: value during or after the fault; not ok: unacknowledged operations");
+    text.legend(
+        "from: value without the fault; to: value during or after the fault; not ok: unacknowledged operations",
+    );
     common_notes(&mut text, delta);
     Ok(text)
 }
@@ -130,12 +133,16 @@ fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
         Some(format!("{heading} x{}", ratio(floor)))
     };
     let floors: Vec<String> = SHOWN.into_iter().filter_map(floor).collect();
-    text.note(&match floors.is_empty() {
-        true => "normal variation is unknown; to measure it, record matching runs without a fault".to_owned(),
-        false => format!("~: within normal variation ({})", floors.join(", ")),
-    });
+    if floors.is_empty() {
+        text.note("normal variation is unknown; to measure it, record matching runs without a fault");
+    } else {
+        text.legend(&format!("~: within normal variation ({})", floors.join(", ")));
+    }
     let cells = rows.iter().flat_map(|row| SHOWN.into_iter().filter_map(|(metric, _)| marked_ratio(row, metric)));
     note_marks(text, &cells.collect::<Vec<_>>());
+    if rows.iter().any(|row| row.has_fixed_rate) {
+        text.note(FIXED_RATE_NOTE);
+    }
     let has_backlog = rows.windows(2).any(|pair| {
         let [during, after] = [0, 1].map(|index| pair[index].effect(Metric::Throughput).ratio.unwrap_or(1.0));
         pair[1].compared == Compared::AfterBefore && during < 1.0 / MARGIN && after > MARGIN
@@ -144,7 +151,7 @@ fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
         text.note("at a fixed rate, higher throughput after a fault is a backlog that drains, not an improvement");
     }
     if has_changes(rows) {
-        text.note("ldr: number of leader changes during the runs");
+        text.legend("ldr: number of leader changes during the runs");
     }
     text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
 }
@@ -194,10 +201,10 @@ impl MarkedRatio {
 
 pub(super) fn note_marks(text: &mut TextTable, ratios: &[MarkedRatio]) {
     if ratios.iter().any(|ratio| ratio.estimate.is_lower_bound) {
-        text.note(NOTE_BOUND);
+        text.legend(NOTE_BOUND);
     }
     if ratios.iter().any(|ratio| !ratio.estimate.is_supported) {
-        text.note("?: too few operations for this percentile, so the slowest one is used");
+        text.legend("?: too few operations for this percentile, so the slowest one is used");
     }
 }
 

@@ -44,8 +44,8 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
         .right("back after, s", recovered)
         .under("throughput")
         .table();
-    text.note("after: seconds since the fault was injected; clients affected: most requests to a member were slow");
-    text.note("member noticed = first symptom in its log or metrics; > means not recovered when the run ended");
+    text.legend("after: seconds since the fault was injected; clients affected: most requests to a member were slow");
+    text.legend("member noticed = first symptom in its log or metrics; > means not recovered when the run ended");
     let breach_reasons: Vec<&str> = detection.iter().filter_map(|row| row.client_why).collect();
     let recovery_reasons: Vec<&str> = detection.iter().filter_map(|row| row.recovered_why).collect();
     for (what, mut reasons) in

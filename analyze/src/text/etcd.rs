@@ -55,15 +55,15 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
         variants::lines(&experiment.pairs).iter().for_each(|line| text.note(line));
         text.note("");
     }
-    text.note(
+    text.legend(
         "new leader: runs with a leader change; failed, p50 and p99: measured during any fault (median of the runs)",
     );
     if rows.iter().any(|(_, row)| row.response_p99_is_at_least) {
-        text.note(super::delta::NOTE_BOUND);
+        text.legend(super::delta::NOTE_BOUND);
     }
-    text.note("cores: CPU use of all members together; MiB: peak memory of the largest member");
+    text.legend("cores: CPU use of all members together; MiB: peak memory of the largest member");
     if has_recovery {
-        text.note("back to normal: measured from the end of the fault; > means not recovered when the run ended");
+        text.legend("back to normal: measured from the end of the fault; > means not recovered when the run ended");
     }
     if rows.iter().any(|(_, row)| row.sweep.is_none()) {
         text.note(

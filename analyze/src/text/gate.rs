@@ -120,10 +120,10 @@ pub(crate) fn table(rows: &[GateRow]) -> TextTable {
     text.lead(&overall(rows));
     text.lead("");
     if rows.iter().any(|row| row.leader_changes > 0) {
-        text.note("*: the leader changed during the run");
+        text.legend("*: the leader changed during the run");
     }
     if rows.iter().any(is_within_run) {
-        text.note("w: the interval comes from a single run; another run may fall outside it");
+        text.legend("w: the interval comes from a single run; another run may fall outside it");
     }
     for row in rows {
         let subject = if row.label.is_none() { String::new() } else { format!(": {}", row.subject_in_full()) };

@@ -51,27 +51,27 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
     sentences(placements).iter().for_each(|sentence| text.note(sentence));
     notes(&mut text, &rows);
     if rows.len() < placements.len() {
-        text.note(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
+        text.legend(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
     }
     text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
     Ok(text)
 }
 
 fn notes(text: &mut TextTable, rows: &[&Placed]) {
-    text.note("latencies are measured during the fault; ratios compare with the same clients without the fault");
+    text.legend("latencies are measured during the fault; ratios compare with the same clients without the fault");
     let has = |is: &dyn Fn(&Placed) -> bool| rows.iter().any(|row| is(row));
     if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
-        text.note(delta::NOTE_WITHIN_RUN);
+        text.legend(delta::NOTE_WITHIN_RUN);
     }
     let shown = [Metric::Throughput].into_iter().chain(TIMES.map(|(metric, _)| metric));
     let ratios: Vec<MarkedRatio> =
         shown.flat_map(|metric| rows.iter().filter_map(move |row| row.ratio(metric))).collect();
     if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.estimate.is_supported) {
-        text.note("~: within normal variation (the largest ratio in runs without a real fault)");
+        text.legend("~: within normal variation (the largest ratio in runs without a real fault)");
     }
     delta::note_marks(text, &ratios);
     if has(&|row| row.leader_changes > 0) {
-        text.note("†: the leader changed in these runs, so they are excluded from the comparisons");
+        text.legend("†: the leader changed in these runs, so they are excluded from the comparisons");
     }
 }
 

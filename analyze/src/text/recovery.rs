@@ -35,7 +35,7 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
     let text = with_common(text, times, |row| &row.levels, gap);
     let mut text = with_other_clients(text, &main, |row| [row.watch_recovery, row.lease_recovery]).table();
     notes(&mut text, rule, &main);
-    text.note(
+    text.legend(
         "> means ongoing when the run ended; b, d, a: the longest write stall was mostly before, during or after the \
          fault",
     );
@@ -96,7 +96,7 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
     let mut text =
         with_other_clients(text, &main, |row| [row.watch_recovery.median, row.lease_recovery.median]).table();
     notes(&mut text, rule, &main);
-    text.note("values are medians over runs (\"no write\" is the maximum); > means not recovered when the run ended");
+    text.legend("values are medians over runs (\"no write\" is the maximum); > means not recovered when the run ended");
     if recovery.iter().any(|row| row.fault.is_none()) {
         text.note(NOTE_NO_FAULT);
     }
@@ -171,7 +171,7 @@ pub(super) fn time_or_bound(time: Option<RecoveryTime>) -> String {
 
 fn notes<R>(text: &mut TextTable, rule: &Rule, main: &Main<'_, R>) {
     if main.has_others {
-        text.note("kind of operation: all");
+        text.legend("kind of operation: all");
     }
     text.note(&format!(
         "back to normal: time from the end of the fault; ops/s must hold {} % of its earlier level for {} s",

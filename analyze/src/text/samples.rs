@@ -15,7 +15,7 @@ pub(crate) fn table(rows: &[MemberSecond], metrics: &[String]) -> TextTable {
     }
     let mut text = text.table();
     let units = if metrics.is_empty() { "times in ms; " } else { "" };
-    text.note(&format!("{units}a dash means no data (the leader never has a raft lag)"));
+    text.legend(&format!("{units}a dash means no data (the leader never has a raft lag)"));
     text.hint("use --format csv for all metrics");
     text
 }

@@ -1,5 +1,6 @@
 //! Prints the tables of severity and crossings.
 
+use findings::text::load::FIXED_RATE_NOTE;
 use polars::prelude::*;
 
 use crate::effects::delta::IntervalKind;
@@ -12,6 +13,7 @@ use crate::tables::table_row::TableRow;
 
 /// Number of metrics that fit into 120 characters side by side.
 const SHOWN_MAX: usize = 3;
+const KEPT_RATE: &str = "kept the rate";
 
 /// Returns the printed table of [`crate::effects::severity::rows`]: metrics side by side, grouped by curve; all columns with `wide`.
 pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
@@ -41,12 +43,15 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
         text = text.right("lost", |row| cell(row, lost)).under(&above);
     }
     let mut text = text.table();
-    text.note(
+    text.legend(
         "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
     );
-    text.note("~ means within normal variation; ! means that a milder fault did clearly more harm");
+    text.legend("~ means within normal variation; ! means that a milder fault did clearly more harm");
+    if severity.iter().any(|row| row.curve.is_fixed_rate()) {
+        text.note(FIXED_RATE_NOTE);
+    }
     if severity.iter().any(|row| row.is_at_least) {
-        text.note(super::delta::NOTE_BOUND);
+        text.legend(super::delta::NOTE_BOUND);
     }
     if points.iter().any(|row| row.leader_changes > 0) {
         text.note("*: the leader changed in these runs, so they are excluded from the curve:");
@@ -82,7 +87,10 @@ fn interval(row: &SeverityRow) -> Option<String> {
 }
 
 fn lost(row: &SeverityRow) -> Option<String> {
-    row.degradation_percent.map(|percent| format!("{percent:.0} %"))
+    if row.curve.is_fixed_rate() && row.kept_rate == Some(true) {
+        return Some(KEPT_RATE.to_owned());
+    }
+    row.degradation_percent.map(|percent| format!("{} %", percent.round() as i64))
 }
 
 fn within_run_mark(interval: Option<IntervalKind>) -> &'static str {
@@ -121,10 +129,13 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         .right("measured", measured)
         .right("runs", |(row, _)| row.runs.to_string())
         .table();
-    text.note(
+    text.legend(
         "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
     );
-    text.note("at: interpolated fault strength that causes this loss; < or > means outside the tested range");
+    text.legend("at: interpolated fault strength that causes this loss; < or > means outside the tested range");
+    if crossings.iter().any(|row| row.curve.is_fixed_rate()) {
+        text.note(FIXED_RATE_NOTE);
+    }
     for (row, certain) in &rows {
         let (curve, is_first) = (group(row), row.curve.metric == rows[0].0.curve.metric);
         let of = format!("{curve}, {}", row.curve.metric.title());
@@ -153,8 +164,16 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
 }
 
 impl CrossingRow {
+    /// Whether it is about throughput, and the cluster kept its fixed rate at every strength.
+    pub(crate) fn has_kept_rate(&self) -> bool {
+        self.curve.is_fixed_rate() && self.curve.kept_rate == Some(true)
+    }
+
     /// Returns the crossing as `23.4 ms`, `< 10 ms` or `> 100 ms`.
     pub fn in_words(&self) -> String {
+        if self.has_kept_rate() {
+            return KEPT_RATE.to_owned();
+        }
         self.without_unit().map_or(MISSING.to_owned(), |value| self.curve.with_unit(&value))
     }
 
@@ -168,6 +187,9 @@ impl CrossingRow {
 
     /// Returns the interval with its mark, as `12.5..38.0 `, `<10..17.0w` or, without one, `-`.
     pub fn interval_in_words(&self) -> String {
+        if self.has_kept_rate() {
+            return MISSING.to_owned();
+        }
         let end = |value: Option<f64>, side: Option<Side>| {
             let outside = || self.outside(side?).map(|(mark, value)| format!("{mark}{value}"));
             value.map(three_digits).or_else(outside)
@@ -195,7 +217,13 @@ impl CrossingRow {
 impl CurveName {
     fn in_words(&self, has_sweep: bool) -> String {
         let sweep = self.sweep.as_ref().filter(|_| has_sweep).map_or(String::new(), |sweep| format!(" ({sweep})"));
-        format!("{}, on {}, {}{sweep}", self.title, target_in_words(&self.target), self.compared.as_str())
+        format!(
+            "{}, on {}, {}{sweep}; {}",
+            self.title,
+            target_in_words(&self.target),
+            self.compared.as_str(),
+            self.load
+        )
     }
 
     /// Whether both differ at most in the metric.

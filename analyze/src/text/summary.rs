@@ -26,9 +26,9 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
         Shown::new("response_due_max_ms", "max").under("response time"),
     ]);
     let mut text = TextTable::columns_by_run(&frame, &columns)?;
-    text.note("times in ms: service time of acknowledged operations, response time of all that were due");
+    text.legend("times in ms: service time of acknowledged operations, response time of all that were due");
     if summary.column("response_due_bound_from")?.is_not_null().any() {
-        text.note(super::delta::NOTE_BOUND);
+        text.legend(super::delta::NOTE_BOUND);
     }
     text.hint("use --wide for all columns, --format csv for full precision, or --help for definitions");
     Ok(text)

@@ -28,7 +28,7 @@ pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
         .under("write stall on failover")
         .table();
     text.note("\"disturbed\" counts Raft terms with a fault; an election is needless if the leader had not crashed");
-    text.note(
+    text.legend(
         "at least, at most: one-sided 95 % bounds on the chance of an election; from, to: 95 % interval of the median",
     );
     text

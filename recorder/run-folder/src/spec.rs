@@ -135,6 +135,19 @@ impl RunSpec {
         }
     }
 
+    /// Whether clients send requests to the target of the main fault; `None` unless the roles alone tell.
+    pub fn target_has_clients(&self) -> Option<bool> {
+        match (&self.workload.attachment, &self.fault.as_ref()?.target) {
+            (Attachment::RoundRobin | Attachment::Balanced | Attachment::Target, _)
+            | (Attachment::Leader, Target::Leader)
+            | (Attachment::Follower, Target::Follower) => Some(true),
+            (Attachment::HealthyFollower, _)
+            | (Attachment::Leader, Target::Follower)
+            | (Attachment::Follower, Target::Leader) => Some(false),
+            _ => None,
+        }
+    }
+
     /// Returns the length of the run after its time 0 if it is limited by time: the workload's duration or the fault's
     /// end, whichever is later. `None` if only the number of operations limits it.
     pub fn planned_ms(&self) -> Option<u64> {

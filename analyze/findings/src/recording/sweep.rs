@@ -75,8 +75,14 @@ impl Sweep {
         text::benchmark_headline(&Vec::from_iter(variants))
     }
 
+    /// Returns what limits comparisons between the runs.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        let different_loads = text::load::describe_differences(self.runs.iter().map(|run| &run.manifest));
+        different_loads.into_iter().chain(self.distant_baselines())
+    }
+
     /// Warns of the first whole-run fault whose baselines are from another time.
-    pub fn distant_baselines(&self) -> Option<String> {
+    fn distant_baselines(&self) -> Option<String> {
         self.runs.iter().enumerate().filter(|(_, run)| run.factors.fault.is_some()).find_map(|(id, run)| {
             interference::distant_baselines(&run.manifest, &self.map(&self.used_baselines(&[id]), |run| &run.manifest))
         })

@@ -54,6 +54,8 @@ table_row! {
     unprinted {
         /// Whether it covers all requests of its runs. Only such rows are tested, printed as text and plotted.
         is_total: bool,
+        /// Whether its runs are open loops.
+        has_fixed_rate: bool,
         /// The cohort of its runs.
         cohort: u64,
         /// See `shifted_operations`.
@@ -233,6 +235,7 @@ fn row(repeats: &Repeats<'_>, pooling: Pooling, analysis: &Analysis) -> DeltaRow
             holm_tests: None,
         },
         is_total: first.is_total(),
+        has_fixed_rate: first.run.is_open_loop(),
         cohort: analysis.design().cohort_id(first.run.id),
         shifted: shifted_operations(repeats),
     }

@@ -250,6 +250,9 @@ mod tests {
 
     fn curve(points: Vec<Point>, fault_kind: &'static str) -> Curve {
         let name = CurveName {
+            load: String::new(),
+            kept_rate: None,
+            target_has_clients: None,
             title: String::new(),
             is_total: true,
             sweep: None,
@@ -276,6 +279,7 @@ mod tests {
             loss: Some(Contrast { difference: loss, spreads, within: Some((loss - 0.1, loss + 0.1)) }),
             is_bound: false,
             lost: 0,
+            kept_rate: None,
             noise: Some(1.02),
         }
     }

@@ -26,6 +26,12 @@ table_row! {
         title: String,
         /// Whether it covers all requests of its runs.
         is_total: bool,
+        /// The load of its runs in words.
+        load: String,
+        /// Whether all its runs kept their fixed rate; `None` without one.
+        kept_rate: Option<bool>,
+        /// Whether clients use the slow member, if that is known.
+        target_has_clients: Option<bool>,
     }
 }
 
@@ -48,7 +54,7 @@ table_row! {
         interval: Option<IntervalKind>, "text",
             "confidence interval type, if any: between-run, or within-run with only one run or baseline";
         degradation_percent: Option<f64>, "percent",
-            "performance lost: 1 - ratio for throughput, 1 - 1/ratio for latency";
+            "performance lost: 1 - ratio for throughput, 1 - 1/ratio for latency. See also kept_rate";
         degradation_low_percent: Option<f64>, "percent", "lower 95 % confidence limit of the performance lost";
         degradation_high_percent: Option<f64>, "percent", "upper 95 % confidence limit of the performance lost";
         noise: Option<f64>, "factor", "normal variation: the largest ratio seen without a real fault";
@@ -59,6 +65,16 @@ table_row! {
             "strength of a milder fault that cost more performance than this one (0: no fault)";
         reversal_because: Option<&'static str>, "text",
             "'leader changed' if that may explain why a milder fault cost more performance";
+        load: String, "text", "when the clients send requests, such as 'closed loop, 10 workers'";
+        kept_rate: Option<bool>, "yes/no",
+            "whether all runs kept their fixed rate, so that throughput says nothing about capacity; null in a closed loop";
+    }
+}
+
+impl CurveName {
+    /// Whether it shows the throughput at a fixed rate.
+    pub(crate) fn is_fixed_rate(&self) -> bool {
+        self.metric == Metric::Throughput && self.kept_rate.is_some()
     }
 }
 
@@ -105,6 +121,8 @@ fn row(curve: &Curve, at: usize) -> SeverityRow {
         is_reversal: interval.map(|_| reversal.is_some()),
         reversal_from: reversal.map(|reversal| reversal.from),
         reversal_because: reversal.filter(|reversal| reversal.is_by_leader).map(|_| "leader changed"),
+        load: curve.name.load.clone(),
+        kept_rate: point.kept_rate,
     }
 }
 

@@ -115,7 +115,11 @@ fn names(curves: &[&CurveName]) -> Vec<(String, usize)> {
         let place = |of: &CurveName| (of.target.clone(), of.fault_kind, of.compared, of.metric);
         let rivals = || curves.iter().filter(|other| place(other) == place(curve) && *other != curve);
         let mut base = curve.target.clone();
-        if rivals().any(|other| other.title != curve.title) {
+        if let (Some(has_clients), [rival]) = (curve.target_has_clients, &rivals().collect::<Vec<_>>()[..])
+            && rival.target_has_clients == Some(!has_clients)
+        {
+            base += if has_clients { " with clients" } else { " without clients" };
+        } else if rivals().any(|other| other.title != curve.title) {
             base = curve.title.clone();
         }
         if rivals().any(|other| other.title == curve.title) {
@@ -163,7 +167,7 @@ impl Line<'_> {
 
     pub(super) fn zone_in_words(&self, separator: &str) -> String {
         let [begins, certain] = self.zone[..] else { return String::new() };
-        if begins.without_unit() == certain.without_unit() {
+        if certain.has_kept_rate() || begins.without_unit() == certain.without_unit() {
             return certain.in_words();
         }
         format!("{}{separator}{}", begins.without_unit().unwrap_or_else(|| begins.in_words()), certain.in_words())
@@ -182,7 +186,10 @@ impl Line<'_> {
             )
         };
         let points = self.rows.iter().filter(is_shown).map(|row| row.in_words()).collect::<Vec<_>>().join("; ");
-        let edges = self.zone.iter().map(edge).collect::<Vec<_>>().join(", ");
+        let edges = match self.zone.first() {
+            Some(row) if row.has_kept_rate() => row.in_words(),
+            _ => self.zone.iter().map(edge).collect::<Vec<_>>().join(", "),
+        };
         format!("{}, {}, {}: {points}; {edges}.", of.fault_kind, self.name, of.metric.title())
     }
 }

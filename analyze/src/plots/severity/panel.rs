@@ -63,7 +63,9 @@ impl Plotted<'_> {
         let room = 0.05 * (most - least);
         let x = (least - room, most + room);
         let panel = Panel::new((left + Y_LABELS, top + 26.0), (width, PLOT_HEIGHT), x, y);
-        canvas.text((panel.left(), top + 10.0), Anchor::Left, PANEL_NAME, &self.of.metric.title())?;
+        let is_fixed_rate = self.curves.iter().all(|curve| curve.rows[0].curve.is_fixed_rate());
+        let name = self.of.metric.title() + if is_fixed_rate { " at a fixed rate" } else { "" };
+        canvas.text((panel.left(), top + 10.0), Anchor::Left, PANEL_NAME, &name)?;
         for noise in &self.noise {
             let (from, to) = (panel.y.at(-noise.log10()), panel.y.at(noise.log10()));
             canvas.rectangle((panel.left(), to), (panel.right(), from), FLOOR, 0.6)?;
@@ -257,14 +259,15 @@ impl Line<'_> {
             Side::Milder => edge.value_mildest.map(at),
             Side::Beyond => edge.value_severest.map(at),
         };
-        if let [begins, certain] = self.zone[..]
+        let edges: Vec<_> = self.zone.iter().copied().filter(|edge| !edge.has_kept_rate()).collect();
+        if let [begins, certain] = edges[..]
             && let (Some(from), Some(to)) = (x(begins), x(certain))
             && begins.crossing_side != Some(Side::Beyond)
             && to > from
         {
             canvas.rectangle((from, y - 4.5), (to, y + 4.5), self.colour, 0.35)?;
         }
-        for (edge, width) in self.zone.iter().zip([1.2, 2.6]) {
+        for (edge, width) in edges.iter().zip([1.2, 2.6]) {
             let (Some(x), Some(side)) = (x(edge), edge.crossing_side) else { continue };
             if side == Side::Within && edge.interval.is_some() {
                 let ends = [edge.crossing_low.or(edge.value_mildest), edge.crossing_high.or(edge.value_severest)];

@@ -59,7 +59,7 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
     if !harmed.is_empty() {
         terminal::line(text::harmed_controls(&harmed));
     }
-    if let Some(warning) = sweep.distant_baselines() {
+    for warning in sweep.warnings() {
         terminal::line(format_args!("warning: {warning}"));
     }
     caveats.iter().for_each(terminal::line);

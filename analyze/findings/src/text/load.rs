@@ -1,0 +1,77 @@
+//! Describes when clients send their requests. Throughput under one load says nothing about another.
+
+use run_folder::Manifest;
+use run_folder::manifest::Role;
+use run_folder::spec::{Pacing, WorkloadSpec};
+
+use super::enumerate;
+use super::numbers::counted;
+use crate::design::group;
+
+/// Accompanies the throughput of open loops.
+pub const FIXED_RATE_NOTE: &str =
+    "at a fixed rate, throughput shows only whether the cluster kept the rate, not how much it can do";
+
+/// Describes a load, as in `closed loop, 16 workers`.
+pub fn describe(workload: &WorkloadSpec) -> String {
+    let rate = format_rate(rate_per_s(workload).unwrap_or(0.0));
+    let load = match workload.pacing {
+        // Only imported runs have no workers.
+        _ if workload.concurrency == 0 => "unknown load".to_owned(),
+        Pacing::Closed => format!("closed loop, {}", counted(workload.concurrency.into(), "worker")),
+        Pacing::Even => format!("evenly paced, {rate}"),
+        Pacing::Constant => format!("open loop, {rate}"),
+        Pacing::Poisson => format!("open loop, {rate} Poisson"),
+    };
+    match &workload.load {
+        Some(share) => format!("{load} ({:.0} % of capacity)", share.percent),
+        None => load,
+    }
+}
+
+fn rate_per_s(workload: &WorkloadSpec) -> Option<f64> {
+    if workload.pacing == Pacing::Even {
+        return Some(workload.operations? as f64 * 1e3 / workload.duration_ms? as f64);
+    }
+    workload.rate_per_s
+}
+
+fn format_rate(per_s: f64) -> String {
+    let scale = if per_s < 1.0 { 1e4 } else { 10.0 };
+    format!("{} ops/s", (per_s * scale).round() / scale)
+}
+
+/// Returns the number that the user chose: the share of the capacity, the rate, or the number of clients.
+fn intensity(workload: &WorkloadSpec) -> f64 {
+    let share = workload.load.as_ref().map(|load| load.percent);
+    share.or(rate_per_s(workload)).unwrap_or(workload.concurrency.into())
+}
+
+fn is_same(a: &WorkloadSpec, b: &WorkloadSpec) -> bool {
+    a.pacing == b.pacing && a.load.is_some() == b.load.is_some() && intensity(a) == intensity(b)
+}
+
+/// Whether a label such as `rate200` shows the load, as in a sweep that varies it.
+fn is_in_label(run: &Manifest) -> bool {
+    let mut numbers = run.spec.label.as_str().split(|c: char| !c.is_ascii_digit() && c != '.');
+    run.sweep.is_some() && numbers.any(|number| number.parse() == Ok(intensity(&run.spec.workload)))
+}
+
+/// Says which runs have which load, unless all have the same one or their labels tell.
+pub fn describe_differences<'a>(runs: impl IntoIterator<Item = &'a Manifest>) -> Option<String> {
+    let mut runs: Vec<&Manifest> = runs.into_iter().collect();
+    runs.retain(|run| run.sweep.as_ref().is_none_or(|place| place.role != Role::Capacity));
+    let pacing = runs.first()?.spec.workload.pacing;
+    let are_labelled = runs.iter().all(|run| run.spec.workload.pacing == pacing && is_in_label(run));
+    runs.sort_by_key(|run| (run.spec.fault.is_none(), &run.spec.label));
+    let loads = group(runs, |a, b| is_same(&a.spec.workload, &b.spec.workload));
+    if loads.len() == 1 || are_labelled {
+        return None;
+    }
+    let clauses = loads.iter().map(|runs| {
+        let mut labels: Vec<&str> = runs.iter().map(|run| run.spec.label.as_str()).collect();
+        labels.dedup();
+        format!("{} in {}", describe(&runs[0].spec.workload), enumerate(&labels, 2))
+    });
+    Some(format!("the runs have different loads: {}", clauses.collect::<Vec<_>>().join("; ")))
+}
