@@ -274,7 +274,7 @@ impl TableOutput {
             Format::Table
         });
         let text = &mut answer.text;
-        text.notes.extend(messages.warning_lines(Message::to_string));
+        text.add_warnings(messages.warning_lines(Message::to_string));
         output::write(&answer.frame, text, format, &destination)?;
         if format == Format::Table {
             messages.notes.retain(|note| !text.leads.iter().chain(&text.notes).any(|line| *line == note.to_string()));

@@ -5,6 +5,7 @@ pub mod compare;
 pub mod etcd;
 pub mod finding_rows;
 pub mod observed;
+pub mod overview;
 pub mod trends;
 pub mod variants;
 pub mod verdict;

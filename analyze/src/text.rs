@@ -14,6 +14,7 @@ pub(crate) mod etcd;
 pub(crate) mod finding_rows;
 pub(crate) mod gate;
 pub(crate) mod levels;
+pub(crate) mod overview;
 pub mod placement;
 pub(crate) mod recovery;
 pub(crate) mod runs;

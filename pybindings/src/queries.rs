@@ -30,6 +30,7 @@ pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
         findings,
         gate,
         list_runs,
+        overview,
         placement,
         query,
         recovery,
@@ -162,13 +163,18 @@ fn recovery(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64)
 #[pyfunction]
 fn verdict(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
     let rule = RecoveryOptions { hold_s, share };
-    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, findings: false })
+    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, ..Default::default() })
+}
+
+#[pyfunction]
+fn overview(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
+    answer(py, runs, commands::Verdict { overview: true, ..Default::default() })
 }
 
 #[pyfunction]
 fn findings(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
     let rule = RecoveryOptions { hold_s, share };
-    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, findings: true })
+    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, findings: true, overview: false })
 }
 
 #[pyfunction]

@@ -48,7 +48,7 @@ impl Answer {
         let warnings = warning_texts(&messages);
         let notes = messages.notes.iter().map(message_text).chain(warnings.clone()).chain(text.notes().to_vec());
         let notes = notes.unique().collect();
-        messages.warning_lines(message_text).iter().for_each(|line| text.note(line));
+        text.add_warnings(messages.warning_lines(message_text));
         Self { notes, warnings, unreadable, verdict: messages.verdict, ..Self::new(frame, text) }
     }
 

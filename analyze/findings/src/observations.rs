@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use run_folder::Manifest;
 use run_folder::other_clients::OtherClients;
 
 use stats::bootstrap::phase::Interval;
@@ -137,6 +138,26 @@ impl Observations {
     /// Adds observations of requests as the application's.
     pub(crate) fn extend_for_app(&mut self, requests: Self) {
         self.0.extend(requests.0.into_iter().filter_map(|(quantity, value)| Some((quantity.for_app()?, value))));
+    }
+
+    /// Withdraws what the files of an imported run did not record.
+    pub fn without_unmeasured(mut self, manifest: &Manifest) -> Self {
+        let starts_midway = manifest.spec.fault.as_ref().map_or(!manifest.knows("spec.fault"), |fault| fault.at_ms > 0);
+        for (quantity, is_measured) in [
+            (Quantity::Failed, manifest.has_all_failures()),
+            (Quantity::FailedAfter, manifest.has_all_failures()),
+            (
+                Quantity::Throughput,
+                manifest.knows(if starts_midway { "operations.end_ns" } else { "clock.workload_end_ns" }),
+            ),
+            (Quantity::Recovery, manifest.knows("operations.end_ns")),
+        ] {
+            if let Some(observed) = self.get(quantity).filter(|_| !is_measured).cloned() {
+                let has_failures = quantity.is_failed_share() && observed.value > 0.0;
+                self.set(quantity, has_failures.then_some(Observation { is_lower_bound: true, ..observed }));
+            }
+        }
+        self
     }
 
     /// Removes a quantity, so that it does not apply.

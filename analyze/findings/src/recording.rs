@@ -236,7 +236,7 @@ impl Recording {
         });
         Ok(Self {
             values: values.collect(),
-            levels: RunLevels::new(has_fault, |phase| summary.levels(phase, &intervals, &failures), members.resources),
+            levels: RunLevels::new(&manifest, |phase| summary.levels(phase, &intervals, &failures), members.resources),
             kind: summary.kind,
             groups: groups.finish(),
             factors: Factors::new(&manifest, &faults),

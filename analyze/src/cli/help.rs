@@ -29,10 +29,11 @@ const START: &[Page] = &[
         name: "verdict",
         examples: &[
             "analyze verdict",
+            "analyze verdict --overview --output overview.csv",
             "analyze verdict etcd_bench_results/*_disk",
             "analyze verdict --sweep latest --by run",
         ],
-        common: &["pattern", "sweep", "dir", "by", "findings", "format", "output"],
+        common: &["pattern", "sweep", "dir", "by", "overview", "findings", "format", "output"],
         hidden: &[],
     },
     Page {

@@ -15,7 +15,7 @@ pub(super) const HELP: &str = "\
 Recorded tables: operations, samples, faults and app, with the columns of their files and derived ones such as run, \
 phase, response_ms and member_name. Run metadata: runs (as in `analyze list`) and factors. Computed tables, as their \
 commands print them without options: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, \
-causes, verdict, findings, samples_by_second (`analyze samples`) and app_summary (`analyze app`). `analyze columns \
+causes, verdict, findings, overview, samples_by_second (`analyze samples`) and app_summary (`analyze app`). `analyze columns \
 TABLE` describes the columns.
 
 Queries use the SQL dialect of polars. QUANTILE_DISC(response_ms, 0.99) over outcome = 'ok' equals the p99 of `analyze \
@@ -50,7 +50,7 @@ impl Query for Sql {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let query: sql::Query = self.sql.parse().map_err(crate::Error::Sql)?;
         query.check_tables(
-            &SQL_TABLES.iter().map(|table| table.name).chain(["factors", "findings"]).collect::<Vec<_>>(),
+            &SQL_TABLES.iter().map(|table| table.name).chain(["factors", "findings", "overview"]).collect::<Vec<_>>(),
         )?;
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         let mut tables = Vec::new();
@@ -62,6 +62,10 @@ impl Query for Sql {
                 "findings",
                 Verdict { findings: true, ..Verdict::default() }.answer(selection, messages)?.frame,
             ));
+        }
+        if query.uses_table("overview") {
+            let overview = Verdict { overview: true, ..Verdict::default() };
+            tables.push(("overview", overview.answer(selection, messages)?.frame));
         }
         for table in SQL_TABLES.iter().filter(|table| query.uses_table(table.name)) {
             tables.push((table.name, (table.compute)(selection, messages)?.frame));

@@ -6,9 +6,10 @@ use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
 use crate::columns::DocumentedTable;
 use crate::conclusions::finding_rows::{self, FindingRow};
+use crate::conclusions::overview::{self, OverviewRow};
 use crate::conclusions::verdict::{self, SweepVerdictRow};
 use crate::load::Selection;
-use crate::model::{Needs, Pooling};
+use crate::model::{Need, Needs, Pooling};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
@@ -25,6 +26,9 @@ over the repeats. A large effect in every run also counts as a change. A value c
 the number before it. For details on incorrect responses, recovery and disks, use `analyze check`, `analyze recovery` \
 and `analyze causes`.";
 
+/// The verdicts of so many experiments fill a screen, so the overview follows them.
+const MANY_EXPERIMENTS: usize = 4;
+
 /// The options of `analyze verdict`.
 #[derive(Debug, Default, Args)]
 pub struct Verdict {
@@ -34,6 +38,9 @@ pub struct Verdict {
     /// List each measured quantity and whether it changed
     #[arg(long)]
     pub findings: bool,
+    /// Show only one row per experiment: throughput, latency and failures by phase
+    #[arg(long, conflicts_with_all = ["by", "findings", "hold_s", "share"])]
+    pub overview: bool,
     /// What counts as recovered.
     #[command(flatten)]
     pub rule: RecoveryOptions,
@@ -70,10 +77,20 @@ impl Query for Verdict {
                 "one row per finding: whether a fault changed a quantity, or whether two variants differ in it",
                 &[&FindingRow::describe()],
             ),
+            DocumentedTable::new(
+                "overview",
+                "analyze verdict --overview",
+                "throughput, latency and failures before, during and after the fault; one row per experiment",
+                &[&OverviewRow::describe()],
+            )
+            .with(&[("{phase}", &overview::PHASE_NAMES)]),
         ]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
+        if self.overview {
+            return answer_overview(selection, messages);
+        }
         let analysis = super::load_ratios(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
         let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Repeats };
         let verdicts = verdict::by_repeats(&analysis, pooling);
@@ -90,13 +107,29 @@ impl Query for Verdict {
             return Answer::from_findings(&rows.collect::<Vec<_>>());
         }
         if self.by != VerdictBy::Sweep {
-            return Ok(Answer::new(
-                verdict::frame(&verdicts, self.by == VerdictBy::Run)?,
-                text::verdict::table(&verdicts),
-            ));
+            let mut text = text::verdict::table(&verdicts);
+            let experiments: Vec<_> =
+                overview::experiments(&analysis).into_iter().map(|(experiment, _)| experiment).collect();
+            if experiments.len() >= MANY_EXPERIMENTS {
+                text.appendices.extend(text::overview::tables(&experiments));
+            }
+            return Ok(Answer::new(verdict::frame(&verdicts, self.by == VerdictBy::Run)?, text));
         }
 
         let rows = verdict::by_sweep(&verdicts, &analysis)?;
         Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text::verdict::by_sweep(&rows)))
     }
+}
+
+fn answer_overview(selection: &Selection, messages: &mut Messages) -> Result<Answer> {
+    let analysis =
+        super::load_ratios(selection, &Needs::new(&[Need::References, Need::Summary, Need::Resources]), messages)?;
+    let (rows, experiments): (Vec<_>, Vec<_>) = overview::experiments(&analysis)
+        .into_iter()
+        .map(|(experiment, first)| (OverviewRow::new(&experiment, first), experiment))
+        .unzip();
+    let mut tables = text::overview::tables(&experiments);
+    let mut text = tables.next().unwrap_or_default();
+    text.appendices.extend(tables);
+    Ok(Answer::new(OverviewRow::frame(&rows)?, text))
 }

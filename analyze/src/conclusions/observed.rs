@@ -1,7 +1,6 @@
 //! Converts the results of a run to the observations that findings are computed from.
 
 use findings::{Observation, Observations, Period, PhaseLevels, Quantity, Split};
-use run_folder::Manifest;
 use run_folder::phases::Phase;
 
 use crate::check;
@@ -55,27 +54,7 @@ pub(super) fn observe(run: &RunAnalysis, phase: Phase) -> Observations {
     if let Some(recovery) = results.recovery.last().filter(|_| has_fault) {
         add_recovery(&mut observations, recovery, run);
     }
-    withdraw_unmeasured(observations, &run.listed.manifest)
-}
-
-/// Withdraws what the files of an imported run did not record.
-fn withdraw_unmeasured(mut observations: Observations, manifest: &Manifest) -> Observations {
-    let starts_midway = manifest.spec.fault.as_ref().map_or(!manifest.knows("spec.fault"), |fault| fault.at_ms > 0);
-    for (quantity, is_measured) in [
-        (Quantity::Failed, manifest.has_all_failures()),
-        (Quantity::FailedAfter, manifest.has_all_failures()),
-        (
-            Quantity::Throughput,
-            manifest.knows(if starts_midway { "operations.end_ns" } else { "clock.workload_end_ns" }),
-        ),
-        (Quantity::Recovery, manifest.knows("operations.end_ns")),
-    ] {
-        if let Some(observed) = observations.get(quantity).filter(|_| !is_measured).cloned() {
-            let has_failures = quantity.is_failed_share() && observed.value > 0.0;
-            observations.set(quantity, has_failures.then_some(Observation { is_lower_bound: true, ..observed }));
-        }
-    }
-    observations
+    observations.without_unmeasured(&run.listed.manifest)
 }
 
 /// Returns the time before the fault as a reference. Without a fault, no part of the run excuses failures in another.
@@ -94,7 +73,7 @@ pub(super) fn observe_requests(run: &RunAnalysis, phase: Phase) -> Option<Observ
     if let Some(app) = &*run.results.app {
         app.observe_requests(phase, &mut observations);
     }
-    Some(withdraw_unmeasured(observations, &run.listed.manifest))
+    Some(observations.without_unmeasured(&run.listed.manifest))
 }
 
 /// Returns how the members' clients or the kinds of request fared differently in repeats, if they did.

@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 
 use findings::Quantity;
 use findings::design::ExperimentName;
-use findings::overview::{Experiment, RunLevels, reading_order};
+use findings::overview::{Experiment, reading_order};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use run_folder::spec::SeverityScale;
 
-use super::observed::levels;
 use crate::effects::severity::Aim;
-use crate::model::{Analysis, Pooling, RunAnalysis};
+use crate::model::RunAnalysis;
 use crate::sql::factors::Setting;
 use crate::tables::factors::ExperimentColumns;
 use crate::tables::table_row::table_row;
@@ -55,28 +54,9 @@ impl Trend {
     }
 }
 
-/// Returns the repeats of each label, with the first of their runs.
-pub fn experiments(analysis: &Analysis) -> Vec<(Experiment, &RunAnalysis)> {
-    let experiments = analysis.repeats(Pooling::Repeats).into_iter().map(|runs| {
-        let first = runs[0];
-        let has_fault = first.factors.fault.is_some();
-        let levels =
-            runs.iter().map(|run| RunLevels::new(has_fault, |phase| levels(run, phase), *run.results.resources));
-        let experiment = Experiment {
-            label: first.experiment.to_string(),
-            role: first.factors.role,
-            has_fault,
-            has_leader_change: first.has_leader_change(),
-            runs: levels.collect(),
-        };
-        (experiment, first)
-    });
-    experiments.collect()
-}
-
 /// Returns a trend for each kind of fault that was recorded at several strengths.
 pub fn by_strength(experiments: &[(Experiment, &RunAnalysis)]) -> Vec<Trend> {
-    let aimed = experiments.iter().filter(|(experiment, _)| experiment.role == Role::Experiment);
+    let aimed = experiments.iter().filter(|(experiment, _)| experiment.factors.role == Role::Experiment);
     let aimed = Vec::from_iter(
         aimed.filter_map(|(experiment, run)| Some((experiment, *run, Aim::of(&run.listed)?, run.factors.value?))),
     );
@@ -111,7 +91,7 @@ fn name_curve(run: &RunAnalysis, aim: &Aim) -> String {
 /// Returns the runs without a fault along the setting that has the most values; `None` with fewer than two labels.
 /// Baselines of a sweep are left out if it has enough other such runs.
 pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
-    let mut chosen = Vec::from_iter(experiments.iter().filter(|(experiment, _)| !experiment.has_fault));
+    let mut chosen = Vec::from_iter(experiments.iter().filter(|(experiment, _)| !experiment.has_fault()));
     if count_labels(chosen.iter().copied().filter(|(_, run)| run.is_benchmark())) > 1 {
         chosen.retain(|(_, run)| run.is_benchmark());
     }

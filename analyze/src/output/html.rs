@@ -56,7 +56,7 @@ pub fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup {
 
 /// Returns a table for a notebook, with its style and without references to other elements.
 pub fn standalone(table: &TextTable) -> String {
-    let rows = self::table(table, "", "");
+    let rows = html! { @for part in [table].into_iter().chain(&table.appendices) { (self::table(part, "", "")) } };
     html! { div .laggard { style { (maud::PreEscaped(STYLE)) } (rows) } }.into_string()
 }
 

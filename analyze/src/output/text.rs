@@ -113,10 +113,14 @@ pub struct TextTable {
     pub(super) rows: Vec<(Option<String>, Vec<String>)>,
     /// Number of further rows of the frame that were not formatted.
     pub(crate) omitted_rows: usize,
+    /// Width of the first column, above which a cell is printed on a separate line.
+    pub(crate) name_chars_max: Option<usize>,
     pub(crate) leads: Vec<String>,
     pub(super) legends: Vec<String>,
     pub(crate) notes: Vec<String>,
     hints: Vec<String>,
+    /// Tables with other columns that are printed below it.
+    pub(crate) appendices: Vec<Self>,
 }
 
 impl TextTable {
@@ -197,6 +201,14 @@ impl TextTable {
         self.notes.push(note.to_owned());
     }
 
+    /// Adds warnings below the last table, where they do not scroll away.
+    pub fn add_warnings(&mut self, warnings: Vec<String>) {
+        match self.appendices.last_mut() {
+            Some(last) => last.add_warnings(warnings),
+            None => self.notes.extend(warnings),
+        }
+    }
+
     /// Returns the sentences below the table.
     pub fn notes(&self) -> &[String] {
         &self.notes
@@ -242,6 +254,9 @@ impl TextTable {
                 *widest = (*widest).max(width(cell));
             }
         }
+        if let Some(chars_max) = self.name_chars_max {
+            widths[0] = widths[0].min(chars_max);
+        }
         for (columns, above) in self.spans() {
             let missing = width(&above).saturating_sub(span_width(&widths[columns.clone()]));
             widths[columns.start] += missing;
@@ -273,7 +288,13 @@ impl TextTable {
     fn write_line(&self, f: &mut fmt::Formatter<'_>, cells: &[String], widths: &[usize]) -> fmt::Result {
         let mut line = String::new();
         for ((cell, &width), &right) in cells.iter().zip(widths).zip(&self.right) {
-            line += &if right { format!("{cell:>width$}  ") } else { format!("{cell:<width$}  ") };
+            line += &if right {
+                format!("{cell:>width$}  ")
+            } else if cell.chars().count() > width {
+                format!("{cell}\n{:width$}  ", "")
+            } else {
+                format!("{cell:<width$}  ")
+            };
         }
         writeln!(f, "{}", line.trim_end())
     }
@@ -302,7 +323,8 @@ impl fmt::Display for TextTable {
         }
         write_wrapped(f, &self.legends)?;
         write_wrapped(f, &self.notes)?;
-        write_wrapped(f, &self.hints)
+        write_wrapped(f, &self.hints)?;
+        self.appendices.iter().try_for_each(|appendix| write!(f, "\n{appendix}"))
     }
 }
 

@@ -69,6 +69,17 @@ class Tables:
     def _name(self) -> str:
         raise NotImplementedError
 
+    def overview(self) -> Table:
+        """One row for each experiment: its fault, and throughput, median, p99 and unacknowledged share in each phase.
+
+        Percentiles cover all requests, and ``*_bound_from`` says which are lower bounds. For a fault that lasts the whole run,
+        the ``before_*`` columns show its baselines. Repeats in which the leader changed have a separate row.
+
+        Raises:
+            UnreadableRunError: All runs are damaged.
+        """
+        return computed_table("overview", _core.overview(self._selected()))
+
     def list(self) -> Table:
         """One row for each run: fault, target, fault start and end (s after the warm-up), role in its sweep, and caveats.
 

@@ -83,7 +83,7 @@ impl Sweep {
 
     /// Warns of the first whole-run fault whose baselines are from another time.
     fn distant_baselines(&self) -> Option<String> {
-        self.runs.iter().enumerate().filter(|(_, run)| run.factors.fault.is_some()).find_map(|(id, run)| {
+        self.runs.iter().enumerate().find_map(|(id, run)| {
             interference::distant_baselines(&run.manifest, &self.map(&self.used_baselines(&[id]), |run| &run.manifest))
         })
     }
@@ -127,7 +127,8 @@ impl Sweep {
 
     /// Returns the baselines of the repeats that have no time before their fault.
     fn used_baselines(&self, repeats: &[RunId]) -> Vec<RunId> {
-        let runs = repeats.iter().filter(|&&run| self.runs[run].before.is_none());
+        let runs =
+            repeats.iter().filter(|&&run| self.runs[run].factors.fault.is_some() && self.runs[run].before.is_none());
         Vec::from_iter(BTreeSet::from_iter(runs.flat_map(|&run| self.design.baselines(run))))
     }
 
@@ -145,10 +146,11 @@ impl Sweep {
         let first = &self.runs[repeats[0]];
         Experiment {
             label: self.names[repeats[0]].to_string(),
-            role: first.factors.role,
-            has_fault: first.factors.fault.is_some(),
+            factors: first.factors.clone(),
+            manifest: first.manifest.clone(),
             has_leader_change: first.members.elections == Elections::NewLeader,
             runs: self.map(repeats, |run| run.levels.clone()),
+            baselines: self.map(&self.used_baselines(repeats), |run| run.levels.clone()),
         }
     }
 }

@@ -17,7 +17,7 @@ fn with_digits(unit: Unit, value: f64, extra: usize) -> String {
     number + name
 }
 
-fn number_and_unit(unit: Unit, value: f64, extra: usize) -> (String, &'static str) {
+pub(crate) fn number_and_unit(unit: Unit, value: f64, extra: usize) -> (String, &'static str) {
     let (number, name) = match unit {
         Unit::Ms if value >= 995.0 => (value / 1e3, " s"),
         Unit::Ms => (value, " ms"),

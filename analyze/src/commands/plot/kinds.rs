@@ -9,6 +9,7 @@ use super::{Data, Drawn, PlotOptions, app, groups, over_time, requests};
 use crate::commands::placement::NOTHING as NO_PLACEMENT;
 use crate::commands::severity::NOTHING as NO_SEVERITY;
 use crate::commands::{grouped, load_ratios, metrics_of_data};
+use crate::conclusions::overview;
 use crate::conclusions::trends::{self, SettingRow};
 use crate::effects::levels::{self, LevelRow, RunLevelRow};
 use crate::effects::placement::{self, PlacementRow};
@@ -248,7 +249,7 @@ fn draw_severity(selection: &Selection, figure: &Figure, messages: &mut Messages
 
 fn draw_settings(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::Summary, Need::Resources, Need::Settings]), messages)?;
-    let trend = trends::by_setting(&trends::experiments(&analysis)).ok_or_else(|| {
+    let trend = trends::by_setting(&overview::experiments(&analysis)).ok_or_else(|| {
         Error::nothing(
             OptionName::Kind
                 + " settings needs runs without a fault under at least two labels\n\

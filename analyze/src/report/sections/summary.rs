@@ -1,23 +1,22 @@
 //! The section that opens a part with its answer: one sentence, one plot and one table.
 
-use findings::overview::{self, Experiment, Table};
+use findings::overview::{self, Experiment};
 use findings::{Finding, Quantity};
 use maud::{Markup, html};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 
-use crate::Result;
 use crate::conclusions::verdict::Verdict;
-use crate::conclusions::{trends, variants};
+use crate::conclusions::{self, trends, variants};
 use crate::load::warnings;
 use crate::model::RunAnalysis;
 use crate::numbers::{counted, grouped};
-use crate::output::text::TextTable;
 use crate::plots::trends::{BY_SETTING, BY_STRENGTH, CURVES_MAX, curves, draw_overview};
 use crate::plots::{self, PlottedRun};
 use crate::report::Part;
 use crate::report::figures::Numbers;
 use crate::tables::seconds;
+use crate::{Result, text};
 
 /// Widths of the plot on laptops and on phones.
 const WIDTHS: [f64; 2] = [760.0, 350.0];
@@ -28,7 +27,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let tables = &part.tables;
     let verdicts = part.ranked_verdicts();
     let Some(first) = verdicts.first() else { return Ok(None) };
-    let experiments = trends::experiments(&part.analysis);
+    let experiments = conclusions::overview::experiments(&part.analysis);
     let variants = tables.variants.first().filter(|_| first.row.factors.fault.is_some());
     let headline = match (variants, tables.verdict.first()) {
         (Some(experiment), _) if tables.variants.len() > 1 => {
@@ -47,7 +46,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         p .answer { (headline) }
         @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
         @if let Some((svgs, caption)) = plot { (numbers.responsive_figure(&svgs, &caption)) }
-        @for overview in &overviews { (numbers.table(&table(overview), &format!("{}.", overview.caption))) }
+        @for overview in &overviews { (numbers.table(&text::overview::table(overview), &format!("{}.", overview.caption))) }
         @for sweep in &tables.verdict { p { (sweep.sentence.strip_prefix(&sweep.headline).unwrap_or(&sweep.sentence)) } }
         (amount(part))
     }))
@@ -144,17 +143,6 @@ fn name(verdict: &Verdict, all: &[&Verdict]) -> String {
     let is_split = all.iter().filter(|other| other.row.experiment == verdict.row.experiment).count() > 1;
     let mark = if is_split && verdict.row.leader_changes > 0 { ", leader changed" } else { "" };
     format!("{}{mark}", verdict.row.experiment)
-}
-
-fn table(overview: &Table) -> TextTable {
-    let rows = overview.sections.concat();
-    let mut table = TextTable::of_rows(&rows).text(overview.headings[0][1], |row| row[0].clone());
-    for (column, [above, heading]) in overview.headings.iter().enumerate().skip(1) {
-        table = table.right(heading, |row| row[column].clone()).under(above);
-    }
-    let mut table = table.table();
-    overview.notes.iter().for_each(|note| table.note(note));
-    table
 }
 
 /// How much was recorded.

@@ -50,10 +50,7 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
     for table in overview::tables(&sweep.experiments()) {
         terminal::line(format_args!("\n{}:", table.caption));
         table_lines(&table).iter().for_each(terminal::line);
-        table.notes.iter().for_each(terminal::line);
-    }
-    if manifest.runs.iter().any(|run| run.spec.workload.app.is_some() || run.spec.workload.has_others()) {
-        terminal::line("Applications, leases, locks and watches are not in this table; see `analyze verdict`.");
+        table.legends.iter().chain(&table.notes).for_each(terminal::line);
     }
     let harmed = sweep.harmed_controls();
     if !harmed.is_empty() {
@@ -83,10 +80,18 @@ fn next_commands(sweep: &SweepManifest, results: &Path) -> Vec<String> {
     let compares_etcds = has_recovery && !sweep.runs.iter().map(|run| &run.spec.cluster.etcd).all_equal();
     let is_benchmark = sweep.runs.iter().all(|run| run.spec.fault.is_none())
         && !sweep.runs.iter().filter(|run| run.role == Role::Experiment).map(|run| &run.spec.label).all_equal();
-    let commands = if compares_etcds {
-        ["etcd", "plot --kind recovery", "report"]
+    let experiments = sweep.runs.iter().filter(|run| run.role == Role::Experiment);
+    let faults = experiments.filter_map(|run| run.spec.fault.as_ref());
+    let commands: &[&str] = if compares_etcds {
+        &["etcd", "plot --kind recovery", "report"]
+    } else if is_benchmark {
+        &["verdict", "plot --kind settings", "report"]
+    } else if faults.clone().filter_map(|fault| fault.effect.severity()).all_equal() {
+        &["verdict", "plot", "report"]
+    } else if faults.map(|fault| &fault.target).all_equal() {
+        &["verdict", "severity", "plot", "report"]
     } else {
-        ["verdict", if is_benchmark { "plot --kind settings" } else { "plot" }, "report"]
+        &["plot --kind severity", "severity", "verdict", "report"]
     };
     let mut selection = format!("--sweep {}", shell::quoted(&sweep.id));
     if results != Path::new(DEFAULT_RESULTS_DIR) {
@@ -103,8 +108,13 @@ mod tests {
     fn long_table_keeps_the_first_experiments_and_the_baseline() {
         let experiments = (1..=30).map(|number| vec![format!("delay{number}"), "1".to_owned()]).collect();
         let sections = [experiments, vec![vec!["baseline".to_owned(), "1".to_owned()]]];
-        let table =
-            Table { caption: "", headings: vec![["", "experiment"], ["", "runs"]], sections, notes: Vec::new() };
+        let table = Table {
+            caption: "",
+            headings: vec![["", "experiment"], ["", "runs"]],
+            sections,
+            legends: Vec::new(),
+            notes: Vec::new(),
+        };
         let lines = table_lines(&table);
         let names = [2, 25, 26, 27].map(|line| lines[line].split("  ").next().unwrap());
         assert_eq!(names, ["delay1", "delay24", "and 6 more", "baseline"]);
