@@ -1,5 +1,6 @@
 //! Runs the commands: each loads what it needs of the model, computes its result, and writes it.
 
+mod acknowledged;
 mod app;
 mod bundle;
 mod causes;
@@ -64,6 +65,7 @@ pub use plot::{Data, Drawn, PlotKind, PlotOptions, ValueEnum, draw, parse_time_n
 pub use query::Sql;
 pub use recovery::{Recovery, RecoveryBy, RecoveryOptions};
 pub use report::page;
+pub use run_args::select_paths;
 pub use samples::Samples;
 pub use severity::Severity;
 pub use verdict::{Verdict, VerdictBy};
@@ -273,6 +275,9 @@ impl TableOutput {
             check_file_name(self.output.as_deref(), "aligned text", "use --format json, csv or parquet", messages);
             Format::Table
         });
+        if format != Format::Table {
+            messages.warn_all(answer.data_warning());
+        }
         let text = &mut answer.text;
         text.add_warnings(messages.warning_lines(Message::to_string));
         output::write(&answer.frame, text, format, &destination)?;
@@ -293,11 +298,13 @@ pub struct Answer {
     pub frame: DataFrame,
     /// The same as a text table.
     pub text: TextTable,
+    /// Whether it needs [`Self::data_warning`], for frames that do not show it.
+    hides_failures: bool,
 }
 
 impl Answer {
     fn new(frame: DataFrame, text: TextTable) -> Self {
-        Self { frame, text }
+        Self { frame, text, hides_failures: false }
     }
 
     fn from_findings(rows: &[FindingRow]) -> Result<Self> {

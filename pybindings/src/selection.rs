@@ -38,7 +38,14 @@ impl Place {
     }
 }
 
-/// Selects runs of a folder.
+/// Results folders or run folders.
+#[derive(FromPyObject)]
+enum Paths {
+    One(PathBuf),
+    Several(Vec<PathBuf>),
+}
+
+/// Selects runs of one or more folders.
 #[pyclass(frozen, module = "laggard._core")]
 pub(crate) struct Selection {
     pub(crate) asked: load::Selection,
@@ -67,7 +74,7 @@ impl Selection {
     #[pyo3(signature = (path, names, patterns, sweep, include_failed, of_kind=None))]
     fn new(
         py: Python<'_>,
-        path: PathBuf,
+        path: Paths,
         names: BTreeSet<String>,
         patterns: Vec<String>,
         sweep: Option<String>,
@@ -81,7 +88,12 @@ impl Selection {
             load::parse_kind(kind).map_err(wrong)
         });
         let of_kind = of_kind.transpose()?;
-        let asked = load::Selection { names, patterns, sweep, include_failed, of_kind, ..load::Selection::of(path) };
+        let all = match path {
+            Paths::One(path) => load::Selection::of(path),
+            Paths::Several(paths) => apart(py, move || analyze::commands::select_paths(&paths))?,
+        };
+        let names = if names.is_empty() { all.names } else { names };
+        let asked = load::Selection { names, patterns, sweep, include_failed, of_kind, ..all };
         Ok(Self { asked })
     }
 

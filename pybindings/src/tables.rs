@@ -43,9 +43,10 @@ pub(crate) struct Answer {
 impl Answer {
     /// Creates the answer from a table and the messages about it.
     pub(crate) fn of(answer: commands::Answer, messages: Messages) -> Self {
-        let commands::Answer { frame, mut text } = answer;
+        let data_warning = answer.data_warning().map(str::to_owned);
+        let commands::Answer { frame, mut text, .. } = answer;
         let unreadable = messages.errors.iter().map(error_text).collect();
-        let warnings = warning_texts(&messages);
+        let warnings: Vec<_> = warning_texts(&messages).into_iter().chain(data_warning).unique().collect();
         let notes = messages.notes.iter().map(message_text).chain(warnings.clone()).chain(text.notes().to_vec());
         let notes = notes.unique().collect();
         text.add_warnings(messages.warning_lines(message_text));
@@ -54,13 +55,12 @@ impl Answer {
 
     /// Creates the answer from a plotted table.
     pub(crate) fn of_data(data: &commands::Data) -> Result<Self> {
-        let answer = commands::Answer { frame: data.frame.clone(), text: data.text()? };
-        Ok(Self::of(answer, Messages::default()))
+        Ok(Self::of(data.to_answer(data.text()?), Messages::default()))
     }
 
     /// Shows every column of a frame.
     pub(crate) fn from_frame(frame: Frame) -> Result<Self> {
-        let commands::Answer { frame, text } = commands::Answer::from_frame(frame)?;
+        let commands::Answer { frame, text, .. } = commands::Answer::from_frame(frame)?;
         Ok(Self::new(frame, text))
     }
 

@@ -9,7 +9,7 @@ use findings::text::load;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
 
-use super::{Answer, TableOutput, find_metrics, metrics_of_data};
+use super::{Answer, TableOutput, acknowledged, find_metrics, metrics_of_data};
 use crate::conclusions::compare::Conclusion;
 use crate::effects::compare::pairing::Pairing;
 use crate::effects::compare::{self, CompareRow, differences, sets};
@@ -175,6 +175,8 @@ impl Compare {
         if pairing.runs().concat().iter().any(|run| run.is_open_loop()) {
             answer.text.legend(load::FIXED_RATE_NOTE);
         }
+        let all_metrics = metrics_of_data(metrics, &sets::USUAL);
+        answer.hides_failures = sides.iter().any(|side| acknowledged::differs_in_runs(side, &all_metrics));
         let sentences = conclusion.sentences(&effects);
         answer.text.leads.splice(..0, [sentences.clone(), conclusion.lines(), vec![String::new()]].concat());
         answer.text.hint("use --findings to list all findings, or --format csv for all numbers");

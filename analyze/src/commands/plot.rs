@@ -125,15 +125,22 @@ pub struct Data {
     pub frame: DataFrame,
     /// The same as text; without it every column is shown.
     text: Option<TextTable>,
+    /// As in [`Answer`].
+    hides_failures: bool,
 }
 
 impl Data {
     fn new(name: &'static str, frame: DataFrame) -> Self {
-        Self { name, frame, text: None }
+        Self { name, frame, text: None, hides_failures: false }
     }
 
     fn with_text(name: &'static str, frame: DataFrame, text: TextTable) -> Self {
-        Self { name, frame, text: Some(text) }
+        Self { text: Some(text), ..Self::new(name, frame) }
+    }
+
+    /// Returns the rows as a table with this text.
+    pub fn to_answer(&self, text: TextTable) -> Answer {
+        Answer { frame: self.frame.clone(), text, hides_failures: self.hides_failures }
     }
 
     /// Returns the text table.
@@ -172,7 +179,7 @@ impl Plot {
         let drawn = draw(&selection, &self.options, messages)?;
         match format {
             Some(format) => self.write_table(drawn, format, messages),
-            None => self.write_pictures(drawn, &selection),
+            None => self.write_pictures(drawn, &selection, messages),
         }
     }
 
@@ -184,12 +191,13 @@ impl Plot {
             let texts = first.iter().map(Data::text).collect::<Result<Vec<_>>>()?;
             text = texts.into_iter().reduce(TextTable::followed_by).unwrap_or_default();
         }
+        let hides_failures = first.iter().any(|data| data.hides_failures);
         let frame = all(first.into_iter().map(|data| data.frame).collect())?;
-        TableOutput::new(Some(format), self.output.clone()).write(Answer::new(frame, text), messages)
+        TableOutput::new(Some(format), self.output.clone()).write(Answer { frame, text, hides_failures }, messages)
     }
 
     /// Writes pictures, and their tables if requested, and prints the path of each file.
-    fn write_pictures(&self, drawn: Vec<Drawn>, selection: &Selection) -> Result<()> {
+    fn write_pictures(&self, drawn: Vec<Drawn>, selection: &Selection, messages: &mut Messages) -> Result<()> {
         if self.output.is_some() && drawn.len() > 1 {
             return Err(Error::usage(format!(
                 "--output names one file, but --kind {} writes one per run and {} runs match\n\
@@ -206,8 +214,8 @@ impl Plot {
             write_file(&ImageFile::new(&path)?.encode(&drawn.svg)?, &path)?;
             for (at, data) in drawn.tables.into_iter().enumerate().filter(|_| self.with_data) {
                 let path = files::data_path(&path, (at > 0).then_some(data.name));
-                let to = Destination::File(path.clone());
-                output::write(&data.frame, &TextTable::default(), Format::Csv, &to)?;
+                TableOutput::new(Some(Format::Csv), Some(path.clone()))
+                    .write(data.to_answer(TextTable::default()), messages)?;
                 print_path(&path)?;
             }
         }

@@ -3,7 +3,7 @@
 use clap::Args;
 use polars::prelude::DataFrame;
 
-use super::{Answer, Query, SQL_TABLES, Verdict};
+use super::{Answer, Query, SQL_TABLES, Verdict, acknowledged};
 use crate::columns::DocumentedTable;
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::select;
@@ -18,13 +18,14 @@ commands print them without options: summary, throughput, cdf, delta, severity, 
 causes, verdict, findings, overview, samples_by_second (`analyze samples`) and app_summary (`analyze app`). `analyze columns \
 TABLE` describes the columns.
 
-Queries use the SQL dialect of polars. QUANTILE_DISC(response_ms, 0.99) over outcome = 'ok' equals the p99 of `analyze \
-summary`. Only the columns that a query uses are read, and a GROUP BY that includes run holds one run at a time in \
-memory.
+Queries use the SQL dialect of polars. response_ms of a failed request is the time until it failed. In the percentiles \
+of `analyze summary`, it counts as the deadline, as in the example. Only the columns that a query uses are read, and a \
+GROUP BY that includes run holds one run at a time in memory.
 
 Query syntax:
-  analyze query \"SELECT run, member_name, QUANTILE_DISC(response_ms, 0.99) AS p99_ms FROM operations
-                 WHERE phase = 'during' AND outcome = 'ok' GROUP BY run, member_name ORDER BY run, member_name\"";
+  analyze query \"SELECT run, member_name,
+                   QUANTILE_DISC(CASE WHEN outcome = 'ok' THEN response_ms ELSE 5000 END, 0.99) AS p99_ms
+                 FROM operations WHERE phase = 'during' GROUP BY run, member_name ORDER BY run, member_name\"";
 
 /// More rows than this are not for a terminal, and would take gigabytes as text.
 const TEXT_ROWS_MAX: usize = 10_000;
@@ -68,7 +69,14 @@ impl Query for Sql {
             tables.push(("overview", overview.answer(selection, messages)?.frame));
         }
         for table in SQL_TABLES.iter().filter(|table| query.uses_table(table.name)) {
-            tables.push((table.name, (table.compute)(selection, messages)?.frame));
+            let answer = (table.compute)(selection, messages)?;
+            // The result may have such a column under another name, and without its counterpart.
+            let has_metrics_in_rows = answer.hides_failures && !self.sql.contains("response_due");
+            if has_metrics_in_rows || acknowledged::metric_pairs().any(|[metric, _]| self.sql.contains(metric.column()))
+            {
+                messages.warn_all(answer.data_warning());
+            }
+            tables.push((table.name, answer.frame));
         }
         let frame = query.run(&runs, tables, selection, messages)?;
         let notes = notes(&query, &frame, selection, &runs);

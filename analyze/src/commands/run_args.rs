@@ -140,6 +140,21 @@ impl RunArgs {
     }
 }
 
+/// Selects the runs in several results folders, bundles or run folders, as the arguments of a command do.
+pub fn select_paths(paths: &[PathBuf]) -> Result<Selection> {
+    let mut sorted = SortedArgs::default();
+    for path in paths {
+        if is_run_folder(path) {
+            sorted.runs.push(NamedRun::from_folder(path)?);
+        } else {
+            sorted.dirs.push(path.clone());
+        }
+    }
+    let mut selection = Selection::of(DEFAULT_RESULTS_DIR);
+    sorted.apply(&mut selection)?;
+    Ok(selection)
+}
+
 impl SortedArgs {
     fn apply(mut self, selection: &mut Selection) -> Result<()> {
         set_dirs(selection, &self.dirs);

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{Answer, Query, find_metrics, options};
+use super::{Answer, Query, acknowledged, find_metrics, options};
 use crate::columns::DocumentedTable;
 use crate::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
 use crate::effects::severity::{self, USUAL};
@@ -128,7 +128,7 @@ impl Query for Severity {
             return Err(Error::nothing(NOTHING));
         }
         messages.warn_all(severity::describe_skipped(&analysis));
-        Ok(Answer::new(frame, text))
+        Ok(Answer { hides_failures: acknowledged::differs_in_runs(&analysis, all_metrics), ..Answer::new(frame, text) })
     }
 }
 

@@ -26,8 +26,8 @@ pub const OPERATIONS: &[Documented] = documented! {
         "in SQL only: second in which the operation finished, counted from the end of the warm-up; null if it was \
          scheduled in the warm-up or finished after the workload";
     "response_ms", "ms",
-        "in SQL only: response time (from scheduled start to end) for any outcome; the percentiles in `analyze \
-         summary` use only outcome = 'ok'";
+        "in SQL only: response time (from scheduled start to end) for any outcome; a request that failed immediately \
+         has a short one";
     "service_ms", "ms", "in SQL only: service time (from sending the request to its end); null for unsent operations";
     "member_name", "text", "in SQL only: name of the member that the request was sent to (endpoint); null if unknown";
     "role", "text",

@@ -43,7 +43,7 @@ table_row! {
         count: u64, "count", "scheduled operations: ok + failed + unknown + unsent";
         ok: u64, "count", "acknowledged operations";
         failed: u64, "count", "operations that were definitely not applied";
-        unknown: u64, "count", "operations that may have been applied";
+        unknown: u64, "count", "operations that may have been applied, such as those that timed out";
         unsent: u64, "count", "operations that were never sent";
         in_flight: Option<u64>, "count",
             "operations in flight when their phase ended; those in flight at injection belong to phase 'edge', where \
@@ -64,12 +64,12 @@ table_row! {
         mean_ms as "{time}_mean_ms": Option<f64>, "ms",
             "mean latency of acknowledged operations; service time counts from sending, response time from the \
              scheduled start";
-        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency; all percentiles are nearest-rank";
-        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency";
-        p95_ms as "{time}_p95_ms": Option<f64>, "ms", "p95 latency";
-        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency";
-        p99_9_ms as "{time}_p99_9_ms": Option<f64>, "ms", "p99.9 latency";
-        max_ms as "{time}_max_ms": Option<f64>, "ms", "maximum";
+        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency of acknowledged operations; all percentiles are nearest-rank";
+        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency of acknowledged operations";
+        p95_ms as "{time}_p95_ms": Option<f64>, "ms", "p95 latency of acknowledged operations";
+        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency of acknowledged operations";
+        p99_9_ms as "{time}_p99_9_ms": Option<f64>, "ms", "p99.9 latency of acknowledged operations";
+        max_ms as "{time}_max_ms": Option<f64>, "ms", "longest latency of acknowledged operations";
     }
 }
 

@@ -3,21 +3,23 @@
     >>> import laggard
     >>> runs = laggard.open("etcd_bench_results", pattern="loss*_mid")
     >>> print(runs.verdict())                       # what each fault did, in words
+    >>> runs.overview().to_pandas()                 # one row for each experiment
     >>> runs.summary(by="label,member").to_pandas() # percentiles for each label and member
     >>> runs.plot("latency").save("latency.png")    # or .svg, .pdf
 
-`open` takes a results folder, a run folder or a bundle. `pattern` selects runs by label, where `_mid` marks a fault in the
-middle of a run; without it, all runs are opened, and `runs.labels` lists them. `help(laggard.open)` has its other options.
+`open` takes a results folder, a run folder, a bundle, or a list of them. `pattern` selects runs by label, where `_mid` marks a fault
+in the middle of a run; without it, all runs are opened, and `runs.labels` lists them. `help(laggard.open)` has its other options.
 
 For your own analysis, join the operations with the settings of their runs. This is p99 by packet loss and member:
 
     >>> operations = runs.operations(["run", "phase", "outcome", "role", "response_ms"]).to_pandas()
-    >>> rows = operations.merge(runs.factors().to_pandas(), on="run").query("phase == 'during' and outcome == 'ok'")
-    >>> rows.groupby(["fault_value", "role"])["response_ms"].quantile(0.99).unstack()
+    >>> rows = operations.merge(runs.factors().to_pandas(), on="run").query("phase == 'during'")
+    >>> rows = rows.assign(due_ms=rows.response_ms.where(rows.outcome == "ok", float("inf")))
+    >>> rows.groupby(["fault_value", "role"])["due_ms"].quantile(0.99, interpolation="higher").unstack()
 
-It tells members apart by `role`, such as "slow follower" or "healthy leader", because the slow member can have another
-`member_name` in each run. Requests that timed out are not `ok`, so count them too. pandas interpolates percentiles, and
-`summary` does not, so they can differ slightly.
+Requests that failed or timed out rank last, so `inf` means that p99 falls among them. Dropping them would make a heavier fault
+look milder. The example tells members apart by `role`, such as "slow follower" or "healthy leader", because the slow member can
+have another `member_name` in each run.
 
 Tables have the same names, columns and values as in `analyze`; `laggard.columns("summary")` describes one table's
 columns. Long calls release the GIL and can be interrupted.

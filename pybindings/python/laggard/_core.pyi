@@ -1,6 +1,7 @@
 """The compiled part: it translates between Python and `analyze`. Use :mod:`laggard` instead."""
 
 import os
+from collections.abc import Sequence
 from typing import final
 
 __all__ = [
@@ -54,7 +55,7 @@ class Place:
 class Selection:
     def __new__(
         cls,
-        path: str | os.PathLike[str],
+        path: str | os.PathLike[str] | Sequence[os.PathLike[str]],
         names: set[str],
         patterns: list[str],
         sweep: str | None,

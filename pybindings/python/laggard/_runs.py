@@ -29,7 +29,7 @@ _StrPath = str | os.PathLike[str]
 
 @explain_arguments
 def open(  # noqa: A001
-    path: _StrPath = "etcd_bench_results",
+    path: _StrPath | Iterable[_StrPath] = "etcd_bench_results",
     pattern: str | Iterable[str] | None = None,
     *,
     sweep: str | None = None,
@@ -39,7 +39,7 @@ def open(  # noqa: A001
     """Opens recorded runs.
 
     Args:
-        path: A results folder, one run folder, or a bundle from ``analyze bundle``.
+        path: A results folder, one run folder, or a bundle from ``analyze bundle``. A list of them is read as one folder.
         pattern: Label globs, such as ``"loss*_mid"``; selects runs that match any of them. Default: all runs.
         sweep: The id of a sweep, or ``"latest"``.
         include_failed: Whether to include failed runs whose files are complete.
@@ -55,20 +55,35 @@ def open(  # noqa: A001
         UnfinishedRunError, FailedRunError, NewerFormatError, UnreadableRunError: No run is usable; this is the first run's error.
         BundleError: The file is not a bundle, or is incomplete.
     """
-    if not Path(path).exists():
-        missing = FolderNotFoundError(f"{path} does not exist\nhint: {_path_hint(Path(path))}")
-        missing.errno, missing.filename = errno.ENOENT, str(path)
-        raise missing
-    patterns = words("pattern", pattern)
-    source = _Source(path, include_failed, of)
-    found, left_out, error_class = _core.Selection(source.folder, set(), patterns, sweep, include_failed, of).find()
+    paths = [path] if isinstance(path, (str, os.PathLike)) else list(path)
+    _check_paths(paths)
+    patterns = words("pattern", os.fspath(pattern) if isinstance(pattern, os.PathLike) else pattern)
+    source = _Source(paths, include_failed, of)
+    try:
+        found, left_out, error_class = source.select(set(), patterns, sweep).find()
+    except (NoRunsError, errors.PatternError) as error:
+        if not patterns or not all(map(os.path.exists, patterns)):
+            raise
+        folders = [os.fspath(folder) for folder in paths] + list(patterns)
+        hint = f"pass several folders as a list: laggard.open({folders!r})"
+        raise type(error)(f"{str(error).splitlines()[0]}\nhint: {hint}") from None
     if not found:
         if left_out:
             raise getattr(errors, error_class)(left_out[0])
-        raise NoRunsError(f"no matching runs in {path}")
+        raise NoRunsError(f"no matching runs in {source}")
     for message in left_out:
         warnings.warn(message, LaggardWarning, stacklevel=3)
     return Runs(source, [Run(run, source) for run in found], patterns, left_out)
+
+
+def _check_paths(paths: Sequence[_StrPath]) -> None:
+    if not paths:
+        raise ArgumentError("path=[]: the list is empty\nhint: pass at least one results folder")
+    for path in paths:
+        if not Path(path).exists():
+            missing = FolderNotFoundError(f"{path} does not exist\nhint: {_path_hint(Path(path))}")
+            missing.errno, missing.filename = errno.ENOENT, str(path)
+            raise missing
 
 
 def _path_hint(path: Path) -> str:
@@ -80,19 +95,30 @@ def _path_hint(path: Path) -> str:
 
 
 class _Source:
-    """Where runs were opened. It keeps a bundle unpacked."""
+    """Where runs were opened. It keeps bundles unpacked."""
 
-    __slots__ = ("folder", "include_failed", "of", "path", "place")
+    __slots__ = ("folders", "include_failed", "of", "paths", "places")
 
-    def __init__(self, path: _StrPath, include_failed: bool, of: str | None = None) -> None:
-        self.path = path
+    def __init__(self, paths: _StrPath | Sequence[_StrPath], include_failed: bool, of: str | None = None) -> None:
+        self.paths = [paths] if isinstance(paths, (str, os.PathLike)) else paths
         self.include_failed = include_failed
         self.of = of
-        self.place = _core.Place(Path(path).resolve())
-        self.folder = Path(self.place.path)
+        self.places = [_core.Place(Path(path).resolve()) for path in self.paths]
+        self.folders = [Path(place.path) for place in self.places]
+
+    def select(self, names: set[str], patterns: Iterable[str] = (), sweep: str | None = None) -> _core.Selection:
+        folders = self.folders if len(self.folders) > 1 else self.folders[0]
+        return _core.Selection(folders, names, list(patterns), sweep, self.include_failed, self.of)
+
+    def find_place(self, run: Path) -> _core.Place:
+        """The place that must stay open while this run folder is read."""
+        return next((place for place in self.places if run.is_relative_to(place.path)), self.places[0])
+
+    def __str__(self) -> str:
+        return ", ".join(os.fspath(path) for path in self.paths)
 
     def __reduce__(self) -> tuple[Callable[..., object], tuple[object, ...]]:
-        return _Source, (os.path.abspath(self.path), self.include_failed, self.of)
+        return _Source, ([os.path.abspath(path) for path in self.paths], self.include_failed, self.of)
 
 
 class Run(Tables):
@@ -118,6 +144,9 @@ class Run(Tables):
         return _run_again, (self._source, self.name)
 
     def _selected(self) -> _core.Selection:
+        if len(self._source.folders) > 1:
+            # Its baselines may be in another folder.
+            return self._source.select({self.name})
         return _core.Selection(self.path, set(), [], None, self._source.include_failed, self._source.of)
 
     def _name(self) -> str:
@@ -198,7 +227,7 @@ class Run(Tables):
 
     def _recorded(self, table: str, columns: Iterable[str] | None, rows: slice | None) -> Table:
         start, stop = _bounds(rows)
-        return Table(table, _core.Rows(self._source.place, self.path, table, words("columns", columns), start, stop))
+        return Table(table, _core.Rows(self._source.find_place(self.path), self.path, table, words("columns", columns), start, stop))
 
     def __repr__(self) -> str:
         return f"<laggard.Run {self.name}>"
@@ -215,9 +244,9 @@ class Run(Tables):
 
 def _run_again(source: _Source, name: str) -> Run:
     """The same run in another process."""
-    found, _, _ = _core.Selection(source.folder, {name}, [], None, source.include_failed, source.of).find()
+    found, _, _ = source.select({name}).find()
     if not found:
-        raise NoRunsError(f"run {name} is no longer in {source.path}")
+        raise NoRunsError(f"run {name} is no longer in {source}")
     return Run(found[0], source)
 
 
@@ -257,13 +286,12 @@ class Runs(Tables, Sequence["Run"]):
     def _selected(self) -> _core.Selection:
         if not self._runs:
             raise NoRunsError("this selection contains no runs")
-        source, names = self._source, {run.name for run in self}
-        return _core.Selection(source.folder, names, list(self._patterns), None, source.include_failed, source.of)
+        return self._source.select({run.name for run in self}, self._patterns)
 
     def _name(self) -> str:
         if self._patterns:
             return f"labels {', '.join(self._patterns)}"
-        return f"{len(self)} runs in {self._source.path}"
+        return f"{len(self)} runs in {self._source}"
 
     def _of(self, runs: Sequence[Run]) -> Runs:
         """Some of these runs."""
@@ -271,8 +299,8 @@ class Runs(Tables, Sequence["Run"]):
 
     @property
     def folder(self) -> Path:
-        """The results folder. For a bundle, a temporary folder that exists as long as these runs are in use."""
-        return self._source.folder
+        """The first results folder. For a bundle, a temporary folder that exists as long as these runs are in use."""
+        return self._source.folders[0]
 
     @property
     def labels(self) -> builtins.list[str]:
@@ -388,7 +416,8 @@ class Runs(Tables, Sequence["Run"]):
         - ``response_ms`` (from the scheduled start) and ``service_ms`` (from sending the request), for any outcome;
         - ``member_name`` and ``role``, such as ``slow follower``, of the member that the request was sent to.
 
-        The percentiles of :meth:`summary` cover only ``outcome == "ok"``. ``laggard.columns("operations")`` describes all columns.
+        Dropping the rows that are not ``ok`` makes a fault look milder; ``help(laggard)`` shows how to rank them last.
+        ``laggard.columns("operations")`` describes all columns.
 
         Args:
             columns: The columns to return, in this order. Only these are read into memory. Default: all.
@@ -416,7 +445,7 @@ class Runs(Tables, Sequence["Run"]):
 
     def __repr__(self) -> str:
         runs = "1 run" if len(self) == 1 else f"{len(self)} runs"
-        return f"<laggard.Runs: {runs} in {self._source.path}, labels {', '.join(self.labels)}>"
+        return f"<laggard.Runs: {runs} in {self._source}, labels {', '.join(self.labels)}>"
 
     def _repr_html_(self) -> str:
         left_out = "".join(f"<li>{escape(message)}</li>" for message in self.left_out)

@@ -8,7 +8,7 @@ use polars::prelude::*;
 use super::{Data, Drawn, PlotOptions, app, groups, over_time, requests};
 use crate::commands::placement::NOTHING as NO_PLACEMENT;
 use crate::commands::severity::NOTHING as NO_SEVERITY;
-use crate::commands::{grouped, load_ratios, metrics_of_data};
+use crate::commands::{acknowledged, grouped, load_ratios, metrics_of_data};
 use crate::conclusions::overview;
 use crate::conclusions::trends::{self, SettingRow};
 use crate::effects::levels::{self, LevelRow, RunLevelRow};
@@ -24,6 +24,7 @@ use crate::plots::Figure;
 use crate::plots::cdf::Scale;
 use crate::plots::{self, PlottedRun};
 use crate::tables::latency::{self, LatencyRow};
+use crate::tables::metric::Metric;
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::recovery::{RecoveryRow, Rule};
 use crate::tables::samples::{self as members, MemberPhaseRow, RoleRow};
@@ -241,7 +242,8 @@ fn draw_severity(selection: &Selection, figure: &Figure, messages: &mut Messages
     found.retain(|row| severity::USUAL.contains(&row.curve.metric));
     let runs = delta::by_run(&analysis);
     let svg = figure.fit(|figure| plots::severity::draw_svg(&points, &found, &runs, figure))?;
-    let points = Data::with_text("points", all_points, text::severity::table(&points, false)?);
+    let mut points = Data::with_text("points", all_points, text::severity::table(&points, false)?);
+    points.hides_failures = acknowledged::differs_in_runs(&analysis, &metrics);
     let found = Data::with_text("crossings", all_crossings, text::severity::crossings(&found, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
     Ok(Drawn { svg, run: None, tables: vec![points, found, runs] })
@@ -282,7 +284,9 @@ fn draw_phases(selection: &Selection, figure: &Figure, messages: &mut Messages) 
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
-    let tables = vec![Data::with_text("labels", labels, text), Data::new("runs", RunLevelRow::frame(&runs)?)];
+    let mut labels = Data::with_text("labels", labels, text);
+    labels.hides_failures = acknowledged::differs_in_runs(&analysis, &Metric::ACKNOWLEDGED);
+    let tables = vec![labels, Data::new("runs", RunLevelRow::frame(&runs)?)];
     Ok(Drawn { svg, run: None, tables })
 }
 
