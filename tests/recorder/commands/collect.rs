@@ -182,11 +182,14 @@ fn collects_all_samples_from_a_prometheus_with_a_low_limit() {
     let dump =
         run(Command::new("promtool").args(["tsdb", "dump", "tsdb"]).current_dir(place.path())).expect_code(0).stdout;
     fs::write(place.path().join("dump.txt"), &dump).unwrap();
-    let killed = format!("{} did not respond to a scrape", cluster.endpoints[2]);
+    // The wording depends on how many scrapes the member has missed by now.
+    let killed =
+        ["did not respond to a scrape", "missed its last"].map(|text| format!("{} {text}", cluster.endpoints[2]));
     for input in ["incident", "range.json", "dump.txt"] {
         let text = run(&mut place.analyze(&format!("diagnose {input}"))).expect_code(0).stdout;
-        let text = text.split_whitespace().collect::<Vec<_>>().join(" ").replace(") did", " did");
-        assert!(text.contains(&killed) && text.matches(" scrapes of ").count() == 3, "{input}: {text}");
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ").replace(')', "");
+        assert!(killed.iter().any(|killed| text.contains(killed)), "{input}: {text}");
+        assert_eq!(text.matches(" scrapes of ").count(), 3, "{input}: {text}");
     }
     let is_killed_id = |line: &&str| line.contains("\"etcd_server_id\"") && line.contains(&cluster.endpoints[2]);
     let dumped = dump.lines().filter(is_killed_id).filter(|line| !line.contains("NaN")).count();
