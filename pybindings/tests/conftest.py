@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
+import sys
 import sysconfig
 from pathlib import Path
 
@@ -26,6 +28,14 @@ def unpack(bundle: Path, folder: Path) -> Path:
     with pyarrow.input_stream(bundle, compression="zstd") as stream:
         subprocess.run(["tar", "x", "-C", folder], input=stream.read(), check=True)
     return next(folder.rglob("manifest.json")).parents[1]
+
+
+def run_notebook(name: str, results: Path) -> None:
+    """Runs the cells of a notebook after changing its one path, as a user does."""
+    cells = json.loads((WORKSPACE / "notebooks" / name).read_text("utf-8"))["cells"]
+    code = "\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == "code")
+    before, after = code.split('"data/recorded.tar.zst"')
+    subprocess.run([sys.executable, "-c", before + repr(str(results)) + after], env={**os.environ, "MPLBACKEND": "Agg"}, check=True)
 
 
 def program(name: str) -> Path:

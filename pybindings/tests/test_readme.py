@@ -9,6 +9,7 @@ from xml.etree import ElementTree
 
 import pandas
 import pytest
+from conftest import run_notebook
 
 README = (Path(__file__).resolve().parents[2] / "README.md").read_text(encoding="utf-8")
 LOSSES = [f"loss{percent}_mid" for percent in (5, 10, 20, 30, 40, 50)]
@@ -49,6 +50,13 @@ def test_readme_lines_work_as_typed(tmp_path, monkeypatch):
     cells = re.search(r"^delay100_mid(?:, leader changed)? (.*)", output, re.MULTILINE)[1].split()
     assert float(cells[4]) == pytest.approx((during.end_ns - during.intended_ns).median() / 1e6, rel=0.1)
     assert float(cells[4]) >= 100
+
+    overview = subprocess.check_output(["analyze", "verdict", "--overview"], text=True)
+    for label in ["delay100_mid", "delay100_full", "loss50_mid", "baseline"]:
+        recorded, analyzed = (re.search(rf"^{label}[ ,].*", text, re.MULTILINE)[0].split() for text in (output, overview))
+        assert recorded == analyzed
+
+    run_notebook("1_quick_start.ipynb", tmp_path / "etcd_bench_results")
 
     for command in re.findall(r"analyze .*", output.split("next: ")[1]):
         subprocess.run(f"{command} --pattern delay100_mid", shell=True, check=True, capture_output=True)
