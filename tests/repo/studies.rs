@@ -67,6 +67,24 @@ fn placement_table_matches_its_data() {
     assert_eq!(first_table(&read("placement.md")), expected);
 }
 
+#[test]
+fn leader_or_follower_table_matches_its_data() {
+    // Student's t for a 95 % interval with two degrees of freedom.
+    const T: f64 = 4.3027;
+    let csv = read("leader-or-follower.csv");
+    let expected = [1, 5, 20, 100].map(|delay_ms| {
+        ["leader", "follower", "unused-follower"].map(|slow| {
+            let logs = repeats::<3>(&csv, &format!("{slow}_{delay_ms}ms"), "share").map(f64::ln);
+            let mean = logs.iter().sum::<f64>() / 3.0;
+            let variance = logs.iter().map(|log| (log - mean).powi(2)).sum::<f64>() / 2.0;
+            let error = T * (variance / 3.0).sqrt();
+            let [share, low, high] = [mean, mean - error, mean + error].map(|log| 100.0 * log.exp());
+            format!("{share:.0} ({low:.0} to {high:.0})")
+        })
+    });
+    assert_eq!(first_table(&read("leader-or-follower.md")), expected);
+}
+
 /// Describes the smallest of five doubling faults at which a column is above zero. The table shows `scale` times the fault.
 fn threshold(csv: &str, family: &str, column: &str, first_ms: u32, scale: f64) -> String {
     let values_ms = [1, 2, 4, 8, 16].map(|factor| factor * first_ms);
