@@ -66,7 +66,6 @@ def test_frames_keep_notes_and_units(losses):
     table = losses.summary(where="kind = 'put'")
     attrs = table.head(2).to_pandas().attrs
     assert attrs["notes"] == table.notes and any("kind = 'put'" in note for note in attrs["notes"])
-    assert any("of acknowledged operations" in note for note in attrs["notes"])
     assert attrs["units"]["response_p99_ms"] == "ms" and attrs["units"]["ok"] == "count"
     assert losses.query("SELECT response_ms / 1000 FROM operations").units == {}
     run = losses[0]

@@ -26,7 +26,7 @@ import laggard
 SEED = int(os.environ.get("LAGGARD_SEED", "1"))
 RULES = 'of = "label"\n[[rule]]\nrule = "p99 <= 100ms"\n[[rule]]\nrule = "during.p50 <= 3 * baseline"\n'
 PER_RUN = ["list", "summary", "throughput", "cdf", "samples --metric cpu_cores", "detection", "check", "query 'SELECT * FROM faults'"]
-WITH_REFERENCES = ["delta", "severity", "placement", "causes", "verdict", "verdict --findings", "gate rules.toml"]
+WITH_REFERENCES = ["delta", "severity", "placement", "causes", "verdict", "verdict --findings", "verdict --overview", "gate rules.toml"]
 ACROSS_EXPERIMENTS = ["etcd", "app", "severity --crossings"]
 TABLES = [*PER_RUN, *WITH_REFERENCES, *ACROSS_EXPERIMENTS, "recovery", "summary --by label"]
 KINDS = ["throughput", "latency", "cdf", "delta", "phases", "recovery", "severity", "placement", "timeouts", "app-severity", "settings"]
@@ -162,6 +162,8 @@ def test_other_runs_change_no_row(rows, command):
 def test_other_runs_hide_no_experiment(cached, command):
     file = ["out.svg"] if command in PLOTS else []
     clean, used = (words(cached(command, folder, *file).text) for folder in ["sweep", "used_sweep"])
+    # The warning about loads names selected runs, whether or not they are shown.
+    clean, used = (re.sub(r"ops/s in \w+(, \w+| and \w+)*", "", text) for text in [clean, used])
     assert set(LABELS.findall(clean)) <= set(LABELS.findall(used))
     if re.search(r"\blossy\b", clean):
         assert used.count(SWEEP) > clean.count(SWEEP), "the sweeps must be told apart"
@@ -213,6 +215,7 @@ MISHAPS = {
     "suffix": (4, lambda run: move(run, f"{run.name}_old")),
     "any name": (4, lambda run: move(run, "bad disk")),
     "subfolder": (5, lambda run: move(run, f"archive/{run.name}")),
+    "excluded": (5, lambda run: move(run, f"excluded/{run.name}")),
     "unpacked bundle": (5, lambda run: move(run, f"bundle/etcd_bench_results/{run.name}")),
     "same name as another": (5, lambda run: move(run, f"{min(run.parent.glob('2*')).name} (2)")),
     "failed": (5, lambda run: edit(run, {"status": {"state": "failed", "reason": "no space"}})),

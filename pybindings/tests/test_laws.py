@@ -105,6 +105,9 @@ def verdict(table, runs):
     for row in table("verdict"):
         for name, quantity in FINDINGS.items():
             yield claim(row, quantity, row["compared"], row[f"{name}_ratio"], row.get(f"{name}_is_at_least"))
+    for row in table("verdict", "--overview"):
+        for phase in ["before", "during", "after"]:
+            yield from wide_claims({name.removeprefix(f"{phase}_"): value for name, value in row.items()}, phase)
     for row in table("verdict", "--findings"):
         if row["quantity"] in FINDINGS and row["value"] is not None:
             yield claim({"label": row["subject"]}, FINDINGS[row["quantity"]], "during", row["value"], row["at_least"])

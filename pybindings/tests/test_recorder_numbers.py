@@ -72,7 +72,7 @@ def test_end_of_a_sweep_with_until(record, tmp_path):
         assert "slow ±1000% or more" in output
     median_ms, rate = (statistics.geometric_mean(run.measure(of, "during")[0] for run in runs) for of in (50, "throughput"))
     assert_printed(r"^slow(?: +\S+){4} +([\d.]+)", output, median_ms)
-    assert_printed(r"^slow .* ([\d.]+) +5$", output, rate)
+    assert_printed(r"^slow .* ([\d.]+) +- +5$", output, rate)
 
 
 def test_find_counts_responses_when_they_arrive(record):

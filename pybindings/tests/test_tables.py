@@ -43,6 +43,7 @@ QUESTIONS = [
     ("detection", {}, ["detection"]),
     ("causes", {}, ["causes"]),
     ("verdict", {}, ["verdict"]),
+    ("overview", {}, ["verdict", "--overview"]),
     ("findings", {}, ["verdict", "--findings"]),
     ("verdict", {"by": "sweep"}, ["verdict", "--by", "sweep"]),
     ("verdict", {"by": "run"}, ["verdict", "--by", "run"]),

@@ -46,6 +46,27 @@ fn a_folder_of_the_script_for_slow_followers_needs_no_option() {
 }
 
 #[test]
+fn a_whole_run_fault_is_compared_with_the_imported_baseline() {
+    let place = Workplace::new();
+    for (label, delay, put_ms) in [("baseline", "0ms", 100), ("delay10_full", "10ms", 125)] {
+        let folder = place.path().join("old").join(label);
+        fs::create_dir_all(&folder).unwrap();
+        let lines = (1..=240).map(|put| format!("{},{put_ms}\n", 1_700_000_000_000_u64 + put * put_ms));
+        fs::write(folder.join("latency.log"), lines.collect::<String>()).unwrap();
+        let metadata = format!(
+            "timestamp=2023-11-14T22:13:20+00:00\nlabel={label}\nmode=delay\nfault_value={delay}\ninject_at_s=0\n\
+             follower=etcd1\nbench_node=etcd1\n"
+        );
+        fs::write(folder.join("metadata.txt"), metadata).unwrap();
+    }
+    let notes = run(&mut place.analyze("import old")).expect_code(0).stderr;
+    assert!(notes.contains("fault started at 1.0 s"), "{notes}");
+    let row = &place.table("delta --pattern delay10_full")[0];
+    assert_eq!(row["compared"], "during/baseline");
+    assert!((row["ops_per_s_ratio"].as_f64().unwrap() - 0.8).abs() < 0.01, "{row}");
+}
+
+#[test]
 fn the_same_folder_as_other_systems_and_programs_save_it() {
     let place = Workplace::new();
     let plain = imported(&place, &case(FOLLOWER)).0;

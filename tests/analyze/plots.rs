@@ -107,17 +107,10 @@ fn recorded_runs_are_drawn_in_every_kind_with_their_data() {
     assert!(fsyncs > 900.0, "each of 900 writes was synced: {fsyncs}");
 }
 
-/// Rows of a CSV without quoted cells, by the names of its columns.
+/// Returns the rows of a CSV file, with cells by column name.
 fn rows(path: &Path) -> Vec<BTreeMap<String, String>> {
-    let csv = fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    let mut lines = csv.lines().map(|line| line.split(',').map(str::to_owned).collect::<Vec<_>>());
-    let header = lines.next().expect("a header");
-    lines
-        .map(|cells| {
-            assert!(cells.len() == header.len() && !csv.contains('"'), "{}: {cells:?}", path.display());
-            header.iter().cloned().zip(cells).collect()
-        })
-        .collect()
+    let mut reader = csv::Reader::from_path(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    reader.deserialize().map(Result::unwrap).collect()
 }
 
 /// Has a renderer draw the picture, where there is one.

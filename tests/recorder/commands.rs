@@ -5,6 +5,7 @@ mod collect;
 mod find;
 pub(crate) mod parts;
 mod recorder_test;
+mod resume;
 mod sweep;
 mod torture;
 mod tune;

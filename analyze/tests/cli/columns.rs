@@ -46,6 +46,7 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
         ("detection", &["detection"]),
         ("causes", &["causes"]),
         ("verdict", &["verdict"]),
+        ("overview", &["verdict", "--overview"]),
         ("findings", &["verdict", "--findings"]),
         ("verdict", &["verdict", "--by", "run"]),
         ("verdict", &["verdict", "--by", "sweep"]),

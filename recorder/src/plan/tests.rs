@@ -69,6 +69,21 @@ fn the_older_scripts_arguments_work_as_typed() {
 }
 
 #[test]
+fn slow_leader_and_slow_follower_can_have_the_same_load() {
+    for (options, pacing, operations, rate_per_s) in [
+        ("--pacing closed", Pacing::Closed, None, None),
+        ("--pacing even", Pacing::Even, Some(10_000), None),
+        ("--rate 50", Pacing::Constant, None, Some(50.0)),
+        ("--rate 50 --pacing poisson", Pacing::Poisson, None, Some(50.0)),
+    ] {
+        let [leader, follower] = ["slow-leader", "slow-follower"]
+            .map(|command| plan(&format!("recorder {command} 20ms 30 x delay 0 --attach target {options}")).workload);
+        assert_eq!(leader, follower);
+        assert_eq!((leader.pacing, leader.operations, leader.rate_per_s), (pacing, operations, rate_per_s));
+    }
+}
+
+#[test]
 fn a_run_is_thirty_seconds_unless_something_limits_it() {
     assert_eq!(plan("recorder run x").workload.duration_ms, Some(30_000));
     assert_eq!(plan("recorder run x --operations 10").workload.duration_ms, None);

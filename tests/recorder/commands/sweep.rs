@@ -220,7 +220,11 @@ fn a_failed_run_does_not_end_the_sweep_and_a_changed_plan_is_listed() {
         longer.stderr
     );
     sweep(&place, "--resume --force").expect_code(0);
-    assert_eq!(finished_labels(&place), ["baseline", "delay50_full", "rare"], "only what changed was made again");
+    assert_eq!(
+        finished_labels(&place),
+        ["baseline", "delay50_full", "baseline", "rare", "baseline"],
+        "only what changed was recorded again, with fresh baselines"
+    );
 }
 
 /// The processes of a sweep: the supervisor, that of the run, and the first one in its sandbox.

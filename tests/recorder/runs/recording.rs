@@ -166,6 +166,21 @@ fn a_run_is_reproduced_from_its_manifest() {
         assert!(compared.stdout.contains(part), "no {part:?} in {}", compared.stdout);
     }
     assert_eq!(second.reproduces.as_deref(), Some(folders[0].name().as_str()));
+    assert_eq!(place.table("verdict --overview")[0]["experiment"], "original", "a repeat needs no other name");
+}
+
+#[test]
+fn repeats_have_their_own_seeds_and_clients_on_a_follower() {
+    let place = Workplace::new();
+    let args = "run twice --repeat 2 --seed 7 --attach follower --fault delay --value 50ms --target leader --rate 50 \
+                --duration 1 --warm-up 0";
+    let folders = run(&mut place.recorder(args)).expect_code(0).stdout;
+    let manifests = folders.lines().map(|path| RunFolder::open(&place.path().join(path)).unwrap().manifest().unwrap());
+    assert_eq!(manifests.map(|run| run.spec.seed).collect::<Vec<_>>(), [7, 8]);
+    assert_eq!(place.table("verdict --overview")[0]["runs"], 2);
+    let rows = place.table("summary --by role");
+    assert!(rows.iter().any(|row| row["role"] == "healthy follower"), "{rows:?}");
+    assert!(rows.iter().all(|row| !row["role"].to_string().contains("slow")), "{rows:?}");
 }
 
 mod alone {

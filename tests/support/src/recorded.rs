@@ -43,6 +43,8 @@ pub const FORMAT_9: &str = "tests/fixtures/format9.tar.zst";
 pub const FORMAT_10: &str = "tests/fixtures/format10.tar.zst";
 /// A run with packet loss under BBR, in format 11.
 pub const FORMAT_11: &str = "tests/fixtures/format11.tar.zst";
+/// A sweep with `--attach follower`, to which `delay20ms` was added with `--resume`, in format 12.
+pub const FORMAT_12: &str = "tests/fixtures/format12.tar.zst";
 
 impl Workplace {
     /// A new one whose results are the runs with these labels in a bundle of this repository, and its sweeps.

@@ -95,6 +95,4 @@ fn searches_that_cannot_be_are_refused() {
     let single = parse_args("--fault delay --value 1ms..5ms").unwrap();
     let problem = super::super::run(&single.label, &single.options).expect_err("a range").to_string();
     assert!(problem.contains("--find"), "{problem}");
-    let alone = "recorder run slow --fault delay --value 5ms --repeat 3";
-    assert!(Cli::try_parse_from(alone.split_whitespace()).is_err(), "--repeat is a search's");
 }

@@ -35,6 +35,17 @@ fn planned_ms(plan: &SweepPlan) -> u64 {
 }
 
 #[test]
+fn leader_or_follower_takes_under_fifteen_minutes_with_second_attempts() {
+    let plan = plan(Preset::LeaderOrFollower.text());
+    assert_eq!(sorted(&plan, Role::Experiment).len(), 3 * 4 * 3);
+    assert!(
+        plan.runs.iter().all(|run| run.spec.workload.pacing == Pacing::Closed && run.spec.workload.concurrency == 10)
+    );
+    let between_runs_ms = 4_000;
+    assert!((planned_ms(&plan) + between_runs_ms * plan.runs.len() as u64) * 5 / 4 < 15 * 60_000);
+}
+
+#[test]
 fn lists_are_crossed_or_zipped() {
     let head = "shuffle = false\nbaselines = 0\n[[experiment]]\nfault = \"delay\"\n";
     let lists = "label = \"d{value}_c{concurrency}\"\nvalue = [\"1ms\", \"2ms\"]\nconcurrency = [1, 2]\n";
