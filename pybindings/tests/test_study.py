@@ -112,6 +112,14 @@ def test_different_loads_are_named(builder, tmp_path):
         assert any("closed loop, 10 workers in" in text and "open loop, 100 ops/s in" in text for text in caught(make))
 
 
+@pytest.mark.parametrize(("pacing", "worst"), [("constant", "loss5_mid"), ("closed", "delay50_mid")])
+def test_slowing_some_clients_is_not_worse_than_slowing_all_of_them_more(builder, tmp_path, pacing, worst):
+    changes = {"spec.workload.pacing": pacing}
+    builder.add(tmp_path, "some", sorted(builder.sweeps.glob("*_delay50_follower_clients_round-robin")), changes)
+    builder.add(tmp_path, worst, builder.pick(worst, 3), changes)
+    assert laggard.open(tmp_path).verdict(by="sweep").to_pandas().worst.item() == worst
+
+
 def test_compare_opens_with_effects_that_differ(analyze, builder, tmp_path):
     sources = builder.pick("delay20_mid", 3)
     builder.add(tmp_path, "first", sources)

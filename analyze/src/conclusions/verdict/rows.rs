@@ -130,7 +130,20 @@ impl Verdict {
     /// Orders verdicts by their worst findings, the most harmful first.
     pub fn cmp_by_harm(&self, other: &Self) -> Ordering {
         let orders = self.findings.iter().zip(&other.findings).map(|(own, other)| own.cmp_by_harm(other));
-        orders.fold(Ordering::Equal, Ordering::then)
+        let slowdowns = self.slowdown().zip(other.slowdown());
+        orders.fold(slowdowns.map_or(Ordering::Equal, |(own, other)| other.total_cmp(&own)), Ordering::then)
+    }
+
+    /// Returns the factor by which requests were slower, if that is the worst harm. In a closed loop, throughput
+    /// measures it for all requests together.
+    fn slowdown(&self) -> Option<f64> {
+        let worst = self.findings.first()?;
+        if !worst.is_harm() || !(Quantity::GroupMedian..=Quantity::Throughput).contains(&worst.quantity) {
+            return None;
+        }
+        let throughput =
+            self.findings.iter().find(|finding| finding.quantity == Quantity::Throughput && finding.ratio.is_some());
+        Some(throughput.unwrap_or(worst).severity())
     }
 }
 
