@@ -134,8 +134,8 @@ impl Analysis {
             let baselines: Vec<_> = self.baselines(run).map(|baseline| &baseline.listed.manifest).collect();
             interference::distant_baselines(&run.listed.manifest, &baselines)
         }));
-        let mut missing =
-            Vec::from_iter(self.missing.iter().filter(|missing| !missing.is_selected && !missing.is_excluded));
+        let mut missing: Vec<_> =
+            self.missing.iter().filter(|missing| !missing.is_selected && !missing.is_excluded).collect();
         missing.retain(|missing| dependent.iter().any(|run| missing.may_be_baseline_of(&run.factors)));
         warnings.extend(
             missing.first().map(|first| format!("{} missing ({})", counted(missing.len(), "baseline"), first.reason)),

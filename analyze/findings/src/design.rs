@@ -216,8 +216,11 @@ impl Design {
         );
         let ratios = quiet_values.iter().filter_map(|&(run, values)| {
             let factors = self.factors(run);
-            let value =
-                if factors.fault.is_none() { values.whole } else { values.during.filter(|_| values.before.is_none()) }?;
+            let value = match (&factors.fault, values.before) {
+                (None, _) => values.whole?,
+                (Some(_), None) => values.during?,
+                (Some(_), Some(_)) => return None,
+            };
             let &(sum, count) = totals.get(&factors.baseline_key())?;
             // A baseline is left out of its own mean.
             let (sum, count) = if self.is_baseline(run) { (sum - value.ln(), count - 1.0) } else { (sum, count) };

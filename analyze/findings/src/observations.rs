@@ -152,7 +152,7 @@ impl Observations {
             ),
             (Quantity::Recovery, manifest.knows("operations.end_ns")),
         ] {
-            if let Some(observed) = self.get(quantity).filter(|_| !is_measured).cloned() {
+            if !is_measured && let Some(observed) = self.get(quantity).cloned() {
                 let has_failures = quantity.is_failed_share() && observed.value > 0.0;
                 self.set(quantity, has_failures.then_some(Observation { is_lower_bound: true, ..observed }));
             }

@@ -91,7 +91,7 @@ fn name_curve(run: &RunAnalysis, aim: &Aim) -> String {
 /// Returns the runs without a fault along the setting that has the most values; `None` with fewer than two labels.
 /// Baselines of a sweep are left out if it has enough other such runs.
 pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
-    let mut chosen = Vec::from_iter(experiments.iter().filter(|(experiment, _)| !experiment.has_fault()));
+    let mut chosen: Vec<_> = experiments.iter().filter(|(experiment, _)| !experiment.has_fault()).collect();
     if count_labels(chosen.iter().copied().filter(|(_, run)| run.is_benchmark())) > 1 {
         chosen.retain(|(_, run)| run.is_benchmark());
     }

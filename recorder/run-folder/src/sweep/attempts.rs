@@ -103,8 +103,8 @@ impl SweepManifest {
         let hosts: BTreeSet<String> = attempts.map(|attempt| attempt.host.clone()).collect();
         let mut partial = BTreeSet::new();
         for run in self.runs.iter().filter(|run| run.role != Role::Capacity) {
-            let lacks = |host: &&String| !run.finished_attempts().any(|attempt| attempt.host == **host);
-            partial.extend(hosts.iter().filter(lacks).map(|host| (run.repeat, host.clone())));
+            let unfinished = hosts.iter().filter(|host| run.finished_attempts().all(|attempt| attempt.host != **host));
+            partial.extend(unfinished.map(|host| (run.repeat, host.clone())));
         }
         let mut any_remains = false;
         // Backwards, because the runs that measure the capacity come first.

@@ -118,7 +118,7 @@ pub(super) fn hide_passwords(earlier: &mut SweepManifest) {
 }
 
 /// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders.
-/// `etcd_version` is that of the installed etcd, if it matters. Runs may be added; any other difference needs `--force`.
+/// `etcd_version` is the installed version, if it matters. Runs may be added; any other difference needs `--force`.
 pub(super) fn merge(
     earlier: SweepManifest,
     plan: &SweepPlan,
