@@ -297,6 +297,12 @@ bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, bes
 	cargo build --release --workspace --bins --example bare-client
 	tests/benches/client --recorder $(TARGET)/release/recorder --bare $(TARGET)/release/examples/bare-client --benchmark "$$(tests/support/etcd/build 3.7.3 benchmark)"
 
+bench-calibration: needs-etcd needs-demo $(TESTED)/made ## Compare the recorder with etcd's Go client, and the queue shaper with netem (at most 90 minutes, resumable; PARTS='--only clients')
+	@.ci/need $(VM_NEEDS)
+	cargo build --release --workspace --bin recorder
+	$(TESTED)/bin/python tests/benches/calibration --recorder $(TARGET)/release/recorder --dir $(TARGET)/calibration \
+		--go-client "$$(tests/support/example-app)/calibration-client" $(PARTS)
+
 bench-backlog: PROFILE = release
 bench-backlog: needs-etcd needs-demo ## Whether a paused member delays the requests to the others, and the recorder's memory (2 minutes)
 	cargo build --profile $(PROFILE) --workspace --bins

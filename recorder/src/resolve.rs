@@ -10,6 +10,7 @@ mod containers;
 mod external;
 mod fit;
 mod in_use;
+mod keys;
 mod policy;
 pub(crate) mod requirements;
 

@@ -262,7 +262,7 @@ fn workload(duration_ms: Option<u64>, mix: Mix, metadata: &Pairs, unknown: &mut 
         keepalive_ms: None,
         keepalive_timeout_ms: None,
         sample_interval_ms: None,
-        has_default_concurrency: false,
+        defaults: Default::default(),
         leases: None,
         lock: None,
         watchers: 0,

@@ -124,6 +124,8 @@ factors! {
         "timeout of one attempt at a request", Spec("/workload/on_timeout/after_ms");
     "mix", "text", "weights of the operation kinds, such as get=3,put=1", Spec("/workload/mix");
     "keys", "count", "number of keys that the workload uses", Spec("/workload/keys");
+    "fill_keys", "yes/no", "whether the keys were written before the warm-up",
+        Computed(|run| run.listed.manifest.imported.is_none().then(|| workload(run).filled).into());
     "key_distribution", "text", "how the key of each request is chosen", Spec("/workload/key_distribution");
     "key_size", "bytes", "size of keys", Spec("/workload/key_bytes");
     "value_size", "bytes", "size of values", Spec("/workload/value_bytes");

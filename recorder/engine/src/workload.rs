@@ -75,6 +75,7 @@ struct Setup<'a> {
     pool: ConnectionPool,
     draws: Arc<OperationGenerator>,
     writes: Arc<Writes>,
+    is_benchmark: bool,
     /// Warnings for the terminal and the manifest.
     notes: Vec<String>,
 }
@@ -98,7 +99,13 @@ pub struct Workloads {
 
 impl Workloads {
     /// Prepares the workloads of `spec` against `cluster`.
-    pub async fn prepare(spec: &RunSpec, cluster: &Cluster, route: Arc<Route>, sink: RowSink) -> Result<Self> {
+    pub async fn prepare(
+        spec: &RunSpec,
+        cluster: &Cluster,
+        route: Arc<Route>,
+        sink: RowSink,
+        is_benchmark: bool,
+    ) -> Result<Self> {
         let mut setup = Setup {
             spec,
             cluster,
@@ -106,17 +113,18 @@ impl Workloads {
             pool: ConnectionPool::new(cluster, spec).await?,
             draws: Arc::new(OperationGenerator::new(spec.seed, &spec.workload)),
             writes: Arc::new(Writes::new(spec.workload.watchers)),
+            is_benchmark,
             notes: Vec::new(),
         };
-        let others = [
+        let workloads = [
+            // Prepared first, so that watchers begin after the keys are filled. Started first, so that they do not wait
+            // behind thousands of other clients.
+            setup.prepare::<Arc<Requests>>().await?,
             setup.prepare::<Leases>().await?,
             setup.prepare::<Candidates>().await?,
             setup.prepare::<Watchers>().await?,
         ];
-        // Prepared last, so that no key is filled for a run that is refused. Started first, so that they do not wait
-        // behind thousands of other clients.
-        let requests = setup.prepare::<Arc<Requests>>().await?;
-        let workloads = std::iter::once(requests).chain(others).flatten().collect();
+        let workloads = workloads.into_iter().flatten().collect();
         let mut notes = setup.notes;
         notes.extend(setup.pool.warning);
         notes.extend(connections::keepalive_warning(&spec.workload));

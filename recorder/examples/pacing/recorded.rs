@@ -68,7 +68,7 @@ pub(crate) fn puts(concurrency: u32, duration_ms: u64) -> WorkloadSpec {
         keepalive_ms: None,
         keepalive_timeout_ms: None,
         sample_interval_ms: None,
-        has_default_concurrency: false,
+        defaults: Default::default(),
         leases: None,
         lock: None,
         watchers: 0,
@@ -102,7 +102,7 @@ pub(crate) async fn record(cluster: &Cluster, place: &Path, workload: WorkloadSp
     let folder = RunFolder::create(place, &spec.label, chrono::Utc::now())?;
     let recording = Recording::start(&folder, &spec)?;
     let route = Arc::new(Route::RoundRobin(cluster.members.len()));
-    let workload = Workloads::prepare(&spec, cluster, route, recording.sink().clone()).await?;
+    let workload = Workloads::prepare(&spec, cluster, route, recording.sink().clone(), false).await?;
     let clock = RunClock::starting_in(lead);
     let (_stop, stopped) = watch::channel(false);
     let probes = Probes::start(cluster, &[Scope::All], &[], clock, recording.sink());

@@ -268,9 +268,9 @@ pub struct WorkloadSpec {
     pub operations: Option<u64>,
     /// Closed loop: number of workers, each with one operation at a time. Open loop: limit on concurrent operations.
     pub concurrency: u32,
-    /// Whether `concurrency` is a default that has yet to be fitted to the cluster; never in a recording.
+    /// The fields that have yet to be fitted to the cluster; none in a recording.
     #[serde(skip)]
-    pub has_default_concurrency: bool,
+    pub defaults: PendingDefaults,
     /// Relative weights of the kinds of operation.
     pub mix: Mix,
     /// Operations that become due per second, on average; for constant and Poisson pacing.
@@ -292,7 +292,7 @@ pub struct WorkloadSpec {
     /// Prefix of every key; empty where the run uses the whole key space.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub key_prefix: String,
-    /// Whether every key gets a value before the first operation.
+    /// Whether the keys get values before the warm-up: all, or with deletes the [`Mix::steady_key_share`].
     #[serde(default, skip_serializing_if = "is_false")]
     pub filled: bool,
     /// Length of a value in bytes.
@@ -337,6 +337,17 @@ pub struct WorkloadSpec {
     pub sample_interval_ms: Option<u64>,
 }
 
+/// The fields of a [`WorkloadSpec`] that the user did not set, and whose defaults depend on the cluster.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct PendingDefaults {
+    /// `concurrency` may be raised.
+    pub concurrency: bool,
+    /// `keys` may be lowered.
+    pub keys: bool,
+    /// `filled` may be turned on.
+    pub filled: bool,
+}
+
 /// The default time between two scrapes of a member's metrics.
 pub const SAMPLE_INTERVAL_MS: u64 = 1_000;
 
@@ -348,6 +359,11 @@ impl WorkloadSpec {
     pub fn sample_interval(&self) -> Option<Duration> {
         let interval_ms = self.sample_interval_ms.unwrap_or(SAMPLE_INTERVAL_MS);
         (interval_ms > 0).then(|| Duration::from_millis(interval_ms))
+    }
+
+    /// Returns roughly how much of the database one key takes, with its value and etcd's metadata.
+    pub fn stored_key_bytes(&self) -> u64 {
+        u64::from(self.key_bytes) + u64::from(self.value_bytes) + 64
     }
 
     /// Whether older programs would fail to read it, or would repeat it with other clients.
@@ -457,6 +473,17 @@ pub const LIST_KEYS: i64 = 500;
 impl Mix {
     /// Only puts.
     pub const PUTS: Self = Self { put: 1, get: 0, get_serializable: 0, txn: 0, delete: 0, list: 0 };
+
+    /// Whether any request behaves differently on a key without a value.
+    pub fn needs_keys(&self) -> bool {
+        Self { put: 0, ..*self } != Self::default()
+    }
+
+    /// Returns the share of the keys that have a value once writes and deletes are in balance; 1 without writes.
+    pub fn steady_key_share(&self) -> f64 {
+        let writes = f64::from(self.put) + f64::from(self.txn);
+        if writes == 0.0 { 1.0 } else { writes / (writes + f64::from(self.delete)) }
+    }
 }
 
 impl Default for Mix {

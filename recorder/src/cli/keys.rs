@@ -132,6 +132,13 @@ impl Field for bool {
     }
 }
 
+impl Field for Option<bool> {
+    fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        let is_given = values.iter().any(|(key, _)| ARGS[id].get_long() == Some(key));
+        is_given.then(|| bool::read(id, values)).transpose()
+    }
+}
+
 impl Field for Option<Mechanism> {
     fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
         Ok(parse_all(id, values, |text| optional_choice(text, AUTO))?.pop().flatten())

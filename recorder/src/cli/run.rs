@@ -329,9 +329,14 @@ options! {
         /// The kinds are put, get, get_serializable, txn, delete and list.
         #[arg(long, value_name = "KIND=WEIGHT,...", value_parser = Mix::from_text, help_heading = "Workload")]
         pub mix: Option<Mix>,
-        /// Number of distinct keys
-        #[arg(long, value_name = "N", default_value_t = 10_000, help_heading = "Workload")]
-        pub keys: u32,
+        /// Number of distinct keys [default: 10000, or fewer if filling them would write over 100MB]
+        #[arg(long, value_name = "N", help_heading = "Workload")]
+        pub keys: Option<u32>,
+        /// Write the keys before the warm-up, so that reads find data
+        ///
+        /// This is the default on clusters that Laggard starts, unless --mix has only puts. --fill-keys=false turns it off.
+        #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true, help_heading = "Workload")]
+        pub fill_keys: Option<bool>,
         /// How keys are chosen
         #[arg(long, value_enum, default_value = "uniform", help_heading = "Workload")]
         pub key_distribution: KeyDistribution,

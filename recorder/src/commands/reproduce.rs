@@ -32,6 +32,14 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
     if spec.cluster.backend == Backend::Docker && cluster.backend() == Backend::Sandbox {
         move_from_containers_to_sandbox(&mut spec);
     }
+    let was_external = manifest.spec.cluster.backend == Backend::Endpoints;
+    if spec.workload.filled && !cluster.is_exclusive() && !was_external && manifest.command != plan::bench::COMMAND {
+        spec.workload.filled = false;
+        terminal::line(
+            "warning: unlike the original, this run does not fill its keys, because the cluster may have other users; to \
+             fill them, use `recorder run --fill-keys`",
+        );
+    }
     let mut planned =
         PlannedRun { reproduces: Some(original.name()), ..plan::planned_run(&manifest.command, spec, places) };
     warn_of_other_version(&planned, places, &manifest)?;

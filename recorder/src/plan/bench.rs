@@ -6,7 +6,8 @@ use recorder_system::error::{OptionError, Result};
 use recorder_system::units::TIME_MS_MAX;
 use run_folder::Label;
 use run_folder::spec::{
-    Attachment, ClientPlace, ClusterSpec, KeyDistribution, Mix, Pacing, RunSpec, WatchKind, WorkloadSpec,
+    Attachment, ClientPlace, ClusterSpec, KeyDistribution, Mix, Pacing, PendingDefaults, RunSpec, WatchKind,
+    WorkloadSpec,
 };
 
 use super::parts::{self, CONNECTIONS_MAX, in_range};
@@ -93,8 +94,8 @@ pub(crate) fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
                 duration_ms: length.duration_ms,
                 operations: length.operations,
                 concurrency,
-                has_default_concurrency: typed.concurrency.is_none(),
-                filled: mix != Mix::PUTS,
+                defaults: PendingDefaults { concurrency: typed.concurrency.is_none(), ..PendingDefaults::default() },
+                filled: mix.needs_keys(),
                 mix,
                 rate_per_s: if length.pacing == Pacing::Constant { typed.rate } else { None },
                 load: None,

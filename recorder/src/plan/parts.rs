@@ -6,7 +6,8 @@ use recorder_engine::workload::initial_keys::KEY_BYTES_MAX;
 use recorder_system::error::OptionError;
 use recorder_system::units::{ByteCount, Millis, Size, bytes_in_words};
 use run_folder::spec::{
-    Attachment, ClientPlace, DatabaseSpec, KEEPALIVE_TIMEOUT_MS, Mix, Pacing, SAMPLE_INTERVAL_MS, WorkloadSpec,
+    Attachment, ClientPlace, DatabaseSpec, KEEPALIVE_TIMEOUT_MS, Mix, Pacing, PendingDefaults, SAMPLE_INTERVAL_MS,
+    WorkloadSpec,
 };
 
 use super::{app, conditions, first_given, other_clients, value_size};
@@ -21,6 +22,7 @@ pub(crate) const OWN_OPEN_CONCURRENCY: u32 = 30_000;
 const CLOSED_CONCURRENCY_MAX: u32 = 10_000;
 const OPEN_CONCURRENCY_MAX: u32 = 200_000;
 pub(super) const CONNECTIONS_MAX: u32 = 1_000;
+const KEYS_DEFAULT: u32 = 10_000;
 const KEYS_MAX: u32 = 10_000_000;
 const DEADLINE_MS_MAX: u64 = 600_000;
 const KEEPALIVE_DEFAULT: Millis = Millis(10_000);
@@ -72,29 +74,34 @@ pub(super) fn workload(
     value_size::check_range(value_bytes, 0)?;
     let concurrency = concurrency(shared.concurrency, pacing, value_bytes)?;
     in_range("--connections", shared.connections, 1, CONNECTIONS_MAX)?;
-    in_range("--keys", shared.keys, 1, KEYS_MAX)?;
+    let keys = shared.keys.unwrap_or(KEYS_DEFAULT);
+    in_range("--keys", keys, 1, KEYS_MAX)?;
     // A key contains its number, padded with zeros.
-    let digits = (shared.keys - 1).max(1).ilog10() + 1;
+    let digits = (keys - 1).max(1).ilog10() + 1;
     in_range("--key-size", shared.key_size.0, digits, KEY_BYTES_MAX)?;
     let mix = shared.mix.clone().unwrap_or(Mix::PUTS);
     if mix.list > 0 {
-        value_size::check_lists(value_bytes, shared.keys)?;
+        value_size::check_lists(value_bytes, keys)?;
     }
     Ok(WorkloadSpec {
         pacing,
         duration_ms: None,
         operations: None,
         concurrency,
-        has_default_concurrency: shared.concurrency.is_none(),
+        defaults: PendingDefaults {
+            concurrency: shared.concurrency.is_none(),
+            keys: shared.keys.is_none(),
+            filled: shared.fill_keys.is_none(),
+        },
         mix,
         rate_per_s: None,
         load: None,
         connections: shared.connections,
-        keys: shared.keys,
+        keys,
         key_distribution: shared.key_distribution,
         key_bytes: shared.key_size.0,
         key_prefix: String::new(),
-        filled: false,
+        filled: shared.fill_keys == Some(true),
         value_bytes,
         deadline_ms: deadline_ms(shared.deadline)?,
         warm_up_ms: shared.warm_up.0,

@@ -4,7 +4,7 @@ use recorder_cluster::etcd::member_name;
 use recorder_system::error::{OptionError, Result};
 use recorder_system::units::bytes_in_words;
 use run_folder::RunSpec;
-use run_folder::spec::{Backend, LIST_KEYS};
+use run_folder::spec::{Backend, LIST_KEYS, Mix, WorkloadSpec};
 
 const VALUE_BYTES_MAX: u32 = 64 << 20;
 /// Limit on the values of all requests in flight, which pile up while a cluster stalls.
@@ -25,6 +25,16 @@ pub(super) fn check_range(value_bytes: u32, min: u32) -> Result<(), OptionError>
     }
     Err(OptionError::new("--value-size", format!("{value_bytes} is out of range"))
         .hint(format!("use a size between {min} and {}MiB", VALUE_BYTES_MAX >> 20)))
+}
+
+/// Returns the mean size of the values in a request or its response. A list of filled keys has many.
+pub(crate) fn mean_request_bytes(workload: &WorkloadSpec) -> u32 {
+    let Mix { put, get, get_serializable, txn, delete, list } = workload.mix;
+    let others: f64 = [put, get, get_serializable, txn, delete].into_iter().map(f64::from).sum();
+    let lists = f64::from(list);
+    let listed_keys = if workload.filled { f64::from(workload.keys).min(LIST_KEYS as f64) } else { 1.0 };
+    let values = (others + lists * listed_keys) / (others + lists);
+    (values * f64::from(workload.value_bytes)) as u32
 }
 
 /// Lowers a default concurrency so that large values do not exhaust memory.

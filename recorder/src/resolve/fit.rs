@@ -1,5 +1,6 @@
 //! Adapts the specs of runs to their cluster, and refuses what it does not support.
 
+use itertools::Itertools;
 use nix::unistd::geteuid;
 use recorder_cluster::cluster::containers;
 use recorder_cluster::etcd::{installed, member_name};
@@ -11,10 +12,11 @@ use run_folder::spec::{
     Target, WorkloadSpec,
 };
 
-use super::{Location, ResolvedCluster, capabilities, resolve_versions};
+use super::{Location, ResolvedCluster, capabilities, keys, resolve_versions};
 use crate::cli::values::{Nodes, members_hint};
-use crate::plan;
 use crate::plan::small_clusters::{self, check_partners};
+use crate::plan::{self, value_size};
+use crate::ui::terminal;
 
 /// Key prefix of runs that share a cluster with other clients, and of nothing else, so that the next run removes the
 /// keys of one that was killed.
@@ -36,13 +38,18 @@ impl ResolvedCluster {
         {
             return Err(Error::environment(error.clone()));
         }
+        let mut notes = Vec::new();
         for spec in specs {
             if self.has_endpoints || spec.workload.app.is_some() {
                 use_own_keys(&mut spec.workload);
             }
             spec.cluster.nodes = size.unwrap_or(spec.cluster.nodes);
             self.fit_cluster(&mut spec.cluster)?;
-            self.fit_concurrency(&mut spec.workload);
+            let defaults = std::mem::take(&mut spec.workload.defaults);
+            notes.extend(keys::fit(spec, defaults, self.is_exclusive())?);
+            if defaults.concurrency {
+                self.fit_concurrency(&mut spec.workload);
+            }
             if matches!(self.location, Location::Sandbox) {
                 spec.fault.iter_mut().chain(&mut spec.also).try_for_each(resolve_upgrade)?;
             }
@@ -50,7 +57,13 @@ impl ResolvedCluster {
             self.fit_attachment(spec)?;
             self.check_faults(spec)?;
         }
+        notes.iter().unique().for_each(terminal::line);
         Ok(())
+    }
+
+    /// Whether the cluster is the recorder's and is not used as an external one, so that no other user needs protection.
+    pub(crate) fn is_exclusive(&self) -> bool {
+        self.is_own() && !self.has_endpoints
     }
 
     /// Whether the recorder starts the members, or has started them.
@@ -81,11 +94,11 @@ impl ResolvedCluster {
 
     /// Raises an open loop's default limit, so that requests to a slow member do not hold back the others.
     fn fit_concurrency(&self, workload: &mut WorkloadSpec) {
-        let is_default = std::mem::take(&mut workload.has_default_concurrency);
-        if is_default && workload.pacing != Pacing::Closed && self.is_own() && !self.has_endpoints {
-            workload.concurrency =
-                plan::value_size::cap_default_concurrency(workload.value_bytes, plan::OWN_OPEN_CONCURRENCY);
+        if workload.pacing != Pacing::Closed && self.is_exclusive() {
+            workload.concurrency = plan::OWN_OPEN_CONCURRENCY;
         }
+        let bytes = value_size::mean_request_bytes(workload);
+        workload.concurrency = value_size::cap_default_concurrency(bytes, workload.concurrency);
     }
 
     fn fit_cluster(&self, cluster: &mut ClusterSpec) -> Result<()> {

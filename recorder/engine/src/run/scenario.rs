@@ -84,7 +84,7 @@ impl Scenario<'_> {
         }
         let route = Arc::new(start::route(spec, cluster, reachable_leader.unwrap_or(0)));
         // If a signal interrupts these, dropping the cluster's clients ends their requests.
-        let preparing = Workloads::prepare(spec, cluster, route.clone(), recording.sink().clone());
+        let preparing = Workloads::prepare(spec, cluster, route.clone(), recording.sink().clone(), self.is_benchmark);
         let workload = unless_interrupted(&setting.signals, preparing).await?;
         manifest.warnings.extend_from_slice(workload.notes());
         let revision_before = unless_interrupted(&setting.signals, final_state::revision(spec, cluster)).await?;

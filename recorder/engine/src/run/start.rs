@@ -158,8 +158,17 @@ async fn new_cluster(planned: &PlannedRun, setting: &Setting<'_>, folder: &RunFo
 /// Finds the metrics of a new cluster and, where it matters, its quota.
 async fn inspect(planned: &PlannedRun, options: &ClusterOptions, cluster: &mut Cluster) -> Result<()> {
     let pages = cluster.locate_metrics(options.metrics_endpoints.as_deref()).await?;
-    if is_quota_watched(&planned.spec, cluster) || planned.spec.cluster.database.is_some() {
+    let workload = &planned.spec.workload;
+    let fills_running_members = workload.filled
+        && planned.benchmark_bytes.is_none()
+        && (cluster.adopted || cluster.platform.may_have_other_users());
+    if is_quota_watched(&planned.spec, cluster) || planned.spec.cluster.database.is_some() || fills_running_members {
         cluster.read_quota(&pages, options.quota).await;
+    }
+    if fills_running_members {
+        // etcd's pages can be half empty.
+        let bytes = 2 * u64::from(workload.keys) * workload.stored_key_bytes();
+        QuotaWatch::new(cluster).await?.check("--fill-keys, --keys and --value-size", bytes).await?;
     }
     if cluster.platform.may_have_other_users() {
         // Only a benchmark knows how much it will write.

@@ -133,12 +133,6 @@ impl Clients {
         turn % self.connections.len()
     }
 
-    /// Returns clients for other requests about keys, on the first connection to each member.
-    pub(super) async fn kv_clients(&self) -> Result<Vec<KvClient>> {
-        let members = try_join_all(self.of_worker(0).iter().map(UnaryClient::etcd_client)).await?;
-        Ok(members.iter().map(Client::kv_client).collect())
-    }
-
     /// Returns the number of members.
     pub(super) fn members(&self) -> usize {
         self.members

@@ -18,9 +18,9 @@ use super::failover::Failover;
 
 /// Small values are batched into transactions of this size. Members keep thousands of log entries in memory, so larger
 /// ones would need gigabytes.
-const BATCH_BYTES: u64 = 16 << 10;
+pub(super) const BATCH_BYTES: u64 = 16 << 10;
 /// etcd's default for `--max-txn-ops`.
-const BATCH_PUTS_MAX: u64 = 128;
+pub(super) const BATCH_PUTS_MAX: u64 = 128;
 /// Number of concurrent transactions.
 const FILLERS: u64 = 64;
 /// Share of the asked size, in percent, that a database which was filled before must still hold.

@@ -1,11 +1,11 @@
-//! Reads the keys before the first operation, for the revisions that compare-and-swaps expect, and fills those without
-//! a value where the workload requires one.
+//! Prepares the keys before the warm-up: reads the revisions that compare-and-swaps expect, and fills the keys.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
-use etcd_client::{GetOptions, KeyValue, KvClient, ResponseHeader};
+use etcd_client::{GetOptions, KeyValue, KvClient, ResponseHeader, Txn, TxnOp};
+use futures_util::{StreamExt, TryStreamExt, stream};
 
+use super::database::{BATCH_BYTES, BATCH_PUTS_MAX};
 use super::failover::Failover;
 use super::operation_generator::OperationGenerator;
 use super::requests::Requests;
@@ -19,38 +19,44 @@ pub const KEY_BYTES_MAX: u32 = 4096;
 pub(super) const ANSWER_BYTES_MAX: usize = PAGE_KEYS as usize * (KEY_BYTES_MAX as usize + KEY_ENVELOPE_BYTES);
 /// Size of a key's metadata in an answer.
 const KEY_ENVELOPE_BYTES: usize = 64;
-/// Number of concurrent puts.
-const FILLERS: usize = 32;
+/// Limits on the concurrent requests that fill keys, and on their values.
+const FILLERS_MAX: u64 = 32;
+const FILLERS_BYTES_MAX: u64 = 8 << 20;
 
-/// Reads the keys, and fills those without a value if the workload requires one. Returns notes, in sentences. Must be
-/// called from a task at the clients' location.
-pub(super) async fn take(workload: Arc<Requests>, members: Vec<KvClient>) -> Vec<String> {
-    let mut asked = Failover::new(members);
-    let has_value = match look(&workload, &mut asked).await {
-        Ok(has_value) => has_value,
-        Err(problem) => {
-            return vec![format!(
-                "cannot read the existing keys before the run ({problem}), so the first transaction on each key may \
-                 fail its comparison"
-            )];
-        }
-    };
+/// Reads the keys, and fills them if the workload asks for it. An error is a warning for the run. Must be called from a
+/// task at the clients' location.
+pub(super) async fn prepare(workload: Arc<Requests>, members: Vec<KvClient>, is_benchmark: bool) -> Result<(), String> {
+    let mut members = Failover::new(members);
+    let has_value = look(&workload, &mut members).await.map_err(|problem| {
+        format!(
+            "cannot read the existing keys before the run ({problem}), so reads may return no value, and the first \
+             transaction on each key may fail its comparison"
+        )
+    })?;
     if !workload.spec.filled {
-        return Vec::new();
+        return Ok(());
     }
-    let lacking: Vec<i32> =
-        (0..).zip(has_value).filter(|(_, has_value)| !has_value).map(|(number, _)| number).collect();
-    let all = lacking.len();
-    tracing::debug!(keys = all, "filling the keys that have no value");
-    match fill(workload, asked, lacking).await {
-        (filled, _) if filled == all => Vec::new(),
-        (filled, problem) => {
-            vec![format!(
-                "cannot create {} of the test keys before the run ({problem}), so some reads may return no value",
-                all - filled
-            )]
-        }
+    // An earlier run may have left values of another size, but a benchmark reads what its own puts wrote.
+    let keys: Vec<i32> = (0..)
+        .zip(has_value)
+        .filter(|&(key, has_value)| has_value != starts_with_value(&workload, key) || has_value && !is_benchmark)
+        .map(|(key, _)| key)
+        .collect();
+    tracing::debug!(keys = keys.len(), "filling the keys");
+    let batch_keys = (BATCH_BYTES / workload.spec.stored_key_bytes()).min(BATCH_PUTS_MAX);
+    // Lowered limits of etcd can refuse a batch.
+    if !is_benchmark && batch_keys > 1 && fill(&workload, &members, &keys, batch_keys as usize).await.is_ok() {
+        return Ok(());
     }
+    fill(&workload, &members, &keys, 1).await.map_err(|problem| {
+        format!("cannot fill all keys before the run ({problem}), so some reads may return no value")
+    })
+}
+
+/// With deletes in the mix, as many keys start without a value as will lack one in the long run, evenly spread.
+fn starts_with_value(workload: &Requests, key: i32) -> bool {
+    let share = workload.spec.mix.steady_key_share();
+    (f64::from(key + 1) * share).ceil() > (f64::from(key) * share).ceil()
 }
 
 /// Stores the revision of each key; returns which of them have a value.
@@ -99,41 +105,44 @@ pub(super) async fn read_keys(
     }
 }
 
-/// Puts a value at each of these keys; returns how many succeeded, and the error that stopped the others.
-async fn fill(workload: Arc<Requests>, asked: Failover, lacking: Vec<i32>) -> (usize, String) {
-    let (lacking, claimed) = (Arc::new(lacking), Arc::new(AtomicUsize::new(0)));
-    let filler = || {
-        let (workload, mut asked) = (workload.clone(), asked.clone());
-        let (lacking, claimed) = (lacking.clone(), claimed.clone());
-        tokio::spawn(async move {
-            let mut filled = 0;
-            while let Some(&number) = lacking.get(claimed.fetch_add(1, Ordering::Relaxed)) {
-                let (key, value) = (workload.draws.key(number), workload.draws.value(workload.draws.filling(number)));
-                let put = |mut member: KvClient| {
-                    let (key, value) = (key.clone(), value.clone());
-                    async move { member.put(key, value, None).await }
-                };
-                match asked.ask(put).await {
-                    Ok(answer) => {
-                        let revision = answer.header().map_or(0, ResponseHeader::revision);
-                        workload.seen.observe(number, revision, revision);
-                        filled += 1;
-                    }
-                    // The next key would fail for the same reason.
-                    Err(problem) => return (filled, problem),
-                }
-            }
-            (filled, String::new())
+/// Brings these keys into their initial state, and stops at the first error.
+async fn fill(workload: &Requests, members: &Failover, keys: &[i32], batch_keys: usize) -> Result<(), String> {
+    let fillers = (FILLERS_BYTES_MAX / workload.spec.stored_key_bytes()).clamp(1, FILLERS_MAX);
+    let batches = stream::iter((0..keys.len()).step_by(batch_keys)).map(Ok);
+    batches
+        .try_for_each_concurrent(fillers as usize, |first| {
+            fill_batch(workload, members.clone(), &keys[first..keys.len().min(first + batch_keys)])
         })
-    };
-    let fillers: Vec<_> = (0..FILLERS.min(lacking.len())).map(|_| filler()).collect();
-    let mut outcome = (0, String::new());
-    for filler in fillers {
-        let (filled, problem) = filler.await.unwrap_or_else(|error| (0, error.to_string()));
-        outcome.0 += filled;
-        if !problem.is_empty() {
-            outcome.1 = problem;
-        }
+        .await
+}
+
+async fn fill_batch(workload: &Requests, mut members: Failover, keys: &[i32]) -> Result<(), String> {
+    let revision =
+        members.ask(|member| send_batch(workload, member, keys)).await?.map_or(0, |header| header.revision());
+    for &key in keys {
+        workload.seen.observe(key, revision, if starts_with_value(workload, key) { revision } else { 0 });
     }
-    outcome
+    Ok(())
+}
+
+async fn send_batch(
+    workload: &Requests,
+    mut member: KvClient,
+    keys: &[i32],
+) -> Result<Option<ResponseHeader>, etcd_client::Error> {
+    let draws = &workload.draws;
+    if let [key] = *keys
+        && starts_with_value(workload, key)
+    {
+        return Ok(member.put(draws.key(key), draws.value(draws.filling(key)), None).await?.take_header());
+    }
+    let mut operations = Vec::new();
+    for &key in keys {
+        operations.push(if starts_with_value(workload, key) {
+            TxnOp::put(draws.key(key), draws.value(draws.filling(key)), None)
+        } else {
+            TxnOp::delete(draws.key(key), None)
+        });
+    }
+    Ok(member.txn(Txn::new().and_then(operations)).await?.take_header())
 }

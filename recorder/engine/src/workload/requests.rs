@@ -10,7 +10,7 @@ use recorder_cluster::cluster::Cluster;
 use recorder_system::error::Result;
 use run_folder::spec::{Pacing, WorkloadSpec};
 
-use super::client::{Clients, Due};
+use super::client::{Clients, Due, clients_of};
 use super::known_revisions::KnownRevisions;
 use super::operation_generator::OperationGenerator;
 use super::route::Route;
@@ -39,8 +39,10 @@ impl Workload for Arc<Requests> {
             route: setup.route.clone(),
         });
         if spec.filled || spec.mix.txn > 0 {
-            let members = requests.clients.kv_clients().await?;
-            setup.notes.extend(setup.cluster.client.run(initial_keys::take(requests.clone(), members)).await?);
+            // Separate connections, because this traffic would enlarge the windows of the measured ones.
+            let members = clients_of(setup.cluster, None).await?;
+            let preparing = initial_keys::prepare(requests.clone(), members, setup.is_benchmark);
+            setup.notes.extend(setup.cluster.client.run(preparing).await?.err());
         }
         Ok(Some(requests))
     }

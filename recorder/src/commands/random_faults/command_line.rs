@@ -25,7 +25,7 @@ pub(super) fn plan(timeline: &Timeline, places: &Places) -> Result<PlannedRun> {
     let duration = Some(Millis(timeline.length_ms));
     let mut options = RunOptions { rate: Some(RATE_PER_S), duration, ..RunOptions::default() };
     options.shared.mix = Some(MIX);
-    options.shared.keys = KEYS;
+    options.shared.keys = Some(KEYS);
     options.shared.deadline = DEADLINE;
     options.shared.warm_up = WARM_UP;
     options.shared.seed = Some(timeline.seed);

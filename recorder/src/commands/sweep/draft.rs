@@ -51,6 +51,7 @@ impl Draft {
         let begun = earlier.as_ref().or(from_other_parts.as_ref());
         let mut plan = resume::plan(&source.file, &effective, begun)?;
         resume::keep_default_concurrency(&mut plan, begun);
+        resume::keep_keys_unfilled(&mut plan, begun);
         let keeps_host_congestion_control = resume::predates_congestion_control(&plan, begun);
         let name = source.name.clone();
         Ok(Self { plan, name, text, overrides, until, earlier, shared_id, keeps_host_congestion_control })

@@ -92,8 +92,20 @@ pub(super) fn keep_default_concurrency(plan: &mut SweepPlan, earlier: Option<&Sw
     let specs = earlier.iter().flat_map(|earlier| &earlier.runs).map(|run| &run.spec);
     let labels: BTreeSet<_> =
         specs.filter(|spec| spec.workload.concurrency == OPEN_CONCURRENCY).map(|spec| &spec.label).collect();
-    if plan.runs.iter().any(|run| run.spec.workload.has_default_concurrency && labels.contains(&run.spec.label)) {
-        plan.runs.iter_mut().for_each(|run| run.spec.workload.has_default_concurrency = false);
+    if plan.runs.iter().any(|run| run.spec.workload.defaults.concurrency && labels.contains(&run.spec.label)) {
+        plan.runs.iter_mut().for_each(|run| run.spec.workload.defaults.concurrency = false);
+    }
+}
+
+/// Leaves the keys without values if an older release began the sweep, which did not fill them.
+pub(super) fn keep_keys_unfilled(plan: &mut SweepPlan, earlier: Option<&SweepManifest>) {
+    let specs = earlier.iter().flat_map(|earlier| &earlier.runs).map(|run| &run.spec);
+    if specs.clone().any(|spec| spec.workload.filled) {
+        return;
+    }
+    let labels: BTreeSet<_> = specs.filter(|spec| spec.workload.mix.needs_keys()).map(|spec| &spec.label).collect();
+    if plan.runs.iter().any(|run| run.spec.workload.defaults.filled && labels.contains(&run.spec.label)) {
+        plan.runs.iter_mut().for_each(|run| run.spec.workload.defaults.filled = false);
     }
 }
 
