@@ -12,6 +12,7 @@ mod diagnose;
 mod diagrams;
 mod gate;
 mod grouping;
+mod hidden_harm;
 mod import;
 mod interference;
 mod known_bugs;

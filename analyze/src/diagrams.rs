@@ -123,8 +123,10 @@ pub(crate) struct Timeline {
     /// Where the axis begins and ends, in seconds.
     pub(crate) range_s: (f64, f64),
     pub(crate) lanes: Vec<Lane>,
-    /// Times that are shaded over all lanes: from, to, and why.
-    pub(crate) windows: Vec<(f64, f64, String)>,
+    /// Times that are shaded over all lanes: those in which a fault was in force.
+    pub(crate) windows_s: Vec<(f64, f64)>,
+    /// The fault in words.
+    pub(crate) fault: String,
     /// Marked times, with their labels.
     pub(crate) marks: Vec<(f64, String)>,
     /// The meaning of the kinds of spans in this diagram.

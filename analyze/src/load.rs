@@ -21,9 +21,10 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
-use findings::HeldBack;
 use findings::design::{ExperimentName, name_experiments};
 use findings::failures::Failures;
+use findings::groups::RunGroups;
+use findings::{HeldBack, NoOps, watches};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
@@ -256,6 +257,20 @@ impl Run {
     pub(crate) fn faults(&self) -> Result<DataFrame> {
         let batch = run_folder::fault::to_batch(&self.listed.faults);
         frames::whole(frames::frames(self.folder.faults_parquet(), &|| Ok(iter::once(Ok(batch.clone()))))?)
+    }
+
+    /// Returns the acknowledged requests that did nothing.
+    pub(crate) fn no_ops(&self) -> Result<NoOps> {
+        undamaged(&self.folder.operations_parquet(), || Ok(NoOps::read(&self.folder, &self.listed.manifest)?))
+    }
+
+    /// Returns the watch events by member, unless one kind of operation is selected.
+    pub(crate) fn watchers(&self, phases: Phases) -> Result<Option<RunGroups>> {
+        if self.of_kind.is_some() {
+            return Ok(None);
+        }
+        let Listed { manifest, faults, .. } = &self.listed;
+        undamaged(&self.folder.operations_parquet(), || Ok(watches::read(&self.folder, manifest, faults, phases)?))
     }
 
     /// Returns what became of leases, the lock and watches.

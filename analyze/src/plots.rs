@@ -33,7 +33,7 @@ pub(crate) mod trends;
 
 pub use figure::{Figure, Width};
 pub(crate) use heading::add_warnings;
-pub(crate) use panels::shared_window;
+pub(crate) use panels::shared_windows;
 
 use findings::design::ExperimentName;
 use findings::flow::Backlog;
@@ -61,8 +61,8 @@ pub(crate) struct PlottedRun<T = ()> {
     pub(crate) planned_fault: String,
     /// The workload in words.
     pub(crate) workload: String,
-    /// The fault's measured window in seconds after time 0.
-    pub(crate) window_s: Option<(f64, f64)>,
+    /// The times in which a fault was in force, in seconds after time 0.
+    pub(crate) windows_s: Vec<(f64, f64)>,
     /// End of the workload in seconds after time 0.
     pub(crate) end_s: f64,
     pub(crate) deadline_ms: f64,
@@ -101,7 +101,7 @@ impl<T> PlottedRun<T> {
             fault: runs::fault_in_words(&run.listed),
             planned_fault: planned_fault(manifest),
             workload: runs::workload_in_words(&manifest.spec.workload),
-            window_s: run.info.phases.window().map(|window| window.seconds()),
+            windows_s: runs::windows_s(&run.listed, &run.info.phases),
             end_s: seconds(run.info.phases.end_ns()),
             deadline_ms: run.info.deadline_ms,
             leader_changes: leader_changes.collect(),
@@ -198,6 +198,11 @@ pub(crate) fn combine_repeats<T, R>(
 /// Returns the runs in which the leader did not change.
 fn steady<'a, T>(group: &[&'a PlottedRun<T>]) -> impl Iterator<Item = &'a PlottedRun<T>> {
     group.iter().copied().filter(|run| !run.has_changes())
+}
+
+/// Returns the windows of the first run that has any. Repeats differ only in the milliseconds of their edges.
+fn first_windows<'a, T>(group: &[&'a PlottedRun<T>]) -> &'a [(f64, f64)] {
+    group.iter().map(|run| &run.windows_s[..]).find(|windows_s| !windows_s.is_empty()).unwrap_or_default()
 }
 
 /// Whether the median of these runs is drawn instead of each of them.

@@ -46,7 +46,7 @@ class Run:
         self.spans = phase_spans(self.faults, self.manifest["clock"]["workload_end_ns"])
         rows = pd.read_parquet(folder / "operations.parquet")
         names = dict(enumerate(member["name"] for member in self.manifest["cluster"]["members"]))
-        self.rows = rows.assign(member=rows.endpoint.map(names))[(rows.intended_ns >= 0) & rows.kind.isin(MIX)]
+        self.rows = rows.assign(member=rows.endpoint.map(names))[rows.kind.isin(MIX)]
 
     def measure(self, quantity, phase, kind=None, member=None):
         """Returns `throughput` or a percentile, given as a number, and whether it is a lower bound.
@@ -61,8 +61,21 @@ class Run:
         rows = rows[rows.member == member] if member else rows
         start_ns, end_ns = self.spans.get(phase, phase)
         if quantity == "throughput":
-            arrived = (rows.outcome == "ok") & rows.end_ns.between(start_ns, end_ns, "left")
+            arrived = (rows.outcome == "ok") & (rows.intended_ns >= 0) & rows.end_ns.between(start_ns, end_ns, "left")
             return arrived.sum() * S / (end_ns - start_ns), False
         is_due = rows.intended_ns.between(start_ns, end_ns, "left")
-        is_caught_by_fault = (phase == "before") & (rows.end_ns > end_ns)
-        return percentile(rows[is_due & ~is_caught_by_fault], quantity, self.deadline_ms)
+        if phase == "before":
+            is_due &= rows.end_ns <= end_ns
+        elif phase in ("during", "all") and "during" in self.spans:
+            is_due |= self.is_caught_by_fault(rows)
+        return percentile(rows[is_due], quantity, self.deadline_ms)
+
+    def is_caught_by_fault(self, rows):
+        """Returns which rows failed near the fault, or were in flight while it was certainly in force."""
+        start_ns, stop_ns = self.spans["during"]
+        _, before_ns = self.spans.get("before", (0, 0))
+        after_ns, _ = self.spans.get("after", (stop_ns, stop_ns))
+        has_failed = (rows.outcome != "ok") & (rows.end_ns > before_ns) & (rows.intended_ns < after_ns)
+        is_in_flight = (rows.end_ns > max(start_ns, GUARD_NS)) & (rows.intended_ns < stop_ns)
+        spans_removal = (rows.end_ns > after_ns) & (rows.intended_ns < stop_ns + GUARD_NS)
+        return has_failed | is_in_flight | spans_removal

@@ -16,6 +16,7 @@ DEADLINE_NS = 2 * S
 FAULT_NS = range(5 * S, 10 * S)
 END_NS = 15 * S
 CLIENTS = 4
+CLOSED_LOOP = {"pacing": "closed", "rate_per_s": None, "concurrency": CLIENTS}
 FAULTS = ["delay", "backlog", "timeouts", "errors", "refusals", "pause", "outage"]
 
 
@@ -48,8 +49,8 @@ def open_loop(cluster):
         yield due_ns, *cluster.respond(due_ns)
 
 
-def closed_loop(cluster):
-    idle_ns = [-S] * CLIENTS
+def closed_loop(cluster, clients=CLIENTS):
+    idle_ns = [-S] * clients
     while idle_ns[0] < END_NS:
         end_ns, outcome = cluster.respond(idle_ns[0])
         yield heapq.heapreplace(idle_ns, end_ns), end_ns, outcome
@@ -65,21 +66,51 @@ def simulate(template, folder, seed):
     for number, (fault, loop) in enumerate(itertools.product(FAULTS, [open_loop, closed_loop])):
         label = f"{fault}30_{loop.__name__}"
         run = shutil.copytree(template, folder / f"20260101_0000{number:02}_{label}")
-        rows = pd.DataFrame(loop(Cluster(fault, rng)), columns=["intended_ns", "end_ns", "outcome"])
-        rows = rows.assign(op_id=rows.index, start_ns=rows.intended_ns, endpoint=rows.index % 3, kind="put")
-        rows = rows.assign(worker=0, key=0, value_bytes=1, error=rows.outcome.map({"failed": "connect", "unknown": "deadline"}))
-        rows[["member", "raft_term", "revision", "seen_mod_revision", "txn_succeeded"]] = None
-        replace_rows(run / "operations.parquet", rows)
+        workload = CLOSED_LOOP if loop is closed_loop else {}
+        replace_run(run, loop(Cluster(fault, rng)), label=label, keys=100 + number, **workload)
 
-        manifest = json.loads((run / "manifest.json").read_text())
-        del manifest["sweep"]
-        manifest["rows"]["operations"] = len(rows)
-        manifest["spec"]["label"] = label
-        workload = manifest["spec"]["workload"]
-        workload.update(deadline_ms=DEADLINE_NS // MS, rate_per_s=100, keys=100 + number)
-        if loop is closed_loop:
-            workload.update(pacing="closed", rate_per_s=None, concurrency=CLIENTS)
-        (run / "manifest.json").write_text(json.dumps(manifest))
+
+def replace_run(run, requests, label, **workload):
+    """Replaces the operations of a copied run, and the settings of its workload."""
+    rows = pd.DataFrame(requests, columns=["intended_ns", "end_ns", "outcome"])
+    rows = rows.assign(op_id=rows.index, start_ns=rows.intended_ns, endpoint=rows.index % 3, kind="put")
+    rows = rows.assign(worker=0, key=0, value_bytes=1, error=rows.outcome.map({"failed": "connect", "unknown": "deadline"}))
+    rows[["member", "raft_term", "revision", "seen_mod_revision", "txn_succeeded"]] = None
+    replace_rows(run / "operations.parquet", rows)
+
+    manifest = json.loads((run / "manifest.json").read_text())
+    del manifest["sweep"]
+    manifest["rows"]["operations"] = len(rows)
+    manifest["spec"]["label"] = label
+    manifest["spec"]["workload"].update({"deadline_ms": DEADLINE_NS // MS, "rate_per_s": 100, **workload})
+    (run / "manifest.json").write_text(json.dumps(manifest))
+
+
+class StallingCluster:
+    """Responds in about 100 ms, except to the requests in flight at one moment, which take 1.5 s longer or time out."""
+
+    def __init__(self, stall_ns, outcome, rng):
+        self.stall_ns = stall_ns
+        self.outcome = outcome
+        self.rng = rng
+
+    def respond(self, due_ns):
+        end_ns = due_ns + self.rng.randrange(105 * MS, 115 * MS)
+        if not due_ns <= self.stall_ns < end_ns:
+            return end_ns, "ok"
+        return (end_ns + 1500 * MS if self.outcome == "ok" else due_ns + DEADLINE_NS), self.outcome
+
+
+def plant_stalls(template, folder, seed):
+    """Writes closed loops in which the fault's start stalls each client once, which is over 1 % of its requests."""
+    rng = random.Random(seed)
+    for number, (clients, outcome, start_ns) in enumerate(itertools.product([1, 3], ["ok", "unknown"], [0, FAULT_NS.start])):
+        label = f"stall30_{clients}_{outcome}_{start_ns // S}"
+        run = shutil.copytree(template, folder / f"20260101_0000{number:02}_{label}")
+        faults = pd.read_parquet(run / "faults.parquet", dtype_backend="pyarrow")
+        replace_rows(run / "faults.parquet", faults.assign(asked_ns=start_ns, applied_ns=start_ns + MS))
+        requests = closed_loop(StallingCluster(start_ns + MS, outcome, rng), clients)
+        replace_run(run, requests, label=label, keys=100 + number, **{**CLOSED_LOOP, "concurrency": clients})
 
 
 def worsen(path, span_ns, deadline_ns, rng):

@@ -14,7 +14,7 @@ import pandas as pd
 import pytest
 from conftest import FIXTURES, unpack
 from reference import MIX, Run, S, percentile
-from simulation import DEADLINE_NS, simulate, worsen
+from simulation import DEADLINE_NS, plant_stalls, simulate, worsen
 
 SEED = int(os.environ.get("LAGGARD_SEED", "1"))
 COLUMNS = {"ops_per_s": "throughput", "response_due_p50_ms": 50, "response_due_p99_ms": 99}
@@ -176,6 +176,8 @@ def results(analyze, tmp_path_factory):
     folders = {name: unpack(FIXTURES / f"{name}.tar.zst", root / name) for name in ["overload", "recorded"]}
     folders["simulated"] = root / "simulated"
     simulate(next(folders["overload"].glob("*loss30_mid")), folders["simulated"], SEED)
+    folders["stalls"] = root / "stalls"
+    plant_stalls(next(folders["overload"].glob("*loss30_mid")), folders["stalls"], SEED)
     folders["worse"] = shutil.copytree(folders["simulated"], root / "worse")
     rng = random.Random(SEED)
     for run in sorted(folders["worse"].iterdir()):
@@ -215,6 +217,28 @@ def test_worse_never_looks_better(results, command):
             assert harm > -1e-6, (before, worse)
             changes += harm > 1e-6
     assert changes > 0
+
+
+@pytest.mark.parametrize("command", [command for command in COMMANDS if command not in (throughput, recovery)])
+def test_no_stall_hides_between_phases(results, command):
+    least = {"during": 1500, "during/before": 10}
+    tails = [found for found in results["stalls"].claims(command) if found.quantity == 99 and found.phase in least]
+    tails = [found for found in tails if found.member is None and (found.value is not None or found.is_bound)]
+    assert tails
+    for found in tails:
+        assert found.is_bound or found.value > least[found.phase], found
+
+
+def test_stalled_clients_have_one_share_of_failures_and_fail_the_gate(results):
+    stalls = results["stalls"]
+    during = {row["label"]: row for row in stalls.table("summary") if row["phase"] == "during"}
+    findings = {row["subject"]: row["value"] for row in stalls.table("verdict", "--findings") if row["quantity"] == "not_ok_share"}
+    gate = {row["label"]: row for row in stalls.table("gate", "--rule=during.error_rate <= 1%")}
+    for label, run in stalls.runs.items():
+        share = (run.rows.outcome != "ok").sum() / during[label]["count"]
+        assert [findings[label], gate[label]["observed"]] == pytest.approx([share, share]), label
+        assert (gate[label]["verdict"] == "fail") == ("unknown" in label)
+    assert {row["verdict"] for row in stalls.table("gate", "--rule=during.max < 1s")} == {"fail"}
 
 
 def test_a_ratio_has_one_interval(results):

@@ -269,6 +269,7 @@ fn planned(
     }
     let nodes = shared.nodes.unwrap_or_default().0;
     let conditions = conditions::spec(&shared.conditions, nodes)?;
+    fault::check_conflicts(&faults, conditions.leader.as_deref(), shared)?;
     if conditions.places_clients() && matches!(workload.client_at, ClientPlace::Target | ClientPlace::Member(_)) {
         return Err(OptionError::invalid(
             "--client-at",

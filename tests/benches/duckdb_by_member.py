@@ -25,6 +25,8 @@ duckdb.sql(f"""
         ),
         grouped as (
             select run, {kind}, endpoint, case
+                    when intended_ns < during_to_ns and end_ns > greatest(during_from_ns, 5000000) then 'during'
+                    when intended_ns < during_to_ns + 5000000 and end_ns > after_from_ns then 'during'
                     when intended_ns < 0 then 'warm_up'
                     when during_from_ns is null then 'all'
                     when intended_ns < before_to_ns and end_ns <= before_to_ns then 'before'

@@ -35,12 +35,14 @@ for folder in sorted(pathlib.Path(runs).glob("*/operations.parquet")):
     else:
         phase = np.select(
             [
+                (due < edge["during_to_ns"]) & (end > max(edge["during_from_ns"], 5_000_000)),
+                (due < edge["during_to_ns"] + 5_000_000) & (end > edge["after_from_ns"]),
                 due < 0,
                 (due < edge["before_to_ns"]) & (end <= edge["before_to_ns"]),
                 (due >= edge["during_from_ns"]) & (due < edge["during_to_ns"]),
                 due >= edge["after_from_ns"],
             ],
-            ["warm_up", "before", "during", "after"],
+            ["during", "during", "warm_up", "before", "during", "after"],
             "edge",
         )
     for (kind, name), group in rows.groupby(["kind", phase], observed=True):

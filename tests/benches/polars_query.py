@@ -21,7 +21,9 @@ acknowledged = (
 )
 due, end = pl.col("intended_ns"), pl.col("end_ns")
 phase = (
-    pl.when(due < 0).then(pl.lit("warm_up"))
+    pl.when((due < pl.col("during_to_ns")) & (end > pl.col("during_from_ns").clip(5_000_000))).then(pl.lit("during"))
+    .when((due < pl.col("during_to_ns") + 5_000_000) & (end > pl.col("after_from_ns"))).then(pl.lit("during"))
+    .when(due < 0).then(pl.lit("warm_up"))
     .when(pl.col("during_from_ns").is_null()).then(pl.lit("all"))
     .when((due < pl.col("before_to_ns")) & (end <= pl.col("before_to_ns"))).then(pl.lit("before"))
     .when((due >= pl.col("during_from_ns")) & (due < pl.col("during_to_ns"))).then(pl.lit("during"))

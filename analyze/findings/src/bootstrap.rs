@@ -67,7 +67,7 @@ impl Bootstrap {
     pub fn add(&self, tally: &mut Tally, operation: Timing) {
         let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
         let is_ok = outcome == Outcome::Ok;
-        let phase = self.phases.of_operation(intended_ns, end_ns);
+        let phase = self.phases.operation_phase(intended_ns, end_ns, is_ok);
         if phase == Phase::WarmUp {
             return;
         }

@@ -40,7 +40,7 @@ impl Failures {
                 if let Some(error) = error.filter(|_| is_selected(kind)) {
                     *failures
                         .errors
-                        .entry((phases.of_operation(span_ns.start, span_ns.end), reason(error)))
+                        .entry((phases.operation_phase(span_ns.start, span_ns.end, false), reason(error)))
                         .or_default() += 1;
                 }
                 let (quantity, span_ns) = match (kind, error) {

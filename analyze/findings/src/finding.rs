@@ -80,6 +80,8 @@ pub enum Doubt {
     TooFewOperations,
     /// So few requests failed that it may be chance.
     TooFewFailures,
+    /// The same groups of requests failed as often before the fault.
+    FailedBefore,
     /// The load generator may have caused the difference.
     ClientSaturated,
     /// The clients of a closed loop sent fewer requests, which makes these faster.
@@ -119,6 +121,7 @@ impl Doubt {
             Self::NoReference => "nothing to compare with",
             Self::TooFewOperations => "too few operations",
             Self::TooFewFailures => "too few failures",
+            Self::FailedBefore => "the same clients already failed before the fault",
             Self::ClientSaturated => "the load generator was saturated",
             Self::LowerLoad => "the load was lower",
             Self::LowerBound => "only a lower bound is known",
@@ -254,7 +257,7 @@ impl Finding {
         let Answer::CannotTell { doubt, .. } = self.answer else { return false };
         let (Some(level), Some(reference)) = (&self.level, &self.reference) else { return false };
         self.has_sign_of_harm
-            || doubt != Doubt::WithinNoise
+            || !matches!(doubt, Doubt::WithinNoise | Doubt::FailedBefore)
                 && match self.quantity.scale() {
                     Scale::Ratio { .. } => self.severity() >= SUSPECT_RATIO,
                     Scale::Difference { margin } => {

@@ -9,7 +9,7 @@ use run_folder::phases::{Phase, Phases};
 use crate::summary::Timing;
 
 /// A cluster fell behind if it acknowledged less than this share of the rate.
-const KEPT_SHARE_MIN: f64 = 0.9;
+pub(crate) const KEPT_SHARE_MIN: f64 = 0.9;
 /// Fewer waiting requests are no backlog: this many, or as many as become due in this time.
 const BACKLOG_MIN: f64 = 10.0;
 const BACKLOG_S_MIN: f64 = 0.1;

@@ -9,7 +9,7 @@ use crate::summary::Timing;
 use crate::{Observations, PhaseLevels, Quantity, ResponseTimes};
 
 /// The phases that are kept. All of a run without a fault counts as [`Phase::During`].
-const PHASES: [Phase; 3] = [Phase::Before, Phase::During, Phase::Edge];
+const PHASES: [Phase; 3] = [Phase::Before, Phase::During, Phase::After];
 
 /// A member's part in a run.
 #[derive(Debug, Clone, PartialEq)]
@@ -39,7 +39,9 @@ impl Group {
     pub(crate) fn during(&self) -> Option<Observations> {
         self.phase(Phase::During)?;
         let mut observations = Observations::from_fault(|phase| self.phase(phase), false);
-        observations.remove(Quantity::Slowest);
+        for quantity in [Quantity::Slowest, Quantity::SlowestAfter, Quantity::MedianAfter] {
+            observations.remove(quantity);
+        }
         Some(observations)
     }
 
@@ -58,9 +60,15 @@ pub struct RunGroups {
     pub(crate) members: Vec<Member>,
     pub(crate) groups: Vec<Group>,
     pub(crate) has_fault: bool,
+    pub(crate) watchers: Option<Box<RunGroups>>,
 }
 
 impl RunGroups {
+    /// Adds the result of [`crate::watches::read`].
+    pub fn with_watchers(self, watchers: Option<Self>) -> Self {
+        Self { watchers: watchers.map(Box::new), ..self }
+    }
+
     pub(crate) fn get(&self, member: Option<usize>, kind: Kind) -> Option<&Group> {
         self.groups.iter().find(|group| group.member == member && group.kind == kind)
     }
@@ -100,9 +108,17 @@ impl GroupCollector {
     /// Starts without requests.
     pub fn new(manifest: &Manifest, faults: &[FaultEvent], phases: Phases) -> Self {
         // A retried request names the member of its last attempt, which is not the one that it waited for.
-        let has_members = manifest.spec.workload.on_timeout.is_none()
-            && manifest.cluster.shared_endpoints.is_empty()
-            && manifest.knows("operations.endpoint");
+        Self::with_attribution(manifest, faults, phases, manifest.spec.workload.on_timeout.is_none())
+    }
+
+    pub(crate) fn with_attribution(
+        manifest: &Manifest,
+        faults: &[FaultEvent],
+        phases: Phases,
+        is_attributable: bool,
+    ) -> Self {
+        let has_members =
+            is_attributable && manifest.cluster.shared_endpoints.is_empty() && manifest.knows("operations.endpoint");
         let members = manifest.cluster.members.iter().enumerate().map(|(index, member)| Member {
             name: member.name.clone(),
             is_target: manifest.fault_targets.contains(&index),
@@ -117,23 +133,28 @@ impl GroupCollector {
     /// Adds a request that was sent to the member with the index `endpoint`.
     #[inline]
     pub fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
-        let phase = match self.phases.of_operation(request.intended_ns, request.end_ns) {
-            Phase::Before => 0,
-            Phase::During | Phase::All => 1,
-            Phase::Edge => 2,
-            Phase::WarmUp | Phase::After => return,
-        };
+        let phase =
+            match self.phases.operation_phase(request.intended_ns, request.end_ns, request.outcome == Outcome::Ok) {
+                Phase::Before => 0,
+                Phase::During | Phase::All => 1,
+                Phase::After => 2,
+                Phase::WarmUp | Phase::Edge => return,
+            };
         let times = &mut self.times[endpoint.min(self.members.len()) * Kind::ALL.len() + kind as usize][phase];
         let values = if request.outcome == Outcome::Ok { &mut times.ok_ns } else { &mut times.failed_ns };
         values.push(request.end_ns.saturating_sub(request.intended_ns));
     }
 
-    /// Summarises the groups that have requests.
+    /// Summarises the groups that have requests, if there are several.
     pub fn finish(self) -> RunGroups {
+        self.finish_with_at_least(2)
+    }
+
+    pub(crate) fn finish_with_at_least(self, groups_min: usize) -> RunGroups {
         let Self { phases, deadline_ms, members, times } = self;
         let mut used = Vec::from_iter(times.into_iter().enumerate());
         used.retain(|(_, phases)| phases.iter().any(|times| !times.ok_ns.is_empty() || !times.failed_ns.is_empty()));
-        if used.len() < 2 {
+        if used.len() < groups_min {
             return RunGroups::default();
         }
         let groups = used.into_iter().map(|(index, times)| Group {
@@ -141,7 +162,7 @@ impl GroupCollector {
             kind: Kind::ALL[index % Kind::ALL.len()],
             levels: times.map(|times| times.summarise(deadline_ms)),
         });
-        RunGroups { groups: groups.collect(), members, has_fault: phases.window().is_some() }
+        RunGroups { groups: groups.collect(), members, has_fault: phases.window().is_some(), watchers: None }
     }
 }
 

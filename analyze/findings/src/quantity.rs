@@ -81,6 +81,12 @@ pub enum Quantity {
     WatchLate,
     /// Longest time from sending a write until a watcher knew of it.
     WatchDelay,
+    /// Median lateness of watch events at the worst member. This and the next two apply only if they point to harm.
+    WatchMedian,
+    /// Its 99th percentile.
+    WatchP99,
+    /// Its 90th percentile, where too few events support the 99th.
+    WatchP90,
     /// Changes of leader.
     LeaderChanges,
     /// Elections that the previous leader won again.
@@ -232,6 +238,9 @@ impl Quantity {
             Self::LockFree => ("lock_free", "lock without a holder", Unit::Ms),
             Self::WatchLate => ("watch_late", "late watches", Unit::Ms),
             Self::WatchDelay => ("watch_delay", "watch delay", Unit::Ms),
+            Self::WatchMedian => ("watch_p50", "watch median", Unit::Ms),
+            Self::WatchP99 => ("watch_p99", "watch p99", Unit::Ms),
+            Self::WatchP90 => ("watch_p90", "watch p90", Unit::Ms),
             Self::LeaderChanges => ("leader_changes", "leader changes", Unit::Count),
             Self::Reelections => ("reelections", "re-elections", Unit::Count),
             Self::Leaderless => ("leaderless", "no leader reported", Unit::Ms),
@@ -254,9 +263,12 @@ impl Quantity {
     pub(crate) fn scale(self) -> Scale {
         match self {
             // Between two healthy phases, the tail differs severalfold and the median by up to a half.
-            Self::P99 | Self::P90 | Self::AppP99 | Self::AppP90 => Scale::Ratio { large: [6.0, 3.0, 2.0] },
+            Self::P99 | Self::P90 | Self::AppP99 | Self::AppP90 | Self::WatchP99 | Self::WatchP90 => {
+                Scale::Ratio { large: [6.0, 3.0, 2.0] }
+            }
             Self::Median
             | Self::GroupMedian
+            | Self::WatchMedian
             | Self::Cpu
             | Self::CpuPerRequest
             | Self::PeakMemory
@@ -343,6 +355,11 @@ impl Quantity {
     /// Whether it measures the failures, the latency or the throughput of requests.
     pub fn is_about_requests(self) -> bool {
         (Self::Failed..=Self::Slowest).contains(&self.measure())
+    }
+
+    /// Whether it is a percentile of the lateness of watch events.
+    pub(crate) fn is_watch_percentile(self) -> bool {
+        (Self::WatchMedian..=Self::WatchP90).contains(&self)
     }
 
     /// Whether it is compared by ratio: a latency, a throughput, or the use of a resource.

@@ -22,7 +22,9 @@ use crate::outage::Writes;
 use crate::overview::RunLevels;
 use crate::resources::{ResourceCollector, Resources};
 use crate::summary::{PhaseSummary, Summarizer, Timing};
-use crate::{Estimate, Finding, Observation, Observations, PhaseLevels, Quantity, Reference, Split, assess};
+use crate::{
+    Estimate, Finding, Observation, Observations, PhaseLevels, Quantity, Reference, add_group_findings, assess, watches,
+};
 
 pub use sweep::Sweep;
 
@@ -238,7 +240,7 @@ impl Recording {
             values: values.collect(),
             levels: RunLevels::new(&manifest, |phase| summary.levels(phase, &intervals, &failures), members.resources),
             kind: summary.kind,
-            groups: groups.finish(),
+            groups: groups.finish().with_watchers(watches::read(folder, &manifest, &faults, phases)?),
             factors: Factors::new(&manifest, &faults),
             manifest,
             phases,
@@ -253,10 +255,7 @@ impl Recording {
     pub fn findings(&self) -> Vec<Finding> {
         let before = [self.before.clone().unwrap_or_default()];
         let findings = assess(std::slice::from_ref(&self.observations), Reference::Paired(&before), |_| None);
-        match Split::find(&[&self.groups], &[], |_| None) {
-            Some(split) => split.add_to(findings),
-            None => findings,
-        }
+        add_group_findings(findings, &[&self.groups], &[], |_| None)
     }
 
     fn observe_as_variant(&self) -> Observations {

@@ -33,7 +33,7 @@ pub struct PhaseLevels {
 }
 
 impl PhaseLevels {
-    /// Combines a phase's summary with its intervals; `None` if the phase has no length.
+    /// Combines a phase's summary with its intervals; `None` if the phase has neither a length nor requests.
     pub fn new(
         phases: &Phases,
         phase: Phase,
@@ -41,7 +41,7 @@ impl PhaseLevels {
         intervals: PhaseIntervals,
         deadline_ms: f64,
     ) -> Option<Self> {
-        phases.length_s(phase).map(|_| Self {
+        (phases.length_s(phase).is_some() || summary.counts.due() > 0).then(|| Self {
             due: summary.counts.due(),
             ok: summary.counts.ok,
             ops_per_s: summary.flow.ops_per_s(phases, phase),
@@ -62,18 +62,9 @@ impl PhaseLevels {
     }
 }
 
-fn failed<'a>(phases: impl IntoIterator<Item = &'a PhaseLevels>) -> Option<Observation> {
-    let mut total = Observation::default();
-    let mut failed = 0;
-    for phase in phases {
-        failed += phase.due - phase.ok - phase.interrupted + phase.too_slow;
-        total.count += phase.due;
-        total.is_lower_bound |= phase.interrupted > 0;
-        for (reason, count) in &phase.reasons {
-            *total.reasons.entry(reason.clone()).or_default() += count;
-        }
-    }
-    (total.count > 0).then(|| Observation { value: failed as f64 / total.count as f64, ..total })
+fn failed(phase: &PhaseLevels) -> Option<Observation> {
+    let share = Observation::share(phase.due - phase.ok - phase.interrupted + phase.too_slow, phase.due)?;
+    Some(Observation { is_lower_bound: phase.interrupted > 0, reasons: phase.reasons.clone(), ..share })
 }
 
 fn slowest<'a>(phases: impl IntoIterator<Item = &'a PhaseLevels>) -> Option<Observation> {
@@ -105,15 +96,12 @@ impl Observations {
         let [before, during, edge, after] = [Phase::Before, Phase::During, Phase::Edge, Phase::After].map(levels);
         let during = during.unwrap_or_default();
         let mut observations = Self::from_phase(&during, is_closed_loop);
-        // The requests in flight at the fault's start may be the only ones that it harms.
-        let harmed_edge = edge.iter().filter(|edge| edge.ok < edge.due);
-        observations.set(
-            Quantity::Failed,
-            failed(harmed_edge.chain([&during])).map(|during| during.with_earlier(failed(&before))),
-        );
+        let earlier = before.as_ref().and_then(failed);
+        observations.set(Quantity::Failed, failed(&during).map(|during| during.with_earlier(earlier)));
+        // The removal of a fault can stall a request that was due just then.
         observations.set(Quantity::Slowest, slowest(edge.iter().chain([&during])));
         if let Some(after) = &after {
-            observations.set(Quantity::FailedAfter, failed([after]));
+            observations.set(Quantity::FailedAfter, failed(after));
             observations.set(Quantity::SlowestAfter, slowest([after]));
             observations.set(Quantity::MedianAfter, after.response(0.5));
         }
@@ -129,7 +117,7 @@ impl Observations {
 
     /// Sets the failed share and the slowest request.
     pub fn set_failures(&mut self, levels: &PhaseLevels) {
-        self.set(Quantity::Failed, failed([levels]));
+        self.set(Quantity::Failed, failed(levels));
         self.set(Quantity::Slowest, slowest([levels]));
     }
 }

@@ -11,7 +11,7 @@ use run_folder::operation::Kind;
 use crate::assessment::ranked;
 use crate::groups::{Group, Member, RunGroups};
 use crate::quantity::Scale;
-use crate::{Answer, Doubt, Finding, Level, Observations, Quantity, Reference, assess};
+use crate::{Answer, Doubt, Finding, Level, Observations, Quantity, Reference, assess, standing_failures, watches};
 
 /// A group with fewer requests in a run is never singled out for its latency.
 const REQUESTS_MIN: u64 = 10;
@@ -102,19 +102,11 @@ impl Split {
         baselines: &[&RunGroups],
         noise: impl Fn(Quantity) -> Option<f64> + Copy,
     ) -> Option<Self> {
-        let first = runs.first().filter(|first| runs.iter().all(|run| run.members.len() == first.members.len()))?;
-        let has_before = runs.iter().flat_map(|run| &run.groups).any(|group| group.before().is_some());
-        let source = if has_before {
-            ReferenceSource::Before
-        } else if first.has_fault && baselines.iter().any(|run| !run.groups.is_empty()) {
-            ReferenceSource::Baselines(baselines)
-        } else {
-            ReferenceSource::FastestMember
-        };
+        let source = ReferenceSource::choose(runs, baselines)?;
         // A fault hits a role, which another member may have in the next repeat. A zone or a disk stays with its member.
         let mut matchings = vec![Vec::from_iter(runs.iter().map(|run| order_by_role(&run.members)))];
         if !matchings[0].iter().all(|order| *order == matchings[0][0]) {
-            matchings.push(vec![Vec::from_iter(0..first.members.len()); runs.len()]);
+            matchings.push(vec![Vec::from_iter(0..runs[0].members.len()); runs.len()]);
         }
         matchings.iter().find_map(|orders| {
             let groups = judge_groups(runs, orders, source, noise);
@@ -166,7 +158,7 @@ impl Split {
 
     /// Adds the split to the findings that it explains. A slow median of a group is a finding of its own, because the total
     /// may show nothing.
-    pub fn add_to(self, mut findings: Vec<Finding>) -> Vec<Finding> {
+    fn add_to(self, mut findings: Vec<Finding>) -> Vec<Finding> {
         let split = Arc::new(self);
         let has_failures = split.measure != Quantity::P99 && split.hurt.iter().any(GroupFindings::has_failed);
         for finding in findings.iter_mut().filter(|finding| finding.is_harm()) {
@@ -187,6 +179,24 @@ impl Split {
     }
 }
 
+/// Completes the findings about all requests with what their groups and the watchers show. The other arguments are as for
+/// [`Split::find`].
+pub fn add_group_findings(
+    mut findings: Vec<Finding>,
+    runs: &[&RunGroups],
+    baselines: &[&RunGroups],
+    noise: impl Fn(Quantity) -> Option<f64> + Copy,
+) -> Vec<Finding> {
+    if let Some(source @ ReferenceSource::Before) = ReferenceSource::choose(runs, baselines) {
+        standing_failures::withdraw_harm(&mut findings, &judge_by_role(runs, source));
+    }
+    findings.extend(watches::assess(runs, baselines));
+    match Split::find(runs, baselines, noise) {
+        Some(split) => split.add_to(findings),
+        None => ranked(findings.into_iter()),
+    }
+}
+
 /// Returns the factor that is a large effect in a single run.
 fn large(measure: Quantity) -> f64 {
     match measure.scale() {
@@ -197,10 +207,37 @@ fn large(measure: Quantity) -> f64 {
 
 /// What a group is compared with.
 #[derive(Clone, Copy)]
-enum ReferenceSource<'a> {
+pub(crate) enum ReferenceSource<'a> {
     Before,
     Baselines(&'a [&'a RunGroups]),
     FastestMember,
+}
+
+impl<'a> ReferenceSource<'a> {
+    pub(crate) fn reference(self, observations: &[Observations]) -> Reference<'_> {
+        match self {
+            Self::Baselines(_) => Reference::Independent(observations),
+            Self::Before | Self::FastestMember => Reference::Paired(observations),
+        }
+    }
+
+    /// Returns the best reference that repeats have; `None` if their members cannot be matched.
+    pub(crate) fn choose(runs: &[&RunGroups], baselines: &'a [&'a RunGroups]) -> Option<Self> {
+        let first = runs.first().filter(|first| runs.iter().all(|run| run.members.len() == first.members.len()))?;
+        Some(if runs.iter().flat_map(|run| &run.groups).any(|group| group.before().is_some()) {
+            Self::Before
+        } else if first.has_fault && baselines.iter().any(|run| !run.groups.is_empty()) {
+            Self::Baselines(baselines)
+        } else {
+            Self::FastestMember
+        })
+    }
+}
+
+/// Judges every group, with the members that have the same role as repeats of each other.
+pub(crate) fn judge_by_role(runs: &[&RunGroups], source: ReferenceSource<'_>) -> Vec<GroupFindings> {
+    let orders: Vec<_> = runs.iter().map(|run| order_by_role(&run.members)).collect();
+    judge_groups(runs, &orders, source, |_| None)
 }
 
 fn order_by_role(members: &[Member]) -> Vec<usize> {
@@ -232,11 +269,7 @@ fn judge_groups(
                     baselines.iter().filter_map(|baseline| counterpart(baseline, first_run, first)?.during()).collect()
                 }
             };
-            let reference = match source {
-                ReferenceSource::Baselines(_) => Reference::Independent(&references),
-                _ => Reference::Paired(&references),
-            };
-            let findings = assess(&during, reference, noise);
+            let findings = assess(&during, source.reference(&references), noise);
             judged.push(GroupFindings {
                 member: name_member(runs, &indices, has_fixed_roles),
                 indices: indices.clone(),

@@ -122,7 +122,7 @@ impl Summarizer {
     pub fn add(&mut self, phases: &Phases, operation: Timing) {
         let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
         self.flows.add(phases, operation);
-        let phase = phases.of_operation(intended_ns, end_ns);
+        let phase = phases.operation_phase(intended_ns, end_ns, outcome == Outcome::Ok);
         let Unsorted { summary, failed_ns, service_ns, response_ns } = &mut self.phases[phase as usize];
         summary.counts.add(outcome);
         if outcome == Outcome::Ok {

@@ -51,7 +51,7 @@ impl<'a> Subject<'a> {
 }
 
 /// Returns the noun for one operation; its plural adds an s.
-fn operation_noun(kind: Option<Kind>) -> &'static str {
+pub(crate) fn operation_noun(kind: Option<Kind>) -> &'static str {
     match kind {
         Some(Kind::Put) => "put",
         Some(Kind::Get) => "get",

@@ -152,6 +152,7 @@ fn recorded_of(run: &Run) -> Result<Recorded> {
     let manifest = &run.listed.manifest;
     Ok(Recorded {
         fault: runs::fault_in_words(&run.listed),
+        windows_s: runs::windows_s(&run.listed, &facts.phases),
         workload: runs::workload_in_words(&manifest.spec.workload),
         lags: replication::lags(&leadership, &facts),
         writes: writes::Writes::of(&operations, &facts)?,

@@ -18,8 +18,8 @@ use crate::tables::{cdf, throughput};
 use crate::{Messages, Result, text};
 
 pub(super) const SUMMARY_HELP: &str = "\
-An operation belongs to the phase in which it was due (scheduled to start). `edge` has the operations right at the \
-start or end of the fault. `all` is the whole run without `warm_up`.
+An operation belongs to the phase in which it was due (scheduled to start). Near the fault's start or end, it \
+belongs to `during` if it failed or certainly met the fault, and otherwise to `edge`. `all` is the whole run without `warm_up`.
 
 Response time counts from when an operation was due, and service time from when it was sent. Service time covers \
 acknowledged operations. Response time (response_due_* in files) also covers the others, which rank as the slowest. \

@@ -1,6 +1,7 @@
 //! Converts the results of a run to the observations that findings are computed from.
 
-use findings::{Observation, Observations, Period, PhaseLevels, Quantity, Split};
+use findings::groups::RunGroups;
+use findings::{Finding, Observation, Observations, Period, PhaseLevels, Quantity, Split};
 use run_folder::phases::Phase;
 
 use crate::check;
@@ -78,9 +79,20 @@ pub(super) fn observe_requests(run: &RunAnalysis, phase: Phase) -> Option<Observ
 
 /// Returns how the members' clients or the kinds of request fared differently in repeats, if they did.
 pub fn find_split(analysis: &Analysis, runs: &[&RunAnalysis]) -> Option<Split> {
-    let [groups, baselines] = [runs, &analysis.all_baselines(runs)]
-        .map(|runs| Vec::from_iter(runs.iter().map(|run| &*run.results.client_groups)));
-    Split::find(&groups, &baselines, |quantity| noise(analysis, runs[0], quantity))
+    let baselines = client_groups(&analysis.all_baselines(runs));
+    Split::find(&client_groups(runs), &baselines, |quantity| noise(analysis, runs[0], quantity))
+}
+
+/// Adds what only the groups of requests and watchers show.
+pub(super) fn add_group_findings(findings: Vec<Finding>, analysis: &Analysis, runs: &[&RunAnalysis]) -> Vec<Finding> {
+    let baselines = client_groups(&analysis.all_baselines(runs));
+    findings::add_group_findings(findings, &client_groups(runs), &baselines, |quantity| {
+        noise(analysis, runs[0], quantity)
+    })
+}
+
+fn client_groups<'a>(runs: &[&'a RunAnalysis]) -> Vec<&'a RunGroups> {
+    runs.iter().map(|run| &*run.results.client_groups).collect()
 }
 
 /// Returns the normal variation of a quantity of all requests under a run's fault.
@@ -243,7 +255,11 @@ fn writes_per_s(run: &RunAnalysis) -> f64 {
 }
 
 pub(super) fn levels(run: &RunAnalysis, phase: Phase) -> Option<PhaseLevels> {
-    let row = run.results.summary.total(phase).filter(|row| row.length_s.is_some())?;
+    let row = run
+        .results
+        .summary
+        .total(phase)
+        .filter(|row| row.length_s.is_some() || (phase == Phase::During && row.count > 0))?;
     Some(PhaseLevels {
         due: row.count,
         ok: row.ok,

@@ -199,13 +199,14 @@ fn write_timeline(lines: &mut Vec<String>, drawn: &Timeline) {
     let names =
         drawn.lanes.iter().map(|lane| cut(&lane.name, NAME_CHARS_MAX).len()).max().unwrap_or(0).max("elections".len());
     let row = |name: &str, content: &str| format!("{:>names$}  {content}", cut(name, NAME_CHARS_MAX));
-    for (window_from_s, window_to_s, why) in &drawn.windows {
-        let (from, to) = (column(*window_from_s), column(*window_to_s));
+    if let Some(&(last_s, _)) = drawn.windows_s.last() {
         let mut line = vec![' '; AXIS_CHARS];
-        put(&mut line, from, &"~".repeat((to - from).max(1)));
-        line.truncate(AXIS_CHARS.max(from + 1));
+        for &(start_s, end_s) in &drawn.windows_s {
+            put(&mut line, column(start_s), &"~".repeat((column(end_s) - column(start_s)).max(1)));
+        }
+        line.truncate(AXIS_CHARS.max(column(last_s) + 1));
         lines.push(row("fault", &line.into_iter().collect::<String>()));
-        lines.extend(hanging(why, &row("", ""), &row("", "")));
+        lines.extend(hanging(&drawn.fault, &row("", ""), &row("", "")));
     }
     for lane in &drawn.lanes {
         let mut line = vec![' '; AXIS_CHARS];

@@ -166,8 +166,9 @@ fn write_timeline(text: &mut String, drawn: &Timeline) {
     let per_s = AXIS_POINTS / (to_s - from_s).max(f64::MIN_POSITIVE);
     let at = |at_s: f64| ((at_s.clamp(from_s, to_s) - from_s) * per_s).round();
     let mut rows: Vec<(&str, String)> = Vec::new();
-    for (window_from_s, window_to_s, why) in &drawn.windows {
-        rows.push(("fault", cells(&[(at(*window_from_s), at(*window_to_s), GREY, why)])));
+    if !drawn.windows_s.is_empty() {
+        let windows = drawn.windows_s.iter().map(|&(start_s, end_s)| (at(start_s), at(end_s), GREY, &drawn.fault[..]));
+        rows.push(("fault", cells(&windows.collect::<Vec<_>>())));
     }
     for Lane { name, spans } in &drawn.lanes {
         let spans =

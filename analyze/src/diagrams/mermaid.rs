@@ -143,8 +143,8 @@ fn write_timeline(text: &mut String, drawn: &Timeline, notes: &[String]) {
         *text += &format!("    {} :{tag}{}, {}\n", plain(words), ms(from_s), ms(to_s));
     };
     let mut section = Some("fault".to_owned());
-    for (from_s, to_s, why) in &drawn.windows {
-        task(&mut section, why, "", (*from_s, *to_s));
+    for (index, &window_s) in drawn.windows_s.iter().enumerate() {
+        task(&mut section, if index == 0 { &drawn.fault } else { "fault" }, "", window_s);
     }
     for lane in &drawn.lanes {
         let mut section = Some(lane.name.clone());

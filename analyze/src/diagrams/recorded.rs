@@ -22,6 +22,8 @@ pub(crate) struct Recorded {
     pub(crate) facts: RunInfo,
     /// The fault in words.
     pub(crate) fault: String,
+    /// The times in which it was in force, in seconds.
+    pub(crate) windows_s: Vec<(f64, f64)>,
     /// The workload in words.
     pub(crate) workload: String,
     pub(crate) leadership: Leadership,

@@ -250,7 +250,7 @@ fn timeline() -> Drawing {
                     ],
                 ),
             ],
-            windows: Vec::new(),
+            windows_s: Vec::new(), fault: String::new(),
             marks: vec![
                 (1.5, "election: A, term 1".to_owned()),
                 (7.5, "split vote in term 2".to_owned()),

@@ -17,7 +17,9 @@ use crate::tables::{ALL_KINDS, partition};
 pub const KEYS: [&str; 2] = ["kind", "phase"];
 /// The column with the index of the phase in which a response arrived.
 const RESPONSE_PHASE: &str = "response_phase";
-/// The [`RESPONSE_PHASE`] of a response that counts for no throughput.
+/// The column with the index of the phase in which an operation was due, if it was in flight at the end of that phase.
+const OUTLASTED_PHASE: &str = "outlasted_phase";
+/// The value of these columns for an operation that counts in no phase.
 const NO_PHASE: u32 = Phase::ALL.len() as u32;
 
 /// Summarises the groups of a pool: a row for each group, kind and phase. Rows without operations are left out, except
@@ -77,15 +79,20 @@ pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) 
     let partials = grouping.read(runs, kinds, &needed, |operations, info| {
         let phases = info.phases;
         let timing = [
-            map_times(move |due_ns, end_ns| u32::from(phases.is_outlasted(due_ns, end_ns))).alias("in_flight"),
-            col("end_ns").gt(lit(phases.end_ns())).alias("in_flight_at_end"),
+            map_times(
+                move |due_ns, end_ns| {
+                    if phases.is_outlasted(due_ns, end_ns) { phases.of(due_ns) as u32 } else { NO_PHASE }
+                },
+            )
+            .alias(OUTLASTED_PHASE),
+            col("end_ns").gt(lit(phases.end_ns())).and(col("intended_ns").gt_eq(lit(0))).alias("in_flight_at_end"),
             map_times(move |due_ns, end_ns| {
                 phases.response_phase(due_ns, end_ns).map_or(NO_PHASE, |phase| phase as u32)
             })
             .alias(RESPONSE_PHASE),
         ];
-        let sums = ["in_flight", "in_flight_at_end"].map(|name| col(name).sum().cast(DataType::UInt64));
-        times.reduce(operations.with_columns(timing), &[&keys[..], &[RESPONSE_PHASE]].concat(), &sums)
+        let sums = [col("in_flight_at_end").sum().cast(DataType::UInt64)];
+        times.reduce(operations.with_columns(timing), &[&keys[..], &[RESPONSE_PHASE, OUTLASTED_PHASE]].concat(), &sums)
     })?;
     let kinds_found = partials.column("kind")?.unique()?;
     let kinds_of_mix: Vec<&str> = kinds_found.str()?.iter().flatten().filter(|kind| is_of_mix(kind)).collect();
@@ -123,28 +130,20 @@ fn map_times(number: impl Fn(i64, i64) -> u32 + Send + Sync + 'static) -> Expr {
 fn with_phase_totals(partials: LazyFrame, keys: &[&str], runs: &[PooledRun<'_>]) -> PolarsResult<LazyFrame> {
     let zero = lit(0_u64).cast(DataType::UInt64);
     let without_operations = [zero.clone().alias("count"), lit(NULL).cast(DataType::String).alias(COUNTED_AS)];
-    let phase_of_arrival = col(RESPONSE_PHASE).map(
-        |indices| {
-            let names = indices.u32()?.iter().map(|index| Some(Phase::ALL.get(index? as usize)?.as_str()));
-            Ok(names.collect::<StringChunked>().into_column())
-        },
-        |_, indices| Ok(Field::new(indices.name().clone(), DataType::String)),
-    );
+    let partials = partials.with_columns(["in_flight", "arrived"].map(|name| zero.clone().alias(name)));
+    let in_flight = (partials.clone().filter(col(OUTLASTED_PHASE).neq(lit(NO_PHASE))))
+        .with_columns([phase_by_index(OUTLASTED_PHASE), col("count").alias("in_flight")])
+        .with_columns(without_operations.clone());
     let responses = (partials.clone().filter(is_counted_as(Outcome::Ok).and(col(RESPONSE_PHASE).neq(lit(NO_PHASE)))))
-        .with_columns([phase_of_arrival.alias("phase"), col("count").alias("arrived")])
-        .with_columns(
-            [&without_operations[..], &["in_flight", "in_flight_at_end"].map(|name| zero.clone().alias(name))].concat(),
-        );
-    let partials = union(vec![partials.with_column(zero.clone().alias("arrived")), responses])?.collect()?.lazy();
+        .with_columns([phase_by_index(RESPONSE_PHASE), col("count").alias("arrived")])
+        .with_columns([&without_operations[..], &[zero.clone().alias("in_flight_at_end")]].concat());
+    let partials = union(vec![partials, responses])?.collect()?.lazy();
     let measured = [Phase::Before, Phase::During, Phase::After, Phase::Edge].map(Phase::as_str);
     let mut rows = vec![
         partials.clone(),
         (partials.clone().filter(is_any("phase", measured)))
             .with_columns([phase_column(Phase::All), col("in_flight_at_end").alias("in_flight")]),
-        // Operations that the fault caught belong to the edge, but were in flight at the end of `before`.
-        (partials.clone().filter(is_phase(Phase::Edge).and(col("in_flight").gt(lit(0)))))
-            .with_column(phase_column(Phase::Before))
-            .with_columns(without_operations.clone()),
+        in_flight,
     ];
     let phases = Phase::ALL.into_iter().filter(|&phase| runs.iter().any(|run| has_phase(run, phase)));
     let phases = df!("each_phase" => phases.map(Phase::as_str).collect::<Vec<_>>())?;
@@ -155,6 +154,18 @@ fn with_phase_totals(partials: LazyFrame, keys: &[&str], runs: &[PooledRun<'_>])
             .drop(cols(["each_phase"])),
     );
     union(rows)
+}
+
+/// The column `phase`, from a column of indices.
+fn phase_by_index(column: &str) -> Expr {
+    let names = col(column).map(
+        |indices| {
+            let names = indices.u32()?.iter().map(|index| Some(Phase::ALL.get(index? as usize)?.as_str()));
+            Ok(names.collect::<StringChunked>().into_column())
+        },
+        |_, indices| Ok(Field::new(indices.name().clone(), DataType::String)),
+    );
+    names.alias("phase")
 }
 
 fn has_phase(run: &PooledRun<'_>, phase: Phase) -> bool {

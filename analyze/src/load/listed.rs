@@ -4,8 +4,9 @@ use findings::HeldBack;
 use run_folder::{FaultEvent, Manifest};
 
 /// Optional columns of `faults` that the list shows, or that decide on the window of the fault.
-pub(super) const FAULT_COLUMNS_NEEDED: [&str; 9] = [
+pub(super) const FAULT_COLUMNS_NEEDED: [&str; 10] = [
     "number",
+    "shape",
     "delay_us",
     "loss_percent",
     "peer",

@@ -47,6 +47,7 @@ pub enum Need {
     Latency,
     MemberEvents,
     Members,
+    NoOps,
     OtherClients,
     Rates,
     Recovery,
@@ -110,7 +111,7 @@ impl Needs {
     /// Requests everything that findings are computed from.
     pub fn for_findings(recovery: Rule) -> Self {
         use Need::*;
-        let clients = [App, ClientGroups, ResponseChecks, OtherClients, Failures, Recovery];
+        let clients = [App, ClientGroups, ResponseChecks, NoOps, OtherClients, Failures, Recovery];
         let parts = [Need::EFFECTS, &clients, &[MissingRuns, Causes, MemberEvents, Resources]].concat();
         Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
     }
@@ -230,7 +231,10 @@ impl Recording<'_> {
                     || *results.other_clients != Default::default();
                 results.failures = if has_any { run.failures(&info.phases)? } else { Failures::default() }.into();
             }
-            Need::ClientGroups => results.client_groups = collected::groups(operations, &run.listed, info)?.into(),
+            Need::ClientGroups => {
+                let requests = collected::groups(operations, &run.listed, info)?;
+                results.client_groups = requests.with_watchers(run.watchers(info.phases)?).into();
+            }
             Need::MemberEvents => {
                 results.member_events = MemberEvents::new(samples, &run.listed.faults, leadership, info)?.into();
             }
@@ -270,6 +274,7 @@ impl Recording<'_> {
                     roles: samples::roles(&leadership.role_periods, info),
                 });
             }
+            Need::NoOps => results.no_ops = run.no_ops()?.into(),
             Need::OtherClients => results.other_clients = run.other_clients()?.into(),
             Need::Rates => results.rates = throughput::by_phase(operations, info)?.into(),
             Need::Recovery => {

@@ -90,6 +90,8 @@ pub struct Results {
     pub(crate) member_events: Requested<MemberEvents>,
     pub(crate) members: Requested<MemberSeries>,
     pub(crate) other_clients: Requested<OtherClients>,
+    /// The acknowledged requests that did nothing.
+    pub no_ops: Requested<findings::NoOps>,
     pub(crate) rates: Requested<Vec<PhaseRate>>,
     /// The main kind is last.
     pub(crate) recovery: Requested<Vec<RecoveryRow>>,

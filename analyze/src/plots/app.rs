@@ -74,7 +74,7 @@ pub(crate) fn draw_svg(
         .key_if(series.iter().any(|series| series.failed > 0), Swatch::Symbol("×", VERMILLION), "failed or too slow")
         .key_if(!series.is_empty(), Swatch::Line((INK, Stroke::Dashed), 0.8), "latency limit")
         .key_if(!summary.active.is_empty(), Swatch::Area(BLUE, 0.45), "active copy")
-        .key_if(run.window_s.is_some(), Swatch::FAULT, "fault");
+        .key_if(!run.windows_s.is_empty(), Swatch::FAULT, "fault");
     for (kind, symbol, name) in [
         (IncidentKind::Exit, "▼", "exit"),
         (IncidentKind::Restart, "△", "restart"),
@@ -201,7 +201,7 @@ fn log_latency(row: &AppRow) -> f64 {
 }
 
 fn draw_background(canvas: &Canvas<'_>, panel: &Panel, run: &PlottedRun) -> Result<()> {
-    run.window_s.map_or(Ok(()), |window_s| panel.shade(canvas, window_s, 1.0))
+    panel.shade(canvas, &run.windows_s, 1.0)
 }
 
 fn draw_requests(canvas: &Canvas<'_>, panel: &Panel, summary: &AppSummary, series: &RequestSeries<'_>) -> Result<()> {

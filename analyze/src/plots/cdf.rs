@@ -72,7 +72,7 @@ pub(crate) fn draw_svg(
     let subject = &figure.subject;
     let curves = runs.iter().map(|run| curves(&run.table, scale)).collect::<Result<Vec<_>>>()?;
     let reference = |(run, table): (&PlottedRun<_>, &Option<DataFrame>)| match table {
-        Some(table) if run.window_s.is_some() => Ok(points(&rows(table, "response_due")?, scale)),
+        Some(table) if !run.windows_s.is_empty() => Ok(points(&rows(table, "response_due")?, scale)),
         _ => Ok(Points::new()),
     };
     let references = runs.iter().zip(references).map(reference).collect::<Result<Vec<_>>>()?;

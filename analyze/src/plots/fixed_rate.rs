@@ -112,9 +112,9 @@ pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<String> {
         let divide = area.top() + LATENCY_SHARE * (area.bottom() - area.top());
         let upper = Panel { y: Axis { values: latency_range, pixels: (divide, area.top()) }, ..*area };
         let lower = Panel { y: Axis { values: rate_range, pixels: (area.bottom(), divide + gap) }, ..*area };
-        for window_s in group.iter().filter_map(|run| run.window_s) {
-            upper.shade(canvas, window_s, 1.0)?;
-            lower.shade(canvas, window_s, 1.0)?;
+        for run in group {
+            upper.shade(canvas, &run.windows_s, 1.0)?;
+            lower.shade(canvas, &run.windows_s, 1.0)?;
         }
         upper.axes(canvas, &[], &latency_ticks, Labelled { x: false, ..labelled })?;
         lower.axes(canvas, &lower.time_ticks(6), &rate_ticks, labelled)?;

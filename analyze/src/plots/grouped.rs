@@ -32,7 +32,7 @@ pub(crate) struct Layout<'a> {
     /// Columns whose values get a line.
     pub(crate) line_keys: &'a [&'a str],
     /// Returns the time in which the fault was in force, in seconds, for the rows of the table in a row of panels.
-    pub(crate) window_s: &'a dyn Fn(&DataFrame) -> Option<(f64, f64)>,
+    pub(crate) windows_s: &'a dyn Fn(&DataFrame) -> Vec<(f64, f64)>,
     /// Returns the fault that the runs in a row of panels have in common.
     pub(crate) fault: &'a dyn Fn(&DataFrame) -> Option<String>,
 }
@@ -56,7 +56,7 @@ struct Facet {
 struct Row {
     fault: Option<String>,
     title: String,
-    window_s: Option<(f64, f64)>,
+    windows_s: Vec<(f64, f64)>,
     facets: Vec<Facet>,
 }
 
@@ -105,12 +105,12 @@ pub(crate) fn draw_svg(
     }
     let mut rows = Vec::new();
     for (title, part) in parts {
-        let window_s = (layout.window_s)(&part).filter(|_| !matches!(chart, Chart::Cdf(_)));
+        let windows_s = if matches!(chart, Chart::Cdf(_)) { Vec::new() } else { (layout.windows_s)(&part) };
         let title = if layout.row_keys.is_empty() { String::new() } else { title };
         rows.push(Row {
             fault: (layout.fault)(&part),
             title,
-            window_s,
+            windows_s,
             facets: chart.facets(&part, layout.line_keys, &names)?,
         });
     }
@@ -134,7 +134,7 @@ pub(crate) fn draw_svg(
     }
     let heading = heading
         .key_if(lines.iter().any(|line| !line.marks.is_empty()), Swatch::Symbol("×", INK), "failed or timed out")
-        .key_if(rows.iter().any(|row| row.window_s.is_some()), Swatch::FAULT, "fault");
+        .key_if(rows.iter().any(|row| !row.windows_s.is_empty()), Swatch::FAULT, "fault");
     let top = heading.bottom() + 10.0;
     let bottom = top + rows.len() as f64 * row_height;
     let notes = chart.note();
@@ -212,9 +212,7 @@ fn draw_row(canvas: &Canvas<'_>, chart: Chart, row: &Row, grid: &Grid, top: f64)
         if column == 0 {
             panel.y_title(canvas, chart.y_title())?;
         }
-        if let Some(window_s) = row.window_s {
-            panel.shade(canvas, window_s, 1.0)?;
-        }
+        panel.shade(canvas, &row.windows_s, 1.0)?;
         let (x_ticks, y_ticks) = chart.ticks(&panel);
         panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: true, y: true })?;
         facet.lines.iter().try_for_each(|line| line.draw(canvas, &panel))?;

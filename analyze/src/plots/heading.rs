@@ -185,7 +185,8 @@ impl Heading {
 
     /// Adds the legend entries that plots over time share.
     pub(super) fn event_keys<T>(self, runs: &[PlottedRun<T>]) -> Self {
-        let has_fault = runs.iter().filter_map(|run| run.window_s).any(|window_s| self.figure.range.overlaps(window_s));
+        let has_fault =
+            runs.iter().flat_map(|run| &run.windows_s).any(|&window_s| self.figure.range.overlaps(window_s));
         let has_changes = runs
             .iter()
             .flat_map(|run| &run.leader_changes)

@@ -248,9 +248,7 @@ fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
     );
     let note = join_notes([Some(note.as_str()), heading.figure.zoom_note()]);
     heading.draw(panel.bottom() + 84.0, &note, |canvas| {
-        if let Some(window) = run.window_s {
-            panel.shade(canvas, window, 1.0)?;
-        }
+        panel.shade(canvas, &run.windows_s, 1.0)?;
         panel.axes(canvas, &panel.time_ticks(10), &y_ticks, Labelled { x: true, y: true })?;
         bands.draw(canvas, &panel, 1.0)?;
         panel.leader_changes(canvas, &run.leader_changes)?;
@@ -277,9 +275,7 @@ fn small_multiples(runs: &[Run], bands: &[Bands], heading: &Heading) -> Result<S
     let note = join_notes([Some(note.as_str()), heading.figure.zoom_note()]);
     layout.draw(heading, (X_TITLE, Some(Y_TITLE)), &note, |canvas, at, panel, labelled| {
         let run = &runs[at];
-        if let Some(window) = run.window_s {
-            panel.shade(canvas, window, 1.0)?;
-        }
+        panel.shade(canvas, &run.windows_s, 1.0)?;
         panel.axes(canvas, &panel.time_ticks(6), &y_ticks, labelled)?;
         bands[at].draw(canvas, panel, 0.7)?;
         run.leader_changes.iter().try_for_each(|change| panel.marker(canvas, change.at_s, INK))?;

@@ -201,9 +201,7 @@ fn base(canvas: &Canvas<'_>, run: &Run, panel: &Panel, (name, unit): (&str, &str
     if !unit.is_empty() {
         panel.y_title(canvas, unit)?;
     }
-    if let Some(window) = run.window_s {
-        panel.shade(canvas, window, 1.0)?;
-    }
+    panel.shade(canvas, &run.windows_s, 1.0)?;
     panel.axes(canvas, &panel.time_ticks(10), ticks, Labelled { x: false, y: true })?;
     let mut changes = run.leader_changes.iter().filter(|change| panel.x.contains(change.at_s));
     changes.try_for_each(|change| panel.vertical(canvas, panel.x.at(change.at_s), INK, 0.8, 0.9))

@@ -38,9 +38,7 @@ pub(crate) fn draw_timeline(
     let mut x_ticks = linear_ticks(x, (width / 70.0) as usize);
     x_ticks.iter_mut().for_each(|tick| tick.label.iter_mut().for_each(|label| label.push_str(" s")));
     canvas::draw((width, HEIGHT), "Response time during the run", &run.described(), |canvas| {
-        if let Some(window_s) = run.window_s {
-            panel.shade(canvas, window_s, 1.0)?;
-        }
+        panel.shade(canvas, &run.windows_s, 1.0)?;
         panel.axes(canvas, &x_ticks, &log_ticks(y), BOTH_AXES)?;
         canvas.text((2.0, top + 9.0), Anchor::Left, NAME, "response time, ms (thick line: median; grey: fault)")?;
         if let Some(backlog) = run.backlog {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use plotters::style::RGBColor;
 
+use super::LeaderChange;
 use super::axis::{Axis, Tick, linear_ticks};
 use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, text_width, wrapped};
-use super::{LeaderChange, PlottedRun};
 use crate::Result;
 
 pub(super) const AXIS_TITLE: Font = Font::new(12.0, INK);
@@ -112,14 +112,28 @@ impl Panel {
         if outline.is_empty() { Ok(()) } else { canvas.polygon(&outline, colour, alpha) }
     }
 
-    /// Shades the time in which a fault was in force.
-    pub(super) fn shade(&self, canvas: &Canvas<'_>, (from_s, to_s): (f64, f64), alpha: f64) -> Result<()> {
-        if to_s < self.x.values.0 || from_s > self.x.values.1 {
-            return Ok(());
+    /// Shades the times in which a fault was in force.
+    pub(super) fn shade(&self, canvas: &Canvas<'_>, windows_s: &[(f64, f64)], alpha: f64) -> Result<()> {
+        for (from, to) in self.spans(windows_s) {
+            canvas.rectangle((from, self.top()), (to, self.bottom()), FAULT, alpha)?;
+            [from, to].into_iter().try_for_each(|edge| self.vertical(canvas, edge, FAULT_EDGE, alpha, 0.7))?;
         }
-        let (from, to) = (self.x.at(from_s), self.x.at(to_s));
-        canvas.rectangle((from, self.top()), (to, self.bottom()), FAULT, alpha)?;
-        [from, to].into_iter().try_for_each(|edge| self.vertical(canvas, edge, FAULT_EDGE, alpha, 0.7))
+        Ok(())
+    }
+
+    /// Returns the pixels of the visible windows, joined where a gap would be too narrow to see.
+    pub(super) fn spans(&self, windows_s: &[(f64, f64)]) -> Vec<(f64, f64)> {
+        const GAP_MIN: f64 = 1.5;
+        let (first_s, last_s) = self.x.values;
+        let mut spans: Vec<(f64, f64)> = Vec::new();
+        for &(from_s, to_s) in windows_s.iter().filter(|(from_s, to_s)| *to_s >= first_s && *from_s <= last_s) {
+            let from = self.x.at(from_s.max(first_s));
+            match spans.last_mut() {
+                Some((_, to)) if from - *to < GAP_MIN => *to = self.x.at(to_s),
+                _ => spans.push((from, self.x.at(to_s))),
+            }
+        }
+        spans
     }
 
     /// Grid lines, the base line, ticks and their labels.
@@ -255,16 +269,14 @@ pub(super) fn ratio_axis(
     Ok(())
 }
 
-/// Where the windows of several runs are one and the same but for the milliseconds of their edges: that window.
-pub(super) fn common_window<'a, T: 'a>(runs: impl Iterator<Item = &'a PlottedRun<T>>) -> Option<(f64, f64)> {
-    shared_window(runs.filter_map(|run| run.window_s))
-}
-
-/// As [`common_window`], for the windows themselves.
-pub(crate) fn shared_window(windows: impl Iterator<Item = (f64, f64)>) -> Option<(f64, f64)> {
+/// Returns the windows that all runs with a fault have, apart from the milliseconds of their edges; none if they differ.
+pub(crate) fn shared_windows(runs: impl Iterator<Item = Vec<(f64, f64)>>) -> Vec<(f64, f64)> {
     const TOLERANCE_S: f64 = 0.25;
-    let windows: Vec<(f64, f64)> = windows.collect();
-    let &(from_s, to_s) = windows.first()?;
-    let is_same = |&(from, to): &(f64, f64)| (from - from_s).abs() <= TOLERANCE_S && (to - to_s).abs() <= TOLERANCE_S;
-    windows.iter().all(is_same).then_some((from_s, to_s))
+    let mut runs = runs.filter(|windows| !windows.is_empty());
+    let first = runs.next().unwrap_or_default();
+    let are_equal = runs.all(|windows| {
+        let mut pairs = windows.iter().zip(&first);
+        windows.len() == first.len() && pairs.all(|(a, b)| (a.0 - b.0).abs().max((a.1 - b.1).abs()) <= TOLERANCE_S)
+    });
+    if are_equal { first } else { Vec::new() }
 }

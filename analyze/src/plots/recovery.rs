@@ -71,9 +71,9 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> R
             lower.y_title(canvas, "backlog")?;
         }
         // Repeats have the same window but for the milliseconds of its edges.
-        if let Some(length_s) = own.iter().find_map(|run| run.window_s()) {
+        if let Some(windows_s) = own.iter().find_map(|run| run.windows_since_end_s()) {
             for panel in [&upper, &lower] {
-                panel.shade(canvas, ((-length_s).max(x.0), 0.0), 1.0)?;
+                panel.shade(canvas, &windows_s, 1.0)?;
             }
         }
         own.iter().try_for_each(|run| run.draw_lost(canvas, &upper))?;
@@ -122,7 +122,13 @@ impl<'a> RunRecovery<'a> {
 
     /// Length of the fault.
     fn window_s(&self) -> Option<f64> {
-        self.run.window_s.map(|(from_s, to_s)| to_s - from_s)
+        Some(self.run.windows_s.last()?.1 - self.run.windows_s.first()?.0)
+    }
+
+    /// Returns the fault's windows, counted from the end of the last one.
+    fn windows_since_end_s(&self) -> Option<Vec<(f64, f64)>> {
+        let (_, end_s) = self.run.windows_s.last()?;
+        Some(self.run.windows_s.iter().map(|(from_s, to_s)| (from_s - end_s, to_s - end_s)).collect())
     }
 
     fn observed_s(&self) -> f64 {

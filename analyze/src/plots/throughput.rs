@@ -9,7 +9,7 @@ use super::Figure;
 use super::axis::{Tick, linear_ticks, spread};
 use super::canvas::{Anchor, Canvas, FAINT, Font, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, text_width};
 use super::heading::{Heading, Swatch};
-use super::panels::{Labelled, MARGIN, NOTE, Panel, common_window, join_notes};
+use super::panels::{Labelled, MARGIN, NOTE, Panel, join_notes, shared_windows};
 use super::sections::{PanelTitle, left_of};
 use super::{
     DAGGER, Group, MANY_REPEATS, PlottedRun, by_experiment, compact_count, counted, grouped, is_pooled, shared,
@@ -182,13 +182,10 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading
         [text_width(fault, FAULT_NAME), text_width(label, COUNT), text_width(count, COUNT)]
     });
     let heading = repeat_keys(heading, banded.is_some()).event_keys(runs);
-    let window = common_window(runs.iter());
+    let windows_s = shared_windows(runs.iter().map(|run| run.windows_s.clone()));
     // Windows that differ: each label gets a strip of its colour above the plot, and all are shaded lightly.
-    let own_window = |(at, (_, group)): (usize, &Group<'_, _>)| Some((at, group.iter().find_map(|run| run.window_s)?));
-    let mut strips: Vec<(usize, (f64, f64))> = groups.iter().enumerate().filter_map(own_window).collect();
-    if window.is_some() {
-        strips.clear();
-    }
+    let mut strips: Vec<_> = groups.iter().map(|(_, group)| super::first_windows(group)).enumerate().collect();
+    strips.retain(|(_, own_s)| windows_s.is_empty() && !own_s.is_empty());
     let has_changes = runs.iter().any(PlottedRun::has_changes);
 
     let (x, y) = ranges(lines, &heading.figure)?;
@@ -209,14 +206,13 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading
     ]);
 
     heading.draw(lowest.bottom() + 84.0, &note, |canvas| {
-        if let Some(window) = window {
-            panel.shade(canvas, window, 1.0)?;
-        }
-        for (strip, &(at, window)) in strips.iter().enumerate() {
-            panel.shade(canvas, window, 0.5)?;
+        panel.shade(canvas, &windows_s, 1.0)?;
+        for (strip, &(at, own_s)) in strips.iter().enumerate() {
+            panel.shade(canvas, own_s, 0.5)?;
             let y = strips_top + strip as f64 * STRIP_HEIGHT;
-            let (from, to) = ((panel.x.at(window.0), y), (panel.x.at(window.1), y + STRIP_HEIGHT - 3.0));
-            canvas.rectangle(from, to, styles[at].0, 1.0)?;
+            for (from, to) in panel.spans(own_s) {
+                canvas.rectangle((from, y), (to, y + STRIP_HEIGHT - 3.0), styles[at].0, 1.0)?;
+            }
         }
         if !strips.is_empty() {
             let middle = strips_top + strips_height / 2.0 - 1.5;
@@ -236,7 +232,7 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading
         }
         if has_not_ok {
             let not_ok = runs.iter().zip(lines).map(|(run, line)| (style_of(run).0, &line.not_ok));
-            draw_shares(canvas, &shares, window, &not_ok.collect::<Vec<_>>())?;
+            draw_shares(canvas, &shares, &windows_s, &not_ok.collect::<Vec<_>>())?;
         }
         if let Some(across) = banded {
             across.line(canvas, &panel, styles[0].0, 2.0)?;
@@ -272,13 +268,11 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading
 fn draw_shares(
     canvas: &Canvas<'_>,
     panel: &Panel,
-    window: Option<(f64, f64)>,
+    windows_s: &[(f64, f64)],
     runs: &[(RGBColor, &Vec<ThroughputRow>)],
 ) -> Result<()> {
     panel.y_title(canvas, "failed (%)")?;
-    if let Some(window) = window {
-        panel.shade(canvas, window, 1.0)?;
-    }
+    panel.shade(canvas, windows_s, 1.0)?;
     let ticks = [Tick::new(0.0, "0"), Tick::new(1.0, "100")];
     panel.axes(canvas, &panel.time_ticks(10), &ticks, Labelled { x: true, y: true })?;
     for (colour, shares) in runs {

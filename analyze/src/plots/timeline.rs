@@ -23,17 +23,17 @@ pub(crate) fn draw_svg(title: &str, notes: &[String], timeline: &Timeline) -> Re
     let axis = Axis { values: timeline.range_s, pixels: (left, WIDTH - MARGIN) };
     let marks = labels(timeline, &axis);
     let rows = marks.iter().map(|mark| mark.row + 1).max().unwrap_or(0);
-    let windows = timeline.windows.len() as f64 * NOTE_LINE;
+    let windows = if timeline.windows_s.is_empty() { 0.0 } else { NOTE_LINE };
     let top = heading.bottom() + windows + rows as f64 * NOTE_LINE + 12.0;
     let bottom = top + timeline.lanes.len() as f64 * LANE;
     let lines: Vec<String> = notes.iter().flat_map(|note| wrapped(note, NOTE, WIDTH - 2.0 * MARGIN)).collect();
     let height = bottom + 84.0 + lines.len() as f64 * NOTE_LINE;
     let panel = Panel { x: axis, y: Axis { values: (0.0, 1.0), pixels: (bottom, top - 4.0) } };
     heading.draw(height, "", |canvas| {
-        for (at, (from_s, to_s, why)) in timeline.windows.iter().enumerate() {
-            panel.shade(canvas, (*from_s, *to_s), 1.0)?;
-            let y = heading.bottom() + (at as f64 + 0.5) * NOTE_LINE;
-            canvas.text((MARGIN, y), Anchor::Left, NOTE, &format!("Shaded: {why}"))?;
+        if !timeline.windows_s.is_empty() {
+            panel.shade(canvas, &timeline.windows_s, 1.0)?;
+            let y = heading.bottom() + 0.5 * NOTE_LINE;
+            canvas.text((MARGIN, y), Anchor::Left, NOTE, &format!("Shaded: {}", timeline.fault))?;
         }
         seconds(canvas, &axis, (top, bottom))?;
         for (at, lane) in timeline.lanes.iter().enumerate() {

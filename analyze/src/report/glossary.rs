@@ -78,8 +78,8 @@ const WORDS: &[(&str, &str)] = &[
     ),
     (
         "guard band, edge",
-        "A short period around the start and end of a fault. Operations in it may or may not have been affected, so \
-         they are counted in a separate phase called “edge”.",
+        "A short period around the start and end of a fault. Operations in it that succeeded, and may or may not \
+         have met the fault, are counted in a separate phase called “edge”.",
     ),
     (
         "censored",

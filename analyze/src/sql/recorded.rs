@@ -4,6 +4,7 @@ use std::iter;
 
 use findings::app::row_phase;
 use polars::prelude::*;
+use run_folder::operation::Outcome;
 use run_folder::phases::Phase;
 use run_folder::spec::Effect;
 use run_folder::{app, fault, operation, sample};
@@ -20,8 +21,7 @@ pub const OPERATIONS: &[Documented] = documented! {
     "run", "text", "in SQL only: name of the run folder";
     "label", "text", "in SQL only: the run's label";
     "phase", "text",
-        "in SQL only: phase at the scheduled start: warm_up, before, during, after or edge (near the fault's start or \
-         end). Runs without a fault use \"all\"";
+        "in SQL only: warm_up, before, during, after or edge, as in the summary. Runs without a fault use \"all\"";
     "second", "s",
         "in SQL only: second in which the operation finished, counted from the end of the warm-up; null if it was \
          scheduled in the warm-up or finished after the workload";
@@ -145,7 +145,8 @@ impl Recorded {
                 "member_name" => needed.push(self.member_index()),
                 "phase" | "second" if self == Self::Samples => needed.push("time_ns"),
                 "phase" if self == Self::App => needed.extend(["kind", "intended_ns", "end_ns"]),
-                "phase" | "second" | "response_ms" => needed.extend(["intended_ns", "end_ns"]),
+                "phase" => needed.extend(["intended_ns", "end_ns", "outcome"]),
+                "second" | "response_ms" => needed.extend(["intended_ns", "end_ns"]),
                 "service_ms" => needed.extend(["start_ns", "end_ns"]),
                 "role" => needed.extend(["endpoint", "intended_ns"]),
                 _ => {}
@@ -239,7 +240,10 @@ impl Deriver<'_> {
             }
             (Recorded::App, "phase") => texts(&phase_names, self.app_phases(rows)?),
             (_, "phase") => {
-                let indices = due_and_end(rows)?.map(|(due_ns, end_ns)| phases.of_operation(due_ns, end_ns) as IdxSize);
+                let succeeded = rows.column("outcome")?.str()?.equal(Outcome::Ok.as_str());
+                let operations = due_and_end(rows)?.zip(succeeded.downcast_as_array().values());
+                let indices = operations
+                    .map(|((due_ns, end_ns), is_ok)| phases.operation_phase(due_ns, end_ns, is_ok) as IdxSize);
                 texts(&phase_names, IdxCa::from_vec(name.into(), indices.collect()))
             }
             (_, "second") => {

@@ -153,6 +153,11 @@ pub fn phases(run: &Listed) -> Phases {
     imported::phases(run, run.manifest.clock.workload_end_ns)
 }
 
+/// Returns the times in which a fault was in force, in seconds after time 0.
+pub(crate) fn windows_s(run: &Listed, phases: &Phases) -> Vec<(f64, f64)> {
+    phases.windows_in_force(&run.faults).into_iter().map(|window| window.seconds()).collect()
+}
+
 /// Describes the faults of a run with their measured window, as in `20 ms of delay on a follower (etcd1), 40.0 s to 80.0 s`.
 pub fn fault_in_words(run: &Listed) -> String {
     let faults = describe_faults(&run.manifest, &run.faults);

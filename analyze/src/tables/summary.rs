@@ -36,7 +36,7 @@ table_row! {
              (time with no holder), watch (event delay) and single attempts such as put_attempt. A lost lease or lock \
              counts as failed";
         phase: Phase, "text",
-            "warm_up; before, during or after the fault; edge (too close to the fault's start or end); or all \
+            "warm_up; before, during or after the fault; edge (successful operations that may or may not have met the fault); or all \
              (everything but the warm-up)";
         length_s: Option<f64>, "s",
             "length of the phase; null if unknown. Time near the fault's start or end belongs to phase 'edge'";
@@ -46,8 +46,7 @@ table_row! {
         unknown: u64, "count", "operations that may have been applied, such as those that timed out";
         unsent: u64, "count", "operations that were never sent";
         in_flight: Option<u64>, "count",
-            "operations in flight when their phase ended; those in flight at injection belong to phase 'edge', where \
-             this is null";
+            "operations that were due in the time of the phase and still in flight at its end; null in phase 'edge'";
         ops_per_s: Option<f64>, "ops/s",
             "acknowledgements that arrived in the phase, per second; null in phase 'edge'";
         intervals: PhaseIntervals;

@@ -162,7 +162,8 @@ pub fn by_phase(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<Pha
     let mut flows = FlowCounter::default();
     let phases = &facts.phases;
     for operation in super::operations(operations)? {
-        counts[phases.of_operation(operation.intended_ns, operation.end_ns) as usize].add(operation.outcome);
+        counts[phases.operation_phase(operation.intended_ns, operation.end_ns, operation.is_ok()) as usize]
+            .add(operation.outcome);
         flows.add(phases, operation.timing());
     }
     let mut flows = Phase::ALL.map(|phase| flows.get(phase));

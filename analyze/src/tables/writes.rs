@@ -45,7 +45,7 @@ impl Writes {
         let mut by_phase: BTreeMap<Phase, (u64, Vec<i64>)> = BTreeMap::new();
         let mut acknowledged_ns = Vec::new();
         for operation in super::operations(operations)?.filter(|operation| is_write(operation.kind)) {
-            let phase = facts.phases.of_operation(operation.intended_ns, operation.end_ns);
+            let phase = facts.phases.operation_phase(operation.intended_ns, operation.end_ns, operation.is_ok());
             let (due, service_ns) = by_phase.entry(phase).or_default();
             *due += 1;
             if operation.is_ok() {

@@ -7,6 +7,7 @@ pub mod client;
 pub mod http;
 mod http2_stream;
 pub mod login;
+mod pings;
 pub mod sockets;
 pub mod unary;
 

@@ -8,6 +8,7 @@
 //! [`process`] for members' processes and containers, and [`seccomp`] for slow disks. [`evidence`] judges whether a
 //! fault had the requested effect; [`leftovers`] removes faults left behind by killed recorders.
 
+pub mod conflicts;
 pub mod congestion_control;
 pub mod connections;
 pub(crate) mod delay_distribution;

@@ -4,18 +4,13 @@
 //! *intended* start: the time at which it was due decides what it was exposed to, not the time at which it could be
 //! sent. Throughput, however, counts responses in the phase in which they arrived.
 //!
-//! Two kinds of operations near an edge belong to neither side:
+//! A fault starts (or ends) at some time between the request to install (or remove) it and that request's completion. A
+//! *guard band* covers that time and another [`GUARD_NS`] on both sides; at the end of a netem delay also the time for
+//! which netem still holds packets; and where another host measured the edge, the error of its clock on both sides.
 //!
-//! - Operations due within a *guard band* around an edge. A fault starts (or ends) at some time between the request to
-//!   install (or remove) it and that request's completion, so the conditions of an operation due in between are
-//!   unknown. The band covers that time and another [`GUARD_NS`] on both sides; at the end of a netem delay also the
-//!   time for which netem still holds packets; and where another host measured the edge, the error of its clock on both
-//!   sides.
-//! - Operations due before the fault and still in flight when the band begins: their latency is a mixture of both. With
-//!   sixteen workers in a closed loop, the beginning of a fault catches sixteen operations. Among 800 operations before
-//!   the fault, these alone would be the slowest 2 %, which would determine the p99. Leaving them out removes a few of
-//!   the longer ones from `before` (operations in flight at a given time are longer than average): as many as are in
-//!   flight at one time.
+//! An operation is near an edge if it was due in a guard band, or was in flight when the first band began. It belongs to
+//! `during` if it did not succeed, or if it was in flight while the fault was certainly in force: a stall catches every
+//! client of a closed loop with one request, and these may be all the harm. The others belong to neither side.
 //!
 //! Operations due during the fault and still in flight when it ends stay in `during`: they are the slowest, and without
 //! them the fault would look harmless. `analyze summary` counts them in `in_flight`.
@@ -24,6 +19,8 @@
 //!
 //! Phases are never stored, so that a better rule can be applied to an old recording. Operations on neither side are in
 //! [`Phase::Edge`]. For netem, see [`FaultEvent::mechanism`].
+
+mod windows;
 
 use crate::FaultEvent;
 
@@ -47,8 +44,7 @@ pub enum Phase {
     During,
     /// From the fault's end to the end of the workload.
     After,
-    /// Operations that cannot be assigned to one side of an edge: due within its guard band, or in flight when the
-    /// fault began.
+    /// Successful operations near an edge that may or may not have met the fault.
     Edge,
     /// Everything but the warm-up, edges included.
     All,
@@ -123,7 +119,7 @@ pub struct Phases {
 }
 
 impl Phases {
-    /// The fault's window lasts from when the first fault took effect until the last was removed.
+    /// The fault's window lasts from when the first fault took effect until the last was removed, or its last pulse ended.
     ///
     /// So `before` and `after` are free of faults, even with several faults, several targets, or a fault that follows
     /// the leader. Only the faults scheduled to begin first have a guard band at the beginning, and only those
@@ -138,6 +134,7 @@ impl Phases {
     pub fn derive(faults: &[FaultEvent], warm_up_ms: u64, workload_end_ns: i64) -> Self {
         let warm_up_ns = i64::try_from(warm_up_ms).unwrap_or(i64::MAX).saturating_mul(NS_PER_MS);
         let end_ns = workload_end_ns.max(0);
+        let faults: Vec<FaultEvent> = faults.iter().map(|fault| windows::end_with_last_pulse(fault, end_ns)).collect();
         let in_force: Vec<&FaultEvent> = faults.iter().filter(|fault| fault.applied_ns.is_some()).collect();
         Self { warm_up_ns, end_ns, fault: Fault::of(&in_force, end_ns) }
     }
@@ -177,7 +174,7 @@ impl Phases {
     }
 
     /// Returns the phase at a time; never [`Phase::All`] in a run with a fault. For operations see
-    /// [`Self::of_operation`].
+    /// [`Self::operation_phase`].
     #[inline]
     pub fn of(&self, time_ns: i64) -> Phase {
         match self.fault {
@@ -191,14 +188,17 @@ impl Phases {
         }
     }
 
-    /// Returns the phase of an operation that was due at `intended_ns` and was answered, or given up, at `end_ns`: the
-    /// phase at the time at which it was due, but [`Phase::Edge`] where that is before the fault and the operation was
-    /// still in flight when the fault began.
+    /// Returns the phase of an operation that was due at `intended_ns` and ended at `end_ns`.
     #[inline]
-    pub fn of_operation(&self, intended_ns: i64, end_ns: i64) -> Phase {
-        match (self.of(intended_ns), self.fault) {
-            (Phase::Before, Some(fault)) if end_ns > fault.began.from_ns => Phase::Edge,
-            (phase, _) => phase,
+    pub fn operation_phase(&self, intended_ns: i64, end_ns: i64, has_succeeded: bool) -> Phase {
+        let due_in = self.of(intended_ns);
+        let Some(fault) = &self.fault else { return due_in };
+        match due_in {
+            Phase::During | Phase::After | Phase::All => due_in,
+            Phase::WarmUp | Phase::Before if end_ns <= fault.began.from_ns => due_in,
+            _ if !has_succeeded || fault.was_certainly_met(intended_ns, end_ns) => Phase::During,
+            Phase::WarmUp => Phase::WarmUp,
+            Phase::Before | Phase::Edge => Phase::Edge,
         }
     }
 
@@ -294,6 +294,13 @@ impl Phases {
 }
 
 impl Fault {
+    /// Whether an operation was in flight between the guard bands, or from before the removal until after its band.
+    fn was_certainly_met(&self, intended_ns: i64, end_ns: i64) -> bool {
+        // A fault that starts with the run has no band, but takes as long to inject.
+        let is_between_bands = intended_ns < self.ended.from_ns && end_ns > self.began.to_ns.max(GUARD_NS);
+        is_between_bands || (intended_ns < self.window.to_ns.min(self.removed_ns) && end_ns > self.ended.to_ns)
+    }
+
     /// Combines the rows of faults that were in force; `None` without any.
     fn of(in_force: &[&FaultEvent], end_ns: i64) -> Option<Self> {
         let applied_ns = || in_force.iter().filter_map(|fault| fault.applied_ns);
@@ -388,7 +395,7 @@ mod tests {
         ];
         for (time_ns, phase) in expected {
             assert_eq!(phases.of(time_ns), phase, "at {time_ns}");
-            assert_eq!(phases.of_operation(time_ns, time_ns), phase, "at {time_ns}");
+            assert_eq!(phases.operation_phase(time_ns, time_ns, true), phase, "at {time_ns}");
         }
         assert_eq!(phases.window(), Some(Window { from_ns: 10 * S + 3 * MS, to_ns: 20 * S + 7 * MS }));
         let lengths_s = [(Phase::WarmUp, 3.0), (Phase::Before, 9.995), (Phase::During, 9.987), (Phase::After, 9.988)];
@@ -398,19 +405,26 @@ mod tests {
     }
 
     #[test]
-    fn an_operation_under_way_at_the_beginning_is_of_neither_side_and_one_at_the_end_is_of_the_fault() {
+    fn operations_near_an_edge_count_as_during_if_they_failed_or_met_the_fault() {
         let phases = Phases::derive(&[fault((10 * S, 20 * S), (Some(10 * S), Some(20 * S)))], 0, 30 * S);
         let (began_ns, ended_ns) = (10 * S - 5 * MS, 20 * S - 5 * MS);
         assert_eq!((phases.end_of(Phase::Before), phases.end_of(Phase::During)), (Some(began_ns), Some(ended_ns)));
         for (intended_ns, end_ns, phase) in [
             (9 * S, began_ns, Phase::Before),
             (9 * S, began_ns + 1, Phase::Edge),
-            (5 * S, 25 * S, Phase::Edge),
+            (9 * S, 10 * S + 6 * MS, Phase::During),
+            (20 * S - MS, 20 * S + MS, Phase::Edge),
+            (20 * S - MS, 21 * S, Phase::During),
+            (20 * S + MS, 21 * S, Phase::Edge),
+            (5 * S, 25 * S, Phase::During),
             (11 * S, 25 * S, Phase::During),
-            (-1, 15 * S, Phase::WarmUp),
+            (-1, 5 * S, Phase::WarmUp),
+            (-1, 15 * S, Phase::During),
             (21 * S, 40 * S, Phase::After),
         ] {
-            assert_eq!(phases.of_operation(intended_ns, end_ns), phase, "{intended_ns} to {end_ns}");
+            assert_eq!(phases.operation_phase(intended_ns, end_ns, true), phase, "{intended_ns} to {end_ns}");
+            let if_failed = if phase == Phase::Edge { Phase::During } else { phase };
+            assert_eq!(phases.operation_phase(intended_ns, end_ns, false), if_failed, "{intended_ns} to {end_ns}");
         }
     }
 

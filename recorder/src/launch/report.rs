@@ -43,11 +43,13 @@ pub(crate) fn print_result(folder: &RunFolder) -> Result<()> {
             event.peer.map_or(String::new(), |peer| format!(", link to {}", manifest.member_name(peer as usize)));
         terminal::line(format_args!("{fault} {judged} on {member}{role}{link}: {}", event.evidence));
         if let (Some(applied_ns), Some(cleared_ns)) = (event.applied_ns, event.cleared_ns) {
+            let is_pulsed = event.shape.as_ref().is_some_and(|shape| shape.starts_with("pulse"));
+            let pulses = if is_pulsed { " in pulses" } else { "" };
             // Without a requested end, the actual end counts as requested.
             let asked_clear_ns = event.asked_clear_ns.unwrap_or(cleared_ns);
             let late_ms = |time_ns: i64, asked_ns: i64| (time_ns - asked_ns) as f64 / 1e6;
             terminal::line(format_args!(
-                "  active from {:.3} s to {:.3} s (injected {:.1} ms and removed {:.1} ms later than planned)",
+                "  active{pulses} from {:.3} s to {:.3} s (injected {:.1} ms and removed {:.1} ms later than planned)",
                 applied_ns as f64 / 1e9,
                 cleared_ns as f64 / 1e9,
                 late_ms(applied_ns, event.asked_ns),

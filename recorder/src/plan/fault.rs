@@ -1,7 +1,8 @@
 //! Checks that the faults of a run fit its cluster, its length, and each other.
 
+use recorder_cluster::etcd::member_name;
+use recorder_faults::faults::conflicts;
 use recorder_faults::faults::netem::FAULTS_MAX;
-use recorder_faults::faults::placement;
 use recorder_system::error::OptionError;
 use recorder_system::units::Millis;
 use run_folder::spec::{Effect, FaultSpec, Peer, Target, us_as_typed};
@@ -88,8 +89,7 @@ pub(super) fn check_disturbance(fault: &FaultSpec, nodes: u8) -> Result<(), Opti
     Err(OptionError::invalid("--survive", cause).value(kind).hint(hint))
 }
 
-/// Checks the windows of a run's faults: within the run, long enough to have an effect, and not overlapping where two
-/// faults exclude each other at one member, as two that stop the same process: the end of one would resume it.
+/// Checks that the windows of a run's faults lie within the run, and are long enough to have an effect.
 pub(super) fn check_windows(
     faults: &[FaultSpec],
     duration_ms: Option<u64>,
@@ -101,17 +101,6 @@ pub(super) fn check_windows(
             Some(window) => check_window(fault, duration_ms, window, names.duration)?,
             None => check_window(fault, duration_ms, ["at", "for"], names.duration)
                 .map_err(|error| OptionError::invalid(option, error))?,
-        }
-        if let Some(earlier) = faults[..index].iter().position(|other| excludes(fault, other)) {
-            let cause = format!(
-                "fault {} ({}) and fault {} ({}) overlap on the same member, so only one would take effect",
-                earlier + 1,
-                faults[earlier].effect,
-                index + 1,
-                fault.effect
-            );
-            return Err(OptionError::invalid(option, cause)
-                .hint("schedule them one after the other, or use a different target, scope or direction"));
         }
     }
     Ok(())
@@ -160,17 +149,12 @@ fn check_window(
     Ok(())
 }
 
-/// Whether two faults would be at one member at the same time, where only one of them can act.
-fn excludes(fault: &FaultSpec, other: &FaultSpec) -> bool {
-    let overlap = fault.at_ms < end_ms(other) && other.at_ms < end_ms(fault);
-    overlap && fault.target == other.target && placement::collide(fault, other)
-}
-
-fn end_ms(fault: &FaultSpec) -> u64 {
-    match fault.for_ms {
-        Some(for_ms) => fault.at_ms + for_ms,
-        // How long maintenance takes is known only when it is done.
-        None if fault.effect.is_maintenance() => fault.at_ms + 1,
-        None => u64::MAX,
-    }
+/// Refuses the conflicts between faults that are certain before the cluster runs.
+pub(super) fn check_conflicts(
+    faults: &[FaultSpec],
+    leader: Option<&str>,
+    shared: &SharedOptions,
+) -> Result<(), OptionError> {
+    let names: Vec<_> = (0..named_members(shared)).map(member_name).collect();
+    conflicts::check(faults, &names, names.iter().position(|name| Some(name.as_str()) == leader))
 }

@@ -1,5 +1,6 @@
 //! A fault is confirmed if, and only if, it reached etcd.
 
+use end_to_end::Workplace;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::namespace::{in_own_network, shell};
 use end_to_end::recorded::Recorded;
@@ -66,4 +67,15 @@ fn pause_of_a_wrapper_is_not_confirmed_while_etcd_answers() {
     let finished = run(home.command(arguments).env("ETCD", &wrapper));
     assert_ne!(finished.code, Some(0));
     assert!(finished.stderr.contains("still responded"), "{}", finished.stderr);
+}
+
+#[test]
+fn overlapping_delays_are_each_confirmed() {
+    let place = Workplace::new();
+    let mut command = place.recorder(
+        "run all --cluster sandbox --rate 20 --warm-up 0 --duration 4 --fault delay --value 30ms --target etcd1 --at 1 --for 2",
+    );
+    run(command.args(["--also", "delay 80ms target=etcd2 at=1s for=2s; delay 60ms target=etcd0 at=1s"])).expect_code(0);
+    let faults = Recorded::only_one_in(&place.results()).faults;
+    assert_eq!(faults.iter().map(|fault| fault.confirmed).collect::<Vec<_>>(), [Some(true); 3]);
 }

@@ -13,7 +13,7 @@ use crate::overview::{Experiment, reading_order};
 use crate::text::fault::describe_faults;
 use crate::text::{self, Subject, interference};
 use crate::variants::Variant;
-use crate::{Finding, Observations, Quantity, Reference, Split, assess};
+use crate::{Finding, Observations, Quantity, Reference, add_group_findings, assess};
 
 /// The finished runs of a sweep, without those that measure its capacity.
 #[derive(Debug)]
@@ -119,10 +119,7 @@ impl Sweep {
         let during = self.map(repeats, |run| run.observations.clone());
         let findings = assess(&during, reference, |quantity| self.noise(repeats[0], quantity));
         let [runs, baselines] = [repeats, &self.used_baselines(repeats)].map(|runs| self.map(runs, |run| &run.groups));
-        match Split::find(&runs, &baselines, |quantity| self.noise(repeats[0], quantity)) {
-            Some(split) => split.add_to(findings),
-            None => findings,
-        }
+        add_group_findings(findings, &runs, &baselines, |quantity| self.noise(repeats[0], quantity))
     }
 
     /// Returns the baselines of the repeats that have no time before their fault.

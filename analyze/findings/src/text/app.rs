@@ -62,7 +62,7 @@ fn onset(level: &Level, noun: &str) -> Option<String> {
 pub(super) fn earlier(finding: &Finding) -> Option<Finding> {
     let runs = finding.level.iter().flat_map(|level| &level.observations);
     let level = Level::new(finding.quantity, runs.filter_map(|run| run.earlier.as_deref().cloned()).collect())?;
-    (level.value > 0.0).then_some(Finding { level: Some(level), reference: None, ..finding.clone() })
+    (level.value > 0.0).then_some(Finding { level: Some(level), reference: None, split: None, ..finding.clone() })
 }
 
 /// Says what was measured of an application that neither exited, nor failed over, nor failed more requests than usual.

@@ -54,8 +54,18 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         }
         Quantity::LockFree => format!("the lock had no holder for {longest}{when}"),
         Quantity::WatchLate => {
-            let watchers = level.member().map_or("watchers".to_owned(), |member| format!("{member}'s watchers"));
-            format!("writes reached {watchers} up to {} late{when}", numbers::value(quantity.unit(), level.range().1))
+            format!(
+                "writes reached {} up to {} late{when}",
+                watchers(level),
+                numbers::value(quantity.unit(), level.range().1)
+            )
+        }
+        Quantity::WatchMedian => {
+            format!("the median event reached {} after {}", watchers(level), change(finding, level))
+        }
+        Quantity::WatchP99 | Quantity::WatchP90 => {
+            let percent = if quantity == Quantity::WatchP99 { 1 } else { 10 };
+            format!("the slowest {percent} % of events reached {} after {}", watchers(level), change(finding, level))
         }
         Quantity::WatchDelay => format!(
             "writes reached watchers up to {} after they were sent",
@@ -75,6 +85,10 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         Quantity::Recovery => format!("{clients} needed {longest} to recover afterwards"),
         _ => return None,
     })
+}
+
+pub(super) fn watchers(level: &Level) -> String {
+    level.member().map_or("watchers".to_owned(), |member| format!("the watchers on {member}"))
 }
 
 fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> String {
@@ -172,11 +186,19 @@ pub(super) fn when(level: &Level, noun: &str) -> String {
 
 /// Names the most frequent reason of failed requests.
 pub(super) fn main_reason(level: &Level) -> Option<String> {
+    main_reason_without(level, 0)
+}
+
+/// Names the reason that remains the most frequent, whichever `excluded` failures are left out.
+pub(super) fn main_reason_without(level: &Level, excluded: u64) -> Option<String> {
     let mut reasons = Reasons::new();
     for (reason, count) in level.observations.iter().flat_map(|run| &run.reasons) {
         *reasons.entry(reason.clone()).or_default() += count;
     }
-    let (reason, _) = reasons.iter().max_by_key(|(_, count)| **count)?;
+    let (reason, most) = reasons.iter().max_by_key(|(_, count)| **count)?;
+    if reasons.iter().any(|(other, count)| other != reason && count + excluded > *most) {
+        return None;
+    }
     Some(format!("{}reason: {reason}", if reasons.len() > 1 { "main " } else { "" }))
 }
 
@@ -204,7 +226,9 @@ fn change(finding: &Finding, level: &Level) -> String {
     let value = numbers::value_in_range(unit, level.value, ends);
     let mut text = match finding.quantity.measure() {
         _ if level.is_lower_bound() => format!("at least {value}"),
-        Quantity::P99 | Quantity::P90 if level.count() >= FEW => format!("{value} or more"),
+        Quantity::P99 | Quantity::P90 | Quantity::WatchP99 | Quantity::WatchP90 if level.count() >= FEW => {
+            format!("{value} or more")
+        }
         _ => value,
     };
     if let Some((prefix, ends, suffix)) = spread {

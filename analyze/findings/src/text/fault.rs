@@ -2,6 +2,7 @@
 
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
+use run_folder::phases::{Phases, Window};
 use run_folder::spec::{Backend, BurstKind, Direction, Effect, FaultSpec, Maintenance, Peer, Scope, Shape, Target};
 use run_folder::{FaultEvent, Manifest};
 
@@ -11,6 +12,8 @@ use crate::Unit;
 
 /// The most faults of a run that are described.
 const FAULTS_MAX: usize = 3;
+/// Faults that were in force for more of their phase count as continuous, such as one that moves to a new leader.
+const IN_FORCE_SHARE_MIN: f64 = 0.95;
 
 /// Describes the faults of a run, as in `50 ms of delay on a follower (etcd1)`; empty if it has none. Without `events`,
 /// members are described as they were requested, which repeats have in common.
@@ -30,7 +33,48 @@ pub fn describe_faults(manifest: &Manifest, events: &[FaultEvent]) -> String {
         let others = faults.split_off(FAULTS_MAX - 1);
         faults.push(counted(others.len() as u64, "more fault"));
     }
-    enumerate(&faults, FAULTS_MAX) + suffix
+    enumerate(&faults, FAULTS_MAX) + suffix + &time_in_force(manifest, events).unwrap_or_default()
+}
+
+/// Says how much of the phase `during` had a fault, if pulses or separate faults leave gaps in it.
+fn time_in_force(manifest: &Manifest, events: &[FaultEvent]) -> Option<String> {
+    let end_ns = manifest.clock.workload_end_ns;
+    let events: Vec<FaultEvent> = if events.is_empty() {
+        manifest.spec.faults().map(|fault| planned_event(fault, end_ns)).collect::<Option<_>>()?
+    } else {
+        events.to_vec()
+    };
+    let phases = Phases::derive(&events, 0, end_ns);
+    let whole_ms = length_ms(phases.window()?);
+    let in_force_ms: f64 = phases.windows_in_force(&events).into_iter().map(length_ms).sum();
+    let [in_force, whole] = [in_force_ms, whole_ms].map(|ms| value(Unit::Ms, ms));
+    (in_force_ms < IN_FORCE_SHARE_MIN * whole_ms).then(|| format!(", in force for {in_force} of {whole}"))
+}
+
+fn length_ms(window: Window) -> f64 {
+    (window.to_ns - window.from_ns) as f64 / 1e6
+}
+
+/// Returns the row of a fault that keeps to its schedule; `None` for maintenance, whose length is not planned.
+fn planned_event(fault: &FaultSpec, end_ns: i64) -> Option<FaultEvent> {
+    let from_ns = ms_to_ns(fault.at_ms);
+    let to_ns = match fault.for_ms {
+        Some(for_ms) => from_ns.saturating_add(ms_to_ns(for_ms)),
+        None if fault.effect.is_maintenance() => return None,
+        None => end_ns,
+    };
+    Some(FaultEvent {
+        shape: Some(fault.shape.to_string()),
+        asked_ns: from_ns,
+        applied_ns: Some(from_ns),
+        asked_clear_ns: Some(to_ns),
+        cleared_ns: Some(to_ns),
+        ..FaultEvent::default()
+    })
+}
+
+fn ms_to_ns(ms: u64) -> i64 {
+    (ms as f64 * 1e6) as i64
 }
 
 /// Returns a sentence about a fault that was in force, but is not known to have acted on anything.

@@ -124,6 +124,8 @@ pub(super) fn is_implied(finding: &Finding, harms: &[&Finding]) -> bool {
     }
     if harms.iter().any(|harm| {
         repetitions.contains(&(harm.quantity, finding.quantity))
+            || (finding.quantity.is_watch_percentile()
+                && matches!(harm.quantity, Quantity::WatchLate | Quantity::WatchMedian))
             || harm.split.as_ref().is_some_and(|split| split.covers(finding.quantity))
     }) {
         return true;
@@ -226,7 +228,9 @@ fn clauses<'a>(findings: impl Iterator<Item = &'a Finding>, subject: Subject<'_>
 fn no_harm(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String {
     let failed = findings.iter().find(|finding| finding.quantity == Quantity::Failed && finding.severity() > 0.0);
     if let Some(clause) = failed.and_then(|failed| clause(failed, subject)) {
-        return format!("{}, {clause}.", capitalized(setting));
+        let is_standing = failed.is_some_and(|failed| failed.answer == Answer::cannot_tell(Doubt::FailedBefore));
+        let remark = if is_standing { format!(", but {}", Doubt::FailedBefore.as_str()) } else { String::new() };
+        return format!("{}, {clause}{remark}.", capitalized(setting));
     }
     let Some(median) = findings.iter().find(|finding| finding.quantity == Quantity::Median && finding.level.is_some())
     else {

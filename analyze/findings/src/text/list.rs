@@ -1,6 +1,6 @@
 //! Renders each finding as one line of a list.
 
-use super::clause::{main_reason, since_restart, stale_reads, when};
+use super::clause::{main_reason, since_restart, stale_reads, watchers, when};
 use super::headline::is_implied;
 use super::numbers::{self, counted, factor};
 use super::{app, enumerate, join};
@@ -139,6 +139,9 @@ fn sizes(finding: &Finding) -> String {
         && let Some(group) = split.slowest_group()
     {
         text = format!("median of {}: {text}", split.name(std::slice::from_ref(group)));
+    }
+    if quantity.is_watch_percentile() {
+        text += &format!(", for {}", watchers(level));
     }
     if let (Some(ratio), Some(Certainty::BetweenRuns | Certainty::WithinRun)) =
         (finding.known_ratio().filter(|_| !level.is_lower_bound()), finding.answer.certainty())

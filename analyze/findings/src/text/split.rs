@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use run_folder::operation::Kind;
 
-use super::clause::main_reason;
+use super::clause::main_reason_without;
 use super::headline::capitalized;
 use super::{enumerate, numbers, operation_noun};
 use crate::split::{GroupFindings, Split};
@@ -74,7 +74,8 @@ impl Split {
     pub(super) fn hurt_clause(&self, finding: &Finding) -> String {
         let share = count(&self.hurt) as f64 / (count(&self.hurt) + count(&self.others)) as f64;
         let who = format!("the {} ({} of all requests)", self.name_hurt(), numbers::value(Unit::Share, share));
-        let why = finding.level.as_ref().and_then(main_reason).map_or(String::new(), |reason| format!(" ({reason})"));
+        let reason = finding.level.as_ref().and_then(|level| main_reason_without(level, count_failed(&self.others)));
+        let why = reason.map_or(String::new(), |reason| format!(" ({reason})"));
         let latency = self.latency(&self.hurt, self.measure, "instead of").filter(|_| self.measure != Quantity::Failed);
         match (latency, failures(&self.hurt).filter(|_| self.measure != Quantity::P99)) {
             (Some(latency), Some(failures)) => format!("{who} had {latency}, and {failures}{why}"),
@@ -88,6 +89,7 @@ impl Split {
         let who = capitalized(&format!("the {}", self.name_others()));
         let measure = if self.measure == Quantity::Failed { Quantity::Median } else { self.measure };
         let is_clear = self.has_reference
+            && count_failed(&self.others) == 0
             && self.others.iter().all(|group| {
                 group.get(measure).is_some_and(|finding| finding.reference.is_some())
                     && !group.findings.iter().any(|finding| finding.is_harm() || finding.is_suspect())
@@ -119,6 +121,8 @@ impl Split {
     fn latency(&self, groups: &[GroupFindings], measure: Quantity, link: &str) -> Option<String> {
         let mut findings = Vec::from_iter(groups.iter().filter_map(|group| group.get(measure)));
         findings.retain(|finding| !finding.level.as_ref().is_some_and(Level::has_failed_early));
+        // These timed out without the fault too, so their latency is unknown on both sides.
+        findings.retain(|finding| !finding.reference.as_ref().is_some_and(Level::is_lower_bound));
         let mut titles = Vec::from_iter(findings.iter().map(|finding| finding.quantity.title()));
         titles.sort_unstable();
         titles.dedup();
@@ -141,8 +145,12 @@ fn count(groups: &[GroupFindings]) -> u64 {
     groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::count).sum()
 }
 
+fn count_failed(groups: &[GroupFindings]) -> u64 {
+    groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::events).sum()
+}
+
 fn failures(groups: &[GroupFindings]) -> Option<String> {
-    let failed: u64 = groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::events).sum();
+    let failed = count_failed(groups);
     match failed {
         0 => None,
         _ if failed == count(groups) => Some("none of them was acknowledged".to_owned()),

@@ -63,15 +63,14 @@ pub(super) fn draw(
         (pool_keys, operation_keys)
     };
     let pools = grouping.pools(&runs)?;
-    let window_s = |rows: &DataFrame| {
-        let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));
-        common_window(shown.flat_map(|pool| pool.runs.iter().copied()))
-    };
     let layout = Layout {
         row_keys: &row_keys,
         time_axis,
         line_keys: &line_keys,
-        window_s: &window_s,
+        windows_s: &|rows| {
+            let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));
+            common_windows(shown.flat_map(|pool| pool.runs.iter().copied()))
+        },
         fault: &|rows: &DataFrame| {
             let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));
             let faults = shown.flat_map(|pool| &pool.runs).map(|run| describe_faults(&run.listed.manifest, &[]));
@@ -106,7 +105,7 @@ fn drawn_distributions(table: &DataFrame, grouping: &Grouping) -> PolarsResult<D
     table.clone().lazy().filter(col("time").eq(lit("response_due")).and(is_kind).and(is_phase)).collect()
 }
 
-/// Returns the fault's window where all runs have the same one, apart from the milliseconds of its edges.
-fn common_window<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<(f64, f64)> {
-    crate::plots::shared_window(runs.filter_map(|run| Some(runs::phases(&run.listed).window()?.seconds())))
+/// Returns the windows of the fault if all runs have the same ones.
+fn common_windows<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<(f64, f64)> {
+    crate::plots::shared_windows(runs.map(|run| runs::windows_s(&run.listed, &runs::phases(&run.listed))))
 }

@@ -296,7 +296,7 @@ fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages
         Analysis::load(selection, &Needs::new(&[Need::Rates, Need::Recovery, Need::RecoveryCurve]), messages)?;
     let mut runs = PlottedRun::all(&analysis, |results| (results.recovery_curve.to_vec(), results.recovery.to_vec()));
     for (plotted, run) in runs.iter_mut().zip(analysis.selected()) {
-        plotted.window_s = run.compared_info().phases.window().map(|window| window.seconds());
+        plotted.windows_s = crate::tables::runs::windows_s(&run.listed, &run.compared_info().phases);
     }
     let count = runs.len();
     runs.retain(|run| !run.table.0.is_empty());

@@ -7,7 +7,7 @@ use findings::design::{ExperimentName, with_details};
 use findings::text::fault::{describe_faults, idle_caveat};
 use findings::text::{self, Subject, interference};
 use findings::variants::{Variant, count_pairs};
-use findings::{Answer, Finding, HeldBack, MARGIN, Observations, Quantity, Reference};
+use findings::{Answer, Finding, HeldBack, MARGIN, NoOps, Observations, Quantity, Reference};
 use polars::prelude::*;
 use run_folder::Manifest;
 use run_folder::in_words::imitation_caveat;
@@ -18,7 +18,7 @@ use run_folder::spec::{Effect, Target};
 
 use super::clients_in_words;
 use super::columns::{EffectColumns, is_beyond_noise, lost_p};
-use crate::conclusions::observed::{find_split, noise, observe, observe_before, observe_requests};
+use crate::conclusions::observed::{add_group_findings, noise, observe, observe_before, observe_requests};
 use crate::conclusions::variants::{benchmark, observe_variant};
 use crate::effects::delta::{self, Compared, DeltaRow, IntervalKind};
 use crate::load::Factors;
@@ -202,9 +202,7 @@ impl Statement {
         } else {
             assess(analysis, group)
         };
-        if let Some(split) = find_split(analysis, group) {
-            findings = split.add_to(findings);
-        }
+        findings = add_group_findings(findings, analysis, group);
         if !is_complete {
             findings = findings::mark_incomplete(findings);
         }
@@ -367,6 +365,11 @@ fn verdict(
     if let Some(held) = HeldBack::sum(group.iter().filter_map(|run| run.listed.held_back)) {
         headline = format!("{headline} {}.", text::capitalized(&held.to_string()));
     }
+    let no_ops = NoOps::sum(group.iter().map(|run| &*run.results.no_ops));
+    for warning in no_ops.warnings() {
+        headline = format!("{headline} {}.", text::capitalized(&warning));
+    }
+    lines.extend(no_ops.describe().map(|counts| ("no-op requests", counts)));
     if let Some(gaps) = gaps {
         headline += " The recording is incomplete.";
         lines.push(("incomplete", gaps));

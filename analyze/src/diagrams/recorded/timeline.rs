@@ -52,15 +52,18 @@ impl Recorded {
         notes.extend(self.no_election());
         notes.extend(self.notes());
         let (first_ns, last_ns) = self.leadership.recorded_ns.unwrap_or((0, 0));
-        let window = self.facts.phases.window();
-        let windows = window.map(|window| (window.seconds().0, window.seconds().1, self.fault.clone()));
+        let windows_s = match self.facts.phases.window() {
+            Some(whole) if self.windows_s.len() > super::STEPS_MAX => vec![whole.seconds()],
+            _ => self.windows_s.clone(),
+        };
         Drawing {
             title: self.title("Terms and leaders"),
             notes,
             form: Form::Timeline(Timeline {
                 range_s: (seconds(first_ns.min(0)), seconds(last_ns.max(self.facts.phases.end_ns()))),
                 lanes,
-                windows: windows.into_iter().collect(),
+                windows_s,
+                fault: self.fault.clone(),
                 marks,
                 legend: vec![
                     (Kind::Leads, "leader (cluster row: reported by a majority)"),

@@ -5,6 +5,7 @@ use super::{Run, X_TITLE, Y_TITLE};
 use crate::Result;
 use crate::plots::axis::{extent, log_ms, log_ticks, milliseconds};
 use crate::plots::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, Font, INK, LineStyle, Stroke, VERMILLION};
+use crate::plots::first_windows;
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::{Panel, TICK, join_notes};
 use crate::plots::sections::{PanelTitle, Sections, Shape, left_of};
@@ -40,9 +41,7 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: He
     let caption = join_notes([Some(caption(runs, &groups, &curves).as_str()), heading.figure.zoom_note()]);
     layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption, |canvas, at, panel, labelled| {
         let (_, group) = &groups[at];
-        if let Some(window) = group.iter().find_map(|run| run.window_s) {
-            panel.shade(canvas, window, 1.0)?;
-        }
+        panel.shade(canvas, first_windows(group), 1.0)?;
         panel.axes(canvas, &panel.time_ticks(6), &y_ticks, labelled)?;
         if let Some(baseline) = baselines[at] {
             let steady = curves[baseline].iter().filter(|curves| !curves.is_changed);

@@ -48,7 +48,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         fault: "no fault".to_owned(),
         planned_fault: "no fault".to_owned(),
         workload: "puts".to_owned(),
-        window_s: None,
+        windows_s: Vec::new(),
         end_s: 60.0,
         deadline_ms: 5000.0,
         leader_changes: Vec::new(),

@@ -129,11 +129,7 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<String>
             let requests = &counts.panels[index];
             let top = area.top() + if has_unsent { 2.0 * LANE } else { LANE };
             let panel = Panel { y: Axis { values: y, pixels: (area.bottom(), top) }, ..*area };
-            requests
-                .runs
-                .iter()
-                .filter_map(|run| run.window_s)
-                .try_for_each(|window| area.shade(canvas, window, 1.0))?;
+            requests.runs.iter().try_for_each(|run| area.shade(canvas, &run.windows_s, 1.0))?;
             panel.axes(canvas, &panel.time_ticks(10), &y_ticks, labelled)?;
             for run in &requests.runs {
                 let changes = run.leader_changes.iter().map(|change| (change.at_s, INK));

@@ -6,6 +6,7 @@ use super::{Line, Repeated, Run, X_TITLE, Y_TITLE, counts, ranges, rates, repeat
 use crate::Result;
 use crate::plots::axis::linear_ticks;
 use crate::plots::canvas::{Anchor, Canvas, FAULT_EDGE, INK, SERIES, Stroke, VERMILLION};
+use crate::plots::first_windows;
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::{Panel, TICK, join_notes};
 use crate::plots::sections::{PanelTitle, Sections, Shape, left_of};
@@ -32,9 +33,7 @@ pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], headin
     let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Flat, (x, y));
     layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption, |canvas, at, panel, labelled| {
         let (label, group) = &groups[at];
-        if let Some(window) = group.iter().find_map(|run| run.window_s) {
-            panel.shade(canvas, window, 1.0)?;
-        }
+        panel.shade(canvas, first_windows(group), 1.0)?;
         panel.axes(canvas, &panel.time_ticks(6), &y_ticks, labelled)?;
         let of = |label: &ExperimentName| -> Vec<(&Run, &Line)> {
             runs.iter().zip(lines).filter(|(run, _)| run.experiment == *label).collect()

@@ -9,23 +9,21 @@ mod tests;
 
 use std::future::poll_fn;
 use std::io;
-use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, Weak};
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, OptionFuture, Shared};
+use futures_util::future::{BoxFuture, Shared};
 use futures_util::{FutureExt, TryFutureExt};
 use h2::client::{Builder, ResponseFuture, SendRequest};
-use h2::{Ping, PingPong, Reason, RecvStream, SendStream};
+use h2::{Reason, RecvStream, SendStream};
 use http_body_util::BodyExt;
 use hyper::body::{Bytes, Frame};
 use hyper::http::request::Parts as Head;
 use hyper::http::uri::{Authority, Parts, Scheme};
 use hyper::{Request, Response, StatusCode, Uri};
 use recorder_system::address::Address;
-use recorder_system::clock::monotonic_ns;
 use recorder_system::lock;
 use run_folder::spec::KEEPALIVE_TIMEOUT_MS;
 use tokio::runtime::Handle;
@@ -38,13 +36,11 @@ use tower::util::BoxCloneSyncService;
 use tower::{BoxError, Service};
 use tracing::debug;
 
-use super::http2_stream::Http2Stream;
+use super::http2_stream::{Arrivals, Http2Stream};
+use super::pings::{Pinger, WINDOW_BYTES_MAX};
 use super::sockets::Sockets;
 use crate::access::Protocol;
 
-/// Bytes that a member may send before they are read, for each request and in total.
-const REQUEST_WINDOW_BYTES: u32 = 2 << 20;
-const WINDOW_BYTES: u32 = 5 << 20;
 /// Time limit for connecting, including the TLS handshake; the same as grpc-go's.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -247,11 +243,12 @@ impl Service<Request<Body>> for Channel {
 
 async fn connect(sockets: Sockets, address: Address, keepalive: Option<Keepalive>) -> io::Result<Connection> {
     let stream = tokio::time::timeout(CONNECT_TIMEOUT, sockets.open(address, Protocol::Grpc)).await??;
-    let heard_ns = Arc::new(AtomicI64::new(monotonic_ns()));
+    let (arriving, arrivals) = watch::channel(Arrivals::new());
     let (greeting, greeted) = watch::channel(false);
-    let stream = Http2Stream::new(stream, heard_ns.clone(), greeting);
+    let stream = Http2Stream::new(stream, arriving, greeting);
     let mut settings = Builder::new();
-    settings.initial_window_size(REQUEST_WINDOW_BYTES).initial_connection_window_size(WINDOW_BYTES).enable_push(false);
+    // grpc-go widens a request's window to the size of its response, so only the connection's window is a limit.
+    settings.initial_window_size(WINDOW_BYTES_MAX).enable_push(false);
     // Until the member tells its own limit.
     settings.initial_max_send_streams(100);
     // h2 takes late responses to cancelled requests for an attack, and closes the connection after too many. They count
@@ -261,49 +258,22 @@ async fn connect(sockets: Sockets, address: Address, keepalive: Option<Keepalive
     debug!(%address, tls = sockets.access().is_tls(address), "connection opened");
     let own = Arc::new(());
     let under_way = Arc::downgrade(&own);
-    let pings = connection.ping_pong().zip(keepalive);
-    let silenced = pings.map(|(pings, keepalive)| until_silenced(pings, keepalive, heard_ns, own));
+    let pings = connection.ping_pong().expect("a new connection has its pings");
+    let mut pinger = Pinger::new(pings, arrivals, keepalive, own);
+    // Dropping the connection ends its requests.
     let task = tokio::spawn(async move {
-        // Dropping the connection ends its requests.
-        tokio::select! {
-            result = connection => debug!(%address, ?result, "connection closed"),
-            Some(()) = OptionFuture::from(silenced) => debug!(%address, "connection lost: no response to a ping"),
+        loop {
+            tokio::select! {
+                biased;
+                result = &mut connection => return debug!(%address, ?result, "connection closed"),
+                window_bytes = pinger.next_window() => match window_bytes {
+                    Some(bytes) => connection.set_target_window_size(bytes),
+                    None => return debug!(%address, "connection lost: no response to a ping"),
+                },
+            }
         }
     });
     Ok(Connection { requests, under_way, task: Arc::new(ConnectionTask { handle: task.abort_handle(), greeted }) })
-}
-
-/// Waits until the member does not answer a ping, which it gets when it has been silent during a request.
-/// etcd refuses pings without a request.
-async fn until_silenced(mut pings: PingPong, keepalive: Keepalive, heard_ns: Arc<AtomicI64>, own: Arc<()>) {
-    loop {
-        let left = keepalive.interval.saturating_sub(elapsed_since(&heard_ns));
-        if !left.is_zero() {
-            tokio::time::sleep(left).await;
-        } else if Arc::strong_count(&own) < 2 {
-            tokio::time::sleep(keepalive.interval / 10).await;
-        } else if !responds_to_ping(&mut pings, keepalive, &heard_ns).await {
-            return;
-        }
-    }
-}
-
-/// Sends a ping. As in grpc-go, any data from the member restart the wait: on a slow link, the pong queues behind them.
-async fn responds_to_ping(pings: &mut PingPong, keepalive: Keepalive, heard_ns: &AtomicI64) -> bool {
-    let mut pong = pin!(pings.ping(Ping::opaque()));
-    let mut left = keepalive.timeout;
-    while !left.is_zero() {
-        if let Ok(result) = tokio::time::timeout(left, &mut pong).await {
-            return result.is_ok();
-        }
-        left = (keepalive.interval + keepalive.timeout).saturating_sub(elapsed_since(heard_ns));
-    }
-    false
-}
-
-fn elapsed_since(time_ns: &AtomicI64) -> Duration {
-    let time_ns = time_ns.load(Ordering::Relaxed);
-    Duration::from_nanos(monotonic_ns().abs_diff(time_ns))
 }
 
 async fn send_payload(mut body: Body, mut payload: SendStream<Bytes>) -> Result<(), BoxError> {

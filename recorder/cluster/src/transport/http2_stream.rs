@@ -1,87 +1,119 @@
-//! A connection that needs few system calls for its HTTP/2 frames.
+//! A connection that sends its HTTP/2 frames together, and counts those that arrive.
 
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::task::{Context, Poll, ready};
-use std::time::Duration;
 
-use recorder_system::clock::monotonic_ns;
 use tokio::io::{AsyncRead, AsyncWrite, BufWriter, ReadBuf};
 use tokio::sync::watch;
-use tokio::time::{Sleep, sleep};
+use tokio::time::Instant;
 
 use crate::access::Stream;
 
 /// Room for frames that leave together.
 const BUFFER_BYTES: usize = 32 * 1024;
-/// The answer to the ping by which etcd's gRPC server measures a connection: length 8, type PING, flag ACK, stream 0, and
-/// the 8 bytes that mark these pings.
-const PING_ANSWER: [u8; 17] = [0, 0, 8, 6, 1, 0, 0, 0, 0, 2, 4, 16, 16, 9, 14, 7, 7];
-/// How long that answer is held back.
-const PING_WAIT: Duration = Duration::from_millis(100);
+/// The layout of frames, from RFC 9113.
+const HEADER_BYTES: usize = 9;
+const DATA: u8 = 0;
+const PING: u8 = 6;
+const ACK: u8 = 1;
 
-/// A connection that sends its frames together, and holds back the answers to some pings.
-///
-/// etcd's gRPC server measures the connection by a ping, and sends the next one with the first request after the answer.
-/// Prompt answers would thus cost both sides a message more for each request. Other pings are answered at once.
+/// What has arrived on a connection. The HTTP/2 library shows data only when a request reads them, and etcd closes a
+/// connection that pings for data which it sent long before.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Arrivals {
+    pub(super) last_heard: Instant,
+    /// The payload of all complete DATA frames.
+    pub(super) data_bytes: u64,
+    /// The part of it that came before the last response to a ping.
+    pub(super) data_bytes_at_pong: u64,
+}
+
+impl Arrivals {
+    pub(super) fn new() -> Self {
+        Self { last_heard: Instant::now(), data_bytes: 0, data_bytes_at_pong: 0 }
+    }
+}
+
+/// Finds the frames in a stream of bytes.
+#[derive(Debug, Default)]
+struct FrameScanner {
+    header: [u8; HEADER_BYTES],
+    /// How much of the current frame has arrived, its header included.
+    received: usize,
+}
+
+impl FrameScanner {
+    fn scan(&mut self, mut bytes: &[u8], arrivals: &mut Arrivals) {
+        while !bytes.is_empty() {
+            if self.received < HEADER_BYTES {
+                let count = bytes.len().min(HEADER_BYTES - self.received);
+                self.header[self.received..][..count].copy_from_slice(&bytes[..count]);
+            }
+            // If the header is incomplete, any length takes all of the bytes.
+            let [high, middle, low, kind, flags, ..] = self.header;
+            let length = u32::from_be_bytes([0, high, middle, low]);
+            let missing = HEADER_BYTES + length as usize - self.received;
+            if bytes.len() < missing {
+                self.received += bytes.len();
+                return;
+            }
+            bytes = &bytes[missing..];
+            self.received = 0;
+            if kind == DATA {
+                arrivals.data_bytes += u64::from(length);
+            } else if kind == PING && flags & ACK != 0 {
+                arrivals.data_bytes_at_pong = arrivals.data_bytes;
+            }
+        }
+    }
+}
+
+/// A buffered connection that reports its [`Arrivals`].
 pub(super) struct Http2Stream {
     stream: BufWriter<Stream>,
-    /// When anything came last.
-    heard_ns: Arc<AtomicI64>,
+    scanner: FrameScanner,
+    arrivals: watch::Sender<Arrivals>,
     greeting: watch::Sender<bool>,
     /// The value of `greeting`, which is cheaper to read here.
     is_greeted: bool,
-    /// The end of the wait of an answer that is held back.
-    held: Option<Pin<Box<Sleep>>>,
 }
 
 impl Http2Stream {
-    /// Keeps the time at which anything came last in `heard_ns`, by the monotonic clock. Sets `greeting` when
-    /// the first bytes arrive.
-    pub(super) fn new(stream: Stream, heard_ns: Arc<AtomicI64>, greeting: watch::Sender<bool>) -> Self {
-        Self {
-            stream: BufWriter::with_capacity(BUFFER_BYTES, stream),
-            heard_ns,
-            greeting,
-            is_greeted: false,
-            held: None,
-        }
+    /// Notifies `arrivals` of new data, and sets `greeting` when the first bytes arrive.
+    pub(super) fn new(stream: Stream, arrivals: watch::Sender<Arrivals>, greeting: watch::Sender<bool>) -> Self {
+        let stream = BufWriter::with_capacity(BUFFER_BYTES, stream);
+        Self { stream, scanner: FrameScanner::default(), arrivals, greeting, is_greeted: false }
     }
 }
 
 impl AsyncRead for Http2Stream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let read = ready!(Pin::new(&mut self.stream).poll_read(cx, buffer));
-        self.heard_ns.store(monotonic_ns(), Ordering::Relaxed);
-        if !self.is_greeted && !buffer.filled().is_empty() {
-            self.is_greeted = true;
-            self.greeting.send_replace(true);
+        let Self { stream, scanner, arrivals, greeting, is_greeted } = &mut *self;
+        let start = buffer.filled().len();
+        ready!(Pin::new(stream).poll_read(cx, buffer))?;
+        let bytes = &buffer.filled()[start..];
+        arrivals.send_if_modified(|arrivals| {
+            let data_bytes = arrivals.data_bytes;
+            arrivals.last_heard = Instant::now();
+            scanner.scan(bytes, arrivals);
+            arrivals.data_bytes > data_bytes
+        });
+        if !*is_greeted && !bytes.is_empty() {
+            *is_greeted = true;
+            greeting.send_replace(true);
         }
-        Poll::Ready(read)
+        Poll::Ready(Ok(()))
     }
 }
 
 impl AsyncWrite for Http2Stream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        if self.held.is_none() && bytes == PING_ANSWER {
-            self.held = Some(Box::pin(sleep(PING_WAIT)));
-            return Poll::Ready(Ok(bytes.len()));
-        }
         Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let Self { stream, held, .. } = &mut *self;
-        if let Some(wait) = held
-            && wait.as_mut().poll(cx).is_ready()
-        {
-            // Taken as a whole, since it is shorter than the buffer.
-            ready!(Pin::new(&mut *stream).poll_write(cx, &PING_ANSWER))?;
-            *held = None;
-        }
-        Pin::new(stream).poll_flush(cx)
+        Pin::new(&mut self.stream).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -91,30 +123,23 @@ impl AsyncWrite for Http2Stream {
 
 #[cfg(test)]
 mod tests {
-    use recorder_system::runtime;
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::{TcpListener, TcpStream};
-    use tokio_util::either::Either;
-
     use super::*;
 
     #[test]
-    fn only_the_answer_to_a_measuring_ping_is_held_back() {
-        runtime().unwrap().block_on(async {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-            let (mut member, _) = listener.accept().await.unwrap();
-            let mut stream =
-                Http2Stream::new(Either::Left(Either::Left(stream)), Arc::default(), watch::Sender::default());
-            let other = [&PING_ANSWER[..9], b"12345678"].concat();
-            for answer in [&other[..], &PING_ANSWER, &other] {
-                stream.write_all(answer).await.unwrap();
-            }
-            sleep(2 * PING_WAIT).await;
-            stream.flush().await.unwrap();
-            let mut received = [0; 3 * PING_ANSWER.len()];
-            member.read_exact(&mut received).await.unwrap();
-            assert_eq!(received[..], [&other[..], &other, &PING_ANSWER].concat());
-        });
+    fn counts_data_however_the_bytes_are_split() {
+        let mut bytes = Vec::new();
+        for (kind, flags, length) in
+            [(DATA, 0, 300_u32), (1, 0, 20), (DATA, 1, 0), (PING, ACK, 8), (DATA, 0, 70), (PING, 0, 8)]
+        {
+            bytes.extend(&length.to_be_bytes()[1..]);
+            bytes.extend([kind, flags, 0, 0, 0, 1]);
+            bytes.extend(vec![PING; length as usize]);
+        }
+        for size in 1..=bytes.len() {
+            let mut scanner = FrameScanner::default();
+            let mut arrivals = Arrivals::new();
+            bytes.chunks(size).for_each(|chunk| scanner.scan(chunk, &mut arrivals));
+            assert_eq!((arrivals.data_bytes, arrivals.data_bytes_at_pong, scanner.received), (370, 300, 0), "{size}");
+        }
     }
 }

@@ -21,7 +21,7 @@ use futures_util::future::join_all;
 use recorder_cluster::cluster::{Cluster, Member, PacketPath};
 use recorder_faults::faults::evidence::Other;
 use recorder_faults::faults::placement::{Site, collide};
-use recorder_faults::faults::{Mechanism, choose_mechanism, queue};
+use recorder_faults::faults::{Mechanism, choose_mechanism, conflicts, queue};
 use recorder_system::clock::RunClock;
 use recorder_system::error::{Error, Result};
 use recorder_system::lock;
@@ -53,6 +53,11 @@ pub(super) struct Ready {
 impl Ready {
     /// Chooses the mechanisms, and starts a fault process wherever one may be needed.
     pub(super) async fn make(spec: &RunSpec, cluster: &Cluster) -> Result<Self> {
+        let faults: Vec<FaultSpec> = spec.faults().cloned().collect();
+        if faults.len() > 1 || faults.iter().any(|fault| fault.peer.is_some()) {
+            let leader = cluster.leader().await.ok().flatten();
+            conflicts::check(&faults, &cluster.names(), leader).map_err(Error::run)?;
+        }
         let (mut mechanisms, mut sites) = (Vec::new(), Vec::<Site>::new());
         for fault in spec.faults() {
             let mechanism =
@@ -122,16 +127,18 @@ pub(super) async fn execute(
         in_force: AtomicUsize::default(),
         claims: Mutex::default(),
     };
+    // Stopping the run cancels the other faults, so their errors only follow from the first one.
+    let first_error = &Mutex::new(None);
     let tasks = context.spec.faults().enumerate().map(|(number, fault)| async move {
         let mut injected = Injected::default();
-        let ended = fault_task::execute(number, fault, run, over.clone(), &mut injected).await;
-        if ended.is_err() {
+        if let Err(error) = fault_task::execute(number, fault, run, over.clone(), &mut injected).await {
+            lock(first_error).get_or_insert(error);
             stop.send_replace(true);
         }
-        (injected, ended)
+        injected
     });
-    let (injected, ended): (Vec<_>, Vec<_>) = join_all(tasks).await.into_iter().unzip();
-    (injected, ended.into_iter().collect())
+    let injected = join_all(tasks).await;
+    (injected, lock(first_error).take().map_or(Ok(()), Err))
 }
 
 /// State that the tasks of a run's faults share.
@@ -149,7 +156,6 @@ struct Run<'a> {
 #[derive(Debug)]
 struct Claim {
     number: usize,
-    fault: FaultSpec,
     /// Its end is `i64::MAX` while the fault is there.
     window: Other,
 }
@@ -166,21 +172,21 @@ impl Run<'_> {
     /// Reserves members for a fault, whose peer is given by name, until [`Run::release`]. Fails when one of the members
     /// has a fault that excludes this one. If the previous fault's window should be over but its fault process has not
     /// confirmed that, this waits, because held packets may still be leaving.
-    async fn claim(&self, number: usize, fault: &FaultSpec, targets: &[usize]) -> Result<()> {
-        while !self.try_claim(number, fault, targets)? {
+    async fn claim(&self, number: usize, fault: &FaultSpec, targets: &[usize], peers: &[usize]) -> Result<()> {
+        while !self.try_claim(number, fault, targets, peers)? {
             tokio::time::sleep(CLAIM_POLL).await;
         }
         Ok(())
     }
 
     /// Reserves members, unless a previous fault has not left one of them yet.
-    fn try_claim(&self, number: usize, fault: &FaultSpec, targets: &[usize]) -> Result<bool> {
+    fn try_claim(&self, number: usize, fault: &FaultSpec, targets: &[usize], peers: &[usize]) -> Result<bool> {
         let mut claims = lock(&self.claims);
         for other in claims.iter().filter(|other| other.number != number && other.window.until_ns == i64::MAX) {
             if let Some(member) = targets.iter().find(|target| other.window.targets.contains(target))
-                && collide(fault, &other.fault)
+                && collide(fault, &other.window.fault)
             {
-                if other.fault.for_ms.is_some_and(|for_ms| other.fault.at_ms + for_ms <= fault.at_ms) {
+                if other.window.fault.for_ms.is_some_and(|for_ms| other.window.fault.at_ms + for_ms <= fault.at_ms) {
                     return Ok(false);
                 }
                 return Err(Error::run(format!(
@@ -190,13 +196,19 @@ impl Run<'_> {
                     fault.effect,
                     self.context.cluster.members[*member].name,
                     other.number + 1,
-                    other.fault.effect
+                    other.window.fault.effect
                 ))
                 .hint("schedule them one after the other, or use a different target, scope or direction"));
             }
         }
-        let window = Other { targets: targets.to_vec(), from_ns: self.context.clock.now_ns(), until_ns: i64::MAX };
-        claims.push(Claim { number, fault: fault.clone(), window });
+        let window = Other {
+            fault: fault.clone(),
+            targets: targets.to_vec(),
+            peers: peers.to_vec(),
+            from_ns: self.context.clock.now_ns(),
+            until_ns: i64::MAX,
+        };
+        claims.push(Claim { number, window });
         Ok(true)
     }
 
@@ -209,9 +221,9 @@ impl Run<'_> {
 
     /// Returns what the other faults affected, and when. Requests, as for a compaction, leave links alone.
     fn others(&self, number: usize) -> Vec<Other> {
-        let acts = |claim: &&Claim| !claim.fault.effect.is_maintenance() || claim.fault.effect.restarts();
         let claims = lock(&self.claims);
-        claims.iter().filter(|claim| claim.number != number).filter(acts).map(|claim| claim.window.clone()).collect()
+        let others = claims.iter().filter(|claim| claim.number != number).map(|claim| claim.window.clone());
+        others.filter(|other| !other.fault.effect.is_maintenance() || other.fault.effect.restarts()).collect()
     }
 
     /// Shows that a fault is in force.

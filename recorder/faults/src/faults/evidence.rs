@@ -5,6 +5,7 @@
 //! counters, because there are far too few connect attempts to measure a probability.
 
 mod links;
+mod overlap;
 mod processes;
 #[cfg(test)]
 mod tests;
@@ -16,8 +17,9 @@ use std::time::Duration;
 use run_folder::FaultEvent;
 use run_folder::spec::{Effect, FaultSpec, Shape};
 
+pub use self::links::Window;
 use self::links::{Links, end_ns, median};
-pub use self::links::{Other, Window};
+pub use self::overlap::Other;
 pub use self::processes::{StatusAnswer, check_silence};
 pub use self::traffic::Own;
 use super::protocol::Counters;
@@ -37,13 +39,19 @@ pub struct Probe {
     pub standing: Standing,
 }
 
-/// A standing round-trip time, which is not part of any fault.
+/// A round-trip time that is not part of the fault which is judged.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Standing {
     /// Its mean.
     pub rtt_us: f64,
     /// Its largest deviation.
     pub jitter_us: f64,
+}
+
+impl Standing {
+    fn plus(self, other: Self) -> Self {
+        Self { rtt_us: self.rtt_us + other.rtt_us, jitter_us: self.jitter_us + other.jitter_us }
+    }
 }
 
 impl Probe {
@@ -201,7 +209,7 @@ fn packets_missed(effect: Effect, counters: &Counters) -> Option<String> {
 /// Returns when a probe first showed that the fault was gone; `None` when none did.
 pub fn clear_confirmed_ns(event: &FaultEvent, window: &Window<'_>, probes: &[Probe]) -> Option<i64> {
     let links = Links::new(window, probes);
-    let base_us = median(&links.before).or_else(|| median(&links.untouched_base)).unwrap_or(links.standing.rtt_us);
+    let base_us = links.before_us().or_else(|| median(&links.untouched_base)).unwrap_or(links.standing.rtt_us);
     let limit_us = match event.delay_us {
         Some(delay_us) => base_us + delay_us / 2.0,
         // After a loss: an attempt that needed no retransmission.
@@ -209,8 +217,10 @@ pub fn clear_confirmed_ns(event: &FaultEvent, window: &Window<'_>, probes: &[Pro
     };
     // A delay below a quarter of a millisecond cannot be told from noise, so no limit is stricter than that.
     let limit_us = limit_us.max(250.0);
-    probes
-        .iter()
-        .filter(|probe| window.is_crossed_by(probe) && probe.start_ns >= window.cleared_ns)
-        .find_map(|probe| probe.connect_us.filter(|connect_us| *connect_us < limit_us).map(|us| end_ns(probe, us)))
+    let mut later = probes.iter().filter(|probe| links.has_link(probe) && probe.start_ns >= window.cleared_ns);
+    later.find_map(|probe| {
+        let added_us = overlap::added_delay(window.others, probe).unwrap_or_default().rtt_us;
+        let connect_us = probe.connect_us?;
+        (connect_us - added_us < limit_us - links.added_us()).then(|| end_ns(probe, connect_us))
+    })
 }

@@ -147,6 +147,23 @@ fn data_keep_a_connection_alive_while_a_pong_is_late() {
 }
 
 #[test]
+fn data_are_followed_by_a_ping_even_if_no_request_reads_them() {
+    runtime().unwrap().block_on(async {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), None);
+        let serving = tokio::time::timeout(Duration::from_secs(30), async {
+            let mut socket = accept_http2(&listener).await;
+            skip_to_frame(&mut socket, HEADERS, 1).await;
+            let response = [frame(HEADERS, END_HEADERS, 1, STATUS_OK), frame(DATA, 0, 1, &[0])];
+            socket.write_all(&response.concat()).await.unwrap();
+            skip_to_frame(&mut socket, PING, 0).await;
+        });
+        let (served, _response) = tokio::join!(serving, channel.clone().send(Request::new(Body::empty())));
+        served.expect("a ping arrives");
+    });
+}
+
+#[test]
 fn requests_after_the_end_of_a_connection_go_to_a_new_one() {
     runtime().unwrap().block_on(async {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

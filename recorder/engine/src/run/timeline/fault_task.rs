@@ -67,7 +67,7 @@ pub(super) async fn execute(
         };
         let members = stretch.peers.iter().map(|peer| context.cluster.members[*peer].name.clone()).collect();
         let peer = fault.peer.as_ref().map(|peer| Peer::Zone { name: peer.to_string(), members });
-        run.claim(number, &FaultSpec { peer, ..fault.clone() }, &stretch.targets).await?;
+        run.claim(number, &FaultSpec { peer, ..fault.clone() }, &stretch.targets, &stretch.peers).await?;
         if is_past() {
             run.release(number);
             if done.is_empty() {
@@ -95,7 +95,7 @@ pub(super) async fn execute(
     let moves = done.len();
     for (at, (stretch, mut events, held)) in done.into_iter().enumerate() {
         if at + 1 == moves {
-            window::gather_after(&mut events, &stretch, &held, context, &over).await;
+            window::gather_after(&mut events, &stretch, &held, run, &over).await;
         }
         let began_ns = events.iter().filter_map(|event| event.applied_ns).max().unwrap_or(stretch.at_ns);
         let is_short = held.cleared_ns - began_ns < JUDGED_MIN_NS + shows_after_ns(fault.effect);

@@ -28,7 +28,7 @@ pub(super) async fn execute(
     let stretch =
         Stretch { number, fault, leader: None, targets: Vec::new(), peers: Vec::new(), at_ns, until_ns: None };
     let stretch = choose_targets(stretch, run, &over, injected).await?;
-    run.claim(number, fault, &stretch.targets).await?;
+    run.claim(number, fault, &stretch.targets, &[]).await?;
     let mut events = asked_events(&stretch, Mechanism::Request, || run.event());
     run.record(&events);
     context.clock.sleep_until(at_ns).await;

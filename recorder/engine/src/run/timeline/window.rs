@@ -335,14 +335,15 @@ pub(super) async fn gather_after(
     events: &mut [FaultEvent],
     stretch: &Stretch<'_>,
     held: &WindowResult,
-    context: &Context<'_>,
+    run: &Run<'_>,
     over: &EndSignals,
 ) {
+    let context = run.context;
     let is_kill = stretch.fault.effect == Effect::Kill;
     let timeout_ns = if is_kill { RESTART_TIMEOUT_NS } else { CLEAR_TIMEOUT_NS };
     loop {
         for event in events.iter_mut().filter(|event| event.clear_confirmed_ns.is_none()) {
-            event.clear_confirmed_ns = shown_healed_ns(event, stretch, held, context).await;
+            event.clear_confirmed_ns = shown_healed_ns(event, stretch, held, run).await;
         }
         let since_ns = context.clock.now_ns() - held.cleared_ns;
         let shown = events.iter().all(|event| event.clear_confirmed_ns.is_some());
@@ -358,12 +359,14 @@ async fn shown_healed_ns(
     event: &mut FaultEvent,
     stretch: &Stretch<'_>,
     held: &WindowResult,
-    context: &Context<'_>,
+    run: &Run<'_>,
 ) -> Option<i64> {
+    let context = run.context;
     let member = event.target as usize;
     match stretch.fault.effect {
         effect if effect.is_on_packets() => {
-            let window = window_of(event, stretch, held, &[]);
+            let others = run.others(stretch.number);
+            let window = window_of(event, stretch, held, &others);
             evidence::clear_confirmed_ns(event, &window, &context.probes.finished(stretch.fault.scope))
         }
         Effect::Kill => {

@@ -3,6 +3,7 @@
 
 use run_folder::spec::Direction;
 
+use super::overlap::{Other, added_delay};
 use super::{Probe, Standing};
 
 /// Fewer probes in the window are no evidence.
@@ -33,26 +34,6 @@ pub struct Window<'a> {
     pub others: &'a [Other],
 }
 
-/// Another fault of the run, which may affect the same links.
-#[derive(Debug, Clone)]
-pub struct Other {
-    /// Members that it affects.
-    pub targets: Vec<usize>,
-    /// Earliest time at which it may be in force.
-    pub from_ns: i64,
-    /// Time at which it is certainly over.
-    pub until_ns: i64,
-}
-
-impl Other {
-    /// Whether it may have affected a probe.
-    fn is_met_by(&self, probe: &Probe) -> bool {
-        let end_ns = probe.connect_us.map_or(i64::MAX, |us| end_ns(probe, us));
-        let is_at = |member: &usize| *member == probe.member || Some(*member) == probe.from;
-        probe.start_ns < self.until_ns && end_ns >= self.from_ns && self.targets.iter().any(is_at)
-    }
-}
-
 impl Window<'_> {
     /// Whether a probe crosses the faulted link: it goes to the faulted member or, if only one link is faulted, across
     /// that link in either direction.
@@ -65,6 +46,11 @@ impl Window<'_> {
 
     pub(super) fn is_in_force_at(&self, time_ns: i64) -> bool {
         (self.applied_ns..self.cleared_ns).contains(&time_ns)
+    }
+
+    /// Whether healing released a probe, so that its duration shows neither state.
+    fn cuts_short(&self, probe: &Probe) -> bool {
+        probe.connect_us.is_some_and(|us| end_ns(probe, us) > self.whole_until_ns)
     }
 
     /// Whether any other fault was in force during this one.
@@ -88,12 +74,57 @@ impl Window<'_> {
     }
 }
 
+/// A link across the fault, at the times when other faults add the same to it.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+struct Path {
+    member: usize,
+    from: Option<usize>,
+    /// `None` if it cannot be predicted.
+    added: Option<Standing>,
+}
+
+impl Path {
+    fn new(window: &Window<'_>, probe: &Probe) -> Self {
+        Self { member: probe.member, from: probe.from, added: added_delay(window.others, probe) }
+    }
+
+    /// Returns the path with enough probes that other faults affect least. The target's own connects cross its fault too,
+    /// and lead to another neighbour.
+    fn choose(window: &Window<'_>, probes: &[Probe]) -> Self {
+        let incoming = probes.iter().filter(|probe| window.is_crossed_by(probe)).min_by_key(|probe| probe.from);
+        let usual = Self {
+            member: incoming.map_or(window.member, |probe| probe.member),
+            from: incoming.and_then(|probe| probe.from),
+            added: Some(Standing::default()),
+        };
+        let mut counts = vec![(usual, 0)];
+        for probe in probes.iter().filter(|probe| window.is_in_force_at(probe.start_ns) && !window.cuts_short(probe)) {
+            if window.is_crossed_by(probe) || (window.peer.is_none() && probe.from == Some(window.member)) {
+                let path = Self::new(window, probe);
+                match counts.iter_mut().find(|(known, _)| *known == path) {
+                    Some((_, count)) => *count += 1,
+                    None => counts.push((path, 1)),
+                }
+            }
+        }
+        if counts.iter().all(|(path, _)| path.added == usual.added) {
+            return usual;
+        }
+        let usable = counts.into_iter().filter(|(path, count)| path.added.is_some() && *count >= PROBES_MIN);
+        let best = usable.max_by_key(|(path, count)| (path.added == usual.added, *count));
+        best.map_or(Self { added: None, ..usual }, |(path, _)| path)
+    }
+
+    fn has_link(self, probe: &Probe) -> bool {
+        (probe.member, probe.from) == (self.member, self.from)
+    }
+}
+
 /// Connect times in microseconds across the faulted link in the three phases, and across an unaffected link during the
 /// fault.
 #[derive(Debug)]
 pub(in crate::faults) struct Links {
-    /// Where the probes of the faulted link came from.
-    pub(super) from: Option<usize>,
+    path: Path,
     pub(super) before: Vec<f64>,
     pub(super) during: Vec<f64>,
     pub(super) during_count: i64,
@@ -102,18 +133,17 @@ pub(in crate::faults) struct Links {
     pub(super) untouched: Vec<f64>,
     /// The same, as if their links had the standing round-trip time of the faulted one.
     pub(super) untouched_base: Vec<f64>,
-    /// Of the faulted link.
+    /// What the faulted link takes without this fault, with the constant delays of other faults.
     pub(super) standing: Standing,
 }
 
 impl Links {
     pub(super) fn new(window: &Window<'_>, probes: &[Probe]) -> Self {
-        // Only probes from one location: those from another slow member are delayed twice.
-        let from = probes.iter().filter(|probe| window.is_crossed_by(probe)).map(|probe| probe.from).min().flatten();
-        let crossing = probes.iter().find(|probe| window.is_crossed_by(probe) && probe.from == from);
-        let standing = crossing.map(|probe| probe.standing).unwrap_or_default();
+        let path = Path::choose(window, probes);
+        let crossing = probes.iter().find(|probe| path.has_link(probe));
+        let standing = crossing.map(|probe| probe.standing).unwrap_or_default().plus(path.added.unwrap_or_default());
         let mut links = Self {
-            from,
+            path,
             standing,
             untouched_base: vec![],
             before: vec![],
@@ -128,11 +158,11 @@ impl Links {
         for probe in alone {
             let ended_by = |edge_ns| probe.connect_us.is_some_and(|us| end_ns(probe, us) <= edge_ns);
             let in_window = window.is_in_force_at(probe.start_ns);
-            if window.is_crossed_by(probe) && probe.from == from {
+            if path.has_link(probe) {
+                let is_on_path = path.added.is_none() || Path::new(window, probe) == path;
                 if probe.start_ns >= window.applied_ns - BEFORE_NS && ended_by(window.applied_ns) {
                     links.before.extend(probe.connect_us);
-                } else if in_window && (ended_by(window.whole_until_ns) || probe.connect_us.is_none()) {
-                    // Healing cut this attempt short, so its duration shows neither state.
+                } else if in_window && is_on_path && !window.cuts_short(probe) {
                     links.during_count += 1;
                     links.during.extend(probe.connect_us);
                     links.during_ends.extend(probe.connect_us.map(|us| (us, end_ns(probe, us))));
@@ -150,7 +180,9 @@ impl Links {
     /// Returns how many times a connect attempt is delayed: once for each direction at each faulted end.
     pub(in crate::faults) fn delays_per_connect(&self, window: &Window<'_>, direction: Direction) -> f64 {
         let ways = if direction == Direction::Both { 2.0 } else { 1.0 };
-        let both_ends = window.peer.is_none() && self.from.is_some_and(|from| window.targets.contains(&from));
+        let both_ends = window.peer.is_none()
+            && window.targets.contains(&self.path.member)
+            && self.path.from.is_some_and(|from| window.targets.contains(&from));
         let ends = if both_ends { 2.0 } else { 1.0 };
         ways * ends
     }
@@ -159,9 +191,29 @@ impl Links {
     /// same link before. The same time is better, because connecting takes longer on a busy machine and a fault may
     /// reduce the load.
     pub(super) fn base_us(&self) -> Option<f64> {
-        let enough = |times: &&Vec<f64>| times.len() >= PROBES_MIN;
-        let base = Some(&self.untouched_base).filter(enough).or(Some(&self.before).filter(enough));
-        base.or(Some(&self.before)).and_then(|times| median(times)).or_else(|| median(&self.untouched_base))
+        if self.untouched_base.len() >= PROBES_MIN {
+            return median(&self.untouched_base);
+        }
+        self.before_us().or_else(|| median(&self.untouched_base))
+    }
+
+    /// Returns the connect time before the fault, plus what other faults have added since.
+    pub(super) fn before_us(&self) -> Option<f64> {
+        Some(median(&self.before)? + self.added_us())
+    }
+
+    /// Returns the constant delay that other faults add to the faulted link.
+    pub(super) fn added_us(&self) -> f64 {
+        self.path.added.unwrap_or_default().rtt_us
+    }
+
+    /// Whether other faults add an unknown time to the faulted link, as a loss does.
+    pub(super) fn is_obscured(&self) -> bool {
+        self.path.added.is_none()
+    }
+
+    pub(super) fn has_link(&self, probe: &Probe) -> bool {
+        self.path.has_link(probe)
     }
 
     pub(super) fn first_during(&self, shows: impl Fn(f64) -> bool) -> Option<i64> {

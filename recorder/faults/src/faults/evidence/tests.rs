@@ -86,9 +86,45 @@ fn a_link_that_another_fault_slows_is_no_untouched_one() {
         event
     };
     assert_eq!(judge_beside(&[]).confirmed, Some(false), "what looks untouched is slower than the fault");
-    let other = Other { targets: vec![0], from_ns: 4_000_000_000, until_ns: 11_000_000_000 };
-    let event = judge_beside(&[other]);
+    let event = judge_beside(&[other(DELAY, &[0])]);
     assert_eq!((event.confirmed, event.probe_untouched_us), (Some(true), None), "{}", event.evidence);
+}
+
+fn other(effect: Effect, targets: &[usize]) -> Other {
+    Other {
+        fault: asked(effect),
+        targets: targets.to_vec(),
+        peers: Vec::new(),
+        from_ns: 4_000_000_000,
+        until_ns: i64::MAX,
+    }
+}
+
+/// Judges netem's delay of 10 ms, given what the connects to and from its target took.
+fn confirmed_with(other: Other, incoming_us: Option<f64>, outgoing_us: Option<f64>) -> bool {
+    let mut all = probes(0.0);
+    all.retain(|probe| probe.member == 1);
+    all.extend(all.clone().into_iter().map(|probe| Probe { member: 0, from: Some(1), ..probe }));
+    for probe in all.iter_mut().filter(|probe| WINDOW.is_in_force_at(probe.start_ns)) {
+        probe.connect_us = if probe.member == 1 { incoming_us } else { outgoing_us };
+    }
+    let mut event = FaultEvent::default();
+    judge(&mut event, &asked(DELAY), &Window { others: &[other], ..WINDOW }, &all, None, &through_netem(1000));
+    event.confirmed.unwrap()
+}
+
+#[test]
+fn overlapping_faults_neither_hide_nor_feign_a_delay() {
+    let slow = Effect::delay(100_000);
+    for (own_us, is_real) in [(10_400.0, true), (400.0, false)] {
+        let both_us = Some(own_us + 100_000.0);
+        assert_eq!(confirmed_with(other(slow, &[2]), both_us, Some(own_us)), is_real);
+        assert_eq!(confirmed_with(other(slow, &[0, 2]), both_us, both_us), is_real);
+        assert_eq!(confirmed_with(other(Effect::Partition, &[2]), None, Some(own_us)), is_real);
+        let elsewhere = Other { peers: vec![3], ..other(slow, &[0, 2]) };
+        assert_eq!(confirmed_with(elsewhere, Some(own_us), Some(own_us)), is_real);
+    }
+    assert!(!confirmed_with(other(Effect::Partition, &[0, 2]), None, None));
 }
 
 fn through_netem(packets: u64) -> Counters {

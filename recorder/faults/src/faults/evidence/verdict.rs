@@ -72,6 +72,13 @@ pub(super) fn delay(
     let least_us = (SHOWN_SHARE_MIN * asked_us - stray_us).max(NOISE_US / 2.0);
     let Some(during_us) = event.probe_during_us.filter(|_| asked_us >= NOISE_US && links.during.len() >= PROBES_MIN)
     else {
+        if links.is_obscured() {
+            let text = format!("{held}; an overlapping fault left too few TCP connects to measure the delay");
+            if is_netem(counters) {
+                return Err(format!("{text}; inject the faults one after the other, or use --mechanism queue"));
+            }
+            return Ok(text);
+        }
         let timeouts = links.during_count as usize - links.during.len();
         if asked_us >= Probe::TIMEOUT.as_micros() as f64 && timeouts >= PROBES_MIN {
             return Ok(format!(
@@ -97,16 +104,24 @@ pub(super) fn delay(
     } else {
         String::new()
     };
+    let overlap = if links.is_obscured() {
+        "; an overlapping fault may have added any amount of this".to_owned()
+    } else if links.added_us() > 0.0 {
+        format!("; both times include {} ms of overlapping delays", ms(links.added_us()))
+    } else {
+        String::new()
+    };
     let text = format!(
         "median TCP connect time was {:.2} ms ({:.2} ms without the fault): {:.2} ms added, {} ms \
-         requested{crossings}; {held}",
+         requested{crossings}{overlap}; {held}",
         ms(during_us),
         ms(base_us),
         ms(achieved_us),
         ms(asked_us)
     );
     let whole_us = WHOLE_SHARE_MIN * (asked_us + links.standing.rtt_us) - stray_us;
-    let most_us = SHOWN_SHARE_MAX * asked_us + 4.0 * SLACK_US + stray_us;
+    let most_us =
+        if links.is_obscured() { f64::INFINITY } else { SHOWN_SHARE_MAX * asked_us + 4.0 * SLACK_US + stray_us };
     let shown = during_us >= whole_us && (least_us..=most_us).contains(&achieved_us);
     require(shown, text, "test connections did not show the requested delay")
 }

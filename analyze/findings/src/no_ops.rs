@@ -1,0 +1,226 @@
+//! Finds acknowledged requests that did nothing, and reads whose size drifted. Either makes the load differ from the one
+//! that was requested.
+
+use std::collections::{HashMap, HashSet};
+
+use run_folder::operation::{Kind, Outcome};
+use run_folder::{Manifest, Operation, Result, RunFolder, reader};
+
+use crate::text::numbers::{self, counted};
+use crate::text::{enumerate, operation_noun};
+use crate::{MARGIN, Unit};
+
+/// The kinds that can be no-ops, and what they did then.
+const KINDS: [(Kind, &str); 5] = [
+    (Kind::Get, "found no key"),
+    (Kind::GetSerializable, "found no key"),
+    (Kind::List, "found no key"),
+    (Kind::Delete, "found no key"),
+    (Kind::Txn, "lost their comparison and wrote nothing"),
+];
+/// Fewer no-ops get no warning: any mix with deletes or concurrent transactions has some.
+const WARNING_SHARE_MIN: f64 = 0.1;
+/// A drift needs this many reads on each side, and a difference of this many standard errors.
+const DRIFT_READS_MIN: f64 = 5.0;
+const DRIFT_ERRORS_MIN: f64 = 4.0;
+
+/// The acknowledged requests of one or several runs after the warm-up, by kind.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct NoOps {
+    kinds: HashMap<Kind, KindCounts>,
+    is_unfilled: bool,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+struct KindCounts {
+    acknowledged: u64,
+    no_ops: u64,
+    /// The data that reads returned in the first and the last third of the run.
+    first: Sizes,
+    last: Sizes,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+struct Sizes {
+    count: f64,
+    sum: f64,
+    squares: f64,
+}
+
+impl Sizes {
+    fn new(bytes: f64) -> Self {
+        Self { count: 1.0, sum: bytes, squares: bytes * bytes }
+    }
+
+    fn add(&mut self, other: Self) {
+        self.count += other.count;
+        self.sum += other.sum;
+        self.squares += other.squares;
+    }
+
+    fn mean(self) -> f64 {
+        self.sum / self.count
+    }
+
+    fn standard_error(self) -> f64 {
+        ((self.squares / self.count - self.mean().powi(2)).max(0.0) / (self.count - 1.0)).sqrt()
+    }
+}
+
+impl KindCounts {
+    fn share(&self) -> f64 {
+        self.no_ops as f64 / self.acknowledged as f64
+    }
+
+    fn has_drifted(&self) -> bool {
+        let Self { first, last, .. } = *self;
+        let lower = first.mean().min(last.mean());
+        let higher = first.mean().max(last.mean());
+        first.count.min(last.count) >= DRIFT_READS_MIN
+            && higher > MARGIN * lower
+            && higher - lower > DRIFT_ERRORS_MIN * first.standard_error().hypot(last.standard_error())
+    }
+}
+
+/// Rows do not say whether a delete found its key, but only one that did gets a new revision.
+#[derive(Debug, Default)]
+struct WriteHistory {
+    put_revisions: HashSet<i64>,
+    put_keys: HashSet<i32>,
+    deletes: Vec<Operation>,
+}
+
+impl WriteHistory {
+    fn add(&mut self, operation: &Operation) {
+        match operation.kind {
+            Kind::Put | Kind::Txn if operation.txn_succeeded != Some(false) => {
+                self.put_revisions.extend(operation.revision);
+                self.put_keys.insert(operation.key);
+            }
+            Kind::Delete if operation.outcome == Outcome::Ok => self.deletes.push(*operation),
+            _ => {}
+        }
+    }
+
+    /// Returns a lower bound, which is exact if every write to the cluster is an acknowledged request of the mix.
+    fn count_no_op_deletes(self, manifest: &Manifest) -> u64 {
+        let workload = &manifest.spec.workload;
+        let began_empty = !workload.filled && !workload.key_prefix.is_empty() && manifest.sweep.is_none();
+        let first_revision = manifest.store.as_ref().and_then(|store| store.revision_before).unwrap_or(1);
+        let mut used_revisions = self.put_revisions;
+        let mut count = 0;
+        for delete in self.deletes {
+            let Some(revision) = delete.revision else { continue };
+            let never_had_value = began_empty && !self.put_keys.contains(&delete.key);
+            let is_no_op = never_had_value || revision <= first_revision || !used_revisions.insert(revision);
+            count += u64::from(is_no_op && delete.intended_ns >= 0);
+        }
+        count
+    }
+}
+
+impl NoOps {
+    /// Reads a run's operations, unless it has only puts.
+    ///
+    /// # Errors
+    /// When the operations cannot be read.
+    pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
+        let workload = &manifest.spec.workload;
+        let mut no_ops = Self { is_unfilled: !workload.filled, ..Self::default() };
+        if !workload.mix.needs_keys() || manifest.imported.is_some() {
+            return Ok(no_ops);
+        }
+        let mut writes = WriteHistory::default();
+        reader::each_operation(folder, |operation| {
+            if workload.mix.delete > 0 {
+                writes.add(&operation);
+            }
+            if operation.outcome == Outcome::Ok && operation.intended_ns >= 0 {
+                no_ops.add(&operation, manifest);
+            }
+        })?;
+        no_ops.kinds.entry(Kind::Delete).or_default().no_ops = writes.count_no_op_deletes(manifest);
+        Ok(no_ops)
+    }
+
+    fn add(&mut self, operation: &Operation, manifest: &Manifest) {
+        let counts = self.kinds.entry(operation.kind).or_default();
+        counts.acknowledged += 1;
+        counts.no_ops += u64::from(match operation.kind {
+            Kind::Get | Kind::GetSerializable => operation.seen_mod_revision == Some(0),
+            Kind::List => operation.value_bytes == 0 && manifest.spec.workload.value_bytes > 0,
+            _ => operation.txn_succeeded == Some(false),
+        });
+        let size = Sizes::new(operation.value_bytes.into());
+        match operation.intended_ns / (manifest.clock.workload_end_ns / 3).max(1) {
+            0 => counts.first.add(size),
+            1 => {}
+            _ => counts.last.add(size),
+        }
+    }
+
+    /// Adds up the repeats of a run.
+    pub fn sum<'a>(runs: impl Iterator<Item = &'a Self>) -> Self {
+        let mut sum = Self::default();
+        for run in runs {
+            sum.is_unfilled |= run.is_unfilled;
+            for (&kind, counts) in &run.kinds {
+                let total = sum.kinds.entry(kind).or_default();
+                total.acknowledged += counts.acknowledged;
+                total.no_ops += counts.no_ops;
+                total.first.add(counts.first);
+                total.last.add(counts.last);
+            }
+        }
+        sum
+    }
+
+    fn by_kind(&self) -> impl Iterator<Item = (Kind, &'static str, &KindCounts)> {
+        KINDS.into_iter().filter_map(|(kind, result)| Some((kind, result, self.kinds.get(&kind)?)))
+    }
+
+    /// Counts the no-ops of each kind; `None` without any.
+    pub fn describe(&self) -> Option<String> {
+        let mut clauses = Vec::new();
+        for (kind, result, counts) in self.by_kind().filter(|(.., counts)| counts.no_ops > 0) {
+            let requests = counted(counts.acknowledged, operation_noun(Some(kind)));
+            clauses.push(format!("{}{} of {requests} {result}", at_least(kind, counts), counts.no_ops));
+        }
+        (!clauses.is_empty()).then(|| clauses.join("; "))
+    }
+
+    /// Returns what makes the results misleading, as sentences without their capital and full stop.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        let mut without_key = Vec::new();
+        for (kind, result, counts) in self.by_kind().filter(|(.., counts)| counts.share() >= WARNING_SHARE_MIN) {
+            let share = numbers::value(Unit::Share, counts.share());
+            let requests = format!("{}{share} of the {}s", at_least(kind, counts), operation_noun(Some(kind)));
+            if kind == Kind::Txn {
+                warnings.push(format!("{requests} {result}, but count as throughput"));
+            } else {
+                without_key.push(requests);
+            }
+        }
+        if !without_key.is_empty() {
+            let advice = if self.is_unfilled { " (the keys were not written first; see --fill-keys)" } else { "" };
+            warnings.push(format!("{} found no key{advice}", enumerate(&without_key, KINDS.len())));
+        }
+        // Lists come last, and matter most.
+        let drifted = self.by_kind().filter(|(kind, _, counts)| !kind.is_write() && counts.has_drifted()).last();
+        if let Some((kind, _, counts)) = drifted {
+            warnings.push(format!(
+                "the load was not steady: the average {} returned {:.0} bytes in the first third of the run, and {:.0} in \
+                 the last",
+                operation_noun(Some(kind)),
+                counts.first.mean(),
+                counts.last.mean()
+            ));
+        }
+        warnings
+    }
+}
+
+fn at_least(kind: Kind, counts: &KindCounts) -> &'static str {
+    if kind == Kind::Delete && counts.no_ops < counts.acknowledged { "at least " } else { "" }
+}

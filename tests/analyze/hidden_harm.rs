@@ -1,0 +1,63 @@
+//! Harm that totals and phases could hide. The fixture has these runs:
+//!
+//! - `paused` and `cut`: a stall of 7 s catches each of four clients with one request;
+//! - `flap_pre-votefalse`: a follower is cut off from 4 to 7, 11 to 14 and 18 to 21 s, and forces an election each time;
+//! - `far`: etcd2 is too far away for the deadline, and etcd1 is killed;
+//! - `far_null`: the same member, and a fault that does nothing;
+//! - `late`: a follower that has only a watcher receives its packets 100 ms late.
+
+use std::fs;
+
+use end_to_end::recorded::Recorded;
+use end_to_end::{Workplace, run};
+use findings::Quantity;
+use findings::recording::Recording;
+
+fn open(label: &str) -> Workplace {
+    Workplace::with_runs("tests/fixtures/hidden-harm.tar.zst", &[label])
+}
+
+fn headline(place: &Workplace) -> String {
+    place.table("verdict")[0]["headline"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn stalled_closed_loop_fails_the_gate() {
+    for label in ["paused", "cut"] {
+        let place = open(label);
+        run(&mut place.analyze("gate --rule during.error_rate<=1%")).expect_code(4);
+        run(&mut place.analyze("gate --rule during.max<3s")).expect_code(4);
+    }
+}
+
+#[test]
+fn pulses_are_separate_windows() {
+    let place = open("flap_pre-votefalse");
+    let headline = headline(&place);
+    assert!(headline.contains("in force for 9.0 s of 17 s"), "{headline}");
+    // No put was acknowledged from 21.14 to 23.23 s.
+    let recovery_s = place.table("recovery")[0]["recovery_s"].as_f64().unwrap();
+    assert!((1.7..2.7).contains(&recovery_s), "{recovery_s}");
+    run(&mut place.analyze("plot --kind requests --output plot.svg")).expect_code(0);
+    let svg = fs::read_to_string(place.path().join("plot.svg")).unwrap();
+    assert_eq!(svg.matches("#ECECEC").count(), 3 + 1, "three pulses and the key");
+}
+
+#[test]
+fn failures_before_the_fault_have_their_own_figures() {
+    let killed = headline(&open("far"));
+    assert!(killed.contains("Before the fault, 29 % of puts were not acknowledged"), "{killed}");
+    assert!(!killed.contains("no harm"), "{killed}");
+    let findings = open("far_null").table("verdict --findings");
+    assert!(findings.iter().any(|row| row["quantity"] == "not_ok_share" && row["answer"] == "cannot tell"));
+    assert!(findings.iter().all(|row| row["answer"] != "worse"), "{findings:?}");
+}
+
+#[test]
+fn late_events_at_one_member_are_harm() {
+    let place = open("late");
+    let headline = headline(&place);
+    assert!(headline.contains("the median event reached the watchers on etcd1 after 10"), "{headline}");
+    let at_end_of_run = Recording::read(&Recorded::only_one_in(&place.results()).folder).unwrap().findings();
+    assert!(at_end_of_run.iter().any(|finding| finding.quantity == Quantity::WatchMedian && finding.is_harm()));
+}

@@ -1,0 +1,81 @@
+//! On clusters that the recorder starts, reads find data from the first request on.
+
+use std::fs;
+
+use end_to_end::external_cluster::Foreign;
+use end_to_end::recorded::{FORMAT_12, Recorded};
+use end_to_end::{Finished, Workplace, run};
+use run_folder::SweepManifest;
+use run_folder::operation::Kind;
+
+fn sweep(place: &Workplace, plan: &str, options: &str) -> Finished {
+    fs::write(place.path().join("plan.toml"), plan).unwrap();
+    run(&mut place.recorder(&format!("sweep plan.toml --cluster sandbox {options}")))
+}
+
+#[test]
+fn reads_of_large_values_fall_behind_on_a_thin_link() {
+    let place = Workplace::new();
+    let finished = run(&mut place.recorder(
+        "run reads --cluster sandbox --mix get=1 --value-size 100kB --keys 20 --rate 50 --warm-up 0 --duration 3 \
+         --fault rate --value 10mbit --target follower --attach target --at 500ms --for 2",
+    ));
+    assert!(finished.expect_code(0).stderr.contains("gets a second"));
+    let recorded = Recorded::only_one_in(&place.results());
+    assert_eq!(recorded.manifest.store.unwrap().keys, 20);
+    assert!(recorded.faults[0].etcd_bytes.unwrap() > 1_000_000);
+}
+
+#[test]
+fn healthy_runs_are_steady_also_on_a_reused_cluster() {
+    let place = Workplace::new();
+    let plan = "baselines = 0\n[[experiment]]\nlabel = 'v{value-size}'\nvalue-size = [10, 30]\nnodes = 1\nwatchers = 1\n\
+        mix = 'txn=3,delete=1,get=4'\nkeys = 200\nrate = 600\nduration = 1\nwarm-up = 0";
+    sweep(&place, plan, "--reuse-cluster").expect_code(0);
+    for bytes in [10, 30] {
+        let recorded = Recorded::labelled(&place.results(), &format!("v{bytes}"));
+        let rows = recorded.rows();
+        let sizes: Vec<_> = rows.iter().filter(|row| row.kind == Kind::Get).map(|row| row.value_bytes).collect();
+        for part in [&sizes[..100], &sizes[sizes.len() - 100..]] {
+            let found = part.iter().filter(|size| **size == bytes).count();
+            assert!((50..=95).contains(&found), "three quarters of the keys have a value: {found}");
+        }
+        assert!(sizes.iter().all(|size| [0, bytes].contains(size)));
+        let filled_at = recorded.manifest.store.unwrap().revision_before.unwrap();
+        assert!(rows.iter().filter(|row| row.kind == Kind::Watch).all(|event| event.revision.unwrap() > filled_at));
+    }
+    run(&mut place.analyze("check")).expect_code(0);
+
+    let external = Foreign::start(1, "");
+    let elsewhere = Workplace::new();
+    let mut reproduce = elsewhere.recorder(&format!("reproduce --endpoints {}", external.typed()));
+    let reproduced = run(reproduce.arg(Recorded::labelled(&place.results(), "v10").folder.dir())).expect_code(0);
+    assert!(reproduced.stderr.contains("does not fill its keys"), "{reproduced:?}");
+    assert_eq!(Recorded::only_one_in(&elsewhere.results()).manifest.store.unwrap().revision_before, Some(1));
+}
+
+#[test]
+fn keys_that_do_not_fit_are_reduced_or_left_empty() {
+    for (settings, code, message) in [
+        ("value-size = '1MB'", 0, "note: using --keys 90, because filling 10000 keys would write 10"),
+        ("etcd-flag = 'quota-backend-bytes=4000000'", 0, "note: using --keys 2000"),
+        ("value-size = '1MB'\nkeys = 1000", 0, "warning: the keys start empty"),
+        ("value-size = '1MB'\nkeys = 10000\nfill-keys = true", 2, "etcd's quota leaves"),
+    ] {
+        let plan = format!("[[experiment]]\nlabel = 'reads'\nmix = 'get'\n{settings}");
+        let finished = sweep(&Workplace::new(), &plan, "--dry-run --repeat 2").expect_code(code);
+        assert_eq!(finished.stderr.matches(message).count(), 1, "{finished:?}");
+    }
+}
+
+#[test]
+fn a_sweep_that_began_without_filled_keys_resumes_without_them() {
+    let place = Workplace::with_runs(FORMAT_12, &["baseline", "delay10ms", "delay20ms"]);
+    let mut earlier = SweepManifest::list(&place.results()).unwrap().remove(0);
+    earlier.runs.iter_mut().for_each(|run| run.spec.workload.mix.get = 1);
+    earlier.write(&place.results()).unwrap();
+    let plan = earlier.plan.replace("[run]", "[run]\nmix = 'put,get'");
+    sweep(&place, &plan, "--resume --dry-run --repeat 2").expect_code(0);
+    let refused = sweep(&place, &plan.replace("[run]", "[run]\nfill-keys = true"), "--resume --dry-run").expect_code(2);
+    assert!(refused.error().contains("workload.filled changed"), "{refused:?}");
+}
