@@ -198,9 +198,9 @@ fn the_summary_of_a_known_run() {
     };
     check("warm_up", &counts, &[1.0, 1.0, 0.0, 0.0, 0.0, 0.5]);
     check("before", &counts, &[1.0, 1.0, 0.0, 0.0, 0.0, 0.995]);
-    check("during", &counts, &[10.0, 8.0, 0.0, 1.0, 1.0, 0.99]);
+    check("during", &counts, &[11.0, 8.0, 0.0, 2.0, 1.0, 0.99]);
     check("after", &counts, &[2.0, 1.0, 1.0, 0.0, 0.0, 0.995]);
-    check("edge", &counts, &[3.0, 2.0, 0.0, 1.0, 0.0, 0.02]);
+    check("edge", &counts, &[2.0, 2.0, 0.0, 0.0, 0.0, 0.02]);
     check("all", &counts, &[16.0, 12.0, 1.0, 2.0, 1.0, 3.0]);
     // Of the edge's responses, one arrives in the guard band and counts only for `all`, and one under the fault.
     for (phase, in_flight, ops_per_s) in
@@ -217,13 +217,13 @@ fn the_summary_of_a_known_run() {
     );
     let during = ["service_mean_ms", "service_p50_ms", "service_p90_ms", "service_p95_ms", "service_max_ms"];
     check("during", &during, &[4.5, 4.0, 8.0, 8.0, 8.0]);
-    // Over the ten that were due, the ninth and tenth have no answer.
-    check("during", &["response_due_p50_ms", "response_due_p90_ms", "response_due_max_ms"], &[5.0, 5000.0, 5000.0]);
+    // Of the eleven, the last three have no answer.
+    check("during", &["response_due_p50_ms", "response_due_p90_ms", "response_due_max_ms"], &[6.0, 5000.0, 5000.0]);
     // 1 to 8, 3, 2, 9 and 1 for service; the median of twelve is the sixth.
     check("all", &["service_p50_ms", "response_p50_ms", "response_max_ms"], &[3.0, 4.0, 9.0]);
 
     let bound_from: Vec<_> = table.column("response_due_bound_from").expect("it").str().expect("text").iter().collect();
-    assert_eq!(bound_from, [None, None, Some("p90"), Some("p90"), Some("p90"), Some("p90")]);
+    assert_eq!(bound_from, [None, None, Some("p90"), Some("p90"), None, Some("p90")]);
 }
 
 #[test]

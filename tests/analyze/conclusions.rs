@@ -41,7 +41,7 @@ fn the_interval_next_to_a_time_is_that_of_the_time() {
 #[test]
 fn a_slow_tail_is_the_headline_although_the_median_hardly_moves() {
     let verdict = &table(SWEEPS, "verdict --pattern loss5_mid")[0];
-    assert!(text(verdict, "headline").contains("the slowest 1 % of puts took 210 ms"), "{verdict}");
+    assert!(text(verdict, "headline").contains("the slowest 1 % of puts took 209 ms"), "{verdict}");
     let findings = table(SWEEPS, "verdict --pattern loss5_mid --findings");
     assert_eq!(finding(&findings, "response_p50")["answer"], "cannot tell");
 }

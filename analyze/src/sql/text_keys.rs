@@ -6,8 +6,8 @@
 use polars::prelude::*;
 use polars_arrow::array::Array;
 
-/// As `rows.group_by(texts and others).agg(aggregates)`, with the columns in no particular order. One of `texts`
-/// may be a column of `u32` codes instead.
+/// As `rows.group_by(texts and others).agg(aggregates)`, with the columns in no particular order. Up to four of
+/// `texts` may be `u32` columns of codes below 256 instead.
 pub(crate) fn group_by_text(rows: LazyFrame, texts: &[&str], others: &[Expr], aggregates: &[Expr]) -> LazyFrame {
     const GROUP: &str = "__group";
     let inputs: Vec<Expr> = texts.iter().copied().map(col).collect();
@@ -20,8 +20,10 @@ pub(crate) fn group_by_text(rows: LazyFrame, texts: &[&str], others: &[Expr], ag
 fn group_ids(columns: &mut [Column]) -> PolarsResult<Column> {
     let mut ids = vec![0; columns.iter().map(Column::len).max().unwrap_or(0)];
     let mut varying = Vec::from_iter(columns.iter().filter(|column| column.as_scalar_column().is_none()));
-    if let Some(index) = varying.iter().position(|column| column.dtype() == &DataType::UInt32) {
-        ids.copy_from_slice(varying.remove(index).u32()?.rechunk().cont_slice()?);
+    for codes in varying.extract_if(.., |column| column.dtype() == &DataType::UInt32) {
+        for (id, code) in ids.iter_mut().zip(codes.u32()?.rechunk().cont_slice()?) {
+            *id = *id << u8::BITS | code;
+        }
     }
     for column in varying {
         refine(&mut ids, column.str()?);

@@ -178,7 +178,7 @@ fn a_plot_with_nothing_but_a_pattern_draws_throughput_and_prints_its_path() {
             .description
             .contains("20270115_080500_delay20_mid: 20 ms of delay on the leader (etcd1), 10.0 s to 20.0 s")
     );
-    assert!(picture.description.contains("during: 999 of 1,002 operations acknowledged; throughput 99.9 per second"));
+    assert!(picture.description.contains("during: 1,000 of 1,003 operations acknowledged; throughput 99.9 per second"));
     assert!(picture.description.contains("etcd1 to etcd2 at 12.5 s."), "{}", picture.description);
     for text in ["delay20_mid", "2 runs, n = 6,000 of 6,006", "fault", "leader change", "0", "100"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);

@@ -163,14 +163,14 @@ fn phases_stand_side_by_side_with_their_numbers() {
     assert_eq!((code, err.as_str()), (0, ""));
     let paths: Vec<&Path> = out.lines().map(Path::new).collect();
     let picture = Picture::read(paths[0]);
-    for text in ["before", "during", "after", "p50", "p99", "delay20_mid", "baseline", "2 runs, n = 5,996"] {
+    for text in ["before", "during", "after", "p50", "p99", "delay20_mid", "baseline", "2 runs, n = 5,998"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     let expected = "delay20_mid during: p50 22.000 ms [22.000, 22.000], p90 22.000 ms [22.000, 22.000]";
     assert!(picture.description.contains(expected), "{}", picture.description);
     let labels = fs::read_to_string(paths[1]).expect("data");
     let row = labels.lines().find(|line| line.contains("put,false,during,response,p50,")).expect("a row");
-    assert!(row.contains("during,response,p50,2,1998,22.0,22.0"), "{row}");
+    assert!(row.contains("during,response,p50,2,2000,22.0,22.0"), "{row}");
 }
 
 #[test]
@@ -216,11 +216,11 @@ fn shares_are_nines_or_even_and_end_where_answers_do() {
         (Picture::read(&to), fs::read_to_string(&to).expect("a picture"))
     };
     let (nines, svg) = picture("nines");
-    for text in ["p50", "p90", "p99", "2 runs, n = 2,000/2,004/1,998"] {
+    for text in ["p50", "p90", "p99", "2 runs, n = 2,000/2,006/1,998"] {
         assert!(nines.has(text), "no {text:?} in {:?}", nines.texts);
     }
     // 3 of 1002 operations of each run had no answer: the tail of `during` ends below p99.9.
-    let expected = "during (1,002 operations): p50 22.000 ms, p90 22.000 ms, p99 22.000 ms, no response above p99.71.";
+    let expected = "during (1,003 operations): p50 22.000 ms, p90 22.000 ms, p99 22.000 ms, no response above p99.71.";
     assert!(nines.description.contains(expected), "{}", nines.description);
     let crosses = svg.matches("stroke=\"#D55E00\" stroke-width=\"13\"").count();
     assert_eq!(crosses, 4, "two lines a cross, one for each run");

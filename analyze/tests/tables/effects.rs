@@ -127,8 +127,8 @@ fn a_run_is_compared_with_its_own_before() {
     assert_eq!(during("response_p50_ms_ratio"), Some(11.0));
     // 49 in the 0.990 s between the guard bands, 50 in the 0.995 s before them.
     assert_eq!(during("ops_per_s_ratio"), Some((49.0 / 0.99) / (50.0 / 0.995)));
-    // Of fifty each, one at each edge: the one due before the fault's beginning has ended by then.
-    assert_eq!((during("ok"), during("ok_reference"), during("not_ok_share")), (Some(49.0), Some(50.0), Some(0.0)));
+    // The one that is due at the fault's start is delayed, and so counts for it.
+    assert_eq!((during("ok"), during("ok_reference"), during("not_ok_share")), (Some(50.0), Some(50.0), Some(0.0)));
     // Nothing was lost before, so that there is no ratio; no baseline, so that there is no floor.
     assert_eq!((during("not_ok_share_ratio"), during("response_p50_ms_noise")), (None, None));
     assert_eq!(column(&table, "response_p50_ms_ratio", "after/before"), [Some(1.0)]);
