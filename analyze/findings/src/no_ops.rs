@@ -105,7 +105,7 @@ impl WriteHistory {
     /// Returns a lower bound, which is exact if every write to the cluster is an acknowledged request of the mix.
     fn count_no_op_deletes(self, manifest: &Manifest) -> u64 {
         let workload = &manifest.spec.workload;
-        let began_empty = !workload.filled && !workload.key_prefix.is_empty() && manifest.sweep.is_none();
+        let began_empty = !workload.filled && !workload.key_prefix.is_empty() && manifest.cluster.earlier_runs == 0;
         let first_revision = manifest.store.as_ref().and_then(|store| store.revision_before).unwrap_or(1);
         let mut used_revisions = self.put_revisions;
         let mut count = 0;

@@ -106,7 +106,7 @@ impl Split {
         // A fault hits a role, which another member may have in the next repeat. A zone or a disk stays with its member.
         let mut matchings = vec![Vec::from_iter(runs.iter().map(|run| order_by_role(&run.members)))];
         if !matchings[0].iter().all(|order| *order == matchings[0][0]) {
-            matchings.push(vec![Vec::from_iter(0..runs[0].members.len()); runs.len()]);
+            matchings.push(vec![(0..runs[0].members.len()).collect(); runs.len()]);
         }
         matchings.iter().find_map(|orders| {
             let groups = judge_groups(runs, orders, source, noise);

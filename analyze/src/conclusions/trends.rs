@@ -100,7 +100,8 @@ pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
     let varied = (0..rows[0].len()).rev().max_by_key(|&column| {
         let Setting { name, number, .. } = &rows[0][column];
         let values = count_values(&rows, &[column]);
-        (values > 1 && *name != "sweep", values, number.is_some())
+        // The default number of keys can follow from the size of values.
+        (values > 1 && *name != "sweep", values, *name != "keys", number.is_some())
     })?;
     // A setting that follows from the varied one, as the kind of watcher does from their number, distinguishes nothing.
     let mut columns = vec![varied];

@@ -44,7 +44,9 @@ fn healthy_runs_are_steady_also_on_a_reused_cluster() {
         let filled_at = recorded.manifest.store.unwrap().revision_before.unwrap();
         assert!(rows.iter().filter(|row| row.kind == Kind::Watch).all(|event| event.revision.unwrap() > filled_at));
     }
-    run(&mut place.analyze("check")).expect_code(0);
+    let findings = place.table("verdict --findings");
+    let wrong_answers = findings.iter().filter(|row| row["quantity"] == "wrong_answers");
+    assert_eq!(wrong_answers.map(|row| row["value"].as_f64().unwrap()).collect::<Vec<_>>(), [0.0; 2]);
 
     let external = Foreign::start(1, "");
     let elsewhere = Workplace::new();

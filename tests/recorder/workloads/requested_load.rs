@@ -147,7 +147,7 @@ fn every_kind_arrives_and_no_ops_are_counted() {
             .map(|kind| account.acknowledged(kind));
     [&puts, &gets, &serializable, &deletes, &lists].iter().for_each(|rows| assert_near(rows.len(), 100, 30));
     assert_eq!(account.calls("Put"), puts.len() + 8, "four writes for each delete keep 8 of 10 keys");
-    assert_eq!(account.calls("Txn"), swaps.len());
+    assert_eq!(account.calls("Txn"), swaps.len() + 1, "one more checks the permissions");
     assert_near(account.calls("DeleteRange"), deletes.len(), 2);
     assert_near(account.calls("Range"), gets.len() + serializable.len() + lists.len(), SETUP_REQUESTS);
 
@@ -189,7 +189,8 @@ fn profiles_use_etcd_as_their_applications_do() {
     let renewals = account.acknowledged(Kind::Lease).len();
     assert!(renewals >= 100 && account.revisions() >= events / 10 + renewals, "{renewals}");
 
-    for (options, leases) in [("--profile patroni", 3), ("--profile client-go-lock", 0), ("--leases 7", 7)] {
+    // One more lease checks that etcd grants the TTL.
+    for (options, leases) in [("--profile patroni", 3 + 1), ("--profile client-go-lock", 0), ("--leases 7", 7 + 1)] {
         let account = Account::record(&cluster, &format!("{options} --rate 10 --duration 1"));
         assert_eq!(account.calls("LeaseGrant"), leases, "{options}");
         assert_eq!(account.total("etcd_mvcc_put_total") > 10, options.starts_with("--profile"), "{options}");

@@ -120,6 +120,7 @@ fn list_settings(Condition { setup, faults }: &Condition) -> Settings {
         json!({ "on": faults.first().map(|fault| fault.target.to_string()) }),
         json!({ "cluster": member.map(|member| member.address.as_str()) }),
         json!({ "mix": Vec::from_iter(mix.iter().map(|(kind, weight)| format!("{kind}={weight}"))).join(",") }),
+        json!({ "keys": if setup.workload.filled { "filled" } else { "not filled" } }),
         json!({ "rate": setup.workload.rate_per_s.map(|rate| format!("{rate:.0}/s")) }),
         json!({ "app": setup.workload.app.as_ref().map(|app| &app.name), "etcd": setup.etcd_version }),
         json!({ "with": if etcd_settings.is_empty() { "etcd's defaults" } else { &etcd_settings } }),

@@ -186,8 +186,9 @@ fn keys(workload: &WorkloadSpec) -> String {
         KeyDistribution::Sequential => "used in sequence",
         KeyDistribution::Zipfian => "Zipf-distributed (0.99)",
     };
+    let filled = if workload.filled { ", written before the warm-up" } else { "" };
     format!(
-        "{} of {} bytes, {how}; values of {} bytes",
+        "{} of {} bytes, {how}{filled}; values of {} bytes",
         counted(workload.keys as usize, "key"),
         workload.key_bytes,
         grouped(workload.value_bytes.into())
