@@ -26,7 +26,8 @@ def test_operations_of_several_runs_are_the_rows_of_their_files(losses):
         rows = frame[frame["run"] == run.name]
         assert rows["response_ms"].tolist() == ((recorded["end_ns"] - recorded["intended_ns"]) / 1e6).tolist()
         during = rows[rows["phase"] == "during"]
-        assert len(during) > 0 and during["intended_ns"].between(fault["applied_ns"], fault["cleared_ns"]).all()
+        assert len(during) > 0 and during["end_ns"].min() > fault["applied_ns"]
+        assert during["intended_ns"].max() <= fault["cleared_ns"]
 
 
 def test_operations_reads_only_the_requested_columns(losses, tmp_path):

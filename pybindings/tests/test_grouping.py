@@ -41,7 +41,7 @@ def test_summary_by_member_equals_plain_pandas(run: laggard.Run) -> None:
     due_ns = operations["intended_ns"]
     phases = {
         "all": due_ns >= 0,
-        "during": (due_ns >= fault["applied_ns"] + GUARD_NS) & (due_ns < fault["asked_clear_ns"] - GUARD_NS),
+        "during": (operations["end_ns"] > fault["applied_ns"] + GUARD_NS) & (due_ns < fault["asked_clear_ns"] - GUARD_NS),
     }
     summary = run.summary(by="member").to_pandas().set_index(["member", "phase"])
     for phase, is_in_phase in phases.items():

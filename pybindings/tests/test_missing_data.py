@@ -175,7 +175,7 @@ def test_leadership_is_unknown_after_the_last_sample(gate, analyze, elections):
 
 def test_latency_rules_count_unacknowledged_requests(gate, elections):
     code, output = gate(elections, "--pattern", "killed", "--rule", "during.p50 < 10ms")
-    assert code == 4 and " 131.9 ms" in output
+    assert code == 4 and " 199.8 ms" in output
     for rule in ["during.service.p50 < 10ms", "during.mean < 10s"]:
         assert gate(elections, "--pattern", "killed", "--rule", rule)[0] == 5
 

@@ -110,7 +110,8 @@ def test_histogram_shows_a_stall_that_only_requests_at_the_edge_had(folder, tmp_
     path = shutil.copytree(find(folder, "delay100_mid"), tmp_path / "run") / "operations.parquet"
     assert "at the edges" not in texts(picture("--kind histogram --where \"phase <> 'edge'\"", directory=tmp_path))
     rows = pd.read_parquet(path, dtype_backend="pyarrow").astype({"outcome": object})
-    rows.loc[rows.intended_ns.between(4.9e9, 4.95e9), "end_ns"] = 9_000_000_000
+    # Due just after the removal began, so they may not have met the fault.
+    rows.loc[rows.intended_ns.between(9.95e9, 10e9), ["intended_ns", "end_ns"]] = [10_001_000_000, 14_000_000_000]
     rows.loc[rows.intended_ns.between(7e9, 7.1e9), "outcome"] = "failed"
     replace_rows(path, rows)
     assert "at the edges" in texts(picture("--kind histogram", directory=tmp_path))

@@ -60,12 +60,23 @@ def read_rows(path: Path) -> pd.DataFrame:
     return rows.assign(ms=(rows.ended - rows.due) * 1e3).sort_values("due", kind="stable")
 
 
+def last_in_force(fault: pd.Series, end: float) -> float:
+    """Returns when a fault was removed, or when its last pulse ended."""
+    stop = min(end, fault.cleared_ns / 1e9)
+    shape = str(fault.get("shape"))
+    if stop == end or not shape.startswith("pulse:"):
+        return stop
+    on, off = (pd.Timedelta(time).value for time in shape.removeprefix("pulse:").split("/"))
+    starts = range(int(fault.asked_ns), int(fault.asked_clear_ns), on + off)
+    return min(stop, (starts[-1] + on) / 1e9)
+
+
 def read_run(folder: Path) -> Run:
     manifest = json.loads((folder / "manifest.json").read_text())
     end = manifest["clock"]["workload_end_ns"] / 1e9
     members = [member["name"] for member in manifest["cluster"]["members"]]
     faults = pd.read_parquet(folder / "faults.parquet").dropna(subset="applied_ns")
-    window = (faults.applied_ns.min() / 1e9, min(end, faults.cleared_ns.max() / 1e9)) if len(faults) else (0, end)
+    window = (faults.applied_ns.min() / 1e9, max(last_in_force(fault, end) for _, fault in faults.iterrows())) if len(faults) else (0, end)
     rows = read_rows(folder / "operations.parquet")
     samples = pd.read_parquet(folder / "samples.parquet").query("metric == 'raft_term'").sort_values("time_ns")
     terms = pd.Series(samples.value.cummax().to_numpy(), index=samples.time_ns.to_numpy() / 1e9)
