@@ -7,7 +7,7 @@ mod files;
 
 use polars::prelude::*;
 
-use crate::conclusions::trends::SettingRow;
+use crate::conclusions::trends::{SettingRow, StrengthRow};
 use crate::effects::{app, compare, levels};
 use crate::output::markdown;
 use crate::output::text::{TextTable, wrapped};
@@ -56,6 +56,9 @@ pub(crate) fn other_tables() -> Vec<DocumentedTable> {
         DocumentedTable::new("settings", "analyze plot --kind settings --format csv",
             "performance and resources without a fault; one row per label",
             &[&SettingRow::describe()]),
+        DocumentedTable::new("strengths", "analyze plot --kind overview --format csv",
+            "performance during the fault, by its strength; one row per label and metric",
+            &[&StrengthRow::describe()]),
         DocumentedTable::new("columns", "analyze columns",
             "column descriptions; one row per column",
             &[&ColumnRow::describe()]),

@@ -4,6 +4,7 @@ mod message;
 
 use std::path::{Path, PathBuf};
 
+pub(crate) use message::Topic;
 pub use message::{Message, OptionName};
 
 /// Shorthand for results of this crate.
@@ -110,9 +111,17 @@ impl Messages {
 
     /// Returns the lines that go into the result itself: the warnings, after one about any errors.
     pub fn warning_lines(&self, render: impl Fn(&Message) -> String) -> Vec<String> {
-        let unreadable = (!self.errors.is_empty()).then(|| "some runs could not be read, and are left out".to_owned());
-        let warnings = unreadable.into_iter().chain(self.warnings.iter().map(render));
-        warnings.map(|warning| format!("warning: {warning}")).collect()
+        self.result_warnings().map(|warning| format!("warning: {}", render(&warning))).collect()
+    }
+
+    /// Returns the warnings that a plot shows.
+    pub(crate) fn plot_warnings(&self) -> Vec<Message> {
+        self.result_warnings().filter(|warning| warning.topic != Topic::Skipped).collect()
+    }
+
+    fn result_warnings(&self) -> impl Iterator<Item = Message> {
+        let unreadable = (!self.errors.is_empty()).then(|| "some runs could not be read, and are left out".into());
+        unreadable.into_iter().chain(self.warnings.iter().cloned())
     }
 
     /// Adds any number of notes.

@@ -54,6 +54,13 @@ impl Grouping {
         Ok(Self { by: self.by.clone(), condition: condition.for_operations() })
     }
 
+    /// Adds the label to the keys.
+    pub(crate) fn with_label(&self) -> Self {
+        let mut grouping = self.clone();
+        grouping.by.extend(Factor::find("label").map(Key::Factor));
+        grouping
+    }
+
     /// Whether this is the default grouping: all operations of each run together.
     pub fn is_default(&self) -> bool {
         let is_named_by_run = self.factors().iter().all(|factor| ["run", "label"].contains(&factor.name));

@@ -134,12 +134,14 @@ pub fn open_as<T: Send>(
     for (entry, result) in counted.iter().zip(each(&counted, |entry| open_one(entry, terms, &make))) {
         match result {
             Ok(Found::Run(run)) => runs.push(*run),
-            Ok(Found::LeftOut(reason)) => messages.warn(Message::from(entry.folder.name()) + ": left out: " + reason),
+            Ok(Found::LeftOut(reason)) => {
+                messages.warn(Message::left_out(entry.folder.name()) + ": left out: " + reason)
+            }
             Ok(Found::MeasuresCapacity) => measured_capacity += 1,
             Err(error) => messages.add(error),
         }
     }
-    messages.warn_all(parts::describe_superseded(entries));
+    messages.warn_all(parts::describe_superseded(entries).map(Message::left_out));
     if measured_capacity > 0 {
         let noun = if measured_capacity == 1 { "run" } else { "runs" };
         let left_out = format!(

@@ -26,10 +26,11 @@ use findings::text::{enumerate, interference};
 use run_folder::manifest::Role;
 
 use self::select::OpenRuns;
+use crate::error::Topic;
 use crate::load::{CapacityRuns, EXCLUDED, Listed, MissingRun, Selection, warnings};
 use crate::numbers::counted;
 use crate::tables::metric::Metric;
-use crate::{Messages, Result};
+use crate::{Message, Messages, Result};
 
 pub use findings::design::Pooling;
 pub use read::{Need, Needs};
@@ -115,7 +116,7 @@ impl Analysis {
     }
 
     /// Returns the warnings about references that are not selected, and about baselines that are not used.
-    pub fn reference_warnings(&self) -> Vec<String> {
+    pub fn reference_warnings(&self) -> Vec<Message> {
         let mut warnings =
             warnings::about_each_run(self.runs.iter().filter(|run| !run.is_selected).map(|run| &run.listed));
         // If the selected runs differ, opening them has warned already.
@@ -127,19 +128,22 @@ impl Analysis {
         for runs in group(ignored, |a, b| a.factors.is_failed == b.factors.is_failed) {
             let reason = if runs[0].factors.is_failed { "that failed" } else { "with an election" };
             let names = enumerate(&Vec::from_iter(runs.iter().map(|run| run.name())), 2);
-            warnings.push(format!("ignored {} {reason}: {names}", counted(runs.len(), "baseline")));
+            let text = format!("ignored {} {reason}: {names}", counted(runs.len(), "baseline"));
+            warnings.push(Message::warning(Topic::Baselines, "some baselines are not used", text));
         }
         let dependent = Vec::from_iter(self.selected().filter(|run| run.ratio_to() == RatioTo::Baselines));
         warnings.extend(dependent.iter().find_map(|run| {
             let baselines: Vec<_> = self.baselines(run).map(|baseline| &baseline.listed.manifest).collect();
-            interference::distant_baselines(&run.listed.manifest, &baselines)
+            let text = interference::distant_baselines(&run.listed.manifest, &baselines)?;
+            Some(Message::warning(Topic::Baselines, "the baselines were recorded at another time", text))
         }));
         let mut missing: Vec<_> =
             self.missing.iter().filter(|missing| !missing.is_selected && !missing.is_excluded).collect();
         missing.retain(|missing| dependent.iter().any(|run| missing.may_be_baseline_of(&run.factors)));
-        warnings.extend(
-            missing.first().map(|first| format!("{} missing ({})", counted(missing.len(), "baseline"), first.reason)),
-        );
+        warnings.extend(missing.first().map(|first| {
+            let text = format!("{} missing ({})", counted(missing.len(), "baseline"), first.reason);
+            Message::warning(Topic::Baselines, "some baselines are missing", text)
+        }));
         warnings
     }
 

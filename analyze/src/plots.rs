@@ -1,12 +1,13 @@
 //! Draws tables as SVG plots. Plots do not compute: every number in them comes from a table.
 //!
 //! Colours are those of M. Okabe and K. Ito, "Color Universal Design" (2008), which people with any colour vision can
-//! distinguish. Lines are labelled beside the plot, so that it can also be read when printed in grey.
+//! distinguish. Lines also differ in lightness, width or dashes, so that they can be read when printed in grey.
 
 pub(crate) mod app;
 mod axis;
 mod canvas;
 pub mod cdf;
+mod clipping;
 pub(crate) mod compare;
 pub(crate) mod delta;
 pub(crate) mod diagnosis;
@@ -16,6 +17,7 @@ pub(crate) mod grouped;
 mod heading;
 pub(crate) mod latency;
 mod legibility;
+pub(crate) mod lines;
 pub(crate) mod members;
 pub(crate) mod overview;
 mod panels;
@@ -30,10 +32,11 @@ pub(crate) mod throughput;
 pub(crate) mod timeline;
 pub(crate) mod timeouts;
 pub(crate) mod trends;
+mod warnings;
+mod y_limits;
 
-pub use figure::{Figure, Width};
-pub(crate) use heading::add_warnings;
-pub(crate) use panels::shared_windows;
+pub use figure::{Figure, Picture, Width};
+pub(crate) use y_limits::YLimits;
 
 use findings::design::ExperimentName;
 use findings::flow::Backlog;
@@ -41,9 +44,11 @@ use findings::text::fault::describe_faults;
 use run_folder::Manifest;
 use run_folder::phases::Phase;
 
+use crate::conclusions::curves::{Strength, find_strengths};
 use crate::load::Factors;
 use crate::model::{Analysis, Pooling, Results, RunAnalysis};
 use crate::numbers::{counted, grouped};
+use crate::sql::factors::Setting;
 use crate::tables::throughput::PhaseRate;
 use crate::tables::{runs, seconds};
 
@@ -55,6 +60,10 @@ pub(crate) struct PlottedRun<T = ()> {
     pub(crate) experiment: ExperimentName,
     /// The experiment that is drawn behind it: its baselines, if they are selected.
     pub(crate) baseline: Option<ExperimentName>,
+    /// Its place among the other selected runs, if its fault has a strength.
+    pub(crate) strength: Option<Strength>,
+    /// Empty unless it was loaded with [`crate::model::Need::Settings`].
+    pub(crate) settings: Vec<Setting>,
     /// The fault in words, with its measured window.
     pub(crate) fault: String,
     /// The fault without member names and times, which repeats have in common.
@@ -77,7 +86,7 @@ pub(crate) struct PlottedRun<T = ()> {
 }
 
 /// A leader change with the names of the members.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub(crate) struct LeaderChange {
     pub(crate) at_s: f64,
     pub(crate) from: String,
@@ -98,6 +107,8 @@ impl<T> PlottedRun<T> {
             factors: run.factors.clone(),
             experiment: run.experiment.clone(),
             baseline: None,
+            strength: None,
+            settings: run.results.settings.if_requested().cloned().unwrap_or_default(),
             fault: runs::fault_in_words(&run.listed),
             planned_fault: planned_fault(manifest),
             workload: runs::workload_in_words(&manifest.spec.workload),
@@ -116,6 +127,7 @@ impl<T> PlottedRun<T> {
     /// Returns each selected run with one of its tables.
     pub(crate) fn all(analysis: &Analysis, table: impl Fn(&Results) -> T) -> Vec<Self> {
         let design = analysis.design();
+        let mut strengths = find_strengths(analysis.selected());
         let mut baselines = analysis.repeats(Pooling::Repeats);
         baselines.retain(|runs| runs.iter().all(|run| design.is_baseline(run.id)));
         let runs = analysis.selected().map(|run| {
@@ -124,7 +136,7 @@ impl<T> PlottedRun<T> {
                     && other.factors.extension == run.factors.extension
             });
             let baseline = baseline.map(|baseline| baseline.experiment.clone()).filter(|name| *name != run.experiment);
-            Self { baseline, ..Self::new(run, table(&run.results)) }
+            Self { baseline, strength: strengths.remove(run.name()), ..Self::new(run, table(&run.results)) }
         });
         runs.collect()
     }
@@ -221,6 +233,15 @@ fn counted_runs<T>(group: &[&PlottedRun<T>]) -> String {
         (_, 0) => runs,
         (1, _) => format!("{runs} {DAGGER}"),
         (_, changed) => format!("{runs} ({changed}{DAGGER})"),
+    }
+}
+
+/// Formats the numbers of runs behind several lines or points, as in `2 to 3 runs`.
+fn counted_repeats(counts: &[usize]) -> String {
+    let most = counts.iter().copied().max().unwrap_or(0);
+    match counts.iter().min() {
+        Some(&fewest) if fewest < most => format!("{fewest} to {most} runs"),
+        _ => counted(most, "run"),
     }
 }
 

@@ -109,10 +109,13 @@ fn argument(option: OptionName) -> &'static str {
         OptionName::Scale => "scale",
         OptionName::Share => "share",
         OptionName::Sweep => "sweep",
+        OptionName::SweepLatest => "sweep='latest'",
         OptionName::Title => "title",
         OptionName::To => "to_s",
         OptionName::Where => "where",
         OptionName::Width => "width",
+        OptionName::YMax => "y_max",
+        OptionName::YMin => "y_min",
     }
 }
 

@@ -20,6 +20,9 @@ pub(crate) struct Picture {
     /// The SVG text.
     #[pyo3(get)]
     svg: String,
+    /// Its context, notes and warnings.
+    #[pyo3(get)]
+    caption: String,
     /// The run, for kinds that draw one picture per run.
     #[pyo3(get)]
     run: Option<String>,
@@ -36,7 +39,7 @@ impl Picture {
 }
 
 /// A picture before its conversion to Python objects.
-type Drawn = (String, Option<String>, Vec<(&'static str, Answer)>);
+type Drawn = (analyze::plots::Picture, Option<String>, Vec<(&'static str, Answer)>);
 
 /// Further arguments of `plot`, as a dictionary.
 #[derive(Default, FromPyObject)]
@@ -47,11 +50,19 @@ pub(crate) struct PlotArgs {
     to_s: Option<String>,
     title: Option<String>,
     width: Option<String>,
+    metric: Option<Vec<String>>,
+    y_min: Option<String>,
+    y_max: Option<String>,
+    no_notes: bool,
 }
 
 fn time_ns(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Option<i64>> {
     text.map(|text| commands::parse_time_ns(&text).map_err(|problem| invalid(py, argument, &text, &problem)))
         .transpose()
+}
+
+fn number(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Option<f64>> {
+    text.map(|text| text.parse().map_err(|_| invalid(py, argument, &text, "expected a number"))).transpose()
 }
 
 #[pyfunction]
@@ -74,6 +85,10 @@ pub(crate) fn draw(
         from_ns: time_ns(py, "from_s", args.from_s)?,
         to_ns: time_ns(py, "to_s", args.to_s)?,
         title: args.title,
+        metrics: args.metric.unwrap_or_default(),
+        y_min: number(py, "y_min", args.y_min)?,
+        y_max: number(py, "y_max", args.y_max)?,
+        no_notes: args.no_notes,
         width: args.width.map(|width| parse(py, "width", &width)).transpose()?,
     };
     let asked = runs.asked.clone();
@@ -82,16 +97,16 @@ pub(crate) fn draw(
         let drawn = commands::draw(&asked, &options, &mut messages).map_err(|error| Failure::of(error, &messages))?;
         let notes: Vec<String> = messages.notes.iter().chain(&messages.warnings).map(message_text).collect();
         let mut pictures: Vec<Drawn> = Vec::with_capacity(drawn.len());
-        for picture in drawn {
-            let tables = picture.tables.iter().map(|data| Ok((data.name, Answer::of_data(data)?)));
+        for drawn in drawn {
+            let tables = drawn.tables.iter().map(|data| Ok((data.name, Answer::of_data(data)?)));
             let tables = tables.collect::<analyze::Result<Vec<_>>>()?;
-            pictures.push((picture.svg, picture.run, tables));
+            pictures.push((drawn.picture, drawn.run, tables));
         }
         Ok::<_, Failure>((pictures, notes, warning_texts(&messages)))
     })?;
-    let pictures = drawn.into_iter().map(|(svg, run, tables)| {
+    let pictures = drawn.into_iter().map(|(picture, run, tables)| {
         let tables = tables.into_iter().map(|(name, table)| Ok((name, Py::new(py, table)?)));
-        Ok(Picture { svg, run, tables: tables.collect::<PyResult<Vec<_>>>()? })
+        Ok(Picture { svg: picture.svg, caption: picture.caption, run, tables: tables.collect::<PyResult<Vec<_>>>()? })
     });
     Ok((pictures.collect::<PyResult<Vec<_>>>()?, notes, warnings))
 }

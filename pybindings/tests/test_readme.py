@@ -34,7 +34,7 @@ def test_readme_lines_work_as_typed(tmp_path, monkeypatch):
     assert output.index("--preset slow-follower") < output.index("[ 1/30]")
 
     plot = type_line("analyze plot").stdout.strip()
-    assert plot == "etcd_bench_results/plots/throughput_loss_mid.svg"
+    assert plot == "etcd_bench_results/plots/throughput_latest_loss_mid.svg"
     texts = {text.strip() for text in ElementTree.parse(plot).getroot().itertext()}
     assert {*LOSSES, "p99", "median", "throughput"} <= texts
 

@@ -40,6 +40,7 @@ const START: &[Page] = &[
         name: "plot",
         examples: &[
             "analyze plot --pattern 'loss*_mid'",
+            "analyze plot --kind cdf --by value --pattern 'loss*_mid' --width 85mm",
             "analyze plot --kind requests --pattern disk --by member",
             "analyze plot --kind delta --sweep latest --output effects.svg",
         ],

@@ -72,7 +72,10 @@ pub(super) fn select_with_app(selection: &Selection, messages: &mut Messages) ->
         ));
     }
     if runs.len() < selected {
-        messages.warn(format!("skipped {} without an application", counted(selected - runs.len(), "run")));
+        messages.warn(crate::Message::skipped(format!(
+            "skipped {} without an application",
+            counted(selected - runs.len(), "run")
+        )));
     }
 
     Ok(runs)

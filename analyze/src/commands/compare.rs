@@ -289,8 +289,8 @@ fn write_plot(
     let [a, b]: &[Vec<DataFrame>; 2] = &pairing.runs().map(|runs| {
         runs.iter().filter(|_| pairing.pairs.len() == 1).map(|run| DataFrame::clone(&run.results.cdf)).collect()
     });
-    let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b))?;
-    let svg = plots::add_warnings(svg, &messages.warning_lines(Message::to_string))?;
+    let figure = plots::Figure { warnings: messages.plot_warnings(), ..plots::Figure::new("") };
+    let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b), &figure)?.svg;
     output::write_extra_file(&ImageFile::new(path)?.encode(&svg)?, "--plot", path)
 }
 

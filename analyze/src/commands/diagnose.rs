@@ -83,7 +83,7 @@ pub fn diagnose(paths: &[PathBuf]) -> Result<RenderedDiagnosis> {
             }
             _ => Error::usage(error.to_string()),
         })?;
-    let svg = plots::diagnosis::draw(&diagnosis)?;
+    let svg = plots::diagnosis::draw(&diagnosis)?.svg;
     Ok(RenderedDiagnosis {
         text: text::diagnosis::render(&diagnosis),
         json: serde_json::to_string_pretty(&diagnosis.findings).expect("findings have only string keys") + "\n",

@@ -138,7 +138,7 @@ fn written(drawing: &Drawing, language: Language) -> Result<String> {
         (Language::Graphviz, _) => Ok(graphviz::write(drawing)),
         (Language::Ascii, _) => Ok(ascii::write(drawing)),
         (Language::Svg, Form::Timeline(timeline)) => {
-            plots::timeline::draw_svg(&drawing.title, &drawing.notes, timeline)
+            plots::timeline::draw_svg(&drawing.title, &drawing.notes, timeline).map(|picture| picture.svg)
         }
         (Language::Svg, _) => Err(Error::Plot("SVG output is only available for timelines".to_owned())),
     }

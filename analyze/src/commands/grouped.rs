@@ -6,7 +6,8 @@ use findings::text::enumerate;
 use polars::prelude::DataFrame;
 
 use super::Answer;
-use crate::grouped::{self, Grouping, PooledRun};
+use crate::error::Topic;
+use crate::grouped::{self, Grouping, Pool, PooledRun};
 use crate::load::CapacityRuns;
 use crate::load::{Run, Selection};
 use crate::model::select::{OpenRuns, all, map, select};
@@ -21,15 +22,26 @@ pub(super) fn table(
     messages: &mut Messages,
     compute: impl Fn(&[PooledRun<'_>], &Grouping) -> Result<DataFrame> + Sync,
 ) -> Result<DataFrame> {
+    all(pool_tables(runs, grouping, messages, compute)?.into_iter().map(|(_, table)| table).collect())
+}
+
+/// Returns each pool of runs with its table.
+pub(super) fn pool_tables<'a>(
+    runs: &'a [Run],
+    grouping: &Grouping,
+    messages: &mut Messages,
+    compute: impl Fn(&[PooledRun<'_>], &Grouping) -> Result<DataFrame> + Sync,
+) -> Result<Vec<(Pool<'a>, DataFrame)>> {
     let grouping = &grouping.with_experiments_apart(runs);
     let pools = grouping.pools(runs)?;
     let mut names =
         pools.iter().map(|pool| BTreeSet::from_iter(pool.runs.iter().map(|run| run.experiment.to_string())));
     if let Some(mixed) = names.find(|names| names.len() > 1) {
         let problem = format!("rows pool runs that are not repeats, such as {}", enumerate(&Vec::from_iter(mixed), 2));
-        messages.warn(Message::from(problem) + "; to separate them, add label to " + OptionName::By);
+        let warning = Message::warning(Topic::Result, "lines pool runs that are not repeats", problem);
+        messages.warn(warning + "; to separate them, add label to " + OptionName::By);
     }
-    all(map(&pools, messages, |pool| pool.table(|runs| compute(runs, grouping)))?)
+    map(&pools, messages, |pool| Ok((pool.clone(), pool.table(|runs| compute(runs, grouping))?)))
 }
 
 /// Opens the runs that the selection and the condition choose. Also returns the grouping for their operations.

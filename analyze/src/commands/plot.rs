@@ -9,7 +9,10 @@ mod groups;
 mod kinds;
 mod options;
 pub(super) mod over_time;
+mod ratios;
 pub(super) mod requests;
+mod trends;
+mod warnings;
 
 use std::path::{Path, PathBuf};
 
@@ -23,8 +26,8 @@ use crate::model::RunAnalysis;
 use crate::model::select::all;
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
-use crate::plots::Figure;
-use crate::{Error, Message, Messages, Result, plots};
+use crate::plots::{Figure, Picture};
+use crate::{Error, Messages, Result};
 
 use crate::output::image::ImageFile;
 /// Lists and parses the kinds of plots.
@@ -73,8 +76,8 @@ enum PlotFormat {
 
 /// A picture and its tables.
 pub struct Drawn {
-    /// The SVG text.
-    pub svg: String,
+    /// The SVG and its caption.
+    pub picture: Picture,
     /// The run, for kinds that draw one picture per run; part of the file name.
     pub run: Option<String>,
     /// The tables; `--format csv` and the like write the first one.
@@ -89,16 +92,16 @@ pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Message
         title: options.title.clone(),
         width: options.width,
         range: options.range(),
+        y_limits: options.y_limits(),
+        has_notes: !options.no_notes,
         ..Figure::new(subject(selection))
     };
-    let mut pictures = kinds::draw(selection, options, &figure, messages)?;
-    for picture in &mut pictures {
-        let mut svg = std::mem::take(&mut picture.svg);
-        if picture.run.is_none() {
-            svg = plots::add_warnings(svg, &messages.warning_lines(Message::to_string))?;
+    let pictures = kinds::draw(selection, options, &figure, messages)?;
+    for Drawn { picture, .. } in &pictures {
+        messages.note_all(figure.describe_height(picture));
+        if options.no_notes {
+            messages.note(format!("caption: {}", picture.caption));
         }
-        messages.note_all(figure.describe_height(&svg)?);
-        picture.svg = figure.crop(svg)?;
     }
     Ok(pictures)
 }
@@ -107,14 +110,14 @@ fn find_run<'a>(opened: &'a [Run], run: &RunAnalysis) -> &'a Run {
     opened.iter().find(|opened| opened.listed.run == run.name()).expect("a selected run was opened")
 }
 
-impl Drawn {
-    /// Creates the picture of a single run, with only that run's warnings.
-    fn for_run(run: &Listed, svg: String, tables: Vec<Data>) -> Result<Self> {
-        let mut messages = Messages::default();
-        messages.warn_all(load::warnings::about_runs([run]));
-        let svg = plots::add_warnings(svg, &messages.warning_lines(Message::to_string))?;
-        Ok(Self { svg, run: Some(run.run.clone()), tables })
-    }
+/// Draws a picture with the warnings so far.
+fn render(figure: &Figure, messages: &Messages, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
+    Figure { warnings: messages.plot_warnings(), ..figure.clone() }.fit(draw)
+}
+
+/// Draws the picture of a single run, with only that run's warnings.
+fn render_run(figure: &Figure, run: &Listed, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
+    Figure { warnings: load::warnings::about_runs([run]), ..figure.clone() }.fit(draw)
 }
 
 /// A plotted table.
@@ -211,7 +214,7 @@ impl Plot {
                 Some(path) => path.clone(),
                 None => files::claim_default_path(selection, &self.options, &mut drawn)?,
             };
-            write_file(&ImageFile::new(&path)?.encode(&drawn.svg)?, &path)?;
+            write_file(&ImageFile::new(&path)?.encode(&drawn.picture.svg)?, &path)?;
             for (at, data) in drawn.tables.into_iter().enumerate().filter(|_| self.with_data) {
                 let path = files::data_path(&path, (at > 0).then_some(data.name));
                 TableOutput::new(Some(Format::Csv), Some(path.clone()))

@@ -1,19 +1,26 @@
 //! Arranges the experiments of a sweep along what it varied: the strength of its faults, or a setting.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use findings::Quantity;
 use findings::design::ExperimentName;
 use findings::overview::{Experiment, reading_order};
-use run_folder::manifest::Role;
+use findings::{Level, Quantity};
 use run_folder::phases::Phase;
-use run_folder::spec::SeverityScale;
 
-use crate::effects::severity::Aim;
+use super::curves::{find_strengths, strength_unit};
 use crate::model::RunAnalysis;
 use crate::sql::factors::Setting;
 use crate::tables::factors::ExperimentColumns;
+use crate::tables::metric::Metric;
 use crate::tables::table_row::table_row;
+
+/// What can be drawn against the strength of a fault.
+pub const STRENGTH_METRICS: [(Metric, Quantity); 4] = [
+    (Metric::Throughput, Quantity::Throughput),
+    (Metric::P50, Quantity::Median),
+    (Metric::P99, Quantity::P99),
+    (Metric::NotOkShare, Quantity::Failed),
+];
 
 /// Experiments with one x axis.
 #[derive(Debug, Clone)]
@@ -49,43 +56,29 @@ impl Trend {
         Self { varied, unit, points }
     }
 
-    fn has_several_values_on_a_curve(&self) -> bool {
+    pub(crate) fn has_several_values_on_a_curve(&self) -> bool {
         self.points.iter().any(|a| self.points.iter().any(|b| a.curve == b.curve && a.value != b.value))
     }
 }
 
-/// Returns a trend for each kind of fault that was recorded at several strengths.
+/// Returns a trend for each kind of fault that has a strength.
 pub fn by_strength(experiments: &[(Experiment, &RunAnalysis)]) -> Vec<Trend> {
-    let aimed = experiments.iter().filter(|(experiment, _)| experiment.factors.role == Role::Experiment);
-    let aimed = Vec::from_iter(
-        aimed.filter_map(|(experiment, run)| Some((experiment, *run, Aim::of(&run.listed)?, run.factors.value?))),
-    );
-    let kinds = BTreeSet::from_iter(aimed.iter().map(|(.., aim, _)| aim.fault_kind));
-    let trends = kinds.into_iter().map(|kind| {
-        let own = aimed.iter().filter(|(.., aim, _)| aim.fault_kind == kind);
-        let points = own.clone().map(|(experiment, run, aim, strength)| {
-            let curve = name_curve(run, aim);
-            let is_ambiguous = own.clone().any(|(_, other, other_aim, _)| {
-                name_curve(other, other_aim) == curve
-                    && (!other.factors.is_comparable(&run.factors) || other_aim.faults != aim.faults)
-            });
-            let curve = if is_ambiguous { run.family_name.clone() } else { curve };
-            Point {
-                curve,
-                value: strength.to_string(),
-                number: Some(*strength),
-                name: run.experiment.clone(),
-                experiment: (*experiment).clone(),
-            }
+    let strengths = find_strengths(experiments.iter().map(|(_, run)| *run));
+    let mut points_by_kind: BTreeMap<&str, Vec<Point>> = BTreeMap::new();
+    for (experiment, run) in experiments {
+        let Some(strength) = strengths.get(run.name()) else { continue };
+        points_by_kind.entry(strength.fault_kind).or_default().push(Point {
+            curve: strength.curve.clone(),
+            value: strength.value.to_string(),
+            number: Some(strength.value),
+            name: run.experiment.clone(),
+            experiment: experiment.clone(),
         });
-        Trend::new(kind.to_owned(), SeverityScale::of_kind(kind).map(|scale| scale.unit), points.collect())
-    });
-    trends.filter(Trend::has_several_values_on_a_curve).collect()
-}
-
-fn name_curve(run: &RunAnalysis, aim: &Aim) -> String {
-    let is_whole = run.info.phases.parts().iter().all(|phase| matches!(phase, Phase::WarmUp | Phase::During));
-    format!("{}, {}", aim.target, if is_whole { "whole run" } else { "part of the run" })
+    }
+    points_by_kind
+        .into_iter()
+        .map(|(kind, points)| Trend::new(kind.to_owned(), Some(strength_unit(kind)), points))
+        .collect()
 }
 
 /// Returns the runs without a fault along the setting that has the most values; `None` with fewer than two labels.
@@ -178,4 +171,59 @@ impl SettingRow {
         });
         rows.collect()
     }
+}
+
+table_row! {
+    /// A metric of the repeats of an experiment.
+    pub struct StrengthRow {
+        label: String, "text", "the runs' label";
+        fault_kind: String, "text", "kind of the first fault, such as delay or loss";
+        fault_value: Option<f64>, "number", "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent";
+        curve: String, "text", "the fault's target, and whatever else tells the curve from the others";
+        leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
+        metric: Metric, "text", "ops_per_s, response_due_p50_ms, response_due_p99_ms or not_ok_share";
+        runs: u64, "count", "repeats that measured the metric";
+        value: Option<f64>, "number", "the metric during the fault, as in the overview table; null if not measured";
+        low: Option<f64>, "number",
+            "lower 95 % confidence limit over repeats; null for a single run, a lower bound, a run with the value 0, \
+             and not_ok_share";
+        high: Option<f64>, "number", "upper 95 % confidence limit over repeats";
+        is_at_least: bool, "yes/no", "whether value is a lower bound";
+        reference: Option<f64>, "number", "the metric before the fault, or in the baselines of a whole-run fault";
+        experiment: ExperimentColumns;
+    }
+}
+
+impl StrengthRow {
+    /// Returns a row for each point and metric.
+    pub fn from_trend(trend: &Trend, metrics: &[(Metric, Quantity)]) -> Vec<Self> {
+        let mut rows = Vec::new();
+        for Point { curve, number, name, experiment, .. } in &trend.points {
+            for &(metric, quantity) in metrics {
+                let level = experiment.level(Phase::During, quantity);
+                let (low, high) = level.as_ref().and_then(interval_over_repeats).unzip();
+                rows.push(Self {
+                    label: name.label.clone(),
+                    fault_kind: trend.varied.clone(),
+                    fault_value: *number,
+                    curve: curve.clone(),
+                    leader_changed: experiment.has_leader_change,
+                    metric,
+                    runs: level.as_ref().map_or(0, Level::runs) as u64,
+                    value: level.as_ref().map(|level| level.value),
+                    low,
+                    high,
+                    is_at_least: level.as_ref().is_some_and(Level::is_lower_bound),
+                    reference: experiment.level(Phase::Before, quantity).map(|level| level.value),
+                    experiment: name.into(),
+                });
+            }
+        }
+        rows
+    }
+}
+
+/// Returns a level's interval, unless it comes from within a single run.
+pub(crate) fn interval_over_repeats(level: &Level) -> Option<(f64, f64)> {
+    if level.runs() > 1 { level.interval } else { None }
 }

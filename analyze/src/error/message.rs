@@ -23,10 +23,13 @@ pub enum OptionName {
     Scale,
     Share,
     Sweep,
+    SweepLatest,
     Title,
     To,
     Where,
     Width,
+    YMax,
+    YMin,
 }
 
 impl fmt::Display for OptionName {
@@ -48,10 +51,13 @@ impl fmt::Display for OptionName {
             Self::Scale => "--scale",
             Self::Share => "--share",
             Self::Sweep => "--sweep",
+            Self::SweepLatest => "--sweep latest",
             Self::Title => "--title",
             Self::To => "--to",
             Self::Where => "--where",
             Self::Width => "--width",
+            Self::YMax => "--y-max",
+            Self::YMin => "--y-min",
         })
     }
 }
@@ -59,7 +65,26 @@ impl fmt::Display for OptionName {
 /// The text of an error or a note, built with `+` from strings and [`OptionName`]s. It is displayed for the command
 /// line. Messages that only the command line can produce may spell their options out.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-pub struct Message(Vec<Part>);
+pub struct Message {
+    parts: Vec<Part>,
+    pub(crate) topic: Topic,
+    /// Stands for a warning in a plot that has no room for all of it.
+    pub(crate) summary: Option<&'static str>,
+}
+
+/// What a warning is about, which decides whether a plot shows it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub(crate) enum Topic {
+    /// The result as a whole.
+    #[default]
+    Result,
+    /// How certain runs were recorded.
+    Recordings,
+    /// The baselines that runs are compared with.
+    Baselines,
+    /// Runs that have no place in the result, and whose absence does not change it.
+    Skipped,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Part {
@@ -68,9 +93,24 @@ enum Part {
 }
 
 impl Message {
+    /// Creates a warning. Its summary must fit two lines of a column in print, which is about 80 characters.
+    pub(crate) fn warning(topic: Topic, summary: &'static str, text: impl Into<Self>) -> Self {
+        Self { topic, summary: Some(summary), ..text.into() }
+    }
+
+    /// Creates a warning that selected runs are missing from the result.
+    pub(crate) fn left_out(text: impl Into<Self>) -> Self {
+        Self::warning(Topic::Result, "some runs are missing or left out", text)
+    }
+
+    /// Creates a warning with the topic [`Topic::Skipped`].
+    pub(crate) fn skipped(text: impl Into<Self>) -> Self {
+        Self { topic: Topic::Skipped, ..text.into() }
+    }
+
     /// Returns the text, with options named by `name`.
     pub fn render<N: fmt::Display>(&self, name: impl Fn(OptionName) -> N) -> String {
-        let parts = self.0.iter().map(|part| match part {
+        let parts = self.parts.iter().map(|part| match part {
             Part::Text(text) => text.clone(),
             Part::Option(option) => name(*option).to_string(),
         });
@@ -86,7 +126,7 @@ impl fmt::Display for Message {
 
 impl From<String> for Message {
     fn from(text: String) -> Self {
-        Self(vec![Part::Text(text)])
+        Self { parts: vec![Part::Text(text)], ..Self::default() }
     }
 }
 
@@ -98,7 +138,7 @@ impl From<&str> for Message {
 
 impl From<OptionName> for Message {
     fn from(option: OptionName) -> Self {
-        Self(vec![Part::Option(option)])
+        Self { parts: vec![Part::Option(option)], ..Self::default() }
     }
 }
 
@@ -106,7 +146,7 @@ impl<T: Into<Message>> Add<T> for Message {
     type Output = Self;
 
     fn add(mut self, next: T) -> Self {
-        self.0.extend(next.into().0);
+        self.parts.extend(next.into().parts);
         self
     }
 }

@@ -12,6 +12,7 @@ use crate::tables::{outcomes, stack};
 use crate::{Error, Result};
 
 /// Runs with the same factors; a single run unless [`Grouping::pools_runs`].
+#[derive(Clone)]
 pub struct Pool<'a> {
     /// One row with the columns that name the pool.
     keys: DataFrame,
@@ -133,9 +134,9 @@ fn check_members_known(run: &Run, keys: &[OperationKey], part: &DataFrame) -> Po
 }
 
 impl Pool<'_> {
-    /// Whether the first of these rows of [`Self::table`] belongs to this pool.
-    pub fn names(&self, rows: &DataFrame) -> bool {
-        rows.head(Some(1)).select(self.keys.get_column_names_owned()).is_ok_and(|keys| keys.equals_missing(&self.keys))
+    /// Whether it has runs of several experiments.
+    pub fn is_mixed(&self) -> bool {
+        self.runs.iter().any(|run| run.experiment != self.runs[0].experiment)
     }
 
     /// Computes a table of the pool's runs, and puts the columns that name the pool before it.

@@ -205,7 +205,12 @@ pub(super) fn describe_skipped<'a>(folders: impl IntoIterator<Item = &'a Skipped
             SkipReason::NoManifest => "no readable manifest.json; restore it, or move the folder away".into(),
         };
         let names = Vec::from_iter(folders.iter().map(|folder| folder_name(&folder.dir)));
-        Message::from(format!("{}: left out: ", enumerate(&names, 3))) + reason
+        let text = Message::from(format!("{}: left out: ", enumerate(&names, 3))) + reason;
+        if matches!(folders[0].reason, SkipReason::CopyOf(_) | SkipReason::NotImported(_)) {
+            Message::skipped(text)
+        } else {
+            Message::left_out(text)
+        }
     });
     warnings.collect()
 }

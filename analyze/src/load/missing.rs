@@ -222,7 +222,9 @@ impl<'a> Inventory<'a> {
         let parts = Vec::from_iter(self.parts.iter().filter(|(sweep, _)| *sweep == id).map(|(_, part)| *part));
         let only_part = parts.first().filter(|part| parts.len() == 1 && part.of > 1);
         messages.warn_all(only_part.map(|part| {
-            format!("sweep {id} was split with --part and only part {part} was found; the results cover only that part")
+            Message::left_out(format!(
+                "sweep {id} was split with --part and only part {part} was found; the results cover only that part"
+            ))
         }));
         for run in &plan.runs {
             let is_expected = run.role != Role::Capacity
@@ -242,7 +244,7 @@ impl<'a> Inventory<'a> {
             Vec::from_iter(self.missing.iter().filter(|run| run.is_selected && run.sweep.as_deref() == Some(id)));
         if missing.iter().any(|run| run.name.is_none()) {
             let problem = format!("sweep {id} is missing {}; ", counted(missing.len(), "run"));
-            messages.warn(Message::from(problem) + self.next_step(&plan, dir));
+            messages.warn(Message::left_out(problem) + self.next_step(&plan, dir));
         }
     }
 

@@ -7,30 +7,61 @@ use findings::text::{enumerate, interference, load};
 use run_folder::Manifest;
 
 use super::{Listed, imported, parts};
+use crate::Message;
+use crate::error::Topic;
 use crate::numbers::counted;
 
 /// Returns what a reader of any number from these runs must know.
-pub(crate) fn about_runs<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
+pub(crate) fn about_runs<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<Message> {
     let runs = Vec::from_iter(runs);
-    let different_loads = load::describe_differences(runs.iter().map(|run| &run.manifest));
+    let different_loads = load::describe_differences(runs.iter().map(|run| &run.manifest))
+        .map(|text| warning("the runs have different loads", text));
     about_each_run(runs.iter().copied()).into_iter().chain(different_machines(&runs)).chain(different_loads).collect()
 }
 
 /// As [`about_runs`], without comparing their machines and loads.
-pub(crate) fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
+pub(crate) fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<Message> {
     let mut runs = Vec::from_iter(runs);
     runs.sort_by_key(|run| &run.run);
     let warnings = [
-        describe_distortion(&runs, |run| run.manifest.generator.as_ref()?.client_saturated.clone()),
-        describe_distortion(&runs, |run| interference::describe(&run.manifest)),
-        describe_distortion(&runs, |run| run.held_back.as_ref().map(HeldBack::to_string)),
-        imported::note(runs.iter().copied()),
-        describe_unmeasured(&runs, "failed requests", Manifest::has_all_failures),
-        describe_unmeasured(&runs, "the times of requests", |manifest| manifest.knows("operations.end_ns")),
-        describe_unsampled(&runs),
+        (
+            "the load generator was saturated, which may distort results",
+            describe_distortion(&runs, |run| run.manifest.generator.as_ref()?.client_saturated.clone()),
+        ),
+        (
+            "other load on the machine may distort results",
+            describe_distortion(&runs, |run| interference::describe(&run.manifest)),
+        ),
+        (
+            "the client held requests back, which may distort results",
+            describe_distortion(&runs, |run| run.held_back.as_ref().map(HeldBack::to_string)),
+        ),
+        (
+            "imported runs omit waits before sending, and their fault times are approximate",
+            imported::note(runs.iter().copied()),
+        ),
+        (
+            "failed requests were not fully measured",
+            describe_unmeasured(&runs, "failed requests", Manifest::has_all_failures),
+        ),
+        (
+            "the times of requests were not fully measured",
+            describe_unmeasured(&runs, "the times of requests", |manifest| manifest.knows("operations.end_ns")),
+        ),
+        ("elections were not measured in some runs", describe_unsampled(&runs)),
     ];
-    let idle_faults = runs.iter().filter_map(|run| Some(format!("{}: {}", run.run, idle_caveat(&run.faults)?)));
-    warnings.into_iter().flatten().chain(idle_faults).chain(parts::other_etcds(runs.iter().copied())).collect()
+    let warnings = warnings.into_iter().filter_map(|(summary, text)| Some(warning(summary, text?)));
+    let idle_faults = runs.iter().filter_map(|run| {
+        Some(warning("a fault had no confirmed effect", format!("{}: {}", run.run, idle_caveat(&run.faults)?)))
+    });
+    let other_clusters = parts::other_etcds(runs.iter().copied())
+        .into_iter()
+        .map(|text| warning("parts of a sweep were recorded on different clusters", text));
+    warnings.chain(idle_faults).chain(other_clusters).collect()
+}
+
+fn warning(summary: &'static str, text: String) -> Message {
+    Message::warning(Topic::Recordings, summary, text)
 }
 
 /// Describes the first run that has a cause of distortion, and names the others.
@@ -54,15 +85,13 @@ fn describe_unsampled(runs: &[&Listed]) -> Option<String> {
     (count > 0).then(|| format!("metrics collection was off in {}: {consequence}", counted(count, "run")))
 }
 
-pub(crate) fn different_machines(runs: &[&Listed]) -> Option<String> {
+pub(crate) fn different_machines(runs: &[&Listed]) -> Option<Message> {
     let hosts = runs.iter().filter(|run| run.manifest.imported.is_none()).map(|run| &run.manifest.host);
     let machines =
         group(hosts.map(|host| format!("{}, kernel {}, {} cores", host.cpu, host.kernel, host.cores)), String::eq);
     let counts = Vec::from_iter(machines.iter().map(|runs| format!("{} in {}", runs[0], counted(runs.len(), "run"))));
     (counts.len() > 1).then(|| {
-        format!(
-            "the runs were recorded on different machines, which alone can cause differences: {}",
-            counts.join("; ")
-        )
+        let summary = "the runs were recorded on different machines";
+        warning(summary, format!("{summary}, which alone can cause differences: {}", counts.join("; ")))
     })
 }

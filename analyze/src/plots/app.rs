@@ -9,12 +9,12 @@ use run_folder::AppRow;
 use run_folder::app::{AppKind, AppOutcome};
 use run_folder::phases::Phase;
 
-use super::Figure;
 use super::PlottedRun;
 use super::axis::{Tick, extent, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GRID, INK, Stroke, VERMILLION, text_width};
 use super::heading::{Heading, Swatch};
-use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, height_with, join_notes};
+use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, join_notes};
+use super::{Figure, Picture};
 use crate::Result;
 use crate::numbers::{counted, grouped};
 use crate::tables::seconds;
@@ -54,7 +54,7 @@ pub(crate) fn draw_svg(
     rows: &[AppRow],
     members: usize,
     figure: &Figure,
-) -> Result<String> {
+) -> Result<Picture> {
     let mut series = request_series(summary, rows, figure.range);
     let mut lanes = lanes(summary, members);
     for lane in lanes.iter_mut().filter(|_| figure.range.is_zoomed()) {
@@ -99,7 +99,7 @@ pub(crate) fn draw_svg(
     let lane_panel = Panel::new((left, top(series.len())), (width, lanes_height), x, (0.0, 1.0));
     let bottom = if lanes.is_empty() { lane_panel.top() - GAP } else { lane_panel.bottom() };
 
-    heading.draw(height_with(bottom + 24.0, &notes), &notes, |canvas| {
+    heading.draw(bottom + 52.0, &notes, |canvas| {
         for (index, requests) in series.iter().enumerate() {
             let panel = Panel::new((left, top(index)), (width, PANEL_HEIGHT), x, y);
             let is_last = index + 1 == series.len() && lanes.is_empty();

@@ -39,6 +39,19 @@ impl Axis {
         self.without_overhang(kept)
     }
 
+    /// Keeps the labelled ticks of a vertical axis that have room. On a logarithmic one, powers of ten go first.
+    pub(super) fn stacked(&self, mut ticks: Vec<Tick>) -> Vec<Tick> {
+        ticks.retain(|tick| tick.label.is_some() && !is_outside(tick.value, self.values));
+        ticks.sort_by_key(|tick| !tick.is_decade());
+        let mut kept: Vec<Tick> = Vec::new();
+        for tick in ticks {
+            if kept.iter().all(|other| (self.at(tick.value) - self.at(other.value)).abs() > TICK.size + 1.0) {
+                kept.push(tick);
+            }
+        }
+        kept
+    }
+
     /// Whether the labels of these ticks stay apart on a horizontal axis.
     pub(super) fn has_room_for(&self, ticks: &[Tick]) -> bool {
         ticks.windows(2).all(|pair| {
@@ -79,6 +92,11 @@ impl Tick {
     pub(super) fn is_decade(&self) -> bool {
         (self.value - self.value.round()).abs() < 1e-6
     }
+}
+
+/// Whether a value lies outside a range by more than a rounding error.
+pub(super) fn is_outside(value: f64, (low, high): (f64, f64)) -> bool {
+    value < low - 1e-9 || value > high + 1e-9
 }
 
 /// The smallest and the largest value.
@@ -134,6 +152,15 @@ pub(super) fn log_ticks((from, to): (f64, f64)) -> Vec<Tick> {
     labelled.into_iter().map(|tick| Tick { value: tick.value.log10(), ..tick }).collect()
 }
 
+/// As [`log_ticks`], but with more labels on an axis that spans less than a factor of five.
+pub(super) fn dense_log_ticks((from, to): (f64, f64)) -> Vec<Tick> {
+    if to - from > 5_f64.log10() {
+        return log_ticks((from, to));
+    }
+    let ticks = linear_ticks((10_f64.powf(from), 10_f64.powf(to)), 6).into_iter();
+    ticks.map(|tick| Tick { value: tick.value.log10(), ..tick }).collect()
+}
+
 /// Ticks of an axis of ratios (log10), as in `/4 /2 1 ×2 ×4`: of `factors` those that have `gap` pixels to the ones
 /// before.
 pub(super) fn factor_ticks(axis: &Axis, factors: &[f64], gap: impl Fn(&Tick, &Tick) -> f64) -> Vec<Tick> {
@@ -144,6 +171,21 @@ pub(super) fn factor_ticks(axis: &Axis, factors: &[f64], gap: impl Fn(&Tick, &Ti
         let is_apart = |other: &Tick| (axis.at(tick.value) - axis.at(other.value)).abs() >= gap(&tick, other);
         if (axis.values.0..=axis.values.1).contains(&tick.value) && ticks.iter().all(is_apart) {
             ticks.push(tick);
+        }
+    }
+    ticks
+}
+
+/// Returns ticks in per cent for an axis of ratios (log10): the roundest ones that are `gap` pixels apart.
+pub(super) fn percent_ticks(axis: &Axis, gap: f64) -> Vec<Tick> {
+    let decades = [100.0, 10.0, 1000.0, 1.0, 0.1, 0.01, 0.001];
+    let between = [50.0, 200.0, 20.0, 500.0, 5.0, 2.0, 80.0, 120.0, 150.0, 70.0, 30.0, 90.0, 110.0, 95.0, 105.0];
+    let mut ticks: Vec<Tick> = Vec::new();
+    for percent in decades.into_iter().chain(between) {
+        let value = f64::log10(percent / 100.0);
+        let has_room = ticks.iter().all(|other| (axis.at(value) - axis.at(other.value)).abs() >= gap);
+        if has_room && !is_outside(value, axis.values) {
+            ticks.push(Tick::new(value, format!("{percent} %")));
         }
     }
     ticks

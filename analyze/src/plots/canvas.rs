@@ -30,8 +30,6 @@ pub(super) const INK: RGBColor = RGBColor(0x22, 0x22, 0x22);
 pub(super) const GREY: RGBColor = RGBColor(0x66, 0x66, 0x66);
 /// Grid lines.
 pub(super) const GRID: RGBColor = RGBColor(0xD8, 0xD8, 0xD8);
-/// Lines in the background.
-pub(super) const FAINT: RGBColor = RGBColor(0xC4, 0xC4, 0xC4);
 /// The time in which a fault was in force.
 pub(super) const FAULT: RGBColor = RGBColor(0xEC, 0xEC, 0xEC);
 /// Its edges.
@@ -63,6 +61,15 @@ pub(super) const ORDERED: [RGBColor; 7] = [
     RGBColor(0x53, 0x02, 0xA3),
     RGBColor(0x0D, 0x08, 0x87),
 ];
+
+/// Returns the colour at a position from 0 to 1 on a scale of evenly spaced colours.
+pub(super) fn interpolate(colours: &[RGBColor], position: f64) -> RGBColor {
+    let position = position.clamp(0.0, 1.0) * (colours.len() - 1) as f64;
+    let [from, to] = [position.floor(), position.ceil()].map(|index| colours[index as usize]);
+    let [red, green, blue] = [(from.0, to.0), (from.1, to.1), (from.2, to.2)]
+        .map(|(from, to)| (f64::from(from) + position.fract() * (f64::from(to) - f64::from(from))).round() as u8);
+    RGBColor(red, green, blue)
+}
 
 /// The point of a text that is placed at its coordinates.
 #[derive(Debug, Clone, Copy)]
@@ -179,34 +186,13 @@ pub(super) fn draw(
     ))
 }
 
-/// Returns the width and the height of a picture from [`draw`].
-pub(super) fn size(svg: &str) -> Result<(f64, f64)> {
-    let [width, height] =
-        [" width=\"", " height=\""].map(|name| svg.split_once(name)?.1.split_once('"')?.0.parse().ok());
-    width.zip(height).ok_or_else(|| Error::Plot("the picture has no size".to_owned()))
-}
-
 /// Shows `width` pixels of a picture from [`draw`], starting at `left`, and gives its size in a unit of `unit_px` pixels.
-pub(super) fn crop(svg: &str, left: f64, width: f64, (unit, unit_px): (&str, f64)) -> Result<String> {
-    let (_, height) = size(svg)?;
+pub(super) fn crop(svg: &str, left: f64, (width, height): (f64, f64), (unit, unit_px): (&str, f64)) -> Result<String> {
     let (start, end) =
         (svg.find("width=").zip(svg.find(" role="))).ok_or_else(|| Error::Plot("no view box".to_owned()))?;
     let view = [left, 0.0, width, height].map(|px| format!("{:.2}", px * SCALE)).join(" ");
     let [width, height] = [width, height].map(|px| (1e3 * px / unit_px).round() / 1e3);
     Ok(format!("{}width=\"{width}{unit}\" height=\"{height}{unit}\" viewBox=\"{view}\"{}", &svg[..start], &svg[end..]))
-}
-
-/// Enlarges a picture from [`draw`], and paints the new area.
-pub(super) fn extend(svg: &str, size: (f64, f64), paint: impl FnOnce(&Canvas<'_>) -> Result<()>) -> Result<String> {
-    let larger = draw(size, "", "", paint)?;
-    let [Some((_, titles, original)), Some((start, _, added))] = [svg, &larger].map(|svg| {
-        let (start, rest) = svg.strip_suffix("</svg>\n")?.split_once('\n')?;
-        let (titles, body) = rest.split_once("</desc>")?;
-        Some((start, titles, body))
-    }) else {
-        return Err(Error::Plot("the picture has no description".to_owned()));
-    };
-    Ok(format!("{start}\n{titles}</desc>{added}{original}</svg>\n"))
 }
 
 /// Converts encoded line widths to SVG's attribute for dashes.
@@ -281,6 +267,12 @@ impl Canvas<'_> {
     pub(super) fn cross(&self, (x, y): (f64, f64), radius: f64, colour: RGBColor) -> Result<()> {
         self.line(&[(x - radius, y - radius), (x + radius, y + radius)], colour, 1.0, 1.3)?;
         self.line(&[(x - radius, y + radius), (x + radius, y - radius)], colour, 1.0, 1.3)
+    }
+
+    /// An open arrowhead with its tip at a point.
+    pub(super) fn arrowhead(&self, (x, y): (f64, f64), is_upward: bool, colour: RGBColor) -> Result<()> {
+        let base = if is_upward { y + 5.0 } else { y - 5.0 };
+        self.line(&[(x - 3.5, base), (x, y), (x + 3.5, base)], colour, 1.0, 1.5)
     }
 
     /// Draws many segments with round ends as one compact path, above everything else. One without length is a dot.

@@ -8,13 +8,13 @@
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::Figure;
-use super::axis::{Tick, extent, log_ms, log_ticks};
+use super::axis::{Tick, extent, is_outside, linear_ticks, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, FAULT_EDGE, Font, GREEN, GRID, INK, LineStyle, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
 use super::panels::TICK;
 use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{DAGGER, PlottedRun, by_experiment, compact_count, counted_runs, distinct, grouped};
+use super::{Figure, Picture, YLimits};
 use crate::Result;
 
 /// Phases and their line styles, the same in every picture; `all` is a run without a fault.
@@ -49,13 +49,32 @@ impl Scale {
         }
     }
 
-    pub(super) fn ticks(self, most: f64) -> Vec<Tick> {
-        let ticks = match self {
+    /// Returns the range of an axis that shows these positions. Limits are percentiles.
+    pub(super) fn range(self, positions: impl Iterator<Item = f64>, limits: YLimits) -> Result<(f64, f64)> {
+        let top = positions.fold(1.0, f64::max) * if self == Self::Nines { 1.03 } else { 1.0 };
+        limits.apply((0.0, top), |percent| {
+            if percent > 100.0 {
+                return Err("the axis shows percentiles\nhint: use a value from 0 to 100, such as 99.9");
+            }
+            self.place(percent / 100.0)
+                .ok_or("the scale of nines never reaches 100\nhint: use 99.99, or the linear scale")
+        })
+    }
+
+    pub(super) fn ticks(self, range: (f64, f64)) -> Vec<Tick> {
+        let named = match self {
             Self::Nines => &NAMED,
             Self::Linear => &[(0.0, "0"), (0.25, "25"), (0.5, "50"), (0.75, "75"), (1.0, "100")],
         };
-        let ticks = ticks.iter().filter_map(|&(fraction, label)| Some(Tick::new(self.place(fraction)?, label)));
-        ticks.filter(|tick| tick.value <= most).collect()
+        let named = named.iter().filter_map(|&(fraction, label)| Some(Tick::new(self.place(fraction)?, label)));
+        let ticks: Vec<Tick> = named.filter(|tick| !is_outside(tick.value, range)).collect();
+        if ticks.len() > 1 {
+            return ticks;
+        }
+        let [from, to] = [range.0, range.1]
+            .map(|position| if self == Self::Nines { 1.0 - 10_f64.powf(-position) } else { position });
+        let round = linear_ticks((100.0 * from, 100.0 * to), 5).into_iter();
+        round.filter_map(|tick| Some(Tick { value: self.place(tick.value / 100.0)?, ..tick })).collect()
     }
 }
 
@@ -68,7 +87,7 @@ pub(crate) fn draw_svg(
     references: &[Option<DataFrame>],
     scale: Scale,
     figure: &Figure,
-) -> Result<String> {
+) -> Result<Picture> {
     let subject = &figure.subject;
     let curves = runs.iter().map(|run| curves(&run.table, scale)).collect::<Result<Vec<_>>>()?;
     let reference = |(run, table): (&PlottedRun<_>, &Option<DataFrame>)| match table {
@@ -96,11 +115,12 @@ pub(crate) fn draw_svg(
     let all = || curves.iter().flatten().map(|curve| &curve.points).chain(&references).flatten();
     let (from, to) = extent(all().map(|point| point.0)).unwrap_or((0.0, 1.0));
     let room = 0.03 * (to - from).max(0.3);
-    let most = all().map(|point| point.1).fold(1.0, f64::max) * if scale == Scale::Nines { 1.03 } else { 1.0 };
+    let y = scale.range(all().map(|point| point.1), figure.y_limits)?;
+    let heading = heading.clip_keys(y, all().map(|point| point.1));
     let x = (from - room, to + room);
-    let y_ticks = scale.ticks(most);
+    let y_ticks = scale.ticks(y);
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
-    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, (0.0, most)));
+    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
     layout.draw(&heading, ("response time (ms)", Some("percentile")), CAPTION, |canvas, at, panel, labelled| {
         let (label, group) = &groups[at];
         let x_ticks = panel.x.spaced(log_ticks(x));
@@ -111,7 +131,7 @@ pub(crate) fn draw_svg(
         let own = || runs.iter().zip(&curves).zip(&references).filter(|((run, _), _)| run.experiment == **label);
         // Repeats share their baselines, unless several machines made them.
         for points in distinct(own().map(|(_, points)| points).filter(|points| !points.is_empty())) {
-            panel.line(canvas, points, REFERENCE, 1.0, 1.4)?;
+            panel.clipped_line(canvas, points, REFERENCE, 1.0, 1.4)?;
         }
         let (alpha, width) = if group.len() > 1 { (0.8, 1.1) } else { (1.0, 1.5) };
         let of_phase = |phase: &'static str| {
@@ -123,7 +143,7 @@ pub(crate) fn draw_svg(
         phases.sort_by_key(|(phase, _)| *phase == "during");
         for (phase, style) in phases {
             for (run, curve) in of_phase(phase) {
-                panel.line(canvas, &curve.points, style, alpha, width)?;
+                panel.clipped_line(canvas, &curve.points, style, alpha, width)?;
                 for (point, words) in &curve.named {
                     canvas.hint_at(panel.at(*point), &format!("{phase}: {words}"));
                 }

@@ -4,12 +4,13 @@
 use plotters::style::{RGBColor, WHITE};
 use polars::prelude::DataFrame;
 
-use super::axis::{Axis, Tick, extent, factor_ticks, log_ticks};
-use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, INK, Stroke, VERMILLION, text_width};
+use super::axis::{Axis, Tick, extent, factor_ticks, log_ticks, percent_ticks};
+use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, INK, Stroke, VERMILLION, elided, text_width};
 use super::cdf::{self, Points, Scale};
 use super::distinct;
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
+use super::{Figure, Picture};
 use crate::Result;
 use crate::effects::compare::{CompareRow, Verdict, main_rows};
 use crate::effects::delta::IntervalKind;
@@ -38,7 +39,8 @@ pub(crate) fn draw_svg(
     (a, b): (&str, &str),
     overall: &str,
     curves: (&[DataFrame], &[DataFrame]),
-) -> Result<String> {
+    figure: &Figure,
+) -> Result<Picture> {
     let rows = rows(compared);
     let metrics = distinct(rows.iter().flat_map(|row| &row.effects).map(|effect| effect.metric));
     let overlays = overlays(curves)?;
@@ -52,22 +54,28 @@ pub(crate) fn draw_svg(
     let description = format!("A: {a}. B: {b}. {overall}. {}", words.join(" "));
     // Single effects are in the picture; the caption needs their number only.
     let verdict = overall.splitn(3, ": ").take(2).collect::<Vec<_>>().join(": ");
-    let heading =
-        Heading::new("Fault effects in B relative to A", description, whole).context(&format!("A: {a}; B: {b}"));
+    let heading = Heading::for_figure("Fault effects in B relative to A", description, whole, figure)
+        .context(&format!("A: {a}; B: {b}"));
     let heading = add_legend(heading, compared, !overlays.is_empty());
     let top = heading.bottom() + 36.0;
-    let (places, bottom) = place_rows(&rows, top, (ROW, GROUP_GAP), |a, b| a.label == b.label);
+    let has_reasons = rows.iter().flat_map(|row| &row.effects).any(|effect| effect.reason.is_some());
+    let row_height = if has_reasons { ROW + 14.0 } else { ROW };
+    let (places, bottom) = place_rows(&rows, top, (row_height, GROUP_GAP), |a, b| a.label == b.label);
     let below = if overlays.is_empty() { 0.0 } else { CDF_HEIGHT + 80.0 };
     let is_within_run = rows.iter().flat_map(|row| &row.effects).any(|effect| effect.is_within_run);
     let caption = format!("{verdict}.{}", if is_within_run { " Hollow ends: interval from a single run." } else { "" });
-    heading.draw(bottom + below + 84.0, &caption, |canvas| {
+    heading.draw(bottom + below + 56.0, &caption, |canvas| {
         for (row, &y) in rows.iter().zip(&places) {
             canvas.text((left - 12.0, y), Anchor::Right, NAME, &row.name)?;
         }
         for (at, metric) in metrics.iter().enumerate() {
             let from = left + at as f64 * (width + FIGURES + PANEL_GAP);
             let axis = Axis { values: range(&rows, *metric), pixels: (from, from + width) };
-            let ticks = if *metric == Metric::NotOkShare { ticks_of_shares(&axis) } else { ticks(&axis) };
+            let ticks = match metric {
+                Metric::NotOkShare => ticks_of_shares(&axis),
+                Metric::Throughput => percent_ticks(&axis, 44.0),
+                _ => ticks(&axis),
+            };
             canvas.text((from + width / 2.0, top - 14.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
             canvas.text((from + width + FIGURES / 2.0 + 4.0, top - 2.0), Anchor::Middle, FIGURE, "A → B")?;
             let effects = || {
@@ -76,7 +84,7 @@ pub(crate) fn draw_svg(
             };
             for (effect, y) in effects() {
                 let (from, to) = (axis.at(-effect.margin), axis.at(effect.margin));
-                canvas.rectangle((from, y - ROW / 2.0), (to, y + ROW / 2.0), MARGIN_BAND, 1.0)?;
+                canvas.rectangle((from, y - row_height / 2.0), (to, y + row_height / 2.0), MARGIN_BAND, 1.0)?;
             }
             ratio_axis(canvas, &axis, &ticks, (top, bottom), &[bottom + 10.0])?;
             let x_title = if *metric == Metric::NotOkShare { "B − A (percentage points)" } else { "B / A" };
@@ -102,6 +110,8 @@ struct Effect {
     is_within_run: bool,
     margin: f64,
     verdict: Verdict,
+    /// Why the verdict is not the one that the interval suggests.
+    reason: Option<String>,
     /// The effects in A and B, each with whether it is a lower bound.
     effects: [Option<(f64, bool)>; 2],
 }
@@ -127,6 +137,7 @@ fn rows(compared: &[CompareRow]) -> Vec<Row> {
             is_within_run: row.interval != Some(IntervalKind::BetweenRun),
             margin: place(row.margin),
             verdict: row.verdict,
+            reason: row.because.clone(),
             effects: [(row.effect_a, row.effect_a_is_at_least), (row.effect_b, row.effect_b_is_at_least)]
                 .map(|(effect, is_bound)| Some((effect? * unit, is_bound))),
         };
@@ -170,6 +181,14 @@ impl Effect {
         });
         canvas.text((axis.pixels.1 + FIGURES / 2.0 + 4.0, y), Anchor::Middle, FIGURE, &figures.join(" → "))?;
         let colour = colour(self.verdict);
+        if let Some(reason) = &self.reason {
+            let text = elided(
+                &format!("{}: {reason}", self.verdict.as_str()),
+                FIGURE,
+                axis.pixels.1 - axis.pixels.0 + FIGURES + PANEL_GAP,
+            );
+            canvas.text((axis.pixels.0, y + 12.0), Anchor::Left, Font { colour, ..FIGURE }, &text)?;
+        }
         if let Some((low, high)) = self.interval {
             let (from, to) = (axis.at(low), axis.at(high));
             canvas.line(&[(from, y), (to, y)], colour, 1.0, 1.6)?;
@@ -222,7 +241,7 @@ fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) ->
         "counts as equal (allowing for normal variation)"
     };
     heading = heading
-        .key(Swatch::Line((GREY, Stroke::Solid), 1.6), "95 % interval")
+        .key(Swatch::Line((GREY, Stroke::Solid), 1.6), "95 % interval (arrow: it continues)")
         .key(Swatch::Area(MARGIN_BAND, 1.0), margin);
     for (name, colour, width) in LINES {
         heading = heading.key_if(has_lines, Swatch::Line((colour, Stroke::Solid), width), &format!("runs of {name}"));
@@ -305,7 +324,7 @@ fn draw_overlays(canvas: &Canvas<'_>, overlays: &[Overlay], (width, top): (f64, 
         let name =
             if overlay.phase == "all" { "the whole run".to_owned() } else { format!("{} the fault", overlay.phase) };
         canvas.text((left, top + 6.0), Anchor::Left, PANEL_NAME, &name)?;
-        let ticks = (log_ticks(panel.x.values), Scale::Nines.ticks(most));
+        let ticks = (log_ticks(panel.x.values), Scale::Nines.ticks((0.0, most)));
         panel.axes(canvas, &ticks.0, &ticks.1, Labelled { x: true, y: true })?;
         panel.x_title(canvas, "response time (ms)")?;
         if at == 0 {

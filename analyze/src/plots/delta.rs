@@ -6,12 +6,12 @@ use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 
-use super::Figure;
-use super::axis::{Axis, Tick, factor_ticks, ratio_range};
+use super::axis::{Axis, Tick, factor_ticks, percent_ticks, ratio_range};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION, text_width};
 use super::counted;
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, MARGIN, TICK, WIDTH, join_notes, place_rows, ratio_axis};
+use super::{Figure, Picture};
 use crate::Result;
 use crate::effects::delta::{Compared, DeltaRow, IntervalKind, describe_correction};
 use crate::tables::metric::Metric;
@@ -21,8 +21,6 @@ const FAMILY_GAP: f64 = 8.0;
 const PANEL_GAP: f64 = 26.0;
 const NAME: Font = Font::new(11.5, INK);
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
-/// Metrics that have a panel.
-const METRICS: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
 /// What is compared; its words in the key; its colour; and whether its dots are hollow.
 const COMPARED: [(Compared, &str, RGBColor, bool); 3] = [
     (Compared::DuringBefore, "during / before fault", VERMILLION, false),
@@ -36,33 +34,33 @@ const WITHIN_NOISE: RGBColor = RGBColor(0x9C, 0x9C, 0x9C);
 /// Draws [`crate::effects::delta::by_label`] as SVG, a row for each label; the ratios of single runs, from
 /// [`crate::effects::delta::by_run`], stand behind as small dots. Of several kinds of operation only their total is
 /// drawn.
-pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
-    let rows = rows(labels, runs);
+    let rows = rows(labels, runs, metrics);
     let count = runs.iter().map(|row| &row.run).collect::<BTreeSet<_>>().len();
     let words: Vec<String> = rows.iter().map(Row::described).collect();
     let description = format!("Ratios by label for {subject}. {}", words.join(" "));
     let heading = Heading::for_figure("Effect of each fault", description, WIDTH, figure);
     let correction = describe_correction(labels).map_or(String::new(), |correction| format!("; {correction}"));
-    let heading = add_legend(heading.context(&format!("{}; {subject}{correction}", counted(count, "run"))), &rows);
+    let heading =
+        add_legend(heading.context(&format!("{}; {subject}{correction}", counted(count, "run"))), &rows, metrics.len());
     let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max).min(heading.width * 0.4);
     let left = MARGIN + names + 12.0;
-    let columns = if figure.columns_max >= METRICS.len() { METRICS.len() } else { 1 };
+    let columns = if figure.columns_max >= metrics.len() { metrics.len() } else { 1 };
     let width = (heading.width - left - MARGIN + PANEL_GAP) / columns as f64 - PANEL_GAP;
     let top = heading.bottom() + 50.0;
     let (places, bottom) = place_rows(&rows, top, (ROW, FAMILY_GAP), |a, b| a.first.family == b.first.family);
     let pitch = bottom - top + 64.0;
-    let end = bottom + (METRICS.len() / columns - 1) as f64 * pitch;
+    let end = bottom + (metrics.len() / columns - 1) as f64 * pitch;
     let mut caption = caption(&rows);
-    if labels.iter().any(|row| row.has_fixed_rate) {
+    if metrics.contains(&Metric::Throughput) && labels.iter().any(|row| row.has_fixed_rate) {
         caption += " At a fixed rate, a throughput ratio of 1 means only that the cluster kept the rate.";
     }
-    // Room for the lower ticks and the notes.
-    heading.draw(end + 78.0, &caption, |canvas| {
+    heading.draw(end + 48.0, &caption, |canvas| {
         let middle = f64::midpoint(left, heading.width - MARGIN);
-        canvas.text((middle, end + 32.0), Anchor::Middle, AXIS_TITLE, "ratio (1 = no effect)")?;
+        canvas.text((middle, end + 32.0), Anchor::Middle, AXIS_TITLE, "relative to no fault")?;
         canvas.note_panel_width(width);
-        for (at, metric) in METRICS.into_iter().enumerate() {
+        for (at, &metric) in metrics.iter().enumerate() {
             let offset = (at / columns) as f64 * pitch;
             let [top, bottom] = [top, bottom].map(|y| y + offset);
             let places = Vec::from_iter(places.iter().map(|y| y + offset));
@@ -76,7 +74,8 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], figure: &Figure) 
             canvas.text((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.noise(canvas, &axis, at, y))?;
             places.iter().try_for_each(|&y| canvas.line(&[(from, y), (from + width, y)], GRID, 1.0, 0.4))?;
-            ratio_axis(canvas, &axis, &ticks(&axis), (top, bottom), &[top - 9.0, bottom + 10.0])?;
+            let ticks = if metric == Metric::Throughput { percent_ticks(&axis, 50.0) } else { ticks(&axis) };
+            ratio_axis(canvas, &axis, &ticks, (top, bottom), &[top - 9.0, bottom + 10.0])?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.draw(canvas, &axis, at, y))?;
         }
         Ok(())
@@ -88,8 +87,9 @@ struct Row<'a> {
     name: String,
     /// The first of the label's rows.
     first: &'a DeltaRow,
-    /// In the order of [`COMPARED`], then of [`METRICS`].
-    effects: [Option<[Effect; METRICS.len()]>; COMPARED.len()],
+    metrics: &'a [Metric],
+    /// In the order of [`COMPARED`], then of the metrics.
+    effects: [Option<Vec<Effect>>; COMPARED.len()],
 }
 
 /// log10 of the numbers of one ratio.
@@ -104,9 +104,9 @@ struct Effect {
     runs: Vec<f64>,
 }
 
-fn rows<'a>(labels: &'a [DeltaRow], runs: &[DeltaRow]) -> Vec<Row<'a>> {
+fn rows<'a>(labels: &'a [DeltaRow], runs: &[DeltaRow], metrics: &'a [Metric]) -> Vec<Row<'a>> {
     let shown: Vec<&DeltaRow> = labels.iter().filter(|row| row.is_total).collect();
-    shown.chunk_by(|a, b| row_key(a) == row_key(b)).map(|group| Row::of(group, runs)).collect()
+    shown.chunk_by(|a, b| row_key(a) == row_key(b)).map(|group| Row::new(group, runs, metrics)).collect()
 }
 
 /// Rows of the table with the same key share a row of the plot.
@@ -120,7 +120,7 @@ fn log10(ratio: Option<f64>) -> Option<f64> {
 }
 
 impl Effect {
-    fn of(row: &DeltaRow, runs: &[DeltaRow], metric: Metric) -> Self {
+    fn new(row: &DeltaRow, runs: &[DeltaRow], metric: Metric) -> Self {
         let effect = row.effect(metric);
         let is_own =
             |run: &&DeltaRow| row_key(run) == row_key(row) && run.compared == row.compared && run.kind == row.kind;
@@ -152,7 +152,7 @@ impl Effect {
 }
 
 impl<'a> Row<'a> {
-    fn of(group: &[&'a DeltaRow], runs: &[DeltaRow]) -> Self {
+    fn new(group: &[&'a DeltaRow], runs: &[DeltaRow], metrics: &'a [Metric]) -> Self {
         let first = group[0];
         let times = if first.runs > 1 { format!(" ({} runs)", first.runs) } else { String::new() };
         let group_name = if first.group.name.is_empty() { String::new() } else { format!(": {}", first.group.name) };
@@ -160,9 +160,10 @@ impl<'a> Row<'a> {
         Self {
             name: format!("{}{group_name}{times}{changed}", first.experiment),
             first,
+            metrics,
             effects: COMPARED.map(|(compared, ..)| {
                 let row = group.iter().rfind(|row| row.compared == compared)?;
-                Some(METRICS.map(|metric| Effect::of(row, runs, metric)))
+                Some(metrics.iter().map(|&metric| Effect::new(row, runs, metric)).collect())
             }),
         }
     }
@@ -213,7 +214,8 @@ impl<'a> Row<'a> {
                 }
             }
             canvas.dot((axis.at(ratio), y), 3.6, colour)?;
-            let (compared, metric) = (COMPARED[compared].0.as_str(), METRICS[metric].title());
+            let compared = COMPARED[compared].0.as_str();
+            let metric = self.metrics[metric].title();
             let words = format!("{metric}, {compared}: ×{:.3}{}", 10_f64.powf(ratio), effect.described());
             canvas.hint_at((axis.at(ratio), y), &words);
             if is_hollow {
@@ -236,7 +238,7 @@ impl<'a> Row<'a> {
 
     fn described(&self) -> String {
         let mut words = format!("{}:", self.name);
-        for (at, name) in METRICS.map(Metric::title).iter().enumerate() {
+        for (at, name) in self.metrics.iter().map(|metric| metric.title()).enumerate() {
             for (compared, effect, ..) in self.lanes(at) {
                 let compared = COMPARED[compared].0.as_str();
                 words += &match effect.ratio {
@@ -281,13 +283,24 @@ fn ticks(axis: &Axis) -> Vec<Tick> {
     factor_ticks(axis, &factors, |a, b| half(a) + half(b) + 10.0)
 }
 
-fn add_legend(mut heading: Heading, rows: &[Row<'_>]) -> Heading {
+fn add_legend(mut heading: Heading, rows: &[Row<'_>], metrics: usize) -> Heading {
     for (at, (_, name, colour, is_hollow)) in COMPARED.into_iter().enumerate() {
         // Baselines alone need no entry: their dots are grey.
         let is_drawn = rows.iter().any(|row| row.effects[at].is_some() && row.first.role != Role::Baseline);
         heading = heading.key_if(is_drawn, Swatch::Symbol(if is_hollow { "○" } else { "●" }, colour), name);
     }
+    let is_clipped = (0..metrics).any(|metric| {
+        let (from, to) = range(rows, metric);
+        let effects = rows.iter().flat_map(|row| row.effects.iter().flatten());
+        effects.filter_map(|effects| effects[metric].interval).any(|(low, high)| low < from || high > to)
+    });
     heading
+        .key_if(is_clipped, Swatch::Symbol("►", INK), "interval continues")
+        .key_if(
+            any_effect(rows, |effect| effect.is_within),
+            Swatch::Symbol("●", WITHIN_NOISE),
+            "within normal variation",
+        )
         .key_if(any_effect(rows, |effect| effect.noise.is_some()), Swatch::Area(FLOOR, 1.0), "normal variation")
         .key_if(any_effect(rows, |effect| effect.is_significant), Swatch::Symbol("*", INK), "significant")
         .key_if(any_effect(rows, |effect| effect.is_lower_bound), Swatch::Symbol("≥", INK), "lower bound")

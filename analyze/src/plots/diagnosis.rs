@@ -4,10 +4,11 @@ use diagnosis::timeline::{Bar, Lane, Timeline, Track};
 use diagnosis::words::{TimeFormat, duration};
 use diagnosis::{Cause, Diagnosis, Span};
 
+use super::Picture;
 use super::axis::Axis;
 use super::canvas::{Anchor, BLUE, Canvas, FAULT, GREEN, GREY, GRID, INK, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
-use super::panels::{LABEL, MARGIN, NOTE, TICK, WIDTH, height_with};
+use super::panels::{LABEL, MARGIN, NOTE, TICK, WIDTH};
 use crate::Result;
 
 const LEFT: f64 = MARGIN + 104.0;
@@ -22,7 +23,7 @@ const TICKS_MAX: i64 = 9;
 const NOTES: &str = "Bar height: duration (log scale, 1 ms to 10 s). Pale bars: duration unknown. Periods without logs or metrics may \
      hide events.";
 
-pub(crate) fn draw(diagnosis: &Diagnosis) -> Result<String> {
+pub(crate) fn draw(diagnosis: &Diagnosis) -> Result<Picture> {
     let first = &diagnosis.findings[0];
     let summaries: Vec<_> = diagnosis.findings.iter().map(|finding| finding.summary.as_str()).collect();
     let heading = Heading::new("Timeline by member", summaries.join(". "), WIDTH).context(&first.summary);
@@ -38,7 +39,7 @@ pub(crate) fn draw(diagnosis: &Diagnosis) -> Result<String> {
     let top = heading.bottom() + LANE_GAP;
     let bottom = top + timeline.lanes.iter().map(lane_height).sum::<f64>();
     let painter = Painter { range: timeline.range };
-    heading.draw(height_with(bottom + 24.0, NOTES), NOTES, |canvas| {
+    heading.draw(bottom + 52.0, NOTES, |canvas| {
         let episodes = first.episodes.iter().filter(|_| first.cause != Cause::None);
         let visible = episodes.filter(|episode| episode.span.overlaps(timeline.range));
         let mut shaded: Vec<_> = visible.map(|episode| painter.pixels(episode.span)).collect();

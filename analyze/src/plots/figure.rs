@@ -1,19 +1,24 @@
-//! How a plot is presented: its title, width and range of time.
+//! How a plot is presented: its title, width, notes and the ranges of its axes.
 
 use std::fmt;
 use std::str::FromStr;
 
+use super::YLimits;
 use super::canvas;
 use super::panels::WIDTH;
 use crate::tables::seconds;
 use crate::tables::time_bins::TimeRange;
-use crate::{Error, OptionName, Result};
+use crate::{Error, Message, OptionName, Result};
 
 /// Units and their length in CSS pixels.
 const UNITS: [(&str, f64); 4] = [("px", 1.0), ("mm", PX_PER_MM), ("cm", 10.0 * PX_PER_MM), ("in", 96.0)];
 const PX_PER_MM: f64 = 96.0 / 25.4;
 /// A page has margins already, so a plot with a given width loses this much of its left and right one.
 const CROPPED: (f64, f64) = (16.0, 12.0);
+/// Pictures below this width are meant for one column of a page.
+const COLUMN_PX_MAX: f64 = 500.0;
+/// Keeps notes, the smallest text of a compact plot, just above 7 pt.
+const COMPACT_SCALE: f64 = 0.86;
 
 /// The width of a picture, in the unit in which it was given.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -54,6 +59,16 @@ impl fmt::Display for Width {
     }
 }
 
+/// A finished plot.
+#[derive(Debug, Clone)]
+pub struct Picture {
+    /// The SVG text.
+    pub svg: String,
+    /// Its context, notes and warnings as one paragraph, whether or not they are drawn.
+    pub caption: String,
+    pub(super) height_px: f64,
+}
+
 /// What every kind of plot needs to know besides its data.
 #[derive(Debug, Clone)]
 pub struct Figure {
@@ -67,6 +82,12 @@ pub struct Figure {
     pub(crate) range: TimeRange,
     /// Limits the panels in a row.
     pub(crate) columns_max: usize,
+    pub(crate) y_limits: YLimits,
+    pub(crate) warnings: Vec<Message>,
+    /// Whether notes and warnings are drawn.
+    pub(crate) has_notes: bool,
+    /// The size of a pixel of the layout, in pixels of the picture.
+    pub(crate) scale: f64,
 }
 
 impl Figure {
@@ -79,12 +100,34 @@ impl Figure {
             width: None,
             range: TimeRange::default(),
             columns_max: 4,
+            y_limits: YLimits::default(),
+            warnings: Vec::new(),
+            has_notes: true,
+            scale: 1.0,
+        }
+    }
+
+    /// Returns the figure with smaller text and a denser legend, if it is as narrow as a column.
+    pub(super) fn compact(&self) -> Self {
+        let is_column = self.width.is_some_and(|width| width.px() < COLUMN_PX_MAX);
+        Self { scale: if is_column { COMPACT_SCALE } else { 1.0 }, ..self.clone() }
+    }
+
+    pub(super) fn is_compact(&self) -> bool {
+        self.scale < 1.0
+    }
+
+    /// Returns the height that a compact layout aims for without its title: just under 75 mm at a width of 85 mm.
+    pub(super) fn height_budget(&self) -> f64 {
+        match self.width {
+            Some(width) if self.is_compact() => 0.875 * width.px() / self.scale,
+            _ => f64::INFINITY,
         }
     }
 
     /// Returns the width to lay out, margins included, if one was given.
     pub(super) fn layout_width(&self) -> Option<f64> {
-        self.width.map(|width| width.px() + CROPPED.0 + CROPPED.1)
+        self.width.map(|width| width.px() / self.scale + CROPPED.0 + CROPPED.1)
     }
 
     /// Whether there is less room than plots are designed for, so that their texts must be checked.
@@ -115,13 +158,13 @@ impl Figure {
     }
 
     /// Draws a plot with as many columns as fit its width. If none do, the error names a width that works.
-    pub(crate) fn fit(&self, draw: impl Fn(&Self) -> Result<String>) -> Result<String> {
+    pub(crate) fn fit(&self, draw: impl Fn(&Self) -> Result<Picture>) -> Result<Picture> {
         let Some(requested) = self.width else { return draw(self) };
         let mut figure = self.clone();
         let mut width = requested;
         loop {
             match draw(&figure) {
-                Ok(svg) if width == requested => return Ok(svg),
+                Ok(picture) if width == requested => return Ok(picture),
                 Ok(_) => break,
                 Err(Error::Plot(_)) if figure.columns_max > 1 => figure.columns_max -= 1,
                 Err(Error::Plot(_)) if figure.is_narrow() => {
@@ -136,17 +179,22 @@ impl Figure {
     }
 
     /// Returns a note if a picture for print is too high for a page.
-    pub(crate) fn describe_height(&self, svg: &str) -> Result<Option<String>> {
+    pub(crate) fn describe_height(&self, picture: &Picture) -> Option<String> {
         const PAGE_MM: f64 = 260.0;
-        let height_mm = canvas::size(svg)?.1 / PX_PER_MM;
+        let height_mm = picture.height_px / PX_PER_MM;
         let is_too_high = self.width.is_some_and(|width| width.unit != "px") && height_mm > PAGE_MM;
-        Ok(is_too_high.then(|| format!("the plot is {height_mm:.0} mm high, which is more than a page")))
+        is_too_high.then(|| format!("the plot is {height_mm:.0} mm high, which is more than a page"))
     }
 
     /// Gives a finished picture the requested width and unit.
-    pub(crate) fn crop(&self, svg: String) -> Result<String> {
+    pub(super) fn crop(&self, svg: String, height: f64) -> Result<String> {
         match self.width {
-            Some(width) => canvas::crop(&svg, CROPPED.0, width.px(), (width.unit, width.unit_px)),
+            Some(width) => canvas::crop(
+                &svg,
+                CROPPED.0,
+                (width.px() / self.scale, height),
+                (width.unit, width.unit_px / self.scale),
+            ),
             None => Ok(svg),
         }
     }

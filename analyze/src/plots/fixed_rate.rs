@@ -4,13 +4,13 @@
 
 use findings::flow::Backlog;
 
-use super::Figure;
 use super::axis::{Axis, extent, linear_ticks, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, INK, LineStyle, Stroke, VERMILLION, text_width, wrapped};
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, NOTE, Panel, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::throughput::step;
+use super::{Figure, Picture};
 use super::{PlottedRun, by_experiment, counted, failure_counts, grouped, shared, split};
 use crate::Result;
 use crate::numbers::number;
@@ -27,7 +27,7 @@ const FAILED_ALPHA: f64 = 0.3;
 /// Share of a label's area that latency takes.
 const LATENCY_SHARE: f64 = 0.58;
 /// The axis of throughput ends at this multiple of the highest offered rate, so that a burst does not flatten a fall.
-const RATE_FACTOR_MAX: f64 = 1.6;
+pub(super) const RATE_FACTOR_MAX: f64 = 1.6;
 const PANEL_GAP: f64 = 18.0;
 
 /// The plotted tables of a run.
@@ -53,7 +53,7 @@ pub(crate) fn bin_ns(longest_run_ns: i64) -> i64 {
 }
 
 /// Draws the runs as SVG, all with the same scales.
-pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let descriptions: Vec<String> = runs.iter().map(PlottedRun::described).collect();
     let description = format!(

@@ -1,161 +1,226 @@
-//! Draws the tables of [`crate::grouped`]: a line for each group, in a row of panels for each run or pool.
+//! Arranges the tables of [`crate::grouped`] as lines: one for each pool of runs, or for each group of their requests.
 
-mod chart;
+mod values;
 
+use findings::text::enumerate;
 use polars::prelude::*;
+use run_folder::manifest::Role;
 
-use super::Figure;
-use super::canvas::{Anchor, Canvas, INK, LineStyle, SERIES, Stroke, elided, wrapped_anywhere};
-use super::heading::{Heading, Swatch};
-use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, height_with};
-use crate::grouped::cell_text;
+use self::values::Measure;
+use super::heading::Heading;
+use super::lines::legend::{Legend, LineKey, Series};
+use super::lines::{Chart, Facet, LinePlot, Row};
+use super::panels::{WIDTH, join_notes};
+use super::throughput::describe_failures;
+use super::{Figure, Picture, PlottedRun, counted, counted_repeats, distinct, group_by_key, shared};
+use crate::grouped::{Grouping, cell_text};
 use crate::tables::group_by;
+use crate::tables::metric::Metric;
 use crate::{Error, Message, OptionName, Result};
 
-pub(crate) use chart::Chart;
-
 /// Limits beyond which a picture cannot be read.
-const LINES_MAX: usize = 20;
+pub(crate) const LINES_MAX: usize = 20;
 const ROWS_MAX: usize = 100;
 
-const COLUMN_WIDTH_MIN: f64 = 200.0;
-/// Room above a panel for its title, and below it and to its left for the labels of ticks.
-const ABOVE: f64 = 20.0;
-const BELOW: f64 = 30.0;
-const LEFT: f64 = 62.0;
-
-/// How the rows of a table are arranged.
-pub(crate) struct Layout<'a> {
-    /// Columns whose values get a row of panels.
-    pub(crate) row_keys: &'a [&'a str],
-    pub(crate) time_axis: (f64, f64),
-    /// Columns whose values get a line.
-    pub(crate) line_keys: &'a [&'a str],
-    /// Returns the time in which the fault was in force, in seconds, for the rows of the table in a row of panels.
-    pub(crate) windows_s: &'a dyn Fn(&DataFrame) -> Vec<(f64, f64)>,
-    /// Returns the fault that the runs in a row of panels have in common.
-    pub(crate) fault: &'a dyn Fn(&DataFrame) -> Option<String>,
+/// The data of a plot with `--by` or `--where`.
+pub(crate) struct GroupedPlot<'a> {
+    pub(crate) chart: Chart,
+    pub(crate) grouping: &'a Grouping,
+    /// What the pools stand for, if they are the lines. Otherwise, each has a row of panels.
+    pub(crate) key: Option<LineKey>,
+    pub(crate) pools: Vec<Series<'a>>,
+    /// The rows of each pool.
+    pub(crate) tables: Vec<DataFrame>,
+    /// The percentiles of a plot of latency.
+    pub(crate) metrics: &'a [Metric],
+    pub(crate) bin_s: f64,
 }
 
-type Point = (f64, f64);
-
-struct Line {
-    /// Index of its name and style.
-    group: usize,
-    /// Gaps divide it into pieces.
-    pieces: Vec<Vec<Point>>,
-    /// Positions at which operations were not acknowledged.
-    marks: Vec<f64>,
-}
-
-struct Facet {
-    title: String,
-    lines: Vec<Line>,
-}
-
-struct Row {
-    fault: Option<String>,
-    title: String,
-    windows_s: Vec<(f64, f64)>,
-    facets: Vec<Facet>,
-}
-
-impl Row {
-    /// Returns the lines of its fault and of its title, for a narrow picture.
-    fn title_lines(&self, width: f64) -> [Vec<String>; 2] {
-        [(self.fault.as_deref().unwrap_or_default(), AXIS_TITLE.bold()), (&self.title, TICK)]
-            .map(|(text, font)| wrapped_anywhere(text, font, width))
-    }
-}
-
-/// The arrangement of panels, and the ranges that all of them share.
-struct Grid {
-    /// The width of all columns.
-    room: f64,
-    columns: usize,
-    is_narrow: bool,
-    title_height: f64,
-    x: (f64, f64),
-    y: (f64, f64),
-}
-
-impl Grid {
-    fn facet_height(&self) -> f64 {
-        ABOVE + BELOW + if self.is_narrow { 140.0 } else { 210.0 }
-    }
-}
-
-/// Draws a grouped table as SVG. `subtitle` says what it is about.
-pub(crate) fn draw_svg(
-    table: &DataFrame,
-    chart: Chart,
-    layout: &Layout<'_>,
-    subtitle: &str,
-    figure: &Figure,
-) -> Result<String> {
-    let names = group_names(table, layout.line_keys)?;
-    let parts = split(table, layout.row_keys)?;
-    if parts.len() > ROWS_MAX {
-        let problem = format!("the plot would have {} rows of panels (at most {ROWS_MAX})", parts.len());
-        let advice = Message::from("\nhint: select fewer runs with ")
-            + OptionName::Pattern
-            + ", or pool repeats by adding `label` to "
-            + OptionName::By;
-        return Err(Error::usage(Message::from(problem) + advice));
-    }
-    let mut rows = Vec::new();
-    for (title, part) in parts {
-        let windows_s = if matches!(chart, Chart::Cdf(_)) { Vec::new() } else { (layout.windows_s)(&part) };
-        let title = if layout.row_keys.is_empty() { String::new() } else { title };
-        rows.push(Row {
-            fault: (layout.fault)(&part),
-            title,
-            windows_s,
-            facets: chart.facets(&part, layout.line_keys, &names)?,
-        });
-    }
-    let lines: Vec<&Line> = rows.iter().flat_map(|row| &row.facets).flat_map(|facet| &facet.lines).collect();
-    let (x, y) = chart.ranges(&lines, layout.time_axis);
-    let facets = rows.iter().map(|row| row.facets.len()).max().unwrap_or(1);
-    let room = figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN;
-    let columns = facets.min((room / COLUMN_WIDTH_MIN) as usize).clamp(1, figure.columns_max);
-    let title_lines = rows.iter().map(|row| row.title_lines(room).concat().len()).max().filter(|_| figure.is_narrow());
-    let title_height = 9.0 + title_lines.unwrap_or(1) as f64 * NOTE_LINE;
-    let grid = Grid { title_height, room, columns, is_narrow: figure.is_narrow(), x, y };
-    let row_height = grid.title_height + facets.div_ceil(columns) as f64 * grid.facet_height();
-    let title = match layout.line_keys {
-        [] => chart.title().to_owned(),
-        keys => format!("{} by {}", chart.title(), keys.join(" and ")),
-    };
-    let description = format!("{title}, {subtitle}. Lines: {}.", names.join("; "));
-    let mut heading = Heading::for_figure(&title, description, WIDTH, figure).context(subtitle);
-    for (group, name) in names.iter().enumerate() {
-        heading = heading.key(Swatch::Line(style(group), 2.0), name);
-    }
-    let heading = heading
-        .key_if(lines.iter().any(|line| !line.marks.is_empty()), Swatch::Symbol("×", INK), "failed or timed out")
-        .key_if(rows.iter().any(|row| !row.windows_s.is_empty()), Swatch::FAULT, "fault");
-    let top = heading.bottom() + 10.0;
-    let bottom = top + rows.len() as f64 * row_height;
-    let notes = chart.note();
-    heading.draw(height_with(bottom, notes), notes, |canvas| {
-        for (index, row) in rows.iter().enumerate() {
-            draw_row(canvas, chart, row, &grid, top + index as f64 * row_height)?;
+impl GroupedPlot<'_> {
+    pub(crate) fn draw_svg(&self, figure: &Figure) -> Result<Picture> {
+        let (legend, rows) = match self.key {
+            Some(key) => self.compare_pools(key, figure)?,
+            None => self.compare_groups()?,
+        };
+        if rows.len() > ROWS_MAX {
+            let problem = format!("the plot would have {} rows of panels (at most {ROWS_MAX})", rows.len());
+            let advice = Message::from("\nhint: select fewer runs with ")
+                + OptionName::Pattern
+                + ", or pool repeats by adding `label` to "
+                + OptionName::By;
+            return Err(Error::usage(Message::from(problem) + advice));
         }
-        canvas.text((f64::midpoint(LEFT, heading.width), bottom + 8.0), Anchor::Middle, AXIS_TITLE, chart.x_title())
-    })
-}
-
-/// Returns the names of the lines in order, unless there are too many.
-fn group_names(table: &DataFrame, keys: &[&str]) -> Result<Vec<String>> {
-    if keys.is_empty() {
-        return Ok(vec![group_name(table, keys)?]);
+        let title = match &self.line_keys()[..] {
+            [] => self.chart.title().to_owned(),
+            keys => format!("{} by {}", self.chart.title(), keys.join(" and ").replace('_', " ")),
+        };
+        let workload = shared(self.runs().map(|run| run.workload.as_str())).unwrap_or("workloads differ");
+        let context = format!("{}; {}{workload}", counted(self.runs().count(), "run"), figure.filter);
+        let names: Vec<&str> = legend.entries.iter().map(|entry| entry.name.as_str()).collect();
+        let description = format!("{title}, {context}. Lines: {}.", names.join("; "));
+        let heading =
+            legend.add_keys(Heading::for_figure(&title, description, WIDTH, &figure.compact()).context(&context));
+        let y_title = match self.metrics {
+            [metric] => format!("{} (ms)", metric.title()),
+            [] if self.chart == Chart::Throughput && rows.iter().any(|row| row.facets.len() > 1) => {
+                "requests per second".to_owned()
+            }
+            _ => self.chart.y_title().to_owned(),
+        };
+        let notes = self.notes(&rows, figure);
+        LinePlot { chart: self.chart, y_title, rows }.draw(heading, &notes)
     }
-    let groups = table.select(keys.iter().copied())?.unique_stable(None, UniqueKeepStrategy::First, None)?;
-    check_line_count(groups.height(), keys)?;
-    let mut names: Vec<String> = split(&groups, keys)?.into_iter().map(|(name, _)| name).collect();
-    names.sort_by(|a, b| crate::load::reading_order(a, b));
-    Ok(names)
+
+    fn runs(&self) -> impl Iterator<Item = &PlottedRun> {
+        self.pools.iter().flat_map(|pool| pool.runs.iter().copied())
+    }
+
+    fn line_keys(&self) -> Vec<&'static str> {
+        if self.key.is_some() {
+            self.grouping.factors().iter().map(|factor| factor.name).collect()
+        } else {
+            self.grouping.key_columns(&[])
+        }
+    }
+
+    /// Puts all pools into one panel. If there are too many experiments, each family of labels gets one.
+    fn compare_pools(&self, key: LineKey, figure: &Figure) -> Result<(Legend, Vec<Row>)> {
+        let legend = Legend::new(&self.pools, key, figure.is_narrow());
+        let is_split = self.pools.len() > LINES_MAX && key.is_experiment();
+        let families = group_by_key(legend.entries.iter().map(|entry| {
+            let family = if is_split { self.pools[entry.index].runs[0].factors.family.as_str() } else { "" };
+            (family, entry)
+        }));
+        let mut rows = Vec::new();
+        for (family, entries) in families {
+            check_line_count(entries.len(), &self.line_keys())?;
+            let mut row = Row { title: family.replace('#', "*"), ..Row::default() };
+            for (title, measure) in self.measures() {
+                let lines = entries.iter().map(|entry| {
+                    let pool = &self.pools[entry.index];
+                    let measure = measure.in_phase(self.compared_phase(pool));
+                    measure.line(&self.tables[entry.index], entry, &pool.runs, self.bin_s)
+                });
+                row.facets.push(Facet { title, lines: lines.collect::<PolarsResult<_>>()? });
+            }
+            rows.push(row);
+        }
+        Ok((legend, rows))
+    }
+
+    /// Returns the phase whose distribution stands for a pool: its fault, unless the condition chooses the phases.
+    fn compared_phase(&self, pool: &Series<'_>) -> &'static str {
+        let mut columns = self.grouping.condition.iter().flat_map(|condition| condition.columns());
+        let has_fault = pool.runs.iter().any(|run| !run.windows_s.is_empty());
+        if has_fault && !columns.any(|column| column == "phase") { "during" } else { "all" }
+    }
+
+    /// Gives each pool a row of panels, with a line for each group of its requests.
+    fn compare_groups(&self) -> Result<(Legend, Vec<Row>)> {
+        let keys = self.line_keys();
+        let groups = self.tables.iter().map(|table| split(table, &keys)).collect::<PolarsResult<Vec<_>>>()?;
+        let mut names: Vec<String> = groups.iter().flatten().map(|(name, _)| name.clone()).collect();
+        names.sort_by(|a, b| crate::load::reading_order(a, b));
+        names.dedup();
+        check_line_count(names.len(), &keys)?;
+        let legend = Legend::unordered(&names);
+        let faults: Vec<_> =
+            self.pools.iter().map(|pool| shared(pool.runs.iter().map(|run| run.planned_fault.clone()))).collect();
+        let faults_differ = distinct(faults.iter().flatten()).len() == faults.len();
+
+        let mut rows = Vec::new();
+        for (index, pool) in self.pools.iter().enumerate().filter(|(index, _)| self.tables[*index].height() > 0) {
+            let mut row = Row {
+                title: pool.name.clone(),
+                subtitle: faults[index].clone().unwrap_or_default(),
+                facets: Vec::new(),
+            };
+            if faults_differ {
+                std::mem::swap(&mut row.title, &mut row.subtitle);
+            }
+            for (title, measure) in self.group_measures(&self.tables[index])? {
+                let lines = legend.entries.iter().filter_map(|entry| {
+                    let (_, rows) = groups[index].iter().find(|(name, _)| *name == entry.name)?;
+                    Some(measure.line(rows, entry, &pool.runs, self.bin_s))
+                });
+                row.facets.push(Facet { title, lines: lines.collect::<PolarsResult<_>>()? });
+            }
+            rows.push(row);
+        }
+        Ok((legend, rows))
+    }
+
+    /// Returns the title and the content of each panel of a row.
+    fn measures(&self) -> Vec<(String, Measure)> {
+        match (self.chart, self.metrics) {
+            (Chart::Throughput, _) => vec![(String::new(), Measure::Throughput)],
+            (Chart::Cdf(scale), _) => vec![(String::new(), Measure::Distribution(scale, None))],
+            (Chart::Latency, &[metric]) => vec![(String::new(), Measure::Latency(metric))],
+            (Chart::Latency, metrics) => {
+                metrics.iter().map(|&metric| (metric.title(), Measure::Latency(metric))).collect()
+            }
+        }
+    }
+
+    /// As [`Self::measures`], for the groups of one pool.
+    fn group_measures(&self, table: &DataFrame) -> PolarsResult<Vec<(String, Measure)>> {
+        let is_by_outcome = self.grouping.has("outcome") || self.grouping.has("error");
+        Ok(match self.chart {
+            // The share of failures is always 0 or 1 in such groups, so only a rate shows how many there were.
+            Chart::Throughput if is_by_outcome && table.column("not_ok_share")?.f64()?.max() > Some(0.0) => vec![
+                ("acknowledged".to_owned(), Measure::Throughput),
+                ("failed, timed out or not sent".to_owned(), Measure::FailureRate),
+            ],
+            Chart::Cdf(scale) if !self.grouping.has("phase") => {
+                let recorded = distinct(table.column("phase")?.str()?.iter().flatten());
+                let phases = ["before", "during", "after", "all"].into_iter().filter(|phase| recorded.contains(phase));
+                phases.map(|phase| (phase.to_owned(), Measure::Distribution(scale, Some(phase)))).collect()
+            }
+            _ => self.measures(),
+        })
+    }
+
+    fn notes(&self, rows: &[Row], figure: &Figure) -> String {
+        let lines: Vec<_> = rows.iter().flat_map(|row| &row.facets).flat_map(|facet| &facet.lines).collect();
+        let counts: Vec<usize> = self.pools.iter().map(|pool| pool.runs.len()).collect();
+        let repeats = counted_repeats(&counts);
+        let is_pooled = counts.iter().any(|&count| count > 1);
+        let pooled = is_pooled.then(|| format!("Each line pools {repeats}."));
+        match self.chart {
+            Chart::Throughput => {
+                let failures =
+                    if self.grouping.condition.is_none() { describe_failures(self.runs(), figure) } else { None };
+                join_notes([is_pooled.then_some(&format!("Mean of {repeats}.")), failures.as_deref()])
+            }
+            Chart::Latency => join_notes([
+                pooled.as_deref(),
+                lines.iter().any(|line| !line.failures.is_empty()).then_some("Failures count as the deadline."),
+                lines.iter().any(|line| line.has_gaps()).then_some("Gaps: no request was due."),
+                self.metrics.contains(&Metric::P99).then_some("Below 100 requests in a bin, p99 is the maximum."),
+            ]),
+            Chart::Cdf(_) => {
+                let is_during =
+                    self.key.is_some() && self.pools.iter().any(|pool| self.compared_phase(pool) == "during");
+                let whole = self.list_pools("Whole runs", |pool| {
+                    is_during && self.compared_phase(pool) == "all" && !pool.has_role(Role::Baseline)
+                });
+                let changed =
+                    self.list_pools("With a leader change", |pool| pool.runs.iter().any(|run| run.has_changes()));
+                join_notes([
+                    is_during.then_some("During the fault."),
+                    whole.as_deref(),
+                    pooled.as_deref(),
+                    changed.as_deref(),
+                ])
+            }
+        }
+    }
+
+    fn list_pools(&self, title: &str, is_listed: impl Fn(&Series<'_>) -> bool) -> Option<String> {
+        let names: Vec<&str> =
+            self.pools.iter().filter(|pool| is_listed(pool)).map(|pool| pool.name.as_str()).collect();
+        (!names.is_empty()).then(|| format!("{title}: {}.", enumerate(&names, 3)))
+    }
 }
 
 /// Refuses a plot with too many groups.
@@ -181,59 +246,4 @@ fn group_name(rows: &DataFrame, keys: &[&str]) -> PolarsResult<String> {
 fn split(table: &DataFrame, keys: &[&str]) -> PolarsResult<Vec<(String, DataFrame)>> {
     let parts = group_by::split(table, keys)?;
     parts.into_iter().map(|part| Ok((group_name(&part, keys)?, part))).collect()
-}
-
-/// Seven colours and four strokes repeat together only after 28 lines.
-fn style(group: usize) -> LineStyle {
-    (SERIES[group % SERIES.len()], Stroke::ALL[group % Stroke::ALL.len()])
-}
-
-fn draw_row(canvas: &Canvas<'_>, chart: Chart, row: &Row, grid: &Grid, top: f64) -> Result<()> {
-    if grid.is_narrow {
-        let [fault, title] = row.title_lines(grid.room);
-        canvas.lines((MARGIN, top + 14.0), AXIS_TITLE.bold(), &fault)?;
-        canvas.lines((MARGIN, top + 14.0 + fault.len() as f64 * NOTE_LINE), TICK, &title)?;
-    } else {
-        let mut title_x = MARGIN + LEFT;
-        if let Some(fault) = &row.fault {
-            title_x = canvas.text_until((title_x, top + 14.0), LABEL, &elided(fault, LABEL, WIDTH / 2.0))? + 10.0;
-        }
-        if !row.title.is_empty() {
-            canvas.text((title_x, top + 14.0), Anchor::Left, TICK, &row.title)?;
-        }
-    }
-    let width = grid.room / grid.columns as f64;
-    for (index, facet) in row.facets.iter().enumerate() {
-        let column = index % grid.columns;
-        let top = top + grid.title_height + (index / grid.columns) as f64 * grid.facet_height() + ABOVE;
-        let size = (width - LEFT, grid.facet_height() - ABOVE - BELOW);
-        let panel = Panel::new((MARGIN + column as f64 * width + LEFT, top), size, grid.x, grid.y);
-        canvas.text((panel.left(), panel.top() - 10.0), Anchor::Left, AXIS_TITLE, &facet.title)?;
-        if column == 0 {
-            panel.y_title(canvas, chart.y_title())?;
-        }
-        panel.shade(canvas, &row.windows_s, 1.0)?;
-        let (x_ticks, y_ticks) = chart.ticks(&panel);
-        panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: true, y: true })?;
-        facet.lines.iter().try_for_each(|line| line.draw(canvas, &panel))?;
-        // Each line's marks get a row of their own, so that none hides another's.
-        for (index, line) in facet.lines.iter().filter(|line| !line.marks.is_empty()).enumerate() {
-            let y = panel.top() + 4.0 + 6.0 * index as f64;
-            line.marks.iter().try_for_each(|&x| canvas.cross((panel.x.at(x), y), 2.6, style(line.group).0))?;
-        }
-    }
-    Ok(())
-}
-
-impl Line {
-    fn draw(&self, canvas: &Canvas<'_>, panel: &Panel) -> Result<()> {
-        let style = style(self.group);
-        for piece in &self.pieces {
-            match piece[..] {
-                [point] => canvas.dot(panel.at(point), 2.0, style.0)?,
-                _ => panel.line(canvas, piece, style, 1.0, 1.6)?,
-            }
-        }
-        Ok(())
-    }
 }

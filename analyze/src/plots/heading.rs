@@ -2,12 +2,10 @@
 
 use plotters::style::RGBColor;
 
-use super::canvas::{
-    Anchor, Canvas, FAULT, Font, GREEN, INK, LineStyle, draw, elided, extend, size, text_width, wrapped,
-    wrapped_anywhere,
-};
+use super::axis::is_outside;
+use super::canvas::{Anchor, Canvas, FAULT, Font, GREEN, INK, LineStyle, draw, elided, text_width, wrapped_anywhere};
 use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE, WIDTH};
-use super::{Figure, PlottedRun, counted, shared};
+use super::{Figure, Picture, PlottedRun, counted, distinct, shared, warnings};
 use crate::Result;
 
 const TITLE: Font = Font::new(19.0, INK).bold();
@@ -25,6 +23,12 @@ pub(super) enum Swatch {
     /// A colour and its opacity.
     Area(RGBColor, f64),
     Symbol(&'static str, RGBColor),
+    /// The mark of data outside the axis.
+    Arrowhead {
+        is_upward: bool,
+    },
+    /// For a title within the legend.
+    None,
 }
 
 impl Swatch {
@@ -32,7 +36,11 @@ impl Swatch {
 
     /// Includes the gap before the text.
     fn width(self) -> f64 {
-        if matches!(self, Self::Symbol(..)) { 16.0 } else { 28.0 }
+        match self {
+            Self::Line(..) | Self::Area(..) => 27.0,
+            Self::Symbol(..) | Self::Arrowhead { .. } => 16.0,
+            Self::None => 0.0,
+        }
     }
 
     fn draw(self, canvas: &Canvas<'_>, (x, y): (f64, f64)) -> Result<()> {
@@ -41,6 +49,10 @@ impl Swatch {
             Self::Line(style, width) => canvas.stroke(&[(x, y), (right, y)], style, 1.0, width),
             Self::Area(colour, alpha) => {
                 canvas.polygon(&[(x, y - 6.0), (right, y - 6.0), (right, y + 6.0), (x, y + 6.0)], colour, alpha)
+            }
+            Self::None => Ok(()),
+            Self::Arrowhead { is_upward } => {
+                canvas.arrowhead((x + 6.0, if is_upward { y - 2.5 } else { y + 2.5 }), is_upward, INK)
             }
             Self::Symbol(symbol, colour) => canvas.text((x + 6.0, y), Anchor::Middle, Font::new(13.0, colour), symbol),
         }
@@ -106,7 +118,13 @@ impl Heading {
         let title_lines = Vec::from_iter(
             shown.lines().flat_map(|line| wrapped_anywhere(line, title_font(figure), width - 2.0 * MARGIN)),
         );
-        let margin = if figure.is_narrow() || shown.is_empty() { 6.0 } else { MARGIN };
+        let margin = if figure.is_compact() && shown.is_empty() {
+            -3.0
+        } else if figure.is_narrow() || shown.is_empty() {
+            6.0
+        } else {
+            MARGIN
+        };
         Self {
             title: if shown.is_empty() { title } else { shown }.to_owned(),
             top: margin + title_lines.len() as f64 * TITLE_LINE,
@@ -144,8 +162,8 @@ impl Heading {
         context.clone_into(&mut self.context);
         if self.figure.title.is_some() {
             self.description += &format!(" {context}.");
-            self.context_lines =
-                wrapped_anywhere(self.figure.filter.trim_end_matches("; "), self.context_font(), self.room());
+            let filter = if self.figure.has_notes { self.figure.filter.trim_end_matches("; ") } else { "" };
+            self.context_lines = wrapped_anywhere(filter, self.context_font(), self.room());
         } else if self.figure.is_narrow() {
             self.context_lines = wrapped_anywhere(context, NOTE, self.room());
         } else {
@@ -168,11 +186,11 @@ impl Heading {
         let lines = wrapped_anywhere(text, LEGEND, self.room() - swatch.width());
         let mut entry = LegendEntry { swatch, lines, x: MARGIN, y: 0.0 };
         if let Some(last) = self.legend.last() {
-            entry.x = last.right() + 12.0;
+            entry.x = last.right() + if self.figure.is_compact() { 8.0 } else { 12.0 };
             entry.y = last.y;
             if entry.right() > self.width - MARGIN || last.lines.len() > 1 {
                 entry.x = MARGIN;
-                entry.y = last.bottom();
+                entry.y = last.bottom() - if self.figure.is_compact() { LEGEND_LINE - NOTE_LINE } else { 0.0 };
             }
         }
         self.legend.push(entry);
@@ -181,6 +199,13 @@ impl Heading {
 
     pub(super) fn key_if(self, is_drawn: bool, swatch: Swatch, text: &str) -> Self {
         if is_drawn { self.key(swatch, text) } else { self }
+    }
+
+    /// Explains the marks of values that lie outside the range of the y axis, if there are any.
+    pub(super) fn clip_keys(self, range: (f64, f64), values: impl Iterator<Item = f64>) -> Self {
+        let sides = distinct(values.filter(|&value| is_outside(value, range)).map(|value| value > range.1));
+        let text = if sides.len() > 1 { "above or below the axis" } else { "off the axis" };
+        self.key_if(!sides.is_empty(), Swatch::Arrowhead { is_upward: sides.contains(&true) }, text)
     }
 
     /// Adds the legend entries that plots over time share.
@@ -210,6 +235,11 @@ impl Heading {
         self.legend_top() + self.legend.last().map_or(0.0, LegendEntry::bottom)
     }
 
+    /// Returns where panels can begin: after a gap, unless room is scarce.
+    pub(super) fn content_top(&self) -> f64 {
+        self.bottom() + if self.figure.is_compact() { 0.0 } else { 10.0 }
+    }
+
     pub(super) fn draw_legend(&self, canvas: &Canvas<'_>) -> Result<()> {
         for entry in &self.legend {
             let y = self.legend_top() + 14.0 + entry.y;
@@ -220,17 +250,45 @@ impl Heading {
         Ok(())
     }
 
-    /// Draws a picture with this heading. `height` has room for the caption at the default width.
+    /// Returns the lines of the notes and of the warnings.
+    fn footer(&self, notes: &str) -> [Vec<String>; 2] {
+        if !self.figure.has_notes {
+            return Default::default();
+        }
+        [wrapped_anywhere(notes, NOTE, self.room()), warnings::lines(&self.figure.warnings, self.room())]
+    }
+
+    fn footer_height(&self, notes: &str) -> f64 {
+        let margin = if self.figure.is_narrow() { 1.0 } else { 8.0 };
+        self.footer(notes).concat().len() as f64 * NOTE_LINE + margin
+    }
+
+    /// Returns the part of [`Figure::height_budget`] that the legend, the notes and the warnings leave.
+    pub(super) fn free_height(&self, notes: &str) -> f64 {
+        let title_height = if self.title_lines.is_empty() { 0.0 } else { self.legend_top() };
+        self.figure.height_budget() + title_height - self.bottom() - self.footer_height(notes)
+    }
+
+    fn caption(&self, notes: &str) -> String {
+        let mut sentences = vec![format!("{} ({}).", self.title, self.context), notes.to_owned()];
+        let warnings = distinct(self.figure.warnings.iter().map(warnings::summary));
+        sentences.extend(warnings.iter().map(|warning| format!("Warning: {warning}.")));
+        sentences.retain(|sentence| !sentence.is_empty());
+        sentences.join(" ")
+    }
+
+    /// Draws a picture with this heading. `paint` draws down to `bottom`, where the notes and the warnings begin.
     pub(super) fn draw(
         &self,
-        height: f64,
-        caption: &str,
+        bottom: f64,
+        notes: &str,
         paint: impl FnOnce(&Canvas<'_>) -> Result<()>,
-    ) -> Result<String> {
-        let lines = wrapped_anywhere(caption, NOTE, self.room());
-        let more_lines = lines.len().saturating_sub(wrapped(caption, NOTE, WIDTH - 2.0 * MARGIN).len());
-        let height = height + more_lines as f64 * NOTE_LINE;
-        draw((self.width, height), &self.title, &self.description, |canvas| {
+    ) -> Result<Picture> {
+        let [note_lines, warning_lines] = self.footer(notes);
+        let height = (bottom + self.footer_height(notes)).ceil();
+        let notes_y = bottom + NOTE_LINE / 2.0;
+        let svg = draw((self.width, height), &self.title, &self.description, |canvas| {
+            canvas.lines((MARGIN, notes_y + note_lines.len() as f64 * NOTE_LINE), warnings::FONT, &warning_lines)?;
             for (line, below) in self.title_lines.iter().zip((0..self.title_lines.len()).rev()) {
                 let y = self.top - 17.0 - below as f64 * TITLE_LINE;
                 canvas.text((MARGIN, y), Anchor::Left, title_font(&self.figure), line)?;
@@ -244,28 +302,13 @@ impl Heading {
             }
             self.draw_legend(canvas)?;
             paint(canvas)?;
-            canvas.lines((MARGIN, height - 1.0 - lines.len() as f64 * NOTE_LINE), NOTE, &lines)?;
+            canvas.lines((MARGIN, notes_y), NOTE, &note_lines)?;
             if self.figure.is_narrow() { canvas.check_legibility(Figure::visible_x(self.width)) } else { Ok(()) }
+        })?;
+        Ok(Picture {
+            svg: self.figure.crop(svg, height)?,
+            caption: self.caption(notes),
+            height_px: height * self.figure.scale,
         })
     }
-}
-
-/// Adds lines of warnings below a finished picture, so that they stay with it wherever it is pasted.
-pub(crate) fn add_warnings(svg: String, warnings: &[String]) -> Result<String> {
-    const SHOWN_MAX: usize = 6;
-    const WARNING: Font = Font::new(11.0, RGBColor(0x9A, 0x3F, 0x00));
-    if warnings.is_empty() {
-        return Ok(svg);
-    }
-    let (width, height) = size(&svg)?;
-    let room = width - 2.0 * MARGIN;
-    let mut lines =
-        Vec::from_iter(warnings.iter().take(SHOWN_MAX).flat_map(|warning| wrapped_anywhere(warning, WARNING, room)));
-    if warnings.len() > SHOWN_MAX {
-        let more = counted(warnings.len() - SHOWN_MAX, "more warning");
-        lines.extend(wrapped(&format!("and {more} in the command's output"), WARNING, room));
-    }
-    extend(&svg, (width, height + lines.len() as f64 * NOTE_LINE + 6.0), |canvas| {
-        canvas.lines((MARGIN, height + 7.0), WARNING, &lines)
-    })
 }

@@ -4,12 +4,12 @@ mod repeated;
 #[cfg(test)]
 mod tests;
 
-use super::Figure;
 use super::axis::{extent, log_ms, log_ticks, milliseconds};
 use super::canvas::{Anchor, BLUE, Canvas, INK, LineStyle, Stroke, VERMILLION, text_width};
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, MARGIN, NOTE, Panel, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
+use super::{Figure, Picture};
 use super::{MANY_REPEATS, PlottedRun, by_experiment, compact_count, counted, grouped};
 use crate::Result;
 use crate::tables::latency::{LatencyRow, Quantiles, RepeatsRow};
@@ -43,7 +43,7 @@ pub(crate) fn draw_svg(
     summaries: &[Vec<SummaryRow>],
     across: &[Vec<RepeatsRow>],
     figure: &Figure,
-) -> Result<String> {
+) -> Result<Picture> {
     let subject = &figure.subject;
     let bands: Vec<Bands> = runs.iter().map(|run| Bands::new(&run.table, run.deadline_ms)).collect();
     let mut description = format!("Response times for {subject}.");
@@ -63,10 +63,12 @@ pub(crate) fn draw_svg(
         .key_if(bands.iter().any(|bands| bands.service_is_apart), Swatch::Line(SERVICE, 1.8), "service time (p50, p99)")
         .key_if(bands.iter().any(|bands| bands.not_ok > 0), Swatch::Symbol("×", INK), "failed")
         .event_keys(runs);
+    let y = figure.y_limits.logarithmic(latency_range(&bands))?;
+    let heading = heading.clip_keys(y, bands.iter().flat_map(Bands::logs));
     if runs.len() == 1 && !figure.is_narrow() {
-        one_panel(&runs[0], &bands[0], &heading)
+        one_panel(&runs[0], &bands[0], y, &heading)
     } else {
-        small_multiples(runs, &bands, &heading)
+        small_multiples(runs, &bands, y, &heading)
     }
 }
 
@@ -182,16 +184,17 @@ impl Bands {
             for (lower, upper, alpha) in [(&min, &max, 0.16), (&p50, &p99, 0.22), (&p50, &p90, 0.30)] {
                 panel.band(canvas, lower, upper, BLUE, alpha)?;
             }
+            panel.mark_stretches_outside(canvas, &min, BLUE)?;
             for (values, alpha, width) in [(&max, 0.8, 0.8), (&p99, 0.9, 0.8), (&p50, 1.0, 1.8)] {
-                panel.line(canvas, values, (BLUE, Stroke::Solid), alpha, width * weight)?;
+                panel.clipped_line(canvas, values, (BLUE, Stroke::Solid), alpha, width * weight)?;
             }
             for (at, width) in [(P99, 0.8), (P50, 1.8)].into_iter().filter(|_| self.service_is_apart) {
                 for bins in service_stretches(piece, at) {
-                    panel.line(canvas, &curve(bins, |bin| bin.service[at]), SERVICE, 1.0, width * weight)?;
+                    panel.clipped_line(canvas, &curve(bins, |bin| bin.service[at]), SERVICE, 1.0, width * weight)?;
                 }
             }
         }
-        if let Some(slowest) = self.slowest() {
+        if let Some(slowest) = self.slowest().filter(|slowest| panel.shows(slowest.1)) {
             canvas.dot(panel.at(slowest), 2.6 * weight, BLUE)?;
         }
         panel.hints(canvas, self.bins().map(|bin| ((bin.from_s, bin.to_s), bin.in_words())));
@@ -232,9 +235,8 @@ fn not_acknowledged(runs: &[Run]) -> String {
     }
 }
 
-fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
+fn one_panel(run: &Run, bands: &Bands, y: (f64, f64), heading: &Heading) -> Result<Picture> {
     let x = heading.figure.time_axis(run.end_s.max(1e-3))?;
-    let y = latency_range(std::slice::from_ref(bands));
     let y_ticks = log_ticks(y);
     let left = left_of(&y_ticks);
     let top = heading.bottom() + if run.has_changes() { 28.0 } else { 16.0 };
@@ -247,12 +249,12 @@ fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
         not_acknowledged(std::slice::from_ref(run)),
     );
     let note = join_notes([Some(note.as_str()), heading.figure.zoom_note()]);
-    heading.draw(panel.bottom() + 84.0, &note, |canvas| {
+    heading.draw(panel.bottom() + 56.0, &note, |canvas| {
         panel.shade(canvas, &run.windows_s, 1.0)?;
         panel.axes(canvas, &panel.time_ticks(10), &y_ticks, Labelled { x: true, y: true })?;
         bands.draw(canvas, &panel, 1.0)?;
         panel.leader_changes(canvas, &run.leader_changes)?;
-        if let Some(slowest) = bands.slowest() {
+        if let Some(slowest) = bands.slowest().filter(|slowest| panel.shows(slowest.1)) {
             let (x, y) = panel.at(slowest);
             let text = format!("slowest response: {} ms", milliseconds(slowest.1));
             let is_left = x + text_width(&text, NOTE) + 8.0 > panel.right();
@@ -264,9 +266,8 @@ fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
     })
 }
 
-fn small_multiples(runs: &[Run], bands: &[Bands], heading: &Heading) -> Result<String> {
+fn small_multiples(runs: &[Run], bands: &[Bands], y: (f64, f64), heading: &Heading) -> Result<Picture> {
     let x = heading.figure.time_axis(runs.iter().map(|run| run.end_s).fold(1e-3, f64::max))?;
-    let y = latency_range(bands);
     let y_ticks = log_ticks(y);
     let titles: Vec<_> = (0..runs.len()).map(|index| numbered_title(runs, index)).collect();
     let layout = Sections::new(&titles, heading, left_of(&y_ticks), Shape::Flat, (x, y));

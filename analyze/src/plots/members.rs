@@ -1,15 +1,15 @@
 //! Draws one run with panels for its members (leader, disk, peers, replication) below those for its clients. All panels
 //! share one time axis.
 
-use super::Figure;
 use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks, spread};
 use super::canvas::{
     Anchor, BLUE, Canvas, FAULT_EDGE, Font, GREY, INK, LineStyle, PAPER, SERIES, Stroke, VERMILLION, text_width,
 };
 use super::heading::{Heading, Swatch};
 use super::latency::Bands;
-use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, height_with, join_notes};
+use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, join_notes};
 use super::throughput::step;
+use super::{Figure, Picture};
 use super::{PlottedRun, grouped};
 use crate::Result;
 use crate::model::MemberSeries;
@@ -43,7 +43,7 @@ const SHOWN: [(&str, Option<&str>); 8] = [
 type Run = PlottedRun<Vec<ThroughputRow>>;
 
 /// Draws a run as SVG. Metrics that were never sampled have no panel; the description names them.
-pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Result<Picture> {
     let whole = run.table.iter().filter(|row| row.is_whole);
     let throughput = Vec::from_iter(whole.map(|row| (row.span_s(), row.ops_per_s)));
     let bands = Bands::new(&sampled.latency, run.deadline_ms);
@@ -87,7 +87,7 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
     };
     let notes = join_notes([Some("Gaps in a line: no samples."), omitted.as_deref(), figure.zoom_note()]);
 
-    heading.draw(height_with(bottom + 22.0, &notes), &notes, |canvas| {
+    heading.draw(bottom + 50.0, &notes, |canvas| {
         let highest = throughput.iter().map(|point| point.1).fold(1.0, f64::max) * 1.08;
         let panel = panel_at(0, (0.0, highest));
         base(canvas, run, &panel, ("client throughput", "ops/s"), &linear_ticks((0.0, highest), 3))?;

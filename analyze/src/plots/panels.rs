@@ -6,7 +6,7 @@ use plotters::style::RGBColor;
 
 use super::LeaderChange;
 use super::axis::{Axis, Tick, linear_ticks};
-use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, text_width, wrapped};
+use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, text_width};
 use crate::Result;
 
 pub(super) const AXIS_TITLE: Font = Font::new(12.0, INK);
@@ -20,12 +20,6 @@ pub(super) const NOTE_LINE: f64 = 15.0;
 
 pub(super) const MARGIN: f64 = 24.0;
 pub(super) const WIDTH: f64 = 1000.0;
-
-/// Height of a picture whose panels end at `bottom`, with room for the title of its axis and for notes.
-pub(super) fn height_with(bottom: f64, notes: &str) -> f64 {
-    let lines = wrapped(notes, NOTE, WIDTH - 2.0 * MARGIN).len();
-    bottom + 32.0 + lines.max(2) as f64 * NOTE_LINE
-}
 
 /// A plotting area with its two axes; y pixels run upwards.
 #[derive(Clone, Copy)]
@@ -267,16 +261,4 @@ pub(super) fn ratio_axis(
         }
     }
     Ok(())
-}
-
-/// Returns the windows that all runs with a fault have, apart from the milliseconds of their edges; none if they differ.
-pub(crate) fn shared_windows(runs: impl Iterator<Item = Vec<(f64, f64)>>) -> Vec<(f64, f64)> {
-    const TOLERANCE_S: f64 = 0.25;
-    let mut runs = runs.filter(|windows| !windows.is_empty());
-    let first = runs.next().unwrap_or_default();
-    let are_equal = runs.all(|windows| {
-        let mut pairs = windows.iter().zip(&first);
-        windows.len() == first.len() && pairs.all(|(a, b)| (a.0 - b.0).abs().max((a.1 - b.1).abs()) <= TOLERANCE_S)
-    });
-    if are_equal { first } else { Vec::new() }
 }

@@ -4,12 +4,12 @@
 use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 
-use super::Figure;
 use super::axis::{Tick, extent, log_ms, log_ticks, milliseconds};
-use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION};
+use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
 use super::panels::{NOTE, Panel, WIDTH, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
+use super::{Figure, Picture};
 use super::{counted, counts, planned_fault};
 use crate::Result;
 use crate::effects::levels::{LabelLevels, LevelRow, QUANTILES, RunLevelRow};
@@ -31,7 +31,7 @@ const SYMBOLS: [&str; 4] = ["◆", "●", "■", "▲"];
 
 /// Draws labels as marks with intervals, and runs as dots beside them, as SVG. Runs in which the leader changed are
 /// dots only.
-pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let kind = super::shared(shown.iter().map(|label| label.first.main_kind())).unwrap_or("all");
     let of_label: Vec<Vec<Level>> =
@@ -66,7 +66,8 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
     let last_quantile = levels().map(|level| level.quantile).max().unwrap_or(0);
     let quantiles = &QUANTILES[..=last_quantile];
     let x = (0.0, quantiles.len() as f64);
-    let y = (lowest - room, highest + room);
+    let y = figure.y_limits.logarithmic((lowest - room, highest + room))?;
+    let heading = heading.clip_keys(y, cut.into_iter().chain([lowest, highest]));
     let y_ticks = log_ticks(y);
     let titles: Vec<_> = shown.iter().map(panel_title).collect();
     let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
@@ -76,7 +77,6 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
         levels()
             .any(|level| level.is_lower_bound)
             .then_some("≥: among failed operations, which count as the deadline."),
-        has_cut.then_some("Arrows: interval extends beyond the axis."),
     ]);
     // A phase has one place in every panel, so that panels can be compared.
     let places: Vec<usize> = (0..PHASES.len()).filter(|&phase| levels().any(|level| level.phase == phase)).collect();
@@ -91,9 +91,12 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
             let (phase, colour) = PHASES[dot.phase];
             let at = panel.at((dot.quantile as f64 + place(&places, dot.phase), dot.value));
             canvas.hint_at(at, &format!("{phase}: {}", in_words(dot.quantile, dot.value, None)));
-            match dot.leader_changed {
-                true => canvas.cross(at, 2.6, colour)?,
-                false => canvas.faint_dot((at.0 + 4.0, at.1), 1.7, colour)?,
+            if !panel.shows(dot.value) {
+                canvas.arrowhead(at, dot.value > y.1, colour)?;
+            } else if dot.leader_changed {
+                canvas.cross(at, 2.6, colour)?;
+            } else {
+                canvas.faint_dot((at.0 + 4.0, at.1), 1.7, colour)?;
             }
         }
         for level in &of_label {
@@ -154,17 +157,14 @@ impl Level {
 
     fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, place: f64) -> Result<()> {
         let (phase, colour) = PHASES[self.phase];
-        let (x, y) = panel.at((self.quantile as f64 + place, self.value));
+        let position = self.quantile as f64 + place;
         if let (Some(low), Some(high)) = (self.low, self.high) {
-            canvas.line(&[(x, panel.y.at(low)), (x, panel.y.at(high))], colour, 1.0, 1.4)?;
-            let (top, bottom) = (panel.top(), panel.bottom());
-            if high > panel.y.values.1 {
-                canvas.polygon(&[(x - 3.0, top + 6.0), (x + 3.0, top + 6.0), (x, top)], colour, 1.0)?;
-            }
-            if low < panel.y.values.0 {
-                canvas.polygon(&[(x - 3.0, bottom - 6.0), (x + 3.0, bottom - 6.0), (x, bottom)], colour, 1.0)?;
-            }
+            panel.clipped_line(canvas, &[(position, low), (position, high)], (colour, Stroke::Solid), 1.0, 1.4)?;
         }
+        if !panel.shows(self.value) {
+            return panel.mark_outside(canvas, (position, self.value), colour);
+        }
+        let (x, y) = panel.at((position, self.value));
         draw_mark(canvas, self.phase, (x, y))?;
         if self.is_lower_bound {
             canvas.text((x - 5.0, y), Anchor::Right, Font { colour, ..NOTE }, "≥")?;

@@ -6,12 +6,12 @@ mod colour;
 
 use self::cells::{Grid, METRICS, Row, Spot, factor, grids, interval, log10};
 use self::colour::{Ramp, on};
-use super::Figure;
 use super::axis::{Axis, log_ticks};
 use super::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, PAPER, text_width, wrapped};
 use super::counted;
 use super::heading::Heading;
-use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE, TICK, WIDTH, join_notes};
+use super::panels::{MARGIN, NOTE, SUBTITLE, TICK, WIDTH, join_notes};
+use super::{Figure, Picture};
 use crate::Result;
 use crate::effects::delta::IntervalKind;
 use crate::effects::placement::{Placed, PlacementRow};
@@ -37,7 +37,7 @@ const RATIO: f64 = 13.5;
 const INTERVAL: f64 = 11.0;
 
 /// Draws [`crate::effects::placement::rows`] as SVG, of experiments and all operations.
-pub(crate) fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let grids = grids(placements);
     let title = "Slowdown by slow member and client placement";
@@ -53,8 +53,7 @@ pub(crate) fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<S
     let top = heading.bottom() + 10.0;
     let bottom = top + grids.iter().map(height).sum::<f64>();
     let notes = notes(&grids);
-    let lines = wrapped(&notes, NOTE, WIDTH - 2.0 * MARGIN).len();
-    heading.draw(bottom + KEY + lines as f64 * NOTE_LINE + 16.0, &notes, |canvas| {
+    heading.draw(bottom + KEY + 8.0, &notes, |canvas| {
         let mut y = top;
         for grid in &grids {
             draw_grid(canvas, grid, &ramp, (left, y), heading.width - MARGIN)?;

@@ -2,13 +2,13 @@
 
 use plotters::style::RGBColor;
 
-use super::Figure;
 use super::axis::{Tick, linear_ticks, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, GREEN, INK, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, Panel, TICK, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{DAGGER, PlottedRun, by_experiment, counted, grouped};
+use super::{Figure, Picture};
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::recovery::{RecoveryRow, RecoveryTime, Rule};
 use crate::{Error, OptionName, Result};
@@ -26,7 +26,7 @@ const X_TITLE: &str = "time since the fault ended (s)";
 pub(crate) type RecoveredRun = PlottedRun<(Vec<CurveRow>, Vec<RecoveryRow>)>;
 
 /// Draws the runs as SVG with a panel for each label; all panels have the same scales.
-pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let recoveries: Vec<RunRecovery<'_>> = runs.iter().filter_map(RunRecovery::new).collect();
     let groups = by_experiment(runs);
@@ -36,6 +36,7 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> R
     let has_recovered = recoveries.iter().any(|run| run.dipped() && run.recovery_s().is_some());
     let heading = Heading::from_runs("Recovery", runs, description, figure)
         .key(Swatch::Line((BLUE, Stroke::Solid), 1.3), "throughput (1 = before the fault)")
+        .key(Swatch::Line((INK, Stroke::Solid), 1.0), "backlog")
         .key(Swatch::Area(VERMILLION, 0.22), "lost throughput")
         .key_if(has_recovered, Swatch::Line((GREEN, Stroke::Solid), 2.2), &held)
         .key(Swatch::FAULT, "fault")
@@ -78,8 +79,7 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> R
         }
         own.iter().try_for_each(|run| run.draw_lost(canvas, &upper))?;
         upper.axes(canvas, &[], &upper_ticks, Labelled { x: false, ..labelled })?;
-        let x_ticks = lower.time_ticks((((lower.right() - lower.left()) / 50.0) as usize).max(5));
-        lower.axes(canvas, &x_ticks.into_iter().map(signed).collect::<Vec<_>>(), &lower_ticks, labelled)?;
+        lower.axes(canvas, &x_ticks(&lower), &lower_ticks, labelled)?;
         canvas.line(&[upper.at((x.0, 1.0)), upper.at((x.1, 1.0))], FAULT_EDGE, 1.0, 0.9)?;
         for run in &own {
             let width = if own.len() > 3 { 0.9 } else { 1.3 };
@@ -204,6 +204,20 @@ fn hints(own: &[&RunRecovery<'_>]) -> Vec<((f64, f64), String)> {
         ((point.since_s, point.until_s), words.collect::<Vec<_>>().join("\n"))
     };
     own.first().map_or(Vec::new(), |run| run.points.iter().map(at).collect())
+}
+
+/// Returns the ticks of the time axis, with one after the fault's end even if little of that time is shown.
+fn x_ticks(panel: &Panel) -> Vec<Tick> {
+    let mut ticks = panel.time_ticks((((panel.right() - panel.left()) / 50.0) as usize).max(5));
+    let end_s = panel.x.values.1;
+    if end_s > 0.0 && ticks.iter().all(|tick| tick.value < 1e-9) {
+        let mut extended = ticks.clone();
+        extended.extend(linear_ticks((0.0, end_s), 4).pop());
+        if panel.x.has_room_for(&extended) {
+            ticks = extended;
+        }
+    }
+    ticks.into_iter().map(signed).collect()
 }
 
 /// A tick with its sign: before the fault's end is negative.

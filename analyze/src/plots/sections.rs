@@ -1,9 +1,10 @@
 //! Arranges small multiples: panels of one size and scale, grouped by families of labels.
 
+use super::Picture;
 use super::axis::Tick;
-use super::canvas::{Anchor, Canvas, Font, INK, elided, text_width, wrapped};
+use super::canvas::{Anchor, Canvas, Font, INK, elided, text_width, wrapped, wrapped_anywhere};
 use super::heading::Heading;
-use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, NOTE_LINE, Panel, TICK, height_with};
+use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, NOTE_LINE, Panel, TICK};
 use super::{PlottedRun, distinct, group_by_key, shared};
 use crate::Result;
 use crate::load::Factors;
@@ -62,13 +63,19 @@ fn panel_order(titles: &[PanelTitle<'_>]) -> Vec<usize> {
     sections.into_iter().flat_map(|(_, indices)| indices).collect()
 }
 
+/// Whether the fault alone tells each panel from the others.
+fn faults_differ(titles: &[PanelTitle<'_>]) -> bool {
+    distinct(titles.iter().map(|title| &title.fault)).len() == titles.len()
+}
+
 /// A placed panel.
 struct Cell {
     index: usize,
     panel: Panel,
     is_first_column: bool,
-    fault_lines: Vec<String>,
-    /// The label, and below it any details.
+    /// What tells the panel from the others.
+    bold_lines: Vec<String>,
+    /// The rest of its fault, label and details.
     name_lines: Vec<String>,
 }
 
@@ -114,8 +121,10 @@ impl Sections {
             Shape::Stacked(height) => square.max(height),
         };
         let title_font = Font::new(if columns < 4 && !is_narrow { 12.0 } else { 11.0 }, INK).bold();
-        let is_crowded =
-            titles.iter().any(|title| title.details.is_some() || text_width(&title.label, NOTE) + COUNTS_WIDTH > width);
+        let is_crowded = !faults_differ(titles)
+            || titles
+                .iter()
+                .any(|title| title.details.is_some() || text_width(&title.label, NOTE) + COUNTS_WIDTH > width);
         let counts_height = if is_crowded { NOTE_LINE } else { 0.0 };
         let mut layout = Self {
             cells: Vec::new(),
@@ -134,19 +143,30 @@ impl Sections {
     }
 
     fn add_row(&mut self, row: &[usize], titles: &[PanelTitle<'_>]) {
-        let faults: Vec<Vec<String>> = row.iter().map(|&index| self.wrap_fault(&titles[index].fault)).collect();
-        let names = Vec::from_iter(row.iter().map(|&index| {
-            let details = titles[index].details.iter().flat_map(|details| details.split(", ").map(str::to_owned));
-            Vec::from_iter([titles[index].label.clone()].into_iter().chain(details))
-        }));
-        let lines = faults.iter().zip(&names).map(|(fault, name)| fault.len() + name.len()).max().unwrap_or(0);
+        let texts: Vec<[Vec<String>; 2]> = row.iter().map(|&index| self.title_lines(&titles[index], titles)).collect();
+        let lines = texts.iter().map(|[bold, rest]| bold.len() + rest.len()).max().unwrap_or(0);
         let top = self.bottom + ROW_GAP + lines as f64 * NOTE_LINE + self.counts_height;
-        for (column, ((&index, fault_lines), name_lines)) in row.iter().zip(faults).zip(names).enumerate() {
+        for (column, (&index, [bold_lines, name_lines])) in row.iter().zip(texts).enumerate() {
             let left = self.left + column as f64 * (self.size.0 + COLUMN_GAP);
             let panel = Panel::new((left, top), self.size, self.ranges.0, self.ranges.1);
-            self.cells.push(Cell { index, panel, is_first_column: column == 0, fault_lines, name_lines });
+            self.cells.push(Cell { index, panel, is_first_column: column == 0, bold_lines, name_lines });
         }
         self.bottom = top + self.size.1 + X_LABELS;
+    }
+
+    /// Returns the bold lines of a title, and the others.
+    fn title_lines(&self, title: &PanelTitle<'_>, titles: &[PanelTitle<'_>]) -> [Vec<String>; 2] {
+        let mut names = vec![title.label.clone()];
+        names.extend(title.details.iter().flat_map(|details| details.split(", ")).map(str::to_owned));
+        if faults_differ(titles) {
+            return [self.wrap_fault(&title.fault, self.title_font), names];
+        }
+        let mut rest = self.wrap_fault(&title.fault, NOTE);
+        if names.len() > 1 && titles.iter().all(|other| other.label == title.label) {
+            rest.insert(0, names.remove(0));
+        }
+        let bold = names.iter().flat_map(|name| wrapped_anywhere(name, self.title_font, self.title_width()));
+        [bold.collect(), rest]
     }
 
     pub(super) fn panel_size(&self) -> (f64, f64) {
@@ -158,11 +178,11 @@ impl Sections {
         self.size.0 + COLUMN_GAP / 2.0
     }
 
-    fn wrap_fault(&self, fault: &str) -> Vec<String> {
-        let mut lines = wrapped(fault, self.title_font, self.title_width());
+    fn wrap_fault(&self, fault: &str, font: Font) -> Vec<String> {
+        let mut lines = wrapped(fault, font, self.title_width());
         if lines.len() > TITLE_LINES_MAX && !self.is_narrow {
             let rest = lines.split_off(TITLE_LINES_MAX - 1).join(" ");
-            lines.push(elided(&rest, self.title_font, self.title_width()));
+            lines.push(elided(&rest, font, self.title_width()));
         }
         lines
     }
@@ -187,8 +207,8 @@ impl Sections {
         (x_title, y_title): (&str, Option<&str>),
         caption: &str,
         paint: impl Fn(&Canvas<'_>, usize, &Panel, Labelled) -> Result<Vec<String>>,
-    ) -> Result<String> {
-        heading.draw(height_with(self.bottom, caption), caption, |canvas| {
+    ) -> Result<Picture> {
+        heading.draw(self.bottom + 28.0, caption, |canvas| {
             for cell in &self.cells {
                 let counts = paint(canvas, cell.index, &cell.panel, Labelled { x: true, y: cell.is_first_column })?;
                 self.draw_title(canvas, cell, &counts)?;
@@ -205,8 +225,8 @@ impl Sections {
         let left = cell.panel.left();
         let counts_y = cell.panel.top() - 10.0;
         let label_y = counts_y - self.counts_height - (cell.name_lines.len() - 1) as f64 * NOTE_LINE;
-        for (index, line) in cell.fault_lines.iter().enumerate() {
-            let y = label_y - (cell.fault_lines.len() - index) as f64 * NOTE_LINE;
+        for (index, line) in cell.bold_lines.iter().enumerate() {
+            let y = label_y - (cell.bold_lines.len() - index) as f64 * NOTE_LINE;
             canvas.text((left, y), Anchor::Left, self.title_font, line)?;
         }
         let mut label_end = left;

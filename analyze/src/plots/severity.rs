@@ -5,11 +5,11 @@
 mod curves;
 mod panel;
 
-use super::Figure;
 use super::axis::ratio_range;
-use super::canvas::{BLUE, GREY, INK, Stroke};
+use super::canvas::{GREY, INK, Stroke};
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, MARGIN};
+use super::{Figure, Picture, YLimits};
 use super::{counted, distinct, shared};
 use crate::Result;
 use crate::effects::delta::DeltaRow;
@@ -17,10 +17,8 @@ use crate::effects::severity::SeverityRow;
 use crate::effects::severity::crossings::CrossingRow;
 use crate::tables::metric::Metric;
 
-pub(super) use panel::unit_in_words;
-
 use curves::{Line, Plotted, panels};
-use panel::{FLOOR, NAMES, PLOT_HEIGHT, STRIP, Y_LABELS};
+use panel::{NAMES, NOISE_ALPHA, STRIP, Y_LABELS};
 
 const WIDTH: f64 = 1080.0;
 
@@ -38,7 +36,7 @@ pub fn draw_svg(
     crossings: &[CrossingRow],
     runs: &[DeltaRow],
     figure: &Figure,
-) -> Result<String> {
+) -> Result<Picture> {
     let subject = &figure.subject;
     let panels = panels(severity, crossings, runs);
     let curves = || panels.iter().flat_map(|panel| &panel.curves);
@@ -67,8 +65,12 @@ pub fn draw_svg(
     let heading = heading
         .context(&format!("{count}{load}{single}"))
         .key_if(points.iter().any(|point| point.runs.len() > 1), Swatch::Symbol("•", GREY), "single run")
-        .key(Swatch::Line((BLUE, Stroke::Dashed), 1.6), "below the tested range")
-        .key_if(panels.iter().any(|panel| !panel.noise.is_empty()), Swatch::Area(FLOOR, 1.0), "normal variation")
+        .key(Swatch::Line((INK, Stroke::Dashed), 1.6), "below the tested range")
+        .key_if(
+            points.iter().any(|point| point.row.noise.is_some()),
+            Swatch::Area(GREY, NOISE_ALPHA),
+            "normal variation",
+        )
         .key_if(points.iter().any(|point| point.row.is_at_least), Swatch::Symbol("≥", INK), "lower bound")
         .key_if(
             points.iter().any(|point| point.row.leader_changes > 0),
@@ -80,32 +82,38 @@ pub fn draw_svg(
             Swatch::Symbol("†", INK),
             "all requests failed in a run",
         );
+    let plot_height = if figure.is_narrow() { 130.0 } else { 210.0 };
     let row_height = |kind: &&str| {
         let of_kind = panels.iter().filter(|panel| panel.of.fault_kind == *kind);
         let strips = of_kind.map(|panel| panel.curves.len()).max().unwrap_or(0);
-        26.0 + PLOT_HEIGHT + 46.0 + strips as f64 * STRIP + 34.0
+        26.0 + plot_height + 46.0 + strips as f64 * STRIP + 12.0
     };
     let top = heading.bottom() + 14.0;
     let pitch = heading.room() / columns as f64;
     let rows_per_kind = metrics.len().div_ceil(columns) as f64;
-    heading.draw(top + rows_per_kind * kinds.iter().map(row_height).sum::<f64>() + 8.0, CAPTION, |canvas| {
+    heading.draw(top + rows_per_kind * kinds.iter().map(row_height).sum::<f64>(), CAPTION, |canvas| {
         let mut y = top;
         for (kind, metrics) in kinds.iter().flat_map(|kind| metrics.chunks(columns).map(move |row| (kind, row))) {
             for panel in panels.iter().filter(|panel| panel.of.fault_kind == *kind) {
                 let Some(at) = metrics.iter().position(|metric| *metric == panel.of.metric) else { continue };
                 let left_top = (MARGIN + at as f64 * pitch, y);
-                panel.draw(canvas, left_top, pitch - Y_LABELS - NAMES, range(&panels, panel.of.metric))?;
+                let size = (pitch - Y_LABELS - NAMES, plot_height);
+                panel.draw(canvas, left_top, size, range(&panels, panel.of.metric, figure.y_limits)?)?;
             }
-            canvas.vertical_text((MARGIN, y + 26.0 + PLOT_HEIGHT / 2.0), AXIS_TITLE, "ratio (1 = no effect)")?;
+            canvas.vertical_text((MARGIN, y + 26.0 + plot_height / 2.0), AXIS_TITLE, "relative to no fault")?;
             y += row_height(kind);
         }
         Ok(())
     })
 }
 
-fn range(panels: &[Plotted<'_>], metric: Metric) -> (f64, f64) {
+/// Returns the range of a metric's ratios. Limits are in per cent for throughput, and factors for latency.
+fn range(panels: &[Plotted<'_>], metric: Metric, limits: YLimits) -> Result<(f64, f64)> {
     let curves = || panels.iter().filter(|panel| panel.of.metric == metric).flat_map(|panel| &panel.curves);
     let points = || curves().flat_map(|curve| &curve.points);
     let ratios = points().flat_map(|point| std::iter::once(point.ratio).chain(point.runs.iter().copied()));
-    ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.05)
+    let (low, high) = ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.05);
+    let decades = if metric == Metric::Throughput { 2.0 } else { 0.0 };
+    let (low, high) = limits.logarithmic((low + decades, high + decades))?;
+    Ok((low - decades, high - decades))
 }

@@ -2,6 +2,7 @@
 
 use plotters::style::RGBColor;
 
+use super::Picture;
 use super::axis::Axis;
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, GRID, INK, PAPER, VERMILLION, text_width, wrapped};
 use super::heading::Heading;
@@ -16,7 +17,7 @@ const NOTE_LINE: f64 = 16.0;
 const ON_BAR: Font = Font::new(12.0, INK);
 
 /// Draws a timeline as SVG.
-pub(crate) fn draw_svg(title: &str, notes: &[String], timeline: &Timeline) -> Result<String> {
+pub(crate) fn draw_svg(title: &str, notes: &[String], timeline: &Timeline) -> Result<Picture> {
     let heading = Heading::new(title, notes.join(" "), WIDTH);
     let names = timeline.lanes.iter().map(|lane| text_width(&lane.name, LABEL)).fold(40.0, f64::max);
     let left = MARGIN + names + 12.0;

@@ -2,11 +2,11 @@
 
 use plotters::style::RGBColor;
 
-use super::Figure;
-use super::axis::{extent, linear_ticks};
-use super::canvas::{Anchor, Canvas, Font, INK, SERIES, text_width};
-use super::heading::Heading;
-use super::panels::{LABEL, Labelled, MARGIN, Panel, TICK, WIDTH, height_with};
+use super::axis::{Axis, extent, linear_ticks};
+use super::canvas::{Anchor, Canvas, SERIES};
+use super::heading::{Heading, Swatch};
+use super::panels::{LABEL, Labelled, MARGIN, Panel, WIDTH, join_notes};
+use super::{Figure, Picture};
 use super::{counted, group_by_key, shared};
 use crate::Result;
 use crate::tables::timeouts::TimeoutsRow;
@@ -15,9 +15,6 @@ const PANEL_HEIGHT: f64 = 190.0;
 const LEFT: f64 = 74.0;
 /// Between the panels, for a title.
 const GAP: f64 = 46.0;
-const NAME: Font = Font::new(12.0, INK);
-const NOTES: &str =
-    "Needless elections: the leader had not crashed. Error bars: 90 % confidence interval (top), 95 % (bottom).";
 
 /// A value with the ends of its bar.
 type Mark = (f64, f64, Option<(f64, f64)>);
@@ -31,7 +28,7 @@ struct Line<'a> {
 }
 
 /// Draws the rows as SVG, with a line for each heartbeat interval, fault and sweep.
-pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let lines = lines(rows);
     let words: Vec<String> = rows.iter().map(described).collect();
@@ -40,9 +37,11 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<String> 
     let runs = rows.iter().map(|row| row.runs as usize).sum();
     let fault =
         shared(rows.iter().map(|row| row.fault.as_str())).map_or(String::new(), |fault| format!("; faults: {fault}"));
-    let heading = heading.context(&format!("{}{fault}", counted(runs, "run")));
-    let names = lines.iter().map(|line| text_width(&line.name, NAME)).fold(0.0, f64::max) + 26.0;
-    let width = heading.width - LEFT - MARGIN - names;
+    let mut heading = heading.context(&format!("{}{fault}", counted(runs, "run")));
+    for line in &lines {
+        heading = heading.key(Swatch::Symbol(if line.is_square { "■" } else { "●" }, line.colour), &line.name);
+    }
+    let width = heading.width - LEFT - MARGIN;
     let top = heading.bottom() + 30.0;
     let most_ms = rows.iter().map(|row| row.election_timeout_ms as f64).fold(0.0, f64::max);
     let x = (0.0, 1.05 * most_ms);
@@ -50,10 +49,21 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<String> 
     let most_s = extent(waits_s).map_or(1.0, |(_, most_s)| most_s);
     let above = Panel::new((LEFT, top), (width, PANEL_HEIGHT), x, (0.0, 100.0));
     let below = Panel::new((LEFT, top + PANEL_HEIGHT + GAP), (width, PANEL_HEIGHT), x, (0.0, 1.05 * most_s));
-    heading.draw(height_with(below.bottom() + 16.0, NOTES), NOTES, |canvas| {
+    let has_failovers = rows.iter().any(|row| row.failover_s.is_some());
+    let lowest = if has_failovers { below } else { above };
+    let notes = join_notes([
+        Some("Needless: the leader had not crashed."),
+        Some(if has_failovers {
+            "Bars: 90 % confidence interval (top), 95 % (bottom)."
+        } else {
+            "Bars: 90 % confidence interval. Failover was not measured."
+        }),
+        (lines.len() > 1).then_some("Marks at one timeout are set side by side."),
+    ]);
+    heading.draw(lowest.bottom() + 50.0, &notes, |canvas| {
         for (panel, title, y_title, is_last) in [
-            (&above, "Needless elections", "% of terms with a fault", false),
-            (&below, "Time until writes resume after the leader dies", "median (s)", true),
+            (&above, "Needless elections", "% of terms with a fault", !has_failovers),
+            (&below, "Wait for writes after the leader dies", "median (s)", true),
         ] {
             canvas.text((panel.left(), panel.top() - 14.0), Anchor::Left, LABEL, title)?;
             panel.y_title(canvas, y_title)?;
@@ -63,17 +73,20 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<String> 
                 &linear_ticks(panel.y.values, 5),
                 Labelled { x: is_last, y: true },
             )?;
+            if is_last {
+                break;
+            }
         }
-        if rows.iter().all(|row| row.failover_s.is_none()) {
-            canvas.text(below.at((x.1 / 2.0, 0.6 * most_s)), Anchor::Middle, TICK, "not measured in these runs")?;
-        }
-        below.x_title(canvas, "election timeout (ms)")?;
+        lowest.x_title(canvas, "election timeout (ms)")?;
         for (at, line) in lines.iter().enumerate() {
+            // Equal results would hide each other.
+            let shift = (at as f64 - (lines.len() - 1) as f64 / 2.0) * (0.09 * width / lines.len() as f64).min(6.0);
+            let [above, below] = [above, below].map(|panel| Panel {
+                x: Axis { pixels: (panel.left() + shift, panel.right() + shift), ..panel.x },
+                ..panel
+            });
             line.draw(canvas, &above, needless)?;
             line.draw(canvas, &below, failover)?;
-            let y = above.top() + 8.0 + 18.0 * at as f64;
-            line.mark(canvas, (above.right() + 14.0, y))?;
-            canvas.text((above.right() + 24.0, y), Anchor::Left, NAME, &line.name)?;
         }
         for row in rows {
             canvas.hint_at(above.at((row.election_timeout_ms as f64, 100.0 * share(row))), &described(row));
@@ -85,18 +98,20 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<String> 
 /// Groups the rows by everything but the election timeout. Names tell what differs.
 fn lines(rows: &[TimeoutsRow]) -> Vec<Line<'_>> {
     let is_one_fault = shared(rows.iter().map(|row| &row.fault)).is_some();
+    let is_one_heartbeat = shared(rows.iter().map(|row| row.heartbeat_interval_ms)).is_some();
     let is_one_sweep = shared(rows.iter().map(|row| &row.sweep)).is_some();
     let groups =
         group_by_key(rows.iter().map(|row| ((&row.sweep, &row.fault, &row.setting, row.heartbeat_interval_ms), row)));
     let mut lines = Vec::new();
     for ((sweep, fault, setting, heartbeat_ms), rows) in groups {
-        let mut name = format!("heartbeat {heartbeat_ms} ms");
-        for difference in (!is_one_fault).then_some(fault).into_iter().chain(setting) {
-            name += &format!(", {difference}");
-        }
+        let mut details: Vec<String> = (!is_one_fault).then_some(fault).into_iter().chain(setting).cloned().collect();
         if !is_one_sweep {
-            name += &format!(", {}", sweep.as_deref().unwrap_or("no sweep"));
+            details.push(sweep.as_deref().unwrap_or("no sweep").to_owned());
         }
+        if details.is_empty() || !is_one_heartbeat {
+            details.insert(0, format!("heartbeat {heartbeat_ms} ms"));
+        }
+        let name = details.join(", ");
         let at = lines.len();
         lines.push(Line { name, colour: SERIES[at % SERIES.len()], is_square: at % 2 == 1, rows });
     }

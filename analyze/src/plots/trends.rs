@@ -1,68 +1,81 @@
 //! Draws latency, failures and other quantities against what a sweep varied, at any width.
 
-use findings::text::numbers;
-use findings::{Level, Quantity, Unit};
+mod panel;
+
+use findings::text::{load, numbers};
+use findings::{Level, Quantity};
 use run_folder::phases::Phase;
+use run_folder::spec::Pacing;
 
-use super::Figure;
-use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks};
-use super::canvas::{self, Anchor, Canvas, Font, GREY, INK, LineStyle, SERIES, Stroke, elided, text_width};
-use super::distinct;
+use self::panel::{TrendPanel, YScale};
+use super::canvas::{self, Anchor, Canvas, GREY, SERIES};
 use super::heading::{Heading, Swatch};
-use super::panels::{Labelled, MARGIN, Panel, TICK, WIDTH};
-use super::severity::unit_in_words;
+use super::lines::legend::Pen;
+use super::panels::{AXIS_TITLE, MARGIN, WIDTH, join_notes};
+use super::{Figure, Picture, YLimits, counted, counted_repeats, distinct, shared};
 use crate::Result;
-use crate::conclusions::trends::{Point, Trend};
+use crate::conclusions::curves::strength_name;
+use crate::conclusions::trends::{Point, Trend, interval_over_repeats};
 
-/// What is drawn against the strength of a fault, and against a setting.
-pub(crate) const BY_STRENGTH: [Quantity; 4] = [Quantity::Median, Quantity::P99, Quantity::Throughput, Quantity::Failed];
+/// What is drawn against a setting.
 pub(crate) const BY_SETTING: [Quantity; 6] =
     [Quantity::Throughput, Quantity::Median, Quantity::P99, Quantity::Cpu, Quantity::PeakMemory, Quantity::Failed];
 /// More curves than colours cannot be told apart.
 pub(crate) const CURVES_MAX: usize = SERIES.len();
 
-const TITLE: Font = Font::new(12.0, INK).bold();
-const AXIS: Font = Font::new(12.0, INK);
-/// Room around the area of a panel.
-const LEFT: f64 = 48.0;
-const RIGHT: f64 = 14.0;
-const ABOVE: f64 = 24.0;
-const BELOW: f64 = 42.0;
-/// Values that span a larger factor get a logarithmic axis.
-const LINEAR_SPAN_MAX: f64 = 20.0;
-const CAPTION: &str = "Lines join the means; small dots are single runs. CPU use is the sum over all members, and peak \
-                       memory the largest member's.";
+const REFERENCE: Pen = Pen { width: 2.0, ..Pen::BASELINE };
+/// Room above a panel for its title, and below it for the labels of its ticks.
+const ABOVE: f64 = 22.0;
+const BELOW: f64 = 22.0;
+const X_TITLE_HEIGHT: f64 = 18.0;
+const AREA_HEIGHT_MIN: f64 = 40.0;
 
 /// Returns the names of all curves.
 pub(crate) fn curves(trends: &[Trend]) -> Vec<&str> {
-    distinct(trends.iter().flat_map(|trend| &trend.points).map(|point| point.curve.as_str()))
+    distinct(points(trends).map(|point| point.curve.as_str()))
+}
+
+fn points(trends: &[Trend]) -> impl Iterator<Item = &Point> {
+    trends.iter().flat_map(|trend| &trend.points)
+}
+
+fn level(point: &Point, quantity: Quantity) -> Option<Level> {
+    point.experiment.level(Phase::During, quantity)
+}
+
+/// Returns the level without the fault.
+fn reference(point: &Point, quantity: Quantity) -> Option<f64> {
+    point.experiment.level(Phase::Before, quantity).map(|level| level.value)
 }
 
 /// Draws the plot of `--kind settings`.
-pub(crate) fn draw_svg(trend: &Trend, figure: &Figure) -> Result<String> {
-    let subject = &figure.subject;
-    let grid = Grid::new(
-        std::slice::from_ref(trend),
-        &BY_SETTING,
-        190.0,
-        figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN,
-        figure.columns_max,
-    );
+pub(crate) fn draw_by_setting(trend: &Trend, figure: &Figure) -> Result<Picture> {
+    let notes = "Lines join the means. CPU use is the sum over all members, and peak memory the largest member's.";
+    let grid = Grid::for_figure(std::slice::from_ref(trend), &BY_SETTING, figure)?;
     let heading = Heading::for_figure(&format!("Performance by {}", trend.varied), grid.describe(), WIDTH, figure);
-    let heading = grid.add_keys(heading.context(&format!("runs without a fault; {subject}")));
-    let top = heading.bottom() + 8.0;
-    heading.draw(top + grid.height() + 34.0, CAPTION, |canvas| grid.draw(canvas, (MARGIN, top)))
+    grid.draw_figure(heading.context(&format!("runs without a fault; {}", figure.subject)), notes)
 }
 
-/// Draws the plot that opens a report: a panel for each trend and quantity.
-pub(crate) fn draw_overview(trends: &[Trend], quantities: &[Quantity], width: f64) -> Result<String> {
-    let grid = Grid::new(
-        trends,
-        quantities,
-        if trends.len() * quantities.len() > 3 { 88.0 } else { 180.0 },
-        width,
-        usize::MAX,
-    );
+/// Draws the plot of `--kind overview`.
+pub(crate) fn draw_by_strength(trends: &[Trend], quantities: &[Quantity], figure: &Figure) -> Result<Picture> {
+    let figure = &figure.compact();
+    let grid = Grid::for_figure(trends, quantities, figure)?;
+    let workloads: Vec<_> = points(trends).map(|point| &point.experiment.manifest.spec.workload).collect();
+    let repeats: Vec<usize> = points(trends).map(|point| point.experiment.runs.len()).collect();
+    let has_fixed_rate = workloads.iter().any(|workload| workload.pacing != Pacing::Closed);
+    let notes = join_notes([
+        Some(&format!("During the fault; {} per point.", counted_repeats(&repeats))),
+        (has_fixed_rate && quantities.contains(&Quantity::Throughput))
+            .then_some("At a fixed rate, throughput does not show capacity."),
+    ]);
+    let load = shared(workloads.into_iter().map(load::describe)).unwrap_or_else(|| "loads differ".to_owned());
+    let heading = Heading::for_figure("Performance by fault strength", grid.describe(), WIDTH, figure);
+    grid.draw_figure(heading.context(&format!("{}; {load}", counted(repeats.iter().sum(), "run"))), &notes)
+}
+
+/// Draws the plot that opens a report.
+pub(crate) fn draw_for_report(trends: &[Trend], quantities: &[Quantity], width: f64) -> Result<String> {
+    let grid = Grid::new(trends, quantities, width, YLimits::default())?;
     let legend = grid.add_keys(Heading::legend_only(width));
     canvas::draw((width, legend.bottom() + grid.height()), "Results by what was varied", &grid.describe(), |canvas| {
         legend.draw_legend(canvas)?;
@@ -70,212 +83,107 @@ pub(crate) fn draw_overview(trends: &[Trend], quantities: &[Quantity], width: f6
     })
 }
 
-fn level(point: &Point, quantity: Quantity) -> Option<Level> {
-    point.experiment.level(Phase::During, quantity)
-}
-
-fn to_y(unit: Unit, value: f64) -> f64 {
-    match unit {
-        Unit::Ms => log_ms(value),
-        Unit::Share => value * 100.0,
-        _ => value,
-    }
-}
-
-/// Returns the position of each point: by its number if all have one, and otherwise evenly spaced.
-fn positions(trend: &Trend) -> Vec<f64> {
-    let Some(numbers) = trend.points.iter().map(|point| point.number).collect::<Option<Vec<f64>>>() else {
-        let values = distinct(trend.points.iter().map(|point| &point.value));
-        return trend
-            .points
-            .iter()
-            .map(|point| values.iter().take_while(|value| ***value != point.value).count() as f64)
-            .collect();
-    };
-    let is_wide = extent(numbers.iter().copied()).is_some_and(|(low, high)| low > 0.0 && high > LINEAR_SPAN_MAX * low);
-    numbers.into_iter().map(|number| if is_wide { number.log10() } else { number }).collect()
-}
-
+/// A panel for each trend and quantity.
 struct Grid<'a> {
     trends: &'a [Trend],
-    quantities: &'a [Quantity],
-    curves: Vec<&'a str>,
+    /// One for each quantity, which all trends share.
+    scales: Vec<YScale>,
+    width: f64,
     columns: usize,
-    /// The size of a panel with its titles.
-    cell: (f64, f64),
+    /// The height of a panel without its texts.
+    area_height: f64,
 }
 
 impl<'a> Grid<'a> {
-    fn new(trends: &'a [Trend], quantities: &'a [Quantity], area_height: f64, width: f64, columns_max: usize) -> Self {
-        let columns = if width < 500.0 {
-            2
-        } else if quantities.len() == 4 {
-            4
-        } else {
-            3
+    fn new(trends: &'a [Trend], quantities: &[Quantity], width: f64, limits: YLimits) -> Result<Self> {
+        let scales = quantities.iter().map(|&quantity| YScale::new(trends, quantity, limits)).collect::<Result<_>>()?;
+        let columns = match quantities.len() {
+            count if width < 600.0 => count.min(2),
+            count @ ..=4 => count,
+            _ => 3,
         };
-        let columns = columns_max.min(columns);
-        Self {
-            trends,
-            quantities,
-            curves: curves(trends),
-            columns,
-            cell: (width / columns as f64, ABOVE + area_height + BELOW),
-        }
+        Ok(Self { trends, scales, width, columns, area_height: 88.0 })
     }
 
-    fn rows_per_trend(&self) -> usize {
-        self.quantities.len().div_ceil(self.columns)
+    fn for_figure(trends: &'a [Trend], quantities: &[Quantity], figure: &Figure) -> Result<Self> {
+        let width = figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN;
+        let grid = Self::new(trends, quantities, width, figure.y_limits)?;
+        let columns = grid.columns.min(figure.columns_max);
+        Ok(Self { columns, area_height: (0.75 * width / columns as f64).min(380.0), ..grid })
+    }
+
+    fn rows_per_trend(&self) -> f64 {
+        self.scales.len().div_ceil(self.columns) as f64
     }
 
     fn height(&self) -> f64 {
-        (self.trends.len() * self.rows_per_trend()) as f64 * self.cell.1
-    }
-
-    fn points(&self) -> impl Iterator<Item = &Point> {
-        self.trends.iter().flat_map(|trend| &trend.points)
-    }
-
-    fn style(&self, curve: &str) -> LineStyle {
-        let index = self.curves.iter().take_while(|known| **known != curve).count();
-        (SERIES[index % SERIES.len()], Stroke::ALL[index % Stroke::ALL.len()])
+        self.trends.len() as f64 * (self.rows_per_trend() * (ABOVE + self.area_height + BELOW) + X_TITLE_HEIGHT)
     }
 
     fn add_keys(&self, mut heading: Heading) -> Heading {
-        for curve in self.curves.iter().filter(|curve| !curve.is_empty()) {
-            heading = heading.key(Swatch::Line(self.style(curve), 1.8), curve);
+        for (index, curve) in curves(self.trends).into_iter().enumerate() {
+            heading = heading.key_if(!curve.is_empty(), Pen::categorical(index).swatch(), curve);
         }
-        let mut levels =
-            self.points().flat_map(|point| self.quantities.iter().filter_map(|&quantity| level(point, quantity)));
-        heading.key_if(levels.any(|level| level.is_lower_bound()), Swatch::Symbol("▲", GREY), "at least").key_if(
-            self.points().any(|point| point.experiment.has_leader_change),
-            Swatch::Symbol("×", GREY),
-            "leader changed",
-        )
+        let mut levels = Vec::new();
+        let mut has_reference = false;
+        for scale in &self.scales {
+            levels.extend(points(self.trends).filter_map(|point| level(point, scale.quantity)));
+            has_reference |= points(self.trends).any(|point| reference(point, scale.quantity).is_some());
+        }
+        let has_intervals = levels.iter().any(|level| interval_over_repeats(level).is_some());
+        let has_changes = points(self.trends).any(|point| point.experiment.has_leader_change);
+        heading
+            .key_if(has_reference, REFERENCE.swatch(), "no fault")
+            .key_if(has_intervals, Swatch::Symbol("|", GREY), "95 % interval")
+            .key_if(levels.iter().any(|level| level.runs() > 1), Swatch::Symbol("•", GREY), "run")
+            .key_if(levels.iter().any(Level::is_lower_bound), Swatch::Symbol("▲", GREY), "at least")
+            .key_if(has_changes, Swatch::Symbol("×", GREY), "leader changed")
+            .clip_keys((0.0, 1.0), self.scales.iter().flat_map(|scale| scale.relative_extent))
     }
 
     fn describe(&self) -> String {
-        let points = self.points().map(|point| {
-            let levels = self.quantities.iter().filter_map(|&quantity| {
+        let points = points(self.trends).map(|point| {
+            let levels = self.scales.iter().filter_map(|&YScale { quantity, .. }| {
                 Some(format!("{} {}", quantity.title(), numbers::level(quantity, &level(point, quantity)?)))
             });
-            format!("{}: {}.", point.experiment.name(), Vec::from_iter(levels).join(", "))
+            format!("{}: {}.", point.experiment.name(), levels.collect::<Vec<_>>().join(", "))
         });
-        Vec::from_iter(points).join(" ")
+        points.collect::<Vec<_>>().join(" ")
     }
 
-    /// Returns the range of a quantity's axis, which all trends share, and its ticks.
-    fn y_axis(&self, quantity: Quantity) -> ((f64, f64), Vec<Tick>) {
-        let unit = quantity.unit();
-        let levels = Vec::from_iter(self.points().filter_map(|point| level(point, quantity)));
-        let (low, high) =
-            extent(levels.iter().flat_map(Level::values).map(|value| to_y(unit, value))).unwrap_or((0.0, 1.0));
-        if unit != Unit::Ms {
-            let top = 1.1 * if high > 0.0 { high } else { 1.0 };
-            return ((0.0, top), linear_ticks((0.0, top), 4));
-        }
-        let range = (low - 0.15, high + 0.15);
-        let mut ticks = log_ticks(range);
-        ticks.retain(|tick| tick.label.is_some() && (range.1 - range.0 < 1.7 || tick.is_decade()));
-        (range, ticks)
+    fn draw_figure(mut self, heading: Heading, notes: &str) -> Result<Picture> {
+        let heading = self.add_keys(heading);
+        let free = (heading.free_height(notes) - X_TITLE_HEIGHT) / self.rows_per_trend() - ABOVE - BELOW;
+        self.area_height = self.area_height.min(free).max(AREA_HEIGHT_MIN);
+        heading.draw(heading.content_top() + self.height(), notes, |canvas| {
+            self.draw(canvas, (MARGIN, heading.content_top()))
+        })
     }
 
-    fn draw(&self, canvas: &Canvas<'_>, (left, top): (f64, f64)) -> Result<()> {
-        for (trend_index, trend) in self.trends.iter().enumerate() {
-            for (index, &quantity) in self.quantities.iter().enumerate() {
-                let row = trend_index * self.rows_per_trend() + index / self.columns;
-                let corner = (left + (index % self.columns) as f64 * self.cell.0, top + row as f64 * self.cell.1);
-                self.draw_panel(canvas, trend, quantity, corner)?;
+    fn draw(&self, canvas: &Canvas<'_>, (left, mut top): (f64, f64)) -> Result<()> {
+        let curves = curves(self.trends);
+        for trend in self.trends {
+            // If the panels do not fill the rows, the first ones get wider.
+            for row in self.scales.rchunks(self.columns).rev() {
+                let width = self.width / row.len() as f64;
+                for (column, scale) in row.iter().enumerate() {
+                    let left = left + column as f64 * width;
+                    canvas.text((left, top + ABOVE / 2.0 - 1.5), Anchor::Left, AXIS_TITLE.bold(), &scale.title())?;
+                    TrendPanel::new(trend, scale, (left, top + ABOVE), (width, self.area_height))
+                        .draw(canvas, &curves)?;
+                }
+                top += ABOVE + self.area_height + BELOW;
             }
+            let title =
+                trend.unit.map_or(trend.varied.clone(), |unit| format!("{} ({unit})", strength_name(&trend.varied)));
+            canvas.text(
+                (left + self.width / 2.0 + 16.0, top + X_TITLE_HEIGHT / 2.0),
+                Anchor::Middle,
+                AXIS_TITLE,
+                &title,
+            )?;
+            top += X_TITLE_HEIGHT;
         }
         Ok(())
     }
-
-    fn draw_panel(
-        &self,
-        canvas: &Canvas<'_>,
-        trend: &Trend,
-        quantity: Quantity,
-        (left, top): (f64, f64),
-    ) -> Result<()> {
-        let unit = quantity.unit();
-        let positions = positions(trend);
-        let (low, high) = extent(positions.iter().copied()).unwrap_or_default();
-        let is_numeric = trend.points.iter().all(|point| point.number.is_some());
-        let room = if is_numeric { 0.06 * (high - low) } else { 0.5 };
-        let (y_range, y_ticks) = self.y_axis(quantity);
-        let size = (self.cell.0 - LEFT - RIGHT, self.cell.1 - ABOVE - BELOW);
-        let panel = Panel::new((left + LEFT, top + ABOVE), size, (low - room, high + room), y_range);
-        let label_width = if is_numeric { size.0 } else { size.0 / (high - low + 1.0) - 4.0 };
-        panel.axes(
-            canvas,
-            &x_ticks(trend, &positions, &panel, label_width),
-            &y_ticks,
-            Labelled { x: true, y: true },
-        )?;
-        let title = format!("{}, {}", quantity.title(), if unit == Unit::Share { "%" } else { unit.as_str() });
-        canvas.text((left + 4.0, top + 11.0), Anchor::Left, TITLE, &title)?;
-        let x_title =
-            trend.unit.map_or(trend.varied.clone(), |unit| format!("{}, {}", trend.varied, unit_in_words(unit)));
-        canvas.text(
-            (f64::midpoint(panel.left(), panel.right()), panel.bottom() + 31.0),
-            Anchor::Middle,
-            AXIS,
-            &x_title,
-        )?;
-        if trend.points.iter().all(|point| level(point, quantity).is_none()) {
-            canvas.text((panel.left() + 8.0, panel.top() + 12.0), Anchor::Left, TICK, "not measured")?;
-        }
-        for curve in &self.curves {
-            let own = trend.points.iter().zip(&positions).filter(|(point, _)| point.curve == *curve);
-            let marks = Vec::from_iter(own.filter_map(|(point, &x)| Some((point, x, level(point, quantity)?))));
-            let steady = marks.iter().filter(|(point, ..)| !point.experiment.has_leader_change);
-            let line = Vec::from_iter(steady.map(|(_, x, level)| (*x, to_y(unit, level.value))));
-            // Settings without an order have nothing between them.
-            if is_numeric {
-                panel.line(canvas, &line, self.style(curve), 1.0, 1.8)?;
-            }
-            for (point, x, level) in &marks {
-                self.draw_mark(canvas, &panel, point, (*x, quantity, level))?;
-            }
-        }
-        Ok(())
-    }
-
-    fn draw_mark(
-        &self,
-        canvas: &Canvas<'_>,
-        panel: &Panel,
-        point: &Point,
-        (x, quantity, level): (f64, Quantity, &Level),
-    ) -> Result<()> {
-        let (colour, _) = self.style(&point.curve);
-        for value in level.values().filter(|_| level.runs() > 1) {
-            canvas.faint_dot(panel.at((x, to_y(quantity.unit(), value))), 1.9, colour)?;
-        }
-        let (x, y) = panel.at((x, to_y(quantity.unit(), level.value)));
-        canvas.hint_at((x, y), &format!("{}: {}", point.experiment.name(), numbers::level(quantity, level)));
-        if point.experiment.has_leader_change {
-            canvas.cross((x, y), 3.6, colour)
-        } else if level.is_lower_bound() {
-            canvas.polygon(&[(x, y - 5.5), (x - 4.8, y + 3.5), (x + 4.8, y + 3.5)], colour, 1.0)
-        } else {
-            canvas.dot((x, y), 3.2, colour)
-        }
-    }
-}
-
-/// Returns a tick for each value, with a label unless that would touch the previous one.
-fn x_ticks(trend: &Trend, positions: &[f64], panel: &Panel, label_width: f64) -> Vec<Tick> {
-    let mut free_from = f64::MIN;
-    let ticks = trend.points.iter().zip(positions).map(|(point, &value)| {
-        let label = elided(&point.value, TICK, label_width);
-        let half_width = text_width(&label, TICK) / 2.0;
-        let has_room = panel.x.at(value) - half_width >= free_from;
-        if has_room {
-            free_from = panel.x.at(value) + half_width + 2.0;
-        }
-        Tick { value, label: has_room.then_some(label) }
-    });
-    ticks.collect()
 }

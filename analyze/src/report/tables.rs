@@ -46,7 +46,11 @@ impl Tables {
                 .ok_or(())
         });
         Ok(Self {
-            notes: [delta::warnings(analysis), analysis.reference_warnings()].concat(),
+            notes: [delta::warnings(analysis), analysis.reference_warnings()]
+                .iter()
+                .flatten()
+                .map(ToString::to_string)
+                .collect(),
             severity: severity::rows(analysis, &severity::USUAL)?,
             crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT)?,
             verdicts_by_run: verdict::by_repeats(analysis, Pooling::Run),

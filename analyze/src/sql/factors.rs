@@ -242,6 +242,40 @@ pub struct Setting {
     pub text: String,
     /// The same as a number, if it is one.
     pub number: Option<f64>,
+    unit: &'static str,
+}
+
+impl Setting {
+    /// Returns the name for a legend, which has no unit in it.
+    pub(crate) fn title(&self) -> String {
+        Factor::find(self.name).and_then(|factor| factor.plan_name).unwrap_or(self.name).replace('_', " ")
+    }
+
+    /// Formats the value for a legend, as in `1 kB`.
+    pub(crate) fn with_unit(&self) -> String {
+        let multiples: &[(f64, &str)] = match self.unit {
+            "bytes" => &[
+                (1e9, "GB"),
+                (1_073_741_824.0, "GiB"),
+                (1e6, "MB"),
+                (1_048_576.0, "MiB"),
+                (1e3, "kB"),
+                (1024.0, "KiB"),
+            ],
+            "us" => &[(1e3, "ms")],
+            "ms" => &[(1e3, "s")],
+            _ => &[],
+        };
+        let Some(number) = self.number else { return self.text.clone() };
+        if let Some((size, unit)) = multiples.iter().find(|(size, _)| number > 0.0 && number % size == 0.0) {
+            return format!("{} {unit}", number / size);
+        }
+        match self.unit {
+            "count" | "number" => self.text.clone(),
+            "percent" => format!("{number} %"),
+            unit => format!("{} {unit}", (number * 1e3).round() / 1e3),
+        }
+    }
 }
 
 /// Returns the factors that describe how a run was made, without those that only identify it.
@@ -256,7 +290,7 @@ pub(crate) fn settings(run: &Run) -> Vec<Setting> {
             || if value.is_null() { "none".to_owned() } else { text(&value) },
             |number| number.to_string(),
         );
-        Setting { name: factor.name, text, number }
+        Setting { name: factor.name, text, number, unit: factor.unit }
     });
     settings.collect()
 }

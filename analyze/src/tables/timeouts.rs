@@ -42,7 +42,7 @@ table_row! {
         failover_low_s: Option<f64>, "s",
             "lower 95 % confidence limit of failover_s; null with fewer than six failovers";
         failover_high_s: Option<f64>, "s", "upper 95 % confidence limit of failover_s";
-        setting: Vec<String>, "text", "what else differs between runs outside of sweeps, if anything";
+        setting: Vec<String>, "text", "what else differs between runs with this fault, such as its target";
     }
 }
 
@@ -56,7 +56,8 @@ pub struct TimeoutsOfRun {
     resilience: Resilience,
     /// Without etcd's flags.
     condition: Condition,
-    /// From other runs with its fault. Empty in a sweep, where durations follow from the timeouts.
+    label: String,
+    /// From other runs with its fault.
     differences: Vec<String>,
 }
 
@@ -79,6 +80,7 @@ impl TimeoutsOfRun {
         condition.setup.cluster.etcd = Default::default();
         Ok(Some(Self {
             condition,
+            label: run.label.clone(),
             differences: Vec::new(),
             sweep: manifest.sweep.as_ref().map(|place| place.sweep.clone()),
             fault: manifest.spec.faults_in_words().unwrap_or_default(),
@@ -88,6 +90,20 @@ impl TimeoutsOfRun {
             resilience: disturbances.judge(),
         }))
     }
+
+    /// Returns what may tell the run from `rivals`, which have its sweep and fault. If a sweep has one label for each pair of
+    /// timeouts, its durations and rates may follow from these, so only the targets count.
+    fn compared_condition(&self, rivals: &[&mut Self]) -> Condition {
+        let by_timeouts = group(rivals, |a, b| a.election_ms == b.election_ms && a.heartbeat_ms == b.heartbeat_ms);
+        if self.sweep.is_none() || by_timeouts.iter().any(|runs| runs.iter().any(|run| run.label != runs[0].label)) {
+            return self.condition.clone();
+        }
+        let mut condition = rivals[0].condition.clone();
+        for (fault, own) in condition.faults.iter_mut().zip(&self.condition.faults) {
+            fault.target = own.target.clone();
+        }
+        condition
+    }
 }
 
 fn flag(manifest: &Manifest, name: &str) -> Option<u64> {
@@ -96,9 +112,12 @@ fn flag(manifest: &Manifest, name: &str) -> Option<u64> {
 
 /// Returns a row for each pair of timeouts, the shortest election timeout first.
 pub fn rows(mut runs: Vec<TimeoutsOfRun>) -> PolarsResult<Vec<TimeoutsRow>> {
-    for rivals in group(runs.iter_mut().filter(|run| run.sweep.is_none()), |a, b| a.fault == b.fault) {
-        let differences = describe_differences(rivals.iter().map(|run| &run.condition));
-        rivals.into_iter().zip(differences).for_each(|(run, differences)| run.differences = differences);
+    for rivals in group(&mut runs, |a, b| a.fault == b.fault && a.sweep == b.sweep) {
+        let conditions: Vec<Condition> = rivals.iter().map(|run| run.compared_condition(&rivals)).collect();
+        rivals
+            .into_iter()
+            .zip(describe_differences(&conditions))
+            .for_each(|(run, differences)| run.differences = differences);
     }
     let keys = keys!(&runs, |run| {
         "setting" => run.differences.join(", "),
@@ -147,6 +166,7 @@ mod tests {
     fn runs_with_the_same_timeouts_are_one_row() {
         let run = |election_ms, needless| TimeoutsOfRun {
             sweep: None,
+            label: String::new(),
             condition: Condition::clone(&crate::load::test_condition()),
             differences: Vec::new(),
             fault: "pause and kill".to_owned(),

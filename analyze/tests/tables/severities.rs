@@ -181,7 +181,7 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
         assert!(text.contains("> 20 ms") && text.contains("runs at 40 ms had no successful"), "{text}");
         let by_run = delta::by_run(&model(&runs));
         let picture =
-            plots::severity::draw_svg(&table, &found, &by_run, &plots::Figure::new("made up")).expect("a picture");
+            plots::severity::draw_svg(&table, &found, &by_run, &plots::Figure::new("made up")).expect("a picture").svg;
         assert!(picture.contains("40 ms (all requests failed in a run)"), "{picture}");
         assert!(picture.matches(">\n†\n<").count() > 1, "a mark in addition to the legend: {picture}");
     }

@@ -20,14 +20,16 @@ class Plot:
 
     ``svg`` is the SVG source; its ``<desc>`` has the numbers. ``data`` has the tables that it draws, by name; the first is the
     main one. ``notes`` lists caveats, such as runs in which the load generator was saturated.
+    ``caption`` has the picture's context, notes and warnings as one paragraph, for use with ``plot(notes=False)``.
     """
 
-    __slots__ = ("data", "kind", "notes", "svg")
+    __slots__ = ("caption", "data", "kind", "notes", "svg")
 
     def __init__(self, kind: str, picture: _core.Picture, notes: list[str]) -> None:
         self.kind = kind
         self.notes = notes
         self.svg: str = picture.svg
+        self.caption: str = picture.caption
         self.data: dict[str, Table] = {name: Table(name, rows, notes) for name, rows in picture.tables}
 
     def save(self, path: str | os.PathLike[str]) -> Path:

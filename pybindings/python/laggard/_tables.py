@@ -357,20 +357,28 @@ class Tables:
         to_s: float | None = None,
         title: str | None = None,
         width: str | float | None = None,
+        metric: str | Iterable[str] | None = None,
+        y_min: float | None = None,
+        y_max: float | None = None,
+        notes: bool = True,
     ) -> Plot:
         """Draws a plot.
 
         Args:
             kind: ``requests``, ``histogram``, ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``,
-                ``severity``, ``placement``, ``timeouts``, ``app-severity``, ``settings``,
+                ``overview``, ``severity``, ``placement``, ``timeouts``, ``app-severity``, ``settings``,
                 or ``members`` or ``app``, which need a single run.
                 The default plot shows throughput. For fixed-rate runs, it also shows median and p99 latency.
             scale: For a ``cdf``: ``"nines"`` (90 %, 99 % and 99.9 % evenly spaced) or ``"linear"``.
             by, where: As in :meth:`summary`, with a colour for each group; for the first six kinds.
+                ``by="value"`` or ``"label"`` draws all levels of a fault and their baseline on one axis.
             app: For ``requests`` and ``histogram``: draws the application's requests, whose ``kind`` is their name.
             from_s, to_s: The range of the time axis, in seconds.
             title: Replaces the heading; ``""`` removes it.
             width: Lays the plot out for a width, such as ``"85mm"``, ``"7in"`` or ``1200`` pixels.
+            metric: The panels of ``overview``, ``severity``, ``delta`` or ``latency``, such as ``"response_due_p99_ms"``.
+            y_min, y_max: The ends of the y axis, in the unit of its labels. All panels must have the same unit.
+            notes: Whether notes and warnings are drawn. The plot's ``caption`` has them in either case.
 
         Raises:
             ArgumentError: The kind is unknown or needs a single run, an argument is invalid, or the plot does not fit.
@@ -380,10 +388,10 @@ class Tables:
             raise ArgumentError(
                 f"plot({kind!r}) draws one run, but {len(self)} are selected\nhint: select one, as in runs[0].plot({kind!r})"
             )
-        args: dict[str, object] = {"app": app, "title": title}
-        for name, value in (("from_s", from_s), ("to_s", to_s), ("width", width)):
+        args: dict[str, object] = {"app": app, "title": title, "metric": words("metric", metric), "no_notes": not notes}
+        for name, value in (("from_s", from_s), ("to_s", to_s), ("width", width), ("y_min", y_min), ("y_max", y_max)):
             args[name] = None if value is None else str(value)
-        pictures, notes, caveats = _core.draw(self._selected(), kind, scale, _keys(by), where, args)
+        pictures, messages, caveats = _core.draw(self._selected(), kind, scale, _keys(by), where, args)
         for message in caveats:
             warnings.warn(message, LaggardWarning, stacklevel=3)
-        return Plot(kind or "throughput", pictures[0], notes)
+        return Plot(kind or "throughput", pictures[0], messages)

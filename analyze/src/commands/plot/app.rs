@@ -1,7 +1,8 @@
 //! The plots of applications, and the tables that they draw.
 
 use super::kinds::check_picture_count;
-use super::{Data, Drawn, PlotKind};
+use super::warnings::{References, limit_warnings};
+use super::{Data, Drawn, PlotKind, render, render_run};
 use crate::commands::app::select_with_app;
 use crate::effects::app;
 use crate::effects::app::severity::{self, AppSeverityRow};
@@ -29,12 +30,14 @@ pub(super) fn draw_runs(selection: &Selection, figure: &Figure, messages: &mut M
         let info = analysed.info.clone();
         let plotted = PlottedRun::new(analysed, ());
         let rows = run.app_rows()?;
-        let svg = figure.fit(|figure| plots::app::draw_svg(&plotted, summary, &rows, info.members.len(), figure));
+        let picture = render_run(figure, &run.listed, |figure| {
+            plots::app::draw_svg(&plotted, summary, &rows, info.members.len(), figure)
+        });
         let rows = all(Recorded::App.read(run, &info, Kinds::All, &ROW_COLUMNS)?.collect::<Result<_>>()?)?;
         let totals = app::rows(&[analysed], Some(&info.run));
         let totals = Data::with_text("phases", app::frame(&totals, true)?, text::app::table(&totals));
         // An unreadable run is skipped, but a picture that cannot be drawn as requested ends the command.
-        Ok(svg.and_then(|svg| Drawn::for_run(&run.listed, svg, vec![Data::new("rows", rows), totals])))
+        Ok(picture.map(|picture| Drawn { picture, run: Some(info.run), tables: vec![Data::new("rows", rows), totals] }))
     })?;
     pictures.into_iter().collect()
 }
@@ -51,6 +54,7 @@ pub(super) fn draw_severity(selection: &Selection, figure: &Figure, messages: &m
                      hint: record a sweep with an application and several fault values",
         ));
     }
-    let svg = figure.fit(|figure| plots::app::severity::draw_svg(&rows, figure))?;
-    Ok(Drawn { svg, run: None, tables: vec![Data::new("points", AppSeverityRow::frame(&rows)?)] })
+    limit_warnings(&analysis, |_| true, References::All, messages);
+    let picture = render(figure, messages, |figure| plots::app::severity::draw_svg(&rows, figure))?;
+    Ok(Drawn { picture, run: None, tables: vec![Data::new("points", AppSeverityRow::frame(&rows)?)] })
 }

@@ -17,32 +17,32 @@ pub(super) fn claim_default_path(selection: &Selection, options: &PlotOptions, d
     const STAMP: &str = "<!-- selection ";
     let hash = selection_hash(selection, options, drawn.run.as_deref());
     let stamp = format!("{STAMP}{hash} -->");
-    drawn.svg = drawn.svg.replace("</svg>", &format!("{stamp}</svg>"));
+    drawn.picture.svg = drawn.picture.svg.replace("</svg>", &format!("{stamp}</svg>"));
     let subject = drawn.run.clone().unwrap_or_else(|| file_name(selection));
     let mut path = path_beside(&selection.dir, "plots", subject, |name| {
         format!("{}_{name}{}.svg", options.kind.unwrap_or_default(), suffix(&options.grouping))
     })?;
     let is_taken =
         path.is_file() && fs::read_to_string(&path).is_ok_and(|svg| svg.contains(STAMP) && !svg.contains(&stamp));
-    // A zoom or an application never takes the plain name.
-    if is_taken || options.app || options.range().is_zoomed() {
+    // A zoom, an application or a choice of metrics never takes the plain name.
+    if is_taken || options.app || !options.metrics.is_empty() || options.range().is_zoomed() {
         path.set_file_name(format!("{}_{hash}.svg", path.file_stem().unwrap_or_default().display()));
     }
     Ok(path)
 }
 
-/// Title and width are left out, so that adjusting them replaces the picture.
+/// Title, width, notes and the y axis are left out, so that adjusting them replaces the picture.
 fn selection_hash(selection: &Selection, options: &PlotOptions, run: Option<&str>) -> String {
     let bundle = selection.dir.file_name().filter(|_| selection.dir.is_file()).unwrap_or_default();
     let runs = run.map_or_else(|| selection.options(&bundle.to_string_lossy()), str::to_owned);
     let named = (run.is_none() && !(selection.names.is_empty() && selection.other_dirs.is_empty()))
         .then(|| format!("{:?}{:?}", selection.names, selection.other_dirs));
     let runs = runs + &named.unwrap_or_default();
-    let PlotOptions { kind, scale, grouping, app, from_ns, to_ns, title: _, width: _ } = options;
+    let PlotOptions { kind, scale, grouping, app, from_ns, to_ns, metrics, .. } = options;
     let condition = grouping.condition.as_ref().map(|condition| condition.as_str());
     let shown =
         (runs, selection.of_kind, kind, scale.unwrap_or_default(), suffix(grouping), condition, app, from_ns, to_ns);
-    Sha256::digest(format!("{shown:?}"))[..4].iter().map(|byte| format!("{byte:02x}")).collect()
+    Sha256::digest(format!("{shown:?}{}", metrics.join(",")))[..4].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Returns the end of a file name that keeps a grouped picture from replacing the ordinary one.

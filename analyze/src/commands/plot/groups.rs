@@ -1,21 +1,29 @@
 //! Plots with `--by` or `--where`: a line for each group.
 
-use findings::text::fault::describe_faults;
 use polars::prelude::*;
+use run_folder::manifest::Role;
 
-use super::{Data, Drawn, PlotKind, PlotOptions};
-use crate::commands::grouped;
-use crate::grouped::{Grouping, cdf, latency, throughput};
+use super::warnings::{References, limit_warnings};
+use super::{Data, Drawn, PlotKind, PlotOptions, render};
+use crate::commands::grouped::{notes, pool_tables, select_runs};
+use crate::grouped::{Grouping, Pool, PooledRun, cdf, cell_text, latency, throughput};
 use crate::load::{CapacityRuns, Run, Selection};
-use crate::numbers::counted;
-use crate::plots::grouped::{Chart, Layout, draw_svg};
-use crate::plots::{Figure, shared};
-use crate::tables::time_bins::longest_ns;
-use crate::tables::{ALL_KINDS, latency::bin_ns, runs, seconds};
-use crate::{Error, Messages, Result};
+use crate::model::select::{OpenRuns, all};
+use crate::model::{Analysis, Need, Needs};
+use crate::plots::grouped::GroupedPlot;
+use crate::plots::lines::Chart;
+use crate::plots::lines::legend::{LineKey, Series};
+use crate::plots::{Figure, PlottedRun, shared};
+use crate::tables::latency::bin_ns;
+use crate::tables::metric::{Metric, Statistic, Time};
+use crate::tables::time_bins::{Bins, longest_ns};
+use crate::tables::{ALL_KINDS, NS_PER_S, seconds};
+use crate::{Error, Message, Messages, OptionName, Result};
 
 /// Fewer bins than for a whole run, since each group has only a share of the operations.
 const BINS: usize = 60;
+const PERCENTILES: [Metric; 4] =
+    [Metric::P50, Metric::P90, Metric::P99, Metric::Latency(Time::ResponseDue, Statistic::Max)];
 
 pub(super) fn draw(
     selection: &Selection,
@@ -24,67 +32,50 @@ pub(super) fn draw(
     messages: &mut Messages,
 ) -> Result<Drawn> {
     let requested = &options.grouping;
-    let (mut runs, grouping) = grouped::select_runs(selection, CapacityRuns::LeaveOut, requested, messages)?;
+    let (mut runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, requested, messages)?;
     runs.runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
-    let grouping = &grouping.with_experiments_apart(&runs);
-    let end_ns = longest_ns(runs.iter()).max(1);
-    let time_axis = figure.time_axis(seconds(end_ns))?;
-    let (chart, name, table) = match options.kind {
-        Some(PlotKind::Latency) => {
-            let bins = figure.range.latency_bins(bin_ns(end_ns, BINS), &runs);
-            let table =
-                grouped::table(&runs, grouping, messages, |runs, grouping| latency::table(runs, grouping, bins))?;
-            (Chart::Latency, "bins", table)
-        }
-        Some(PlotKind::Cdf) => (
-            Chart::Cdf(options.scale.unwrap_or_default()),
-            "runs",
-            grouped::table(&runs, grouping, messages, cdf::table)?,
-        ),
-        _ => {
-            let bins = figure.range.throughput_bins(&runs);
-            let table =
-                grouped::table(&runs, grouping, messages, |runs, grouping| throughput::table(runs, grouping, bins))?;
-            (Chart::Throughput(bins.length_s()), "seconds", table)
-        }
-    };
-    let drawn = if let Chart::Cdf(_) = chart { drawn_distributions(&table, grouping)? } else { table.clone() };
-    let explanations = grouped::notes(requested, &runs, drawn.height() == 0, grouping.pools_runs());
-    if drawn.height() == 0 {
+    let mut grouping = grouping.with_experiments_apart(&runs);
+    let key = line_key(&grouping);
+    // The same number may be a delay and a loss, or on the leader and on a follower. No line averages these.
+    if key == Some(LineKey::Strength) && grouping.pools(&runs)?.iter().any(Pool::is_mixed) {
+        grouping = grouping.with_label();
+    }
+    let content = Content::new(options, key, &runs, figure)?;
+    let selected = runs.len();
+    if key.is_some_and(LineKey::is_experiment) {
+        let baselines = open_missing_baselines(&runs, requested, messages)?;
+        runs.runs.extend(baselines);
+    }
+    let (selected, baselines) = runs.split_at(selected);
+
+    let mut pools = pool_tables(selected, &grouping, messages, |runs, grouping| content.table(runs, grouping))?;
+    let mut tables = vec![Data::new(content.table_name, concatenate(&pools)?)];
+    if !baselines.is_empty() {
+        let added =
+            pool_tables(baselines, &grouping.with_label(), messages, |runs, grouping| content.table(runs, grouping))?;
+        tables.push(Data::new("baselines", concatenate(&added)?));
+        pools.extend(added);
+    }
+
+    let mut needs = Needs::new(&[Need::Settings]);
+    needs.parts.extend((content.chart == Chart::Throughput).then_some(Need::Rates));
+    let analysis = Analysis::from_runs(&runs, &needs, messages)?;
+    let plotted = PlottedRun::all(&analysis, |_| ());
+    let plot = content.arrange(pools, &plotted, &grouping, requested)?;
+    let is_empty = plot.tables.iter().all(|rows| rows.height() == 0);
+    let explanations = notes(requested, selected, is_empty, grouping.pools_runs());
+    if is_empty {
         return Err(Error::nothing(format!("nothing to plot: {}", explanations.join("; "))));
     }
-    let pool_keys: Vec<&str> = grouping.pool_factors().iter().map(|factor| factor.name).collect();
-    let pool_keys = if grouping.pools_runs() { pool_keys } else { vec!["run"] };
-    let operation_keys = grouping.key_columns(&[]);
-    // Without a key that splits runs, the pools themselves are the lines to compare.
-    let (row_keys, line_keys) = if operation_keys.is_empty() && !grouping.by.is_empty() {
-        (Vec::new(), pool_keys)
-    } else {
-        (pool_keys, operation_keys)
-    };
-    let pools = grouping.pools(&runs)?;
-    let layout = Layout {
-        row_keys: &row_keys,
-        time_axis,
-        line_keys: &line_keys,
-        windows_s: &|rows| {
-            let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));
-            common_windows(shown.flat_map(|pool| pool.runs.iter().copied()))
-        },
-        fault: &|rows: &DataFrame| {
-            let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));
-            let faults = shown.flat_map(|pool| &pool.runs).map(|run| describe_faults(&run.listed.manifest, &[]));
-            shared(faults).filter(|fault| !fault.is_empty())
-        },
-    };
-    let count = counted(runs.len(), if grouping.pools_runs() && runs.len() > 1 { "pooled run" } else { "run" });
-    let workload = shared(runs.iter().map(|run| runs::workload_in_words(&run.listed.manifest.spec.workload)));
-    let context =
-        format!("{count}; {}{}", condition_clause(requested), workload.as_deref().unwrap_or("workloads differ"));
+    limit_warnings(&analysis, |_| true, References::None, messages);
     let figure = Figure { filter: condition_clause(requested), ..figure.clone() };
-    let svg = figure.fit(|figure| draw_svg(&drawn, chart, &layout, &context, figure))?;
+    let picture = render(&figure, messages, |figure| plot.draw_svg(figure))?;
+    if options.kind.is_none() && analysis.selected().any(|run| run.is_open_loop()) {
+        let note = Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; use ");
+        messages.note(note + OptionName::Kind + " latency");
+    }
     messages.note_all(explanations);
-    Ok(Drawn { svg, run: None, tables: vec![Data::new(name, table)] })
+    Ok(Drawn { picture, run: None, tables })
 }
 
 /// Returns what a subtitle must say about the condition.
@@ -92,20 +83,161 @@ pub(super) fn condition_clause(grouping: &Grouping) -> String {
     grouping.condition.iter().map(|condition| format!("only operations where {}; ", condition.as_str())).collect()
 }
 
-/// Returns the distributions that are drawn: over all operations due, by phase, and of all kinds together unless the kind
-/// is a key.
-fn drawn_distributions(table: &DataFrame, grouping: &Grouping) -> PolarsResult<DataFrame> {
-    let pool: Vec<Expr> = grouping.pool_factors().iter().map(|factor| col(factor.name)).collect();
-    let is_total = col("kind").eq(lit(ALL_KINDS));
-    let is_kind =
-        if grouping.has("kind") { is_total.not() } else { is_total.clone().or(is_total.any(true).over(&pool)?.not()) };
-    let [before, during, after, all] = ["before", "during", "after", "all"].map(|phase| col("phase").eq(lit(phase)));
-    let is_part = before.or(during).or(after);
-    let is_phase = is_part.clone().or(all.and(is_part.any(true).over(&pool)?.not()));
-    table.clone().lazy().filter(col("time").eq(lit("response_due")).and(is_kind).and(is_phase)).collect()
+/// Without a key that splits runs, the pools themselves are the lines to compare.
+fn line_key(grouping: &Grouping) -> Option<LineKey> {
+    if grouping.by.is_empty() || !grouping.operation_keys().is_empty() {
+        return None;
+    }
+    Some(if grouping.has("run") || grouping.has("repeat") {
+        LineKey::Other
+    } else if grouping.has("label") || grouping.has("experiment") {
+        LineKey::Label
+    } else if grouping.has("fault_value") {
+        LineKey::Strength
+    } else if let [factor] = grouping.factors()[..] {
+        LineKey::Factor(factor.name)
+    } else {
+        LineKey::Other
+    })
 }
 
-/// Returns the windows of the fault if all runs have the same ones.
-fn common_windows<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<(f64, f64)> {
-    crate::plots::shared_windows(runs.map(|run| runs::windows_s(&run.listed, &runs::phases(&run.listed))))
+/// Opens the baselines of the faults for which none is selected, unless the condition excludes them.
+fn open_missing_baselines(runs: &OpenRuns, grouping: &Grouping, messages: &mut Messages) -> Result<Vec<Run>> {
+    let mut baselines = runs.matches.in_whole_folder()?.open_references(runs, messages)?;
+    baselines.retain(|Run { factors: baseline, .. }| {
+        let mut related = runs
+            .iter()
+            .map(|run| &run.factors)
+            .filter(|run| run.is_comparable(baseline) && run.baseline_key() == baseline.baseline_key());
+        baseline.role == Role::Baseline
+            && related.clone().any(|run| run.fault.is_some())
+            && related.all(|run| run.role != Role::Baseline)
+    });
+    match &grouping.condition {
+        Some(condition) if !baselines.is_empty() => condition.matching_runs(&baselines),
+        _ => Ok(baselines),
+    }
+}
+
+fn concatenate(pools: &[(Pool<'_>, DataFrame)]) -> Result<DataFrame> {
+    all(pools.iter().map(|(_, table)| table.clone()).collect())
+}
+
+/// What is computed and drawn for each pool.
+struct Content {
+    chart: Chart,
+    key: Option<LineKey>,
+    table_name: &'static str,
+    bins: Bins,
+    metrics: Vec<Metric>,
+}
+
+impl Content {
+    fn new(options: &PlotOptions, key: Option<LineKey>, runs: &[Run], figure: &Figure) -> Result<Self> {
+        let end_ns = longest_ns(runs.iter()).max(1);
+        // Refuses a range beyond the runs before they are read.
+        figure.time_axis(seconds(end_ns))?;
+        let throughput = Self {
+            chart: Chart::Throughput,
+            key,
+            table_name: "seconds",
+            bins: figure.range.throughput_bins(runs),
+            metrics: Vec::new(),
+        };
+        Ok(match options.kind {
+            Some(PlotKind::Latency) => {
+                // Alone, the median would hide a fault that hurts only some requests.
+                let default: &[Metric] = if key.is_some() { &[Metric::P99] } else { &[Metric::P50, Metric::P99] };
+                // In shorter bins, the lines of many levels jump across each other.
+                let bin_min_ns = if key.is_some_and(LineKey::is_experiment) { NS_PER_S } else { 0 };
+                let bins = figure.range.latency_bins(bin_ns(end_ns, BINS).max(bin_min_ns), runs);
+                Self {
+                    chart: Chart::Latency,
+                    key,
+                    table_name: "bins",
+                    bins,
+                    metrics: options.choose_metrics(&PERCENTILES, default)?,
+                }
+            }
+            Some(PlotKind::Cdf) => {
+                Self { chart: Chart::Cdf(options.scale.unwrap_or_default()), table_name: "runs", ..throughput }
+            }
+            _ => throughput,
+        })
+    }
+
+    fn table(&self, runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+        match self.chart {
+            Chart::Latency => latency::table(runs, grouping, self.bins),
+            Chart::Throughput => throughput::table(runs, grouping, self.bins),
+            Chart::Cdf(_) => cdf::table(runs, grouping),
+        }
+    }
+
+    /// Names the pools, and selects the rows that are drawn.
+    fn arrange<'a>(
+        &'a self,
+        mut pools: Vec<(Pool<'_>, DataFrame)>,
+        plotted: &'a [PlottedRun],
+        grouping: &Grouping,
+        requested: &'a Grouping,
+    ) -> Result<GroupedPlot<'a>> {
+        let mut plot = GroupedPlot {
+            chart: self.chart,
+            grouping: requested,
+            key: self.key,
+            pools: Vec::new(),
+            tables: Vec::new(),
+            metrics: &self.metrics,
+            bin_s: self.bins.length_s(),
+        };
+        let is_by_experiment = self.key.is_some_and(LineKey::is_experiment);
+        if is_by_experiment {
+            pools.sort_by(|(a, _), (b, _)| a.runs[0].factors.reading_order(&b.runs[0].factors));
+        }
+        for (pool, table) in pools {
+            let runs: Vec<_> =
+                plotted.iter().filter(|plotted| pool.runs.iter().any(|run| run.listed.run == plotted.run)).collect();
+            // Runs that could not be read have been reported.
+            let Some(first) = runs.first() else { continue };
+            let name =
+                if is_by_experiment { first.experiment.to_string() } else { name_pool(pool.runs[0], &runs, grouping) };
+            plot.pools.push(Series { name, runs });
+            plot.tables.push(if let Chart::Cdf(_) = self.chart {
+                self.drawn_distributions(table, grouping)?
+            } else {
+                table
+            });
+        }
+        Ok(plot)
+    }
+
+    /// Returns the distributions over all operations due, by phase, and of all kinds together unless the kind is a key.
+    fn drawn_distributions(&self, table: DataFrame, grouping: &Grouping) -> PolarsResult<DataFrame> {
+        let is_total = col("kind").eq(lit(ALL_KINDS));
+        let is_kind = if grouping.has("kind") { is_total.not() } else { is_total.clone().or(is_total.any(true).not()) };
+        let [before, during, after, all] =
+            ["before", "during", "after", "all"].map(|phase| col("phase").eq(lit(phase)));
+        let is_part = before.or(during).or(after);
+        let is_whole = if self.key.is_some() { all } else { all.and(is_part.clone().any(true).not()) };
+        table.lazy().filter(col("time").eq(lit("response_due")).and(is_kind).and(is_part.or(is_whole))).collect()
+    }
+}
+
+/// Joins the values of a pool's keys, with their units.
+fn name_pool(first: &Run, runs: &[&PlottedRun], grouping: &Grouping) -> String {
+    let strength = shared(runs.iter().map(|run| run.strength.as_ref().map(ToString::to_string))).flatten();
+    let values =
+        grouping.pool_factors().into_iter().filter(|factor| grouping.pools_runs() || factor.name == "run").map(
+            |factor| {
+                let setting =
+                    runs[0].settings.iter().find(|setting| setting.name == factor.name && setting.number.is_some());
+                match (&strength, setting) {
+                    (Some(strength), _) if factor.name == "fault_value" => strength.clone(),
+                    (_, Some(setting)) => format!("{} {}", setting.title(), setting.with_unit()),
+                    _ => cell_text(&factor.column(first, 1), 0),
+                }
+            },
+        );
+    values.collect::<Vec<_>>().join(", ")
 }

@@ -5,16 +5,11 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::{Data, Drawn, PlotOptions, app, groups, over_time, requests};
-use crate::commands::placement::NOTHING as NO_PLACEMENT;
-use crate::commands::severity::NOTHING as NO_SEVERITY;
-use crate::commands::{acknowledged, grouped, load_ratios, metrics_of_data};
-use crate::conclusions::overview;
-use crate::conclusions::trends::{self, SettingRow};
+use super::warnings::{References, limit_warnings, limit_warnings_to};
+use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render, render_run, requests, trends};
+use crate::commands::acknowledged;
 use crate::effects::levels::{self, LevelRow, RunLevelRow};
-use crate::effects::placement::{self, PlacementRow};
-use crate::effects::severity::crossings::{self, CrossingRow};
-use crate::effects::{delta, reference_cdf, severity};
+use crate::effects::reference_cdf;
 use crate::grouped::Grouping;
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{all, map, select};
@@ -49,6 +44,8 @@ pub enum PlotKind {
     Histogram,
     /// Latency distribution before, during and after the fault
     Cdf,
+    /// Throughput, latency and failures by fault strength, in real units
+    Overview,
     /// Effect of each fault, with confidence intervals
     Delta,
     /// Latency percentiles before, during and after the fault
@@ -57,7 +54,7 @@ pub enum PlotKind {
     Members,
     /// Throughput and backlog around the end of the fault
     Recovery,
-    /// Performance by fault strength, with the harmful range marked
+    /// Relative performance by fault strength, with the harmful range marked
     Severity,
     /// Slowdown by slow member and client placement
     Placement,
@@ -88,13 +85,14 @@ pub(super) fn draw(
     let is_grouped = options.grouping != Grouping::default();
     let drawn = match options.kind.unwrap_or_default() {
         PlotKind::Requests | PlotKind::Histogram => requests::draw(selection, options, figure, messages),
-        PlotKind::Delta => draw_delta(selection, &options.grouping, figure, messages),
+        PlotKind::Delta => ratios::draw_delta(selection, options, figure, messages),
+        PlotKind::Latency if !options.metrics.is_empty() && options.grouping.by.is_empty() => groups::draw(
+            selection,
+            &PlotOptions { grouping: options.grouping.with_label(), ..options.clone() },
+            figure,
+            messages,
+        ),
         PlotKind::Throughput | PlotKind::Latency | PlotKind::Cdf if is_grouped => {
-            let note =
-                Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; use ");
-            if is_default {
-                messages.note(note + OptionName::Kind + " latency");
-            }
             groups::draw(selection, options, figure, messages)
         }
         kind if is_grouped => {
@@ -109,10 +107,11 @@ pub(super) fn draw(
         PlotKind::Cdf => draw_cdf(selection, options.scale.unwrap_or_default(), figure, messages),
         PlotKind::Phases => draw_phases(selection, figure, messages),
         PlotKind::Recovery => draw_recovery(selection, figure, messages),
-        PlotKind::Severity => draw_severity(selection, figure, messages),
-        PlotKind::Placement => draw_placement(selection, figure, messages),
+        PlotKind::Severity => ratios::draw_severity(selection, options, figure, messages),
+        PlotKind::Placement => ratios::draw_placement(selection, figure, messages),
         PlotKind::Timeouts => draw_timeouts(selection, figure, messages),
-        PlotKind::Settings => draw_settings(selection, figure, messages),
+        PlotKind::Overview => trends::draw_overview(selection, options, figure, messages),
+        PlotKind::Settings => trends::draw_settings(selection, figure, messages),
         PlotKind::AppSeverity => app::draw_severity(selection, figure, messages),
         PlotKind::Members => return draw_members(selection, figure, messages),
         PlotKind::App => return app::draw_runs(selection, figure, messages),
@@ -143,11 +142,14 @@ fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages
     let runs = map(&opened, messages, |run| {
         let (operations, samples) =
             (run.operations(&timeouts::COLUMNS_NEEDED)?, run.samples(&timeouts::SAMPLES_NEEDED)?);
-        Ok(TimeoutsOfRun::of(&run.listed, &operations, &samples)?)
+        let timeouts = TimeoutsOfRun::of(&run.listed, &operations, &samples)?;
+        Ok(timeouts.map(|timeouts| (run.listed.clone(), timeouts)))
     })?;
     let skipped = runs.iter().filter(|run| run.is_none()).count();
     messages.note_all((skipped > 0).then(|| format!("skipped {} without a fault or samples", counted(skipped, "run"))));
-    let rows = timeouts::rows(runs.into_iter().flatten().collect())?;
+    let (drawn, runs): (Vec<_>, Vec<_>) = runs.into_iter().flatten().unzip();
+    limit_warnings_to(drawn.iter().collect(), messages);
+    let rows = timeouts::rows(runs)?;
     if rows.is_empty() {
         return Err(Error::nothing(
             OptionName::Kind
@@ -156,9 +158,9 @@ fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages
                      hint: record them with `recorder tune`",
         ));
     }
-    let svg = figure.fit(|figure| plots::timeouts::draw_svg(&rows, figure))?;
+    let picture = render(figure, messages, |figure| plots::timeouts::draw_svg(&rows, figure))?;
     let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, text::timeouts::table(&rows));
-    Ok(Drawn { svg, run: None, tables: vec![table] })
+    Ok(Drawn { picture, run: None, tables: vec![table] })
 }
 
 fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
@@ -172,7 +174,8 @@ fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages)
     let summaries: Vec<Vec<_>> =
         analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
     let across = plots::combine_repeats(&runs, latency::across);
-    let svg = figure.fit(|figure| plots::latency::draw_svg(&runs, &summaries, &across, figure))?;
+    limit_warnings(&analysis, |_| true, References::None, messages);
+    let picture = render(figure, messages, |figure| plots::latency::draw_svg(&runs, &summaries, &across, figure))?;
     let bins: Vec<LatencyRow> = runs.into_iter().flat_map(|run| run.table).collect();
     let phases: Vec<SummaryRow> = summaries.concat();
     let tables = vec![
@@ -184,7 +187,7 @@ fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages)
             text::summary::table(&SummaryRow::frame(&phases)?, false)?,
         ),
     ];
-    Ok(Drawn { svg, run: None, tables })
+    Ok(Drawn { picture, run: None, tables })
 }
 
 fn draw_cdf(selection: &Selection, scale: Scale, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
@@ -192,7 +195,8 @@ fn draw_cdf(selection: &Selection, scale: Scale, figure: &Figure, messages: &mut
     let runs = PlottedRun::all(&analysis, |results| DataFrame::clone(&results.cdf));
     let references: Vec<_> =
         analysis.selected().map(|run| reference_cdf(&analysis, run)).collect::<PolarsResult<_>>()?;
-    let svg = figure.fit(|figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
+    limit_warnings(&analysis, |_| true, References::Baselines, messages);
+    let picture = render(figure, messages, |figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
     let mut baselines = Vec::new();
     for (run, reference) in runs.iter().zip(references) {
         let Some(mut frame) = reference else { continue };
@@ -205,89 +209,22 @@ fn draw_cdf(selection: &Selection, scale: Scale, figure: &Figure, messages: &mut
     if !baselines.is_empty() {
         tables.push(Data::new("baselines", all(baselines)?));
     }
-    Ok(Drawn { svg, run: None, tables })
-}
-
-fn draw_delta(selection: &Selection, grouping: &Grouping, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let (analysis, opened) = grouped::load_effects(selection, grouping, messages)?;
-    let labels = delta::by_label(&analysis);
-    let runs = delta::by_run(&analysis);
-    let grouping_notes = grouped::notes(grouping, &opened, labels.is_empty(), true);
-    if labels.is_empty() && grouping.condition.is_some() {
-        return Err(Error::nothing(format!("nothing to plot: {}", grouping_notes.join("; "))));
-    }
-    plots::grouped::check_line_count(delta::group_count(&labels), &grouping.key_columns(&[]))?;
-    messages.note_all(grouping_notes);
-    let filter = groups::condition_clause(grouping);
-    let figure = Figure { subject: filter.clone() + &figure.subject, filter, ..figure.clone() };
-    let svg = figure.fit(|figure| plots::delta::draw_svg(&labels, &runs, figure))?;
-    let text = text::delta::by_label(&labels, false)?;
-    let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
-    let runs = Data::new("runs", delta::frame_by_run(&runs)?);
-    Ok(Drawn { svg, run: None, tables: vec![labels, runs] })
-}
-
-fn draw_severity(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
-    let metrics = metrics_of_data(&severity::USUAL, &severity::USUAL);
-    let mut points = severity::rows(&analysis, &metrics)?;
-    if points.is_empty() {
-        return Err(Error::nothing(NO_SEVERITY));
-    }
-    messages.warn_all(severity::describe_skipped(&analysis));
-    let mut found = crossings::rows(&analysis, &metrics, crossings::USUAL_PERCENT)?;
-    let all_points = severity::frame(&points)?;
-    let all_crossings = CrossingRow::frame(&found)?;
-    points.retain(|row| severity::USUAL.contains(&row.curve.metric));
-    found.retain(|row| severity::USUAL.contains(&row.curve.metric));
-    let runs = delta::by_run(&analysis);
-    let svg = figure.fit(|figure| plots::severity::draw_svg(&points, &found, &runs, figure))?;
-    let mut points = Data::with_text("points", all_points, text::severity::table(&points, false)?);
-    points.hides_failures = acknowledged::differs_in_runs(&analysis, &metrics);
-    let found = Data::with_text("crossings", all_crossings, text::severity::crossings(&found, false)?);
-    let runs = Data::new("runs", delta::frame_by_run(&runs)?);
-    Ok(Drawn { svg, run: None, tables: vec![points, found, runs] })
-}
-
-fn draw_settings(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = Analysis::load(selection, &Needs::new(&[Need::Summary, Need::Resources, Need::Settings]), messages)?;
-    let trend = trends::by_setting(&overview::experiments(&analysis)).ok_or_else(|| {
-        Error::nothing(
-            OptionName::Kind
-                + " settings needs runs without a fault under at least two labels\n\
-                     hint: record a sweep whose experiment has a list, such as nodes = [1, 3]",
-        )
-    })?;
-    let svg = figure.fit(|figure| plots::trends::draw_svg(&trend, figure))?;
-    let table = Data::new("labels", SettingRow::frame(&SettingRow::from_trend(&trend))?);
-    Ok(Drawn { svg, run: None, tables: vec![table] })
-}
-
-fn draw_placement(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
-    messages.warn_all(placement::warnings(&analysis));
-    let rows = placement::rows(&analysis)?;
-    if rows.is_empty() {
-        return Err(Error::nothing(NO_PLACEMENT));
-    }
-    let svg = figure.fit(|figure| plots::placement::draw_svg(&rows, figure))?;
-    let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows, false)?);
-    let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&analysis))?);
-    Ok(Drawn { svg, run: None, tables: vec![table, runs] })
+    Ok(Drawn { picture, run: None, tables })
 }
 
 fn draw_phases(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
     let labels = levels::by_label(&analysis);
     let runs = levels::by_run(&analysis);
-    let svg = figure.fit(|figure| plots::phases::draw_svg(&labels, &runs, figure))?;
+    limit_warnings(&analysis, |_| true, References::Baselines, messages);
+    let picture = render(figure, messages, |figure| plots::phases::draw_svg(&labels, &runs, figure))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
     let mut labels = Data::with_text("labels", labels, text);
     labels.hides_failures = acknowledged::differs_in_runs(&analysis, &Metric::ACKNOWLEDGED);
     let tables = vec![labels, Data::new("runs", RunLevelRow::frame(&runs)?)];
-    Ok(Drawn { svg, run: None, tables })
+    Ok(Drawn { picture, run: None, tables })
 }
 
 fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
@@ -311,14 +248,17 @@ fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages
         }
         left_out => {
             let runs = counted(left_out, "run");
-            messages.warn(format!("skipped {runs}: the recovery plot needs data before and after the fault"));
+            messages.warn(Message::skipped(format!(
+                "skipped {runs}: the recovery plot needs data before and after the fault"
+            )));
         }
     }
-    let svg = figure.fit(|figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
+    limit_warnings(&analysis, |run| !run.results.recovery_curve.is_empty(), References::None, messages);
+    let picture = render(figure, messages, |figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
     let (curves, recovery): (Vec<Vec<CurveRow>>, Vec<Vec<RecoveryRow>>) = runs.into_iter().map(|run| run.table).unzip();
     let (curves, recovery) = (CurveRow::frame(&curves.concat())?, RecoveryRow::frame(&recovery.concat())?);
     let tables = vec![Data::new("curves", curves), Data::new("recovery", recovery)];
-    Ok(Drawn { svg, run: None, tables })
+    Ok(Drawn { picture, run: None, tables })
 }
 
 /// Draws one picture a run: lines of three members of three repeats in one panel could not be read.
@@ -335,7 +275,7 @@ fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages)
     runs.sort_by_key(|(run, _)| run.name());
     let pictures = runs.iter().map(|(run, sampled)| {
         let plotted = PlottedRun::new(run, run.results.throughput.to_vec());
-        let svg = figure.fit(|figure| plots::members::draw_svg(&plotted, sampled, figure))?;
+        let picture = render_run(figure, &run.listed, |figure| plots::members::draw_svg(&plotted, sampled, figure))?;
         let text = text::samples::table(&sampled.seconds, &[]);
         let tables = vec![
             Data::with_text("members", members::frame(&sampled.seconds, &[])?, text),
@@ -344,7 +284,7 @@ fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages)
             Data::new("throughput", throughput::plotted_frame(&plotted.table, figure.range)?),
             Data::new("latency", LatencyRow::frame(&sampled.latency)?),
         ];
-        Drawn::for_run(&run.listed, svg, tables)
+        Ok(Drawn { picture, run: Some(run.name().to_owned()), tables })
     });
     pictures.collect()
 }

@@ -3,16 +3,20 @@
 use clap::Args;
 
 use super::PlotKind;
+use crate::commands::find_metrics;
 use crate::grouped::Grouping;
-use crate::plots::Width;
 use crate::plots::cdf::Scale;
+use crate::plots::{Width, YLimits};
+use crate::tables::metric::Metric;
 use crate::tables::time_bins::TimeRange;
-use crate::{Error, OptionName, Result};
+use crate::{Error, Message, OptionName, Result};
+
+pub(super) const DIFFERENT_UNITS: &str = "the panels have different units";
 
 /// What is plotted of the selected runs, and how.
 #[derive(Debug, Clone, Default, Args)]
 pub struct PlotOptions {
-    /// Kind of plot: requests, histogram, throughput, latency, cdf, delta, ...
+    /// Kind of plot: throughput, latency, cdf, overview, requests, delta, ...
     ///
     /// The default is throughput, plus median and p99 latency for runs at a fixed rate, or if only some requests were hurt.
     #[arg(long, value_enum)]
@@ -20,6 +24,12 @@ pub struct PlotOptions {
     /// Percentile axis scale for --kind cdf [default: nines]
     #[arg(long, value_enum)]
     pub scale: Option<Scale>,
+    /// Panels of --kind overview, severity, delta or latency, such as ops_per_s
+    ///
+    /// Use column names, such as response_due_p50_ms or response_due_p99_ms; overview also has not_ok_share. May be repeated.
+    /// With --kind latency, each panel has a line for each label, unless --by chooses other lines.
+    #[arg(long = "metric", value_name = "NAME", value_delimiter = ',')]
+    pub metrics: Vec<String>,
     /// The requests and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
@@ -34,6 +44,17 @@ pub struct PlotOptions {
     /// End of the time axis
     #[arg(long = "to", value_name = "TIME", value_parser = parse_time_ns, allow_hyphen_values = true)]
     pub to_ns: Option<i64>,
+    /// Lower end of the y axis, in the unit of its labels
+    #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
+    pub y_min: Option<f64>,
+    /// Upper end of the y axis; data outside the axis is marked
+    #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
+    pub y_max: Option<f64>,
+    /// Print notes and warnings for a caption, instead of drawing them
+    ///
+    /// The caption goes to standard error.
+    #[arg(long)]
+    pub no_notes: bool,
     /// Replace the heading; an empty text removes it
     #[arg(long, value_name = "TEXT")]
     pub title: Option<String>,
@@ -55,14 +76,59 @@ impl PlotOptions {
         TimeRange { from_ns: self.from_ns, to_ns: self.to_ns }
     }
 
+    pub(super) fn y_limits(&self) -> YLimits {
+        YLimits { min: self.y_min, max: self.y_max }
+    }
+
+    /// Returns the chosen metrics in the order of `known`, or else the default ones.
+    pub(super) fn choose_metrics(&self, known: &[Metric], default: &[Metric]) -> Result<Vec<Metric>> {
+        let chosen = if self.metrics.is_empty() { default.to_vec() } else { find_metrics(&self.metrics, known)? };
+        let metrics: Vec<Metric> = known.iter().copied().filter(|metric| chosen.contains(metric)).collect();
+        if metrics.len() > 1 && !metrics.iter().all(|metric| metric.is_latency()) {
+            self.y_limits().refuse(
+                DIFFERENT_UNITS,
+                Message::from("select one with ") + OptionName::Metric + ", such as ops_per_s",
+            )?;
+        }
+        Ok(metrics)
+    }
+
+    fn check_y_limits(&self) -> Result<()> {
+        use PlotKind::{App, AppSeverity, Delta, Members, Placement, Recovery, Settings, Timeouts};
+        for (option, limit) in [(OptionName::YMin, self.y_min), (OptionName::YMax, self.y_max)] {
+            if let Some(limit) = limit.filter(|&limit| limit != 0.0 && !(1e-3..=1e9).contains(&limit)) {
+                return Err(Error::invalid_value(
+                    option,
+                    format!("{limit:?}"),
+                    "expected 0, or a number from 0.001 to 1e9",
+                ));
+            }
+        }
+        if self.y_max.is_some_and(|max| max - self.y_min.unwrap_or(0.0) < 1e-4) {
+            return Err(Error::usage(
+                OptionName::YMax + " must be above " + OptionName::YMin + " and above 0\nhint: raise it",
+            ));
+        }
+        let reason = match self.kind {
+            Some(App | AppSeverity | Members | Recovery | Settings | Timeouts) => DIFFERENT_UNITS,
+            Some(Delta | Placement) => "the y axis lists experiments",
+            _ => return Ok(()),
+        };
+        self.y_limits()
+            .refuse(reason, Message::from("remove it, or use ") + OptionName::Kind + " throughput, latency or cdf")
+    }
+
     /// Refuses options that the kind would ignore, and impossible times.
     pub(super) fn check(&self) -> Result<()> {
-        use PlotKind::{App, Cdf, Histogram, Latency, Members, Recovery, Requests, Throughput};
+        use PlotKind::{
+            App, Cdf, Delta, Histogram, Latency, Members, Overview, Recovery, Requests, Severity, Throughput,
+        };
         const RANGE_MIN_NS: i64 = 1_000_000;
         const TITLE_CHARS_MAX: usize = 300;
         let kind = self.kind.unwrap_or_default();
         let over_time = [Requests, Histogram, Throughput, Latency, Members, Recovery, App];
-        let restricted: [(bool, OptionName, &[PlotKind]); 4] = [
+        let restricted: [(bool, OptionName, &[PlotKind]); 5] = [
+            (!self.metrics.is_empty(), OptionName::Metric, &[Overview, Severity, Delta, Latency]),
             (self.scale.is_some(), OptionName::Scale, &[Cdf]),
             (self.app, OptionName::App, &[Requests, Histogram]),
             (self.from_ns.is_some(), OptionName::From, &over_time),
@@ -90,6 +156,6 @@ impl PlotOptions {
                 OptionName::Title + format!(" has over {TITLE_CHARS_MAX} characters\nhint: shorten it"),
             ));
         }
-        Ok(())
+        self.check_y_limits()
     }
 }

@@ -7,7 +7,9 @@ use findings::Split;
 use polars::prelude::{Column, DataFrame};
 use run_folder::spec::Pacing;
 
-use super::{Data, Drawn, find_run};
+use super::options::DIFFERENT_UNITS;
+use super::warnings::{References, limit_warnings};
+use super::{Data, Drawn, find_run, render};
 use crate::conclusions::observed::find_split;
 use crate::load::CapacityRuns;
 use crate::load::{Run, Selection};
@@ -20,7 +22,7 @@ use crate::tables::latency::{self, LatencyRow, SplitLatency};
 use crate::tables::table_row::TableRow;
 use crate::tables::throughput::{self, ThroughputRow};
 use crate::tables::time_bins::{Bins, longest_ns};
-use crate::{Messages, Result, plots};
+use crate::{Message, Messages, OptionName, Result, plots};
 
 /// Draws throughput. If `is_default` and any run has a fixed rate, or hurt only some of its requests, it draws latency too.
 pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
@@ -29,11 +31,12 @@ pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, mes
     let mut needs = Needs {
         bin_ns: |_, runs| fixed_rate::bin_ns(longest_ns(runs.iter())),
         range: figure.range,
-        ..Needs::new(&[Need::Rates, Need::Throughput])
+        ..Needs::new(&[Need::Rates, Need::Settings, Need::Throughput])
     };
     needs.parts.extend(has_fixed_rate.then_some(Need::Latency));
     needs.parts.extend([Need::References, Need::ClientGroups, Need::Summary].into_iter().filter(|_| is_default));
     let analysis = Analysis::from_runs(&opened, &needs, messages)?;
+    limit_warnings(&analysis, |_| true, References::None, messages);
     let runs = PlottedRun::all(&analysis, |results| results.throughput.to_vec());
 
     let across = plots::combine_repeats(&runs, throughput::across);
@@ -46,9 +49,12 @@ pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, mes
         vec![Data::new("seconds", throughput::plotted_frame(&seconds, figure.range)?), Data::new("labels", labels)];
     let splits = if is_default { find_splits(&analysis) } else { HashMap::new() };
     if !has_fixed_rate && splits.is_empty() {
-        let svg = figure.fit(|figure| plots::throughput::draw_svg(&runs, &across, figure))?;
-        return Ok(Drawn { svg, run: None, tables });
+        let picture = render(figure, messages, |figure| plots::throughput::draw_svg(&runs, &across, figure))?;
+        return Ok(Drawn { picture, run: None, tables });
     }
+    figure
+        .y_limits
+        .refuse(DIFFERENT_UNITS, Message::from("select one with ") + OptionName::Kind + " throughput or latency")?;
     let bins = figure.range.latency_bins(fixed_rate::bin_ns(longest_ns(opened.iter())), &opened);
     let series = map(&Vec::from_iter(analysis.selected()), messages, |run| {
         Ok(PlottedRun::new(run, series(run, &opened, splits.get(run.name()), bins)?))
@@ -58,7 +64,7 @@ pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, mes
     if !splits.is_empty() {
         tables.push(Data::new("split", split_frame(series.iter().filter_map(|run| run.table.split.as_ref()))?));
     }
-    Ok(Drawn { svg: figure.fit(|figure| fixed_rate::draw_svg(&series, figure))?, run: None, tables })
+    Ok(Drawn { picture: render(figure, messages, |figure| fixed_rate::draw_svg(&series, figure))?, run: None, tables })
 }
 
 /// Returns the split of each run that has one, with the run's index among its repeats.

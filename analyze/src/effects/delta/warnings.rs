@@ -5,15 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use findings::design::group;
 use run_folder::phases::Phase;
 
+use crate::Message;
 use crate::effects::comparison::comparisons;
+use crate::error::Topic;
 use crate::model::{Analysis, RunAnalysis};
 use crate::numbers::ratio_in_words;
 use crate::tables::metric::Metric;
 use crate::tables::summary::SummaryRow;
 
 /// Says how much machines differ, and which runs have nothing to be compared with.
-pub fn warnings(analysis: &Analysis) -> Vec<String> {
-    let mut warnings = Vec::from_iter(machines_note(analysis));
+pub fn warnings(analysis: &Analysis) -> Vec<Message> {
+    let mut warnings = Vec::new();
+    if let Some(text) = machines_note(analysis) {
+        warnings.push(Message::warning(Topic::Result, "effects are computed separately for each machine", text));
+    }
     let mut has_unmatched_groups = false;
     let mut without_baseline = Vec::new();
     let mut without_phases = Vec::new();
@@ -29,18 +34,19 @@ pub fn warnings(analysis: &Analysis) -> Vec<String> {
         }
     }
     if has_unmatched_groups {
-        warnings.push("a --by group has no ratios if the baseline runs have no operations in that group".to_owned());
+        warnings.push("a --by group has no ratios if the baseline runs have no operations in that group".into());
     }
     if let [first, others @ ..] = &without_baseline[..] {
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-        warnings.push(format!(
+        let text = format!(
             "no baseline for {first}{others}; record a run without a fault, with the same workload and cluster, in \
              the same sweep (or the same results folder, if there is no sweep)"
-        ));
+        );
+        warnings.push(Message::warning(Topic::Result, "some runs have no baseline to be compared with", text));
     }
     for runs in group(without_phases, |a, b| why_without_phases(a) == why_without_phases(b)) {
         let names = Vec::from_iter(runs.iter().map(|run| run.name())).join(", ");
-        warnings.push(format!("nothing to compare in {names}: {}", why_without_phases(runs[0])));
+        warnings.push(Message::left_out(format!("nothing to compare in {names}: {}", why_without_phases(runs[0]))));
     }
     warnings
 }

@@ -8,10 +8,11 @@ use crate::Result;
 use crate::effects::app::severity::AppSeverityRow;
 use crate::numbers::counted;
 use crate::plots::Figure;
+use crate::plots::Picture;
 use crate::plots::axis::{Tick, linear_ticks};
 use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, PAPER, Stroke, VERMILLION, text_width, wrapped};
 use crate::plots::heading::Heading;
-use crate::plots::panels::{LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, height_with, join_notes};
+use crate::plots::panels::{LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, join_notes};
 use crate::plots::{distinct, shared};
 
 const COLUMNS_MAX: usize = 3;
@@ -46,7 +47,7 @@ struct Point {
 }
 
 /// Draws the rows as SVG.
-pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let curves: Vec<Curve<'_>> = rows.chunk_by(|a, b| a.curve == b.curve).collect();
     let mut outcomes = vec![Outcome::Failed, Outcome::Incidents, Outcome::Inactive];
@@ -69,7 +70,7 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<Strin
     let column_width = heading.room() / columns as f64;
     let block_height = TITLE_HEIGHT + outcomes.len() as f64 * (PANEL_HEIGHT + GAP) + FOOT_HEIGHT;
     let bottom = heading.bottom() + blocks as f64 * block_height;
-    heading.draw(height_with(bottom - 20.0, &notes), &notes, |canvas| {
+    heading.draw(bottom + 8.0, &notes, |canvas| {
         for (index, curve) in curves.iter().enumerate() {
             let left = MARGIN + (index % columns) as f64 * column_width + AXIS_WIDTH;
             let top = heading.bottom() + (index / columns) as f64 * block_height + TITLE_HEIGHT;

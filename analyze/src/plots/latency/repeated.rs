@@ -3,6 +3,7 @@
 
 use super::{Run, X_TITLE, Y_TITLE};
 use crate::Result;
+use crate::plots::Picture;
 use crate::plots::axis::{extent, log_ms, log_ticks, milliseconds};
 use crate::plots::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, Font, INK, LineStyle, Stroke, VERMILLION};
 use crate::plots::first_windows;
@@ -16,14 +17,14 @@ use crate::tables::repeats::Repeats;
 /// Name in the key, and style.
 const QUANTILES: [(&str, LineStyle); 2] = [("p99", (VERMILLION, Stroke::Dashed)), ("p50", (BLUE, Stroke::Solid))];
 
-pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: Heading) -> Result<String> {
+pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: Heading) -> Result<Picture> {
     let groups = by_experiment(runs);
     let curves: Vec<Vec<Curves>> = groups.iter().zip(across).map(of_label).collect();
     let end_s = runs.iter().map(|run| run.end_s).fold(1e-3, f64::max);
     let (lowest, highest) = extent(curves.iter().flatten().flat_map(Curves::logs)).unwrap_or((0.0, 1.0));
     let room = 0.04 * (highest - lowest).max(0.5);
     let x = heading.figure.time_axis(end_s)?;
-    let y = (lowest - room, highest + room);
+    let y = heading.figure.y_limits.logarithmic((lowest - room, highest + room))?;
     let y_ticks = log_ticks(y);
     let baselines = backgrounds(&groups);
     for (name, style) in QUANTILES.into_iter().rev() {
@@ -34,7 +35,8 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: He
         .key(Swatch::Line((INK, Stroke::Dotted), 1.2), "max")
         .key_if(baselines.iter().any(Option::is_some), Swatch::Line((FAULT_EDGE, Stroke::Solid), 1.2), "baseline")
         .key_if(has_failures, Swatch::Symbol("×", INK), "failed or timed out")
-        .event_keys(runs);
+        .event_keys(runs)
+        .clip_keys(y, [lowest, highest].into_iter());
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
     let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Flat, (x, y));
     let y_ticks = layout.readable(y_ticks);
@@ -97,7 +99,7 @@ fn pieces(bins: impl Iterator<Item = (f64, f64, Option<f64>)>) -> Pieces {
 }
 
 fn lines(canvas: &Canvas<'_>, panel: &Panel, pieces: &Pieces, style: LineStyle, width: f64) -> Result<()> {
-    pieces.iter().try_for_each(|piece| panel.line(canvas, piece, style, 1.0, width))
+    pieces.iter().try_for_each(|piece| panel.clipped_line(canvas, piece, style, 1.0, width))
 }
 
 /// One quantile of a run, or of the repeats of a label.
@@ -158,6 +160,7 @@ impl Curves {
         for (curve, (_, (colour, stroke))) in self.quantiles.iter().zip(QUANTILES) {
             for (least, most) in curve.least.iter().zip(&curve.most) {
                 panel.band(canvas, least, most, colour, 0.25)?;
+                [least, most].iter().try_for_each(|edge| panel.mark_stretches_outside(canvas, edge, colour))?;
             }
             lines(canvas, panel, &curve.middle, (colour, stroke), if self.is_changed { 0.8 } else { 1.2 })?;
             if let Some(&end) = curve.middle.last().and_then(|piece| piece.last()).filter(|_| self.is_changed) {

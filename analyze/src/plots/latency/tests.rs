@@ -53,6 +53,8 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         deadline_ms: 5000.0,
         leader_changes: Vec::new(),
         baseline: None,
+        strength: None,
+        settings: Vec::new(),
         experiment: Default::default(),
         backlog: None,
         reelections_s: Vec::new(),
@@ -65,7 +67,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
 #[test]
 fn one_slow_operation_of_600_000_and_one_without_an_answer_are_seen() {
     let (run, summary) = one_slow();
-    let svg = draw_svg(std::slice::from_ref(&run), &[summary], &[], &Figure::new("x")).expect("a picture");
+    let svg = draw_svg(std::slice::from_ref(&run), &[summary], &[], &Figure::new("x")).expect("a picture").svg;
     let document = roxmltree::Document::parse(&svg).expect("XML");
     let number = |node: roxmltree::Node<'_, '_>, name: &str| -> f64 {
         node.attribute(name).expect(name).parse().expect("a number")

@@ -2,7 +2,7 @@
 
 use plotters::style::RGBColor;
 
-use crate::plots::canvas::PAPER;
+use crate::plots::canvas::{PAPER, interpolate};
 
 /// `YlOrBr` by C. A. Brewer (2003), for ordered values: safe for all colour vision, and even in grey since its
 /// lightness falls all the way.
@@ -41,11 +41,7 @@ impl Ramp {
 
     /// The colour of log10 of a factor.
     pub(super) fn at(&self, log: f64) -> RGBColor {
-        let place = (log / self.most).clamp(0.0, 1.0) * (COLOURS.len() - 1) as f64;
-        let below = (place.floor() as usize).min(COLOURS.len() - 2);
-        let (from, to, share) = (COLOURS[below], COLOURS[below + 1], place - below as f64);
-        let mixed = |from: u8, to: u8| (f64::from(from) + share * (f64::from(to) - f64::from(from))).round() as u8;
-        RGBColor(mixed(from.0, to.0), mixed(from.1, to.1), mixed(from.2, to.2))
+        interpolate(&COLOURS, log / self.most)
     }
 }
 

@@ -9,6 +9,7 @@ use run_folder::phases::Phase;
 
 use super::{COLOURS, RequestCounts, RequestPanel};
 use crate::Result;
+use crate::plots::Picture;
 use crate::plots::axis::{Axis, linear_ticks, log_ticks, milliseconds};
 use crate::plots::canvas::{Anchor, Canvas, FAULT, GRID, INK};
 use crate::plots::heading::Swatch;
@@ -62,8 +63,8 @@ impl Histogram {
         if self.phase == Phase::All { Phase::Before } else { self.phase }
     }
 
-    fn highest_percent(&self) -> f64 {
-        self.bars.range(..Bar::Failed).map(|(_, groups)| 100.0 * self.share(groups)).fold(0.0, f64::max)
+    fn percents(&self) -> impl Iterator<Item = f64> {
+        self.bars.range(..Bar::Failed).map(|(_, groups)| 100.0 * self.share(groups))
     }
 
     fn slowest_bin(&self) -> Option<&Bar> {
@@ -106,6 +107,10 @@ impl Histogram {
                 canvas.rectangle((left, top), (right, bottom), colour, 1.0)?;
                 bottom = top;
             }
+            if let Bar::Bin(row) = bar {
+                let middle = f64::midpoint(counts.grid.log_ms(row), counts.grid.log_ms(row + 1));
+                panel.mark_outside(canvas, (middle, 100.0 * self.share(groups)), INK)?;
+            }
             let hint = format!("{what}: {} of {} ({share})", grouped(count), grouped(self.total));
             canvas.hint((left, panel.top()), (right, panel.bottom()), &hint);
         }
@@ -128,14 +133,14 @@ fn histograms(counts: &RequestCounts, panel: &RequestPanel) -> Vec<Histogram> {
     rows
 }
 
-pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Picture> {
     let panels = Vec::from_iter(counts.panels.iter().map(|panel| histograms(counts, panel)));
     let rows = Vec::from_iter(panels.iter().flatten());
     // Each phase has one row and one scale in all panels.
     let mut scales: BTreeMap<Phase, f64> = BTreeMap::new();
     for row in &rows {
         let highest = scales.entry(row.row()).or_default();
-        *highest = highest.max(row.highest_percent());
+        *highest = row.percents().fold(*highest, f64::max);
     }
     let x = counts.latency_axis(|cell| cell.outcome == Outcome::Ok);
     let has_failures = rows.iter().any(|row| row.failed() > 0);
@@ -144,6 +149,8 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<String
         Swatch::Symbol("×", INK),
         if counts.is_app { "failed or too slow (full bar: 100 %)" } else { "failed or not sent (full bar: 100 %)" },
     );
+    let limits = figure.y_limits.linear((0.0, 100.0))?;
+    let heading = heading.clip_keys(limits, rows.iter().flat_map(|row| row.percents()));
     let titles = counts.titles();
     let total: u64 = counts.panels.iter().map(|panel| panel.count(|_| true)).sum();
     let omitted = total - rows.iter().map(|row| row.total).sum::<u64>();
@@ -161,7 +168,7 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<String
         let x = Axis { values: x, pixels: (area.left(), area.right() - if has_failures { FAILED_ROOM } else { 0.0 }) };
         let x_ticks = x.spaced(log_ticks(x.values));
         for (above, (&phase, &highest)) in scales.iter().rev().enumerate() {
-            let y = (0.0, if highest > 0.0 { highest.max(3.0) } else { 100.0 });
+            let y = figure.y_limits.linear((0.0, if highest > 0.0 { highest.max(3.0) } else { 100.0 }))?;
             let mut y_ticks = linear_ticks(y, 3);
             if height < NAME_HEIGHT + 42.0 {
                 y_ticks.drain(1..y_ticks.len().max(2) - 1);

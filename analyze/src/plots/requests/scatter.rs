@@ -8,7 +8,8 @@ use run_folder::operation::Outcome;
 use super::{COLOURS, RequestCounts, RequestPanel};
 use crate::Result;
 use crate::grouped::requests::Grid;
-use crate::plots::axis::{Axis, log_ticks};
+use crate::plots::Picture;
+use crate::plots::axis::{Axis, is_outside, log_ticks};
 use crate::plots::canvas::{Canvas, GREEN, INK, PAPER, Segment};
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::Panel;
@@ -29,6 +30,10 @@ enum Mark {
     Dot,
     Cross,
     Bar,
+    /// Responses above or below the axis.
+    Arrowhead {
+        is_upward: bool,
+    },
 }
 
 /// The requests that share a mark.
@@ -74,36 +79,41 @@ impl Resolution {
 
     /// Crosses and bars need more room than dots to keep their shape.
     fn for_mark(self, mark: Mark) -> Self {
-        if mark == Mark::Dot { self } else { Self { columns: 3 * self.columns, ..self } }
+        let dots = match mark {
+            Mark::Dot => 1,
+            Mark::Cross | Mark::Bar => 3,
+            Mark::Arrowhead { .. } => 6,
+        };
+        Self { columns: dots * self.columns, ..self }
     }
 }
 
-pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<String> {
+pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Picture> {
     draw_within(counts, figure, 950_000)
 }
 
 /// Makes the dots coarser until the SVG has at most `bytes_max`, as far as it stays readable.
-pub(crate) fn draw_within(counts: &RequestCounts, figure: &Figure, bytes_max: usize) -> Result<String> {
+pub(crate) fn draw_within(counts: &RequestCounts, figure: &Figure, bytes_max: usize) -> Result<Picture> {
     let mut spacing = DOT_SPACING.0;
     loop {
-        let svg = draw(counts, figure, spacing)?;
+        let picture = draw(counts, figure, spacing)?;
         spacing *= 1.3;
-        if svg.len() <= bytes_max || spacing > DOT_SPACING.1 {
-            return Ok(svg);
+        if picture.svg.len() <= bytes_max || spacing > DOT_SPACING.1 {
+            return Ok(picture);
         }
     }
 }
 
-fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<String> {
+fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture> {
     let x = figure.time_axis(crate::tables::seconds(counts.grid.end_ns.max(1)))?;
-    let y = counts.latency_axis(|_| true);
+    let y = figure.y_limits.logarithmic(counts.latency_axis(|_| true))?;
     let y_ticks = log_ticks(y);
     let titles = counts.titles();
     let heading = counts.heading("Every request", figure);
     // The legend depends on the marks, and these on the size of the panels.
     let size = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y)).panel_size();
     let resolution = Resolution::new(spacing, &counts.grid, size, y);
-    let clusters = Vec::from_iter(counts.panels.iter().map(|panel| cluster(counts, panel, resolution)));
+    let clusters = Vec::from_iter(counts.panels.iter().map(|panel| cluster(counts, panel, resolution, y)));
     let has_unsent = counts.cells().any(|cell| cell.outcome == Outcome::Unsent);
     let has_failures = counts.cells().any(|cell| matches!(cell.outcome, Outcome::Failed | Outcome::Unknown));
     let heading = add_shades(heading, counts, &clusters)
@@ -114,10 +124,15 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<String>
         )
         .key_if(has_unsent, Swatch::Symbol("|", INK), "not sent")
         .event_keys(&counts.runs())
-        .reelection_key(&counts.runs());
+        .reelection_key(&counts.runs())
+        .clip_keys(y, counts.cells().filter_map(|cell| Some(counts.grid.log_ms(cell.row?))));
     let caption = counts.caption([
         (counts.groups.len() > 1).then_some("Colours alternate where groups overlap."),
-        has_failures.then_some("The height of a cross is the time until its request ended."),
+        has_failures.then_some(if figure.y_limits.is_set() {
+            "The height of a cross is the time until its request ended, or the nearer end of the axis."
+        } else {
+            "The height of a cross is the time until its request ended."
+        }),
     ]);
     let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
     let y_ticks = layout.readable(y_ticks);
@@ -163,18 +178,21 @@ fn hints(panel: &RequestPanel, grid: &Grid) -> impl Iterator<Item = ((f64, f64),
     })
 }
 
-fn cluster(counts: &RequestCounts, panel: &RequestPanel, resolution: Resolution) -> Clusters {
+fn cluster(counts: &RequestCounts, panel: &RequestPanel, resolution: Resolution, y: (f64, f64)) -> Clusters {
     let mut clusters = Clusters::new();
     for layer in &panel.layers {
         let group = counts.group_index(layer);
         for (cell, count) in &layer.counts {
+            let log_ms = counts.grid.log_ms(cell.row.unwrap_or_default());
             let mark = match cell.outcome {
+                Outcome::Ok if is_outside(log_ms, y) => Mark::Arrowhead { is_upward: log_ms > y.1 },
                 Outcome::Ok => Mark::Dot,
                 Outcome::Failed | Outcome::Unknown => Mark::Cross,
                 Outcome::Unsent => Mark::Bar,
             };
             let Resolution { columns, rows } = resolution.for_mark(mark);
-            let row = cell.row.unwrap_or_default().div_euclid(rows);
+            let row =
+                if matches!(mark, Mark::Arrowhead { .. }) { 0 } else { cell.row.unwrap_or_default().div_euclid(rows) };
             let cluster = clusters.entry((mark, row, cell.column / columns)).or_default();
             cluster.count += count;
             cluster.column_sum += count * cell.column as u64;
@@ -231,6 +249,10 @@ fn draw_marks(
             Mark::Cross => path.extend(
                 [CROSS_RADIUS, -CROSS_RADIUS].map(|rise| [(x - CROSS_RADIUS, y - rise), (x + CROSS_RADIUS, y + rise)]),
             ),
+            Mark::Arrowhead { is_upward } => {
+                let (tip, length) = if is_upward { (panel.top(), 4.0) } else { (panel.bottom(), -4.0) };
+                path.extend([-CROSS_RADIUS, CROSS_RADIUS].map(|side| [(x, tip), (x + side, tip + length)]));
+            }
             Mark::Bar => path.push([(x, panel.top() - LANE), (x, panel.top() - 3.0)]),
         }
     }
@@ -242,7 +264,7 @@ fn draw_marks(
         let colour = match mark {
             _ if has_groups => COLOURS[style],
             Mark::Dot => darken(COLOURS[0], style),
-            Mark::Cross | Mark::Bar => INK,
+            Mark::Cross | Mark::Bar | Mark::Arrowhead { .. } => INK,
         };
         canvas.overlay(&path, colour, if mark == Mark::Dot { 1.7 * spacing } else { 1.1 });
     }

@@ -2,7 +2,7 @@
 
 use plotters::style::RGBColor;
 
-use super::panel::unit_in_words;
+use crate::conclusions::curves::strength_unit;
 use crate::effects::delta::{Compared, DeltaRow};
 use crate::effects::severity::crossings::CrossingRow;
 use crate::effects::severity::{CurveName, SeverityRow};
@@ -14,7 +14,6 @@ pub(super) struct Plotted<'a> {
     /// The first of them.
     pub(super) of: &'a CurveName,
     pub(super) curves: Vec<Line<'a>>,
-    pub(super) noise: Vec<f64>,
     /// log10 of the ratios at which the danger zone begins and is certain, with their names.
     pub(super) thresholds: Vec<(f64, String)>,
 }
@@ -85,15 +84,10 @@ pub(super) fn panels<'a>(
             let threshold =
                 |row: &&CrossingRow| (row.threshold_ratio.log10(), format!("{} % lost", row.threshold_percent));
             let thresholds = line.zone.iter().map(threshold).collect();
-            panels.push(Plotted { of, curves: Vec::new(), noise: Vec::new(), thresholds });
+            panels.push(Plotted { of, curves: Vec::new(), thresholds });
             panels.len() - 1
         });
-        panels[at].noise.extend(group.iter().filter_map(|row| row.noise));
         panels[at].curves.push(line);
-    }
-    for panel in &mut panels {
-        panel.noise.sort_by(|a, b| b.total_cmp(a));
-        panel.noise.dedup();
     }
     panels
 }
@@ -145,7 +139,7 @@ impl SeverityRow {
             Some(ratio) => format!("{ratio:.3}{interval}"),
             None => "(all requests failed in a run)".to_owned(),
         };
-        format!("{} {} {ratio}{changed}", self.fault_value, unit_in_words(self.curve.fault_unit))
+        format!("{} {} {ratio}{changed}", self.fault_value, strength_unit(self.curve.fault_kind))
     }
 }
 

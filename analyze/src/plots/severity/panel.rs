@@ -4,20 +4,22 @@ use plotters::style::{RGBColor, WHITE};
 
 use super::curves::{Line, Mark, Plotted};
 use crate::Result;
+use crate::conclusions::curves::{strength_name, strength_unit};
 use crate::effects::severity::crossings::{CrossingRow, Side};
 use crate::effects::severity::{USUAL, is_falling};
-use crate::plots::axis::{Axis, Tick, extent, factor_ticks, linear_ticks};
+use crate::plots::axis::{Axis, Tick, extent, factor_ticks, linear_ticks, log_ticks, percent_ticks};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, Stroke, text_width};
 use crate::plots::panels::{AXIS_TITLE, Panel, TICK};
+use crate::plots::shared;
+use crate::tables::metric::Metric;
 
-pub(super) const PLOT_HEIGHT: f64 = 210.0;
-pub(super) const Y_LABELS: f64 = 56.0;
+pub(super) const Y_LABELS: f64 = 62.0;
 /// Room at the right of each panel, for the values of its danger zones.
 pub(super) const NAMES: f64 = 104.0;
 /// Height of a danger zone, one below the other.
 pub(super) const STRIP: f64 = 15.0;
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
-pub(super) const FLOOR: RGBColor = RGBColor(0xE4, 0xE4, 0xE4);
+pub(super) const NOISE_ALPHA: f64 = 0.18;
 /// Pixels between the points of neighbouring curves at one value.
 const DODGE: f64 = 4.0;
 
@@ -54,7 +56,13 @@ fn passes((from, to): Segment, (least, most): Segment) -> bool {
 
 impl Plotted<'_> {
     /// Draws the panel, the danger zones of its curves below it.
-    pub(super) fn draw(&self, canvas: &Canvas<'_>, (left, top): (f64, f64), width: f64, y: (f64, f64)) -> Result<()> {
+    pub(super) fn draw(
+        &self,
+        canvas: &Canvas<'_>,
+        (left, top): (f64, f64),
+        size: (f64, f64),
+        y: (f64, f64),
+    ) -> Result<()> {
         let is_falling = is_falling(self.of.fault_kind);
         let place = |value: f64| if is_falling { -value } else { value };
         let points = self.curves.iter().flat_map(|curve| &curve.points).map(|point| point.row.fault_value);
@@ -62,20 +70,24 @@ impl Plotted<'_> {
         let (least, most) = extent(values.chain([0.0])).unwrap_or_default();
         let room = 0.05 * (most - least);
         let x = (least - room, most + room);
-        let panel = Panel::new((left + Y_LABELS, top + 26.0), (width, PLOT_HEIGHT), x, y);
+        let panel = Panel::new((left + Y_LABELS, top + 26.0), size, x, y);
         let is_fixed_rate = self.curves.iter().all(|curve| curve.rows[0].curve.is_fixed_rate());
         let name = self.of.metric.title() + if is_fixed_rate { " at a fixed rate" } else { "" };
         canvas.text((panel.left(), top + 10.0), Anchor::Left, PANEL_NAME, &name)?;
-        for noise in &self.noise {
-            let (from, to) = (panel.y.at(-noise.log10()), panel.y.at(noise.log10()));
-            canvas.rectangle((panel.left(), to), (panel.right(), from), FLOOR, 0.6)?;
-        }
+        let shared_noise = shared(self.curves.iter().flat_map(|curve| &curve.points).map(|point| point.row.noise));
+        draw_noise(canvas, &panel, panel.x.pixels, shared_noise.flatten())?;
         self.frame(canvas, &panel)?;
         let count = self.curves.len();
         let mut covered = Vec::new();
         for (at, curve) in self.curves.iter().enumerate() {
             let shift = (at as f64 - (count as f64 - 1.0) / 2.0) * DODGE;
             let places = curve.places(&panel, place, is_falling, shift);
+            // One band would lend the widest variation to the curves of other sweeps and workloads.
+            if shared_noise.is_none() {
+                for (point, (x, _)) in curve.points.iter().zip(&places.points) {
+                    draw_noise(canvas, &panel, (x - DODGE / 2.0, x + DODGE / 2.0), point.row.noise)?;
+                }
+            }
             curve.draw(canvas, &panel, &places)?;
             // Where the worst ratios are.
             let worst = if self.of.metric == USUAL[0] { panel.bottom() - 9.0 } else { panel.top() + 9.0 };
@@ -92,17 +104,16 @@ impl Plotted<'_> {
             curve.zone(canvas, &panel, place, strips + (at as f64 + 0.5) * STRIP)?;
         }
         canvas.text((panel.right() + 6.0, strips - 7.0), Anchor::Left, Font::new(10.5, GREY), "danger zone")?;
-        let title = match self.of.fault_kind {
-            "loss" => "packet loss (%)".to_owned(),
-            kind => format!("{kind} ({})", unit_in_words(self.of.fault_unit)),
-        };
+        let title = format!("{} ({})", strength_name(self.of.fault_kind), strength_unit(self.of.fault_kind));
         let middle = (panel.left() + panel.right()) / 2.0;
         canvas.text((middle, panel.bottom() + 31.0), Anchor::Middle, AXIS_TITLE, &title)
     }
 
     /// Grid, ticks, the line of no effect, and the thresholds of the danger zone.
     fn frame(&self, canvas: &Canvas<'_>, panel: &Panel) -> Result<()> {
-        for tick in ratio_ticks(&panel.y) {
+        let ticks =
+            if self.of.metric == Metric::Throughput { percent_ticks(&panel.y, 17.0) } else { ratio_ticks(&panel.y) };
+        for tick in ticks {
             let at = panel.y.at(tick.value);
             let (colour, width) = if tick.value == 0.0 { (INK, 0.9) } else { (GRID, 0.8) };
             canvas.line(&[(panel.left(), at), (panel.right(), at)], colour, 1.0, width)?;
@@ -140,6 +151,7 @@ impl Plotted<'_> {
             let away = if farthest > one { 1.0 } else { -1.0 };
             let has_room = at == farthest || (farthest - at).abs() >= 2.0 * NAME_REACH;
             let y = if has_room { at + away * NAME_REACH } else { one - away * NAME_REACH };
+            let y = y.clamp(panel.top(), panel.bottom() - NAME_REACH);
             let width = text_width(name, font);
             let is_free = |right: &f64| {
                 let rectangle = ((right - width - 2.0, y - NAME_REACH + 1.0), (right + 2.0, y + NAME_REACH - 1.0));
@@ -155,6 +167,12 @@ impl Plotted<'_> {
     }
 }
 
+/// Shades the ratios within a factor of 1. It is translucent, because other curves may already be drawn there.
+fn draw_noise(canvas: &Canvas<'_>, panel: &Panel, (left, right): (f64, f64), factor: Option<f64>) -> Result<()> {
+    let Some(noise) = factor.map(f64::log10) else { return Ok(()) };
+    canvas.rectangle((left, panel.y.at(noise)), (right, panel.y.at(-noise)), GREY, NOISE_ALPHA)
+}
+
 /// Ticks as factors, the rounder ones first, as many as have room.
 fn ratio_ticks(axis: &Axis) -> Vec<Tick> {
     let factors: &[f64] = match axis.values.1 - axis.values.0 {
@@ -162,7 +180,11 @@ fn ratio_ticks(axis: &Axis) -> Vec<Tick> {
         span if span < 1.8 => &[2.0, 10.0, 4.0, 5.0, 1.5, 20.0, 40.0],
         _ => &[10.0, 100.0, 1e3, 1e4],
     };
-    factor_ticks(axis, factors, |_, _| 17.0)
+    if axis.contains(0.0) {
+        return factor_ticks(axis, factors, |_, _| 17.0);
+    }
+    let ticks = axis.stacked(log_ticks(axis.values)).into_iter();
+    ticks.map(|tick| Tick { label: tick.label.map(|factor| format!("×{factor}")), ..tick }).collect()
 }
 
 impl Line<'_> {
@@ -194,30 +216,29 @@ impl Line<'_> {
 
     fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, places: &Places) -> Result<()> {
         let width = if self.is_hollow { 1.2 } else { 2.0 };
-        if let Some((one, first)) = places.beginning {
-            canvas.stroke(&[one, first], (self.colour, Stroke::Dashed), 1.0, width)?;
+        // The places are pixels already; only the ratios are still to be scaled.
+        let panel = &Panel { x: Axis { values: panel.x.pixels, ..panel.x }, ..*panel };
+        let solid = (self.colour, Stroke::Solid);
+        let steady = self.points.iter().filter(|point| point.row.leader_changes == 0);
+        let line: Vec<_> = steady.zip(&places.line).map(|(point, &(x, _))| (x, point.ratio)).collect();
+        if let Some(((zero, _), _)) = places.beginning {
+            panel.clipped_line(canvas, &[(zero, 0.0), line[0]], (self.colour, Stroke::Dashed), 1.0, width)?;
         }
-        if places.line.len() > 1 {
-            canvas.line(&places.line, self.colour, 1.0, width)?;
-        }
+        panel.clipped_line(canvas, &line, solid, 1.0, width)?;
         for (point, &(x, _)) in self.points.iter().zip(&places.points) {
-            if point.runs.len() > 1 {
-                point.runs.iter().try_for_each(|&run| canvas.faint_dot((x, panel.y.at(run)), 1.7, self.colour))?;
+            for &run in point.runs.iter().filter(|&&run| point.runs.len() > 1 && panel.shows(run)) {
+                canvas.faint_dot(panel.at((x, run)), 1.7, self.colour)?;
             }
             if let Some((low, high)) = point.interval {
-                let (bottom, top) = (panel.y.at(low), panel.y.at(high));
-                canvas.line(&[(x, bottom), (x, top)], self.colour, 0.9, 1.2)?;
-                for (is_beyond, end, towards) in
-                    [(low < panel.y.values.0, panel.bottom(), -5.0), (high > panel.y.values.1, panel.top(), 5.0)]
-                {
-                    if is_beyond {
-                        canvas.polygon(
-                            &[(x, end), (x - 3.0, end + towards), (x + 3.0, end + towards)],
-                            self.colour,
-                            1.0,
-                        )?;
-                    }
-                }
+                panel.clipped_line(canvas, &[(x, low), (x, high)], solid, 0.9, 1.2)?;
+            }
+            point
+                .runs
+                .iter()
+                .chain([&point.ratio])
+                .try_for_each(|&ratio| panel.mark_outside(canvas, (x, ratio), self.colour))?;
+            if !panel.shows(point.ratio) {
+                continue;
             }
             self.mark(canvas, (x, panel.y.at(point.ratio)), 3.8)?;
             canvas.hint_at((x, panel.y.at(point.ratio)), &format!("{}: {}", self.name, point.row.in_words()));
@@ -286,14 +307,6 @@ impl Line<'_> {
             words = self.zone_in_words("…");
         }
         canvas.text((panel.right() + 6.0, y), Anchor::Left, font, &words)
-    }
-}
-
-pub(in crate::plots) fn unit_in_words(unit: &str) -> &str {
-    match unit {
-        "percent" => "%",
-        "mbit_per_s" => "Mbit/s",
-        unit => unit,
     }
 }
 

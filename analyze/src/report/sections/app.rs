@@ -15,12 +15,16 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         return Ok(None);
     }
     let points = app::severity::rows(&part.analysis)?;
-    let severity = (!points.is_empty()).then(|| plots::app::severity::draw_svg(&points, &part.figure())).transpose()?;
+    let severity = (!points.is_empty())
+        .then(|| plots::app::severity::draw_svg(&points, &part.figure()))
+        .transpose()?
+        .map(|picture| picture.svg);
     let severity = severity.map(|svg| numbers.figure(&svg, "Application outcome at each fault strength."));
     let mut timelines = Vec::new();
     for run in part.runs() {
         let (Some(app), Some(Some(rows))) = (&*run.results.app, run.results.app_rows.if_requested()) else { continue };
-        let svg = plots::app::draw_svg(&PlottedRun::new(run, ()), app, rows, run.info.members.len(), &part.figure())?;
+        let svg =
+            plots::app::draw_svg(&PlottedRun::new(run, ()), app, rows, run.info.members.len(), &part.figure())?.svg;
         timelines.push((run.name(), numbers.figure(&svg, &format!("The application in {}.", run.name()))));
     }
     Ok(Some(html! {

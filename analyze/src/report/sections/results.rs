@@ -63,7 +63,9 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         }));
     }
     let table = text::delta::by_label(labels, false)?;
-    let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &part.figure())?;
+    let svg =
+        plots::delta::draw_svg(labels, &part.tables.effects_by_run, &crate::effects::severity::USUAL, &part.figure())?
+            .svg;
     Ok(Some(html! {
         p {
             "Each ratio is the value during (or after) the fault divided by the value before it. If the fault lasts \
@@ -86,7 +88,8 @@ pub(super) fn severity(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
         return Ok(None);
     }
     let (begins, certain) = crossings::USUAL_PERCENT;
-    let svg = plots::severity::draw_svg(&tables.severity, &tables.crossings, &tables.effects_by_run, &part.figure())?;
+    let svg =
+        plots::severity::draw_svg(&tables.severity, &tables.crossings, &tables.effects_by_run, &part.figure())?.svg;
     let caption = format!("Fault strengths that cause a {begins} % and a {certain} % performance loss.");
     Ok(Some(html! {
         p {
@@ -123,7 +126,7 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     let rows: Vec<_> = part.runs().flat_map(|run| run.results.recovery.to_vec()).collect();
     let mut runs = PlottedRun::all(&part.analysis, |run| (run.recovery_curve.to_vec(), run.recovery.to_vec()));
     runs.retain(|run| !run.table.0.is_empty());
-    let draw = || plots::recovery::draw_svg(&runs, &rule, &part.figure());
+    let draw = || plots::recovery::draw_svg(&runs, &rule, &part.figure()).map(|picture| picture.svg);
     let svg = (!runs.is_empty()).then(draw).transpose()?;
     let by_label = text::recovery::by_label(&recovery_by_label(&part.analysis)?, false, &rule)?;
     let by_run = text::recovery::by_run(&rows, false, &rule)?;
@@ -204,7 +207,8 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     }
 
     let svg =
-        plots::phases::draw_svg(&levels::by_label(&part.analysis), &levels::by_run(&part.analysis), &part.figure())?;
+        plots::phases::draw_svg(&levels::by_label(&part.analysis), &levels::by_run(&part.analysis), &part.figure())?
+            .svg;
     let table = text::delta::by_run(by_run, false)?;
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))
@@ -215,7 +219,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
 pub(super) fn throughput(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let runs = PlottedRun::all(&part.analysis, |run| run.throughput.to_vec());
     let across = plots::combine_repeats(&runs, throughput::across);
-    let svg = plots::throughput::draw_svg(&runs, &across, &part.figure())?;
+    let svg = plots::throughput::draw_svg(&runs, &across, &part.figure())?.svg;
     Ok(Some(numbers.figure(&svg, "Operations acknowledged per second; late responses cause a peak after a dip.")))
 }
 
@@ -223,7 +227,7 @@ pub(super) fn latency(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let runs = PlottedRun::all(&part.analysis, |run| run.latency.to_vec());
     let across = plots::combine_repeats(&runs, latency::across);
     let summaries: Vec<_> = part.runs().map(|run| run.summary_rows().cloned().collect()).collect();
-    let svg = plots::latency::draw_svg(&runs, &summaries, &across, &part.figure())?;
+    let svg = plots::latency::draw_svg(&runs, &summaries, &across, &part.figure())?.svg;
     Ok(Some(numbers.figure(&svg, "Latency over time; the fault is shaded.")))
 }
 
@@ -231,14 +235,14 @@ pub(super) fn requests(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     let Some(counts) = &part.requests else { return Ok(None) };
     // Less than a quarter of the rest of a report.
     let bytes_max = 20_000 * (1 + counts.panels.len());
-    let svg = plots::requests::scatter::draw_within(counts, &part.figure(), bytes_max)?;
+    let svg = plots::requests::scatter::draw_within(counts, &part.figure(), bytes_max)?.svg;
     Ok(Some(numbers.figure(&svg, "Every request in the first run of up to three experiments, chosen by their harm.")))
 }
 
 pub(super) fn distribution(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let runs = PlottedRun::all(&part.analysis, |run| DataFrame::clone(&run.cdf));
     let references: Vec<_> = part.runs().map(|run| reference_cdf(&part.analysis, run)).collect::<Result<_, _>>()?;
-    let svg = plots::cdf::draw_svg(&runs, &references, Scale::default(), &part.figure())?;
+    let svg = plots::cdf::draw_svg(&runs, &references, Scale::default(), &part.figure())?.svg;
     Ok(Some(numbers.figure(&svg, "Distribution of response time by phase.")))
 }
 
@@ -248,7 +252,8 @@ pub(super) fn members(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     for run in part.runs() {
         let Some(sampled) = run.results.members.if_requested() else { continue };
         let svg =
-            plots::members::draw_svg(&PlottedRun::new(run, run.results.throughput.to_vec()), sampled, &part.figure())?;
+            plots::members::draw_svg(&PlottedRun::new(run, run.results.throughput.to_vec()), sampled, &part.figure())?
+                .svg;
         let caption = format!("Members and clients of {}.", run.listed.run);
         figures.push((&run.listed.run, numbers.figure(&svg, &caption)));
     }

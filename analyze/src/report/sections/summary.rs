@@ -11,7 +11,7 @@ use crate::conclusions::{self, trends, variants};
 use crate::load::warnings;
 use crate::model::RunAnalysis;
 use crate::numbers::{counted, grouped};
-use crate::plots::trends::{BY_SETTING, BY_STRENGTH, CURVES_MAX, curves, draw_overview};
+use crate::plots::trends::{BY_SETTING, CURVES_MAX, curves, draw_for_report};
 use crate::plots::{self, PlottedRun};
 use crate::report::Part;
 use crate::report::figures::Numbers;
@@ -59,10 +59,12 @@ fn plot_trends(
     first: &Verdict,
 ) -> Result<Option<(Vec<String>, String)>> {
     let (trends, quantities, caption) = if first.row.factors.fault.is_some() {
-        let caption = "Response time, throughput and failed requests during the fault, by its strength. Small dots are single runs.";
-        (trends::by_strength(experiments), &BY_STRENGTH[..], caption)
+        let caption = "Throughput, response time and failed requests during the fault, by its strength.";
+        let mut trends = trends::by_strength(experiments);
+        trends.retain(trends::Trend::has_several_values_on_a_curve);
+        (trends, &trends::STRENGTH_METRICS.map(|(_, quantity)| quantity)[..], caption)
     } else {
-        let caption = "Runs without a fault, by the setting that differs. Small dots are single runs.";
+        let caption = "Runs without a fault, by the setting that differs.";
         (Vec::from_iter(trends::by_setting(experiments)), &BY_SETTING[..], caption)
     };
     let has_first = trends
@@ -74,7 +76,7 @@ fn plot_trends(
     if !has_first || is_about_others || curves(&trends).len() > CURVES_MAX {
         return Ok(None);
     }
-    let svgs = WIDTHS.iter().map(|&width| draw_overview(&trends, quantities, width));
+    let svgs = WIDTHS.iter().map(|&width| draw_for_report(&trends, quantities, width));
     Ok(Some((svgs.collect::<Result<_>>()?, caption.to_owned())))
 }
 
