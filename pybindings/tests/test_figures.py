@@ -143,7 +143,7 @@ def test_sizes_are_in_numeric_order(builder, tmp_path):
 
 
 def test_leader_and_follower_are_never_pooled(runs):
-    both = runs.filter(pattern="delay50_*_clients_round-robin")
+    both = runs.filter(label="delay50_*_clients_round-robin")
     assert both.plot("throughput", by="value").data["seconds"].to_pandas().label.nunique() == 2
     assert set(both.plot("timeouts").data["timeouts"].to_pandas().setting) == {"on leader", "on follower"}
     assert {"leader", "follower"} <= set(texts(draw(both, "overview")))
@@ -188,7 +188,7 @@ def test_limits_give_the_same_axis_and_mark_the_rest(folder, kind, by):
 )
 def test_mistakes_get_advice(runs, kind, options, message):
     with pytest.raises(laggard.errors.ArgumentError, match=message):
-        runs.filter(pattern="delay5_mid").plot(kind, **options)
+        runs.filter(label="delay5_mid").plot(kind, **options)
 
 
 def test_warning_is_drawn_once_and_only_with_its_run(builder, tmp_path):
@@ -212,8 +212,30 @@ def test_no_notes_prints_a_caption(analyzer, builder, tmp_path):
 
 
 def test_mixed_sweeps_get_a_hint_and_separate_variation(runs):
-    single = runs.filter(pattern="delay5_mid").plot("severity")
-    mixed = runs.filter(pattern=["delay5_mid", "slowleader_mid5ms"]).plot("severity", metric="ops_per_s")
+    single = runs.filter(label="delay5_mid").plot("severity")
+    mixed = runs.filter(label=["delay5_mid", "slowleader_mid5ms"]).plot("severity", metric="ops_per_s")
     assert "sweep='latest'" in " ".join(mixed.notes) and "latest" not in " ".join(single.notes)
     bands = ElementTree.fromstring(mixed.svg).findall(f"{SVG}rect[@opacity='0.18']")
     assert len(bands) == 2 and all(int(band.get("width")) < 50 for band in bands)
+
+
+def test_many_labels_get_a_panel_for_each_family_with_its_baseline(runs):
+    svg = draw(runs.filter(label=["*_mid*", "*_full*"]), "throughput", by="value", title="")
+    families = styled_texts(svg, "font-weight", "bold")
+    assert "delay*_mid" in families and "baseline" not in families
+    assert sum(line.get("stroke") == BASELINE_GREY for line in data_lines(svg)) >= len(families)
+
+
+def test_faults_that_end_at_different_times_stay_shaded(runs):
+    svg = draw(runs.filter(label=["delay5_mid", "delay5_full"]), "throughput", by="label")
+    assert len(svg.findall(f"{SVG}rect[@fill='#ECECEC']")) == 2 and "fault periods" in texts(svg)
+
+
+def test_recovery_has_a_tick_after_the_fault(runs):
+    assert max(ticks(draw(runs.filter(label="delay5_mid"), "recovery", from_s=-6, to_s=1.5, **COLUMN), "x")) > 0
+
+
+def test_comparison_gives_the_reason_of_a_verdict(analyze, tmp_path):
+    path = tmp_path / "compare.svg"
+    table = analyze("compare", "delay50_mid", "slowleader_mid50ms", "--dir", WORKSPACE / "notebooks/data/recorded.tar.zst", "--plot", path)
+    assert re.search(r"agree: fault added .*", table)[0] in texts(ElementTree.parse(path))

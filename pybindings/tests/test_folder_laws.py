@@ -133,7 +133,14 @@ def test_formats_have_the_same_numbers_and_warnings(cached, rows, root, command)
 def test_pictures_and_pages_carry_their_warnings(cached, command):
     output = cached(command, "sweep", "out.html" if command == "report" else "out.svg")
     assert set(cached("list", "sweep").warnings) <= set(output.warnings)
-    assert all(warning in words(output.text) for warning in output.warnings)
+    if command == "report":
+        assert all(warning in words(output.text) for warning in output.warnings)
+        return
+    # The disturbed run is a baseline, and these kinds do not draw it.
+    is_drawn = not command.endswith(("timeouts", "app-severity", "settings"))
+    (disturbance,) = (warning for warning in output.warnings if "other programs used" in warning)
+    assert words(output.text).count(disturbance) == is_drawn
+    assert "skipped" not in words(output.text)
 
 
 @pytest.mark.parametrize("kind", KINDS_PER_RUN)

@@ -10,6 +10,7 @@ use run_folder::{Part, Status, SweepManifest};
 
 use super::catalog::{Entry, SkipReason};
 use super::matches::{Matches, describe_skipped};
+use crate::error::Topic;
 use crate::numbers::counted;
 use crate::{Message, Messages, OptionName, Result};
 
@@ -120,7 +121,8 @@ impl Matches {
         let plans = self.catalog.plans()?;
         for id in BTreeSet::from_iter(self.entries.iter().filter_map(Entry::sweep)) {
             if !plans.contains_key(id) {
-                messages.warn(format!("cannot check whether the sweep is complete: sweeps/{id}.json is missing"));
+                let text = format!("cannot check whether the sweep is complete: sweeps/{id}.json is missing");
+                messages.warn(Message::warning(Topic::Result, "the sweep may be incomplete", text));
             }
         }
         for (id, dir) in plans.iter().filter(|(id, _)| self.sweep.as_ref().is_none_or(|sweep| sweep == *id)) {

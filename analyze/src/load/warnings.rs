@@ -36,10 +36,7 @@ pub(crate) fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> 
             "the client held requests back, which may distort results",
             describe_distortion(&runs, |run| run.held_back.as_ref().map(HeldBack::to_string)),
         ),
-        (
-            "imported runs omit waits before sending, and their fault times are approximate",
-            imported::note(runs.iter().copied()),
-        ),
+        ("imported runs lack queueing time and exact fault times", imported::note(runs.iter().copied())),
         (
             "failed requests were not fully measured",
             describe_unmeasured(&runs, "failed requests", Manifest::has_all_failures),

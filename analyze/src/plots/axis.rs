@@ -178,7 +178,7 @@ pub(super) fn factor_ticks(axis: &Axis, factors: &[f64], gap: impl Fn(&Tick, &Ti
 
 /// Returns ticks in per cent for an axis of ratios (log10): the roundest ones that are `gap` pixels apart.
 pub(super) fn percent_ticks(axis: &Axis, gap: f64) -> Vec<Tick> {
-    let decades = [100.0, 10.0, 1000.0, 1.0, 0.1, 0.01, 0.001];
+    let decades = [100.0, 10.0, 1.0, 0.1, 0.01];
     let between = [50.0, 200.0, 20.0, 500.0, 5.0, 2.0, 80.0, 120.0, 150.0, 70.0, 30.0, 90.0, 110.0, 95.0, 105.0];
     let mut ticks: Vec<Tick> = Vec::new();
     for percent in decades.into_iter().chain(between) {

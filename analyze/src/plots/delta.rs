@@ -19,6 +19,8 @@ use crate::tables::metric::Metric;
 const ROW: f64 = 24.0;
 const FAMILY_GAP: f64 = 8.0;
 const PANEL_GAP: f64 = 26.0;
+/// Labels in per cent are wider than factors, and need this much more room at the end of their axis.
+const PERCENT_OVERHANG: f64 = 10.0;
 const NAME: Font = Font::new(11.5, INK);
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
 /// What is compared; its words in the key; its colour; and whether its dots are hollow.
@@ -70,11 +72,14 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric
                 canvas.text((left - 12.0, y), Anchor::Right, font, &row.name)?;
             }
             let from = left + (at % columns) as f64 * (width + PANEL_GAP);
-            let axis = Axis { values: range(&rows, at), pixels: (from, from + width) };
+            let axis = Axis {
+                values: range(&rows, at),
+                pixels: (from, from + width - if metric == Metric::Throughput { PERCENT_OVERHANG } else { 0.0 }),
+            };
             canvas.text((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.noise(canvas, &axis, at, y))?;
             places.iter().try_for_each(|&y| canvas.line(&[(from, y), (from + width, y)], GRID, 1.0, 0.4))?;
-            let ticks = if metric == Metric::Throughput { percent_ticks(&axis, 50.0) } else { ticks(&axis) };
+            let ticks = if metric == Metric::Throughput { percent_ticks(&axis, 46.0) } else { ticks(&axis) };
             ratio_axis(canvas, &axis, &ticks, (top, bottom), &[top - 9.0, bottom + 10.0])?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.draw(canvas, &axis, at, y))?;
         }

@@ -7,8 +7,9 @@ use polars::prelude::*;
 use run_folder::manifest::Role;
 
 use self::values::Measure;
+use super::cdf::Scale;
 use super::heading::Heading;
-use super::lines::legend::{Legend, LineKey, Series};
+use super::lines::legend::{Entry, Legend, LineKey, Series};
 use super::lines::{Chart, Facet, LinePlot, Row};
 use super::panels::{WIDTH, join_notes};
 use super::throughput::describe_failures;
@@ -71,7 +72,7 @@ impl GroupedPlot<'_> {
         LinePlot { chart: self.chart, y_title, rows }.draw(heading, &notes)
     }
 
-    fn runs(&self) -> impl Iterator<Item = &PlottedRun> {
+    fn runs(&self) -> impl Iterator<Item = &PlottedRun> + Clone {
         self.pools.iter().flat_map(|pool| pool.runs.iter().copied())
     }
 
@@ -87,13 +88,13 @@ impl GroupedPlot<'_> {
     fn compare_pools(&self, key: LineKey, figure: &Figure) -> Result<(Legend, Vec<Row>)> {
         let legend = Legend::new(&self.pools, key, figure.is_narrow());
         let is_split = self.pools.len() > LINES_MAX && key.is_experiment();
-        let families = group_by_key(legend.entries.iter().map(|entry| {
-            let family = if is_split { self.pools[entry.index].runs[0].factors.family.as_str() } else { "" };
-            (family, entry)
-        }));
+        let families =
+            if is_split { self.split_families(&legend) } else { vec![("", legend.entries.iter().collect())] };
         let mut rows = Vec::new();
         for (family, entries) in families {
-            check_line_count(entries.len(), &self.line_keys())?;
+            let baselines =
+                entries.iter().filter(|entry| is_split && self.pools[entry.index].has_role(Role::Baseline)).count();
+            check_line_count(entries.len() - baselines, &self.line_keys())?;
             let mut row = Row { title: family.replace('#', "*"), ..Row::default() };
             for (title, measure) in self.measures() {
                 let lines = entries.iter().map(|entry| {
@@ -106,6 +107,24 @@ impl GroupedPlot<'_> {
             rows.push(row);
         }
         Ok((legend, rows))
+    }
+
+    /// Groups the lines by their family. Baselines join every family that they are the reference of.
+    fn split_families<'a>(&self, legend: &'a Legend) -> Vec<(&str, Vec<&'a Entry>)> {
+        let factors: Vec<_> = self.pools.iter().map(|pool| &pool.runs[0].factors).collect();
+        let mut members = Vec::new();
+        for entry in &legend.entries {
+            let own = factors[entry.index];
+            let dependents = factors
+                .iter()
+                .filter(|other| own.role == Role::Baseline && other.role != Role::Baseline && other.is_comparable(own));
+            let mut families = distinct(dependents.map(|other| other.family.as_str()));
+            if families.is_empty() {
+                families.push(&own.family);
+            }
+            members.extend(families.into_iter().map(|family| (family, entry)));
+        }
+        group_by_key(members.into_iter())
     }
 
     /// Returns the phase whose distribution stands for a pool: its fault, unless the condition chooses the phases.
@@ -198,7 +217,8 @@ impl GroupedPlot<'_> {
                 lines.iter().any(|line| line.has_gaps()).then_some("Gaps: no request was due."),
                 self.metrics.contains(&Metric::P99).then_some("Below 100 requests in a bin, p99 is the maximum."),
             ]),
-            Chart::Cdf(_) => {
+            Chart::Cdf(scale) => {
+                let is_cut = scale == Scale::Nines || lines.iter().any(|line| line.points().is_empty());
                 let is_during =
                     self.key.is_some() && self.pools.iter().any(|pool| self.compared_phase(pool) == "during");
                 let whole = self.list_pools("Whole runs", |pool| {
@@ -210,6 +230,7 @@ impl GroupedPlot<'_> {
                     is_during.then_some("During the fault."),
                     whole.as_deref(),
                     pooled.as_deref(),
+                    is_cut.then_some("Lines end where requests are too few."),
                     changed.as_deref(),
                 ])
             }

@@ -15,6 +15,8 @@ const ROW_GAP: f64 = 16.0;
 const X_LABELS: f64 = 24.0;
 const HEIGHT_MIN: f64 = 110.0;
 const TITLE_LINES_MAX: usize = 3;
+/// A label shrinks down to this before it is broken.
+const SMALLEST_TITLE: Font = Font::new(9.5, INK).bold();
 /// Least room for the counts next to a label.
 const COUNTS_WIDTH: f64 = 100.0;
 
@@ -165,7 +167,7 @@ impl Sections {
         if names.len() > 1 && titles.iter().all(|other| other.label == title.label) {
             rest.insert(0, names.remove(0));
         }
-        let bold = names.iter().flat_map(|name| wrapped_anywhere(name, self.title_font, self.title_width()));
+        let bold = names.iter().flat_map(|name| wrapped_anywhere(name, SMALLEST_TITLE, self.title_width()));
         [bold.collect(), rest]
     }
 
@@ -176,6 +178,11 @@ impl Sections {
     /// Titles may reach into the gap between columns.
     fn title_width(&self) -> f64 {
         self.size.0 + COLUMN_GAP / 2.0
+    }
+
+    /// Long names often differ only at their end, so they shrink instead of being cut.
+    fn shrunk(&self, font: Font, text: &str) -> Font {
+        Font { size: font.size * (self.title_width() / text_width(text, font)).min(1.0), ..font }
     }
 
     fn wrap_fault(&self, fault: &str, font: Font) -> Vec<String> {
@@ -227,12 +234,11 @@ impl Sections {
         let label_y = counts_y - self.counts_height - (cell.name_lines.len() - 1) as f64 * NOTE_LINE;
         for (index, line) in cell.bold_lines.iter().enumerate() {
             let y = label_y - (cell.bold_lines.len() - index) as f64 * NOTE_LINE;
-            canvas.text((left, y), Anchor::Left, self.title_font, line)?;
+            canvas.text((left, y), Anchor::Left, self.shrunk(self.title_font, line), line)?;
         }
         let mut label_end = left;
         for (index, line) in cell.name_lines.iter().enumerate() {
-            // Long names often differ only at their end, so they shrink instead of being cut.
-            let font = Font { size: NOTE.size * (self.title_width() / text_width(line, NOTE)).min(1.0), ..NOTE };
+            let font = self.shrunk(NOTE, line);
             label_end = canvas.text_until((left, label_y + index as f64 * NOTE_LINE), font, line)?;
         }
         let has_own_line = self.counts_height > 0.0;

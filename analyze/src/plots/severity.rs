@@ -112,7 +112,7 @@ fn range(panels: &[Plotted<'_>], metric: Metric, limits: YLimits) -> Result<(f64
     let curves = || panels.iter().filter(|panel| panel.of.metric == metric).flat_map(|panel| &panel.curves);
     let points = || curves().flat_map(|curve| &curve.points);
     let ratios = points().flat_map(|point| std::iter::once(point.ratio).chain(point.runs.iter().copied()));
-    let (low, high) = ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.05);
+    let (low, high) = ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.12);
     let decades = if metric == Metric::Throughput { 2.0 } else { 0.0 };
     let (low, high) = limits.logarithmic((low + decades, high + decades))?;
     Ok((low - decades, high - decades))

@@ -7,7 +7,7 @@ use super::heading::{Heading, Swatch};
 use super::lines::legend::{Legend, LineKey, Pen, Series};
 use super::lines::{Bin, Chart, Facet, Line, LinePlot, Row, Trace};
 use super::panels::join_notes;
-use super::{DAGGER_NOTE, Figure, Picture, PlottedRun, by_experiment, counted, counted_repeats, is_pooled, steady};
+use super::{DAGGER_NOTE, Figure, Picture, PlottedRun, by_experiment, counted_repeats, grouped, is_pooled, steady};
 use crate::Result;
 use crate::tables::repeats::Repeats;
 use crate::tables::throughput::{RepeatsRow, ThroughputRow};
@@ -25,7 +25,8 @@ pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], figure: &Figure
     let series: Vec<_> =
         by_experiment(runs).into_iter().map(|(name, runs)| Series { name: name.to_string(), runs }).collect();
     let legend = Legend::new(&series, LineKey::Label, figure.is_narrow());
-    if legend.levels > LEVELS_MAX || series.len() - legend.levels > SERIES.len() {
+    let on_one_scale = if legend.curves == 1 && legend.levels <= LEVELS_MAX { legend.levels } else { 0 };
+    if series.len() - on_one_scale > SERIES.len() {
         return by_label::draw_svg(runs, across, Heading::from_runs("Throughput", runs, description, figure));
     }
     let lines: Vec<Line> = legend
@@ -39,7 +40,11 @@ pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], figure: &Figure
     let has_runs_apart = lines.iter().flat_map(|line| &line.traces).any(|trace| matches!(trace, Trace::Apart(_)));
     let notes = join_notes([
         (!pooled.is_empty()).then_some(&format!("Lines in bands: median of {}.", counted_repeats(&repeats))),
-        others.iter().any(|line| line.runs.len() > 1).then_some("Lines without a band: single runs."),
+        others.iter().any(|line| line.runs.len() > 1).then_some(if pooled.is_empty() {
+            "One line per run."
+        } else {
+            "Other lines: single runs."
+        }),
         has_runs_apart.then_some(DAGGER_NOTE),
         (series.len() < runs.len() && lines.iter().any(|line| !line.failures.is_empty()))
             .then_some("Bars: the worst run."),
@@ -57,12 +62,13 @@ pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], figure: &Figure
 
 /// Counts the failures, including those that are in no bin because they timed out after their run.
 pub(super) fn describe_failures<'a, T: 'a>(
-    runs: impl Iterator<Item = &'a PlottedRun<T>>,
+    runs: impl Iterator<Item = &'a PlottedRun<T>> + Clone,
     figure: &Figure,
 ) -> Option<String> {
-    let failed: u64 = runs.map(|run| run.due() - run.acknowledged()).sum();
+    let due: u64 = runs.clone().map(PlottedRun::due).sum();
+    let failed = due - runs.map(PlottedRun::acknowledged).sum::<u64>();
     let scope = if figure.range.is_zoomed() { " in the whole runs" } else { "" };
-    (failed > 0).then(|| format!("{} failed{scope}.", counted(failed as usize, "request")))
+    (failed > 0).then(|| format!("{} of {} requests failed{scope}.", grouped(failed), grouped(due)))
 }
 
 /// Returns the median and the range of many repeats, and otherwise each run.

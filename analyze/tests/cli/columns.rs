@@ -34,6 +34,7 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
         ("cdf", &["cdf"]),
         ("latency", &["plot", "--kind", "latency"]),
         ("phases", &["plot", "--kind", "phases"]),
+        ("strengths", &["plot", "--kind", "overview"]),
         ("timeouts", &["plot", "--kind", "timeouts"]),
         ("samples", &["samples"]),
         ("compare", &["compare", &a, &b]),

@@ -180,16 +180,15 @@ fn a_plot_with_nothing_but_a_pattern_draws_throughput_and_prints_its_path() {
     );
     assert!(picture.description.contains("during: 1,000 of 1,003 operations acknowledged; throughput 99.9 per second"));
     assert!(picture.description.contains("etcd1 to etcd2 at 12.5 s."), "{}", picture.description);
-    for text in ["delay20_mid", "2 runs, n = 6,000 of 6,006", "fault", "leader change", "0", "100"] {
+    for text in ["delay20_mid", "fault", "leader change", "0", "100"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     assert!(
         picture.texts.iter().any(|text| text.ends_with("(s)"))
             && picture.texts.iter().any(|text| text.ends_with("(ops/s)"))
     );
-    // The panel of throughput, and that of what was not acknowledged.
-    let [(from, to), below] = picture.shaded[..] else { panic!("{:?}", picture.shaded) };
-    assert_eq!(below, (from, to));
+    assert!(picture.texts.iter().any(|text| text.ends_with("6 of 6,006 requests failed.")), "{:?}", picture.texts);
+    let [(from, to)] = picture.shaded[..] else { panic!("{:?}", picture.shaded) };
     assert!((from - picture.x_of(&path, "10")).abs() < 2.0 && (to - picture.x_of(&path, "20")).abs() < 2.0);
     assert!(picture.lines >= 2, "one line for each run");
 }

@@ -289,7 +289,7 @@ fn pictures_of_a_whole_sweep() {
     let picture = draw("cdf", "delay100_full");
     assert!(picture.has("baselines (geometric mean)"), "{:?}", picture.texts);
     let picture = draw("throughput", "delay20_mid");
-    assert!(picture.has("median of runs"), "{:?}", picture.texts);
+    assert!(picture.has("Lines in bands: median of 3 runs."), "{:?}", picture.texts);
     let (code, out, _) = analyze_in(results.path(), &["plot", "--kind", "delta", "--format", "csv"]);
     assert!(code == 0 && out.starts_with("label,family,sweep,role,"), "{out}");
     let (code, out, _) = analyze_in(results.path(), &["cdf", "--pattern", "delay5_mid", "--format", "csv"]);

@@ -69,12 +69,14 @@ fn placements_are_compared_within_machines() {
     check(row.placed.effect(P50).ratio_interval(), 3.0);
 }
 
+fn machines_note(runs: &[RunAnalysis]) -> Option<String> {
+    delta::warnings(&model(runs)).iter().map(ToString::to_string).find(|note| note.contains("machines"))
+}
+
 #[test]
 fn notes_say_how_much_machines_differ() {
-    let differ =
-        |runs: &[RunAnalysis]| delta::warnings(&model(runs)).into_iter().find(|note| note.contains("machines"));
-    insta::assert_snapshot!(differ(&runs()).expect("a note"), @"the runs come from 2 machines, whose baselines differ by up to x2.00 in throughput and x2.00 in median response time; effects are computed separately for each machine");
+    insta::assert_snapshot!(machines_note(&runs()).expect("a note"), @"the runs come from 2 machines, whose baselines differ by up to x2.00 in throughput and x2.00 in median response time; effects are computed separately for each machine");
     let mut of_one = runs();
     of_one.retain(|run| run.factors.block.as_ref().is_some_and(|(_, machine)| machine == "b"));
-    assert_eq!(differ(&of_one), None);
+    assert_eq!(machines_note(&of_one), None);
 }

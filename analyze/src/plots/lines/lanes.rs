@@ -67,6 +67,7 @@ impl<'a> Lanes<'a> {
         margin: f64,
     ) -> Result<()> {
         let title = match self.kind {
+            LaneKind::Failures if panel.right() - panel.left() < 170.0 => "share that failed",
             LaneKind::Failures => "share that failed (full row: all)",
             LaneKind::FaultPeriods => "fault periods",
         };

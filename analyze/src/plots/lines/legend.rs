@@ -143,8 +143,9 @@ pub(in crate::plots) struct Entry {
 pub(in crate::plots) struct Legend {
     /// In the order of drawing.
     pub(in crate::plots) entries: Vec<Entry>,
-    /// The number of entries that are on an ordered scale.
+    /// The number of entries that are on an ordered scale, and the number of curves that they form.
     pub(in crate::plots) levels: usize,
+    pub(in crate::plots) curves: usize,
     keys: Vec<(Swatch, String)>,
 }
 
@@ -165,11 +166,17 @@ impl Legend {
         let levels = find_levels(series, &others, key);
         others.retain(|index| levels.iter().all(|(ordered, _)| ordered != index));
 
-        let mut legend = Self { levels: levels.len(), ..Self::default() };
+        let mut legend = Self { levels: levels.len(), curves: curves(&levels).len(), ..Self::default() };
         legend.push_levels(series, &levels, key, is_narrow);
+        let faults = distinct(series.iter().map(|line| &line.runs[0].planned_fault));
+        let names_faults =
+            key.is_experiment() && !is_narrow && levels.is_empty() && (2..=SERIES.len()).contains(&faults.len());
         for (number, &index) in others.iter().enumerate() {
             let pen = if levels.is_empty() { Pen::categorical(number) } else { Pen::unordered(number) };
-            legend.push(index, &series[index].name, pen);
+            let Series { name, runs } = &series[index];
+            let text = if names_faults { format!("{} ({name})", runs[0].planned_fault) } else { name.clone() };
+            legend.keys.push((pen.swatch(), text));
+            legend.entries.push(Entry { index, name: name.clone(), pen });
         }
         for (number, &index) in baselines.iter().enumerate() {
             legend.push(index, &series[index].name, Pen::baseline(number));
@@ -208,7 +215,13 @@ impl Legend {
             let curve = curves.iter().take_while(|curve| **curve != (level.varied, &level.curve)).count();
             let pen = Pen { stroke: stroke(if alternates { rank % 2 } else { curve }), ..colour };
             if !has_separate_keys {
-                self.push(*index, label, pen);
+                let is_only_curve = curves.iter().filter(|(varied, _)| *varied == level.varied).count() == 1;
+                let name = if key == LineKey::Strength && is_only_curve {
+                    &format!("{} {}", level.varied, level.text)
+                } else {
+                    label
+                };
+                self.push(*index, name, pen);
                 continue;
             }
             let name = if curves.len() == 1 { format!("at {}", level.text) } else { label.clone() };

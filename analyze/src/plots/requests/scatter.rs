@@ -113,7 +113,7 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture
     // The legend depends on the marks, and these on the size of the panels.
     let size = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y)).panel_size();
     let resolution = Resolution::new(spacing, &counts.grid, size, y);
-    let clusters = Vec::from_iter(counts.panels.iter().map(|panel| cluster(counts, panel, resolution, y)));
+    let clusters: Vec<_> = counts.panels.iter().map(|panel| cluster(counts, panel, resolution, y)).collect();
     let has_unsent = counts.cells().any(|cell| cell.outcome == Outcome::Unsent);
     let has_failures = counts.cells().any(|cell| matches!(cell.outcome, Outcome::Failed | Outcome::Unknown));
     let heading = add_shades(heading, counts, &clusters)

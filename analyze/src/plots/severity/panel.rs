@@ -13,7 +13,7 @@ use crate::plots::panels::{AXIS_TITLE, Panel, TICK};
 use crate::plots::shared;
 use crate::tables::metric::Metric;
 
-pub(super) const Y_LABELS: f64 = 62.0;
+pub(super) const Y_LABELS: f64 = 56.0;
 /// Room at the right of each panel, for the values of its danger zones.
 pub(super) const NAMES: f64 = 104.0;
 /// Height of a danger zone, one below the other.
@@ -105,7 +105,8 @@ impl Plotted<'_> {
         }
         canvas.text((panel.right() + 6.0, strips - 7.0), Anchor::Left, Font::new(10.5, GREY), "danger zone")?;
         let title = format!("{} ({})", strength_name(self.of.fault_kind), strength_unit(self.of.fault_kind));
-        let middle = (panel.left() + panel.right()) / 2.0;
+        let middle =
+            f64::midpoint(panel.left(), panel.right()).min(panel.right() - text_width(&title, AXIS_TITLE) / 2.0);
         canvas.text((middle, panel.bottom() + 31.0), Anchor::Middle, AXIS_TITLE, &title)
     }
 

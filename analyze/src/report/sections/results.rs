@@ -7,6 +7,7 @@ use crate::check::Verdict;
 use crate::conclusions::check::{self, CheckRow};
 use crate::conclusions::verdict;
 use crate::effects::levels;
+use crate::effects::severity::USUAL;
 use crate::effects::severity::crossings;
 use crate::effects::{recovery_by_label, reference_cdf};
 use crate::numbers::counted;
@@ -63,9 +64,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         }));
     }
     let table = text::delta::by_label(labels, false)?;
-    let svg =
-        plots::delta::draw_svg(labels, &part.tables.effects_by_run, &crate::effects::severity::USUAL, &part.figure())?
-            .svg;
+    let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &USUAL, &part.figure())?.svg;
     Ok(Some(html! {
         p {
             "Each ratio is the value during (or after) the fault divided by the value before it. If the fault lasts \
@@ -126,8 +125,7 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     let rows: Vec<_> = part.runs().flat_map(|run| run.results.recovery.to_vec()).collect();
     let mut runs = PlottedRun::all(&part.analysis, |run| (run.recovery_curve.to_vec(), run.recovery.to_vec()));
     runs.retain(|run| !run.table.0.is_empty());
-    let draw = || plots::recovery::draw_svg(&runs, &rule, &part.figure()).map(|picture| picture.svg);
-    let svg = (!runs.is_empty()).then(draw).transpose()?;
+    let svg = if runs.is_empty() { None } else { Some(plots::recovery::draw_svg(&runs, &rule, &part.figure())?.svg) };
     let by_label = text::recovery::by_label(&recovery_by_label(&part.analysis)?, false, &rule)?;
     let by_run = text::recovery::by_run(&rows, false, &rule)?;
     Ok(Some(html! {
