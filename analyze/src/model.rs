@@ -117,12 +117,8 @@ impl Analysis {
 
     /// Returns the warnings about references that are not selected, and about baselines that are not used.
     pub fn reference_warnings(&self) -> Vec<Message> {
-        let mut warnings =
-            warnings::about_each_run(self.runs.iter().filter(|run| !run.is_selected).map(|run| &run.listed));
-        // If the selected runs differ, opening them has warned already.
-        if warnings::different_machines(&Vec::from_iter(self.listed())).is_none() {
-            warnings.extend(warnings::different_machines(&Vec::from_iter(self.runs.iter().map(|run| &run.listed))));
-        }
+        let references: Vec<_> = self.runs.iter().filter(|run| !run.is_selected).map(|run| &run.listed).collect();
+        let mut warnings = warnings::about_references(&references, &self.listed().collect::<Vec<_>>());
         let ignored =
             self.runs.iter().filter(|run| run.factors.role == Role::Baseline && !self.design.is_baseline(run.id));
         for runs in group(ignored, |a, b| a.factors.is_failed == b.factors.is_failed) {

@@ -213,7 +213,7 @@ def test_no_notes_prints_a_caption(analyzer, builder, tmp_path):
 
 def test_mixed_sweeps_get_a_hint_and_separate_variation(runs):
     single = runs.filter(label="delay5_mid").plot("severity")
-    mixed = runs.filter(label=["delay5_mid", "slowleader_mid5ms"]).plot("severity", metric="ops_per_s")
+    mixed = runs.filter(label=["delay5_mid", "slowleader_mid5ms"]).plot("severity", metric="response_due_p99_ms")
     assert "sweep='latest'" in " ".join(mixed.notes) and "latest" not in " ".join(single.notes)
     bands = ElementTree.fromstring(mixed.svg).findall(f"{SVG}rect[@opacity='0.18']")
     assert len(bands) == 2 and all(int(band.get("width")) < 50 for band in bands)

@@ -140,6 +140,8 @@ def test_pictures_and_pages_carry_their_warnings(cached, command):
     is_drawn = not command.endswith(("timeouts", "app-severity", "settings"))
     (disturbance,) = (warning for warning in output.warnings if "other programs used" in warning)
     assert words(output.text).count(disturbance) == is_drawn
+    if not command.endswith(("app-severity", "settings")):
+        assert words(output.text).count("different loads") == words(output.text).count("different machines") == 1
     assert "skipped" not in words(output.text)
 
 

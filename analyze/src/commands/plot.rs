@@ -27,7 +27,7 @@ use crate::model::select::all;
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
 use crate::plots::{Figure, Picture};
-use crate::{Error, Messages, Result};
+use crate::{Error, Message, Messages, Result};
 
 use crate::output::image::ImageFile;
 /// Lists and parses the kinds of plots.
@@ -110,14 +110,13 @@ fn find_run<'a>(opened: &'a [Run], run: &RunAnalysis) -> &'a Run {
     opened.iter().find(|opened| opened.listed.run == run.name()).expect("a selected run was opened")
 }
 
-/// Draws a picture with the warnings so far.
-fn render(figure: &Figure, messages: &Messages, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
-    Figure { warnings: messages.plot_warnings(), ..figure.clone() }.fit(draw)
+fn render(figure: &Figure, warnings: Vec<Message>, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
+    Figure { warnings, ..figure.clone() }.fit(draw)
 }
 
 /// Draws the picture of a single run, with only that run's warnings.
 fn render_run(figure: &Figure, run: &Listed, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
-    Figure { warnings: load::warnings::about_runs([run]), ..figure.clone() }.fit(draw)
+    render(figure, load::warnings::about_runs([run]), draw)
 }
 
 /// A plotted table.

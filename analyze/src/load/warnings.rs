@@ -11,6 +11,8 @@ use crate::Message;
 use crate::error::Topic;
 use crate::numbers::counted;
 
+const IMPORTED: &str = "imported runs lack queueing time and exact fault times";
+
 /// Returns what a reader of any number from these runs must know.
 pub(crate) fn about_runs<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<Message> {
     let runs = Vec::from_iter(runs);
@@ -19,8 +21,20 @@ pub(crate) fn about_runs<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<
     about_each_run(runs.iter().copied()).into_iter().chain(different_machines(&runs)).chain(different_loads).collect()
 }
 
+/// Returns what their references add to the warnings about the selected runs.
+pub(crate) fn about_references(references: &[&Listed], selected: &[&Listed]) -> Vec<Message> {
+    let mut warnings = about_each_run(references.iter().copied());
+    if selected.iter().any(|run| run.manifest.imported.is_some()) {
+        warnings.retain(|warning| warning.summary != Some(IMPORTED));
+    }
+    if different_machines(selected).is_none() {
+        warnings.extend(different_machines(&[selected, references].concat()));
+    }
+    warnings
+}
+
 /// As [`about_runs`], without comparing their machines and loads.
-pub(crate) fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<Message> {
+fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<Message> {
     let mut runs = Vec::from_iter(runs);
     runs.sort_by_key(|run| &run.run);
     let warnings = [
@@ -36,7 +50,7 @@ pub(crate) fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> 
             "the client held requests back, which may distort results",
             describe_distortion(&runs, |run| run.held_back.as_ref().map(HeldBack::to_string)),
         ),
-        ("imported runs lack queueing time and exact fault times", imported::note(runs.iter().copied())),
+        (IMPORTED, imported::note(runs.iter().copied())),
         (
             "failed requests were not fully measured",
             describe_unmeasured(&runs, "failed requests", Manifest::has_all_failures),
@@ -82,7 +96,7 @@ fn describe_unsampled(runs: &[&Listed]) -> Option<String> {
     (count > 0).then(|| format!("metrics collection was off in {}: {consequence}", counted(count, "run")))
 }
 
-pub(crate) fn different_machines(runs: &[&Listed]) -> Option<Message> {
+fn different_machines(runs: &[&Listed]) -> Option<Message> {
     let hosts = runs.iter().filter(|run| run.manifest.imported.is_none()).map(|run| &run.manifest.host);
     let machines =
         group(hosts.map(|host| format!("{}, kernel {}, {} cores", host.cpu, host.kernel, host.cores)), String::eq);

@@ -1,7 +1,7 @@
 //! The plots of applications, and the tables that they draw.
 
 use super::kinds::check_picture_count;
-use super::warnings::{References, limit_warnings};
+use super::warnings::{References, select_warnings};
 use super::{Data, Drawn, PlotKind, render, render_run};
 use crate::commands::app::select_with_app;
 use crate::effects::app;
@@ -54,7 +54,7 @@ pub(super) fn draw_severity(selection: &Selection, figure: &Figure, messages: &m
                      hint: record a sweep with an application and several fault values",
         ));
     }
-    limit_warnings(&analysis, |_| true, References::All, messages);
-    let picture = render(figure, messages, |figure| plots::app::severity::draw_svg(&rows, figure))?;
+    let warnings = select_warnings(&analysis, |_| true, References::All, messages);
+    let picture = render(figure, warnings, |figure| plots::app::severity::draw_svg(&rows, figure))?;
     Ok(Drawn { picture, run: None, tables: vec![Data::new("points", AppSeverityRow::frame(&rows)?)] })
 }

@@ -3,10 +3,11 @@
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
-use super::warnings::{References, limit_warnings};
+use super::warnings::{References, select_warnings};
 use super::{Data, Drawn, PlotKind, PlotOptions, render};
 use crate::commands::grouped::{notes, pool_tables, select_runs};
 use crate::grouped::{Grouping, Pool, PooledRun, cdf, cell_text, latency, throughput};
+use crate::load::warnings::about_references;
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{OpenRuns, all};
 use crate::model::{Analysis, Need, Needs};
@@ -67,9 +68,9 @@ pub(super) fn draw(
     if is_empty {
         return Err(Error::nothing(format!("nothing to plot: {}", explanations.join("; "))));
     }
-    limit_warnings(&analysis, |_| true, References::None, messages);
     let figure = Figure { filter: condition_clause(requested), ..figure.clone() };
-    let picture = render(&figure, messages, |figure| plot.draw_svg(figure))?;
+    let warnings = select_warnings(&analysis, |_| true, References::None, messages);
+    let picture = render(&figure, warnings, |figure| plot.draw_svg(figure))?;
     if options.kind.is_none() && analysis.selected().any(|run| run.is_open_loop()) {
         let note = Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; use ");
         messages.note(note + OptionName::Kind + " latency");
@@ -113,10 +114,14 @@ fn open_missing_baselines(runs: &OpenRuns, grouping: &Grouping, messages: &mut M
             && related.clone().any(|run| run.fault.is_some())
             && related.all(|run| run.role != Role::Baseline)
     });
-    match &grouping.condition {
-        Some(condition) if !baselines.is_empty() => condition.matching_runs(&baselines),
-        _ => Ok(baselines),
+    if let Some(condition) = &grouping.condition
+        && !baselines.is_empty()
+    {
+        baselines = condition.matching_runs(&baselines)?;
     }
+    let [added, selected] = [&baselines, &runs.runs].map(|runs| runs.iter().map(|run| &run.listed).collect::<Vec<_>>());
+    messages.warn_all(about_references(&added, &selected));
+    Ok(baselines)
 }
 
 fn concatenate(pools: &[(Pool<'_>, DataFrame)]) -> Result<DataFrame> {

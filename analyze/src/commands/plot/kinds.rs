@@ -5,7 +5,7 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::warnings::{References, limit_warnings, limit_warnings_to};
+use super::warnings::{References, select_warnings, select_warnings_for};
 use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render, render_run, requests, trends};
 use crate::commands::acknowledged;
 use crate::effects::levels::{self, LevelRow, RunLevelRow};
@@ -148,7 +148,6 @@ fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages
     let skipped = runs.iter().filter(|run| run.is_none()).count();
     messages.note_all((skipped > 0).then(|| format!("skipped {} without a fault or samples", counted(skipped, "run"))));
     let (drawn, runs): (Vec<_>, Vec<_>) = runs.into_iter().flatten().unzip();
-    limit_warnings_to(drawn.iter().collect(), messages);
     let rows = timeouts::rows(runs)?;
     if rows.is_empty() {
         return Err(Error::nothing(
@@ -158,7 +157,8 @@ fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages
                      hint: record them with `recorder tune`",
         ));
     }
-    let picture = render(figure, messages, |figure| plots::timeouts::draw_svg(&rows, figure))?;
+    let warnings = select_warnings_for(drawn.iter().collect(), messages);
+    let picture = render(figure, warnings, |figure| plots::timeouts::draw_svg(&rows, figure))?;
     let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, text::timeouts::table(&rows));
     Ok(Drawn { picture, run: None, tables: vec![table] })
 }
@@ -174,8 +174,8 @@ fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages)
     let summaries: Vec<Vec<_>> =
         analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
     let across = plots::combine_repeats(&runs, latency::across);
-    limit_warnings(&analysis, |_| true, References::None, messages);
-    let picture = render(figure, messages, |figure| plots::latency::draw_svg(&runs, &summaries, &across, figure))?;
+    let warnings = select_warnings(&analysis, |_| true, References::None, messages);
+    let picture = render(figure, warnings, |figure| plots::latency::draw_svg(&runs, &summaries, &across, figure))?;
     let bins: Vec<LatencyRow> = runs.into_iter().flat_map(|run| run.table).collect();
     let phases: Vec<SummaryRow> = summaries.concat();
     let tables = vec![
@@ -195,8 +195,8 @@ fn draw_cdf(selection: &Selection, scale: Scale, figure: &Figure, messages: &mut
     let runs = PlottedRun::all(&analysis, |results| DataFrame::clone(&results.cdf));
     let references: Vec<_> =
         analysis.selected().map(|run| reference_cdf(&analysis, run)).collect::<PolarsResult<_>>()?;
-    limit_warnings(&analysis, |_| true, References::Baselines, messages);
-    let picture = render(figure, messages, |figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
+    let warnings = select_warnings(&analysis, |_| true, References::Baselines, messages);
+    let picture = render(figure, warnings, |figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
     let mut baselines = Vec::new();
     for (run, reference) in runs.iter().zip(references) {
         let Some(mut frame) = reference else { continue };
@@ -216,8 +216,8 @@ fn draw_phases(selection: &Selection, figure: &Figure, messages: &mut Messages) 
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
     let labels = levels::by_label(&analysis);
     let runs = levels::by_run(&analysis);
-    limit_warnings(&analysis, |_| true, References::Baselines, messages);
-    let picture = render(figure, messages, |figure| plots::phases::draw_svg(&labels, &runs, figure))?;
+    let warnings = select_warnings(&analysis, |_| true, References::Baselines, messages);
+    let picture = render(figure, warnings, |figure| plots::phases::draw_svg(&labels, &runs, figure))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
@@ -253,8 +253,8 @@ fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages
             )));
         }
     }
-    limit_warnings(&analysis, |run| !run.results.recovery_curve.is_empty(), References::None, messages);
-    let picture = render(figure, messages, |figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
+    let warnings = select_warnings(&analysis, |run| !run.results.recovery_curve.is_empty(), References::None, messages);
+    let picture = render(figure, warnings, |figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
     let (curves, recovery): (Vec<Vec<CurveRow>>, Vec<Vec<RecoveryRow>>) = runs.into_iter().map(|run| run.table).unzip();
     let (curves, recovery) = (CurveRow::frame(&curves.concat())?, RecoveryRow::frame(&recovery.concat())?);
     let tables = vec![Data::new("curves", curves), Data::new("recovery", recovery)];

@@ -8,7 +8,7 @@ use polars::prelude::{Column, DataFrame};
 use run_folder::spec::Pacing;
 
 use super::options::DIFFERENT_UNITS;
-use super::warnings::{References, limit_warnings};
+use super::warnings::{References, select_warnings};
 use super::{Data, Drawn, find_run, render};
 use crate::conclusions::observed::find_split;
 use crate::load::CapacityRuns;
@@ -36,7 +36,6 @@ pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, mes
     needs.parts.extend(has_fixed_rate.then_some(Need::Latency));
     needs.parts.extend([Need::References, Need::ClientGroups, Need::Summary].into_iter().filter(|_| is_default));
     let analysis = Analysis::from_runs(&opened, &needs, messages)?;
-    limit_warnings(&analysis, |_| true, References::None, messages);
     let runs = PlottedRun::all(&analysis, |results| results.throughput.to_vec());
 
     let across = plots::combine_repeats(&runs, throughput::across);
@@ -49,7 +48,8 @@ pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, mes
         vec![Data::new("seconds", throughput::plotted_frame(&seconds, figure.range)?), Data::new("labels", labels)];
     let splits = if is_default { find_splits(&analysis) } else { HashMap::new() };
     if !has_fixed_rate && splits.is_empty() {
-        let picture = render(figure, messages, |figure| plots::throughput::draw_svg(&runs, &across, figure))?;
+        let warnings = select_warnings(&analysis, |_| true, References::None, messages);
+        let picture = render(figure, warnings, |figure| plots::throughput::draw_svg(&runs, &across, figure))?;
         return Ok(Drawn { picture, run: None, tables });
     }
     figure
@@ -64,7 +64,8 @@ pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, mes
     if !splits.is_empty() {
         tables.push(Data::new("split", split_frame(series.iter().filter_map(|run| run.table.split.as_ref()))?));
     }
-    Ok(Drawn { picture: render(figure, messages, |figure| fixed_rate::draw_svg(&series, figure))?, run: None, tables })
+    let warnings = select_warnings(&analysis, |_| true, References::None, messages);
+    Ok(Drawn { picture: render(figure, warnings, |figure| fixed_rate::draw_svg(&series, figure))?, run: None, tables })
 }
 
 /// Returns the split of each run that has one, with the run's index among its repeats.

@@ -1,6 +1,6 @@
 //! The plots of effects relative to a reference: `delta`, `severity` and `placement`.
 
-use super::warnings::{References, limit_warnings};
+use super::warnings::{References, select_warnings};
 use super::{Data, Drawn, PlotOptions, groups, render};
 use crate::commands::placement::NOTHING as NO_PLACEMENT;
 use crate::commands::severity::NOTHING as NO_SEVERITY;
@@ -39,8 +39,8 @@ pub(super) fn draw_delta(
     messages.note_all(grouping_notes);
     let filter = groups::condition_clause(grouping);
     let figure = &Figure { subject: filter.clone() + &figure.subject, filter, ..figure.clone() };
-    limit_warnings(&analysis, |_| true, References::All, messages);
-    let picture = render(figure, messages, |figure| plots::delta::draw_svg(&labels, &runs, &metrics, figure))?;
+    let warnings = select_warnings(&analysis, |_| true, References::All, messages);
+    let picture = render(figure, warnings, |figure| plots::delta::draw_svg(&labels, &runs, &metrics, figure))?;
     let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
@@ -67,8 +67,8 @@ pub(super) fn draw_severity(
     points.retain(|row| shown.contains(&row.curve.metric));
     found.retain(|row| shown.contains(&row.curve.metric));
     let runs = delta::by_run(&analysis);
-    limit_warnings(&analysis, has_strength, References::All, messages);
-    let picture = render(figure, messages, |figure| plots::severity::draw_svg(&points, &found, &runs, figure))?;
+    let warnings = select_warnings(&analysis, has_strength, References::All, messages);
+    let picture = render(figure, warnings, |figure| plots::severity::draw_svg(&points, &found, &runs, figure))?;
     let mut points = Data::with_text("points", all_points, text::severity::table(&points, false)?);
     points.hides_failures = acknowledged::differs_in_runs(&analysis, &metrics);
     let found = Data::with_text("crossings", all_crossings, text::severity::crossings(&found, false)?);
@@ -83,8 +83,8 @@ pub(super) fn draw_placement(selection: &Selection, figure: &Figure, messages: &
     if rows.is_empty() {
         return Err(Error::nothing(NO_PLACEMENT));
     }
-    limit_warnings(&analysis, |run| Placement::of(&run.listed).is_ok(), References::All, messages);
-    let picture = render(figure, messages, |figure| plots::placement::draw_svg(&rows, figure))?;
+    let warnings = select_warnings(&analysis, |run| Placement::of(&run.listed).is_ok(), References::All, messages);
+    let picture = render(figure, warnings, |figure| plots::placement::draw_svg(&rows, figure))?;
     let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&analysis))?);
     Ok(Drawn { picture, run: None, tables: vec![table, runs] })

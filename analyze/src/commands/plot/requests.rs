@@ -2,7 +2,7 @@
 
 use polars::prelude::*;
 
-use super::warnings::{References, limit_warnings};
+use super::warnings::{References, select_warnings};
 use super::{Data, Drawn, PlotKind, PlotOptions, find_run, render};
 use crate::commands::app::select_with_app;
 use crate::commands::grouped::notes;
@@ -40,7 +40,6 @@ pub(super) fn draw(
     check_grouping(&grouping, options.app)?;
     let (from_s, to_s) = figure.time_axis(seconds(longest_ns(opened.iter()).max(1)))?;
     let analysis = Analysis::from_runs(&opened, &Needs::new(&[]), messages)?;
-    limit_warnings(&analysis, |_| true, References::None, messages);
     let pools_repeats = !grouping.has("run") && (is_histogram || grouping.pools_runs());
     let mut panels = analysis.repeats(if pools_repeats { Pooling::Repeats } else { Pooling::Run });
     panels.sort_by(|a, b| a[0].factors.order_across_sweeps(&b[0].factors));
@@ -65,7 +64,8 @@ pub(super) fn draw(
     counts.scope = (!scope.is_empty()).then(|| format!("Only requests {scope}."));
     messages.note_all(notes(&Grouping { condition: None, ..options.grouping.clone() }, &opened, false, pools_repeats));
     let draw_svg = if is_histogram { histogram::draw_svg } else { scatter::draw_svg };
-    let picture = render(figure, messages, |figure| draw_svg(&counts, figure))?;
+    let warnings = select_warnings(&analysis, |_| true, References::None, messages);
+    let picture = render(figure, warnings, |figure| draw_svg(&counts, figure))?;
     Ok(Drawn { picture, run: None, tables: vec![Data::new("cells", frame(&counts)?)] })
 }
 

@@ -3,7 +3,7 @@
 use findings::Quantity;
 use run_folder::phases::Phase;
 
-use super::warnings::{References, limit_warnings};
+use super::warnings::{References, select_warnings};
 use super::{Data, Drawn, PlotOptions, render};
 use crate::conclusions::curves::has_strength;
 use crate::conclusions::overview;
@@ -29,13 +29,13 @@ pub(super) fn draw_overview(
     let trends = trends::by_strength(&overview::experiments(&analysis));
     check_curve_count(plots::trends::curves(&trends).len())?;
     messages.warn_all(describe_skipped(&analysis).map(Message::skipped));
-    limit_warnings(&analysis, has_strength, References::Baselines, messages);
 
     let mut quantities: Vec<Quantity> = metrics.iter().map(|(_, quantity)| *quantity).collect();
     if options.metrics.is_empty() && !has_failures(&trends) {
         quantities.retain(|quantity| *quantity != Quantity::Failed);
     }
-    let picture = render(figure, messages, |figure| plots::trends::draw_by_strength(&trends, &quantities, figure))?;
+    let warnings = select_warnings(&analysis, has_strength, References::Baselines, messages);
+    let picture = render(figure, warnings, |figure| plots::trends::draw_by_strength(&trends, &quantities, figure))?;
     let rows: Vec<_> = trends.iter().flat_map(|trend| StrengthRow::from_trend(trend, &metrics)).collect();
     Ok(Drawn { picture, run: None, tables: vec![Data::new("points", StrengthRow::frame(&rows)?)] })
 }
@@ -68,13 +68,13 @@ pub(super) fn draw_settings(selection: &Selection, figure: &Figure, messages: &m
                      hint: record a sweep whose experiment has a list, such as nodes = [1, 3]",
         )
     })?;
-    limit_warnings(
+    let warnings = select_warnings(
         &analysis,
         |run| trend.points.iter().any(|point| point.name == run.experiment),
         References::None,
         messages,
     );
-    let picture = render(figure, messages, |figure| plots::trends::draw_by_setting(&trend, figure))?;
+    let picture = render(figure, warnings, |figure| plots::trends::draw_by_setting(&trend, figure))?;
     let table = Data::new("labels", SettingRow::frame(&SettingRow::from_trend(&trend))?);
     Ok(Drawn { picture, run: None, tables: vec![table] })
 }

@@ -1,4 +1,4 @@
-//! Limits the warnings of a plot to the runs that it draws. Other problems appear only on standard error.
+//! Selects the warnings that a picture shows. Standard error has them all, as it does for a table.
 
 use std::collections::BTreeSet;
 
@@ -19,13 +19,13 @@ pub(super) enum References {
     All,
 }
 
-/// Keeps the warnings about the selected runs that are drawn, and about their references.
-pub(super) fn limit_warnings(
+/// Returns the warnings about the selected runs that are drawn, and about their references.
+pub(super) fn select_warnings(
     analysis: &Analysis,
     is_drawn: impl Fn(&RunAnalysis) -> bool,
     references: References,
     messages: &mut Messages,
-) {
+) -> Vec<Message> {
     let drawn: Vec<&RunAnalysis> = analysis.selected().filter(|run| is_drawn(run)).collect();
     let whole_run: Vec<&RunAnalysis> =
         drawn.iter().copied().filter(|run| run.ratio_to() == RatioTo::Baselines).collect();
@@ -37,21 +37,25 @@ pub(super) fn limit_warnings(
             candidates.filter(|other| drawn.iter().any(|run| run.factors.is_comparable(&other.factors))).collect()
         }
     };
+    let mut shown = select_warnings_for(drawn.into_iter().chain(others).map(|run| &run.listed).collect(), messages);
     if references == References::None || (references == References::Baselines && whole_run.is_empty()) {
-        keep_out_of_picture(Topic::Baselines, messages);
+        shown.retain(|warning| warning.topic != Topic::Baselines);
     }
-    limit_warnings_to(drawn.into_iter().chain(others).map(|run| &run.listed).collect(), messages);
+    shown
 }
 
-/// Replaces the warnings about recordings with the warnings about these runs, and says if they come from several sweeps.
-pub(super) fn limit_warnings_to(mut runs: Vec<&Listed>, messages: &mut Messages) {
+/// Returns the warnings for a picture of these runs. Also adds a note if they come from several sweeps.
+pub(super) fn select_warnings_for(mut runs: Vec<&Listed>, messages: &mut Messages) -> Vec<Message> {
     runs.sort_by_key(|run| &run.run);
     runs.dedup_by_key(|run| &run.run);
-    let shown = warnings::about_runs(runs.iter().copied());
-    messages.warnings.retain(|earlier| shown.iter().all(|warning| warning.summary != earlier.summary));
-    keep_out_of_picture(Topic::Recordings, messages);
-    messages.warn_all(shown);
+    note_mixed_sweeps(&runs, messages);
+    let mut shown = messages.plot_warnings();
+    shown.retain(|warning| warning.topic != Topic::Recordings);
+    shown.extend(warnings::about_runs(runs));
+    shown
+}
 
+fn note_mixed_sweeps(runs: &[&Listed], messages: &mut Messages) {
     let sweeps: BTreeSet<_> = runs.iter().map(|run| run.manifest.sweep.as_ref().map(|place| &place.sweep)).collect();
     if sweeps.len() > 1 {
         let sources = if sweeps.contains(&None) {
@@ -63,11 +67,5 @@ pub(super) fn limit_warnings_to(mut runs: Vec<&Listed>, messages: &mut Messages)
             Message::from(format!("this plot mixes {sources}; for the newest sweep alone, use "))
                 + OptionName::SweepLatest,
         );
-    }
-}
-
-fn keep_out_of_picture(topic: Topic, messages: &mut Messages) {
-    for warning in messages.warnings.iter_mut().filter(|warning| warning.topic == topic) {
-        warning.topic = Topic::Skipped;
     }
 }
