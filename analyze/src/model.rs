@@ -22,7 +22,7 @@ pub(crate) mod select;
 use std::collections::{BTreeMap, HashSet};
 
 use findings::design::{Condition, Design, RatioTo, describe_differences, group, name_experiments, with_details};
-use findings::text::{enumerate, interference};
+use findings::text::enumerate;
 use run_folder::manifest::Role;
 
 use self::select::OpenRuns;
@@ -129,9 +129,7 @@ impl Analysis {
         }
         let dependent = Vec::from_iter(self.selected().filter(|run| run.ratio_to() == RatioTo::Baselines));
         warnings.extend(dependent.iter().find_map(|run| {
-            let baselines: Vec<_> = self.baselines(run).map(|baseline| &baseline.listed.manifest).collect();
-            let text = interference::distant_baselines(&run.listed.manifest, &baselines)?;
-            Some(Message::warning(Topic::Baselines, "the baselines were recorded at another time", text))
+            warnings::distant_baselines(&run.listed, self.baselines(run).map(|baseline| &baseline.listed))
         }));
         let mut missing: Vec<_> =
             self.missing.iter().filter(|missing| !missing.is_selected && !missing.is_excluded).collect();

@@ -55,6 +55,8 @@ const START: &[Page] = &[
             "to",
             "title",
             "width",
+            "metric",
+            "no-notes",
             "with-data",
             "output",
         ],

@@ -10,7 +10,7 @@ use crate::model::select::{OpenRuns, select};
 use crate::model::{Analysis, Need, Needs, Pooling};
 use crate::numbers::counted;
 use crate::tables::table_row::Cells;
-use crate::{Error, Messages, Result, text};
+use crate::{Error, Message, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 Requests are the recorder's probes and the operations that the application's programs reported. A request counts as \
@@ -72,7 +72,7 @@ pub(super) fn select_with_app(selection: &Selection, messages: &mut Messages) ->
         ));
     }
     if runs.len() < selected {
-        messages.warn(crate::Message::skipped(format!(
+        messages.warn(Message::skipped(format!(
             "skipped {} without an application",
             counted(selected - runs.len(), "run")
         )));

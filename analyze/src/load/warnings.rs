@@ -33,6 +33,13 @@ pub(crate) fn about_references(references: &[&Listed], selected: &[&Listed]) -> 
     warnings
 }
 
+/// Warns if the machine's speed may have drifted between a run and its baselines.
+pub(crate) fn distant_baselines<'a>(run: &Listed, baselines: impl Iterator<Item = &'a Listed>) -> Option<Message> {
+    let baselines: Vec<_> = baselines.map(|baseline| &baseline.manifest).collect();
+    let text = interference::distant_baselines(&run.manifest, &baselines)?;
+    Some(Message::warning(Topic::Baselines, "the baselines were recorded at another time", text))
+}
+
 /// As [`about_runs`], without comparing their machines and loads.
 fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<Message> {
     let mut runs = Vec::from_iter(runs);

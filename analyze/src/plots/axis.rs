@@ -152,9 +152,9 @@ pub(super) fn log_ticks((from, to): (f64, f64)) -> Vec<Tick> {
     labelled.into_iter().map(|tick| Tick { value: tick.value.log10(), ..tick }).collect()
 }
 
-/// As [`log_ticks`], but with more labels on an axis that spans less than a factor of five.
+/// As [`log_ticks`], but with more labels on an axis that spans less than a factor of ten.
 pub(super) fn dense_log_ticks((from, to): (f64, f64)) -> Vec<Tick> {
-    if to - from > 5_f64.log10() {
+    if to - from > 1.0 {
         return log_ticks((from, to));
     }
     let ticks = linear_ticks((10_f64.powf(from), 10_f64.powf(to)), 6).into_iter();

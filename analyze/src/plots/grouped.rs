@@ -68,8 +68,10 @@ impl GroupedPlot<'_> {
             }
             _ => self.chart.y_title().to_owned(),
         };
-        let notes = self.notes(&rows, figure);
-        LinePlot { chart: self.chart, y_title, rows }.draw(heading, &notes)
+        let empty = self.pools.iter().zip(&self.tables).filter(|(_, table)| table.height() == 0).map(|(pool, _)| pool);
+        let notes =
+            join_notes([Some(&self.notes(&rows, figure)), list_pools("No matching requests", empty).as_deref()]);
+        LinePlot { chart: self.chart, y_title, rows }.draw(heading, notes.trim())
     }
 
     fn runs(&self) -> impl Iterator<Item = &PlottedRun> + Clone {
@@ -221,11 +223,16 @@ impl GroupedPlot<'_> {
                 let is_cut = scale == Scale::Nines || lines.iter().any(|line| line.points().is_empty());
                 let is_during =
                     self.key.is_some() && self.pools.iter().any(|pool| self.compared_phase(pool) == "during");
-                let whole = self.list_pools("Whole runs", |pool| {
-                    is_during && self.compared_phase(pool) == "all" && !pool.has_role(Role::Baseline)
-                });
-                let changed =
-                    self.list_pools("With a leader change", |pool| pool.runs.iter().any(|run| run.has_changes()));
+                let whole = list_pools(
+                    "Whole runs",
+                    self.pools.iter().filter(|pool| {
+                        is_during && self.compared_phase(pool) == "all" && !pool.has_role(Role::Baseline)
+                    }),
+                );
+                let changed = list_pools(
+                    "With a leader change",
+                    self.pools.iter().filter(|pool| pool.runs.iter().any(|run| run.has_changes())),
+                );
                 join_notes([
                     is_during.then_some("During the fault."),
                     whole.as_deref(),
@@ -236,12 +243,11 @@ impl GroupedPlot<'_> {
             }
         }
     }
+}
 
-    fn list_pools(&self, title: &str, is_listed: impl Fn(&Series<'_>) -> bool) -> Option<String> {
-        let names: Vec<&str> =
-            self.pools.iter().filter(|pool| is_listed(pool)).map(|pool| pool.name.as_str()).collect();
-        (!names.is_empty()).then(|| format!("{title}: {}.", enumerate(&names, 3)))
-    }
+fn list_pools<'a>(title: &str, pools: impl Iterator<Item = &'a Series<'a>>) -> Option<String> {
+    let names: Vec<&str> = pools.map(|pool| pool.name.as_str()).collect();
+    (!names.is_empty()).then(|| format!("{title}: {}.", enumerate(&names, 3)))
 }
 
 /// Refuses a plot with too many groups.

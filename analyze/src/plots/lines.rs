@@ -98,7 +98,7 @@ impl LinePlot {
         let lanes = self.facets().flat_map(|facet| Lanes::for_lines(&facet.lines));
         let names_widths = lanes.map(|lanes| lanes.names_width()).filter(|&width| width < 0.18 * room / columns as f64);
         let panel_height = match self.facets().count() {
-            1 => (0.4 * room).clamp(200.0, 380.0),
+            1 => (0.4 * room).clamp(230.0, 380.0),
             _ if figure.is_narrow() => 140.0,
             _ => 210.0,
         };

@@ -7,7 +7,7 @@ use findings::{Level, Quantity};
 use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 
-use self::panel::{TrendPanel, YScale};
+use self::panel::{TrendPanel, YScale, has_log_x};
 use super::canvas::{self, Anchor, Canvas, GREY, SERIES};
 use super::heading::{Heading, Swatch};
 use super::lines::legend::Pen;
@@ -174,8 +174,11 @@ impl<'a> Grid<'a> {
                 }
                 top += ABOVE + self.area_height + BELOW;
             }
-            let title =
+            let mut title =
                 trend.unit.map_or(trend.varied.clone(), |unit| format!("{} ({unit})", strength_name(&trend.varied)));
+            if has_log_x(trend) {
+                title += ", log scale";
+            }
             canvas.text(
                 (left + self.width / 2.0 + 16.0, top + X_TITLE_HEIGHT / 2.0),
                 Anchor::Middle,

@@ -3,11 +3,11 @@
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
-use super::warnings::{References, select_warnings};
+use super::warnings::select_warnings_for;
 use super::{Data, Drawn, PlotKind, PlotOptions, render};
 use crate::commands::grouped::{notes, pool_tables, select_runs};
 use crate::grouped::{Grouping, Pool, PooledRun, cdf, cell_text, latency, throughput};
-use crate::load::warnings::about_references;
+use crate::load::warnings::{about_references, distant_baselines};
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{OpenRuns, all};
 use crate::model::{Analysis, Need, Needs};
@@ -69,7 +69,7 @@ pub(super) fn draw(
         return Err(Error::nothing(format!("nothing to plot: {}", explanations.join("; "))));
     }
     let figure = Figure { filter: condition_clause(requested), ..figure.clone() };
-    let warnings = select_warnings(&analysis, |_| true, References::None, messages);
+    let warnings = select_warnings_for(analysis.listed().collect(), messages);
     let picture = render(&figure, warnings, |figure| plot.draw_svg(figure))?;
     if options.kind.is_none() && analysis.selected().any(|run| run.is_open_loop()) {
         let note = Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; use ");
@@ -121,6 +121,7 @@ fn open_missing_baselines(runs: &OpenRuns, grouping: &Grouping, messages: &mut M
     }
     let [added, selected] = [&baselines, &runs.runs].map(|runs| runs.iter().map(|run| &run.listed).collect::<Vec<_>>());
     messages.warn_all(about_references(&added, &selected));
+    messages.warn_all(selected.iter().find_map(|run| distant_baselines(run, added.iter().copied())));
     Ok(baselines)
 }
 

@@ -84,7 +84,8 @@ impl<'a> Lanes<'a> {
             } else {
                 canvas.stroke(&[(name_x - 22.0, middle), (name_x, middle)], line.pen.style(), 1.0, line.pen.width)?;
             }
-            canvas.rectangle((panel.left(), bottom - full_height), (panel.right(), bottom), GRID, 0.4)?;
+            canvas.rectangle((panel.left(), bottom - full_height), (panel.right(), bottom), GRID, 0.15)?;
+            canvas.line(&[(panel.left(), bottom), (panel.right(), bottom)], GRID, 1.0, 0.8)?;
             for bar in bars {
                 let [from, to] = [bar.span_s.0, bar.span_s.1].map(|at_s| panel.x.at(at_s));
                 if to > from {

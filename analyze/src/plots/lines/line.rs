@@ -145,17 +145,21 @@ impl Line {
     /// Joins adjacent bins. A single line has steps. Several are easier to follow through the middles of their bins, except
     /// at the edges of a fault, where a slope would seem to begin before its cause.
     fn path(&self, bins: &[Bin], is_alone: bool) -> Vec<(f64, f64)> {
-        let edges_s: Vec<f64> =
-            self.windows_s.iter().take(1).flatten().flat_map(|&(from_s, to_s)| [from_s, to_s]).collect();
-        let mut path = Vec::new();
-        for (index, bin) in bins.iter().enumerate() {
-            let (from_s, to_s) = bin.span_s;
-            let [start, end] = [(from_s, index == 0), (to_s, index + 1 == bins.len())].map(|(at_s, is_outer)| {
-                let is_at_edge = edges_s.iter().any(|edge_s| (edge_s - at_s).abs() <= (to_s - from_s) / 2.0);
-                (is_alone || is_outer || is_at_edge).then_some((at_s, bin.value))
-            });
-            path.extend([start, (!is_alone).then(|| bin.middle()), end].into_iter().flatten());
+        if is_alone {
+            return bins.iter().flat_map(|bin| [(bin.span_s.0, bin.value), (bin.span_s.1, bin.value)]).collect();
         }
+        let edges_s = self.windows_s.iter().take(1).flatten().flat_map(|&(from_s, to_s)| [from_s, to_s]);
+        let mut path = Vec::new();
+        path.extend(bins.first().map(|bin| (bin.span_s.0, bin.value)));
+        for (at_s, value) in bins.iter().map(Bin::middle) {
+            if let Some(&(previous_s, previous)) = path.last()
+                && let Some(edge_s) = edges_s.clone().find(|edge_s| (previous_s..at_s).contains(edge_s))
+            {
+                path.extend([(edge_s, previous), (edge_s, value)]);
+            }
+            path.push((at_s, value));
+        }
+        path.extend(bins.last().map(|bin| (bin.span_s.1, bin.value)));
         path
     }
 }

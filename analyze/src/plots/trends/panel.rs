@@ -16,9 +16,7 @@ use crate::plots::{YLimits, distinct};
 /// Room to the left and to the right of a panel.
 const LEFT: f64 = 48.0;
 const RIGHT: f64 = 8.0;
-/// Values of x that span a larger factor get a logarithmic axis.
-const LINEAR_SPAN_MAX: f64 = 20.0;
-/// The same for throughput.
+/// Throughput that spans a larger factor gets a logarithmic axis.
 const LINEAR_THROUGHPUT_SPAN_MAX: f64 = 100.0;
 /// Pixels between the curves' marks at one value, so that their intervals do not cover each other.
 const DODGE: f64 = 2.5;
@@ -198,6 +196,15 @@ impl<'a> TrendPanel<'a> {
     }
 }
 
+/// Whether half of the values would crowd into the first tenth of a linear axis.
+pub(super) fn has_log_x(trend: &Trend) -> bool {
+    let numbers: Option<Vec<f64>> = distinct(trend.points.iter().map(|point| point.number)).into_iter().collect();
+    match numbers.as_deref() {
+        Some(numbers @ [lowest, _, .., highest]) => *lowest > 0.0 && numbers[(numbers.len() - 1) / 2] <= highest / 10.0,
+        _ => false,
+    }
+}
+
 /// Returns the position of each point: by its number if all have one, and otherwise evenly spaced.
 fn positions(trend: &Trend) -> Vec<f64> {
     let Some(numbers) = trend.points.iter().map(|point| point.number).collect::<Option<Vec<f64>>>() else {
@@ -208,6 +215,6 @@ fn positions(trend: &Trend) -> Vec<f64> {
             .map(|point| values.iter().take_while(|value| ***value != point.value).count() as f64)
             .collect();
     };
-    let is_wide = extent(numbers.iter().copied()).is_some_and(|(low, high)| low > 0.0 && high > LINEAR_SPAN_MAX * low);
+    let is_wide = has_log_x(trend);
     numbers.into_iter().map(|number| if is_wide { number.log10() } else { number }).collect()
 }
