@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 from conftest import WORKSPACE, unpack
 from test_plot_options import SVG, assert_legible, raw_rows, texts
-from used_folder import Builder, edit
+from used_folder import Builder, edit, manifest
 
 import laggard
 
@@ -239,3 +239,17 @@ def test_comparison_gives_the_reason_of_a_verdict(analyze, tmp_path):
     path = tmp_path / "compare.svg"
     table = analyze("compare", "delay50_mid", "slowleader_mid50ms", "--dir", WORKSPACE / "notebooks/data/recorded.tar.zst", "--plot", path)
     assert re.search(r"agree: fault added .*", table)[0] in texts(ElementTree.parse(path))
+
+
+def test_legend_mentions_further_faults(builder, tmp_path):
+    (source,) = builder.pick("delay5_mid")
+    builder.add(tmp_path, "both", [source], {"spec.also": [{**manifest(source)["spec"]["fault"], "target": "leader"}]})
+    assert "follower, plus other faults" in texts(draw(laggard.open(tmp_path), "overview"))
+
+
+def test_filters_keep_the_number_of_failures_visible(folder):
+    runs = laggard.open(folder, pattern="loss50_mid")
+    rows = pd.concat(map(raw_rows, folder.glob("*_loss50_mid")))
+    shown = " ".join(texts(draw(runs, "throughput", by="value", where="label <> 'baseline'")))
+    assert f"{(rows.outcome != 'ok').sum()} of {len(rows):,} requests failed" in shown
+    assert "failed, timed out or not sent" in texts(draw(runs, "throughput", where="outcome <> 'ok'"))

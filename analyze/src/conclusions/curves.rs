@@ -108,6 +108,10 @@ pub(crate) fn has_strength(run: &RunAnalysis) -> bool {
 
 fn name_curves(curves: &mut [Curve<'_>]) {
     extend_equal_names(curves, |runs| runs.iter().map(|run| describe_clients(run).to_owned()).collect());
+    // Otherwise a legend would blame the first fault for everything.
+    for curve in curves.iter_mut().filter(|curve| curve.runs.iter().any(|run| run.factors.condition.faults.len() > 1)) {
+        curve.name += ", plus other faults";
+    }
     if curves.iter().any(|curve| describe_window(curve.runs[0]) != describe_window(curves[0].runs[0])) {
         curves.iter_mut().for_each(|curve| curve.name += describe_window(curve.runs[0]));
     }

@@ -129,11 +129,14 @@ impl GroupedPlot<'_> {
         group_by_key(members.into_iter())
     }
 
+    fn filters_by(&self, column: &str) -> bool {
+        self.grouping.condition.iter().flat_map(|condition| condition.columns()).any(|name| name == column)
+    }
+
     /// Returns the phase whose distribution stands for a pool: its fault, unless the condition chooses the phases.
     fn compared_phase(&self, pool: &Series<'_>) -> &'static str {
-        let mut columns = self.grouping.condition.iter().flat_map(|condition| condition.columns());
         let has_fault = pool.runs.iter().any(|run| !run.windows_s.is_empty());
-        if has_fault && !columns.any(|column| column == "phase") { "during" } else { "all" }
+        if has_fault && !self.filters_by("phase") { "during" } else { "all" }
     }
 
     /// Gives each pool a row of panels, with a line for each group of its requests.
@@ -185,7 +188,7 @@ impl GroupedPlot<'_> {
 
     /// As [`Self::measures`], for the groups of one pool.
     fn group_measures(&self, table: &DataFrame) -> PolarsResult<Vec<(String, Measure)>> {
-        let is_by_outcome = self.grouping.has("outcome") || self.grouping.has("error");
+        let is_by_outcome = ["outcome", "error"].iter().any(|key| self.grouping.has(key) || self.filters_by(key));
         Ok(match self.chart {
             // The share of failures is always 0 or 1 in such groups, so only a rate shows how many there were.
             Chart::Throughput if is_by_outcome && table.column("not_ok_share")?.f64()?.max() > Some(0.0) => vec![
@@ -209,14 +212,15 @@ impl GroupedPlot<'_> {
         let pooled = is_pooled.then(|| format!("Each line pools {repeats}."));
         match self.chart {
             Chart::Throughput => {
-                let failures =
-                    if self.grouping.condition.is_none() { describe_failures(self.runs(), figure) } else { None };
+                let has_all_requests =
+                    self.grouping.condition.iter().all(|condition| condition.for_operations().is_none());
+                let failures = if has_all_requests { describe_failures(self.runs(), figure) } else { None };
                 join_notes([is_pooled.then_some(&format!("Mean of {repeats}.")), failures.as_deref()])
             }
             Chart::Latency => join_notes([
                 pooled.as_deref(),
                 lines.iter().any(|line| !line.failures.is_empty()).then_some("Failures count as the deadline."),
-                lines.iter().any(|line| line.has_gaps()).then_some("Gaps: no request was due."),
+                lines.iter().any(|line| line.has_gaps()).then_some("Gaps: no matching request was due."),
                 self.metrics.contains(&Metric::P99).then_some("Below 100 requests in a bin, p99 is the maximum."),
             ]),
             Chart::Cdf(scale) => {
