@@ -12,16 +12,12 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     let messages = HELP.parse::<Cli>().run();
-    let mut stderr = io::stderr().lock();
-    // A closed standard error is ignored: the exit code has the result.
-    for note in &messages.notes {
-        let _ = writeln!(stderr, "note: {note}");
-    }
-    for warning in &messages.warnings {
-        let _ = writeln!(stderr, "warning: {warning}");
-    }
-    for error in &messages.errors {
-        let _ = writeln!(stderr, "error: {error}");
+    let notes = messages.notes.iter().map(|note| format!("note: {note}"));
+    let warnings = messages.warnings.iter().map(|warning| format!("warning: {warning}"));
+    let errors = messages.errors.iter().map(|error| cli_help::redact(&format!("error: {error}")));
+    for line in notes.chain(warnings).chain(errors) {
+        // A closed standard error is ignored: the exit code has the result.
+        let _ = writeln!(io::stderr(), "{}", cli_help::printable(&line));
     }
     ExitCode::from(messages.exit_code())
 }

@@ -5,6 +5,7 @@
 
 mod format;
 mod hints;
+mod redact;
 mod suggest;
 
 use std::io::{self, Write};
@@ -12,6 +13,7 @@ use std::io::{self, Write};
 use clap::{Arg, Command, Parser};
 
 pub use format::{FormatShortcuts, format_from_extension, misleading_file_name};
+pub use redact::{printable, redact};
 pub use suggest::suggest;
 
 /// The parts of a program's help that its clap definition does not have.
@@ -53,6 +55,7 @@ impl Help {
             let mut program = self.add_short_help(self.add_long_help(P::command()));
             let mut error = program.try_get_matches_from_mut(std::env::args_os()).err().unwrap_or(error);
             self.replace_tips(&mut error, &program, std::env::args_os().skip(1));
+            redact::hide_stray_password(&mut error);
             print_and_exit(&error)
         })
     }
@@ -143,6 +146,15 @@ impl Help {
 
 /// As [`clap::Error::exit`], but fails if the help or the version cannot be written. A closed pipe is not an error.
 fn print_and_exit(message: &clap::Error) -> ! {
+    if message.use_stderr() {
+        let text = message.to_string();
+        let redacted = redact(&text);
+        // Otherwise clap prints it, in colour.
+        if redacted != text {
+            let _ = write!(io::stderr(), "{redacted}");
+            std::process::exit(message.exit_code());
+        }
+    }
     if let Err(error) = message.print().and_then(|()| io::stdout().flush())
         && !message.use_stderr()
         && error.kind() != io::ErrorKind::BrokenPipe

@@ -31,7 +31,7 @@ pub struct CredentialOptions {
     #[arg(long, value_name = "NAME[:PASSWORD]", global = true)]
     user: Option<Secret>,
     /// Password for --user; visible to other users in the process list [default: $ETCDCTL_PASSWORD]
-    #[arg(long, value_name = "PASSWORD", global = true)]
+    #[arg(long, value_name = "PASSWORD", global = true, allow_hyphen_values = true)]
     password: Option<Secret>,
 }
 

@@ -21,7 +21,7 @@ pub fn line(text: impl std::fmt::Display) {
 
 /// Prints an error on standard error, in the format of all commands.
 pub fn error(error: &Error) {
-    line(format_args!("error: {error}"));
+    line(cli_help::redact(&format!("error: {error}")));
 }
 
 /// Prints an event of the libraries on standard error.

@@ -181,7 +181,8 @@ fn private_key(file: &Path, provider: &CryptoProvider) -> Result<Arc<dyn Signing
                 .hint("decrypt the key with `openssl pkey -in FILE -out NEW`"));
         }
         Err(pem::Error::NoItemsFound) => return Err(unreadable("--key", file, &"it contains no private key")),
-        Err(error) => return Err(unreadable("--key", file, &error)),
+        // The parser's error may quote the key.
+        Err(_) => return Err(unreadable("--key", file, &"its PEM format is damaged")),
     };
     // As in etcdctl, the content tells the format, whatever the label says.
     let key = PrivateKeyDer::try_from(key.secret_der().to_vec()).unwrap_or(key);
@@ -195,13 +196,25 @@ fn certificates(option: &str, file: &Path) -> Result<Vec<CertificateDer<'static>
     let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<std::result::Result<Vec<_>, _>>);
     match read {
         Ok(none) if none.is_empty() => Err(unreadable(option, file, &"it contains no certificate")),
+        Err(pem::Error::IllegalSectionStart { .. }) => Err(unreadable(option, file, &"its PEM format is damaged")),
         read => read.map_err(|error| unreadable(option, file, &error)),
     }
 }
 
 fn unreadable(option: &str, file: &Path, problem: &dyn std::fmt::Display) -> Error {
+    if is_file_content(file) {
+        return Error::usage(format!("{option} or its variable has the content of a file instead of its path"))
+            .hint("save the content in a file, and give that file's path");
+    }
     Error::usage(format!("cannot load {option} {}: {problem}", file.display()))
         .hint("use a readable file in PEM format")
+}
+
+/// Whether a supposed path looks like PEM or Base64, and so may be a key.
+fn is_file_content(path: &Path) -> bool {
+    let text = path.to_string_lossy();
+    let is_base64 = text.len() >= 64 && text.chars().all(|c| c.is_ascii_alphanumeric() || "+/= ".contains(c));
+    text.contains("-----") || text.trim().contains('\n') || (is_base64 && path.is_relative() && !path.exists())
 }
 
 /// Returns what is wrong with a TLS connection, and the option that may mend it.

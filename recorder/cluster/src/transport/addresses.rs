@@ -78,6 +78,12 @@ fn parse_list(entries: &[&str], default_port: u16) -> Result<Vec<Endpoint>> {
     if entries.is_empty() {
         return Err(Error::new("the list is empty").hint(advice));
     }
+    // Checked first, because a password with a comma or a blank is spread over several entries.
+    if entries.iter().any(|entry| entry.contains('@') && !entry.starts_with("unix:") && !entry.starts_with("unixs:")) {
+        return Err(
+            Error::new("an address must not contain a user or a password").hint("remove them, and log in with --user")
+        );
+    }
     let mut endpoints: Vec<Endpoint> = Vec::new();
     for entry in entries {
         let endpoint = parse_endpoint(entry, default_port)
