@@ -58,3 +58,16 @@ fn packages_are_installed_with_a_sudo_that_cannot_validate() {
     let output = run_with_stubs(script).expect_code(0).stdout;
     assert!(output.ends_with("noninteractive install -q -y --no-install-recommends one two\n"), "{output}");
 }
+
+#[test]
+fn old_protoc_is_refused_before_the_build() {
+    let old = "unset PROTOC; stub protoc 'echo libprotoc 3.6.1'";
+    let refused = run_with_stubs(&format!("{old}; make --silent needs-build")).expect_code(2);
+    assert!(refused.error().contains("needs protoc 3.12 or later"), "{refused:?}");
+    for version in ["3.12.4", "29.3"] {
+        run_with_stubs(&format!(
+            "{old}; stub newer 'echo libprotoc {version}'; PROTOC=newer make --silent needs-build"
+        ))
+        .expect_code(0);
+    }
+}
