@@ -13,7 +13,6 @@ import re
 import subprocess
 import sys
 import tempfile
-import textwrap
 import time
 import urllib.parse
 import urllib.request
@@ -36,7 +35,7 @@ TOKEN = re.compile(
     re.VERBOSE,
 )
 # A YAML key with all that is nested in it. Python has no YAML parser, and promtool checks the result.
-GROUPS_BLOCK = re.compile(r"^( +)groups:.*(?:\n(?:\1[ -].*| *$))*", re.MULTILINE)
+GROUPS_BLOCK = re.compile(r"^( +)groups:.*(?:\n(?:\1[ -].*| *#.*| *$))*", re.MULTILINE)
 KEYWORDS = {"and", "or", "unless", "bool", "offset", "atan2", "group_left", "group_right", "inf", "nan"}
 # With these, a missing series gives a result.
 ABSENCE_FUNCTIONS = {"absent", "absent_over_time"}
@@ -90,8 +89,7 @@ def unwrap(file: Path, folder: Path) -> list[str]:
         document = json.loads(text)
         specs = [json.dumps(item["spec"]) for item in document.get("items", [document])]
     except (ValueError, KeyError):
-        text = re.sub(r"(?m)^ *#.*\n", "", text)
-        specs = [textwrap.dedent(block[0]) for block in GROUPS_BLOCK.finditer(text)]
+        specs = [block[0] for block in GROUPS_BLOCK.finditer(text)]
     if not specs:
         sys.exit(f"{file}: found no spec.groups; save it with: kubectl get prometheusrule NAME -o json")
     paths = []

@@ -70,7 +70,10 @@ spec:
     - record: site:leader
       expr: etcd_server_has_leader{cluster="prod"}
     - alert: ThroughRecording
-      expr: site:leader < 1
+      expr: |
+        # A comment sets the indentation of its block.
+          site:leader
+        < 1
 metadata:
   name: etcd
 "#;
