@@ -247,7 +247,7 @@ bench-sampling: needs-etcd needs-demo ## How much sampling slows the requests of
 	cargo build --profile $(PROFILE) --workspace --bins
 	tests/benches/sampling --programs $(TARGET)/$(PROFILE:dev=debug) $(if $(INTERVAL),--interval $(INTERVAL))
 
-bench-interference: needs-integration build ## Count missed neighbours and false alarms in 40 runs (10 minutes on an idle machine, resumable)
+bench-interference: needs-integration build ## Count missed neighbours and false alarms in 60 runs (15 minutes on an idle machine, resumable)
 	PATH="$$(.ci/kubernetes):$$PATH" tests/benches/interference --programs $(PROGRAMS) --dir $(TARGET)/interference
 
 bench-sweep: needs-demo ## What goes by between the runs of a sweep (its last lines say)

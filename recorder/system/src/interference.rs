@@ -5,6 +5,7 @@
 
 mod counters;
 mod own_processes;
+mod scheduler;
 
 use std::path::Path;
 use std::time::Duration;
@@ -35,15 +36,18 @@ pub struct OtherLoad {
     pub steal_cpus: f64,
     /// Traffic on the disk that our processes do not explain; `None` if it cannot be measured.
     pub disk_bytes_per_s: Option<f64>,
+    /// CPUs that all programs used, including ours.
+    busy_cpus: f64,
 }
 
 impl OtherLoad {
     /// Returns the loads that disturb a run on a machine with `cpus` CPUs.
     fn above_thresholds(self, cpus: usize) -> impl Iterator<Item = (Resource, f64)> {
-        let cpus_min = CPU_SHARE_MIN * cpus as f64;
+        // Nothing can be stolen from an idle CPU, so those beyond the first two do not raise that threshold.
+        let wanted_cpus = (self.busy_cpus + self.steal_cpus).max(2.0).min(cpus as f64);
         let loads = [
-            (Resource::Cpu, self.cpus, cpus_min),
-            (Resource::Steal, self.steal_cpus, cpus_min),
+            (Resource::Cpu, self.cpus, CPU_SHARE_MIN * cpus as f64),
+            (Resource::Steal, self.steal_cpus, CPU_SHARE_MIN * wanted_cpus),
             (Resource::Disk, self.disk_bytes_per_s.unwrap_or(0.0), DISK_BYTES_PER_S_MIN),
         ];
         loads.into_iter().filter(|(_, load, threshold)| load >= threshold).map(|(resource, load, _)| (resource, load))
@@ -117,12 +121,13 @@ impl History {
         }
         let interval_s = (time_ns - from_ns) as f64 / 1e9;
         let steal_cpus = (now.steal_s - before.steal_s) / interval_s;
-        let busy_cpus = self.cpus as f64 - (now.idle_s - before.idle_s) / interval_s - steal_cpus;
+        let busy_cpus = ((now.busy_s - before.busy_s) / interval_s).min(self.cpus as f64);
         let disk_bytes = before.disk.zip(now.disk).and_then(|(before, now)| self.other_disk_bytes(before, now));
         let load = OtherLoad {
             cpus: (busy_cpus - (now.own_cpu_s - before.own_cpu_s) / interval_s).max(0.0),
             steal_cpus,
             disk_bytes_per_s: disk_bytes.map(|bytes| bytes / interval_s),
+            busy_cpus,
         };
         if time_ns > 0 {
             self.record(from_ns, time_ns, load);
@@ -170,7 +175,7 @@ mod tests {
         let mut total = Counters { disk: Some(DiskCounters::default()), ..Counters::default() };
         history.add(-SECOND_NS, total);
         for (end_s, added) in (0..).zip(seconds) {
-            total.idle_s += added.idle_s;
+            total.busy_s += added.busy_s;
             total.steal_s += added.steal_s;
             total.own_cpu_s += added.own_cpu_s;
             total.disk = total.disk.zip(added.disk).map(|(total, added)| DiskCounters {
@@ -185,7 +190,7 @@ mod tests {
     }
 
     fn cpu(own_cpu_s: f64, other_s: f64, steal_s: f64) -> Counters {
-        Counters { idle_s: 2.0 - own_cpu_s - other_s - steal_s, steal_s, own_cpu_s, disk: None }
+        Counters { busy_s: own_cpu_s + other_s, steal_s, own_cpu_s, disk: None }
     }
 
     fn disk(own_mb: u64, device_mb: u64, dirty_mb: u64) -> Counters {
@@ -198,6 +203,12 @@ mod tests {
         let seconds =
             [cpu(0.0, 2.0, 0.0), cpu(2.0, 0.0, 0.0), cpu(0.5, 1.0, 0.0), cpu(0.5, 1.5, 0.0), cpu(1.0, 0.0, 1.0)];
         assert_eq!(episodes(&seconds), [(Resource::Cpu, 1, 3, 1.25), (Resource::Steal, 3, 4, 1.0)]);
+    }
+
+    #[test]
+    fn idle_cpus_absorb_other_programs_but_not_steal() {
+        let load = OtherLoad { cpus: 1.0, steal_cpus: 1.5, disk_bytes_per_s: None, busy_cpus: 3.0 };
+        assert!(load.above_thresholds(96).eq([(Resource::Steal, 1.5)]));
     }
 
     #[test]

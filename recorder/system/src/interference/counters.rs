@@ -8,8 +8,11 @@ use std::path::{Path, PathBuf};
 use nix::sched::{CpuSet, sched_getaffinity};
 use nix::sys::stat::{major, minor};
 use nix::unistd::Pid;
+use procfs::KernelVersion;
 
 use super::own_processes::{OwnUsage, counter};
+use super::scheduler::SchedulerClock;
+use crate::clock::monotonic_ns;
 use crate::host_info::ticks_to_s;
 
 /// The unit of `/sys/block/*/stat`, whatever the size of the device's sectors.
@@ -18,8 +21,8 @@ const SECTOR_BYTES: u64 = 512;
 /// Totals at one time.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Counters {
-    /// More accurate than the busy time, though a load in step with the kernel's tick can still skew it.
-    pub(super) idle_s: f64,
+    /// CPU time of all programs, since an arbitrary start.
+    pub(super) busy_s: f64,
     pub(super) steal_s: f64,
     pub(super) own_cpu_s: f64,
     pub(super) disk: Option<DiskCounters>,
@@ -39,14 +42,21 @@ pub(super) struct DiskCounters {
 #[derive(Debug)]
 pub(super) struct Machine {
     cpus: Vec<usize>,
+    /// Without one, the busy time is derived from the idle time in `/proc/stat`.
+    scheduler: Option<SchedulerClock>,
     disk_stat: Option<PathBuf>,
 }
 
 impl Machine {
     pub(super) fn new(data: Option<&Path>) -> Self {
         let allowed = sched_getaffinity(Pid::from_raw(0)).unwrap_or_default();
-        let cpus = (0..CpuSet::count()).filter(|cpu| allowed.is_set(*cpu) == Ok(true)).collect();
-        Self { cpus, disk_stat: data.and_then(disk_stat) }
+        let cpus: Vec<usize> = (0..CpuSet::count()).filter(|cpu| allowed.is_set(*cpu) == Ok(true)).collect();
+        let has_exact_idle_time = KernelVersion::current().is_ok_and(|version| version < KernelVersion::new(7, 2, 0));
+        let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
+        let has_all_cpus = stat.matches("\ncpu").count() == cpus.len();
+        let scheduler =
+            if has_exact_idle_time { None } else { SchedulerClock::find(Path::new("/"), &cpus, has_all_cpus) };
+        Self { cpus, scheduler, disk_stat: data.and_then(disk_stat) }
     }
 
     pub(super) fn cpus(&self) -> usize {
@@ -57,6 +67,7 @@ impl Machine {
     pub(super) fn read(&self, own: OwnUsage) -> Option<Counters> {
         let mut counters = Counters { own_cpu_s: ticks_to_s(own.cpu_ticks), ..Counters::default() };
         let mut cpus_found = 0;
+        let mut idle_s = 0.0;
         for line in fs::read_to_string("/proc/stat").ok()?.lines().skip(1).map_while(|line| line.strip_prefix("cpu")) {
             let numbers: Vec<u64> = line.split(' ').flat_map(str::parse).collect();
             let [cpu, _user, _nice, _system, idle, iowait, _irq, _softirq, steal, ..] = numbers[..] else {
@@ -64,13 +75,17 @@ impl Machine {
             };
             if self.cpus.contains(&(cpu as usize)) {
                 cpus_found += 1;
-                counters.idle_s += ticks_to_s(idle + iowait);
+                idle_s += ticks_to_s(idle + iowait);
                 counters.steal_s += ticks_to_s(steal);
             }
         }
+        counters.busy_s = match &self.scheduler {
+            Some(scheduler) => scheduler.busy_ns(&self.cpus)? as f64 / 1e9,
+            None => self.cpus.len() as f64 * monotonic_ns() as f64 / 1e9 - idle_s - counters.steal_s,
+        };
         counters.disk = own.disk_bytes.and_then(|own_bytes| self.read_disk(own_bytes));
         // Some sandboxed kernels report zeros only.
-        (cpus_found == self.cpus.len() && counters.idle_s > 0.0).then_some(counters)
+        (cpus_found == self.cpus.len() && idle_s > 0.0).then_some(counters)
     }
 
     fn read_disk(&self, own_bytes: u64) -> Option<DiskCounters> {
