@@ -98,10 +98,19 @@ pub fn release(injection: &Injection) -> Result<Vec<String>> {
 
 /// Returns the limit at a strength, in percent of one CPU; `None` for no limit.
 ///
-/// The strength scales the CPU time that the limit takes away: half of the strength takes away half of it.
-fn percent_at(cpu_percent: f64, strength: f64) -> Option<f64> {
-    let whole = 100.0 * online_cpus() as f64;
-    (strength > 0.0 && cpu_percent < whole).then_some(whole * (1.0 - strength) + cpu_percent * strength)
+/// A ramp starts from what the member used before the fault, because a higher limit has no effect. If that is unknown,
+/// it starts from one CPU.
+fn percent_at(cpu_percent: f64, before_percent: Option<f64>, strength: f64) -> Option<f64> {
+    if strength <= 0.0 || cpu_percent >= 100.0 * online_cpus() as f64 {
+        return None;
+    }
+    let start_percent = before_percent.unwrap_or(100.0).max(cpu_percent);
+    Some(start_percent * (1.0 - strength) + cpu_percent * strength)
+}
+
+/// Returns a member's use in percent of one CPU; `None` if it was observed for less than one tick of etcd's clock.
+fn used_percent(used_ns: u64, elapsed_ns: u64) -> Option<f64> {
+    (elapsed_ns >= 100_000_000).then(|| 100.0 * used_ns as f64 / elapsed_ns as f64)
 }
 
 /// Returns the number of this machine's CPUs.

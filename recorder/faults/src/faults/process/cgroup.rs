@@ -152,7 +152,7 @@ impl ProcessFault for Limit {
     }
 
     fn set_strength(&mut self, strength: f64) -> Result<()> {
-        self.group.limit(percent_at(self.percent, strength).map(Quota::of))
+        self.group.limit(percent_at(self.percent, self.watch.before_percent(), strength).map(Quota::of))
     }
 
     fn release(&mut self) -> Result<()> {
@@ -174,7 +174,7 @@ impl ProcessFault for Limit {
     }
 
     fn commands(&self) -> String {
-        self.group.commands(self.process.pid(), percent_at(self.percent, 1.0).map(Quota::of))
+        self.group.commands(self.process.pid(), percent_at(self.percent, None, 1.0).map(Quota::of))
     }
 }
 

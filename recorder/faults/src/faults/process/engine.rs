@@ -255,15 +255,24 @@ impl ContainerFault {
         lock(&self.held)
     }
 
+    /// Returns what the container used before the window, in percent of one CPU.
+    fn before_percent(&self) -> Option<f64> {
+        let used_ns = self.begun.used_ns?.checked_sub(self.first.used_ns?)?;
+        super::used_percent(used_ns, self.begun.at_ns.abs_diff(self.first.at_ns))
+    }
+
     /// Returns the CPU limit at a strength, or the original one.
     fn limit_at(&self, cpu_percent: f64, strength: f64) -> CpuLimit {
         let Change::Limited(before) = self.contents.change else { return CpuLimit::default() };
         let own = before.percent().unwrap_or(f64::INFINITY);
         // An existing limit is never raised.
-        percent_at(cpu_percent, strength).filter(|percent| *percent < own).map_or(before, |percent| {
-            let Quota { quota_us, period_us } = Quota::of(percent);
-            before.replaced_by(quota_us, period_us)
-        })
+        percent_at(cpu_percent, self.before_percent(), strength).filter(|percent| *percent < own).map_or(
+            before,
+            |percent| {
+                let Quota { quota_us, period_us } = Quota::of(percent);
+                before.replaced_by(quota_us, period_us)
+            },
+        )
     }
 
     /// Observes the container until [`Self::end_watch`].

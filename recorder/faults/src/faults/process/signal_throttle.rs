@@ -89,7 +89,7 @@ impl ProcessFault for Limit {
 
     fn set_strength(&mut self, strength: f64) -> Result<()> {
         let mut state = self.shared.state();
-        state.percent = percent_at(self.percent, strength);
+        state.percent = percent_at(self.percent, self.watch.before_percent(), strength);
         if state.percent.is_none() {
             self.shared.resume(&mut state)?;
         }

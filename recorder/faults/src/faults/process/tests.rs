@@ -262,10 +262,11 @@ fn a_process_is_paused_without_the_others_of_its_group() {
 }
 
 #[test]
-fn a_limit_takes_away_its_strengths_share_of_the_machine() {
-    let whole = 100.0 * online_cpus() as f64;
-    assert_eq!(percent_at(20.0, 0.0), None);
-    assert_eq!(percent_at(20.0, 1.0), Some(20.0));
-    assert_eq!(percent_at(20.0, 0.5), Some((whole + 20.0) / 2.0));
-    assert_eq!(percent_at(whole, 1.0), None, "more than all cannot be taken");
+fn cpu_ramp_starts_from_the_members_use() {
+    assert_eq!(percent_at(20.0, Some(60.0), 0.0), None);
+    assert_eq!(percent_at(20.0, Some(60.0), 0.25), Some(50.0));
+    assert_eq!(percent_at(20.0, Some(60.0), 1.0), Some(20.0));
+    assert_eq!(percent_at(20.0, Some(5.0), 0.5), Some(20.0), "never below the final limit");
+    assert_eq!(percent_at(20.0, None, 0.5), Some(60.0));
+    assert_eq!(percent_at(100.0 * online_cpus() as f64, None, 1.0), None, "more than all cannot be taken");
 }

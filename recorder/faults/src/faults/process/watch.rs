@@ -130,6 +130,12 @@ impl Watch {
         self.counters()
     }
 
+    /// Returns what the process used before the window, in percent of one CPU.
+    pub(super) fn before_percent(&self) -> Option<f64> {
+        let counters = self.counters();
+        super::used_percent(counters.cpu_before_ns?, counters.watched_before_ns)
+    }
+
     /// Returns the counters so far.
     pub(super) fn counters(&self) -> ProcessCounters {
         let seen = self.seen();

@@ -63,7 +63,8 @@ pub(crate) fn install() -> io::Result<OwnedFd> {
     if unsafe { libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) } != 0 {
         return Err(io::Error::last_os_error());
     }
-    let listening = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER;
+    // Without SPEC_ALLOW, kernels before 5.16 add CPU mitigations that the members of a baseline do not pay for.
+    let listening = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
     // Keeps signals, of which Go's runtime sends many, from restarting a call that the supervisor has received. Kernels
     // before 5.19 do not support the flag.
     let undisturbed = listening | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV;
