@@ -23,7 +23,7 @@ use recorder_faults::faults::seccomp::serve;
 use recorder_faults::faults::seccomp::slow_disk::Supervisor;
 use recorder_system::clock::monotonic_ns;
 use recorder_system::error::{Error, Result};
-use recorder_system::host_info;
+use recorder_system::file_system;
 use run_folder::spec::{Distribution, Effect, Shape};
 
 /// Number of calls before the threads alternate.
@@ -70,7 +70,7 @@ fn measure(place: &Path) -> Result<()> {
     disk.report_to(move |report| drop(sender.send(report)))?;
     let (bare, supervised) = (Caller::start(files.clone(), None)?, Caller::start(files, Some(supervisor.clone()))?);
 
-    println!("while no fault is in force, on {}; times in us", host_info::file_system(place));
+    println!("while no fault is in force, on {}; times in us", file_system::name(place));
     println!(
         "{:<28} {:>9} {:>9} {:>9} {:>9} {:>7} {:>12}",
         "call", "bare p50", "p99", "sup. p50", "p99", "ratio", "CPU us/call"

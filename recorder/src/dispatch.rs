@@ -14,6 +14,7 @@ use recorder_cluster::agent;
 use recorder_cluster::etcd::action::MemberAction;
 use recorder_engine::app;
 use recorder_faults::faults::{fault_process, leftovers, seccomp};
+use recorder_system::data_dir;
 use recorder_system::error::{ErrorKind, Result};
 use recorder_system::reporter;
 use run_folder::RunFolder;
@@ -77,6 +78,10 @@ fn execute(command: &mut Command, credentials: &Credentials) -> Result<u8> {
             // The run's recorder was killed, and its fault processes may have been too.
             leftovers::heal_leftovers();
             let recovery = run_folder::recover(&RunFolder::open(run)?)?;
+            // Nobody would look for the members' data there.
+            if let Some(folder) = data_dir::local_substitute(run) {
+                data_dir::remove_stale(&folder);
+            }
             terminal::line(&recovery.reason);
             terminal::result_path(run)?;
             Ok(0)

@@ -134,6 +134,8 @@ fn require_single_thread() -> Result<()> {
 /// Forks the recording process, cleans up after it, and returns its exit code.
 fn fork_recorder(members: &ClusterSource, batch: &Batch, places: &Places, log: &FinishedLog) -> Result<u8> {
     data_dir::remove_stale(&places.data_folder());
+    // An earlier run may have had its data next to the results.
+    data_dir::remove_stale(&data_dir::inside(&places.dir));
     // A CPU limit outlives a killed fault process. Its groups may be impossible to locate from within a sandbox.
     let groups = batch.faults().any(|fault| matches!(fault.effect, Effect::Cpu { .. })).then(Groups::find);
     if let Some(groups) = &groups {

@@ -7,5 +7,6 @@ mod debug_log;
 mod early_checks;
 mod full_output;
 mod interference;
+mod lab_machine;
 mod recording;
 mod sampling;

@@ -132,11 +132,11 @@ fn remove_left_over(parent: &Path) {
                 data.modified().ok().and_then(|time| time.elapsed().ok()).is_some_and(|age| age > YOUNG)
             });
         if is_ours
-            && let Ok(lock) = File::open(entry.path().join(LOCK))
+            && let Ok(lock) = run_folder::lock::open(&entry.path().join(LOCK))
             && lock.try_lock().is_ok()
         {
             drop(lock);
-            let _ = fs::remove_dir_all(entry.path());
+            let _ = run_folder::folder::remove_all(&entry.path());
         }
     }
 }

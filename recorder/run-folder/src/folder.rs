@@ -1,11 +1,13 @@
 //! Creates, opens and lists run folders, and defines their names.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::journal::operations::HEADER_BYTES;
+use crate::lock::{self, LockAttempt};
 use crate::{Error, Label, Manifest, Part, Result};
 
 /// A recorder may still be locking a journal of this age.
@@ -118,7 +120,7 @@ impl RunFolder {
         for run in Self::list(results)? {
             // Folders of the older scripts have no manifest either, but no journal. Live recorders lock theirs, except in
             // the moment after they have created it.
-            let Ok(journal) = File::open(run.operations_journal()) else { continue };
+            let Ok(journal) = lock::open(&run.operations_journal()) else { continue };
             let is_new = journal
                 .metadata()
                 .and_then(|data| data.modified())
@@ -126,8 +128,13 @@ impl RunFolder {
             // Rows without a manifest mean that the manifest was lost, as in an interrupted copy.
             let has_no_rows = journal.metadata().is_ok_and(|data| data.len() <= HEADER_BYTES as u64)
                 && !run.operations_checkpoint().exists();
-            if !is_new && has_no_rows && journal.try_lock().is_ok() && !run.manifest_json().exists() {
-                fs::remove_dir_all(&run.dir)
+            if !is_new
+                && has_no_rows
+                && lock::try_lock(&journal) == LockAttempt::Acquired
+                && !run.manifest_json().exists()
+            {
+                drop(journal);
+                remove_all(&run.dir)
                     .map_err(Error::io(&run.dir, "cannot remove the folder left behind by a killed recorder"))?;
             }
         }
@@ -280,6 +287,20 @@ fn is_stamp(text: &str) -> bool {
     text.bytes().enumerate().all(|(at, byte)| if at == 8 { byte == b'_' } else { byte.is_ascii_digit() })
 }
 
+/// Removes a folder with its content. NFS renames a file that is still being closed instead of removing it, so this
+/// retries for up to two seconds. The caller must close its own files first.
+pub fn remove_all(path: &Path) -> io::Result<()> {
+    for _ in 0..40 {
+        match fs::remove_dir_all(path) {
+            Err(error) if matches!(error.kind(), ErrorKind::DirectoryNotEmpty | ErrorKind::ResourceBusy) => {
+                std::thread::sleep(std::time::Duration::from_millis(50));
+            }
+            result => return result,
+        }
+    }
+    fs::remove_dir_all(path)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -335,7 +356,7 @@ mod tests {
         fs::write(begun.manifest_json(), "").unwrap();
         RunFolder::remove_unbegun(results.path()).unwrap();
         assert!(killed.dir().exists(), "its recorder may be about to lock the journal");
-        let journal = File::options().write(true).open(killed.operations_journal()).unwrap();
+        let journal = OpenOptions::new().write(true).open(killed.operations_journal()).unwrap();
         journal.set_modified(std::time::SystemTime::now() - 2 * NEW).unwrap();
         // A process that another test has just forked holds a copy of the dropped lock until it runs its program.
         journal.lock().and_then(|()| journal.unlock()).unwrap();

@@ -19,7 +19,7 @@ use crate::{Error, Result};
 
 /// Opens a file; `None` when there is none.
 pub(crate) fn open_if_there(path: &Path) -> Result<Option<File>> {
-    match File::open(path) {
+    match crate::lock::open(path) {
         Ok(file) => Ok(Some(file)),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::io(path, "cannot open the recovery journal")(error)),

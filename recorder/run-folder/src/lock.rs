@@ -2,9 +2,8 @@
 //! unlike a process id in a file they never outlive the recorder.
 
 use std::fs::{File, TryLockError};
+use std::io;
 use std::path::Path;
-
-use crate::{Error, Result};
 
 /// The lock on a run's operations journal. Keep it until the manifest has the run's final status.
 #[derive(Debug)]
@@ -12,14 +11,28 @@ pub struct RunLock {
     pub(crate) _journal: File,
 }
 
-/// Locks the open file at `path`; `is_taken` is the error when another process has the lock.
-pub(crate) fn lock(file: &File, path: &Path, is_taken: Error) -> Result<()> {
+/// The result of [`try_lock`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LockAttempt {
+    /// The caller has the lock until it closes the file.
+    Acquired,
+    /// Another process has it.
+    Busy,
+    /// The file system has no locks. A recording may go on, but nothing may be removed as unused.
+    Unavailable,
+}
+
+/// Opens an existing file in order to read and lock it. NFS locks only files that are open for writing.
+pub fn open(path: &Path) -> io::Result<File> {
+    File::options().read(true).write(true).open(path).or_else(|_| File::open(path))
+}
+
+/// Takes an exclusive lock without waiting.
+pub fn try_lock(file: &File) -> LockAttempt {
     match file.try_lock() {
-        Err(TryLockError::WouldBlock) => Err(is_taken),
-        // Some network file systems have no locks. A recording without a lock is better than none.
-        Err(TryLockError::Error(error)) if error.kind() != std::io::ErrorKind::Unsupported => {
-            Err(Error::io(path, "cannot acquire the file lock")(error))
-        }
-        _ => Ok(()),
+        Ok(()) => LockAttempt::Acquired,
+        Err(TryLockError::WouldBlock) => LockAttempt::Busy,
+        // The code depends on the file system: ENOLCK for NFS without a lock service, ENOSYS for Lustre.
+        Err(TryLockError::Error(_)) => LockAttempt::Unavailable,
     }
 }

@@ -357,8 +357,8 @@ pub struct Generator {
     /// delayed by the limit on concurrent operations. Absent for a closed loop.
     #[serde(default)]
     pub own_lag_p99_us: Option<f64>,
-    /// Share of the workload's time in which the generator's threads ran or were ready to run, in percent; absent where
-    /// the kernel does not report it.
+    /// Share of the workload's time in which the generator's busiest thread ran or was ready to run, in percent; absent
+    /// where the kernel does not report it.
     #[serde(default)]
     pub busy_percent: Option<f64>,
     /// Why the generator, not the cluster, was the limit; absent when it was not.

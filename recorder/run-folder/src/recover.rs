@@ -5,11 +5,13 @@ mod operations;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::de::DeserializeOwned;
 
 use crate::journal::{lines, open_if_there};
+use crate::lock::LockAttempt;
 use crate::manifest::Rows;
 use crate::reserve::remove_if_there;
 use crate::table::{ROW_GROUP_ROWS, Table, TableWriter};
@@ -37,9 +39,8 @@ pub fn recover(folder: &RunFolder) -> Result<Recovery> {
 /// As [`recover`], with row groups of `group_rows`, which tests make small.
 pub(crate) fn recover_in_groups(folder: &RunFolder, group_rows: usize) -> Result<Recovery> {
     let journal = open_if_there(&folder.operations_journal())?;
-    if let Some(journal) = &journal {
-        let is_taken = Error::StillRecording { path: folder.dir().to_path_buf() };
-        lock::lock(journal, &folder.operations_journal(), is_taken)?;
+    if journal.as_ref().is_some_and(|journal| !claim(folder, journal)) {
+        return Err(Error::StillRecording { path: folder.dir().to_path_buf() });
     }
     if !folder.manifest_json().exists() {
         return Err(Error::corrupt_with_hint(
@@ -69,6 +70,26 @@ pub(crate) fn recover_in_groups(folder: &RunFolder, group_rows: usize) -> Result
         }
         status => Err(Error::NothingToRecover { path: folder.dir().to_path_buf(), status: status.to_string() }),
     }
+}
+
+/// Locks the journal, and returns whether its recorder has exited. Without locks, only new rows show that it has not.
+fn claim(folder: &RunFolder, journal: &File) -> bool {
+    const QUIET_TIME: Duration = Duration::from_secs(3);
+    match lock::try_lock(journal) {
+        LockAttempt::Acquired => true,
+        LockAttempt::Busy => false,
+        LockAttempt::Unavailable => {
+            let before = journal_sizes(folder);
+            std::thread::sleep(QUIET_TIME);
+            journal_sizes(folder) == before
+        }
+    }
+}
+
+fn journal_sizes(folder: &RunFolder) -> [Option<u64>; 2] {
+    // Opening a file makes NFS refresh its cached size.
+    [folder.operations_journal(), folder.samples_journal()]
+        .map(|path| Some(File::open(path).ok()?.metadata().ok()?.len()))
 }
 
 /// The journal keeps the lock until the end.

@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use crate::lock::LockAttempt;
 use crate::manifest::{Role, Status, format_version, read_json, replace_json};
 use crate::{BASE_FORMAT_VERSION, Error, Label, Part, Result, RunSpec, folder, lock};
 
@@ -265,40 +266,55 @@ fn path(results: &Path, id: &str) -> PathBuf {
 /// The lock of a results folder, held by the only sweep in progress there.
 #[derive(Debug)]
 pub struct SweepLock {
-    _locked: File,
-    /// The file of a part's lock, removed in the end.
-    file: Option<PathBuf>,
+    path: PathBuf,
+    _file: File,
+    _folder: Option<File>,
 }
 
 impl SweepLock {
     /// Locks `results`, and creates the folder of its sweeps if it is missing.
     pub fn take(results: &Path) -> Result<Self> {
-        let dir = results.join(SWEEPS);
-        fs::create_dir_all(&dir).map_err(Error::io(&dir, "cannot create the sweeps folder"))?;
-        // The folder itself is locked, so no lock file remains and no link is followed.
+        let dir = create_sweeps_folder(results)?;
+        let busy = Error::SweepUnderWay { path: results.to_path_buf() };
+        // Earlier versions lock only the folder. On NFS, other machines see only the lock of a file.
         let folder = File::open(&dir).map_err(Error::io(&dir, "cannot open the sweeps folder"))?;
-        lock::lock(&folder, &dir, Error::SweepUnderWay { path: results.to_path_buf() })?;
-        Ok(Self { _locked: folder, file: None })
+        if lock::try_lock(&folder) == LockAttempt::Busy {
+            return Err(busy);
+        }
+        Self::lock_file(dir.join(".lock"), Some(folder), busy)
     }
 
     /// Locks one part of a sweep, as the others may be made in the same folder at the same time.
     pub fn take_part(results: &Path, id: &str, part: Part) -> Result<Self> {
-        let dir = results.join(SWEEPS);
-        fs::create_dir_all(&dir).map_err(Error::io(&dir, "cannot create the sweeps folder"))?;
-        let path = dir.join(format!("{id}.{}-of-{}.lock", part.number, part.of));
-        let file = File::create(&path).map_err(Error::io(&path, "cannot create the lock file"))?;
-        lock::lock(&file, &path, Error::PartUnderWay { path: results.to_path_buf(), part })?;
-        Ok(Self { _locked: file, file: Some(path) })
+        let path = create_sweeps_folder(results)?.join(format!("{id}.{}-of-{}.lock", part.number, part.of));
+        Self::lock_file(path, None, Error::PartUnderWay { path: results.to_path_buf(), part })
+    }
+
+    fn lock_file(path: PathBuf, folder: Option<File>, busy: Error) -> Result<Self> {
+        // Unlike `File::create`, this never creates or truncates a file behind a link.
+        let file = match File::create_new(&path) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => lock::open(&path),
+            created => created,
+        };
+        let file = file.map_err(Error::io(&path, "cannot create the lock file"))?;
+        if lock::try_lock(&file) == LockAttempt::Busy {
+            return Err(busy);
+        }
+        Ok(Self { path, _file: file, _folder: folder })
     }
 }
 
 impl Drop for SweepLock {
     fn drop(&mut self) {
-        if let Some(path) = &self.file {
-            // An empty file that remains does no harm.
-            let _ = fs::remove_file(path);
-        }
+        // An empty file that remains does no harm.
+        let _ = fs::remove_file(&self.path);
     }
+}
+
+fn create_sweeps_folder(results: &Path) -> Result<PathBuf> {
+    let dir = results.join(SWEEPS);
+    fs::create_dir_all(&dir).map_err(Error::io(&dir, "cannot create the sweeps folder"))?;
+    Ok(dir)
 }
 
 #[cfg(test)]

@@ -58,7 +58,8 @@ pub struct BenchCommand {
     /// The etcd of a cluster that is made.
     #[command(flatten)]
     pub etcd: EtcdOptions,
-    /// Folder for member data in a new sandbox [default: inside --dir]
+    /// Folder for member data in a new sandbox [default: inside --dir, or on a local disk if --dir is on a network
+    /// file system]
     #[arg(long, value_name = "DIR", help_heading = "Cluster")]
     pub data_dir: Option<PathBuf>,
     /// Operations per workload [default: 1000 without --duration]

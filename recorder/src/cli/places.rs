@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::transport::addresses::{self, Endpoint};
-use recorder_system::data_dir::DATA_FOLDER;
+use recorder_system::data_dir;
 use recorder_system::error::{self, Error, OptionError, Result};
 use recorder_system::units::Size;
 use run_folder::DEFAULT_RESULTS_DIR;
@@ -24,8 +24,8 @@ pub struct Places {
     /// The etcd of a cluster that is made.
     #[command(flatten)]
     pub etcd: EtcdOptions,
-    /// Folder for member data during the run [default: next to the run folder; with --hosts: ~/.cache/laggard on each
-    /// host]
+    /// Folder for member data during the run [default: inside --dir, or on a local disk if --dir is on a network file
+    /// system; with --hosts: ~/.cache/laggard on each host]
     #[arg(long, value_name = "DIR", help_heading = "Cluster")]
     pub data_dir: Option<PathBuf>,
     /// Kind of cluster: auto, sandbox or docker
@@ -112,7 +112,7 @@ impl Default for Places {
 impl Places {
     /// Returns the folder for members' data, which all recorders share.
     pub fn data_folder(&self) -> PathBuf {
-        self.own_data_dir().unwrap_or(&self.dir).join(DATA_FOLDER)
+        self.own_data_dir().map_or_else(|| data_dir::default_for(&self.dir), |dir| data_dir::inside(dir))
     }
 
     /// Returns `--data-dir` if it is a folder of this machine.

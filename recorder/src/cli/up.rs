@@ -27,8 +27,9 @@ Exit codes:
   1    the cluster could not be removed";
 
 pub(super) const EXEC_HELP: &str = "\
-Sets ETCDCTL_API=3, and ETCDCTL_ENDPOINTS to the members' addresses unless the program's arguments include \
---endpoints. The program runs as your user, with access to your files and processes; in a rootless sandbox, it \
+Sets ETCDCTL_ENDPOINTS to the members' addresses unless the program's arguments include --endpoints, and adds \
+them to no_proxy. Sets ETCDCTL_API=3 unless the program is an etcdctl that does not need it. \
+The program runs as your user, with access to your files and processes; in a rootless sandbox, it \
 appears to run as root. In a sandbox, `recorder down` also stops the program and its children.
 
 Exit codes: the program's exit code, or
@@ -49,10 +50,10 @@ pub struct UpCommand {
     /// Its etcd.
     #[command(flatten)]
     pub etcd: EtcdOptions,
-    /// Results folder, which also holds member data unless --data-dir is set
+    /// Results folder, which by default also holds member data
     #[arg(long, value_name = "DIR", default_value = DEFAULT_RESULTS_DIR)]
     pub dir: PathBuf,
-    /// Folder for member data [default: inside --dir]
+    /// Folder for member data [default: inside --dir, or on a local disk if --dir is on a network file system]
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// What holds while the cluster is up.

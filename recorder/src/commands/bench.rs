@@ -15,6 +15,7 @@ use nix::sys::signal::{SigmaskHow, pthread_sigmask};
 use recorder_cluster::access::credentials::Credentials;
 use recorder_engine::run::PlannedRun;
 use recorder_engine::run::source::ClusterSource;
+use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::signals;
 use run_folder::RunFolder;
@@ -41,8 +42,7 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
         dir: typed.dir.clone(),
         keep_raw: false,
         etcd: typed.etcd.clone(),
-        // A place where the next recorder finds the data if this one is killed.
-        data_dir: Some(typed.data_dir.clone().unwrap_or_else(|| typed.dir.clone())),
+        data_dir: typed.data_dir.clone(),
         // Running containers are found before a new cluster is planned.
         cluster: if typed.cluster.is_docker() { typed.cluster.clone() } else { ClusterKind::Sandbox },
         endpoints: None,
@@ -51,6 +51,10 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
         external: typed.external.clone(),
         credentials: credentials.clone(),
     };
+    if data_dir::local_substitute(&places.dir).is_none() {
+        // Not inside the temporary results, so that the next recorder finds the data if this one is killed.
+        places.data_dir.get_or_insert_with(|| places.dir.clone());
+    }
     let (running, notes) = cluster_source::choose(typed, &places, &mut specs)?;
     // From here on, something has to be removed at the end, so signals must not end the process.
     pthread_sigmask(SigmaskHow::SIG_BLOCK, Some(&signals::handled()), None)

@@ -13,8 +13,9 @@ use recorder_faults::docker::Engine;
 use recorder_faults::docker::image::TOOLS_IMAGE;
 use recorder_faults::faults::{self, Mechanism, seccomp};
 use recorder_faults::sandbox;
+use recorder_system::data_dir;
 use recorder_system::error::{Error, Result, exit_code};
-use recorder_system::{host_info, programs, subprocess};
+use recorder_system::{file_system, programs, subprocess};
 use run_folder::known_faults::{self, version_numbers};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -181,7 +182,7 @@ fn existing(place: &Path) -> PathBuf {
 /// Measures fsync where the members' data would be, in microseconds.
 pub(super) fn fsync_us(places: &Places) -> Result<u64> {
     let (option, dir) = places.own_data_dir().map_or(("--dir", &places.dir), |dir| ("--data-dir", dir));
-    fsync_ms(dir).map(|time_ms| (time_ms * 1e3) as u64).map_err(|error| {
+    fsync_ms(&places.data_folder()).map(|time_ms| (time_ms * 1e3) as u64).map_err(|error| {
         let dir = dir.display();
         Error::run(format!("{option} {dir}: cannot measure fsync latency: {error}")).hint("choose a writable folder")
     })
@@ -203,12 +204,21 @@ fn fsync_ms(place: &Path) -> std::io::Result<f64> {
     Ok(times_ms[FSYNC_WRITES / 2])
 }
 
-fn fsync(place: &Path) -> Finding {
-    let place = existing(place);
-    let kind = host_info::file_system(&place);
+fn fsync(results: &Path) -> Finding {
+    let substitute = data_dir::local_substitute(results);
+    let place = existing(substitute.as_deref().unwrap_or(results));
+    let kind = file_system::name(&place);
     match fsync_ms(&place) {
         Ok(_) if kind == "tmpfs" => Finding::Missing(format!(
             "{} is on tmpfs, where fsync does nothing; use a --dir on a real disk",
+            place.display()
+        )),
+        Ok(_) if file_system::is_on_network(&place) => Finding::Missing(format!(
+            "{} is on a network file system ({kind}), and no local disk was found; give runs one with --data-dir",
+            place.display()
+        )),
+        Ok(median_ms) if substitute.is_some() => Finding::Yes(format!(
+            "median {median_ms:.2} ms on {kind} in {}, because the results folder is on a network file system",
             place.display()
         )),
         Ok(median_ms) => Finding::Yes(format!("median {median_ms:.2} ms on {kind}")),

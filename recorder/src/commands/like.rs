@@ -31,6 +31,8 @@ const ALIKE: f64 = 1.25;
 const RATE_PER_S_MIN: f64 = 10.0;
 /// A rough limit for three members and their clients on one machine.
 const RATE_PER_CPU: f64 = 1_500.0;
+/// Raft orders all writes, so the rate does not keep growing with the CPUs.
+const USEFUL_CPUS_MAX: usize = 8;
 /// The clients are attached to a member that gets this share of the requests.
 const ATTACHED_SHARE: f64 = 0.9;
 
@@ -303,7 +305,7 @@ impl Imitation {
                 "this run uses a higher request rate, because your cluster's {per_s:.1} requests/s is too low to \
                      measure"
             ));
-        } else if per_s > RATE_PER_CPU * cpus as f64 {
+        } else if per_s > RATE_PER_CPU * cpus.min(USEFUL_CPUS_MAX) as f64 {
             self.differences
                 .push(format!("this machine's {cpus} CPUs may not sustain {per_s:.0} requests/s (set a lower --rate)"));
         }

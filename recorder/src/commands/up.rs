@@ -8,7 +8,7 @@ pub(crate) mod sandbox;
 
 use std::io;
 use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use recorder_cluster::access::credentials::Credentials;
@@ -19,6 +19,7 @@ use recorder_faults::faults::congestion_control;
 use recorder_faults::faults::leftovers;
 use recorder_system::error::{Error, Result};
 use recorder_system::etcd_flags::{TLS, USERS, is_set};
+use recorder_system::proxy;
 use recorder_system::{programs, subprocess};
 use run_folder::spec::{Backend, CongestionControl};
 
@@ -141,6 +142,16 @@ struct Reached {
     authority: Option<PathBuf>,
 }
 
+/// Whether a program is etcdctl 3.4 or later, which needs no `ETCDCTL_API`. Recent versions warn about that variable.
+fn is_etcdctl_with_api_3(program: &Path) -> bool {
+    if !program.ends_with("etcdctl") {
+        return false;
+    }
+    let output =
+        Command::new(program).arg("version").env("PATH", programs::search_path()).env_remove("ETCDCTL_API").output();
+    output.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains("API version: 3"))
+}
+
 /// Replaces this process by a program in the running cluster's network; returns an exit code only if that fails. Must
 /// be called while the process has a single thread.
 pub(crate) fn exec(typed: &ExecCommand, credentials: &Credentials) -> Result<u8> {
@@ -154,7 +165,13 @@ pub(crate) fn exec(typed: &ExecCommand, credentials: &Credentials) -> Result<u8>
     let Reached { endpoints, flags, authority } = found.ok_or_else(nothing_up)?;
     let (program, arguments) = typed.program.split_first().expect("clap asks for one");
     let mut command = Command::new(program);
-    command.args(arguments).env("ETCDCTL_API", "3").env("PATH", programs::search_path());
+    command.args(arguments).env("PATH", programs::search_path());
+    command.envs(proxy::exemptions(endpoints.iter().filter_map(|url| proxy::host(url))));
+    if is_etcdctl_with_api_3(Path::new(program)) {
+        command.env_remove("ETCDCTL_API");
+    } else {
+        command.env("ETCDCTL_API", "3");
+    }
     match flags {
         // The user's variables are for clusters that others have started.
         Some(_) => ["CACERT", "CERT", "KEY", "USER", "PASSWORD", "INSECURE_SKIP_TLS_VERIFY"].iter().for_each(|name| {

@@ -1,13 +1,11 @@
 //! Asks the Docker engine which containers run, and which mechanisms its kernel supports.
 
-use std::path::{Path, PathBuf};
-
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::containers;
 use recorder_cluster::transport::addresses::{self, Endpoint};
 use recorder_faults::docker::{Engine, FoundCluster, Selection};
 use recorder_faults::faults::Mechanism;
-use recorder_system::data_dir::DATA_FOLDER;
+use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::{runtime, signals, subprocess};
 use serde::{Deserialize, Serialize};
@@ -108,7 +106,7 @@ async fn query_engine(places: &Places, search: Search) -> Result<Option<Containe
         None => {}
     }
     Ok(Some(ContainerCluster {
-        mechanisms: containers::mechanisms(&engine, &probe_folder(&places.dir)).await?,
+        mechanisms: containers::mechanisms(&engine, &places.data_folder().join(data_dir::unique_name("probe"))).await?,
         is_own: running.as_ref().is_none_or(|cluster| cluster.made_by_us),
         members: running.map(|cluster| cluster.members.into_iter().map(|member| member.name).collect()),
         is_rootless: engine.is_rootless(),
@@ -127,10 +125,4 @@ fn announce(cluster: &FoundCluster, places: &Places) {
         "using the containers {names} ({}), which will be left running{alternative}",
         cluster.image
     ));
-}
-
-/// Returns the folder for the socket of the container in which mechanisms are tried.
-fn probe_folder(results: &Path) -> PathBuf {
-    let stamp = chrono::Utc::now().format("%Y%m%d_%H%M%S");
-    results.join(DATA_FOLDER).join(format!("{stamp}_probe{}", std::process::id()))
 }

@@ -9,6 +9,7 @@ use recorder_engine::app::definition;
 use recorder_engine::run::source::{ClusterSource, RunningMembers};
 use recorder_faults::faults::{self, Mechanism};
 use recorder_faults::sandbox;
+use recorder_system::data_dir;
 use recorder_system::error::{Error, ErrorKind, Result};
 use recorder_system::{etcd_flags, subprocess};
 use run_folder::spec::{Backend, ClusterSpec, RunSpec};
@@ -22,6 +23,9 @@ use crate::ui::terminal;
 pub(crate) fn check(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
     let members = programs(spec, places)?;
     create_folders(places)?;
+    if spec.cluster.backend == Backend::Sandbox {
+        data_dir::announce(&places.data_folder());
+    }
     Ok(members)
 }
 
@@ -37,6 +41,9 @@ pub(crate) fn check_all<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places
     }
     specs.retain(|spec| spec.cluster.backend == Backend::Sandbox);
     check_mechanisms(&specs)?;
+    if !specs.is_empty() {
+        data_dir::announce(&places.data_folder());
+    }
     Ok(versions.iter().unique().join(", "))
 }
 

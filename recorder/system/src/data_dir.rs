@@ -1,17 +1,18 @@
 //! Data folders of members for the duration of a run: on disk, named after the run, locked while in use, and removed at
 //! the end or, after a `kill -9`, by the next recorder.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{Read, Write};
+mod location;
+
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-use run_folder::RunFolder;
+use run_folder::folder::{remove_all, split_stamp};
+use run_folder::lock::{self, LockAttempt};
 
+pub use self::location::{announce, default_for, inside, local_substitute, name_for_run, unique_name};
 use crate::error::{Error, Result};
 use crate::reporter;
-
-/// Folder next to the run folders, or in `--data-dir`, for the members' data during runs.
-pub const DATA_FOLDER: &str = ".laggard-data";
 
 /// File that the recorder locks while it uses the folder.
 const LOCK_FILE: &str = "lock";
@@ -22,7 +23,8 @@ const LOCK_CONTENT: &str = "data of etcd members, kept by a Laggard recorder; re
 #[derive(Debug)]
 pub struct DataDir {
     path: PathBuf,
-    _lock: File,
+    /// `None` only while it is dropped.
+    lock: Option<File>,
 }
 
 impl DataDir {
@@ -33,15 +35,11 @@ impl DataDir {
 
     /// As [`DataDir::create`], for other data that must not outlive the recorder.
     pub fn create_for(what: &str, option: &str, path: &Path) -> Result<Self> {
-        let failed = |error: std::io::Error| {
+        let lock = create_locked(path).map_err(|error| {
             Error::run(format!("cannot store {what} in {}: {error}", path.display()))
                 .hint(format!("use {option} to choose a different folder"))
-        };
-        fs::create_dir_all(path).map_err(failed)?;
-        let mut lock = File::create_new(path.join(LOCK_FILE)).map_err(failed)?;
-        lock.try_lock().map_err(|error| failed(error.into()))?;
-        lock.write_all(LOCK_CONTENT.as_bytes()).map_err(failed)?;
-        Ok(Self { path: path.to_path_buf(), _lock: lock })
+        })?;
+        Ok(Self { path: path.to_path_buf(), lock: Some(lock) })
     }
 
     /// Its path.
@@ -52,40 +50,80 @@ impl DataDir {
 
 impl Drop for DataDir {
     fn drop(&mut self) {
-        if let Err(error) = fs::remove_dir_all(&self.path) {
+        if let Some(lock) = self.lock.take()
+            && let Err(error) = remove(&self.path, lock)
+        {
             reporter::warning(format_args!("cannot remove {}: {error}", self.path.display()));
         }
         remove_if_empty(self.path.parent());
     }
 }
 
-/// Removes the folders of killed recorders from `folder`: those with a run's name and a free lock file of ours.
+fn create_locked(path: &Path) -> io::Result<File> {
+    create_folder(path)?;
+    let mut lock = File::create_new(path.join(LOCK_FILE))?;
+    // Without a lock the file stays empty, so that no other recorder takes the folder for unused.
+    if lock::try_lock(&lock) == LockAttempt::Acquired {
+        lock.write_all(LOCK_CONTENT.as_bytes())?;
+    }
+    Ok(lock)
+}
+
+/// Creates a folder and its parent, which other recorders remove whenever they find it empty.
+fn create_folder(path: &Path) -> io::Result<()> {
+    const ATTEMPTS_MAX: usize = 100;
+    let mut attempts = 1;
+    loop {
+        match path.parent().map_or(Ok(()), location::create).and_then(|()| fs::create_dir(path)) {
+            Err(_) if attempts < ATTEMPTS_MAX => attempts += 1,
+            result => return result,
+        }
+    }
+}
+
+/// Removes a locked folder. The lock file outlives the data, so that the next recorder finishes an interrupted removal.
+fn remove(path: &Path, lock: File) -> io::Result<()> {
+    for entry in fs::read_dir(path)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            remove_all(&entry.path())?;
+        }
+    }
+    fs::remove_file(path.join(LOCK_FILE))?;
+    // NFS cannot remove a folder with an open file.
+    drop(lock);
+    remove_all(path)
+}
+
+/// Removes the folders of killed recorders from `folder`: those with a time in their name and a free lock file of ours.
 pub fn remove_stale(folder: &Path) {
     if !folder.symlink_metadata().is_ok_and(|data| data.is_dir()) {
         return;
     }
-    let Ok(runs) = RunFolder::list(folder) else { return };
-    for run in runs {
-        // Held until the folder is gone, so that two recorders do not remove the same one.
-        let Some(_lock) = unused(run.dir()) else { continue };
-        if fs::remove_dir_all(run.dir()).is_ok() {
-            reporter::note(format_args!("removed data left behind by a killed run: {}", run.dir().display()));
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = entry.path();
+        let Some(lock) = lock_if_stale(&path) else { continue };
+        match remove(&path, lock) {
+            Ok(()) => reporter::note(format_args!("removed data left behind by a killed run: {}", path.display())),
+            // It has just been removed, or is another user's.
+            Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied) => {}
+            Err(error) => reporter::warning(format_args!("cannot remove {}: {error}", path.display())),
         }
     }
     remove_if_empty(Some(folder));
 }
 
 /// Returns the lock of a folder that is ours and not in use.
-fn unused(dir: &Path) -> Option<File> {
-    use std::os::unix::fs::OpenOptionsExt;
-    if !dir.symlink_metadata().ok()?.is_dir() {
+fn lock_if_stale(dir: &Path) -> Option<File> {
+    split_stamp(dir.file_name()?.to_str()?)?;
+    let path = dir.join(LOCK_FILE);
+    if !dir.symlink_metadata().ok()?.is_dir() || !path.symlink_metadata().ok()?.is_file() {
         return None;
     }
-    let mut lock = OpenOptions::new().read(true).custom_flags(libc::O_NOFOLLOW).open(dir.join(LOCK_FILE)).ok()?;
-    lock.try_lock().ok()?;
-    let mut content = String::new();
-    Read::by_ref(&mut lock).take(LOCK_CONTENT.len() as u64 + 1).read_to_string(&mut content).ok()?;
-    (content == LOCK_CONTENT).then_some(lock)
+    let lock = lock::open(&path).ok()?;
+    // Read first, so as not to take the lock from a recorder that has just created the file.
+    let content = io::read_to_string((&lock).take(LOCK_CONTENT.len() as u64 + 1)).ok()?;
+    (content == LOCK_CONTENT && lock::try_lock(&lock) == LockAttempt::Acquired).then_some(lock)
 }
 
 fn remove_if_empty(folder: Option<&Path>) {
@@ -122,6 +160,24 @@ mod tests {
         assert!(kept.iter().all(|dir| dir.exists()) && used.path().exists());
         drop(used);
         assert!(folder.exists(), "a folder that is not empty stays");
+    }
+
+    #[test]
+    fn concurrent_recorders_share_a_parent_folder() {
+        let parent = tempfile::tempdir().unwrap();
+        let folder = inside(parent.path());
+        std::thread::scope(|scope| {
+            for _ in 0..3 {
+                scope.spawn(|| {
+                    for _ in 0..300 {
+                        let data = DataDir::create(&folder.join(unique_name("test"))).unwrap();
+                        remove_stale(&folder);
+                        assert_eq!(fs::read_to_string(data.path().join(LOCK_FILE)).unwrap(), LOCK_CONTENT);
+                    }
+                });
+            }
+        });
+        assert!(!folder.exists());
     }
 
     #[test]

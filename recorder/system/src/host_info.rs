@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
 
 use procfs::process::Process;
 use run_folder::manifest::Host;
@@ -44,7 +43,7 @@ fn inherited_settings() -> BTreeMap<String, String> {
 
 /// Returns a number that tells this machine from others, and does not reveal its name or id. Both go into it, because
 /// cloned machines differ only in their names.
-fn id() -> String {
+pub(crate) fn id() -> String {
     let machine = fs::read_to_string("/etc/machine-id").unwrap_or_default();
     let name = nix::sys::utsname::uname().map(|names| names.nodename().to_owned()).unwrap_or_default();
     let hash = Sha256::digest([machine.as_bytes(), name.as_encoded_bytes()].concat());
@@ -72,22 +71,6 @@ pub fn ticks_to_s(ticks: u64) -> f64 {
     ticks as f64 / 100.0
 }
 
-/// Returns the type of the file system that contains `path`, as in `ext4`; its magic number if the name is unknown.
-pub fn file_system(path: &Path) -> String {
-    use nix::sys::statfs;
-    let Ok(stat) = statfs::statfs(path) else { return String::new() };
-    let names = [
-        (statfs::EXT4_SUPER_MAGIC, "ext4"),
-        (statfs::XFS_SUPER_MAGIC, "xfs"),
-        (statfs::BTRFS_SUPER_MAGIC, "btrfs"),
-        (statfs::TMPFS_MAGIC, "tmpfs"),
-        (statfs::OVERLAYFS_SUPER_MAGIC, "overlay"),
-        (statfs::NFS_SUPER_MAGIC, "nfs"),
-    ];
-    let found = names.iter().find(|(magic, _)| *magic == stat.filesystem_type());
-    found.map_or_else(|| format!("{:#x}", stat.filesystem_type().0), |(_, name)| (*name).to_owned())
-}
-
 /// Returns this process's CPU time in user and system mode, in nanoseconds, and its resident memory in bytes.
 pub fn own_usage() -> (u64, u64) {
     let time = nix::time::clock_gettime(nix::time::ClockId::CLOCK_PROCESS_CPUTIME_ID);
@@ -96,26 +79,17 @@ pub fn own_usage() -> (u64, u64) {
     (cpu_ns, pages * procfs::page_size())
 }
 
-/// CPU use of all threads with one name since their start.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ThreadTimes {
-    /// Number of threads.
-    pub threads: usize,
-    /// Total time in which they ran or waited for a CPU.
-    pub wanted_ns: u64,
-}
-
-/// Returns the CPU use of this process's threads named `name`; `None` without any, or without scheduler statistics.
-pub fn thread_times(name: &str) -> Option<ThreadTimes> {
-    let mut times = ThreadTimes { threads: 0, wanted_ns: 0 };
-    for task in Process::myself().ok()?.tasks().ok()?.flatten() {
-        if task.stat().is_ok_and(|stat| stat.comm == name) {
+/// Returns how long each of this process's threads named `name` has run or waited for a CPU, in nanoseconds by thread id.
+/// It is empty without scheduler statistics.
+pub fn thread_times(name: &str) -> BTreeMap<i32, u64> {
+    let tasks = Process::myself().and_then(|process| process.tasks()).into_iter().flatten().flatten();
+    tasks
+        .filter(|task| task.stat().is_ok_and(|stat| stat.comm == name))
+        .filter_map(|task| {
             let schedstat = task.schedstat().ok()?;
-            times.threads += 1;
-            times.wanted_ns += schedstat.sum_exec_runtime + schedstat.run_delay;
-        }
-    }
-    (times.threads > 0).then_some(times)
+            Some((task.tid, schedstat.sum_exec_runtime + schedstat.run_delay))
+        })
+        .collect()
 }
 
 fn field(file: &str, name: &str) -> String {
@@ -139,16 +113,17 @@ mod tests {
             thread_times("test-worker")
         };
         let worker = std::thread::Builder::new().name("test-worker".into()).spawn(work).unwrap();
-        let Some(times) = worker.join().unwrap() else { return };
-        assert_eq!(times.threads, 1);
-        assert!(times.wanted_ns >= 90_000_000, "{times:?}");
+        let times = worker.join().unwrap();
+        let Some(busy_ns) = times.values().next() else { return };
+        assert_eq!(times.len(), 1);
+        assert!(*busy_ns >= 90_000_000, "{times:?}");
         let sleep = || {
             std::thread::sleep(std::time::Duration::from_millis(100));
             thread_times("test-sleeper")
         };
         let sleeper = std::thread::Builder::new().name("test-sleeper".into()).spawn(sleep).unwrap();
-        let slept = sleeper.join().unwrap().expect("the worker had times");
-        assert!(slept.wanted_ns < 90_000_000, "{slept:?}");
-        assert_eq!(thread_times("no-such-thread"), None);
+        let slept = sleeper.join().unwrap().into_values().next().expect("the worker had times");
+        assert!(slept < 90_000_000, "{slept:?}");
+        assert!(thread_times("no-such-thread").is_empty());
     }
 }

@@ -7,6 +7,7 @@ pub mod data_dir;
 
 pub mod error;
 pub mod etcd_flags;
+pub mod file_system;
 pub mod host_info;
 pub mod interference;
 pub mod log_tail;
@@ -14,6 +15,7 @@ pub mod messages;
 pub mod open_files;
 pub mod process_stat;
 pub mod programs;
+pub mod proxy;
 pub mod reporter;
 pub mod runtime_folder;
 pub mod scheduling;

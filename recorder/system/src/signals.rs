@@ -16,6 +16,11 @@ pub fn handled() -> SigSet {
     [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP].into_iter().filter(|signal| !is_ignored(*signal)).collect()
 }
 
+/// Whether a signal never aborts the cleanup. A closed terminal sends SIGHUP twice: through the shell and the kernel.
+pub(crate) fn counts_only_as_first(signal: Signal) -> bool {
+    signal == Signal::SIGHUP
+}
+
 fn is_ignored(signal: Signal) -> bool {
     // SAFETY: with no new action, the call only fills in the old one, which lives through it.
     unsafe {
@@ -27,8 +32,8 @@ fn is_ignored(signal: Signal) -> bool {
 /// Installs the handlers and unblocks the signals. The receiver changes to the first signal's name.
 pub fn install() -> Result<Signals> {
     let (sender, receiver) = watch::channel(None);
-    listen(move |name| {
-        sender.send_if_modified(|seen| seen.replace(name).is_none());
+    listen(move |signal| {
+        sender.send_if_modified(|seen| seen.replace(signal.as_str()).is_none());
     })?;
     Ok(receiver)
 }
@@ -53,12 +58,16 @@ pub async fn first_signal(mut signals: Signals) -> &'static str {
 /// signals received.
 pub fn install_counting() -> Result<watch::Receiver<Vec<&'static str>>> {
     let (sender, receiver) = watch::channel(Vec::new());
-    listen(move |name| sender.send_modify(|seen| seen.push(name)))?;
+    listen(move |signal| {
+        if sender.borrow().is_empty() || !counts_only_as_first(signal) {
+            sender.send_modify(|seen| seen.push(signal.as_str()));
+        }
+    })?;
     Ok(receiver)
 }
 
-/// Calls `heard` with the name of each received signal.
-fn listen(heard: impl Fn(&'static str) + Clone + Send + 'static) -> Result<()> {
+/// Calls `heard` with each received signal.
+fn listen(heard: impl Fn(Signal) + Clone + Send + 'static) -> Result<()> {
     let handled = handled();
     for signal_handled in handled.iter() {
         let (kind, name) = (SignalKind::from_raw(signal_handled as i32), signal_handled.as_str());
@@ -66,7 +75,7 @@ fn listen(heard: impl Fn(&'static str) + Clone + Send + 'static) -> Result<()> {
         let heard = heard.clone();
         tokio::spawn(async move {
             while stream.recv().await.is_some() {
-                heard(name);
+                heard(signal_handled);
             }
         });
     }

@@ -64,6 +64,9 @@ impl Supervisor {
     pub fn wait(&mut self, child: Pid) -> Result<u8> {
         loop {
             let signal = self.watched.wait().map_err(|errno| failed("waiting for signals", errno))?;
+            if self.interrupted() && signals::counts_only_as_first(signal) {
+                continue;
+            }
             if signal != Signal::SIGCHLD {
                 self.signals += 1;
                 let signal = if self.signals > 1 && self.kills { Signal::SIGKILL } else { signal };

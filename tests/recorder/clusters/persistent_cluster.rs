@@ -47,7 +47,9 @@ fn goes_through_its_life(home: &Home) {
     // Each way in reaches the same cluster.
     etcdctl(&listeners[1], "put by listener").expect_code(0);
     assert_eq!(home.recorder("exec -- etcdctl get by").expect_code(0).stdout, "by\nlistener\n");
-    home.recorder("exec --at etcd2 -- etcdctl put by exec").expect_code(0);
+    let mut behind_proxy = home.command("exec --at etcd2 -- etcdctl put by exec");
+    behind_proxy.env("HTTPS_PROXY", "http://127.0.0.1:3128");
+    assert_eq!(run(&mut behind_proxy).expect_code(0).stderr, "");
     assert_eq!(etcdctl(&listeners[0], "get by").expect_code(0).stdout, "by\nexec\n");
     assert_eq!(home.recorder("exec etcdctl --endpoints=10.77.2.2:2379 get by").expect_code(0).stdout, "by\nexec\n");
 

@@ -14,12 +14,12 @@ fn start(place: &Workplace, arguments: &str) -> Child {
     command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the recorder starts")
 }
 
-fn wait(child: Child) -> Finished {
+pub(super) fn wait(child: Child) -> Finished {
     child.wait_with_output().expect("the recorder ends").into()
 }
 
 /// Waits until the run's journal has rows.
-fn wait_for_rows(place: &Workplace) {
+pub(super) fn wait_for_rows(place: &Workplace) {
     wait_until("the first rows", Duration::from_secs(40), || {
         RunFolder::list(&place.results())
             .unwrap_or_default()

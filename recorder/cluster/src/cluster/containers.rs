@@ -175,7 +175,7 @@ impl Containers {
 
     /// Returns the kind of file system that holds the members' data, as far as the host can see it.
     fn data_file_system(&self) -> String {
-        let seen = self.data_path().map(|source| recorder_system::host_info::file_system(&source)).unwrap_or_default();
+        let seen = self.data_path().map(|source| recorder_system::file_system::name(&source)).unwrap_or_default();
         if seen.is_empty() { self.engine.storage_driver().to_owned() } else { seen }
     }
 

@@ -15,6 +15,7 @@ use recorder_faults::faults::protocol::ProcessKind;
 use recorder_system::clock::monotonic_ns;
 use recorder_system::data_dir::DataDir;
 use recorder_system::error::{Error, Result};
+use recorder_system::file_system;
 use recorder_system::{CLIENT_PORT, PEER_PORT, host_info};
 use run_folder::manifest::MemberHost;
 use run_folder::spec::CongestionControl;
@@ -86,7 +87,9 @@ impl Cluster {
         }
         let sockets = Sockets::own(access).with_congestion_control(congestion_control);
         let client = NetworkLocation::with_sockets(sockets, "client", client_threads())?;
-        let data_file_system = hosts.first().map(|host| host.facts.data_file_system.clone()).unwrap_or_default();
+        // The manifest has room for one, so it gets the first that deserves a warning.
+        let file_systems = hosts.iter().map(|host| host.facts.data_file_system.clone());
+        let data_file_system = file_systems.min_by_key(|name| file_system::warning(name).is_none()).unwrap_or_default();
         let here = host_info::facts().id;
         let client_member = hosts.iter().position(|host| host.facts.machine.id == here);
         let mut cluster = Self {

@@ -15,7 +15,7 @@ use recorder_faults::sandbox::network::{Host, Network};
 use recorder_system::address::Address;
 use recorder_system::data_dir::DataDir;
 use recorder_system::error::{Error, Result};
-use recorder_system::{CLIENT_PORT, PEER_PORT, etcd_flags, host_info, reporter};
+use recorder_system::{CLIENT_PORT, PEER_PORT, etcd_flags, file_system, reporter};
 use run_folder::spec::{CLIENTS, ClusterSpec, Conditions, CongestionControl, Distribution, Effect};
 
 use super::network_location::{NetworkLocation, client_threads};
@@ -65,7 +65,7 @@ impl Cluster {
         let client = local.client_at(&local.network.client)?;
         let mut cluster = Self {
             flags: local.processes.flags(),
-            data_file_system: host_info::file_system(data),
+            data_file_system: file_system::name(data),
             conditions: spec.conditions.clone(),
             congestion_control_problem,
             ..Self::new(members, client, local)

@@ -184,7 +184,7 @@ impl Process {
 
     /// Makes the next start that of a new member, which copies the data from the others.
     pub(super) fn forget_data(&mut self) -> io::Result<()> {
-        data_dir(&self.flags).map_or(Ok(()), std::fs::remove_dir_all)?;
+        data_dir(&self.flags).map_or(Ok(()), run_folder::folder::remove_all)?;
         install(self.certificate.as_ref(), &self.flags)?;
         self.flags.retain(|flag| !flag.starts_with(CLUSTER_STATE));
         self.flags.push(format!("{CLUSTER_STATE}existing"));

@@ -19,6 +19,7 @@ use recorder_faults::faults::{self, Mechanism, connections, leftovers};
 use recorder_system::clock::{monotonic_ns, unix_ns};
 use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::{Error, Result};
+use recorder_system::file_system;
 use recorder_system::{CLIENT_PORT, PEER_PORT, host_info, runtime};
 use serde::Serialize;
 use serde_json::Value;
@@ -106,7 +107,7 @@ fn begin(asked: &Begin) -> Result<(UnixListener, DataDir)> {
     let refused = Mechanism::VARIANTS.iter().filter(|mechanism| **mechanism != Mechanism::Engine).filter_map(tried);
     let facts = HostFacts {
         machine: host_info::facts(),
-        data_file_system: host_info::file_system(folder),
+        data_file_system: file_system::name(folder),
         is_root,
         refused: refused.collect(),
     };

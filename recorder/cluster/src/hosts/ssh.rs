@@ -12,7 +12,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openssh::{Child, ControlPersist, KnownHosts, Session, SessionBuilder, Stdio};
-use rand::RngExt;
 use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::{Error, Result};
 use recorder_system::{CLIENT_PORT, runtime_folder};
@@ -127,8 +126,7 @@ pub fn scratch() -> Result<Arc<DataDir>> {
     let folder = runtime_folder::beside("ssh");
     data_dir::remove_stale(&folder);
     runtime_folder::open(&folder, "SSH control sockets")?;
-    let name = format!("{}_{:08x}", chrono::Utc::now().format("%Y%m%d_%H%M%S"), rand::rng().random::<u32>());
-    DataDir::create_for("sockets", "$XDG_RUNTIME_DIR", &folder.join(name)).map(Arc::new)
+    DataDir::create_for("sockets", "$XDG_RUNTIME_DIR", &folder.join(data_dir::unique_name(""))).map(Arc::new)
 }
 
 impl Ssh {

@@ -17,6 +17,7 @@ use nix::unistd::{Pid, User, getegid, geteuid};
 use recorder_cluster::cluster::Cluster;
 use recorder_cluster::etcd::process::login_user;
 use recorder_system::error::{Error, Result};
+use recorder_system::proxy;
 use recorder_system::{log_tail, programs};
 use run_folder::spec::AppSpec;
 use tokio::io::AsyncReadExt;
@@ -108,10 +109,7 @@ impl Launcher {
         environment.extend(variables.map(|(name, value)| (name.into(), value.into())));
         environment.insert("TERM".into(), "dumb".into());
         append(&mut environment, "PATH", ":", extra_folders(spec));
-        // A proxy cannot reach the sandbox, and would take the traffic past the fault.
-        for name in ["NO_PROXY", "no_proxy"] {
-            append(&mut environment, name, ",", placeholders.hosts().chain(["localhost", "127.0.0.1"]));
-        }
+        environment.extend(proxy::exemptions(placeholders.hosts()).map(|(name, list)| (name.into(), list.into())));
         if let Identity::Switched(user, _) = identity
             && let Ok(Some(user)) = User::from_uid(user.into())
         {

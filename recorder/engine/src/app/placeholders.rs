@@ -205,7 +205,7 @@ impl Placeholders {
     }
 
     pub(super) fn hosts(&self) -> impl Iterator<Item = &str> {
-        self.addresses().filter_map(|address| Some(address.rsplit_once(':')?.0.trim_matches(['[', ']'])))
+        self.addresses().filter_map(recorder_system::proxy::host)
     }
 
     /// Fills in a text for one copy. Must be called in the clients' network, where it finds free ports.

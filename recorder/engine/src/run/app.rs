@@ -1,5 +1,6 @@
 //! Starts and stops the application of a run, and removes its keys from a cluster that outlives it.
 
+use recorder_system::data_dir;
 use recorder_system::error::Result;
 use recorder_system::reporter;
 use recorder_system::signals::unless_interrupted;
@@ -14,7 +15,7 @@ impl Scenario<'_> {
     /// Prepares the run's application, if it has one.
     pub(super) async fn prepare_app(&self, planned: &PlannedRun) -> Result<Option<App>> {
         let Some(spec) = &self.spec.workload.app else { return Ok(None) };
-        let files = planned.data_folder.join(format!("{}_app{}", self.folder.stamp(), std::process::id()));
+        let files = planned.data_folder.join(data_dir::unique_name("app"));
         App::new(spec, self.cluster, self.folder, &files, self.recording.sink()).await.map(Some)
     }
 

@@ -3,6 +3,7 @@
 use recorder_cluster::cluster::Cluster;
 use recorder_cluster::discovery::member_status::hexadecimal;
 use recorder_system::etcd_flags::{PEER_TLS, scheme};
+use recorder_system::file_system;
 use recorder_system::host_info;
 use run_folder::known_faults;
 use run_folder::manifest::{self, Clock, Generator, Leaders, Manifest, Member, Rows, Status};
@@ -79,11 +80,7 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
     member_ids(manifest, cluster);
     manifest.warnings.extend(cluster.setup_notes.iter().chain(&cluster.notes).cloned());
     manifest.warnings.extend(known_faults::describe_for_run(&cluster.version, &manifest.spec));
-    if cluster.data_file_system == "tmpfs" {
-        manifest.warnings.push(
-            "etcd's data is on a tmpfs, where fsync does nothing, so write latency is unrealistically low".into(),
-        );
-    }
+    manifest.warnings.extend(file_system::warning(&cluster.data_file_system));
 }
 
 /// Adds the congestion control that the connections use, and a warning unless it is the requested one.

@@ -55,7 +55,7 @@ pub(super) fn abandon(
 
 /// Removes the folder of a run in which nothing was recorded. Returns `error`, unless removing fails.
 fn remove(folder: &RunFolder, error: Error) -> Error {
-    match std::fs::remove_dir_all(folder.dir()) {
+    match run_folder::folder::remove_all(folder.dir()) {
         Ok(()) => error,
         Err(error) => run_folder::Error::io(folder.dir(), "cannot remove")(error).into(),
     }

@@ -8,6 +8,7 @@ use recorder_cluster::cluster::quota::QuotaWatch;
 use recorder_cluster::etcd::filled_data::FilledData;
 use recorder_cluster::etcd::{Program, member_name};
 use recorder_faults::faults::{congestion_control, target};
+use recorder_system::data_dir;
 use recorder_system::error::{Error, ErrorKind, Result};
 use recorder_system::reporter;
 use recorder_system::signals::{Signals, unless_interrupted};
@@ -124,7 +125,7 @@ async fn check_congestion_control(spec: &RunSpec, cluster: &Cluster) -> Result<(
 }
 
 async fn new_cluster(planned: &PlannedRun, setting: &Setting<'_>, folder: &RunFolder) -> Result<Cluster> {
-    let data = planned.data_folder.join(folder.name());
+    let data = planned.data_folder.join(data_dir::name_for_run(folder));
     let options = setting.options;
     let cluster = match setting.members {
         ClusterSource::Programs(programs) => {

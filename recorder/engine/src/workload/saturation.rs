@@ -1,5 +1,5 @@
-//! Detects whether the load generator, not the cluster, limited a run. Either of two signs is enough: the clients'
-//! threads were never idle, or an open loop sent operations late although the limit on operations in flight allowed
+//! Detects whether the load generator, not the cluster, limited a run. Either of two signs is enough: the busiest
+//! client thread was never idle, or an open loop sent operations late although the limit on operations in flight allowed
 //! them.
 //!
 //! The thresholds come from measurements on two cores with three members. The clients' threads were busy for 2 to 90 %
@@ -7,23 +7,25 @@
 //! limit. Waiting for a CPU counts as busy, because it delays answers just the same. The generator's own lag was 0.1 to
 //! 11 ms.
 
+use std::collections::BTreeMap;
+
 use recorder_system::clock::RunClock;
-use recorder_system::host_info::{self, ThreadTimes};
+use recorder_system::host_info;
 
 /// Name of the threads that send operations, those of the clients' location.
 const CLIENT_THREADS: &str = "client";
-/// Share of time, in percent, from which the clients' threads count as never idle.
+/// Share of time, in percent, from which a thread counts as never idle.
 const BUSY_PERCENT_MAX: f64 = 93.0;
 /// Own lag of 1 in 100 operations, in microseconds, from which an open loop counts as late by itself.
 const OWN_LAG_P99_US_MAX: f64 = 20_000.0;
 
 /// Returns why the generator was the limit, in a sentence; `None` when it was not. The arguments are the share of time
-/// in which the clients' threads ran or waited for a CPU, and the 99th percentile of the lag that the limit on
+/// in which the busiest thread ran or waited for a CPU, and the 99th percentile of the lag that the limit on
 /// operations in flight did not cause. Either may be unknown.
 pub(crate) fn reason(busy_percent: Option<f64>, own_lag_p99_us: Option<f64>) -> Option<String> {
     let busy = busy_percent.filter(|percent| *percent >= BUSY_PERCENT_MAX).map(|percent| {
         format!(
-            "the load generator's threads were busy or waiting for a CPU {percent:.0} % of the time (threshold \
+            "the load generator's busiest thread was running or waiting for a CPU {percent:.0} % of the time (threshold \
              {BUSY_PERCENT_MAX} %)"
         )
     });
@@ -39,7 +41,8 @@ pub(crate) fn reason(busy_percent: Option<f64>, own_lag_p99_us: Option<f64>) -> 
 #[derive(Debug)]
 pub(super) struct Effort {
     at_ns: i64,
-    times: Option<ThreadTimes>,
+    /// Busy nanoseconds by thread id.
+    times: BTreeMap<i32, u64>,
 }
 
 impl Effort {
@@ -47,12 +50,12 @@ impl Effort {
         Self { at_ns: clock.now_ns(), times: host_info::thread_times(CLIENT_THREADS) }
     }
 
-    /// Returns the share of all threads' time since `earlier` in which they ran or waited for a CPU, if it is known.
+    /// Returns the share of the time since `earlier` in which the busiest thread ran or waited for a CPU, if it is known.
+    /// A mean would fall with every idle thread, and a large machine has many.
     pub(super) fn busy_percent_since(&self, earlier: &Self) -> Option<f64> {
-        let (now, then) = (self.times?, earlier.times?);
-        let available_ns = (self.at_ns - earlier.at_ns).max(0) as f64 * now.threads as f64;
-        let wanted_ns = now.wanted_ns.saturating_sub(then.wanted_ns) as f64;
-        (available_ns > 0.0).then(|| wanted_ns * 100.0 / available_ns)
+        let busy_ns = self.times.iter().filter_map(|(thread, ns)| ns.checked_sub(*earlier.times.get(thread)?)).max()?;
+        let elapsed_ns = self.at_ns - earlier.at_ns;
+        (elapsed_ns > 0).then(|| busy_ns as f64 * 100.0 / elapsed_ns as f64)
     }
 }
 
@@ -72,15 +75,15 @@ mod tests {
         assert!(both.contains("CPU") && both.contains("late"), "{both}");
     }
 
+    fn effort(at_s: i64, busy_ms: &[u64]) -> Effort {
+        Effort { at_ns: at_s * 1_000_000_000, times: (0..).zip(busy_ms.iter().map(|ms| ms * 1_000_000)).collect() }
+    }
+
     #[test]
-    fn the_busy_share_is_that_of_all_threads() {
-        let effort = |at_s: i64, wanted_ms: u64| Effort {
-            at_ns: at_s * 1_000_000_000,
-            times: Some(ThreadTimes { threads: 2, wanted_ns: wanted_ms * 1_000_000 }),
-        };
-        assert_eq!(effort(3, 1_500).busy_percent_since(&effort(0, 0)), Some(25.0));
-        assert_eq!(effort(0, 0).busy_percent_since(&effort(0, 0)), None);
-        let unknown = Effort { at_ns: 1, times: None };
-        assert_eq!(effort(3, 1_500).busy_percent_since(&unknown), None);
+    fn idle_threads_do_not_hide_the_busiest_one() {
+        let start = effort(0, &[9_000, 0, 0]);
+        assert_eq!(effort(2, &[9_100, 1_900, 0]).busy_percent_since(&start), Some(95.0));
+        assert_eq!(start.busy_percent_since(&start), None);
+        assert_eq!(effort(3, &[1_500]).busy_percent_since(&effort(1, &[])), None);
     }
 }

@@ -27,7 +27,7 @@ use std::path::PathBuf;
 
 use super::Appender;
 use crate::checksum::Checksum;
-use crate::lock::{self, RunLock};
+use crate::lock::{self, LockAttempt, RunLock};
 use crate::operation::{ErrorKind, Kind, Outcome};
 use crate::{BASE_FORMAT_VERSION, Error, FORMAT_VERSION, Operation, Result, RunFolder};
 
@@ -61,7 +61,9 @@ impl OperationsJournal {
     /// Creates and locks the journal of a new run.
     pub fn create(folder: &RunFolder) -> Result<Self> {
         let file = Appender::create(folder.operations_journal())?;
-        lock::lock(&file.file, &file.path, Error::StillRecording { path: folder.dir().to_path_buf() })?;
+        if lock::try_lock(&file.file) == LockAttempt::Busy {
+            return Err(Error::StillRecording { path: folder.dir().to_path_buf() });
+        }
         let mut journal = Self { file, buffer: Vec::new(), base: 0, rows: 0 };
         journal.append(&[])?;
         Ok(journal)

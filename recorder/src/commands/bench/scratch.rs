@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use recorder_system::data_dir::DataDir;
+use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::Result;
 
 use crate::commands::temporary_folder;
+use crate::resolve::requirements;
 
 /// The folder. Dropping it removes it.
 pub(super) struct Scratch {
@@ -17,7 +18,8 @@ pub(super) struct Scratch {
 impl Scratch {
     /// Creates a folder below `dir`. If `dir` did not exist before the benchmark, it is removed too.
     pub(super) fn create(dir: &Path, was_there: bool) -> Result<Self> {
-        let (path, dir) = temporary_folder("--dir", dir, "bench")?;
+        let dir = requirements::place("--dir", dir)?;
+        let path = temporary_folder(&data_dir::inside(&dir), "bench");
         let mut scratch = Self { data: None, made: (!was_there).then_some(dir) };
         scratch.data = Some(DataDir::create_for("temporary results", "--dir", &path)?);
         Ok(scratch)

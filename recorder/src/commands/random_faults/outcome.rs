@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use recorder_system::data_dir;
 use recorder_system::error::Result;
 use run_folder::manifest::Status;
 use run_folder::message::one_line;
@@ -39,7 +40,7 @@ impl Outcome {
 pub(super) fn judge(folder: &RunFolder, data: &Path) -> Result<Outcome> {
     let manifest = folder.manifest()?;
     let mut outcome = Outcome::default();
-    outcome.problems.extend(left_behind(&data.join(folder.name())));
+    outcome.problems.extend(left_behind(&data.join(data_dir::name_for_run(folder))));
     if manifest.status != Status::Finished {
         outcome.problems.push(match &manifest.status {
             Status::Failed { reason, .. } => one_line(reason),

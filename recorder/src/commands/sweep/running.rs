@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use recorder_engine::run::PlannedRun;
-use recorder_system::data_dir::DataDir;
+use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::{clock, units};
 use run_folder::manifest::{Role, Status};
@@ -57,7 +57,7 @@ impl<'a> RunningSweep<'a> {
             start_unix_ns: clock::unix_ns(),
             estimator: Estimator::default(),
             requires_congestion_control: file.sets("congestion-control"),
-            reruns: Reruns::new(!args.keep_disturbed, places.own_data_dir().unwrap_or(&places.dir).clone()),
+            reruns: Reruns::new(!args.keep_disturbed, places.data_folder()),
         }
     }
 
@@ -105,10 +105,7 @@ impl<'a> RunningSweep<'a> {
         if filling.nth(1).is_none() {
             return Ok(None);
         }
-        // Named as a run, so that the next recorder removes it after `kill -9`.
-        let part = manifest.part.map_or(String::new(), |part| part.number.to_string());
-        let name = format!("{}{part}", chrono::Utc::now().format("%Y%m%d_%H%M%S_filled"));
-        DataDir::create(&self.places.data_folder().join(name)).map(Some)
+        DataDir::create(&self.places.data_folder().join(data_dir::unique_name("filled"))).map(Some)
     }
 
     /// With `--until`, adds another repeat if it is needed. Returns whether it did.

@@ -17,6 +17,7 @@ use recorder_cluster::etcd::{self, member_name};
 use recorder_faults::sandbox;
 use recorder_system::error::{Error, ErrorKind, Result, exit_code};
 use recorder_system::signals;
+use recorder_system::{data_dir, file_system, reporter};
 use run_folder::spec::ClusterSpec;
 
 use super::daemon::run_cluster;
@@ -55,7 +56,13 @@ impl Planned {
         let programs = requirements::sandbox_programs(&cluster, &options)?;
         let (option, place) = typed.data_dir.as_ref().map_or(("--dir", &typed.dir), |place| ("--data-dir", place));
         let made = !place.exists();
-        let (data, place) = temporary_folder(option, place, "kept")?;
+        let place = requirements::place(option, place)?;
+        let folder = if typed.data_dir.is_some() { data_dir::inside(&place) } else { data_dir::default_for(&place) };
+        data_dir::announce(&folder);
+        if let Some(warning) = folder.parent().and_then(|parent| file_system::warning(&file_system::name(parent))) {
+            reporter::warning(warning);
+        }
+        let data = temporary_folder(&folder, "kept");
         Ok(Self { programs, cluster, data, made: made.then_some(place) })
     }
 }

@@ -1,0 +1,55 @@
+//! Identifies file systems, and those that distort etcd's write latency.
+
+use std::path::Path;
+
+use nix::sys::statfs::statfs;
+
+/// Names by the magic numbers of `statfs`.
+const LOCAL: [(u32, &str); 5] =
+    [(0xef53, "ext4"), (0x5846_5342, "xfs"), (0x9123_683e, "btrfs"), (0x0102_1994, "tmpfs"), (0x794c_7630, "overlay")];
+const NETWORK: [(u32, &str); 11] = [
+    (0x6969, "nfs"),
+    (0xff53_4d42, "cifs"),
+    (0xfe53_4d42, "smb2"),
+    (0x0bd0_0bd0, "lustre"),
+    (0x4750_4653, "gpfs"),
+    (0x00c3_6400, "ceph"),
+    (0x1983_0326, "beegfs"),
+    (0xaad7_aaea, "panfs"),
+    (0x5346_414f, "afs"),
+    (0x6b41_4653, "afs"),
+    (0x0102_1997, "9p"),
+];
+
+/// Returns the type of the file system that contains `path`, as in `ext4`; its magic number if the name is unknown, and
+/// nothing if the path cannot be reached.
+pub fn name(path: &Path) -> String {
+    let Ok(stat) = statfs(path) else { return String::new() };
+    let magic = stat.filesystem_type().0 as u32;
+    let known = LOCAL.iter().chain(&NETWORK).find(|(known, _)| *known == magic);
+    known.map_or_else(|| format!("{magic:#x}"), |(_, name)| (*name).to_owned())
+}
+
+/// Whether a path, which need not exist yet, is on a network file system.
+pub fn is_on_network(path: &Path) -> bool {
+    let path = std::path::absolute(path).unwrap_or_default();
+    path.ancestors().find(|folder| folder.exists()).is_some_and(|folder| is_network(&name(folder)))
+}
+
+fn is_network(name: &str) -> bool {
+    NETWORK.iter().any(|(_, known)| *known == name)
+}
+
+/// Returns a warning if a file system is unfit for members' data.
+pub fn warning(name: &str) -> Option<String> {
+    if name == "tmpfs" {
+        Some("etcd's data is on a tmpfs, where fsync does nothing, so write latency is unrealistically low".to_owned())
+    } else if is_network(name) {
+        Some(format!(
+            "etcd's data is on a network file system ({name}), so every write waits for the file server; set --data-dir \
+             to a local disk"
+        ))
+    } else {
+        None
+    }
+}
