@@ -14,6 +14,7 @@ mod gate;
 mod grouping;
 mod hidden_harm;
 mod import;
+mod import_own_logs;
 mod interference;
 mod known_bugs;
 mod older_scripts;

@@ -10,69 +10,35 @@
 mod cells;
 mod columns;
 mod consistency;
+mod fault;
+mod fault_names;
+mod gaps;
+mod layout;
 mod lines;
 mod log_format;
 mod logs;
 mod number;
 mod operations;
+mod options;
 mod requests;
 mod run;
 mod source;
 #[cfg(test)]
 mod tests;
 mod texts;
-mod timing;
-mod window;
+mod units;
 mod words;
 mod write;
 
+pub(crate) use options::Options;
 pub(crate) use source::Source;
 pub(crate) use write::{Imported, Known, import};
 
 use std::path::Path;
 
-use clap::Args;
 use run_folder::RunFolder;
-use run_folder::units::{self, Unit};
 
 use crate::{Error, Result};
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Args)]
-pub(crate) struct Options {
-    /// Skip invalid lines unless they are most of a file
-    #[arg(long = "lenient")]
-    pub(crate) is_lenient: bool,
-    /// When the fault started, in seconds into the run
-    ///
-    /// Used only if the log has no phases, and metadata.txt no inject_at.
-    #[arg(long = "inject-at", value_name = "SECONDS", value_parser = parse_seconds)]
-    pub(crate) at_ms: Option<u64>,
-    /// Duration of the fault in seconds, or `end`
-    ///
-    /// Used only if the log has no phases, and metadata.txt no inject_for.
-    #[arg(long = "inject-for", value_name = "SECONDS", value_parser = parse_end)]
-    pub(crate) lasts: Option<StatedEnd>,
-}
-
-/// Parses a time, by default in seconds, and returns milliseconds.
-fn parse_seconds(text: &str) -> Result<u64, &'static str> {
-    match units::parse_in(text, Unit::SECOND) {
-        Ok(seconds) if (0.0..=1e9).contains(&seconds) => Ok((seconds * 1e3).round() as u64),
-        _ => Err("expected a number of seconds or a duration, such as 2.5 or 1m30s"),
-    }
-}
-
-fn parse_end(text: &str) -> Result<StatedEnd, &'static str> {
-    if text == "end" { Ok(StatedEnd::OfRun) } else { parse_seconds(text).map(StatedEnd::AfterMs) }
-}
-
-/// Length of a fault, as typed by the user.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum StatedEnd {
-    AfterMs(u64),
-    /// Until the end of the run.
-    OfRun,
-}
 
 /// Returns the advice to import a file or folder, if it has a log of the older scripts.
 pub(crate) fn hint(path: &Path) -> Option<String> {

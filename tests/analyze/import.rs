@@ -137,7 +137,7 @@ fn every_variant_of_the_files() {
     let (recorded, _) = import(&place, "20231114_230000_loss20_mid", "--inject-at 1 --inject-for end");
     assert_eq!(
         (recorded.faults[0].asked_ns, recorded.manifest.spec.fault.expect("a fault").for_ms),
-        (2_000_000_000, None)
+        (1_000_000_000, None)
     );
 
     // `start_ms`, counted from the start of the script.

@@ -12,7 +12,7 @@ pub mod numbers;
 mod split;
 mod variants;
 
-pub use headline::{capitalized, fault_headline, levels_headline};
+pub use headline::{capitalized, fault_headline, levels_headline, untimed_headline};
 pub use list::{describe, is_listed, lines, list, notes};
 pub use variants::{Variants, benchmark_headline, variants_headline};
 

@@ -254,8 +254,12 @@ const SHARING: &[Page] = &[
     },
     Page {
         name: "import",
-        examples: &["analyze import old_results", "analyze import old_results --inject-at 60 --inject-for end"],
-        common: &["dir", "inject-at", "inject-for", "lenient"],
+        examples: &[
+            "analyze import old_results",
+            "analyze import probe.csv --fault 'delay 20ms' --inject-at 60",
+            "analyze import probe.csv --column took=latency_ms",
+        ],
+        common: &["dir", "column", "fault", "inject-at", "inject-for", "lenient"],
         hidden: &[],
     },
 ];

@@ -11,17 +11,21 @@ use crate::{Error, Messages, Result};
 pub(super) const HELP: &str = "\
 A folder written by the older scripts must contain latency.log (`end_ms,latency_ms` or `start_ms,latency_ms`, header \
 optional) or latencies_ms.log. It may also contain anomaly.log (`end_ms,PUT_FAILED`), throughput.csv, summary.txt, \
-benchmark.log and metadata.txt (key=value). Semicolons, decimal commas, UTF-16 and times in seconds are accepted. \
+benchmark.log and metadata.txt (key=value). Semicolons, decimal commas, UTF-16, ISO 8601 times and units in cells \
+(2.5ms) are accepted. \
 throughput.csv alone cannot be imported, because it has no individual operations. per_op_latency.csv and \
 latency_data.csv of the scripts for disk delays are read too, and so is any log that you name.
 
-A header gives the units (latency_us, start_s), and may add these columns; all others are named and ignored:
+A header or --column gives the meanings of the columns. Other columns are named and ignored:
+  latency    with a unit: latency_s, latency_ms, latency_us or latency_ns
+  start, end the time of a request, with a unit likewise; `time` if you do not know which
   status     ok, success, failed, timeout and similar words, or an HTTP status
   success    true or 1 for a success
   exit_code  0 for a success
   error      empty for a success
   operation  put, get, txn, delete, list, or YCSB's names such as READ and UPDATE-FAILED
   phase      during or fault; before, baseline or after
+  unused     ignored
 A latency of NaN is a failure. Without such a column or anomaly.log, failed requests count as not measured.
 
 Each folder becomes a run folder, named after its label and the time in its name (or the time of its first operation). \
@@ -33,12 +37,17 @@ unknown. Nor do they record when operations were scheduled, so response time equ
 before sending (coordinated omission). Results for imported runs carry a note about this. Failed operations count as \
 unknown, because they may have been applied.
 
-The fault is read from metadata.txt or from a label such as loss20_mid, delay100_full or slowleader_mid20ms. Its time \
-window is shown only if the phases, metadata.txt or --inject-at and --inject-for specify it. Because the window was not measured, \
-half a second on each side of its start and end is excluded from the phases.
+The fault and its times come from the options, else from the column of phases, else from metadata.txt, else from the \
+name. Conflicts are reported. A name counts only in the forms of the older scripts: baseline, delay100, loss20_mid, \
+loss20_full, slowleader_mid20ms, slowfollower_full, 20ms, fs-delay-100ms and etcd_fsdelay_delay_etcd2_300us. If you import \
+several recordings at once, --inject-at and --inject-for skip baselines and _full runs. Because the times were not \
+measured, half a second on each side of the fault's start and end is excluded from the phases.
 
 A folder is rejected if it has lines that cannot be parsed or fall outside the run's time range. Use --lenient to skip \
-and count those lines instead, unless they are most of a file. Failures are then only a lower bound.";
+and count those lines instead, unless they are most of a file. Failures are then only a lower bound.
+
+A log is also rejected if its gaps add up to over an hour and to most of its length, or if it lasts longer than a day \
+plus ten minutes for each request.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Import {
@@ -67,30 +76,31 @@ impl Import {
         let mut known = Known::of(dir)?;
         let mut made = String::new();
         let mut earlier = 0;
-        for folder in folders {
-            for source in import::sources(folder)? {
-                if source.dir.join("manifest.json").exists() {
-                    messages.note(format!("skipped {source}: it is already a run folder and can be analyzed directly"));
-                    continue;
+        let sources = folders.iter().map(|folder| import::sources(folder)).collect::<Result<Vec<_>>>()?.concat();
+        let mut options = options.clone();
+        options.is_batch = sources.len() > 1;
+        for source in sources {
+            if source.dir.join("manifest.json").exists() {
+                messages.note(format!("skipped {source}: it is already a run folder and can be analyzed directly"));
+                continue;
+            }
+            match import::import(&source, dir, &options, &mut known) {
+                Ok(Imported::Made { folder, manifest }) => {
+                    made += &format!("{}\n", folder.dir().display());
+                    let warnings = manifest.warnings.iter();
+                    messages.note_all(warnings.map(|warning| format!("{}: {warning}", folder.name())));
                 }
-                match import::import(&source, dir, *options, &mut known) {
-                    Ok(Imported::Made { folder, manifest }) => {
-                        made += &format!("{}\n", folder.dir().display());
-                        let warnings = manifest.warnings.iter();
-                        messages.note_all(warnings.map(|warning| format!("{}: {warning}", folder.name())));
-                    }
-                    Ok(Imported::Known { run }) => {
-                        earlier += 1;
-                        let window = match options.at_ms.is_some() || options.lasts.is_some() {
-                            true => {
-                                "; to change the fault's start or duration, delete that run folder and import it again"
-                            }
-                            false => "",
-                        };
-                        messages.note(format!("skipped {source}: already imported as {run}{window}"));
-                    }
-                    Err(error) => messages.errors.push(error),
+                Ok(Imported::Known { run }) => {
+                    earlier += 1;
+                    let advice = if options.describes_run() {
+                        "; to change its columns, or the fault with its start or duration, delete that run folder and \
+                             import it again"
+                    } else {
+                        ""
+                    };
+                    messages.note(format!("skipped {source}: already imported as {run}{advice}"));
                 }
+                Err(error) => messages.errors.push(error),
             }
         }
         if made.is_empty() && earlier == 0 && messages.errors.is_empty() {

@@ -30,6 +30,11 @@ impl Splitter {
         Self { delimiter, reader, record: StringRecord::new() }
     }
 
+    /// Returns the number of cells in the line that was split last, including empty ones at its end.
+    pub(super) fn width(&self) -> usize {
+        self.record.iter().filter(|cell| self.delimiter != ' ' || !cell.is_empty()).count()
+    }
+
     /// Returns the cells without quotes and blanks around them; `None` if the last one lacks its closing quote.
     pub(super) fn split(&mut self, line: &str) -> Option<Vec<String>> {
         // Tables in Markdown have a border.
@@ -53,6 +58,8 @@ impl Splitter {
 pub(super) struct Row {
     pub(super) line: Line,
     pub(super) cells: Vec<String>,
+    /// Includes empty cells at the end.
+    pub(super) width: usize,
 }
 
 /// The rows of a file after a given line, without separators.
@@ -87,11 +94,11 @@ impl Rows {
     fn complete(&mut self, mut line: Line) -> Result<Row> {
         for joined in 0..CELL_LINES_MAX {
             if let Some(cells) = self.splitter.split(&line.text) {
-                return Ok(Row { line, cells });
+                return Ok(Row { line, cells, width: self.splitter.width() });
             }
             match self.lines.next()? {
                 Some(next) => line = Line { text: format!("{} {}", line.text, next.text), number: line.number, ..next },
-                None if joined == 0 => return Ok(Row { line, cells: Vec::new() }),
+                None if joined == 0 => return Ok(Row { line, cells: Vec::new(), width: 0 }),
                 None => break,
             }
         }

@@ -1,164 +1,277 @@
-//! Finds out what the columns of a latency log mean.
+//! Finds out what the columns of a latency log mean: by `--column`, or else by the header.
 
-use super::number::Unit;
-use super::words::{self, StatusColumn};
+use run_folder::shell::quoted;
 
-/// Names without their unit. Of several groups, the first that a header has counts.
-const LATENCY: [&str; 2] = ["latency", "duration elapsed lat response_time"];
-const TIME: [(&str, Option<bool>); 4] =
-    [("end end_time", Some(true)), ("start start_time", Some(false)), ("timestamp ts", None), ("time", None)];
-const KIND: [&str; 2] = ["kind op op_type operation", "method type"];
+use super::number::{DecimalMark, Time, Unit};
+use super::words::{self, StatusColumn, is_among};
+
+/// Names without their unit.
+const LATENCY: &str = "latency duration elapsed lat response_time";
+const END: &str = "end end_time";
+const START: &str = "start start_time";
+const TIME: &str = "timestamp ts time";
+const KIND: &str = "kind op op_type operation";
+const VAGUE_KIND: &str = "method type";
 const ROW_NUMBER: &str = "i id index n op op_id operation seq unused";
 
-#[derive(Debug, Clone, Copy)]
-pub(super) struct TimeColumn {
-    pub(super) index: usize,
-    /// The unit in its name.
-    pub(super) unit: Option<Unit>,
-}
-
-/// The positions of a log's columns.
+/// A value of `--column`.
 #[derive(Debug, Clone)]
-pub(super) struct Columns {
-    /// Empty without a header.
-    pub(super) names: Vec<String>,
-    pub(super) count: usize,
-    pub(super) time: Option<TimeColumn>,
-    /// Whether the time is the end of a request; `None` if the header does not say.
-    pub(super) is_end: Option<bool>,
-    pub(super) latency: TimeColumn,
-    /// A request failed if any of these says so.
-    pub(super) statuses: Vec<(usize, StatusColumn)>,
-    pub(super) kind: Option<usize>,
-    pub(super) phase: Option<usize>,
-    /// Ignored columns that could be a status under another name.
-    pub(super) possible_statuses: Vec<usize>,
+pub(super) struct ColumnMeaning {
+    /// A name, or a position from 1.
+    column: String,
+    meaning: String,
 }
 
-/// The names of a header in snake case, with their units apart.
-struct Header(Vec<(String, Option<Unit>)>);
+impl std::str::FromStr for ColumnMeaning {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (column, meaning) = text.rsplit_once('=').ok_or("expected COLUMN=MEANING, such as took=latency_ms")?;
+        let parsed = Column::new(0, column, meaning);
+        let is_time = is_among(&parsed.stem, "latency start end time timestamp");
+        if !is_time && !is_among(meaning, "operation phase unused") && parsed.status().is_none() {
+            return Err(
+                "the meaning must be latency, start or end (each also with _s, _ms, _us or _ns), status, success, \
+                        exit_code, error, operation, phase or unused",
+            );
+        }
+        Ok(Self { column: column.to_owned(), meaning: meaning.to_owned() })
+    }
+}
+
+impl ColumnMeaning {
+    fn matches(&self, column: &Column) -> bool {
+        self.column.eq_ignore_ascii_case(&column.name) || self.column.parse() == Ok(column.index + 1)
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Column {
+    pub(super) index: usize,
+    /// As in the header, or else its position.
+    pub(super) name: String,
+    /// Its meaning in snake case, without the unit.
+    stem: String,
+    pub(super) unit: Option<Unit>,
+    /// Whether `--column` gave its meaning.
+    pub(super) is_stated: bool,
+}
+
+impl Column {
+    fn new(index: usize, name: &str, meaning: &str) -> Self {
+        let meaning = words::snake_case(meaning);
+        let (stem, last) = meaning.rsplit_once('_').unwrap_or(("", &meaning));
+        let unit = Unit::of_symbol(last);
+        let stem = if unit.is_some() { stem } else { &meaning };
+        let name = if name.is_empty() { (index + 1).to_string() } else { name.to_owned() };
+        Self { index, name, stem: stem.to_owned(), unit, is_stated: false }
+    }
+
+    /// A row may end before its last cells if they are empty.
+    pub(super) fn cell<'a>(&self, cells: &'a [String]) -> &'a str {
+        cells.get(self.index).map_or("", String::as_str)
+    }
+
+    /// Returns the option that gives the column a meaning.
+    pub(super) fn option(&self, meaning: &str) -> String {
+        format!("--column {}", quoted(&format!("{}={meaning}", self.name)))
+    }
+
+    /// Returns the option that gives a column of times or latencies a unit.
+    pub(super) fn unit_option(&self, unit: Unit) -> String {
+        let meanings = [(LATENCY, "latency"), (END, "end"), (START, "start")];
+        let meaning =
+            meanings.iter().find(|(names, _)| is_among(&self.stem, names)).map_or("time", |(_, meaning)| meaning);
+        self.option(&format!("{meaning}_{}", unit.symbol()))
+    }
+
+    /// Whether a column of times has the ends of requests; `None` if its name does not say.
+    pub(super) fn is_end(&self) -> Option<bool> {
+        (!is_among(&self.stem, TIME)).then(|| is_among(&self.stem, END))
+    }
+
+    pub(super) fn status(&self) -> Option<StatusColumn> {
+        if self.unit.is_some() { None } else { StatusColumn::from_name(&self.stem) }
+    }
+}
+
+/// The columns of a log, before their roles are assigned.
+#[derive(Debug)]
+pub(super) struct Header {
+    /// Empty if the file has no header.
+    pub(super) cells: Vec<String>,
+    pub(super) columns: Vec<Column>,
+    conflicts: Vec<String>,
+}
 
 impl Header {
-    fn new(cells: &[String]) -> Self {
-        let names = cells.iter().map(|cell| {
-            let name = words::snake_case(cell);
-            let (stem, last) = name.rsplit_once('_').unwrap_or(("", &name));
-            Unit::of_symbol(last).map_or((name.clone(), None), |unit| (stem.to_owned(), Some(unit)))
-        });
-        Self(names.collect())
+    /// Reads a line as a header or as the first row; `None` if it has no latency either way.
+    pub(super) fn new(cells: &[String], meanings: &[ColumnMeaning]) -> Option<Self> {
+        let is_row = cells.iter().any(|cell| is_number(cell));
+        let mut header = Self { cells: Vec::new(), columns: Vec::new(), conflicts: Vec::new() };
+        if is_row {
+            let defaults = default_meanings(cells);
+            let positions = meanings.iter().flat_map(|meaning| meaning.column.parse::<usize>());
+            let count = if defaults.is_empty() { cells.len() } else { defaults.len() };
+            // The last cell of this row may be empty.
+            let count = count.max(positions.max().unwrap_or(0).min(cells.len() + 1));
+            header.columns =
+                (0..count).map(|index| Column::new(index, "", defaults.get(index).unwrap_or(&""))).collect();
+        } else {
+            header.cells = cells.to_vec();
+            header.columns = cells.iter().enumerate().map(|(index, name)| Column::new(index, name, name)).collect();
+        }
+        // The header `op,seconds` of the script for disk delays.
+        if let [first, second] = &mut header.columns[..]
+            && first.stem == "op"
+            && second.stem.is_empty()
+            && second.unit.is_some()
+        {
+            second.stem = "latency".to_owned();
+        }
+        for meaning in meanings {
+            header.apply(meaning);
+        }
+        header.find(LATENCY).next()?;
+        Some(header)
     }
 
-    fn find_all(&self, names: &str) -> Vec<TimeColumn> {
-        let matching = self.0.iter().enumerate().filter(|(_, (name, _))| words::is_among(name, names));
-        matching.map(|(index, (_, unit))| TimeColumn { index, unit: *unit }).collect()
-    }
-
-    fn find(&self, names: &str) -> Option<TimeColumn> {
-        self.find_all(names).first().copied()
-    }
-
-    fn latencies(&self) -> Vec<TimeColumn> {
-        match &self.0[..] {
-            // The header `op,seconds` of the script for disk delays.
-            [(first, _), (second, unit @ Some(_))] if first == "op" && second.is_empty() => {
-                vec![TimeColumn { index: 1, unit: *unit }]
+    fn apply(&mut self, meaning: &ColumnMeaning) {
+        for column in self.columns.iter_mut().filter(|column| meaning.matches(column)) {
+            let stated = Column::new(column.index, &column.name, &meaning.meaning);
+            if let Some((named, unit)) = column.unit.zip(stated.unit).filter(|(named, unit)| named != unit) {
+                self.conflicts
+                    .push(format!("reading {:?} in {unit} instead of {named}, as --column says", column.name));
             }
-            _ => LATENCY.iter().map(|names| self.find_all(names)).find(|found| !found.is_empty()).unwrap_or_default(),
+            *column = Column { unit: stated.unit.or(column.unit), is_stated: true, ..stated };
         }
     }
+
+    fn find(&self, names: &str) -> impl Iterator<Item = &Column> {
+        self.columns.iter().filter(move |column| is_among(&column.stem, names))
+    }
+
+    pub(super) fn has_time(&self) -> bool {
+        [END, START, TIME].iter().any(|names| self.find(names).next().is_some())
+    }
+
+    /// Returns the column for a role: a stated one, or else the only one with a name of the first group that occurs.
+    fn choose(&self, role: &str, groups: &[&str], fits: impl Fn(&Column) -> bool) -> Result<Option<Column>, String> {
+        for is_stated in [true, false] {
+            for names in groups {
+                let mut candidates =
+                    self.find(names).filter(|column| if is_stated { column.is_stated } else { fits(column) });
+                let Some(first) = candidates.next() else { continue };
+                let Some(mut second) = candidates.next().cloned() else { return Ok(Some(first.clone())) };
+                let mut first = first.clone();
+                let question = format!("both {:?} and {:?} could be the {role}", first.name, second.name);
+                if first.name.eq_ignore_ascii_case(&second.name) {
+                    first.name = (first.index + 1).to_string();
+                    second.name = (second.index + 1).to_string();
+                }
+                return Err(format!("{question}\nhint: use either {} or {}", first.option(role), second.option(role)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Returns the meanings of a row's cells in a log without a header; none unless all are numbers.
+fn default_meanings(cells: &[String]) -> &'static [&'static str] {
+    match cells {
+        _ if !cells.iter().all(|cell| is_number(cell)) => &[],
+        [_] => &["latency"],
+        // Not a latency with a decimal comma.
+        [start, end, _] if start.len() >= 9 && end.len() >= 9 => &["start", "end", "latency"],
+        _ => &["time", "latency"],
+    }
+}
+
+/// The roles of a log's columns.
+#[derive(Debug)]
+pub(super) struct Columns {
+    pub(super) time: Option<Column>,
+    pub(super) latency: Column,
+    /// A request failed if any of these says so.
+    pub(super) statuses: Vec<(Column, StatusColumn)>,
+    pub(super) kind: Option<Column>,
+    pub(super) phase: Option<Column>,
+    /// Ignored columns that could be a status under another name.
+    pub(super) possible_statuses: Vec<Column>,
 }
 
 impl Columns {
-    /// Returns `None` if the cells name no latency, and so are no header.
-    pub(super) fn from_header(cells: &[String]) -> Option<Self> {
-        // A line such as `duration,60` is a title.
-        if cells.iter().any(|cell| is_number(cell)) {
-            return None;
-        }
-        let header = Header::new(cells);
-        let (time, is_end) = TIME.into_iter().find_map(|(names, is_end)| Some((header.find(names)?, is_end))).unzip();
-        let statuses = header.0.iter().enumerate().filter(|(_, (_, unit))| unit.is_none());
-        Some(Self {
-            names: cells.to_vec(),
-            count: cells.len(),
-            time,
-            is_end: is_end.flatten(),
-            latency: *header.latencies().first()?,
-            statuses: statuses.filter_map(|(index, (name, _))| Some((index, StatusColumn::from_name(name)?))).collect(),
-            kind: KIND.into_iter().find_map(|names| header.find(names)).map(|column| column.index),
-            phase: header.find("phase").map(|column| column.index),
-            possible_statuses: Vec::new(),
-        })
-    }
-
-    /// Returns the columns of a log without a header; `None` unless all cells are numbers.
-    pub(super) fn from_numbers(cells: &[String]) -> Option<Self> {
-        if cells.is_empty() || !cells.iter().all(|cell| is_number(cell)) {
-            return None;
-        }
-        let count = match cells {
-            // `start,end,latency`, and not a latency with a decimal comma.
-            [start, end, _] if start.len() >= 9 && end.len() >= 9 => 3,
-            _ => cells.len().min(2),
-        };
-        Some(Self {
-            names: Vec::new(),
-            count,
-            time: count.checked_sub(2).map(|index| TimeColumn { index, unit: None }),
-            is_end: (count == 3).then_some(true),
-            latency: TimeColumn { index: count - 1, unit: None },
-            statuses: Vec::new(),
-            kind: None,
-            phase: None,
-            possible_statuses: Vec::new(),
-        })
-    }
-
-    /// Completes a header's meaning with its first row. Returns the names of unused columns, or what is ambiguous.
-    pub(super) fn check(&mut self, first_row: &[String]) -> Result<Vec<String>, String> {
-        if self.names.is_empty() {
-            return Ok(Vec::new());
-        }
-        let header = Header::new(&self.names);
-        if let [one, other, ..] = header.latencies()[..] {
-            let [one, other] = [one, other].map(|column| &self.names[column.index]);
+    /// Assigns the roles, or returns what is ambiguous.
+    pub(super) fn new(
+        header: &Header,
+        first_row: &[String],
+        meanings: &[ColumnMeaning],
+        notes: &mut Vec<String>,
+    ) -> Result<Self, String> {
+        if let Some(absent) =
+            meanings.iter().find(|meaning| !header.columns.iter().any(|column| meaning.matches(column)))
+        {
             return Err(format!(
-                "both {one:?} and {other:?} could be the latency\nhint: rename the other column, for example to `unused`"
+                "has no column {:?}\nhint: give --column one of {}",
+                absent.column,
+                list(&header.columns)
             ));
         }
-        // `op` may also number the rows, and `type` may be anything.
-        self.kind.take_if(|kind| {
-            let is_vague = words::is_among(&header.0[*kind].0, KIND[1]);
-            first_row.get(*kind).is_some_and(|cell| is_number(cell) || is_vague && words::parse_kind(cell).is_err())
-        });
-        let mut used = vec![self.latency.index];
-        used.extend([self.time.map(|time| time.index), self.kind, self.phase].into_iter().flatten());
-        used.extend(self.statuses.iter().map(|(index, _)| index));
-        let unused = Vec::from_iter((0..self.names.len()).filter(|index| !used.contains(index)));
-        let has_other_time = header.find("time").is_some() || unused.iter().any(|index| header.0[*index].1.is_some());
-        if header.0[self.latency.index].0 == "elapsed" && has_other_time {
+        notes.extend_from_slice(&header.conflicts);
+        let latency = header.choose("latency", &[LATENCY], |_| true)?.expect("a header has a latency");
+        let time = header.choose("time", &[END, START, TIME], |_| true)?;
+        let kind = header.choose("operation", &[KIND, VAGUE_KIND], |column| may_be_kind(column, first_row))?;
+        let phase = header.choose("phase", &["phase"], |_| true)?;
+        let statuses: Vec<_> =
+            header.columns.iter().filter_map(|column| Some((column.clone(), column.status()?))).collect();
+
+        let used: Vec<usize> =
+            [&time, &kind, &phase].into_iter().flatten().chain([&latency]).map(|column| column.index).collect();
+        let mut ignored = header.columns.clone();
+        ignored.retain(|column| !used.contains(&column.index) && column.status().is_none() && column.stem != "unused");
+        let has_other_time = header.find("time").next().is_some() || ignored.iter().any(|column| column.unit.is_some());
+        if latency.stem == "elapsed" && has_other_time {
             return Err(format!(
                 "cannot tell whether {:?} is a request's latency or the run's clock\n\
-                 hint: name the columns latency_ms and end_ms (or _s, _us, _ns)",
-                self.names[self.latency.index]
+                 hint: use {}, or else {} and --column COLUMN=latency",
+                latency.name,
+                latency.option("latency"),
+                latency.option("time")
             ));
         }
-        if self.statuses.is_empty() {
-            self.possible_statuses = unused.iter().copied().filter(|index| header.0[*index].0 != "unused").collect();
-        }
-        let unknown = unused.iter().find(|index| !words::is_among(&header.0[**index].0, ROW_NUMBER));
-        if let Some(index) = unknown.filter(|_| self.time.is_none()) {
+        if time.is_none()
+            && let Some(column) = ignored.iter().find(|column| !is_among(&column.stem, ROW_NUMBER))
+        {
             return Err(format!(
-                "cannot tell whether the column {:?} has the times of the requests\n\
-                 hint: if it has, name it end_ms or start_ms (or _s, _us, _ns); otherwise name it `unused`",
-                self.names[*index]
+                "cannot tell whether the column {:?} has the times of the requests\nhint: use either {} or {}",
+                column.name,
+                column.option("time"),
+                column.option("unused")
             ));
         }
-        Ok(unused.into_iter().map(|index| format!("{:?}", self.names[index])).collect())
+        if !ignored.is_empty() {
+            notes.push(format!("ignored columns: {}", list(&ignored)));
+        }
+        let possible_statuses = if statuses.is_empty() { ignored } else { Vec::new() };
+        Ok(Self { time, latency, statuses, kind, phase, possible_statuses })
     }
 }
 
+/// `op` may also number the rows, and `type` may be anything.
+fn may_be_kind(column: &Column, first_row: &[String]) -> bool {
+    let cell = column.cell(first_row);
+    if is_among(&column.stem, VAGUE_KIND) { words::parse_kind(cell).is_ok() } else { !is_number(cell) }
+}
+
+fn list(columns: &[Column]) -> String {
+    columns.iter().map(|column| format!("{:?}", column.name)).collect::<Vec<_>>().join(", ")
+}
+
+/// Whether a cell is a number, a duration or a timestamp.
 pub(super) fn is_number(cell: &str) -> bool {
     cell.starts_with(|c: char| c.is_ascii_digit() || c == '.')
-        && cell.chars().all(|c| c.is_ascii_digit() || ".,eE+'".contains(c))
+        && (cell.chars().all(|c| c.is_ascii_digit() || ".,eE+'".contains(c))
+            || [DecimalMark::Point, DecimalMark::Comma]
+                .into_iter()
+                .any(|mark| Time::parse_timestamp(cell, mark).is_some()))
 }

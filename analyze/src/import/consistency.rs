@@ -4,7 +4,7 @@ use super::logs;
 use super::operations::Request;
 use super::source::Source;
 use super::texts::Pairs;
-use super::timing::SHELL_OPS_PER_S_MAX;
+use super::units::SHELL_OPS_PER_S_MAX;
 use crate::Result;
 
 /// The files with a name for each value.

@@ -30,7 +30,8 @@ pub(super) struct Lines {
 pub(super) struct Line {
     /// From 1.
     pub(super) number: usize,
-    /// Without its end, and without blanks around it. A tab at its start stays, since it may follow an empty cell.
+    /// Without its end, and without blanks around it. Tabs stay, since they may separate empty cells. Other control
+    /// characters are replaced, so that no message or manifest has them.
     pub(super) text: String,
     /// Whether it has a line end; the last line of a killed script may have none.
     pub(super) is_ended: bool,
@@ -58,9 +59,10 @@ impl Lines {
         while let Some(is_ended) = self.fill()? {
             self.number += 1;
             let text = String::from_utf8_lossy(&self.bytes);
-            let text = text.trim_start_matches(['\u{feff}', ' ']).trim_end();
-            if !text.is_empty() {
-                return Ok(Some(Line { number: self.number, text: text.to_owned(), is_ended }));
+            let text =
+                text.trim_start_matches(['\u{feff}', ' ']).trim_end_matches(|c: char| c.is_whitespace() && c != '\t');
+            if !text.trim().is_empty() {
+                return Ok(Some(Line { number: self.number, text: cli_help::printable(text), is_ended }));
             }
         }
         Ok(None)

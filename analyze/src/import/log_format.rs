@@ -1,25 +1,24 @@
-//! Detects the format of a latency log from its first lines, and parses its rows. People edit such files with other
-//! programs, and write them with their own scripts.
+//! Detects how a latency log writes its values, from its first rows, and parses its rows.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use run_folder::operation::Kind;
 
-use super::cells::{DELIMITERS, Row, Rows, Splitter, is_separator};
-use super::columns::{Columns, is_number};
-use super::lines::{Line, Lines};
-use super::number::{Number, PLAIN, Style, Unit};
+use super::Options;
+use super::cells::Row;
+use super::columns::{Column, Columns, is_number};
+use super::layout::{COLUMNS_HINT, Layout, shortened};
+use super::number::{DecimalMark, Time, Unit, parse_iso};
 use super::operations::{Request, Status};
-use super::timing::Sample;
-use super::words;
+use super::units::{ROWS_MIN, Sample};
+use super::words::{self, StatusColumn};
 use crate::{Error, Result};
 
 /// Number of rows that the detection reads.
 const SAMPLE_ROWS: usize = 1000;
-/// Limit on the lines above the header.
-const TITLE_LINES_MAX: usize = 20;
-const HEADER_HINT: &str = "hint: use a header such as end_ms,latency_ms or start_s,latency_us,status,operation,phase";
+const DECIMAL_HINT: &str = "hint: name the log's decimal mark with either --decimal point or --decimal comma";
 
 /// What other files, or the log's name, say about it. Its header takes precedence.
 #[derive(Debug, Clone, Copy, Default)]
@@ -29,310 +28,341 @@ pub(super) struct Conventions {
     pub(super) latency_unit: Option<Unit>,
 }
 
-/// The meaning of commas in a file where they also separate cells.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Commas {
-    Separators,
-    /// Also in the last number of each line, as in `1700000000000,7,93`.
-    InLatency,
-    /// Also in both numbers.
-    InBoth,
-}
-
 /// Why a row cannot be read. The text follows `line N`.
 #[derive(Debug)]
 pub(super) enum RowError {
     /// `--lenient` may skip it.
     Malformed(String),
-    /// Skipping it could hide all failures.
-    UnknownWord(String),
+    /// Skipping it could hide all failures, or the slowest requests.
+    Ambiguous(String),
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(super) struct LogFormat {
-    delimiter: char,
+    pub(super) layout: Layout,
     pub(super) columns: Columns,
-    commas: Commas,
-    style: Style,
+    /// The value of `--decimal`.
+    stated_mark: Option<DecimalMark>,
+    /// How many numbers in a row are split by a decimal comma: none, the latency as in `1700000000000,7,93`, or both.
+    split_numbers: usize,
+    time_mark: DecimalMark,
+    /// `None` if no cell of the sample shows it.
+    latency_mark: Option<DecimalMark>,
     pub(super) time_unit: Unit,
-    latency_unit: Unit,
+    /// `None` if each cell must have its own.
+    latency_unit: Option<Unit>,
     is_end: bool,
-    /// Number of the last line before the requests.
-    above: usize,
 }
 
 impl LogFormat {
-    /// Detects the format, and adds notes on what was assumed; `None` for a file without lines.
-    pub(super) fn detect(path: &Path, conventions: Conventions, notes: &mut Vec<String>) -> Result<Option<Self>> {
-        let mut lines = Lines::open(path)?;
-        let mut head = Vec::new();
-        while head.len() < TITLE_LINES_MAX
-            && let Some(line) = lines.next()?
-        {
-            head.extend(Some(line).filter(|line| !is_separator(&line.text)));
-        }
-        if head.is_empty() {
-            return Ok(None);
-        }
-        let mut format = Self::from_head(&head, notes).map_err(|line| {
-            let problem = format!("line {} is not a recognized header: {:?}", line.number, shortened(&line.text));
-            Error::import(path, format!("{problem}\n{HEADER_HINT}"))
-        })?;
-        let mut rows = format.rows(path)?;
+    /// Detects the format, and adds notes on what was assumed; `None` for a file without rows.
+    pub(super) fn detect(
+        path: &Path,
+        conventions: Conventions,
+        options: &Options,
+        notes: &mut Vec<String>,
+    ) -> Result<Option<Self>> {
+        let Some(layout) = Layout::detect(path, &options.columns, notes)? else { return Ok(None) };
+        let mut rows = layout.rows(path)?;
         let mut sample = Vec::new();
         while sample.len() < SAMPLE_ROWS
             && let Some(row) = rows.next()?
         {
             sample.push(row);
         }
-        format.refine(&sample, conventions, notes).map_err(|problem| Error::import(path, problem))?;
-        Ok(Some(format))
+        if sample.is_empty() {
+            return Ok(None);
+        }
+        Self::new(layout, &sample, conventions, options, notes)
+            .map(Some)
+            .map_err(|problem| Error::import(path, problem))
     }
 
-    pub(super) fn rows(&self, path: &Path) -> Result<Rows> {
-        Rows::open(path, self.delimiter, self.above)
-    }
-
-    /// Finds the delimiter and the columns, or returns the line that should have been a header.
-    fn from_head<'a>(head: &'a [Line], notes: &mut Vec<String>) -> Result<Self, &'a Line> {
-        let mut candidates = Vec::new();
-        for mut splitter in DELIMITERS.map(Splitter::new) {
-            for (position, line) in head.iter().enumerate() {
-                let cells = splitter.split(&line.text).unwrap_or_default();
-                // Words between blanks are a title, unless they also name a time.
-                let header =
-                    Columns::from_header(&cells).filter(|columns| splitter.delimiter != ' ' || columns.time.is_some());
-                let columns = header.or_else(|| Columns::from_numbers(&cells));
-                candidates.extend(columns.map(|columns| (position, splitter.delimiter, columns)));
-            }
-        }
-        // A single column comes last, because `Latency` may be a title.
-        let best = candidates.into_iter().min_by_key(|(position, _, columns)| (columns.count == 1, *position));
-        let (position, delimiter, columns) = best.ok_or(&head[0])?;
-        let has_header = !columns.names.is_empty();
-        let mut titles = &head[..position];
-        if !has_header {
-            // Lines that begin like requests are invalid rows, which must not be skipped as titles.
-            let mut splitter = Splitter::new(delimiter);
-            let rows = Vec::from_iter(titles.iter().map(|line| splitter.split(&line.text).unwrap_or_default()));
-            let count = rows.iter().take_while(|cells| !cells.first().is_some_and(|cell| is_number(cell))).count();
-            titles = &titles[..count];
-            let width = splitter.split(&head[position].text).map_or(0, |cells| cells.len());
-            if let Some(last) = titles.last().filter(|_| [columns.count, width].contains(&rows[count - 1].len())) {
-                return Err(last);
-            }
-        }
-        notes.extend(titles.iter().map(|line| {
-            format!("skipped line {}, which is not an operation: {:?}", line.number, shortened(&line.text))
-        }));
-        Ok(Self {
-            delimiter,
+    fn new(
+        layout: Layout,
+        rows: &[Row],
+        conventions: Conventions,
+        options: &Options,
+        notes: &mut Vec<String>,
+    ) -> Result<Self, String> {
+        let mut columns = Columns::new(&layout.header, &rows[0].cells, &options.columns, notes)?;
+        columns.latency.unit = columns.latency.unit.or(conventions.latency_unit);
+        let mut format = Self {
+            layout,
             columns,
-            commas: Commas::Separators,
-            style: PLAIN,
+            stated_mark: options.decimal,
+            split_numbers: 0,
+            time_mark: DecimalMark::Point,
+            latency_mark: None,
             time_unit: Unit::Milliseconds,
-            latency_unit: Unit::Milliseconds,
+            latency_unit: Some(Unit::Milliseconds),
             is_end: true,
-            above: if has_header { head[position].number } else { titles.last().map_or(0, |line| line.number) },
-        })
+        };
+        format.split_numbers = format.count_split_numbers(rows)?;
+        format.check_error_codes(rows)?;
+        format.find_decimal_marks(rows, notes);
+        format.find_units(rows, notes)?;
+        format.find_is_end(rows, conventions, notes);
+        Ok(format)
     }
 
-    /// Completes the format from the first rows.
-    fn refine(&mut self, rows: &[Row], conventions: Conventions, notes: &mut Vec<String>) -> Result<(), String> {
-        let Some(first) = rows.first() else { return Ok(()) };
-        let ignored = self.columns.check(&first.cells)?;
-        notes.extend((!ignored.is_empty()).then(|| format!("ignored columns: {}", ignored.join(", "))));
-        self.commas = self.find_commas(rows)?;
-        self.style = self.find_style(rows);
-        notes.extend((self.style.decimal == ',').then(|| "uses decimal commas".to_owned()));
-        let mut sample = Sample::default();
-        for (time, latency) in rows.iter().flat_map(|row| self.numbers(&row.cells)) {
-            sample.times.extend(latency.and(time).map(Number::value));
-            sample.latencies.extend(latency.map(Number::value));
+    fn count_split_numbers(&self, rows: &[Row]) -> Result<usize, String> {
+        let count = self.layout.count();
+        let longer: Vec<usize> = rows.iter().map(|row| row.cells.len()).filter(|cells| *cells > count).collect();
+        let has_commas = self.layout.delimiter == ',';
+        let is_stated = has_commas && self.stated_mark == Some(DecimalMark::Comma);
+        let may_be_decimal =
+            has_commas && count == 2 && self.columns.time.is_some() && self.stated_mark != Some(DecimalMark::Point);
+        if !self.layout.has_header() && !is_stated && 2 * longer.len() > rows.len() {
+            // A status would be in every row, and have few values.
+            let values: BTreeSet<_> = rows.iter().filter_map(|row| row.cells.last()).collect();
+            if !may_be_decimal || (100 * longer.len() > 95 * rows.len() && values.len() < 10) {
+                let decimals = if may_be_decimal { ", or use --decimal comma" } else { "" };
+                return Err(format!("has {} columns, but no header\n{COLUMNS_HINT}{decimals}", longer[0]));
+            }
         }
-        if rows.iter().all(|row| self.parse(&row.cells).is_err())
-            && sample.latencies.is_empty()
-            && let Err(RowError::Malformed(problem)) = self.parse(&first.cells)
-        {
-            return Err(format!("line {} {problem}, and no other line is valid", first.line.number));
-        }
-        self.find_units(&sample, conventions, notes)?;
-        self.find_is_end(&sample, conventions, notes);
-        Ok(())
-    }
-
-    fn find_commas(&self, rows: &[Row]) -> Result<Commas, String> {
-        let longer = Vec::from_iter(rows.iter().map(|row| row.cells.len()).filter(|count| *count > self.columns.count));
-        if 2 * longer.len() <= rows.len() {
-            return Ok(Commas::Separators);
-        }
-        let may_be_decimal = self.delimiter == ',' && self.columns.count == 2 && self.columns.time.is_some();
-        // A status would be in every row, and have few values.
-        let values = BTreeSet::from_iter(rows.iter().filter_map(|row| row.cells.last()));
-        let may_be_status = 100 * longer.len() > 95 * rows.len() && values.len() < 10;
-        if self.columns.names.is_empty() && (!may_be_decimal || may_be_status) {
-            let decimals = if may_be_decimal { "; if the commas are decimal, name only two columns" } else { "" };
-            return Err(format!("has {} columns, but no header\n{HEADER_HINT}{decimals}", longer[0]));
-        }
-        let most = [(3, Commas::InLatency), (4, Commas::InBoth)].into_iter().find(|(count, _)| {
-            may_be_decimal && 2 * longer.iter().filter(|other| *other == count).count() > rows.len()
+        let usual = [1, 2].into_iter().find(|extra| {
+            may_be_decimal && 2 * longer.iter().filter(|cells| **cells == count + extra).count() > rows.len()
         });
-        Ok(most.map_or(Commas::Separators, |(_, commas)| commas))
+        Ok(usual.unwrap_or(usize::from(is_stated)))
     }
 
-    fn find_style(&self, rows: &[Row]) -> Style {
-        let times = rows.iter().filter_map(|row| row.cells.get(self.columns.time?.index));
-        let latencies = rows.iter().filter_map(|row| row.cells.get(self.columns.latency.index));
-        // An epoch time has so many digits that a separator of groups occurs several times.
-        let grouping = ['.', ',', '\'', '\u{a0}', '\u{202f}']
-            .into_iter()
-            .find(|grouping| times.clone().any(|cell| cell.matches(*grouping).count() > 1));
-        let has_commas = self.commas != Commas::Separators || times.chain(latencies).any(|cell| cell.contains(','));
-        Style { decimal: if has_commas && grouping != Some(',') { ',' } else { '.' }, grouping }
-    }
-
-    fn find_units(&mut self, sample: &Sample, conventions: Conventions, notes: &mut Vec<String>) -> Result<(), String> {
-        if let Some(time) = sample.constant_time() {
+    /// Refuses a column of errors that seems to have the decimals of the latency before it, in rows of the right width.
+    fn check_error_codes(&self, rows: &[Row]) -> Result<(), String> {
+        let next = self.columns.statuses.iter().find(|(column, _)| column.index == self.columns.latency.index + 1);
+        let Some((column, StatusColumn::Error | StatusColumn::ExitCode)) = next else { return Ok(()) };
+        let whole = rows.iter().filter(|row| {
+            row.width <= self.layout.width && self.columns.latency.cell(&row.cells).parse::<u64>().is_ok()
+        });
+        let codes: Vec<u64> = whole.flat_map(|row| column.cell(&row.cells).parse()).filter(|code| *code > 0).collect();
+        let look_like_decimals = 2 * codes.len() > rows.len() && codes.iter().collect::<BTreeSet<_>>().len() > 5;
+        if look_like_decimals && self.layout.delimiter == ',' && self.stated_mark != Some(DecimalMark::Point) {
             return Err(format!(
-                "every line has the same timestamp ({time}), probably because of an overflow in the program that wrote \
-                 the file"
+                "the column {:?} seems to have the decimals of the latencies\n\
+                 hint: save the file with decimal points, or use --decimal point if these are error codes",
+                column.name
             ));
         }
-        if self.columns.names.is_empty() && sample.counts_rows() {
-            return Err("cannot tell whether the first column has times or row numbers\n\
-                        hint: add a header such as end_s,latency_ms or id,latency_s"
-                .to_owned());
-        }
-        // The scripts write milliseconds and no header.
-        let default = self.columns.names.is_empty().then_some(Unit::Milliseconds);
-        if let Some(time) = self.columns.time {
-            self.time_unit = sample.time_unit(time.unit).map_err(|problem| self.ask_for_units(&problem))?;
-            if Some(self.time_unit) != time.unit.or(default) {
-                notes.push(format!("assuming timestamps are in {}, based on their magnitude", self.time_unit));
-            }
-        }
-        let named = self.columns.latency.unit.or(conventions.latency_unit);
-        self.latency_unit =
-            sample.latency_unit(named, self.time_unit).map_err(|problem| self.ask_for_units(&problem))?;
-        if Some(self.latency_unit) != named.or(default) {
-            notes.push(format!("assuming latencies are in {}, based on their magnitude", self.latency_unit));
-        }
         Ok(())
     }
 
-    fn ask_for_units(&self, problem: &str) -> String {
-        let time = self.columns.time.map(|_| format!("end_{}{}", self.time_unit.symbol(), self.delimiter));
-        format!(
-            "{problem}\nhint: give the file's units (s, ms, us or ns) in its header, as in `{}latency_ms`",
-            time.unwrap_or_default()
-        )
+    fn find_decimal_marks(&mut self, rows: &[Row], notes: &mut Vec<String>) {
+        let rows: Vec<_> = rows.iter().flat_map(|row| self.align(row)).collect();
+        let times: Vec<&str> = rows.iter().filter_map(|cells| Some(self.columns.time.as_ref()?.cell(cells))).collect();
+        let latencies: Vec<&str> =
+            rows.iter().map(|cells| self.columns.latency.cell(cells)).filter(|cell| is_number(cell)).collect();
+        // A program that separates the thousands of timestamps does so for latencies too.
+        let grouped_time = times.iter().find(|time| time.matches(['.', ',']).count() > 1);
+        self.latency_mark =
+            self.stated_mark.or_else(|| decimal_mark(&latencies)).or_else(|| DecimalMark::proven_by(grouped_time?));
+        self.time_mark = decimal_mark(&times).or(self.latency_mark).unwrap_or(DecimalMark::Point);
+        if self.latency_mark.unwrap_or(self.time_mark) == DecimalMark::Comma {
+            notes.push("uses decimal commas".to_owned());
+        }
+        if times.iter().any(|time| parse_iso(time, false).is_some()) {
+            notes.push("assuming that timestamps without a time zone are in UTC".to_owned());
+        }
     }
 
-    fn find_is_end(&mut self, sample: &Sample, conventions: Conventions, notes: &mut Vec<String>) {
-        let known = self.columns.is_end.or(conventions.is_end);
-        let scale = self.latency_unit.seconds() / self.time_unit.seconds();
-        let sign = sample.sign_of_starts(scale).filter(|_| known.is_none());
-        self.is_end = known.unwrap_or(sign.is_none());
-        let Some(time) = self.columns.time.filter(|_| self.columns.is_end.is_none()) else { return };
-        let assumption = match self.columns.names.get(time.index) {
-            Some(name) => format!("assuming the column {name:?}"),
-            None => "has no header; assuming the first column".to_owned(),
-        };
+    fn find_units(&mut self, rows: &[Row], notes: &mut Vec<String>) -> Result<(), String> {
+        let mut sample = Sample { has_header: self.layout.has_header(), ..Sample::default() };
+        for row in rows {
+            match self.align(row).and_then(|cells| Ok((self.time(&cells)?, self.latency(&cells)?))) {
+                Ok((time, latency)) => {
+                    sample.times.extend(time);
+                    sample.latencies.extend(latency);
+                }
+                Err(RowError::Ambiguous(problem)) => return Err(format!("line {} {problem}", row.line.number)),
+                Err(RowError::Malformed(_)) => {}
+            }
+        }
+        if sample.latencies.is_empty()
+            && rows.iter().all(|row| self.parse(row).is_err())
+            && let Err(RowError::Malformed(problem)) = self.parse(&rows[0])
+        {
+            return Err(format!("line {} {problem}, and no other line is valid", rows[0].line.number));
+        }
+        if let Some(column) = &self.columns.time {
+            self.time_unit = sample.time_unit(column, notes)?;
+        }
+        let unit = sample.latency_unit(&self.columns.latency, self.time_unit, notes)?;
+        let has_own_units = sample.latencies.iter().any(|latency| latency.unit.is_some());
+        self.latency_unit = if has_own_units { self.columns.latency.unit } else { Some(unit) };
+        Ok(())
+    }
+
+    fn find_is_end(&mut self, rows: &[Row], conventions: Conventions, notes: &mut Vec<String>) {
+        let Some(column) = &self.columns.time else { return };
+        if let Some(is_end) = column.is_end() {
+            self.is_end = is_end;
+            return;
+        }
+        let mut requests: Vec<Request> = rows.iter().flat_map(|row| self.parse(row)).collect();
+        requests.retain(|request| request.status != Status::FailedWithoutLatency);
+        let sign = if conventions.is_end.is_none() { sign_of_starts(&requests) } else { None };
+        self.is_end = conventions.is_end.unwrap_or(sign.is_none());
         let meaning = if self.is_end { "end" } else { "start" };
         let reason = sign.map_or(String::new(), |sign| format!(", because {sign}"));
-        notes.push(format!("{assumption} is {meaning}_{}{reason}", self.time_unit.symbol()));
+        notes.push(if self.layout.has_header() || column.is_stated {
+            format!("assuming the column {:?} has the {meaning} of each request{reason}", column.name)
+        } else {
+            format!("has no header; assuming the first column is {meaning}_{}{reason}", self.time_unit.symbol())
+        });
     }
 
     /// Parses a row. In a log without times, its request begins at 0.
-    pub(super) fn parse(&self, cells: &[String]) -> Result<Request, RowError> {
-        let (time, latency) = self.numbers(cells).map_err(RowError::Malformed)?;
-        let (kind, is_failed_kind) =
-            self.word(cells, self.columns.kind, words::parse_kind)?.unwrap_or((Kind::Put, false));
+    pub(super) fn parse(&self, row: &Row) -> Result<Request, RowError> {
+        let cells = self.align(row)?;
+        let time = self.time(&cells)?;
+        let latency = self.latency(&cells)?;
+        let kind = self.columns.kind.as_ref().map(|column| word(&cells, column, words::parse_kind));
+        let (kind, is_failed_kind) = kind.transpose()?.unwrap_or((Kind::Put, false));
         // The script for disk delays writes NaN for a failure.
-        let is_nan =
-            cell(cells, self.columns.latency.index).eq_ignore_ascii_case("nan") && self.columns.statuses.is_empty();
-        let has_failed = is_failed_kind || is_nan || self.has_failed_status(cells)?;
+        let is_nan = self.columns.latency.cell(&cells).eq_ignore_ascii_case("nan") && self.columns.statuses.is_empty();
+        let has_failed = is_failed_kind || is_nan || self.has_failed_status(&cells)?;
+        let unit = self.latency_unit.unwrap_or(Unit::Milliseconds);
         let status = match (has_failed, latency) {
             (false, Some(_)) => Status::Acknowledged,
             (true, Some(_)) => Status::Failed,
             (true, None) => Status::FailedWithoutLatency,
             (false, None) => {
-                let problem = format!("has no valid latency (expected {}, such as 2.5)", self.latency_unit);
-                return Err(RowError::Malformed(problem));
+                return Err(RowError::Malformed(format!("has no valid latency (expected {unit}, such as 2.5)")));
             }
         };
-        let latency_ns = to_ns(latency, self.latency_unit)?;
+        let latency_ns = to_ns(latency, unit)?;
         let start_ns = to_ns(time, self.time_unit)? - if self.is_end && time.is_some() { latency_ns } else { 0 };
-        let is_under_fault = self.word(cells, self.columns.phase, words::is_fault_phase)?;
-        Ok(Request { start_ns, end_ns: start_ns + latency_ns, kind, status, is_under_fault })
+        let phase = self.columns.phase.as_ref().map(|column| word(&cells, column, words::parse_phase)).transpose()?;
+        Ok(Request { line: row.line.number as u32, start_ns, end_ns: start_ns + latency_ns, kind, status, phase })
+    }
+
+    /// Whether a row that could be read has more or fewer cells than the header, so that they may have shifted.
+    pub(super) fn is_ragged(&self, row: &Row) -> bool {
+        let count = self.layout.count();
+        count > 2 && !(count..=self.layout.width + self.split_numbers).contains(&row.width)
+    }
+
+    /// Returns a row's cells in the positions of their columns.
+    fn align<'a>(&self, row: &'a Row) -> Result<Cow<'a, [String]>, RowError> {
+        let mut cells = Cow::from(&row.cells);
+        let latency = self.columns.latency.index;
+        let last_number = self.columns.time.as_ref().map_or(latency, |time| time.index.max(latency));
+        // A delimiter within a cell pushes a number into the next column, and perhaps only an empty cell off the end.
+        let is_wide = row.width > self.layout.width || cells.len() > self.layout.count();
+        let may_be_shifted = is_wide && cells.get(last_number + 1).is_some_and(|cell| is_number(cell));
+        if may_be_shifted && self.split_numbers == 1 {
+            let decimals = cells.to_mut().remove(latency + 1);
+            cells.to_mut()[latency] += &format!(",{decimals}");
+        } else if self.split_numbers == 2 && cells.len() == 4 {
+            cells = cells.chunks(2).map(|parts| parts.join(",")).collect();
+        }
+        if cells.len() > self.layout.count() {
+            return Err(RowError::Malformed("has too many columns".to_owned()));
+        }
+        if may_be_shifted && self.split_numbers == 0 && self.stated_mark.is_none() && self.layout.delimiter == ',' {
+            return Err(RowError::Ambiguous(String::from(
+                "has more cells than the header, so a comma may have shifted them\n\
+                 hint: quote cells with commas, or use --decimal comma; if the lines only end in a comma, use --decimal point",
+            )));
+        }
+        Ok(cells)
+    }
+
+    /// Returns the time if the log has times.
+    fn time(&self, cells: &[String]) -> Result<Option<Time>, RowError> {
+        let Some(column) = &self.columns.time else { return Ok(None) };
+        let cell = column.cell(cells);
+        let problem = match Time::parse_timestamp(cell, self.time_mark) {
+            Some(time) if !time.number.is_rounded() => return Ok(Some(time)),
+            Some(_) => format!("has a timestamp that was rounded by a spreadsheet ({cell})"),
+            None => "has no valid timestamp (expected a number, or a time such as 2024-08-17T14:15:03.25Z)".to_owned(),
+        };
+        Err(RowError::Malformed(problem))
+    }
+
+    /// Returns the latency if it is valid.
+    fn latency(&self, cells: &[String]) -> Result<Option<Time>, RowError> {
+        let column = &self.columns.latency;
+        let cell = column.cell(cells);
+        let Some(latency) = Time::parse_duration(cell, self.latency_mark.unwrap_or(DecimalMark::Point)) else {
+            return Ok(None);
+        };
+        // Spreadsheets that separate thousands with points separate cells with semicolons.
+        let has_doubtful_mark = cell.contains(',') || (cell.contains('.') && self.layout.delimiter == ';');
+        if self.latency_mark.is_none() && has_doubtful_mark && DecimalMark::proven_by(cell).is_none() {
+            return Err(RowError::Ambiguous(format!(
+                "has the latency {cell}, which may have decimals or thousands\n{DECIMAL_HINT}"
+            )));
+        }
+        if latency.unit.or(self.latency_unit).is_none() && latency.number.value() > 0.0 {
+            let option = column.unit_option(Unit::Milliseconds);
+            return Err(RowError::Ambiguous(format!(
+                "has a latency without a unit, unlike others\nhint: give its unit, as in {option}"
+            )));
+        }
+        Ok(Some(latency))
     }
 
     /// One column that reports a failure is enough, but all must report a success.
     fn has_failed_status(&self, cells: &[String]) -> Result<bool, RowError> {
-        for index in &self.columns.possible_statuses {
-            self.word(cells, Some(*index), words::check_ignored)?;
+        for column in &self.columns.possible_statuses {
+            word(cells, column, words::check_ignored)?;
         }
         let mut result = Ok(false);
-        for (index, column) in &self.columns.statuses {
-            match self.word(cells, Some(*index), |cell| column.is_failure(cell)) {
-                Ok(Some(true)) => return Ok(true),
-                Ok(_) => {}
+        for (column, status) in &self.columns.statuses {
+            match word(cells, column, |cell| status.is_failure(cell)) {
+                Ok(true) => return Ok(true),
+                Ok(false) => {}
                 Err(error) => result = Err(error),
             }
         }
         result
     }
+}
 
-    /// Parses the word in a column, if the log has that column.
-    fn word<T>(
-        &self,
-        cells: &[String],
-        index: Option<usize>,
-        parse: impl Fn(&str) -> Result<T, &'static str>,
-    ) -> Result<Option<T>, RowError> {
-        let Some(index) = index else { return Ok(None) };
-        parse(cell(cells, index)).map(Some).map_err(|advice| {
-            RowError::UnknownWord(format!(
-                "has {:?} in the column {:?}, whose meaning is unknown\nhint: {advice}, or rename it to `unused`",
-                shortened(cell(cells, index)),
-                self.columns.names[index]
-            ))
-        })
-    }
+/// Returns the decimal mark that a cell proves, or that all cells have.
+fn decimal_mark(cells: &[&str]) -> Option<DecimalMark> {
+    cells.first()?;
+    let marks = [DecimalMark::Point, DecimalMark::Comma];
+    let common = marks.into_iter().find(|mark| cells.iter().all(|cell| cell.contains(mark.character())));
+    cells.iter().find_map(|cell| DecimalMark::proven_by(cell)).or(common)
+}
 
-    /// Returns the time if the log has times, and the latency if it is valid, in the units of the file.
-    fn numbers(&self, cells: &[String]) -> Result<(Option<Number>, Option<Number>), String> {
-        let cells = match (self.commas, cells.len()) {
-            (Commas::Separators, _) | (_, 2) => cells,
-            (Commas::InLatency, 3) => &[cells[0].clone(), cells[1..].join(",")],
-            (Commas::InBoth, 4) => &[cells[..2].join(","), cells[2..].join(",")],
-            _ => return Err("has decimal commas that cannot be distinguished from column separators".to_owned()),
-        };
-        if cells.len() > self.columns.count {
-            return Err("has too many columns".to_owned());
-        }
-        let time =
-            self.columns.time.map(|time| cell(cells, time.index)).map(|text| match Number::read(text, self.style) {
-                Some(time) if time.is_rounded() => {
-                    Err(format!("has a timestamp that was rounded by a spreadsheet ({text})"))
-                }
-                Some(time) => Ok(time),
-                None => Err(format!("has no valid timestamp (expected {}, such as 1700000000000.5)", self.time_unit)),
-            });
-        Ok((time.transpose()?, Number::read(cell(cells, self.columns.latency.index), self.style)))
+/// Returns why the times must be starts, if they must. The requests were read as if they were ends.
+fn sign_of_starts(requests: &[Request]) -> Option<&'static str> {
+    let shifted: Vec<Request> = requests
+        .iter()
+        .map(|request| Request { start_ns: request.end_ns, end_ns: 2 * request.end_ns - request.start_ns, ..*request })
+        .collect();
+    // Scripts add a line when a request has ended, so ends are in order.
+    if count_unordered(requests) > 2 * count_unordered(&shifted) {
+        Some("the lines appear to be ordered by timestamp + latency (the end time)")
+    } else if requests.len() > ROWS_MIN && count_overlaps(requests) > 1 && count_overlaps(&shifted) == 0 {
+        Some("only then does each request begin after the previous one has ended")
+    } else {
+        None
     }
 }
 
-/// A row may end before its last cells if they are empty.
-fn cell(cells: &[String], index: usize) -> &str {
-    cells.get(index).map_or("", String::as_str)
+fn count_unordered(requests: &[Request]) -> usize {
+    requests.windows(2).filter(|pair| pair[1].end_ns < pair[0].end_ns).count()
 }
 
-fn to_ns(number: Option<Number>, unit: Unit) -> Result<i64, RowError> {
-    let ns = number.map_or(Some(0), |number| number.ns(unit));
+fn count_overlaps(requests: &[Request]) -> usize {
+    requests.windows(2).filter(|pair| pair[1].start_ns < pair[0].end_ns).count()
+}
+
+fn word<T>(cells: &[String], column: &Column, parse: impl Fn(&str) -> Result<T, &'static str>) -> Result<T, RowError> {
+    parse(column.cell(cells)).map_err(|advice| {
+        RowError::Ambiguous(format!(
+            "has {:?} in the column {:?}, whose meaning is unknown\nhint: {advice}, or ignore it with {}",
+            shortened(column.cell(cells)),
+            column.name,
+            column.option("unused")
+        ))
+    })
+}
+
+fn to_ns(time: Option<Time>, unit: Unit) -> Result<i64, RowError> {
+    let ns = time.map_or(Some(0), |time| time.ns(unit));
     ns.ok_or_else(|| RowError::Malformed("has a time that is out of range".to_owned()))
-}
-
-fn shortened(text: &str) -> String {
-    text.chars().take(60).collect()
 }

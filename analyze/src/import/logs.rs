@@ -8,8 +8,9 @@ use run_folder::operation::Kind;
 use super::cells::{Row, Rows};
 use super::lines::name;
 use super::log_format::{Conventions, LogFormat, RowError};
-use super::number::{Number, PLAIN, Unit};
+use super::number::{DecimalMark, Time, Unit};
 use super::operations::{Request, Status};
+use super::{Options, gaps};
 use crate::numbers::counted;
 use crate::{Error, Result};
 
@@ -47,7 +48,7 @@ impl Log {
                 self.notes.push(format!("skipped line {number}, which is truncated"));
                 self.may_lack_failures = self.has_statuses;
             }
-            Err(RowError::UnknownWord(problem)) => return Err(format!("line {number} {problem}")),
+            Err(RowError::Ambiguous(problem)) => return Err(format!("line {number} {problem}")),
             Err(RowError::Malformed(problem)) => {
                 self.may_lack_failures = true;
                 self.invalid_lines += 1;
@@ -84,35 +85,46 @@ impl Log {
 }
 
 /// Reads `latency.log`.
-pub(super) fn latency(path: &Path, conventions: Conventions, is_lenient: bool) -> Result<Log> {
+pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) -> Result<Log> {
     let mut log = Log::default();
-    let Some(format) = LogFormat::detect(path, conventions, &mut log.notes)? else { return Ok(log) };
+    let Some(format) = LogFormat::detect(path, conventions, options, &mut log.notes)? else { return Ok(log) };
     let columns = &format.columns;
     // The script for disk delays has NaN for every failure.
-    log.has_statuses = !columns.statuses.is_empty() || columns.names == ["op", "seconds"];
-    let mut rows = format.rows(path)?;
+    log.has_statuses = !columns.statuses.is_empty() || format.layout.header.cells == ["op", "seconds"];
+    let mut rows = format.layout.rows(path)?;
+    let mut first_ragged = None;
     while let Some(row) = rows.next()? {
         // Concatenated files repeat their header.
-        if row.cells == columns.names {
+        if row.cells == format.layout.header.cells {
             continue;
         }
-        let request = format.parse(&row.cells);
+        let request = format.parse(&row);
+        if request.is_ok() && format.is_ragged(&row) {
+            first_ragged.get_or_insert(row.line.number);
+        }
         if request.is_ok() && !row.line.is_ended {
             log.notes.push(format!("line {} has no trailing newline and may be truncated", row.line.number));
         }
         log.add(&row, request).map_err(|problem| Error::import(path, problem))?;
     }
-    log.time_unit = columns.time.map(|_| format.time_unit);
+    if let Some(line) = first_ragged {
+        log.notes.push(format!(
+            "line {line} is the first with more or fewer cells than the header; assuming that none has shifted"
+        ));
+    }
+    log.time_unit = columns.time.as_ref().map(|_| format.time_unit);
     log.has_statuses |= log.requests.iter().any(|request| request.status == Status::Failed);
     log.has_kinds = columns.kind.is_some();
     if log.time_unit.is_some() {
         log.requests.sort_unstable_by_key(|request| (request.start_ns, request.end_ns));
-        let doubled = log.requests.windows(2).filter(|pair| pair[0] == pair[1]).count();
+        log.notes.extend(gaps::check(&log.requests).map_err(|problem| Error::import(path, problem))?);
+        let doubled =
+            log.requests.windows(2).filter(|pair| Request { line: pair[1].line, ..pair[0] } == pair[1]).count();
         if doubled > 0 && log.requests.len() / doubled < DOUBLED_SHARE {
             log.notes.push(format!("found duplicate lines ({doubled}); each is imported as a separate operation"));
         }
     }
-    log.finish(path, is_lenient)
+    log.finish(path, options.is_lenient)
 }
 
 /// Reads `anomaly.log`, whose times have the unit of `latency.log`, and must lie in `run_ns`.
@@ -137,8 +149,8 @@ pub(super) fn anomalies(path: &Path, unit: Unit, run_ns: &RangeInclusive<i64>, i
 fn parse_anomaly(cells: &[String], unit: Unit) -> Option<Request> {
     let [time, event] = cells else { return None };
     let kind = Kind::named(event.to_ascii_lowercase().strip_suffix("_failed")?)?;
-    let end_ns = Number::read(time, PLAIN)?.ns(unit)?;
-    Some(Request { start_ns: end_ns, end_ns, kind, status: Status::FailedWithoutLatency, is_under_fault: None })
+    let end_ns = Time::parse_timestamp(time, DecimalMark::Point)?.ns(unit)?;
+    Some(Request { start_ns: end_ns, end_ns, kind, status: Status::FailedWithoutLatency, phase: None, line: 0 })
 }
 
 /// Returns the number of operations in `throughput.csv`, in total and in the busiest second, which are compared with
@@ -146,7 +158,7 @@ fn parse_anomaly(cells: &[String], unit: Unit) -> Option<Request> {
 pub(super) fn throughput(path: &Path) -> Result<Option<(u64, u64)>> {
     let (mut sum, mut most) = (0_u64, 0);
     let mut rows = Rows::open_simple(path)?;
-    while let Some(Row { line, cells }) = rows.next()? {
+    while let Some(Row { line, cells, .. }) = rows.next()? {
         match cells.get(1).and_then(|ops| ops.parse::<u64>().ok()) {
             Some(ops) => {
                 sum = sum.saturating_add(ops);
@@ -176,7 +188,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("latency.log");
         fs::write(&path, text).expect("a file");
-        latency(&path, Conventions::default(), is_lenient)
+        latency(&path, Conventions::default(), &Options { is_lenient, ..Options::default() })
             .map_err(|error| error.to_string().replace(&*path.to_string_lossy(), "latency.log"))
     }
 
@@ -187,7 +199,8 @@ mod tests {
             end_ns: 100_000_000,
             kind: Kind::Put,
             status: Status::Acknowledged,
-            is_under_fault: None,
+            phase: None,
+            line: 0,
         }];
         for text in [
             "end_ms,latency_ms\n100,2\n",
@@ -206,16 +219,20 @@ mod tests {
             "end_ms latency_ms\n100   2\n",
             "end_ms,latency_ms\n100,2\nend_ms,latency_ms\n",
         ] {
-            assert_eq!(latency_of(text, false).expect(text).requests, expected, "{text:?}");
+            let requests = latency_of(text, false).expect(text).requests;
+            assert!(
+                requests.iter().map(|request| Request { line: 0, ..*request }).eq(expected),
+                "{text:?}: {requests:?}"
+            );
         }
         let texts = ["time,took\n1,2\n", "GET /index.html 200\nGET /a 200\n", "2024-08-17 14:15:03 12\n"];
         insta::assert_snapshot!(texts.map(|text| latency_of(text, false).unwrap_err()).join("\n"), @r#"
         latency.log: line 1 is not a recognized header: "time,took"
-        hint: use a header such as end_ms,latency_ms or start_s,latency_us,status,operation,phase
+        hint: say what the columns hold, as in --column 1=end_ms --column 2=latency_ms --column 3=status
         latency.log: line 1 is not a recognized header: "GET /index.html 200"
-        hint: use a header such as end_ms,latency_ms or start_s,latency_us,status,operation,phase
+        hint: say what the columns hold, as in --column 1=end_ms --column 2=latency_ms --column 3=status
         latency.log: line 1 is not a recognized header: "2024-08-17 14:15:03 12"
-        hint: use a header such as end_ms,latency_ms or start_s,latency_us,status,operation,phase
+        hint: say what the columns hold, as in --column 1=end_ms --column 2=latency_ms --column 3=status
         "#);
     }
 
@@ -259,9 +276,8 @@ mod tests {
         // All at once, as after a spreadsheet, or twenty thousand a second.
         let fast: String = (0..100).map(|at| format!("{},7\n", 1_723_995_000_000_i64 + at / 20)).collect();
         let error = latency_of(&fast, false).unwrap_err();
-        let (_, header) = error.split_once("as in `").expect("an example");
-        let header = header.trim_end_matches('`');
-        assert_eq!(latency_of(&format!("{header}\n{fast}"), false).unwrap().requests.len(), 100);
+        assert!(error.contains("--column 1=time_ms"), "{error}");
+        assert_eq!(latency_of(&format!("end_ms,latency_ms\n{fast}"), false).unwrap().requests.len(), 100);
         let error = latency_of(&log(|_, took| format!("2147483647,{took}")), true).unwrap_err();
         insta::assert_snapshot!(error, @"latency.log: every line has the same timestamp (2147483647), probably because of an overflow in the program that wrote the file");
         let rounded = log(|_, took| format!("1.72E+12,{took}"));

@@ -1,5 +1,9 @@
 //! Parses numbers as written by scripts, people and spreadsheets, and defines units of time.
 
+use chrono::{DateTime, NaiveDateTime};
+use clap::ValueEnum;
+use run_folder::units;
+
 const DIGITS_MAX: usize = 30;
 const EXPONENT_MAX: i32 = 30;
 /// Limit on times, so that their sums and differences cannot overflow. As an epoch time it is in the year 2116.
@@ -7,15 +11,84 @@ pub(super) const NS_MAX: i64 = i64::MAX / 2;
 /// Numbers below this have at most six significant digits, which is too inexact for an epoch time.
 const ROUNDED_BELOW: i128 = 1_000_000;
 
-/// The number format of a file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Style {
-    pub(super) decimal: char,
-    pub(super) grouping: Option<char>,
+/// The decimal mark of a column. The other mark may separate thousands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum DecimalMark {
+    Point,
+    Comma,
 }
 
-/// The number format of programs.
-pub(super) const PLAIN: Style = Style { decimal: '.', grouping: None };
+impl DecimalMark {
+    /// Returns the mark that a cell proves. `1,250` and `7` prove none.
+    pub(super) fn proven_by(cell: &str) -> Option<Self> {
+        match [Self::Point, Self::Comma].map(|mark| Time::parse_duration(cell, mark).is_some()) {
+            [true, false] => Some(Self::Point),
+            [false, true] => Some(Self::Comma),
+            _ => None,
+        }
+    }
+
+    pub(super) fn character(self) -> char {
+        if self == Self::Point { '.' } else { ',' }
+    }
+}
+
+/// A timestamp or a latency in a cell.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Time {
+    pub(super) number: Number,
+    /// `None` unless the cell itself has one.
+    pub(super) unit: Option<Unit>,
+}
+
+impl Time {
+    /// Parses a number with an optional unit, or a duration such as Go's `1m2.5s`.
+    pub(super) fn parse_duration(cell: &str, mark: DecimalMark) -> Option<Self> {
+        let (number, symbol) = cell.split_at(cell.trim_end_matches(char::is_alphabetic).len());
+        let unit = if symbol.is_empty() { None } else { Some(Unit::of_symbol(&symbol.to_lowercase())?) };
+        if unit == Some(Unit::Seconds) && number.contains('m') {
+            return Self::from_ns((units::parse_in(cell, units::Unit::SECOND).ok()? * 1e9).round() as i64);
+        }
+        Some(Self { number: Number::read(number, mark)?, unit })
+    }
+
+    /// Also parses a time in ISO 8601. Without a zone it is UTC.
+    pub(super) fn parse_timestamp(cell: &str, mark: DecimalMark) -> Option<Self> {
+        Self::parse_duration(cell, mark).or_else(|| {
+            let time = parse_iso(cell, true).or_else(|| parse_iso(cell, false))?;
+            Self::from_ns(time.and_utc().timestamp_nanos_opt()?)
+        })
+    }
+
+    fn from_ns(ns: i64) -> Option<Self> {
+        (ns >= 0).then_some(Self { number: Number { digits: ns.into(), exponent: 0 }, unit: Some(Unit::Nanoseconds) })
+    }
+
+    pub(super) fn ns(self, column_unit: Unit) -> Option<i64> {
+        self.number.ns(self.unit.unwrap_or(column_unit))
+    }
+}
+
+/// Parses a time in ISO 8601 that has a zone, or that lacks one.
+pub(super) fn parse_iso(cell: &str, has_zone: bool) -> Option<NaiveDateTime> {
+    let text = cell.replace(',', ".");
+    ["%FT%T%.f", "%F %T%.f", "%Y%m%dT%H%M%S%.f"].into_iter().find_map(|format| {
+        if has_zone {
+            Some(DateTime::parse_from_str(&text, &format!("{format} %#z")).ok()?.naive_utc())
+        } else {
+            NaiveDateTime::parse_from_str(&text, format).ok()
+        }
+    })
+}
+
+/// Removes the separators of thousands; `None` if they are misplaced.
+fn ungroup(whole: &str) -> Option<String> {
+    let groups: Vec<&str> = whole.split(['.', ',', '\'', '\u{a0}', '\u{202f}']).collect();
+    let (first, others) = groups.split_first()?;
+    let is_grouped =
+        (1..=3).contains(&first.len()) && !first.starts_with('0') && others.iter().all(|group| group.len() == 3);
+    (others.is_empty() || is_grouped).then(|| groups.concat())
+}
 
 /// An exact number, `digits * 10^exponent`: a float of an epoch's size in milliseconds has only three exact decimals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,15 +99,14 @@ pub(super) struct Number {
 
 impl Number {
     /// Parses a non-negative number.
-    pub(super) fn read(text: &str, style: Style) -> Option<Self> {
+    pub(super) fn read(text: &str, mark: DecimalMark) -> Option<Self> {
         let text = text.trim();
         let (mantissa, power) = match text.split_once(['e', 'E']) {
             Some((mantissa, power)) => (mantissa, power.parse::<i32>().ok()?),
             None => (text, 0),
         };
-        let ungrouped = style.grouping.map(|grouping| mantissa.replace(grouping, ""));
-        let mantissa = ungrouped.as_deref().unwrap_or(mantissa);
-        let (whole, decimals) = mantissa.split_once(style.decimal).unwrap_or((mantissa, ""));
+        let (whole, decimals) = mantissa.split_once(mark.character()).unwrap_or((mantissa, ""));
+        let whole = if whole.bytes().all(|byte| byte.is_ascii_digit()) { whole } else { &ungroup(whole)? };
         let digits = || whole.bytes().chain(decimals.bytes());
         let is_number = (1..=DIGITS_MAX).contains(&digits().count())
             && digits().all(|byte| byte.is_ascii_digit())
@@ -101,7 +173,7 @@ impl Unit {
         match symbol {
             "sec" | "secs" => Some(Self::Seconds),
             "millis" | "msec" => Some(Self::Milliseconds),
-            "micros" | "usec" => Some(Self::Microseconds),
+            "micros" | "usec" | "µs" | "μs" => Some(Self::Microseconds),
             "nanos" | "nsec" => Some(Self::Nanoseconds),
             _ => Self::ALL.into_iter().find(|unit| [unit.symbol(), unit.parts().2].contains(&symbol)),
         }
@@ -145,16 +217,18 @@ mod tests {
             ("9223372036854", None),
             ("99999999999999999999", None),
         ] {
-            let found = Number::read(text, PLAIN).and_then(|number| number.ns(Unit::Milliseconds));
+            let found = Number::read(text, DecimalMark::Point).and_then(|number| number.ns(Unit::Milliseconds));
             assert_eq!(found, expected, "{text:?}");
         }
-        let german = Style { decimal: ',', grouping: Some('.') };
-        assert_eq!(Number::read("1.723.995,25", german).unwrap().ns(Unit::Seconds), Some(1_723_995_250_000_000));
+        assert_eq!(
+            Number::read("1.723.995,25", DecimalMark::Comma).unwrap().ns(Unit::Seconds),
+            Some(1_723_995_250_000_000)
+        );
     }
 
     #[test]
     fn rounded_times_are_noticed() {
-        let is_rounded = |text: &str| Number::read(text, PLAIN).unwrap().is_rounded();
+        let is_rounded = |text: &str| Number::read(text, DecimalMark::Point).unwrap().is_rounded();
         assert!(is_rounded("1.72E+12") && !is_rounded("1.723995000040E+12") && !is_rounded("0e5"));
     }
 

@@ -7,12 +7,21 @@ use run_folder::operation::{ErrorKind, Kind, Outcome, UNKNOWN};
 /// A line of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Request {
+    /// Its number, for messages.
+    pub(super) line: u32,
     pub(super) start_ns: i64,
     pub(super) end_ns: i64,
     pub(super) kind: Kind,
     pub(super) status: Status,
     /// `None` without a column of phases.
-    pub(super) is_under_fault: Option<bool>,
+    pub(super) phase: Option<LoggedPhase>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum LoggedPhase {
+    WarmUp,
+    Fault,
+    Healthy,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use run_folder::operation::Kind;
 
+use super::Options;
 use super::consistency::Texts;
 use super::lines::name;
 use super::log_format::Conventions;
@@ -30,7 +31,7 @@ pub(super) fn read(
     source: &Source,
     path: &Path,
     texts: &Texts,
-    is_lenient: bool,
+    options: &Options,
     notes: &mut Vec<String>,
 ) -> Result<Requests> {
     let metadata = &texts.metadata;
@@ -40,7 +41,7 @@ pub(super) fn read(
         is_end: metadata.is_of_script().then_some(!is_slow_leader_script),
         latency_unit: is_in_ms.then_some(Unit::Milliseconds),
     };
-    let mut log = logs::latency(path, conventions, is_lenient)?;
+    let mut log = logs::latency(path, conventions, options)?;
     let are_timed = log.time_unit.is_some();
     let duration_ns = duration_ns(texts, log.requests.len());
     if !are_timed {
@@ -55,7 +56,7 @@ pub(super) fn read(
         ));
     }
     if let Some(anomalies) = source.file("anomaly.log") {
-        add_anomalies(&mut log, &anomalies, is_lenient)?;
+        add_anomalies(&mut log, &anomalies, options.is_lenient)?;
         has_failures |= !is_slow_leader_script;
     }
     notes.append(&mut log.notes);

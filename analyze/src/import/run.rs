@@ -3,22 +3,24 @@
 use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
+use cli_help::printable;
 use run_folder::manifest::{self, Clock, Cluster, Host, Leaders, Member, Rows};
 use run_folder::operation::{ENDPOINT_UNKNOWN, Kind};
 use run_folder::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, Effect, FaultSpec, KeyDistribution, Mix, Pacing, Target, WatchKind,
     WorkloadSpec,
 };
-use run_folder::{BASE_FORMAT_VERSION, FaultEvent, Label, Manifest, RunFolder, RunSpec, Status, folder};
+use run_folder::{BASE_FORMAT_VERSION, FaultEvent, Manifest, RunFolder, RunSpec, Status, folder};
 
 use super::Options;
 use super::consistency::{Texts, cross_check};
+use super::fault::{self, ImportedFault, RunSpan};
+use super::fault_names::Fault;
 use super::logs::in_seconds;
 use super::operations::{Operations, Request};
-use super::requests;
 use super::source::Source;
-use super::texts::{self, Fault, Pairs};
-use super::window::Window;
+use super::texts::{self, Pairs};
+use super::{gaps, requests};
 use crate::{Error, Result};
 
 const NS_PER_MS: i64 = 1_000_000;
@@ -40,7 +42,7 @@ pub(super) struct Older {
     pub(super) time: DateTime<Utc>,
 }
 
-pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Older> {
+pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<Older> {
     let Some(log) = source.latency_log() else {
         let problem = "latency.log is missing; per-second counts and averages alone cannot be imported";
         return Err(Error::import(&source.dir, problem));
@@ -52,7 +54,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
     };
     let metadata = &texts.metadata;
     let mut notes: Vec<String> = texts.each().into_iter().flat_map(|(_, pairs)| pairs.notes.clone()).collect();
-    let requests = requests::read(source, &log, &texts, options.is_lenient, &mut notes)?;
+    let requests = requests::read(source, &log, &texts, options, &mut notes)?;
     cross_check(source, &requests.all, &texts, &mut notes)?;
 
     let first_ns = requests.all.iter().map(|request| request.start_ns).min();
@@ -61,14 +63,10 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
     let (Some(first_ns), Some(last_due_ns), Some(last_ns)) = (first_ns, last_due_ns, last_ns) else {
         return Err(Error::import(log, "no operations found in this file or in anomaly.log"));
     };
-    if last_ns.saturating_sub(first_ns) > RUN_NS_MAX {
-        return Err(Error::import(
-            log,
-            "the timestamps span more than a year\nhint: check that all lines use the same clock and unit",
-        ));
-    }
     let zero_ns = zero(first_ns, metadata, &mut notes);
     let (end_ns, duration_ms) = end(last_due_ns - zero_ns, last_ns - zero_ns, &texts);
+    let length_ns = end_ns.max(last_ns.saturating_sub(first_ns));
+    gaps::check_length(length_ns, requests.all.len()).map_err(|problem| Error::import(&log, problem))?;
 
     let (stamp, rest) = folder::split_stamp(&source.name).unzip();
     let names =
@@ -84,16 +82,10 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
     if !requests.has_duration {
         unknown.extend("clock", "workload_end_ns");
     }
-    let marked = Window::from_phases(&requests.all, zero_ns, end_ns).map_err(|problem| Error::import(&log, problem))?;
-    let fault = match texts::fault(metadata, label.as_str()) {
-        Fault::None if marked.is_some() => Fault::Unknown,
-        fault => fault,
-    };
-    let window = marked.unwrap_or_else(|| {
-        Window::of(metadata, &label, options, if is_epoch { zero_ns } else { 0 }, end_ns, requests.are_timed)
-    });
-    let (fault, faults) = faults(fault, &window, metadata, &label, &mut unknown);
-    notes.extend(window.note);
+    let span = RunSpan { zero_ns, end_ns, is_timed: requests.are_timed };
+    let fault = fault::decide(options, &requests.all, metadata, label.as_str(), &span, &mut notes)
+        .map_err(|problem| Error::import(&log, problem))?;
+    let (fault, faults) = faults(&fault, &mut unknown);
     let spec = RunSpec {
         label,
         seed: unknown.unless(metadata.whole("seed"), "spec.seed"),
@@ -112,11 +104,12 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
         workload_end_ns: end_ns,
     };
     let cluster = cluster(metadata, &mut unknown);
-    let leader = member("leader", metadata, &cluster, &mut notes);
+    let leader = metadata.get("leader").and_then(|name| member("leader", name, &cluster, &mut notes));
     unknown.note(&leader, "leaders");
-    let target = ["target", "follower", "leader"].into_iter().find(|key| metadata.get(key).is_some());
-    let target = target.filter(|key| *key == "target" || metadata.is_of_script());
-    let target = target.and_then(|key| member(key, metadata, &cluster, &mut notes));
+    let target = match spec.fault.as_ref().map(|fault| &fault.target) {
+        Some(Target::Member(name)) => member("target", name, &cluster, &mut notes),
+        _ => None,
+    };
     let missing = RunFolder::OLDER.iter().filter(|name| source.file(name).is_none());
     let missing = missing.map(|name| format!("{name}: file not found"));
     let manifest = Manifest {
@@ -126,7 +119,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
         sweep: None,
         reproduces: None,
         imported: Some(manifest::Imported {
-            source: source.name.clone(),
+            source: printable(&source.name),
             sha256: sha256.to_owned(),
             files: source.names(),
             unknown: unknown.0,
@@ -147,14 +140,14 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
             true => Leaders { injection: leader, ..Leaders::default() },
             false => Leaders { start: leader, ..Leaders::default() },
         },
-        fault_targets: target.filter(|_| spec.fault.is_some()).into_iter().collect(),
+        fault_targets: target.into_iter().collect(),
         spec,
         clock,
         cluster,
         host: Host::default(),
         generator: None,
         rows: Rows::default(),
-        warnings: missing.chain(notes).collect(),
+        warnings: missing.chain(notes).map(|note| printable(&note)).collect(),
     };
     let time = match stamp {
         Some(stamp) => stamp,
@@ -221,7 +214,7 @@ fn end(last_due_ns: i64, last_end_ns: i64, texts: &Texts) -> (i64, Option<u64>) 
     // Of a log that lacks its end, or was cut out of another one, the rest is no time without operations.
     let is_near = |ns: &f64| is_possible(ns) && *ns < last_end_ns as f64 * 1.1 + 1e9;
     let elapsed_ns = texts.number("elapsed_ms").map(|ms| ms * 1e6).filter(is_near);
-    (elapsed_ns.map_or(last_end_ns.max(last_due_ns + 1), |ns| ns.round() as i64), None)
+    (elapsed_ns.map_or(last_end_ns.max(last_due_ns.saturating_add(1)), |ns| ns.round() as i64), None)
 }
 
 /// Returns the kinds that occur. Their weights are unknown.
@@ -273,38 +266,32 @@ fn workload(duration_ms: Option<u64>, mix: Mix, metadata: &Pairs, unknown: &mut 
 }
 
 /// Returns the fault as requested. The older files do not show whether it worked, or when exactly.
-fn faults(
-    fault: Fault,
-    window: &Window,
-    metadata: &Pairs,
-    label: &Label,
-    unknown: &mut Unknown,
-) -> (Option<FaultSpec>, Vec<FaultEvent>) {
-    let event = window.at_ns.map(|asked_ns| FaultEvent {
+fn faults(fault: &ImportedFault, unknown: &mut Unknown) -> (Option<FaultSpec>, Vec<FaultEvent>) {
+    let event = fault.start_ns.map(|asked_ns| FaultEvent {
         kind: "unknown".to_owned(),
         target: -1,
         asked_ns,
-        asked_clear_ns: window.clear_ns,
+        asked_clear_ns: fault.end_ns,
         evidence: "imported: the original files do not show whether the fault was active".to_owned(),
         ..FaultEvent::default()
     });
-    let effect = match fault {
-        Fault::Known(effect) if !window.is_too_late => effect,
-        Fault::Unknown if !window.is_too_late => {
+    let effect = match fault.fault {
+        Fault::Known(effect) => effect,
+        Fault::Unknown => {
             unknown.extend("spec", "fault");
             return (None, event.into_iter().collect());
         }
-        _ => return (None, Vec::new()),
+        Fault::None => return (None, Vec::new()),
     };
     unknown.extend("spec.fault", "scope direction mechanism");
-    let target = texts::target(metadata, label.as_str());
+    let target = fault.target.clone();
     unknown.note(&target, "spec.fault.target");
-    unknown.note(&window.at_ns, "spec.fault.at_ms");
-    unknown.note(&window.clear_ns, "spec.fault.for_ms");
-    let length_ns = window.at_ns.zip(window.clear_ns).map(|(at_ns, clear_ns)| clear_ns - at_ns);
+    unknown.note(&fault.start_ns, "spec.fault.at_ms");
+    unknown.note(&fault.end_ns, "spec.fault.for_ms");
+    let length_ns = fault.start_ns.zip(fault.end_ns).map(|(at_ns, clear_ns)| clear_ns - at_ns);
     let spec = FaultSpec {
-        at_ms: window.at_ns.map_or(0, |at_ns| (at_ns / NS_PER_MS) as u64),
-        for_ms: length_ns.filter(|_| !window.to_end).map(|length_ns| (length_ns / NS_PER_MS) as u64),
+        at_ms: fault.start_ns.map_or(0, |at_ns| (at_ns / NS_PER_MS) as u64),
+        for_ms: if fault.ends_with_run { None } else { length_ns.map(|length_ns| (length_ns / NS_PER_MS) as u64) },
         ..FaultSpec::new(effect, target.clone().unwrap_or(Target::Follower))
     };
     let event = event.map(|event| FaultEvent {
@@ -352,12 +339,11 @@ fn cluster(metadata: &Pairs, unknown: &mut Unknown) -> Cluster {
     Cluster { backend: "imported".to_owned(), etcd_version, members, ..Cluster::default() }
 }
 
-/// Returns the index of the member that `metadata.txt` names as the leader or the target.
-fn member(key: &str, metadata: &Pairs, cluster: &Cluster, notes: &mut Vec<String>) -> Option<usize> {
-    let name = metadata.get(key)?;
+/// Returns the index of the member that is named as the leader or the target.
+fn member(role: &str, name: &str, cluster: &Cluster, notes: &mut Vec<String>) -> Option<usize> {
     let found = cluster.members.iter().position(|member| member.name == name);
-    if found.is_none() && !["leader", "follower", "all"].contains(&name) {
-        notes.push(format!("metadata.txt: {key}={name} does not match any known member"));
+    if found.is_none() {
+        notes.push(format!("the {role} {name} is not among the endpoints in metadata.txt"));
     }
     found
 }

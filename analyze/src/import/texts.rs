@@ -1,13 +1,14 @@
-//! Parses `metadata.txt`, `summary.txt` and `benchmark.log`, and faults in labels.
+//! Parses `metadata.txt`, `summary.txt` and `benchmark.log`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use run_folder::Label;
-use run_folder::spec::{Distribution, Effect, Target};
+use run_folder::spec::Target;
 
+use super::fault_names::{Fault, parse_target};
 use super::lines::{Lines, name};
-use super::number::{Number, PLAIN, Style, Unit};
+use super::number::{DecimalMark, Number, Unit};
 use crate::{Error, Result};
 
 const LINES_MAX: usize = 10_000;
@@ -117,13 +118,43 @@ impl Pairs {
     pub(super) fn whole<T: std::str::FromStr>(&self, key: &str) -> Option<T> {
         self.get(key)?.parse().ok()
     }
+
+    pub(super) fn fault(&self) -> Option<Fault> {
+        if self.is_none("fault") {
+            Some(Fault::None)
+        } else if let Some(words) = self.get("fault") {
+            Some(Fault::from_words(words))
+        } else {
+            let value = self.get("fault_value")?;
+            // The scripts pass it to `tc netem`, whose default unit is not ours.
+            let has_unit = !value.ends_with(|c: char| c.is_ascii_digit());
+            Some(if has_unit { Fault::new(self.get("mode").unwrap_or_default(), value) } else { Fault::Unknown })
+        }
+    }
+
+    pub(super) fn target(&self) -> Option<Target> {
+        if let Some(text) = self.get("target") {
+            return parse_target(text).ok();
+        }
+        // The scripts name the member that they slow down by its role.
+        if self.is_of_script()
+            && let Some(name) = self.get("follower").or_else(|| self.get("leader"))
+        {
+            return Some(Target::Member(name.to_owned()));
+        }
+        match self.get("mode")?.to_ascii_lowercase().trim_start_matches("slow").trim_start_matches(['-', '_', ' ']) {
+            "leader" => Some(Target::Leader),
+            "follower" => Some(Target::Follower),
+            _ => None,
+        }
+    }
 }
 
 /// Splits a text into the number at its start and the rest.
-fn number_and_rest(text: &str) -> Option<(f64, &str)> {
+pub(super) fn number_and_rest(text: &str) -> Option<(f64, &str)> {
     let end = text.find(|c: char| !(c.is_ascii_digit() || c == '.' || c == ',')).unwrap_or(text.len());
-    let style = if text[..end].contains(',') { Style { decimal: ',', ..PLAIN } } else { PLAIN };
-    Some((Number::read(&text[..end], style)?.value(), text[end..].trim()))
+    let mark = if text[..end].contains(',') { DecimalMark::Comma } else { DecimalMark::Point };
+    Some((Number::read(&text[..end], mark)?.value(), text[end..].trim()))
 }
 
 /// Whether two values are equal except for rounding.
@@ -133,131 +164,6 @@ fn is_the_same(one: &str, other: &str) -> bool {
             (Some((one, _)), Some((other, _))) => (one - other).abs() <= 1.0,
             _ => false,
         }
-}
-
-/// The fault of an older recording.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Fault {
-    None,
-    Known(Effect),
-    Unknown,
-}
-
-impl From<Option<Effect>> for Fault {
-    fn from(effect: Option<Effect>) -> Self {
-        effect.map_or(Self::Unknown, Self::Known)
-    }
-}
-
-/// Returns the fault in `metadata.txt`, else that in the label.
-pub(super) fn fault(metadata: &Pairs, label: &str) -> Fault {
-    if metadata.is_none("fault") {
-        return Fault::None;
-    }
-    if let Some(words) = metadata.get("fault") {
-        return effect(words).into();
-    }
-    if let Some(value) = metadata.get("fault_value") {
-        return of_script(metadata.get("mode").unwrap_or_default(), value);
-    }
-    let label = label.to_ascii_lowercase();
-    let is_without = ["baseline", "control", "nofault", "no_fault", "healthy"].iter().any(|word| label.contains(word));
-    match is_without || label.trim_start_matches('x') == "0ms" {
-        true => Fault::None,
-        false => effect(&label).into(),
-    }
-}
-
-/// Parses a script's arguments of `tc netem`: `delay` and `100ms`, `loss` and `10%`.
-fn of_script(mode: &str, value: &str) -> Fault {
-    let Some((number, unit)) = number_and_rest(value) else { return Fault::Unknown };
-    match (mode, unit, Unit::of_symbol(unit)) {
-        (_, "%" | "ms" | "s" | "us", _) if number == 0.0 => Fault::None,
-        ("loss", "%", _) if number <= 100.0 => Fault::Known(Effect::Loss { loss_percent: number }),
-        ("delay", _, Some(unit)) => Fault::Known(Effect::delay((number * unit.seconds() * 1e6).round() as u64)),
-        _ => Fault::Unknown,
-    }
-}
-
-/// Parses a fault in words (`delay 20ms`, `loss 5%`) or in a label (`loss20_mid`, `delay100_full`,
-/// `slowleader_mid20ms`).
-fn effect(text: &str) -> Option<Effect> {
-    if let Some(control) = [Effect::Null, Effect::Pass].into_iter().find(|control| control.to_string() == text) {
-        return Some(control);
-    }
-    // Several faults, one whose strength changes, or one with jitter: more than these can say.
-    if text.contains(" and ") || text.contains(['(', '±']) {
-        return None;
-    }
-    if text.contains("loss") {
-        let (loss_percent, _) = number_after(text, "loss")?;
-        return (loss_percent <= 100.0).then_some(Effect::Loss { loss_percent });
-    }
-    // `latency_20ms.log` and `latency_x20ms.log` beside each other have no other label.
-    let is_bare = text.trim_start_matches('x').strip_suffix("ms").is_some_and(|number| number.parse::<f64>().is_ok());
-    let is_disk = ["fsync", "fsdelay", "fs-delay", "fs_delay", "disk"].iter().any(|word| text.contains(word));
-    if !(is_disk || is_bare || text.contains("delay") || text.contains("slow")) {
-        return None;
-    }
-    let ms = ms_after(text, "delay")
-        .or_else(|| number_before(text, "ms"))
-        .or_else(|| Some(number_before(text, "us")? / 1e3))
-        .or_else(|| ms_after(text, "slow"))
-        .filter(|ms| *ms > 0.0 && *ms < 1e6)?;
-    let delay_us = (ms * 1e3).round() as u64;
-    Some(if is_disk { disk_delay(delay_us) } else { Effect::delay(delay_us) })
-}
-
-fn disk_delay(delay_us: u64) -> Effect {
-    Effect::Fsync { delay_us, jitter_us: 0, distribution: Distribution::Uniform }
-}
-
-/// Returns the number after a word and the rest, with at most a space or a similar separator between them.
-fn number_after<'a>(text: &'a str, word: &str) -> Option<(f64, &'a str)> {
-    let rest = text.split_once(word)?.1.trim_start_matches([' ', '_', '-', '=']);
-    let end = rest.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(rest.len());
-    Some((rest[..end].trim_end_matches('.').parse().ok()?, &rest[end..]))
-}
-
-/// Returns the time after a word in milliseconds, which is also its default unit.
-fn ms_after(text: &str, word: &str) -> Option<f64> {
-    let (number, rest) = number_after(text, word)?;
-    let unit = rest.split(|c: char| !c.is_ascii_alphabetic()).next().and_then(Unit::of_symbol);
-    Some(unit.map_or(number, |unit| number * unit.seconds() * 1e3))
-}
-
-/// The number that ends right before a unit.
-fn number_before(text: &str, unit: &str) -> Option<f64> {
-    text.match_indices(unit).find_map(|(at, _)| {
-        let start = text[..at].trim_end_matches(|c: char| c.is_ascii_digit() || c == '.').len();
-        text[start..at].trim_start_matches('.').parse().ok()
-    })
-}
-
-/// Returns the fault's target in `metadata.txt` or in the label.
-pub(super) fn target(metadata: &Pairs, label: &str) -> Option<Target> {
-    if let Some(text) = metadata.get("target") {
-        return match text {
-            "leader" => Some(Target::Leader),
-            "follower" => Some(Target::Follower),
-            "all" => Some(Target::All),
-            // Several that were hit are no member.
-            member => (!member.contains(',')).then(|| Target::Member(member.to_owned())),
-        };
-    }
-    // The scripts name the member that they slow down by its role.
-    if metadata.is_of_script()
-        && let Some(name) = metadata.get("follower").or_else(|| metadata.get("leader"))
-    {
-        return Some(Target::Member(name.to_owned()));
-    }
-    let mode = metadata.get("mode").unwrap_or_default();
-    let says = |word: &str| [label, mode].iter().any(|text| text.to_ascii_lowercase().contains(word));
-    match (says("leader"), says("follower")) {
-        (true, false) => Some(Target::Leader),
-        (false, true) => Some(Target::Follower),
-        _ => None,
-    }
 }
 
 /// Converts any name of a run to a label. Invalid characters become `_`.
@@ -270,7 +176,14 @@ pub(super) fn label(text: &str) -> Option<Label> {
 
 #[cfg(test)]
 mod tests {
+    use run_folder::spec::{Distribution, Effect};
+
+    use super::super::fault_names::RunName;
     use super::*;
+
+    fn disk_delay(delay_us: u64) -> Effect {
+        Effect::Fsync { delay_us, jitter_us: 0, distribution: Distribution::Uniform }
+    }
 
     fn pairs(text: &str) -> Pairs {
         let dir = tempfile::tempdir().expect("a folder");
@@ -281,7 +194,6 @@ mod tests {
 
     #[test]
     fn labels_say_what_was_done() {
-        let nothing = Pairs::default();
         for (label, expected) in [
             ("baseline", Fault::None),
             ("loss20_mid", Fault::Known(Effect::Loss { loss_percent: 20.0 })),
@@ -292,7 +204,7 @@ mod tests {
             ("20ms", Fault::Known(Effect::delay(20_000))),
             ("x5ms", Fault::Known(Effect::delay(5_000))),
             ("delay2s", Fault::Known(Effect::delay(2_000_000))),
-            ("delay500us_30s", Fault::Known(Effect::delay(500))),
+            ("delay500us", Fault::Known(Effect::delay(500))),
             ("fs-delay-100ms", Fault::Known(disk_delay(100_000))),
             ("etcd_fsdelay_delay_etcd2_300000us", Fault::Known(disk_delay(300_000))),
             ("etcd_fsdelay_baseline_etcd2_0us", Fault::None),
@@ -300,18 +212,21 @@ mod tests {
             ("loss_mid", Fault::Unknown),
             ("loss200_mid", Fault::Unknown),
             ("slowleader", Fault::Unknown),
+            ("unhealthy_leader", Fault::Unknown),
+            ("baseline_vs_loss5", Fault::Unknown),
+            ("controller", Fault::Unknown),
             ("run7", Fault::Unknown),
         ] {
-            assert_eq!(fault(&nothing, label), expected, "{label}");
+            assert_eq!(RunName::parse(label).fault.unwrap_or(Fault::Unknown), expected, "{label}");
         }
-        assert_eq!(fault(&pairs("fault=none\n"), "loss20_mid"), Fault::None);
-        assert_eq!(fault(&pairs("fault=delay 20ms\r\n"), "x"), Fault::Known(Effect::delay(20_000)));
-        assert_eq!(fault(&pairs("fault=loss 5%"), "x"), Fault::Known(Effect::Loss { loss_percent: 5.0 }));
+        assert_eq!(pairs("fault=none\n").fault().unwrap(), Fault::None);
+        assert_eq!(pairs("fault=delay 20ms\r\n").fault().unwrap(), Fault::Known(Effect::delay(20_000)));
+        assert_eq!(pairs("fault=loss 5%").fault().unwrap(), Fault::Known(Effect::Loss { loss_percent: 5.0 }));
         // More than a plain delay: what it was cannot be said by these.
-        assert_eq!(fault(&pairs("fault=delay 20ms ± 5ms"), "delay20_mid"), Fault::Unknown);
-        assert_eq!(fault(&pairs("fault=delay 20ms and pause"), "delay20_mid"), Fault::Unknown);
-        assert_eq!(fault(&pairs("fault=loss 5% (ramp:5s)"), "loss5_mid"), Fault::Unknown);
-        assert_eq!(fault(&pairs("fault=null fault"), "x"), Fault::Known(Effect::Null));
+        assert_eq!(pairs("fault=delay 20ms ± 5ms").fault().unwrap(), Fault::Unknown);
+        assert_eq!(pairs("fault=delay 20ms and pause").fault().unwrap(), Fault::Unknown);
+        assert_eq!(pairs("fault=loss 5% (ramp:5s)").fault().unwrap(), Fault::Unknown);
+        assert_eq!(pairs("fault=null fault").fault().unwrap(), Fault::Known(Effect::Null));
         // As the scripts have it.
         for (text, expected) in [
             ("mode=delay\nfault_value=100ms", Fault::Known(Effect::delay(100_000))),
@@ -321,7 +236,7 @@ mod tests {
             ("mode=delay\nfault_value=100ms 10ms", Fault::Unknown),
             ("mode=corrupt\nfault_value=5%", Fault::Unknown),
         ] {
-            assert_eq!(fault(&pairs(text), "loss5_mid"), expected, "{text}");
+            assert_eq!(pairs(text).fault().unwrap(), expected, "{text}");
         }
     }
 
@@ -338,7 +253,7 @@ mod tests {
             ("fault_value=20ms\nfollower=etcd1", "x", Some(Target::Member("etcd1".to_owned()))),
             ("delay=20ms\nleader=etcd0", "x", Some(Target::Member("etcd0".to_owned()))),
         ] {
-            assert_eq!(target(&pairs(metadata), label), expected, "{metadata} {label}");
+            assert_eq!(pairs(metadata).target().or(RunName::parse(label).target), expected, "{metadata} {label}");
         }
     }
 

@@ -2,6 +2,8 @@
 
 use run_folder::operation::Kind;
 
+use super::operations::LoggedPhase;
+
 const SUCCESS: &str = "ok pass passed succeeded success successful true yes";
 const FAILURE: &str = "aborted canceled cancelled deadline err error fail failed failure false ko no refused timed \
                        timeout unavailable unknown unsent";
@@ -54,7 +56,7 @@ impl StatusColumn {
             (Self::Failed, _) if is_among(&word, "1 1_0 true yes") => Ok(true),
             (Self::Failed, _) => Err("write true or false in that column"),
             (Self::Status, Ok(code @ (200..300 | 400..600))) => Ok(code >= 400),
-            (Self::Status, Ok(_)) => Err("name the column exit_code if 0 is a success, or success if 1 is"),
+            (Self::Status, Ok(_)) => Err("use --column to call it exit_code if 0 is a success, or success if 1 is"),
             _ if is_among(&word, SUCCESS) => Ok(false),
             _ if !word.starts_with("no_err") && word.split('_').any(|part| is_among(part, FAILURE)) => Ok(true),
             _ => Err("write ok or failed in that column"),
@@ -66,7 +68,7 @@ impl StatusColumn {
 pub(super) fn check_ignored(cell: &str) -> Result<(), &'static str> {
     let is_failure =
         ["error", "fail", "failed", "failure", "timeout"].iter().any(|word| cell.eq_ignore_ascii_case(word));
-    if is_failure { Err("name the column status if it says which requests failed") } else { Ok(()) }
+    if is_failure { Err("use --column to call it status if it says which requests failed") } else { Ok(()) }
 }
 
 /// Returns the kind of a request, and whether its name reports a failure, as YCSB's `UPDATE-FAILED` does.
@@ -77,13 +79,14 @@ pub(super) fn parse_kind(cell: &str) -> Result<(Kind, bool), &'static str> {
     kind.map(|(kind, _)| (*kind, failed.is_some())).ok_or("write put, get, txn, delete or list in that column")
 }
 
-/// Returns whether a phase is the fault's.
-pub(super) fn is_fault_phase(cell: &str) -> Result<bool, &'static str> {
+pub(super) fn parse_phase(cell: &str) -> Result<LoggedPhase, &'static str> {
     let word = snake_case(cell);
     if is_among(&word, "during fault faulty inject injected injection") {
-        Ok(true)
-    } else if is_among(&word, "after baseline before healthy normal post pre recovery warm_up warmup") {
-        Ok(false)
+        Ok(LoggedPhase::Fault)
+    } else if is_among(&word, "after baseline before healthy normal post pre recovery") {
+        Ok(LoggedPhase::Healthy)
+    } else if is_among(&word, "warm_up warmup") {
+        Ok(LoggedPhase::WarmUp)
     } else {
         Err("write before, during or after in that column")
     }

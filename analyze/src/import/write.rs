@@ -1,7 +1,6 @@
 //! Writes an older recording as a run folder.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 
 use run_folder::{FaultsWriter, Manifest, OperationsWriter, RunFolder, SamplesWriter, Status, older_files};
@@ -42,7 +41,7 @@ impl Known {
 
 /// Creates a run folder in `results` from the older files in `source`, unless `known` has them. After an error no run
 /// folder is left.
-pub(crate) fn import(source: &Source, results: &Path, options: Options, known: &mut Known) -> Result<Imported> {
+pub(crate) fn import(source: &Source, results: &Path, options: &Options, known: &mut Known) -> Result<Imported> {
     let sha256 = source.sha256()?;
     if let Some(run) = known.0.get(&sha256) {
         return Ok(Imported::Known { run: run.clone() });
@@ -56,7 +55,7 @@ pub(crate) fn import(source: &Source, results: &Path, options: Options, known: &
         }
         Err(error) => {
             // The first error is reported; failing to remove the partial folder is not.
-            let _ = fs::remove_dir_all(folder.dir());
+            let _ = run_folder::folder::remove_all(folder.dir());
             Err(error)
         }
     }

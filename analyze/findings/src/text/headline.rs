@@ -34,7 +34,17 @@ pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
 /// Returns the headline of runs without a fault that are not compared with their own parts: their harm, if any, and the
 /// range of their throughput and latency over the runs.
 pub fn levels_headline(findings: &[Finding], subject: Subject<'_>) -> String {
-    let mut sentences = harm_sentences(findings, subject, "without an injected fault");
+    whole_run_headline(findings, subject, "without an injected fault", "Without a fault")
+}
+
+/// As [`levels_headline`], for runs in which the time of the fault is unknown.
+pub fn untimed_headline(findings: &[Finding], subject: Subject<'_>) -> String {
+    let levels = whole_run_headline(findings, subject, "in the whole run", "Over the whole run");
+    format!("{levels} The effect of {} cannot be judged without its start and end.", subject.fault)
+}
+
+fn whole_run_headline(findings: &[Finding], subject: Subject<'_>, setting: &str, title: &str) -> String {
+    let mut sentences = harm_sentences(findings, subject, setting);
     let ranges = [Quantity::Throughput, Quantity::Median, Quantity::P99, Quantity::P90].map(|quantity| {
         let level = findings.iter().find(|finding| finding.quantity == quantity)?.level.as_ref()?;
         if level.has_failed_early() {
@@ -44,10 +54,7 @@ pub fn levels_headline(findings: &[Finding], subject: Subject<'_>) -> String {
         Some(format!("{} {at_least}{}", quantity.title(), numbers::range(quantity.unit(), level.range())))
     });
     let ranges = Vec::from_iter(ranges.into_iter().flatten());
-    sentences.push(format!(
-        "Without a fault: {}.",
-        if ranges.is_empty() { "unknown".to_owned() } else { ranges.join(", ") }
-    ));
+    sentences.push(format!("{title}: {}.", if ranges.is_empty() { "unknown".to_owned() } else { ranges.join(", ") }));
     add_remarks(&mut sentences, findings, subject);
     sentences.join(" ")
 }

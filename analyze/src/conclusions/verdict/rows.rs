@@ -185,6 +185,10 @@ fn is_judged_whole(run: &RunAnalysis) -> bool {
     run.factors.fault.is_none() && run.factors.sweep.is_some() && run.factors.role != Role::Control
 }
 
+fn lacks_fault_time(run: &RunAnalysis) -> bool {
+    run.listed.manifest.imported.is_some() && run.factors.fault.is_some() && run.info.phases.window().is_none()
+}
+
 /// The findings of repeats, and their wording.
 struct Statement {
     findings: Vec<Finding>,
@@ -196,7 +200,7 @@ struct Statement {
 impl Statement {
     fn new(analysis: &Analysis, group: &[&RunAnalysis], kind: &str, is_complete: bool) -> Self {
         let first = group[0];
-        let mut findings = if is_judged_whole(first) {
+        let mut findings = if is_judged_whole(first) || lacks_fault_time(first) {
             let runs = Vec::from_iter(group.iter().map(|run| observe(run, Phase::All)));
             findings::assess(&runs, Reference::Independent(&[]), |_| None)
         } else {
@@ -210,6 +214,8 @@ impl Statement {
         let subject = Subject::new(kind, &fault, &first.listed.manifest.spec);
         let headline = if is_judged_whole(first) {
             text::levels_headline(&findings, subject)
+        } else if lacks_fault_time(first) {
+            text::untimed_headline(&findings, subject)
         } else {
             text::fault_headline(&findings, subject)
         };
@@ -291,7 +297,7 @@ fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str
             "no fault",
             "the middle third of the run is compared with the first third to show normal variation".to_owned(),
         ));
-    } else if first.listed.manifest.imported.is_some() && !has_effects && first.factors.fault.is_some() {
+    } else if lacks_fault_time(first) {
         lines.push((
             "time of the fault",
             "unknown; to set it, delete the imported run and repeat `analyze import` with --inject-at".to_owned(),
@@ -309,7 +315,7 @@ fn unconfirmed_fault_caveat(run: &RunAnalysis, findings: &[Finding]) -> Option<&
     let median = findings.iter().find(|finding| finding.quantity == Quantity::Median)?;
     let added_us = (median.level.as_ref()?.value - median.reference.as_ref()?.value) * 1e3;
     let is_on_leader = fault.target == Target::Leader
-        || run.factors.label.contains("leader")
+        || run.factors.label.starts_with("slowleader")
         || manifest.leaders.injection.is_some_and(|leader| manifest.fault_targets.contains(&leader));
     match fault.effect {
         _ if median.level.as_ref()?.is_lower_bound() => None,

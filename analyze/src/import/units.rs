@@ -1,0 +1,149 @@
+//! Infers the units that a log does not state. A unit is assumed only if no other one is plausible.
+
+use std::ops::Range;
+
+use super::columns::Column;
+use super::number::{Time, Unit};
+
+/// Limit on the rate of a script: a loop in a shell starts a program for each operation, and reaches some hundred per
+/// second.
+pub(super) const SHELL_OPS_PER_S_MAX: f64 = 5000.0;
+/// From a probe that runs every ten minutes.
+const PLAUSIBLE_OPS_PER_S: Range<f64> = 1.0 / 601.0..SHELL_OPS_PER_S_MAX;
+/// Medians in seconds: no response comes over a network in less time, and no script waits longer.
+const POSSIBLE_LATENCY_S: Range<f64> = 20e-6..600.0;
+const PLAUSIBLE_LATENCY_S: Range<f64> = 100e-6..600.0;
+/// Limit on the plausible number of concurrent requests. A wrong unit changes it by a factor of a thousand.
+const CONCURRENCY_MAX: f64 = 64.0;
+/// Fewer rows have no meaningful rate.
+pub(super) const ROWS_MIN: usize = 20;
+
+/// The first values of a log, in its order. `times` is empty if it has none.
+#[derive(Debug, Default)]
+pub(super) struct Sample {
+    pub(super) times: Vec<Time>,
+    pub(super) latencies: Vec<Time>,
+    pub(super) has_header: bool,
+}
+
+impl Sample {
+    /// Returns the rate if the times have this unit. The extremes are left out, since they may be stray.
+    fn ops_per_s(&self, unit: Unit) -> Option<f64> {
+        let mut seconds: Vec<f64> =
+            self.times.iter().map(|time| time.number.value() * time.unit.unwrap_or(unit).seconds()).collect();
+        seconds.sort_by(f64::total_cmp);
+        let [_, first, .., last, _] = seconds[..] else { return None };
+        (seconds.len() >= ROWS_MIN).then(|| (seconds.len() - 3) as f64 / (last - first))
+    }
+
+    /// Returns the unit of the times, or a question.
+    pub(super) fn time_unit(&self, column: &Column, notes: &mut Vec<String>) -> Result<Unit, String> {
+        if let Some(unit) = explicit_unit(column, &self.times, notes) {
+            return Ok(unit);
+        }
+        let values: Vec<f64> = self.times.iter().map(|time| time.number.value()).collect();
+        if values.len() >= ROWS_MIN && values.iter().all(|value| *value == values[0]) {
+            return Err(format!(
+                "every line has the same timestamp ({}), probably because of an overflow in the program that wrote the file",
+                values[0]
+            ));
+        }
+        let counts_rows =
+            values.len() > 2 && values[0] <= 1.0 && values.windows(2).all(|pair| pair[1] == pair[0] + 1.0);
+        if counts_rows && !self.has_header {
+            return Err("cannot tell whether the first column has times or row numbers\n\
+                        hint: use either --column 1=time_s or --column 1=unused"
+                .to_owned());
+        }
+        let epoch_unit = Unit::of_epoch(median(values));
+        let candidates = match (column.unit, epoch_unit) {
+            (Some(named), _) if epoch_unit.is_none_or(|unit| unit == named) || !self.is_too_fast(named) => {
+                return Ok(named);
+            }
+            (None, Some(unit)) if self.is_too_fast(unit) => Vec::new(),
+            // The older scripts write milliseconds and no header.
+            (None, Some(Unit::Milliseconds)) if !self.has_header => return Ok(Unit::Milliseconds),
+            (None, None) if !self.has_header && self.times.len() < ROWS_MIN => return Ok(Unit::Milliseconds),
+            (_, Some(unit)) => vec![unit],
+            (_, None) => {
+                units_where(|unit| self.ops_per_s(unit).is_none_or(|rate| PLAUSIBLE_OPS_PER_S.contains(&rate)))
+            }
+        };
+        assume_or_ask("timestamps", column, &candidates, notes)
+    }
+
+    fn is_too_fast(&self, unit: Unit) -> bool {
+        self.ops_per_s(unit).is_some_and(|rate| rate > SHELL_OPS_PER_S_MAX)
+    }
+
+    /// Returns the unit of the latencies, or a question. The header's unit counts unless it is impossible.
+    pub(super) fn latency_unit(
+        &self,
+        column: &Column,
+        time_unit: Unit,
+        notes: &mut Vec<String>,
+    ) -> Result<Unit, String> {
+        if let Some(unit) = explicit_unit(column, &self.latencies, notes) {
+            return Ok(unit);
+        }
+        let values = self.latencies.iter().map(|latency| latency.number.value());
+        // Whole milliseconds may be 0.
+        let median = median(values.clone().filter(|value| *value > 0.0).collect());
+        if median == 0.0 || column.unit.is_some_and(|named| POSSIBLE_LATENCY_S.contains(&(median * named.seconds()))) {
+            return Ok(column.unit.unwrap_or(Unit::Milliseconds));
+        }
+        let rate = self.ops_per_s(time_unit).unwrap_or(0.0);
+        let by_size = units_where(|unit| PLAUSIBLE_LATENCY_S.contains(&(median * unit.seconds())));
+        let mut candidates = by_size.clone();
+        candidates.retain(|unit| rate * median * unit.seconds() < CONCURRENCY_MAX);
+
+        let is_like_script =
+            !self.has_header && time_unit == Unit::Milliseconds && self.times.iter().all(|time| time.unit.is_none());
+        let may_be_seconds = candidates.contains(&Unit::Seconds) && values.clone().any(|value| value.fract() > 0.0);
+        let fits_milliseconds = candidates.contains(&Unit::Milliseconds);
+        if is_like_script && fits_milliseconds && !may_be_seconds {
+            return Ok(Unit::Milliseconds);
+        }
+        // Milliseconds are too common to rule out by the number of clients, unless the timestamps' unit fits instead.
+        if !fits_milliseconds && by_size.contains(&Unit::Milliseconds) && !candidates.contains(&time_unit) {
+            candidates.insert(0, Unit::Milliseconds);
+        }
+        assume_or_ask("latencies", column, &candidates, notes)
+    }
+}
+
+/// Returns the unit for bare numbers, if `--column` or the cells leave nothing to infer.
+fn explicit_unit(column: &Column, values: &[Time], notes: &mut Vec<String>) -> Option<Unit> {
+    if values.iter().all(|value| value.unit.is_none()) {
+        return if column.is_stated { column.unit } else { None };
+    }
+    if let Some(named) = column.unit
+        && values.iter().any(|value| value.unit.is_some_and(|unit| unit != named))
+    {
+        notes.push(format!("cells of {:?} have their own units, which count instead of {named}", column.name));
+    }
+    Some(column.unit.unwrap_or(Unit::Milliseconds))
+}
+
+fn assume_or_ask(subject: &str, column: &Column, candidates: &[Unit], notes: &mut Vec<String>) -> Result<Unit, String> {
+    if let [unit] = *candidates {
+        let conflict = column
+            .unit
+            .map_or(String::new(), |named| format!("; if they are in {named}, use {}", column.unit_option(named)));
+        notes.push(format!("assuming {subject} are in {unit}, based on their magnitude{conflict}"));
+        return Ok(unit);
+    }
+    let candidates = if candidates.is_empty() { &Unit::ALL } else { candidates };
+    let options: Vec<String> = candidates.iter().map(|unit| column.unit_option(*unit)).collect();
+    Err(format!("cannot tell the unit of the {subject}\nhint: use either {}", options.join(" or ")))
+}
+
+fn units_where(is_plausible: impl Fn(Unit) -> bool) -> Vec<Unit> {
+    Unit::ALL.into_iter().filter(|unit| is_plausible(*unit)).collect()
+}
+
+/// Returns the lower median; 0 without values.
+pub(super) fn median(mut values: Vec<f64>) -> f64 {
+    values.sort_by(f64::total_cmp);
+    values.get(values.len().saturating_sub(1) / 2).copied().unwrap_or(0.0)
+}

@@ -1,0 +1,187 @@
+//! Import of users' own logs: options count first, and what is ambiguous gets a question that an option answers.
+
+use std::fs;
+
+use end_to_end::{Workplace, run};
+use serde_json::{Value, json};
+
+const EPOCH_MS: i64 = 1_723_995_000_000;
+
+/// Returns a log of 60 rows.
+fn log(header: &str, row: impl Fn(i64) -> String) -> String {
+    format!("{header}\n{}\n", (0..60).map(row).collect::<Vec<_>>().join("\n"))
+}
+
+/// Returns a log with a row for each second, whose first column has the time.
+fn probe(header: &str, rest: impl Fn(i64) -> String) -> String {
+    log(header, |second| format!("{},{}", EPOCH_MS + 1000 * second, rest(second)))
+}
+
+fn plain_log(latency_ms: u32) -> String {
+    probe("start_ms,latency_ms", |_| latency_ms.to_string())
+}
+
+fn place_with(name: &str, text: &str) -> Workplace {
+    let place = Workplace::new();
+    fs::write(place.path().join(name), text).unwrap();
+    place
+}
+
+/// Returns the messages.
+fn import(place: &Workplace, args: &str, code: i32) -> String {
+    run(&mut place.analyze(&format!("import {args}"))).expect_code(code).stderr
+}
+
+fn assert_minute_of_successes(place: &Workplace, max_ms: f64) {
+    let row = place.table("summary").into_iter().rfind(|row| row["phase"] == "all").unwrap();
+    assert!(row["ok"] == 60 && row["service_max_ms"] == max_ms, "{row}");
+    assert!((58.0..63.0).contains(&row["length_s"].as_f64().unwrap()), "{row}");
+}
+
+/// Returns a run's fault, and its start and end in whole seconds.
+fn fault(place: &Workplace, label: &str) -> Value {
+    let row = place.table(&format!("list --pattern {label}")).remove(0);
+    let [from, to] = ["from_s", "to_s"].map(|key| row[key].as_f64().map(|seconds| seconds as i64));
+    json!([row["fault"], from, to])
+}
+
+#[test]
+fn each_question_names_the_option_that_answers_it() {
+    for (text, answer, max_ms) in [
+        (probe("timeStamp,elapsed,Latency", |_| "90,20".into()), "--column elapsed=latency", 90.0),
+        (probe("end_ms,latency_ms,latency_ms", |_| "90,20".into()), "--column 3=latency", 20.0),
+        (probe("timestamp,time,latency_ms", |_| "3,20".into()), "--column timestamp=time", 20.0),
+        (probe("timestamp,latency", |_| "1.5".into()), "--column latency=latency_ms", 1.5),
+        (probe("timestamp,latency", |_| "1.5".into()), "--column latency=latency_s", 1500.0),
+        (log("time,latency_ms", |second| format!("{second}.5,20")), "--column time=time_s", 20.0),
+        (probe("when,latency_ms", |_| "20".into()), "--column when=time", 20.0),
+        (probe("a,b,c", |_| "20,ok".into()), "--column 1=end_ms --column 2=latency_ms --column 3=status", 20.0),
+        (probe("", |_| "20,ok".into()), "--column 1=end_ms --column 2=latency_ms --column 3=status", 20.0),
+        (probe("end_ms,latency_ms,error", |_| "7,93,".into()), "--decimal comma", 7.93),
+        (probe("end_ms,latency_ms,status", |_| "7,200,".into()), "--decimal point", 7.0),
+        (probe("end_ms,latency_ms", |row| if row == 7 { "\"1,250\"" } else { "45" }.into()), "--decimal point", 1250.0),
+        (
+            probe("end_ms,latency_ms", |row| if row == 7 { "1.250" } else { "45" }.into()).replace(',', ";"),
+            "--decimal comma",
+            1250.0,
+        ),
+        (
+            probe("end_ms,latency", |row| if row == 7 { "80" } else { "45ms" }.into()),
+            "--column latency=latency_ms",
+            80.0,
+        ),
+    ] {
+        let place = place_with("own.csv", &text);
+        let question = import(&place, "own.csv --lenient", 1);
+        assert!(question.contains(answer), "{answer}: {question}");
+        import(&place, &format!("own.csv {answer}"), 0);
+        assert_minute_of_successes(&place, max_ms);
+    }
+}
+
+#[test]
+fn reads_iso_times_and_units_in_cells() {
+    for time in [
+        "2024-08-18T15:30:SSZ",
+        "2024-08-18T17:30:SS.000+02:00",
+        "\"2024-08-18T10:30:SS,000000000-0500\"",
+        "2024-08-18 15:30:SS",
+        "20240818T1530SSZ",
+    ] {
+        let text = log("start,latency", |second| {
+            let latency = if second == 0 { "1m0.5s" } else { ["950µs", "2.5 ms", "0.1s"][second as usize % 3] };
+            format!("{},{latency}", time.replace("SS", &format!("{second:02}")))
+        });
+        let place = place_with("own.csv", &text);
+        import(&place, "own.csv", 0);
+        assert!(place.results().join("20240818_153000_own").exists(), "{time}");
+        assert_minute_of_successes(&place, 60_500.0);
+        assert_eq!(place.table("summary")[0]["service_p50_ms"], 2.5);
+    }
+}
+
+#[test]
+fn options_overrule_names() {
+    for (name, options, expected, note) in [
+        ("unhealthy_leader", "", json!(["unknown", null, null]), "name it with --fault"),
+        ("healthy", "--fault none", json!([null, null, null]), ""),
+        ("disk_full", "--inject-at 10 --inject-for 10", json!(["unknown", 10, 20]), ""),
+        ("loss20_mid", "--inject-at 10", json!(["loss 20%", 10, 59]), ""),
+        ("loss20_mid", "--inject-for 10", json!(["loss 20%", null, null]), "--inject-for is ignored"),
+        ("loss20_full", "--inject-at 10", json!(["loss 20%", 10, 59]), "but 0.0 s according to the name"),
+        ("loss20_full", "--fault delay=5ms", json!(["delay 5ms", 0, 59]), "but loss 20% according to the name"),
+        ("baseline", "--inject-at 10", json!(["unknown", 10, 59]), "but none according to the name"),
+    ] {
+        let place = place_with(&format!("{name}.csv"), &plain_log(5));
+        let notes = import(&place, &format!("{name}.csv {options}"), 0);
+        assert!(notes.contains(note), "{name} {options}: {notes}");
+        assert_eq!(fault(&place, name), expected, "{name} {options}");
+    }
+}
+
+#[test]
+fn options_overrule_phases_and_phases_overrule_metadata() {
+    let text = probe("start_ms,latency_ms,phase", |second| {
+        format!("5,{}", ["before", "during", "after"][second as usize / 20])
+    });
+    for (options, start) in [("", 20), ("--inject-at 25", 25)] {
+        let place = place_with("latency.log", &text);
+        fs::write(place.path().join("metadata.txt"), "label=loss5_full\nfault=delay 9ms\ninject_at=3\n").unwrap();
+        let notes = import(&place, &format!(". {options}"), 0);
+        assert!(notes.contains("but 3.0 s according to metadata.txt"), "{notes}");
+        assert_eq!(fault(&place, "loss5_full"), json!(["delay 9ms", start, 40]));
+    }
+}
+
+#[test]
+fn window_for_a_study_skips_its_baseline_and_whole_run_faults() {
+    let place = Workplace::new();
+    for (name, latency_ms) in [("baseline", 5), ("loss5_full", 6), ("loss5_mid", 7)] {
+        fs::write(place.path().join(format!("latency_{name}.log")), plain_log(latency_ms)).unwrap();
+    }
+    assert_eq!(import(&place, ". --inject-at 30", 0).matches("ignored --inject-at").count(), 2);
+    assert_eq!(fault(&place, "baseline"), json!([null, null, null]));
+    assert_eq!(fault(&place, "loss5_full"), json!(["loss 5%", 0, 59]));
+    assert_eq!(fault(&place, "loss5_mid"), json!(["loss 5%", 30, 59]));
+}
+
+#[test]
+fn verdict_without_a_fault_time_gives_latencies_but_no_all_clear() {
+    let place = place_with("own.csv", &plain_log(55));
+    import(&place, "own.csv", 0);
+    let row = place.table("verdict").remove(0);
+    let headline = row["headline"].as_str().unwrap();
+    assert!(headline.contains("median 55 ms") && headline.contains("cannot be judged"), "{headline}");
+    assert_eq!(row.get("has_effect"), Some(&Value::Null));
+}
+
+#[test]
+fn gaps_and_possibly_shifted_cells_are_named() {
+    let text = probe("start_ms,latency_ms,error", |_| "5,".into());
+    for (last_line, code, message) in [
+        (format!("{},5,", EPOCH_MS + 300 * 86_400_000), 1, "300 days between lines 61 and 62"),
+        ("0,5,".to_owned(), 1, "between lines 62 and 2"),
+        (format!("{},5,", EPOCH_MS + 659_000), 0, "600 s between lines 61 and 62"),
+        (format!("{EPOCH_MS},9000000000,"), 1, "the run would last 104 days"),
+        (format!("{EPOCH_MS},1,250,"), 1, "line 62 has more cells"),
+        (format!("{EPOCH_MS},5"), 0, "line 62 is the first with more or fewer cells"),
+    ] {
+        let messages = import(&place_with("own.csv", &format!("{text}{last_line}\n")), "own.csv", code);
+        assert!(messages.contains(message), "{last_line}: {messages}");
+    }
+    let decimals = probe("end_ms,latency_ms,error", |row| format!("7,{row}"));
+    assert!(import(&place_with("own.csv", &decimals), "own.csv", 1).contains("seems to have the decimals"));
+}
+
+#[test]
+fn control_characters_reach_no_output() {
+    let place = place_with("latency.log", &plain_log(5));
+    let metadata = "fault=delay 5ms\ntarget=\x1b[2Ja\nendpoints=\x1b[2Ja:1\n\x1b]0;key\x07=1\ninject_at=\u{9b}1\n";
+    fs::write(place.path().join("metadata.txt"), metadata).unwrap();
+    fs::write(place.path().join("latency_\x1b[2J.log"), plain_log(6)).unwrap();
+    for command in ["import .", "import .", "list --format csv", "verdict"] {
+        let finished = run(&mut place.analyze(command)).expect_code(0);
+        let output = finished.stdout + &finished.stderr;
+        assert!(!output.contains(['\x1b', '\x07', '\u{9b}']), "{command}: {output:?}");
+    }
+}
