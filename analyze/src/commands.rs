@@ -121,7 +121,7 @@ pub(crate) enum Command {
     /// Pack runs into one checksummed file that --dir accepts, or verify such a file
     #[command(after_long_help = with_exit_codes(bundle::HELP))]
     Bundle(bundle::Bundle),
-    /// Convert results of the older shell scripts to run folders
+    /// Convert latency logs and the older scripts' results to run folders
     #[command(after_long_help = with_exit_codes(import::HELP))]
     Import(import::Import),
 }

@@ -169,8 +169,18 @@ fn gaps_and_possibly_shifted_cells_are_named() {
         let messages = import(&place_with("own.csv", &format!("{text}{last_line}\n")), "own.csv", code);
         assert!(messages.contains(message), "{last_line}: {messages}");
     }
+    let split_times = log("end_s,latency_ms", |row| format!("1723995000,{:03},44", 15 * row));
+    assert!(import(&place_with("own.csv", &split_times), "own.csv", 1).contains("decimal comma in its timestamp"));
     let decimals = probe("end_ms,latency_ms,error", |row| format!("7,{row}"));
     assert!(import(&place_with("own.csv", &decimals), "own.csv", 1).contains("seems to have the decimals"));
+}
+
+#[test]
+fn outage_with_logged_failures_is_no_gap() {
+    let place = place_with("latency.log", &format!("{}{},5\n", plain_log(5), EPOCH_MS + 7_200_000));
+    assert!(import(&place, ".", 1).contains("has no request"));
+    fs::write(place.path().join("anomaly.log"), format!("{},PUT_FAILED\n", EPOCH_MS + 3_600_000)).unwrap();
+    assert!(!import(&place, ".", 0).contains("has no request"));
 }
 
 #[test]

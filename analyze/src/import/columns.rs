@@ -133,12 +133,18 @@ impl Header {
             header.apply(meaning);
         }
         header.find(LATENCY).next()?;
-        Some(header)
+        // Otherwise it is a title such as `duration,60`, or was split at the wrong delimiter.
+        let has_numbers = header.times().chain(header.find(LATENCY)).all(|column| is_number(column.cell(cells)));
+        (!is_row || has_numbers).then_some(header)
     }
 
     fn apply(&mut self, meaning: &ColumnMeaning) {
         for column in self.columns.iter_mut().filter(|column| meaning.matches(column)) {
-            let stated = Column::new(column.index, &column.name, &meaning.meaning);
+            let mut stated = Column::new(column.index, &column.name, &meaning.meaning);
+            // `time` leaves open what the header may say.
+            if stated.stem == "time" && (is_among(&column.stem, START) || is_among(&column.stem, END)) {
+                stated.stem.clone_from(&column.stem);
+            }
             if let Some((named, unit)) = column.unit.zip(stated.unit).filter(|(named, unit)| named != unit) {
                 self.conflicts
                     .push(format!("reading {:?} in {unit} instead of {named}, as --column says", column.name));
@@ -151,29 +157,38 @@ impl Header {
         self.columns.iter().filter(move |column| is_among(&column.stem, names))
     }
 
-    pub(super) fn has_time(&self) -> bool {
-        [END, START, TIME].iter().any(|names| self.find(names).next().is_some())
+    pub(super) fn times(&self) -> impl Iterator<Item = &Column> {
+        [END, START, TIME].into_iter().flat_map(|names| self.find(names))
     }
 
     /// Returns the column for a role: a stated one, or else the only one with a name of the first group that occurs.
     fn choose(&self, role: &str, groups: &[&str], fits: impl Fn(&Column) -> bool) -> Result<Option<Column>, String> {
-        for is_stated in [true, false] {
-            for names in groups {
-                let mut candidates =
-                    self.find(names).filter(|column| if is_stated { column.is_stated } else { fits(column) });
-                let Some(first) = candidates.next() else { continue };
-                let Some(mut second) = candidates.next().cloned() else { return Ok(Some(first.clone())) };
-                let mut first = first.clone();
-                let question = format!("both {:?} and {:?} could be the {role}", first.name, second.name);
-                if first.name.eq_ignore_ascii_case(&second.name) {
-                    first.name = (first.index + 1).to_string();
-                    second.name = (second.index + 1).to_string();
-                }
-                return Err(format!("{question}\nhint: use either {} or {}", first.option(role), second.option(role)));
+        let has_stated = groups.iter().flat_map(|names| self.find(names)).any(|column| column.is_stated);
+        for names in groups {
+            let candidates: Vec<&Column> =
+                self.find(names).filter(|column| if has_stated { column.is_stated } else { fits(column) }).collect();
+            match candidates[..] {
+                [] => {}
+                [only] => return Ok(Some(only.clone())),
+                [first, second, ..] => return Err(ask_which(role, first, second)),
             }
         }
         Ok(None)
     }
+}
+
+fn ask_which(role: &str, first: &Column, second: &Column) -> String {
+    let options = if first.name.eq_ignore_ascii_case(&second.name) {
+        [first, second].map(|column| format!("--column {}={role}", column.index + 1))
+    } else {
+        [first, second].map(|column| column.option(role))
+    };
+    format!(
+        "both {:?} and {:?} could be the {role}\nhint: use either {}",
+        first.name,
+        second.name,
+        options.join(" or ")
+    )
 }
 
 /// Returns the meanings of a row's cells in a log without a header; none unless all are numbers.

@@ -11,9 +11,9 @@ const DAY_S: f64 = 86_400.0;
 /// Beyond its first day, a run may last this long for each request.
 const S_PER_REQUEST_MAX: f64 = 600.0;
 
-/// Returns a note on the longest time without a request in flight, or why the log is refused. The requests are ordered
-/// by their start.
-pub(super) fn check(requests: &[Request]) -> Result<Option<String>, String> {
+/// Returns a note on the longest time without a request in flight, or why the log is refused. Both lists are ordered
+/// by start. A time with `anomalies` is an outage, and no gap.
+pub(super) fn check(requests: &[Request], anomalies: &[Request]) -> Result<Option<String>, String> {
     let [first, _, ..] = requests else { return Ok(None) };
     let step_s = requests.windows(2).take(1000).map(|pair| in_seconds(pair[1].start_ns - pair[0].start_ns));
     let gap_s_min = GAP_S_MIN.max(10.0 * super::units::median(step_s.collect()));
@@ -21,7 +21,7 @@ pub(super) fn check(requests: &[Request]) -> Result<Option<String>, String> {
     let mut gaps = Vec::new();
     for (position, request) in requests.iter().enumerate() {
         let length_s = in_seconds(request.start_ns - busy_until_ns);
-        if length_s > gap_s_min {
+        if length_s > gap_s_min && !has_any_within(anomalies, busy_until_ns, request.start_ns) {
             gaps.push((length_s, position));
         }
         busy_until_ns = busy_until_ns.max(request.end_ns);
@@ -40,6 +40,13 @@ pub(super) fn check(requests: &[Request]) -> Result<Option<String>, String> {
         return Err(format!("{gap}\nhint: correct a wrong timestamp, or split the file if it has several tests"));
     }
     Ok(Some(format!("{gap}; that time counts as part of the run")))
+}
+
+/// Ignores the first and last quarter, whose failures may belong to the tests on either side of a gap.
+fn has_any_within(anomalies: &[Request], from_ns: i64, to_ns: i64) -> bool {
+    let margin_ns = (to_ns - from_ns) / 4;
+    let next = anomalies.partition_point(|anomaly| anomaly.end_ns < from_ns + margin_ns);
+    anomalies.get(next).is_some_and(|anomaly| anomaly.end_ns < to_ns - margin_ns)
 }
 
 /// Refuses a run that is too long for its requests, whichever file says so.

@@ -49,7 +49,7 @@ impl Layout {
                 let cells = splitter.split(&line.text).unwrap_or_default();
                 let Some(header) = Header::new(&cells, meanings) else { continue };
                 // Words between blanks are a title, unless they also name a time.
-                if splitter.delimiter != ' ' || header.cells.is_empty() || header.has_time() {
+                if splitter.delimiter != ' ' || header.cells.is_empty() || header.times().next().is_some() {
                     let layout =
                         Self { delimiter: splitter.delimiter, header, width: splitter.width(), above: line.number };
                     candidates.push((position, cells.len(), layout));

@@ -250,6 +250,10 @@ impl LogFormat {
         let is_wide = row.width > self.layout.width || cells.len() > self.layout.count();
         let may_be_shifted = is_wide && cells.get(last_number + 1).is_some_and(|cell| is_number(cell));
         if may_be_shifted && self.split_numbers == 1 {
+            if cells[latency].len() > 1 && cells[latency].starts_with('0') {
+                let problem = "seems to have a decimal comma in its timestamp\nhint: save the file with decimal points";
+                return Err(RowError::Ambiguous(problem.to_owned()));
+            }
             let decimals = cells.to_mut().remove(latency + 1);
             cells.to_mut()[latency] += &format!(",{decimals}");
         } else if self.split_numbers == 2 && cells.len() == 4 {

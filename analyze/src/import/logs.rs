@@ -5,12 +5,12 @@ use std::path::Path;
 
 use run_folder::operation::Kind;
 
+use super::Options;
 use super::cells::{Row, Rows};
 use super::lines::name;
 use super::log_format::{Conventions, LogFormat, RowError};
 use super::number::{DecimalMark, Time, Unit};
 use super::operations::{Request, Status};
-use super::{Options, gaps};
 use crate::numbers::counted;
 use crate::{Error, Result};
 
@@ -117,7 +117,6 @@ pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) 
     log.has_kinds = columns.kind.is_some();
     if log.time_unit.is_some() {
         log.requests.sort_unstable_by_key(|request| (request.start_ns, request.end_ns));
-        log.notes.extend(gaps::check(&log.requests).map_err(|problem| Error::import(path, problem))?);
         let doubled =
             log.requests.windows(2).filter(|pair| Request { line: pair[1].line, ..pair[0] } == pair[1]).count();
         if doubled > 0 && log.requests.len() / doubled < DOUBLED_SHARE {
@@ -339,6 +338,7 @@ mod tests {
             log(|end, took| format!("{},{took}", end % 10_000 / 20)),
             "1,400\n2,400\n3,400\n".to_owned(),
             "0.4\n0.5\n".to_owned(),
+            log(|end, took| format!("{end},{}", 2000.0 + took)),
             "end_ms,elapsed_ms,duration_ms\n100,2,3\n".to_owned(),
             "elapsed_s,time_ms\n1,2\n".to_owned(),
             "end_ms,latency_ms,state\n100,2,done\n200,2,FAILED\n".to_owned(),

@@ -228,8 +228,9 @@ mod tests {
 
     #[test]
     fn rounded_times_are_noticed() {
-        let is_rounded = |text: &str| Number::read(text, DecimalMark::Point).unwrap().is_rounded();
-        assert!(is_rounded("1.72E+12") && !is_rounded("1.723995000040E+12") && !is_rounded("0e5"));
+        for (text, is_rounded) in [("1.72E+12", true), ("1.723995000040E+12", false), ("0e5", false)] {
+            assert_eq!(Number::read(text, DecimalMark::Point).unwrap().is_rounded(), is_rounded, "{text}");
+        }
     }
 
     #[test]

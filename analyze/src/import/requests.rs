@@ -4,7 +4,6 @@ use std::path::Path;
 
 use run_folder::operation::Kind;
 
-use super::Options;
 use super::consistency::Texts;
 use super::lines::name;
 use super::log_format::Conventions;
@@ -12,7 +11,8 @@ use super::logs::{self, Log};
 use super::number::{NS_MAX, Unit};
 use super::operations::Request;
 use super::source::Source;
-use crate::Result;
+use super::{Options, gaps};
+use crate::{Error, Result};
 
 /// A failure that is further from the other requests must be from another clock.
 const FAILURE_SLACK_NS: i64 = 60_000_000_000;
@@ -55,9 +55,14 @@ pub(super) fn read(
             name(path)
         ));
     }
+    let rows = log.requests.len();
     if let Some(anomalies) = source.file("anomaly.log") {
         add_anomalies(&mut log, &anomalies, options.is_lenient)?;
         has_failures |= !is_slow_leader_script;
+    }
+    let (logged, anomalies) = log.requests.split_at(rows);
+    if are_timed && let Some(gap) = gaps::check(logged, anomalies).map_err(|problem| Error::import(path, problem))? {
+        log.notes.push(format!("{}: {gap}", name(path)));
     }
     notes.append(&mut log.notes);
     Ok(Requests {

@@ -10,7 +10,7 @@ use run_folder::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, Effect, FaultSpec, KeyDistribution, Mix, Pacing, Target, WatchKind,
     WorkloadSpec,
 };
-use run_folder::{BASE_FORMAT_VERSION, FaultEvent, Manifest, RunFolder, RunSpec, Status, folder};
+use run_folder::{BASE_FORMAT_VERSION, FaultEvent, Manifest, RunSpec, Status, folder};
 
 use super::Options;
 use super::consistency::{Texts, cross_check};
@@ -110,8 +110,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
         Some(Target::Member(name)) => member("target", name, &cluster, &mut notes),
         _ => None,
     };
-    let missing = RunFolder::OLDER.iter().filter(|name| source.file(name).is_none());
-    let missing = missing.map(|name| format!("{name}: file not found"));
+    let missing = source.missing().into_iter().map(|name| format!("{name}: file not found"));
     let manifest = Manifest {
         format_version: BASE_FORMAT_VERSION,
         tool_version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -92,6 +92,14 @@ impl Source {
         self.files.iter().map(|(known, _)| (*known).to_owned()).collect()
     }
 
+    /// Returns the older scripts' files that it lacks. A log with a name of its own is not expected to have them.
+    pub(super) fn missing(&self) -> Vec<&'static str> {
+        match self.files.as_slice() {
+            [(_, name)] if original(name).is_none() => Vec::new(),
+            _ => RunFolder::OLDER.into_iter().filter(|name| self.file(name).is_none()).collect(),
+        }
+    }
+
     /// Reads the named values of a file; empty if the file does not exist.
     pub(super) fn pairs(&self, name: &str) -> Result<Pairs> {
         self.file(name).map_or_else(|| Ok(Pairs::default()), |path| Pairs::read(&path))

@@ -61,15 +61,25 @@ impl Sample {
                 return Ok(named);
             }
             (None, Some(unit)) if self.is_too_fast(unit) => Vec::new(),
-            // The older scripts write milliseconds and no header.
-            (None, Some(Unit::Milliseconds)) if !self.has_header => return Ok(Unit::Milliseconds),
-            (None, None) if !self.has_header && self.times.len() < ROWS_MIN => return Ok(Unit::Milliseconds),
+            (None, Some(Unit::Milliseconds)) if self.is_like_script() => return Ok(Unit::Milliseconds),
+            (None, None) if self.is_like_script() && self.may_count_milliseconds() => return Ok(Unit::Milliseconds),
             (_, Some(unit)) => vec![unit],
             (_, None) => {
                 units_where(|unit| self.ops_per_s(unit).is_none_or(|rate| PLAUSIBLE_OPS_PER_S.contains(&rate)))
             }
         };
         assume_or_ask("timestamps", column, &candidates, notes)
+    }
+
+    /// The older scripts write bare milliseconds and no header.
+    fn is_like_script(&self) -> bool {
+        !self.has_header && self.times.iter().all(|time| time.unit.is_none())
+    }
+
+    /// Whether the times could be a script's milliseconds since its start.
+    fn may_count_milliseconds(&self) -> bool {
+        const SCRIPT_OPS_PER_S: Range<f64> = 2.0..200.0;
+        are_whole(&self.times) && self.ops_per_s(Unit::Milliseconds).is_none_or(|rate| SCRIPT_OPS_PER_S.contains(&rate))
     }
 
     fn is_too_fast(&self, unit: Unit) -> bool {
@@ -88,25 +98,26 @@ impl Sample {
         }
         let values = self.latencies.iter().map(|latency| latency.number.value());
         // Whole milliseconds may be 0.
-        let median = median(values.clone().filter(|value| *value > 0.0).collect());
+        let median = median(values.filter(|value| *value > 0.0).collect());
         if median == 0.0 || column.unit.is_some_and(|named| POSSIBLE_LATENCY_S.contains(&(median * named.seconds()))) {
             return Ok(column.unit.unwrap_or(Unit::Milliseconds));
         }
         let rate = self.ops_per_s(time_unit).unwrap_or(0.0);
-        let by_size = units_where(|unit| PLAUSIBLE_LATENCY_S.contains(&(median * unit.seconds())));
-        let mut candidates = by_size.clone();
-        candidates.retain(|unit| rate * median * unit.seconds() < CONCURRENCY_MAX);
-
-        let is_like_script =
-            !self.has_header && time_unit == Unit::Milliseconds && self.times.iter().all(|time| time.unit.is_none());
-        let may_be_seconds = candidates.contains(&Unit::Seconds) && values.clone().any(|value| value.fract() > 0.0);
-        let fits_milliseconds = candidates.contains(&Unit::Milliseconds);
-        if is_like_script && fits_milliseconds && !may_be_seconds {
-            return Ok(Unit::Milliseconds);
+        let mut candidates = units_where(|unit| PLAUSIBLE_LATENCY_S.contains(&(median * unit.seconds())));
+        // A program with a finer clock does not round its latencies to whole seconds.
+        let is_rounded = time_unit != Unit::Seconds && are_whole(&self.latencies);
+        if is_rounded || is_overload(rate, median) {
+            candidates.retain(|unit| *unit != Unit::Seconds);
         }
-        // Milliseconds are too common to rule out by the number of clients, unless the timestamps' unit fits instead.
-        if !fits_milliseconds && by_size.contains(&Unit::Milliseconds) && !candidates.contains(&time_unit) {
-            candidates.insert(0, Unit::Milliseconds);
+        // A fault can cause an overload, so that rules out other units only in favour of the timestamps' unit.
+        if candidates.contains(&time_unit) {
+            candidates.retain(|unit| *unit == time_unit || !is_overload(rate, median * unit.seconds()));
+        }
+        let fits_script =
+            self.is_like_script() && time_unit == Unit::Milliseconds && rate * median / 1e3 < CONCURRENCY_MAX;
+        let is_doubtful = candidates.contains(&Unit::Seconds) || (median >= 1000.0 && !is_rounded);
+        if fits_script && candidates.contains(&Unit::Milliseconds) && !is_doubtful {
+            return Ok(Unit::Milliseconds);
         }
         assume_or_ask("latencies", column, &candidates, notes)
     }
@@ -136,6 +147,15 @@ fn assume_or_ask(subject: &str, column: &Column, candidates: &[Unit], notes: &mu
     let candidates = if candidates.is_empty() { &Unit::ALL } else { candidates };
     let options: Vec<String> = candidates.iter().map(|unit| column.unit_option(*unit)).collect();
     Err(format!("cannot tell the unit of the {subject}\nhint: use either {}", options.join(" or ")))
+}
+
+/// Whether many requests at once would each have taken a second or more.
+fn is_overload(ops_per_s: f64, latency_s: f64) -> bool {
+    latency_s >= 1.0 && ops_per_s * latency_s >= CONCURRENCY_MAX
+}
+
+fn are_whole(values: &[Time]) -> bool {
+    values.iter().all(|time| time.number.value().fract() == 0.0)
 }
 
 fn units_where(is_plausible: impl Fn(Unit) -> bool) -> Vec<Unit> {
