@@ -116,7 +116,7 @@ impl Sample {
         let fits_script =
             self.is_like_script() && time_unit == Unit::Milliseconds && rate * median / 1e3 < CONCURRENCY_MAX;
         let is_doubtful = candidates.contains(&Unit::Seconds) || (median >= 1000.0 && !is_rounded);
-        if fits_script && candidates.contains(&Unit::Milliseconds) && !is_doubtful {
+        if fits_script && !column.is_stated && candidates.contains(&Unit::Milliseconds) && !is_doubtful {
             return Ok(Unit::Milliseconds);
         }
         assume_or_ask("latencies", column, &candidates, notes)

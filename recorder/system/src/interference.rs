@@ -17,7 +17,7 @@ use self::own_processes::OwnProcesses;
 
 /// Share of the CPUs that other programs, or other virtual machines, must use to disturb a run.
 const CPU_SHARE_MIN: f64 = 0.2;
-const DISK_BYTES_PER_S_MIN: f64 = 20e6;
+const DISK_BYTES_PER_S_MIN: f64 = 10e6;
 /// What a file system adds to our writes in its journal and metadata, as a multiple of them.
 const DISK_OVERHEAD: f64 = 1.0;
 /// The kernel counts CPU time in steps of 10 ms, which is too coarse for shorter intervals.

@@ -108,7 +108,7 @@ impl Launcher {
         let variables = credentials.variables().into_iter().chain([("ETCDCTL_ENDPOINTS", placeholders.endpoints())]);
         environment.extend(variables.map(|(name, value)| (name.into(), value.into())));
         environment.insert("TERM".into(), "dumb".into());
-        append(&mut environment, "PATH", ":", extra_folders(spec));
+        extend_path(environment.entry("PATH".into()).or_default(), extra_folders(spec));
         environment.extend(proxy::exemptions(placeholders.hosts()).map(|(name, list)| (name.into(), list.into())));
         if let Identity::Switched(user, _) = identity
             && let Ok(Some(user)) = User::from_uid(user.into())
@@ -164,19 +164,12 @@ impl Launcher {
     }
 }
 
-/// Adds items to a variable that is a list.
-fn append(
-    environment: &mut BTreeMap<OsString, OsString>,
-    name: &str,
-    separator: &str,
-    items: impl IntoIterator<Item = impl Into<OsString>>,
-) {
-    let list = environment.entry(name.into()).or_default();
-    for item in items {
-        if !list.is_empty() {
-            list.push(separator);
+fn extend_path(path: &mut OsString, folders: impl IntoIterator<Item = impl Into<OsString>>) {
+    for folder in folders {
+        if !path.is_empty() {
+            path.push(":");
         }
-        list.push(item.into());
+        path.push(folder.into());
     }
 }
 
