@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -56,7 +57,7 @@ baselines = 0
 
 [[experiment]]
 label = "part"
-duration = "200ms"
+duration = "2s"
 warm-up = "0s"
 rate = 20
 """
@@ -195,13 +196,27 @@ def cluster_keys(programs: Programs) -> Iterator[str]:
         programs.run("recorder", "down")
 
 
+@contextmanager
+def busy_cpu() -> Iterator[None]:
+    """Confines new programs to one CPU and keeps it busy, so that a run is disturbed on a machine of any size."""
+    cpus = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {min(cpus)})
+    with subprocess.Popen(["nice", "sh", "-c", "while :; do :; done"]) as neighbour:
+        try:
+            yield
+        finally:
+            neighbour.kill()
+            os.sched_setaffinity(0, cpus)
+
+
 def file_keys(programs: Programs) -> Iterator[str]:
     """Yields the keys in the files of two sweeps and of an imported run."""
     (programs.home / "plan.toml").write_text(PLAN)
     # A run whose short faults cannot be confirmed on a busy machine fails, but has all keys.
     programs.run("recorder", "sweep", "plan.toml", "--cluster", "sandbox", codes=(0, 1))
     (programs.home / "parts.toml").write_text(PLAN_IN_PARTS)
-    programs.run("recorder", "sweep", "parts.toml", "--cluster", "sandbox", "--part", "1/1")
+    with busy_cpu():
+        programs.run("recorder", "sweep", "parts.toml", "--cluster", "sandbox", "--part", "1/1")
     older = programs.home / "older"
     older.mkdir()
     (older / "latency.log").write_text("end_ms,latency_ms\n100,2\n")
