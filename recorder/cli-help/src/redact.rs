@@ -6,7 +6,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use regex::Regex;
 
 /// Patterns for misplaced secrets. The groups `before` and `after` are kept.
-static SECRETS: LazyLock<[Regex; 5]> = LazyLock::new(|| {
+static SECRETS: LazyLock<[Regex; 4]> = LazyLock::new(|| {
     [
         // A key in PEM format, possibly cut off, and the same in Base64, as Kubernetes stores it.
         r#"-*BEGIN [A-Z ]*PRIVATE KEY-+(?s:.*?END [A-Z ]*PRIVATE KEY-+|[[:alnum:][:space:]+/=\\]*)"#,
@@ -14,8 +14,6 @@ static SECRETS: LazyLock<[Regex; 5]> = LazyLock::new(|| {
         // `user:password@host`, with or without a scheme. The digest of an image is no host.
         r#"(?<before>://[^ \n/:\[]*:|(?:^|[ "'`=,])[[:word:].%-]+:)[^ \n/][^ \n]*(?<after>@(?:[^s]|s[^h]|sh[^a]|sha[^25]|$))"#,
         r#"(?<before>[?&;][[:word:]]*(?i-u:password|passwd|token|secret)=)[^ \n&"']+"#,
-        // A line of a configuration file.
-        r#"(?<before>(?i-u:password)"? *= *["'])[^\n]+(?<after>["'])"#,
     ]
     .map(|pattern| Regex::new(pattern).expect("the pattern is valid"))
 });
@@ -29,12 +27,17 @@ pub fn redact(message: &str) -> String {
 
 /// Hides an unexpected argument that may be a password, as in `--user root secret` or `--password two words`.
 pub(crate) fn hide_stray_password(error: &mut clap::Error) {
-    let Some(ContextValue::String(unexpected)) = error.get(ContextKind::InvalidArg) else { return };
+    let context = match error.kind() {
+        ErrorKind::UnknownArgument => ContextKind::InvalidArg,
+        ErrorKind::InvalidSubcommand => ContextKind::InvalidSubcommand,
+        _ => return,
+    };
+    let Some(ContextValue::String(unexpected)) = error.get(context) else { return };
     let args: Vec<_> = std::env::args_os().collect();
     let follows_login =
         args.windows(3).any(|args| (args[0] == "--user" || args[0] == "--password") && args[2] == **unexpected);
-    if error.kind() == ErrorKind::UnknownArgument && follows_login && !unexpected.starts_with("--") {
-        error.insert(ContextKind::InvalidArg, ContextValue::String("***".to_owned()));
+    if follows_login && !unexpected.starts_with("--") {
+        error.insert(context, ContextValue::String("***".to_owned()));
         let tip = "set a password with --password or its variable, and quote it if it has blanks";
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
@@ -63,7 +66,6 @@ mod tests {
             "\"https://root:***@node1:2379\" is not valid",
             "--hosts root:***@shared: cannot connect",
             "http://prometheus/?access_token=***&a=1",
-            "3 | password = \"***\"",
         ] {
             for password in ["x", "1234", "p@s/s,w:ö#d"] {
                 assert_eq!(redact(&message.replace("***", password)), message);

@@ -169,7 +169,7 @@ fn print(what: &str, finding: &Finding) -> Result<bool> {
         Finding::Needed(text) => ("NO", text),
         Finding::Missing(text) => ("no", text),
     };
-    terminal::data(format_args!("{what:<11} {mark:<4} {}", text))?;
+    terminal::data(format_args!("{what:<11} {mark:<4} {}", cli_help::redact(text)))?;
     Ok(!matches!(finding, Finding::Needed(_)))
 }
 

@@ -99,7 +99,8 @@ fn errors_omit_misplaced_secrets() {
         ("status --endpoints https://127.0.0.1:1", &format!("--cacert={KEY}")),
         ("status --endpoints https://127.0.0.1:1 --cacert", &"hunter2+".repeat(20)),
         ("status --user root", "hunter2"),
-        ("collect --prometheus", "http://me:hunter2@127.0.0.1:1"),
+        ("--user root", "hunter2"),
+        ("collect --from 1h --prometheus", "http://me:hunter2@127.0.0.1:1"),
         ("sweep", "plan.toml"),
     ] {
         let stderr = run(place.recorder(args).arg(secret)).stderr;
