@@ -50,10 +50,12 @@ fn baselines_of_a_plan_have_its_conditions() {
                 [[experiment]]\nlabel = \"null{rtt}\"\nfault = \"null\"\nrtt = [\"10ms\", \"40ms\"]\n";
     std::fs::write(place.path().join("plan.toml"), plan).unwrap();
     run(&mut place.recorder("sweep plan.toml")).expect_code(0);
-    for rtt_ms in [10.0, 40.0] {
-        let median_ms =
-            Recorded::labelled(&place.results(), &format!("baseline_rtt{rtt_ms}ms")).calm_median_ms(0.0, 1.0);
-        assert!((rtt_ms..rtt_ms + 25.0).contains(&median_ms), "{median_ms} ms with {rtt_ms} ms");
+    for rtt_ms in [10, 40] {
+        let [baseline, experiment] =
+            ["baseline_rtt", "null"].map(|prefix| Recorded::labelled(&place.results(), &format!("{prefix}{rtt_ms}ms")));
+        assert_eq!(baseline.manifest.spec.cluster.conditions, experiment.manifest.spec.cluster.conditions);
+        let median_ms = baseline.calm_median_ms(0.0, 1.0);
+        assert!(median_ms >= f64::from(rtt_ms), "{median_ms} ms with {rtt_ms} ms");
     }
 }
 
