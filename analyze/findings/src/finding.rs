@@ -226,6 +226,17 @@ impl Level {
         affected.flat_map(|run| run.periods.iter().copied()).collect()
     }
 
+    /// Returns the programs, events or members that the runs name, each once.
+    pub(crate) fn names(&self) -> Vec<&str> {
+        let mut names = Vec::new();
+        for name in self.observations.iter().flat_map(|run| &run.names) {
+            if !names.contains(&name.as_str()) {
+                names.push(name.as_str());
+            }
+        }
+        names
+    }
+
     /// Returns the member that all runs with a value above 0 name, if they agree.
     pub fn member(&self) -> Option<&str> {
         let mut members = self.observations.iter().filter(|run| run.value > 0.0).map(|run| run.member.as_deref());
@@ -240,6 +251,13 @@ const SUSPECT_RATIO: f64 = 2.0;
 impl Finding {
     pub(crate) fn with_sign_of_harm(self, has_sign_of_harm: bool) -> Self {
         Self { has_sign_of_harm, ..self }
+    }
+
+    /// Returns what the runs showed of the same quantity before their faults began, if anything.
+    pub(crate) fn before_fault(&self) -> Option<Self> {
+        let runs = self.level.iter().flat_map(|level| &level.observations);
+        let level = Level::new(self.quantity, runs.filter_map(|run| run.earlier.as_deref().cloned()).collect())?;
+        (level.value > 0.0).then_some(Self { level: Some(level), reference: None, split: None, ..self.clone() })
     }
 
     /// Returns the ratio, unless its reference is only a lower bound.

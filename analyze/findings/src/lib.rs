@@ -8,7 +8,7 @@
 //! 3. [`assess`] (a fault against its reference) and [`compare`] (one variant against another) turn the observations of
 //!    repeats into [`Finding`]s, most harmful first. [`Contrast`] is the effect over repeats.
 //!    A [`Split`] says which [`groups`] of requests were hurt.
-//! 4. [`text`] renders findings. No other code writes sentences about them.
+//! 4. `relevance` and `headline` choose what to say, and [`text`] words it. No other code writes sentences about findings.
 //!
 //! [`recording`] does all of this for run folders, and [`overview`] has the tables that summarise a sweep.
 
@@ -23,6 +23,7 @@ pub mod failures;
 mod finding;
 pub mod flow;
 pub mod groups;
+mod headline;
 mod held_back;
 mod no_ops;
 mod observations;
@@ -32,6 +33,7 @@ mod period;
 mod quantity;
 pub mod recording;
 pub mod recovery;
+mod relevance;
 mod requests;
 pub mod resources;
 mod split;

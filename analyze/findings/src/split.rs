@@ -49,7 +49,7 @@ impl GroupFindings {
         })
     }
 
-    fn has_failed(&self) -> bool {
+    pub(crate) fn has_failed(&self) -> bool {
         self.get(Quantity::Failed).is_some_and(Finding::is_harm)
     }
 

@@ -3,18 +3,20 @@
 mod alerts;
 mod app;
 mod clause;
+mod doubts;
 pub mod fault;
 mod headline;
 pub mod interference;
 mod list;
 pub mod load;
 pub mod numbers;
+mod phrases;
 mod split;
 mod variants;
 
-pub use headline::{capitalized, fault_headline, levels_headline, untimed_headline};
-pub use list::{describe, is_listed, lines, list, notes};
-pub use variants::{Variants, benchmark_headline, variants_headline};
+pub use headline::{fault_headline, levels_headline, untimed_headline};
+pub use list::{describe, lines, list, notes};
+pub use variants::{benchmark_headline, variants_headline};
 
 use run_folder::RunSpec;
 use run_folder::operation::Kind;
@@ -73,6 +75,12 @@ pub fn harmed_controls(labels: &[impl AsRef<str>]) -> String {
         "Harm was found in control runs ({}), whose fault should have no effect; check for other causes.",
         enumerate(labels, 3)
     )
+}
+
+/// Makes the first letter a capital.
+pub fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map_or(String::new(), |first| first.to_uppercase().chain(letters).collect())
 }
 
 /// Joins names as in `a, b and c`, and gives only the number of those after the first `most`.

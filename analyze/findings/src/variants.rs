@@ -3,11 +3,21 @@
 use run_folder::spec::{Effect, FaultSpec};
 
 use crate::assessment::{mark_chance, mark_incomplete, mark_saturated};
-use crate::text::Variants;
-use crate::{Level, MARGIN, Observations, Quantity, compare};
+use crate::{Finding, Level, MARGIN, Observations, Quantity, compare};
 
 /// With more variants than this, a benchmark compares only those that are the best or the worst in something.
 const BENCHMARK_VARIANTS_MAX: usize = 12;
+
+/// Two variants and how the first differs from the second.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Variants {
+    /// Name of the variant that the findings describe.
+    pub name: String,
+    /// Name of their reference.
+    pub other: String,
+    /// The result of [`crate::compare`].
+    pub findings: Vec<Finding>,
+}
 
 /// The repeats of one variant.
 #[derive(Debug, Clone, Default)]

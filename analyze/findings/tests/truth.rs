@@ -2,8 +2,8 @@
 
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::summary::{Summarizer, Timing};
-use findings::text::{Subject, Variants, describe, fault_headline, variants_headline};
-use findings::variants::Variant;
+use findings::text::{Subject, describe, fault_headline, variants_headline};
+use findings::variants::{Variant, Variants};
 use findings::{
     Answer, Certainty, Doubt, Finding, MARGIN, Observation, Observations, PhaseLevels, Quantity, Reference, assess,
     compare,

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use findings::Finding;
-use findings::text::{Variants, enumerate, interference, variants_headline};
-use findings::variants::compare_all;
+use findings::text::{enumerate, interference, variants_headline};
+use findings::variants::{Variants, compare_all};
 
 use super::finding_rows::{self, FindingRow};
 use super::variants::{self, observe_variant};

@@ -1,8 +1,8 @@
 //! Compares etcd's versions and flags under the same fault, and says which is worse.
 
 use findings::design::{Condition, group};
-use findings::text::{Variants, variants_headline};
-use findings::variants::{Variant, compare_all};
+use findings::text::variants_headline;
+use findings::variants::{Variant, Variants, compare_all};
 use findings::{MARGIN, Quantity};
 use run_folder::known_faults;
 use run_folder::manifest::Role;

@@ -1,6 +1,7 @@
 //! Findings as a table, for `--findings`.
 
-use findings::text::{self, Variants};
+use findings::text;
+use findings::variants::Variants;
 use findings::{Answer, Finding, Level};
 
 use crate::tables::table_row::table_row;

@@ -275,7 +275,8 @@ pub(super) fn levels(run: &RunAnalysis, phase: Phase) -> Option<PhaseLevels> {
 
 #[cfg(test)]
 mod tests {
-    use findings::text::{Variants, variants_headline};
+    use findings::text::variants_headline;
+    use findings::variants::Variants;
 
     use super::RecoveryTime::{Exactly, Longer};
     use super::*;

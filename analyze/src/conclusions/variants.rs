@@ -1,8 +1,8 @@
 //! Observes variants of one experiment, such as versions of etcd, in everything that was recorded.
 
 use findings::Quantity;
-use findings::text::{self, Variants};
-use findings::variants::Variant;
+use findings::text;
+use findings::variants::{Variant, Variants};
 use run_folder::phases::Phase;
 
 use super::observed::observe;

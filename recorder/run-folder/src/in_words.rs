@@ -2,11 +2,16 @@
 
 use crate::spec::{LeaseKind, LockKind, OnTimeout, TimeoutSpec, WatchKind, WorkloadSpec, ms_as_typed};
 
+/// Formats a count with its noun, as in `1 run` and `3 runs`.
+pub fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 /// Describes what a workload has besides the operations of its mix, as in `, 30 leases, 6 watchers`; empty if it has nothing.
 pub fn beside_the_mix(workload: &WorkloadSpec) -> String {
-    let leases = workload.leases.map(|leases| format!("{} leases", leases.count));
-    let lock = workload.lock.map(|lock| format!("{} lock candidates", lock.candidates));
-    let watchers = (workload.watchers > 0).then(|| format!("{} watchers", workload.watchers));
+    let leases = workload.leases.map(|leases| counted(leases.count.into(), "lease"));
+    let lock = workload.lock.map(|lock| counted(lock.candidates.into(), "lock candidate"));
+    let watchers = (workload.watchers > 0).then(|| counted(workload.watchers.into(), "watcher"));
     let on_timeout = workload.on_timeout.map(|TimeoutSpec { then, after_ms }| {
         let then = match then {
             OnTimeout::Retry => "retried",

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::enumerate;
-use super::list::in_runs;
 use super::numbers::{self, counted};
+use super::phrases::in_runs;
 use crate::app::AlertOutcome;
 use crate::{Finding, Level, Unit};
 

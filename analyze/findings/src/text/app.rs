@@ -1,8 +1,9 @@
 //! Words the findings about an application.
 
-use super::list::in_runs;
 use super::numbers::{self, counted, times};
+use super::phrases::in_runs;
 use super::{enumerate, join};
+use crate::headline::Survival;
 use crate::{Finding, Level, Period, Quantity, Unit};
 
 /// The most programs or events that a clause names.
@@ -11,10 +12,10 @@ const NAMES_MAX: usize = 2;
 /// Returns a clause about exits, failovers or events: who, how often, how soon, and in how many runs.
 pub(super) fn incidents(finding: &Finding, level: &Level, noun: &str) -> String {
     let what = match finding.quantity {
-        Quantity::AppExits => format!("{} exited", enumerate(&names(level), NAMES_MAX)),
+        Quantity::AppExits => format!("{} exited", enumerate(&level.names(), NAMES_MAX)),
         Quantity::AppFailovers => format!("the {} failed over", role(level)),
         _ => {
-            let quoted: Vec<String> = names(level).iter().map(|name| format!("\"{name}\"")).collect();
+            let quoted: Vec<String> = level.names().iter().map(|name| format!("\"{name}\"")).collect();
             format!("the application logged {}", enumerate(&quoted, NAMES_MAX))
         }
     };
@@ -30,17 +31,7 @@ pub(super) fn incidents(finding: &Finding, level: &Level, noun: &str) -> String 
 
 /// Returns the noun for the active copy, as in `primary`.
 pub(super) fn role(level: &Level) -> &str {
-    names(level).first().copied().unwrap_or("copy")
-}
-
-pub(super) fn names(level: &Level) -> Vec<&str> {
-    let mut names = Vec::new();
-    for name in level.observations.iter().flat_map(|run| &run.names) {
-        if !names.contains(&name.as_str()) {
-            names.push(name.as_str());
-        }
-    }
-    names
+    level.names().first().copied().unwrap_or("copy")
 }
 
 fn onset(level: &Level, noun: &str) -> Option<String> {
@@ -58,46 +49,21 @@ fn onset(level: &Level, noun: &str) -> Option<String> {
     Some(format!("after {delay}{late}"))
 }
 
-/// Returns what the runs of a finding showed before their faults began, as a finding of its own.
-pub(super) fn earlier(finding: &Finding) -> Option<Finding> {
-    let runs = finding.level.iter().flat_map(|level| &level.observations);
-    let level = Level::new(finding.quantity, runs.filter_map(|run| run.earlier.as_deref().cloned()).collect())?;
-    (level.value > 0.0).then_some(Finding { level: Some(level), reference: None, split: None, ..finding.clone() })
-}
-
-/// Says what was measured of an application that neither exited, nor failed over, nor failed more requests than usual.
-pub(super) fn survival(findings: &[Finding]) -> String {
-    let mut absent = Vec::new();
-    let mut requests = 0;
-    let mut failed = 0;
-    let mut has_unknown = false;
-    let mut caveat = String::new();
-    for (finding, level) in findings.iter().filter_map(|finding| Some((finding, finding.level.as_ref()?))) {
-        match finding.quantity {
-            Quantity::AppExits => absent.insert(0, "exit"),
-            Quantity::AppFailovers => absent.push("fail over"),
-            Quantity::AppInactive if began_inactive(level) => {
-                caveat = format!(", but no {} was active when the fault began", role(level));
-            }
-            Quantity::AppFailed | Quantity::AppFailedAfter => {
-                requests += level.count();
-                failed += level.events();
-                has_unknown |= level.is_lower_bound();
-            }
-            _ => {}
-        }
-    }
-    let of_requests = counted(requests, "request");
-    let requests = match (requests, failed) {
-        (0, _) => "no request to it was measured".to_owned(),
-        _ if has_unknown => format!("the outcome of some of its {of_requests} is unknown"),
-        (_, 0) => format!("none of its {of_requests} failed or was too slow"),
-        _ => format!("{failed} of its {of_requests} failed or {} too slow", if failed == 1 { "was" } else { "were" }),
+/// Returns the sentences about an application that survived.
+pub(super) fn survival(survival: &Survival<'_>) -> Vec<String> {
+    let absent = [survival.watched_exits.then_some("exit"), survival.watched_failovers.then_some("fail over")];
+    let absent: Vec<_> = absent.into_iter().flatten().collect();
+    let total = counted(survival.requests, "request");
+    let requests = match survival.failed {
+        _ if survival.requests == 0 => "no request to it was measured".to_owned(),
+        _ if survival.has_unknown => format!("the outcome of some of its {total} is unknown"),
+        0 => format!("none of its {total} failed or was too slow"),
+        1 => format!("1 of its {total} failed or was too slow"),
+        failed => format!("{failed} of its {total} failed or were too slow"),
     };
-    format!("the application did not {}, and {requests}{caveat}", join(&absent, NAMES_MAX, "or"))
-}
-
-/// Whether the fault's start cut off an earlier inactive time in some run.
-fn began_inactive(level: &Level) -> bool {
-    level.observations.iter().any(|run| run.earlier.as_ref().is_some_and(|earlier| earlier.is_lower_bound))
+    let mut sentences = vec![format!("the application did not {}", join(&absent, NAMES_MAX, "or")), requests];
+    if let Some(level) = survival.began_inactive {
+        sentences.push(format!("however, no {} was active when the fault began", role(level)));
+    }
+    sentences
 }

@@ -1,25 +1,17 @@
 //! Renders one finding as a clause: what happened, when, and why.
 
-use std::collections::BTreeMap;
-
-use super::list::{in_runs, recorded};
 use super::numbers::{self, counted, times};
+use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads, watchers, when};
 use super::{Subject, app, enumerate};
-use crate::failures::Reasons;
 use crate::flow::Backlog;
-use crate::{Certainty, Finding, Level, Period, Quantity, Unit};
+use crate::{Finding, Level, Quantity};
 
 /// Fewer requests are given as a number, not as a share.
 const FEW: u64 = 10;
-/// A smaller share of requests that outlasted the fault is not mentioned.
-const AFTER_FAULT_SHARE_MIN: f64 = 0.05;
 
 /// Returns what happened; `None` for what was not measured, or is no harm.
 pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> {
     let level = finding.level.as_ref()?;
-    if let Some(split) = &finding.split {
-        return Some(split.hurt_clause(finding));
-    }
     let quantity = finding.quantity;
     let size = numbers::level(quantity, level);
     let events = level.events();
@@ -32,17 +24,15 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         _ if quantity.is_about_requests() => about_requests(finding, level, subject),
         Quantity::FellBehind => fell_behind(level, subject, &runs)?,
         Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
-        Quantity::AppOverlap => format!(
-            "more than one copy of the application claimed to be the {} for {longest}{when} (the earlier one had not \
-             reported stepping down)",
-            app::role(level)
-        ),
+        Quantity::AppOverlap => {
+            format!("more than one copy of the application claimed to be the {} for {longest}{when}", app::role(level))
+        }
         Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents => {
             app::incidents(finding, level, subject.noun)
         }
         Quantity::AppInactive => format!("no {} was active for {longest}{when}", app::role(level)),
         Quantity::AppRecovery => format!("the application needed {longest} to recover afterwards"),
-        Quantity::Alarms => format!("etcd reported the alarm {}{when}", enumerate(&app::names(level), 2)),
+        Quantity::Alarms => format!("etcd reported the alarm {}{when}", enumerate(&level.names(), 2)),
         Quantity::MemberNotRecovered => {
             format!("{member} did not catch up within the {} recorded afterwards{runs}", recorded(level))
         }
@@ -74,7 +64,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         Quantity::MemberAway => format!("{member} was away for {longest}{}", since_restart(level)),
         Quantity::Alerts => super::alerts::clause(finding, level),
         Quantity::StaleReads => stale_reads(level)?,
-        Quantity::Snapshots => format!("the leader sent a snapshot to {}{runs}", enumerate(&app::names(level), 3)),
+        Quantity::Snapshots => format!("the leader sent a snapshot to {}{runs}", enumerate(&level.names(), 3)),
         Quantity::LeaderChanges => format!("the leader changed {}{when}{runs}", times(events)),
         Quantity::Reelections => format!(
             "the leader had to be re-elected{}{when}{runs}",
@@ -87,8 +77,15 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
     })
 }
 
-pub(super) fn watchers(level: &Level) -> String {
-    level.member().map_or("watchers".to_owned(), |member| format!("the watchers on {member}"))
+/// Whether the clause of a finding begins with a name such as `etcd1`, which keeps its case at the start of a sentence.
+pub(super) fn starts_with_name(finding: &Finding) -> bool {
+    match finding.quantity {
+        Quantity::WrongAnswers | Quantity::Alarms | Quantity::AppExits => true,
+        Quantity::MemberNotRecovered | Quantity::MemberAway | Quantity::CatchUp => {
+            finding.level.as_ref().and_then(Level::member).is_some()
+        }
+        _ => false,
+    }
 }
 
 fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> String {
@@ -98,9 +95,7 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
     let when =
         if quantity == quantity.during() { when(level, subject.noun) } else { format!(" after the {}", subject.noun) };
     let share = numbers::level(quantity, level);
-    let range = numbers::shares_by_run(level.range()).filter(|_| level.events() >= FEW);
-    let remarks = Vec::from_iter(range.into_iter().chain(main_reason(level)));
-    let why = if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join("; ")) };
+    let why = main_reason(level).map_or(String::new(), |reason| format!(" ({reason})"));
     let longest = longest(finding, level);
     let change = change(finding, level);
     match quantity.measure() {
@@ -114,7 +109,9 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         Quantity::Failed => format!("{share} of {request}s were not acknowledged{when}{why}"),
         Quantity::LongestGap if is_app => format!("no {request} succeeded for {longest}{when}"),
         Quantity::LongestGap => format!("no write was acknowledged for {longest}{when}"),
-        measure if level.has_failed_early() => format!("the {} of {request}s{when} is {share}", measure.title()),
+        measure if level.has_failed_early() => {
+            format!("too many {request}s failed{when} to give a {}", measure.title())
+        }
         Quantity::P90 | Quantity::Median if level.count() == 1 => format!("the only {request}{when} took {change}"),
         Quantity::P90 if level.count() < FEW => format!("the slowest of {} {request}s took {change}", level.count()),
         Quantity::Median if level.count() < FEW => {
@@ -135,71 +132,10 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
     }
 }
 
-/// Says how far the cluster fell behind in the runs in which it did, and how many requests only the fault's end saved.
+/// Says how far the cluster fell behind in the runs in which it did.
 fn fell_behind(level: &Level, subject: Subject<'_>, in_runs: &str) -> Option<String> {
     let backlog = Backlog::mean(level.observations.iter().filter_map(|run| run.backlog))?;
-    let Subject { responder, noun, .. } = subject;
-    let mut text = format!("{responder} answered {backlog} {}s a second{in_runs}", subject.operation());
-    if backlog.after_fault_share >= AFTER_FAULT_SHARE_MIN {
-        let share = numbers::value(Unit::Share, backlog.after_fault_share);
-        text += &format!("; {share} were answered only after the {noun} ended, so a longer {noun} may be worse");
-    }
-    Some(text)
-}
-
-/// Says how much of the longest absence came after the restart.
-pub(super) fn since_restart(level: &Level) -> String {
-    let longest = level.observations.iter().max_by(|a, b| a.value.total_cmp(&b.value));
-    let since_ms = longest.and_then(|run| run.since_restart_ms);
-    since_ms.map_or(String::new(), |ms| format!(" ({} of it after its restart)", numbers::value(Unit::Ms, ms)))
-}
-
-/// Says how many reads were stale, where, and how old; `None` if none was.
-pub(super) fn stale_reads(level: &Level) -> Option<String> {
-    let runs = level.observations.iter().filter_map(|run| run.stale_reads.as_ref());
-    let mut by_member: BTreeMap<&str, u64> = BTreeMap::new();
-    for (member, count) in runs.clone().flat_map(|run| &run.by_member) {
-        *by_member.entry(member).or_default() += count;
-    }
-    let stale: u64 = by_member.values().sum();
-    let (member, most) = by_member.into_iter().max_by_key(|(_, count)| *count)?;
-    Some(format!(
-        "{stale} of {} returned an outdated revision, up to {} old ({} through {member})",
-        counted(runs.map(|run| run.reads).sum(), "serializable get"),
-        numbers::value(Unit::Ms, level.range().1),
-        if most == stale { "all".to_owned() } else { most.to_string() },
-    ))
-}
-
-/// Says when something happened, unless that was only during the fault.
-pub(super) fn when(level: &Level, noun: &str) -> String {
-    let periods = level.periods();
-    match periods.first().zip(periods.last()) {
-        None | Some((Period::During, Period::During)) => String::new(),
-        Some((_, Period::Before)) => format!(" before the {noun}"),
-        Some((Period::Before, _)) => format!(" (beginning before the {noun})"),
-        Some((Period::During, _)) => format!(" during and after the {noun}"),
-        Some((_, Period::Removal)) => format!(" when the {noun} ended"),
-        Some(_) => format!(" after the {noun}"),
-    }
-}
-
-/// Names the most frequent reason of failed requests.
-pub(super) fn main_reason(level: &Level) -> Option<String> {
-    main_reason_without(level, 0)
-}
-
-/// Names the reason that remains the most frequent, whichever `excluded` failures are left out.
-pub(super) fn main_reason_without(level: &Level, excluded: u64) -> Option<String> {
-    let mut reasons = Reasons::new();
-    for (reason, count) in level.observations.iter().flat_map(|run| &run.reasons) {
-        *reasons.entry(reason.clone()).or_default() += count;
-    }
-    let (reason, most) = reasons.iter().max_by_key(|(_, count)| **count)?;
-    if reasons.iter().any(|(other, count)| other != reason && count + excluded > *most) {
-        return None;
-    }
-    Some(format!("{}reason: {reason}", if reasons.len() > 1 { "main " } else { "" }))
+    Some(format!("{} fell behind{in_runs}: it answered {backlog} {}s a second", subject.responder, subject.operation()))
 }
 
 /// Describes a duration by the run in which it was longest.
@@ -213,17 +149,9 @@ fn longest(finding: &Finding, level: &Level) -> String {
     }
 }
 
-/// Describes a latency or throughput with its own interval, and its reference.
+/// Describes a latency or throughput and its reference.
 fn change(finding: &Finding, level: &Level) -> String {
-    let unit = finding.quantity.unit();
-    let spread = match (finding.answer.certainty(), level.interval) {
-        (Some(Certainty::BetweenRuns), Some(ends)) => Some(("95 % interval ", ends, String::new())),
-        (Some(Certainty::WithinRun), Some(ends)) => Some(("95 % interval ", ends, " within this run".to_owned())),
-        (Some(_), _) if level.runs() > 1 => Some(("", level.range(), format!(" over {} runs", level.runs()))),
-        _ => None,
-    };
-    let ends = spread.as_ref().map_or((level.value, level.value), |(_, ends, _)| *ends);
-    let value = numbers::value_in_range(unit, level.value, ends);
+    let value = numbers::value(finding.quantity.unit(), level.value);
     let mut text = match finding.quantity.measure() {
         _ if level.is_lower_bound() => format!("at least {value}"),
         Quantity::P99 | Quantity::P90 | Quantity::WatchP99 | Quantity::WatchP90 if level.count() >= FEW => {
@@ -231,9 +159,6 @@ fn change(finding: &Finding, level: &Level) -> String {
         }
         _ => value,
     };
-    if let Some((prefix, ends, suffix)) = spread {
-        text += &format!(" ({prefix}{}{suffix})", numbers::range(unit, ends));
-    }
     if let Some(reference) = &finding.reference {
         text += &format!(" instead of {}", numbers::level(finding.quantity, reference));
     }

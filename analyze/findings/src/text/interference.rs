@@ -3,7 +3,7 @@
 use run_folder::Manifest;
 use run_folder::interference::{Episode, Interference, Resource};
 
-use super::headline::capitalized;
+use super::capitalized;
 use super::numbers::counted;
 use crate::{Finding, Quantity};
 

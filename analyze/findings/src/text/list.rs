@@ -1,56 +1,16 @@
 //! Renders each finding as one line of a list.
 
-use super::clause::{main_reason, since_restart, stale_reads, watchers, when};
-use super::headline::is_implied;
-use super::numbers::{self, counted, factor};
+use super::doubts::{doubt, doubts, is_plain_count, shared_doubt};
+use super::numbers::{self, factor};
+use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads, watchers, when};
 use super::{app, enumerate, join};
 use crate::flow::Backlog;
 use crate::quantity::Scale;
+use crate::relevance::{is_listed, is_redundant};
 use crate::{Answer, Certainty, Doubt, Finding, Level, Quantity, Unit};
 
 /// Shorter recoveries are immediate.
 const IMMEDIATE_MS: f64 = 50.0;
-
-/// Whether a finding gets a line. Those about rare events get one only if there is something to report.
-pub fn is_listed(finding: &Finding) -> bool {
-    use Quantity::*;
-    let is_routine = matches!(
-        finding.quantity,
-        WrongAnswers
-            | AppOverlap
-            | AppExits
-            | AppInactive
-            | AppFailovers
-            | AppEvents
-            | AppFailed
-            | AppP99
-            | AppP90
-            | AppThroughput
-            | AppRecovery
-            | AppMedian
-            | LockLost
-            | LeasesLost
-            | Failed
-            | P99
-            | P90
-            | Median
-            | Throughput
-            | GroupMedian
-            | MemberAway
-            | WatchLate
-            | WatchDelay
-            | Cpu
-            | CpuPerRequest
-            | PeakMemory
-            | Alerts
-            | StaleReads
-            | LeaderChanges
-            | Recovery
-            | Fsync
-    );
-    let is_better = matches!(finding.answer, Answer::Better(_)) && finding.quantity.measure() != Median;
-    is_routine || is_better || finding.is_suspect() || matches!(finding.answer, Answer::Worse(_))
-}
 
 /// Returns the title and the description of each listed finding. If several are uncertain for lack of repeats or because
 /// of noise, a single line says why.
@@ -68,46 +28,6 @@ pub fn lines(findings: &[Finding]) -> Vec<(&'static str, String)> {
             .push(("cannot tell", format!("whether {} {verb} ({})", join(&titles, titles.len(), "or"), doubts(&open))));
     }
     lines
-}
-
-/// Whether a line would only repeat the headline or another line.
-fn is_redundant(finding: &Finding, findings: &[Finding]) -> bool {
-    let worse =
-        Vec::from_iter(findings.iter().take_while(|other| other.is_harm() && other.quantity != finding.quantity));
-    let alike = Vec::from_iter(worse.into_iter().filter(|other| other.quantity.is_app() == finding.quantity.is_app()));
-    match finding.quantity.measure() {
-        _ if finding.compares_variants => false,
-        Quantity::FellBehind => !alike.is_empty(),
-        Quantity::Slowest => is_implied(finding, &alike),
-        _ => finding.level.as_ref().is_some_and(Level::has_failed_early),
-    }
-}
-
-fn shared_doubt(finding: &Finding) -> Option<(Doubt, Option<u32>)> {
-    use Doubt::{ClientSaturated, Incomplete, RunsVary, TooFewOperations, TooFewRuns, WithinNoise};
-    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return None };
-    let is_shared =
-        matches!(doubt, ClientSaturated | Incomplete | RunsVary | TooFewOperations | TooFewRuns | WithinNoise);
-    (is_shared && finding.level.is_some() && !is_plain_count(finding)).then_some((doubt, more_repeats))
-}
-
-/// Whether no request failed and there is no reference, so that there is no change to be uncertain about.
-fn is_plain_count(finding: &Finding) -> bool {
-    finding.quantity.is_failed_share() && finding.reference.is_none() && finding.severity() == 0.0
-}
-
-/// Gives each reason of uncertain findings once, and the fewest repeats that may settle one of them.
-pub(super) fn doubts(findings: &[&Finding]) -> String {
-    let doubts = findings.iter().filter_map(|finding| shared_doubt(finding));
-    let mut reasons = Vec::from_iter(doubts.clone().map(|(doubt, _)| doubt.as_str()));
-    reasons.sort_unstable();
-    reasons.dedup();
-    let repeats = Vec::from_iter(doubts.map(|(_, more)| more));
-    let advice = repeats.iter().flatten().min().map(|&fewest| {
-        let settled = if repeats.iter().all(|more| *more == Some(fewest)) { "it" } else { "part of it" };
-        format!("; {} may settle {settled}", counted(fewest.into(), "more repeat"))
-    });
-    reasons.join(", or ") + &advice.unwrap_or_default()
 }
 
 /// Returns [`lines`] indented, with their descriptions aligned.
@@ -158,7 +78,7 @@ fn sizes(finding: &Finding) -> String {
         text += &format!(", {reason}");
     }
     // Failed requests have the time before the fault as their reference.
-    if let Some(earlier) = app::earlier(finding).and_then(|earlier| earlier.level).filter(|_| reference.is_none()) {
+    if let Some(earlier) = finding.before_fault().and_then(|earlier| earlier.level).filter(|_| reference.is_none()) {
         text += &format!(" (before the fault: {})", numbers::level(quantity, &earlier));
     }
     text
@@ -212,7 +132,7 @@ fn observed(finding: &Finding, level: &Level) -> String {
             Some(backlog) => format!("{backlog} requests a second{}", in_runs(level.events() as usize, finding)),
             None => "no backlog was found".to_owned(),
         },
-        Quantity::Alarms => app::names(level).join(", "),
+        Quantity::Alarms => level.names().join(", "),
         Quantity::AppRecovery | Quantity::Recovery if level.range().1 < IMMEDIATE_MS && !level.is_lower_bound() => {
             "immediately after the fault".to_owned()
         }
@@ -225,7 +145,7 @@ fn observed(finding: &Finding, level: &Level) -> String {
         Quantity::MemberAway => format!("{size}{}", since_restart(level)),
         Quantity::Alerts => super::alerts::describe(finding, level),
         Quantity::StaleReads => stale_reads(level).unwrap_or_else(|| "none".to_owned()),
-        Quantity::Snapshots => format!("sent to {}", enumerate(&app::names(level), 3)),
+        Quantity::Snapshots => format!("sent to {}", enumerate(&level.names(), 3)),
         Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents if level.events() > 0 => {
             app::incidents(finding, level, "fault")
         }
@@ -255,19 +175,8 @@ fn sampled(finding: &Finding, level: &Level) -> String {
     format!("raised to {at_least}{}{member}{}", numbers::value(unit, worst.value), in_runs(raised.len(), finding))
 }
 
-/// Returns the shortest recording after the fault among the runs that did not recover.
-pub(super) fn recorded(level: &Level) -> String {
-    let shortest_ms = level.observations.iter().filter_map(|run| run.recorded_ms).fold(f64::INFINITY, f64::min);
-    numbers::value(Unit::Ms, shortest_ms)
-}
-
-/// Says in how many of several runs something happened.
-pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
-    if finding.runs > 1 { format!(" in {affected} of {} runs", finding.runs) } else { String::new() }
-}
-
 /// Describes the evidence of [`Certainty::EveryRun`].
-pub(super) fn every_run(finding: &Finding) -> String {
+fn every_run(finding: &Finding) -> String {
     let (Some(level), Some(reference)) = (&finding.level, &finding.reference) else { return String::new() };
     let unit = finding.quantity.unit();
     match level.runs() {
@@ -278,21 +187,6 @@ pub(super) fn every_run(finding: &Finding) -> String {
             numbers::range(unit, level.range()),
             numbers::range(unit, reference.range())
         ),
-    }
-}
-
-/// Says why a finding cannot be told, and what would settle it.
-pub(super) fn doubt(finding: &Finding) -> String {
-    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return String::new() };
-    match (doubt, more_repeats) {
-        (Doubt::NotMeasured, _) => "not measured in every run".to_owned(),
-        (Doubt::LowerBound, _) if matches!(finding.quantity.measure(), Quantity::Recovery | Quantity::CatchUp) => {
-            "the recording ended too soon after the fault".to_owned()
-        }
-        (_, Some(more)) => format!("{}; {} may settle it", doubt.as_str(), counted(more.into(), "more repeat")),
-        (Doubt::RunsVary | Doubt::TooFewRuns, None) => "the difference is borderline".to_owned(),
-        (Doubt::ShortStall, None) => "stalls this short also occur on healthy machines".to_owned(),
-        (_, None) => doubt.as_str().to_owned(),
     }
 }
 

@@ -1,20 +1,18 @@
 //! Formats the numbers of findings with the digits that a reader needs.
 
+pub use run_folder::in_words::counted;
+
 use crate::{Level, Quantity, Unit};
 
 /// Formats a value in its unit.
 pub fn value(unit: Unit, value: f64) -> String {
-    with_digits(unit, value, 0)
+    let (number, name) = number_and_unit(unit, value, 0);
+    number + name
 }
 
 /// Formats a time for a table whose heading says that it is in milliseconds.
 pub fn milliseconds(ms: f64) -> String {
     format!("{ms:.digits$}", digits = usize::from(ms < 10.0))
-}
-
-fn with_digits(unit: Unit, value: f64, extra: usize) -> String {
-    let (number, name) = number_and_unit(unit, value, extra);
-    number + name
 }
 
 pub(crate) fn number_and_unit(unit: Unit, value: f64, extra: usize) -> (String, &'static str) {
@@ -29,7 +27,8 @@ pub(crate) fn number_and_unit(unit: Unit, value: f64, extra: usize) -> (String, 
         Unit::Count => return (((value * 10.0).round() / 10.0).to_string(), ""),
     };
     let digits = match number {
-        0.0 => 0,
+        // This includes -0.0, which is the sum of no numbers.
+        0.0 => return ("0".to_owned(), name),
         // Only a whole is 100 %.
         99.5..100.0 if unit == Unit::Share => 2,
         9.95.. => 0,
@@ -54,11 +53,6 @@ pub fn range(unit: Unit, (low, high): (f64, f64)) -> String {
     format!("{low}{} to {high}{high_name}", if is_shared { "" } else { low_name })
 }
 
-/// Formats a value with the digits of its range, so that rounding cannot move it outside.
-pub(super) fn value_in_range(unit: Unit, value: f64, ends: (f64, f64)) -> String {
-    with_digits(unit, value, extra_digits(unit, ends))
-}
-
 fn extra_digits(unit: Unit, (low, high): (f64, f64)) -> usize {
     usize::from(low != high && value(unit, low) == value(unit, high))
 }
@@ -71,11 +65,6 @@ pub(super) fn factor(ratio: f64) -> String {
         0.01.. => format!("x{ratio:.2}"),
         _ => format!("x{ratio:.4}"),
     }
-}
-
-/// Formats a count with its noun, as in `1 run` and `3 runs`.
-pub fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 pub(super) fn times(count: u64) -> String {
@@ -127,8 +116,8 @@ mod tests {
         let times = [2.84, 9.96, 103.2, 996.0, 12_345.0].map(|ms| value(Unit::Ms, ms));
         assert_eq!(times, ["2.8 ms", "10 ms", "103 ms", "1.0 s", "12 s"]);
         assert_eq!(
-            [0.0007, 0.47, 0.998, 1.0].map(|share| value(Unit::Share, share)),
-            ["0.07 %", "47 %", "99.80 %", "100 %"]
+            [-0.0, 0.0007, 0.47, 0.998, 1.0].map(|share| value(Unit::Share, share)),
+            ["0 %", "0.07 %", "47 %", "99.80 %", "100 %"]
         );
     }
 
@@ -136,6 +125,5 @@ mod tests {
     fn ranges_name_their_unit_once_and_keep_their_ends_apart() {
         let ranges = [(98.4, 109.0), (900.0, 1200.0), (42.6, 43.4)].map(|ends| range(Unit::Ms, ends));
         assert_eq!(ranges, ["98 to 109 ms", "900 ms to 1.2 s", "42.6 to 43.4 ms"]);
-        assert_eq!(value_in_range(Unit::Ms, 42.6, (42.55, 42.7)), "42.6 ms");
     }
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use run_folder::operation::Kind;
 
-use super::clause::main_reason_without;
-use super::headline::capitalized;
+use super::phrases::main_reason_without;
 use super::{enumerate, numbers, operation_noun};
+use crate::headline::groups::{GroupFact, GroupOutcome};
 use crate::split::{GroupFindings, Split};
-use crate::{Finding, Level, Quantity, Unit};
+use crate::{Finding, Level, Unit};
 
 /// The most members that are named.
 const MEMBERS_MAX: usize = 4;
@@ -69,68 +69,57 @@ impl Split {
         }
         parts
     }
+}
 
-    /// Describes the groups that were hurt. `finding` is the one of all requests that has this split.
-    pub(super) fn hurt_clause(&self, finding: &Finding) -> String {
-        let share = count(&self.hurt) as f64 / (count(&self.hurt) + count(&self.others)) as f64;
-        let who = format!("the {} ({} of all requests)", self.name_hurt(), numbers::value(Unit::Share, share));
-        let reason = finding.level.as_ref().and_then(|level| main_reason_without(level, count_failed(&self.others)));
-        let why = reason.map_or(String::new(), |reason| format!(" ({reason})"));
-        let latency = self.latency(&self.hurt, self.measure, "instead of").filter(|_| self.measure != Quantity::Failed);
-        match (latency, failures(&self.hurt).filter(|_| self.measure != Quantity::P99)) {
-            (Some(latency), Some(failures)) => format!("{who} had {latency}, and {failures}{why}"),
-            (Some(latency), None) => format!("{who} had {latency}"),
-            (None, failures) => format!("of {who}, {}{why}", failures.unwrap_or_default().replace(" of them", "")),
-        }
-    }
-
-    /// Describes the other groups in a sentence.
-    pub(super) fn others_sentence(&self) -> String {
-        let who = capitalized(&format!("the {}", self.name_others()));
-        let measure = if self.measure == Quantity::Failed { Quantity::Median } else { self.measure };
-        let is_clear = self.has_reference
-            && count_failed(&self.others) == 0
-            && self.others.iter().all(|group| {
-                group.get(measure).is_some_and(|finding| finding.reference.is_some())
-                    && !group.findings.iter().any(|finding| finding.is_harm() || finding.is_suspect())
-            });
-        if let Some(latency) = self.latency(&self.others, measure, "against").filter(|_| is_clear) {
-            return format!("{who} showed no harm, with {latency}.");
-        }
-        let has_slow_tail = self.has_reference
-            && measure != Quantity::P99
-            && self
-                .others
-                .iter()
-                .filter_map(|group| group.get(Quantity::P99))
-                .any(|tail| tail.is_harm() || tail.is_suspect());
-        let measures = [measure].into_iter().chain(has_slow_tail.then_some(Quantity::P99));
-        let latencies =
-            Vec::from_iter(measures.filter_map(|measure| self.latency(&self.others, measure, "instead of")));
-        let latencies = (!latencies.is_empty()).then(|| format!("had {}", latencies.join(" and ")));
-        match (latencies, failures(&self.others)) {
-            (Some(latencies), Some(failures)) => format!("{who} {latencies}, and {failures}."),
-            (Some(latencies), None) => format!("{who} {latencies}."),
-            (None, failures) => {
-                format!("{who} have no known latency; {}.", failures.unwrap_or("none failed".to_owned()))
+/// Returns the sentences of a fact. If it `continues` a fact about the same requests, they are not named again.
+pub(super) fn sentences(fact: &GroupFact<'_>, continues: bool) -> Vec<String> {
+    let split = fact.split;
+    let who = if continues {
+        // "They" could mean only the requests that failed.
+        "that group".to_owned()
+    } else {
+        format!("the {}", if fact.is_hurt { split.name_hurt() } else { split.name_others() })
+    };
+    match &fact.outcome {
+        GroupOutcome::Failed { share, reasons, failed_elsewhere } => {
+            let reason = reasons.and_then(|level| main_reason_without(level, *failed_elsewhere));
+            let why = reason.map_or(String::new(), |reason| format!(" ({reason})"));
+            if *share == 1.0 {
+                vec![format!("none of {who} was acknowledged{why}")]
+            } else {
+                vec![format!("{} of {who} were not acknowledged{why}", numbers::value(Unit::Share, *share))]
             }
         }
+        GroupOutcome::Latency(findings) => {
+            let usual = reference(split, findings).map_or(String::new(), |usual| format!(" instead of {usual}"));
+            vec![format!("{who} had {}{usual}", latency(findings))]
+        }
+        GroupOutcome::Unharmed(findings) => {
+            let usual =
+                reference(split, findings).map_or(String::new(), |usual| format!(", against the usual {usual}"));
+            vec![format!("{who} showed no harm"), format!("they had {}{usual}", latency(findings))]
+        }
+        GroupOutcome::LatencyUnknown => vec![format!("the latency of {who} is unknown")],
+        GroupOutcome::Share(share) => {
+            vec![format!("{who} made up {} of all requests", numbers::value(Unit::Share, *share))]
+        }
     }
+}
 
-    /// Describes a percentile of groups and of their references, as ranges if the groups differ.
-    fn latency(&self, groups: &[GroupFindings], measure: Quantity, link: &str) -> Option<String> {
-        let mut findings = Vec::from_iter(groups.iter().filter_map(|group| group.get(measure)));
-        findings.retain(|finding| !finding.level.as_ref().is_some_and(Level::has_failed_early));
-        // These timed out without the fault too, so their latency is unknown on both sides.
-        findings.retain(|finding| !finding.reference.as_ref().is_some_and(Level::is_lower_bound));
-        let mut titles = Vec::from_iter(findings.iter().map(|finding| finding.quantity.title()));
-        titles.sort_unstable();
-        titles.dedup();
-        let level = range(findings.iter().filter_map(|finding| finding.level.as_ref()))?;
-        let reference = range(findings.iter().filter_map(|finding| finding.reference.as_ref()));
-        let reference = reference.filter(|_| self.has_reference).map(|reference| format!(" {link} {reference}"));
-        Some(format!("a {} of {level}{}", titles.join(" or "), reference.unwrap_or_default()))
+/// Describes a percentile of groups, as a range if they differ.
+fn latency(findings: &[&Finding]) -> String {
+    let mut titles: Vec<_> = findings.iter().map(|finding| finding.quantity.title()).collect();
+    titles.sort_unstable();
+    titles.dedup();
+    let level = range(findings.iter().filter_map(|finding| finding.level.as_ref()));
+    format!("a {} of {}", titles.join(" or "), level.unwrap_or_default())
+}
+
+fn reference(split: &Split, findings: &[&Finding]) -> Option<String> {
+    if !split.has_reference {
+        return None;
     }
+    range(findings.iter().filter_map(|finding| finding.reference.as_ref()))
 }
 
 fn range<'a>(mut levels: impl Iterator<Item = &'a Level> + Clone) -> Option<String> {
@@ -139,24 +128,4 @@ fn range<'a>(mut levels: impl Iterator<Item = &'a Level> + Clone) -> Option<Stri
     let lowest = numbers::value(Unit::Ms, ends.0);
     let range = if lowest == numbers::value(Unit::Ms, ends.1) { lowest } else { numbers::range(Unit::Ms, ends) };
     Some(if levels.any(Level::is_lower_bound) { format!("at least {range}") } else { range })
-}
-
-fn count(groups: &[GroupFindings]) -> u64 {
-    groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::count).sum()
-}
-
-fn count_failed(groups: &[GroupFindings]) -> u64 {
-    groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::events).sum()
-}
-
-fn failures(groups: &[GroupFindings]) -> Option<String> {
-    let failed = count_failed(groups);
-    match failed {
-        0 => None,
-        _ if failed == count(groups) => Some("none of them was acknowledged".to_owned()),
-        _ => Some(format!(
-            "{} of them were not acknowledged",
-            numbers::value(Unit::Share, failed as f64 / count(groups) as f64)
-        )),
-    }
 }

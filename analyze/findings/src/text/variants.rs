@@ -1,57 +1,30 @@
-//! Renders the headline of a comparison of variants.
+//! Words the headline of a comparison of variants.
 
-use super::enumerate;
-use super::headline::{NAMED_MAX, open_questions};
-use super::list::{doubt, doubts, every_run};
+use super::doubts::{doubt_sentences, not_ruled_out, reason_clause, shared_advice, shared_reasons};
 use super::numbers::{self, factor};
-use crate::variants::{Variant, compare_benchmark, extremes};
-use crate::{Answer, Certainty, Finding, Quantity};
-
-/// Two variants and how the first differs from the second.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Variants {
-    /// Name of the variant that the findings describe.
-    pub name: String,
-    /// Name of their reference.
-    pub other: String,
-    /// The result of [`crate::compare`].
-    pub findings: Vec<Finding>,
-}
+use super::phrases::quantity_name;
+use super::{capitalized, enumerate};
+use crate::headline::variants::{ComparisonFacts, WorseVariant, has_notable_difference, uncertain_speeds};
+use crate::variants::{Variant, Variants, compare_benchmark, extremes};
+use crate::{Finding, Quantity};
 
 /// Returns the headline of a comparison of two or more variants. `pairs` has each pair in both orders.
 pub fn variants_headline(pairs: &[Variants]) -> String {
-    let mut ranked: Vec<(&Variants, &Finding)> =
-        pairs.iter().flat_map(|pair| pair.findings.iter().map(move |finding| (pair, finding))).collect();
-    ranked.sort_by(|(_, a), (_, b)| a.cmp_by_harm(b));
-    let mut sentences = Vec::new();
-    let mut named: Vec<&str> = Vec::new();
-    for (pair, finding) in ranked.iter().filter(|(_, finding)| finding.is_harm()) {
-        if named.len() < NAMED_MAX && !named.contains(&pair.name.as_str()) {
-            named.push(&pair.name);
-            sentences.push(worse(pair, finding.quantity, pairs));
-        }
-    }
-    let worst = ranked.first().map(|(_, finding)| finding.quantity).filter(|_| !named.is_empty());
+    let facts = ComparisonFacts::new(pairs);
+    let mut sentences: Vec<_> = facts.worse.iter().flat_map(worse_sentences).collect();
     if sentences.is_empty() {
         let mut names: Vec<&str> = pairs.iter().map(|pair| pair.name.as_str()).collect();
         names.sort_unstable();
         names.dedup();
-        let open = open_questions(pairs.iter().flat_map(|pair| &pair.findings));
-        let open = if open.is_empty() { open } else { format!(", but a difference in {open} cannot be ruled out") };
-        let beyond = beyond_margin(pairs);
-        let verb = if ranked.iter().any(|(_, finding)| finding.is_suspect()) { "is certain" } else { "was found" };
-        sentences.push(format!("No difference{beyond} {verb} between {}{open}.", enumerate(&names, 4)));
+        let verb = if facts.suspect.is_some() { "is certain" } else { "was found" };
+        sentences.push(format!("{} {verb} between {}.", no_difference(&facts), enumerate(&names, 4)));
+        if !facts.undecided.is_empty() {
+            sentences.push(sentence(not_ruled_out("difference", &facts.undecided)));
+        }
     }
-    let suspect =
-        ranked.iter().find(|(_, finding)| finding.is_suspect() && worst.is_none_or(|worst| finding.quantity < worst));
-    if let Some((pair, finding)) = suspect {
-        let difference = format!("{} {}", finding.quantity.title(), sizes(finding));
-        sentences.push(format!(
-            "Cannot tell whether {} is worse than {}: {difference} ({}).",
-            pair.name,
-            pair.other,
-            doubt(finding)
-        ));
+    if let Some((pair, finding)) = facts.suspect {
+        sentences.push(format!("{} may be worse than {} in {}.", pair.name, pair.other, difference(finding)));
+        sentences.extend(doubt_sentences(finding, "they differ").into_iter().map(sentence));
     }
     sentences.join(" ")
 }
@@ -59,76 +32,67 @@ pub fn variants_headline(pairs: &[Variants]) -> String {
 /// Compares the experiments of a sweep that have no fault, if there are several: how far apart they are, and which of the
 /// differences are certain.
 pub fn benchmark_headline(variants: &[Variant]) -> Option<String> {
-    let ranges = [Quantity::Throughput, Quantity::Median, Quantity::P99].into_iter().filter_map(|quantity| {
-        let ends = extremes(variants, quantity)?;
-        let [low, high] =
-            ends.map(|(variant, level)| format!("{} ({})", numbers::level(quantity, &level), variant.name));
-        Some(format!("{} ranged from {low} to {high}", quantity.title()))
-    });
-    let ranges = Vec::from_iter(ranges.take(NAMED_MAX));
     let pairs = compare_benchmark(variants);
-    let findings = pairs.iter().flat_map(|pair| &pair.findings);
-    let open = Vec::from_iter(findings.clone().filter(|finding| {
-        finding.quantity.is_about_requests()
-            && finding.ratio.is_some()
-            && matches!(finding.answer, Answer::CannotTell { .. })
-    }));
-    let has_harm =
-        findings.clone().any(|finding| finding.is_harm() || (finding.is_suspect() && finding.ratio.is_none()));
-    let beyond = beyond_margin(&pairs);
-    let certainty = match doubts(&open) {
-        _ if has_harm || ranges.is_empty() => variants_headline(&pairs),
-        _ if open.is_empty() => format!("No difference{beyond} was found in throughput or latency."),
-        doubts if doubts.is_empty() => format!("No difference{beyond} is certain."),
-        doubts => format!("No difference{beyond} is certain ({doubts})."),
-    };
-    let opening =
-        if ranges.is_empty() { String::new() } else { format!("Without a fault, {}. ", ranges.join(", and ")) };
-    (!pairs.is_empty()).then(|| opening + &certainty)
-}
-
-/// Names the margin if a difference within it is real, because "no difference" would then be false.
-fn beyond_margin(pairs: &[Variants]) -> String {
-    let mut findings = pairs.iter().flat_map(|pair| &pair.findings);
-    let margin = findings.find_map(|finding| match (finding.answer, finding.ratio?.interval?) {
-        (Answer::Unchanged { margin, .. }, (low, _)) if low > 1.0 => Some(margin),
-        _ => None,
-    });
-    margin.map_or(String::new(), |margin| format!(" beyond {}", factor(margin)))
-}
-
-/// Says in what a variant is worse than another, and than which others it is worse in `quantity` too.
-fn worse(pair: &Variants, quantity: Quantity, pairs: &[Variants]) -> String {
-    let harms = pair.findings.iter().filter(|finding| finding.is_harm()).take(NAMED_MAX);
-    let reasons: Vec<String> = harms
-        .map(|finding| format!("{} {} ({})", finding.quantity.title(), sizes(finding), certainty(finding)))
-        .collect();
-    let others = pairs.iter().filter(|other| {
-        other.name == pair.name
-            && other.other != pair.other
-            && other.findings.iter().any(|finding| finding.is_harm() && finding.quantity == quantity)
-    });
-    let others: Vec<&str> = others.map(|other| other.other.as_str()).collect();
-    let also =
-        if others.is_empty() { String::new() } else { format!(" It is also worse than {}.", enumerate(&others, 3)) };
-    format!("{} is worse than {}: {}.{also}", pair.name, pair.other, reasons.join(", and "))
-}
-
-fn sizes(finding: &Finding) -> String {
-    let sizes = [&finding.level, &finding.reference].into_iter().flatten();
-    let sizes = sizes.map(|level| {
-        let range = numbers::shares_by_run(level.range()).filter(|_| finding.quantity.is_failed_share());
-        numbers::level(finding.quantity, level) + &range.map_or(String::new(), |range| format!(" ({range})"))
-    });
-    Vec::from_iter(sizes).join(" against ")
-}
-
-fn certainty(finding: &Finding) -> String {
-    match (finding.answer.certainty(), finding.ratio.and_then(|ratio| Some((ratio.value, ratio.interval?)))) {
-        (Some(Certainty::EveryRun | Certainty::Observed), _) => every_run(finding),
-        (_, Some((ratio, (low, high)))) => {
-            format!("{}, 95 % interval {} to {}", factor(ratio), factor(low), factor(high))
-        }
-        _ => "p < 0.01 over the runs".to_owned(),
+    if pairs.is_empty() {
+        return None;
     }
+    let quantities = [Quantity::Throughput, Quantity::Median, Quantity::P99];
+    let mut ranges = quantities.into_iter().filter_map(|quantity| range_clause(variants, quantity));
+    let Some(first) = ranges.next() else { return Some(variants_headline(&pairs)) };
+    let mut sentences = vec![format!("Without a fault, {first}.")];
+    sentences.extend(ranges.next().map(sentence));
+
+    let no_difference = no_difference(&ComparisonFacts::new(&pairs));
+    let uncertain = uncertain_speeds(&pairs);
+    if has_notable_difference(&pairs) {
+        sentences.push(variants_headline(&pairs));
+    } else if uncertain.is_empty() {
+        sentences.push(format!("{no_difference} was found in throughput or latency."));
+    } else {
+        let reasons = shared_reasons(&uncertain, reason_clause);
+        let because = if reasons.is_empty() { "" } else { ", because " };
+        sentences.push(format!("{no_difference} is certain{because}{reasons}."));
+        sentences.extend(shared_advice(&uncertain).map(sentence));
+    }
+    Some(sentences.join(" "))
+}
+
+fn sentence(clause: String) -> String {
+    capitalized(&clause) + "."
+}
+
+fn range_clause(variants: &[Variant], quantity: Quantity) -> Option<String> {
+    let ends = extremes(variants, quantity)?;
+    let [low, high] = ends.map(|(variant, level)| format!("{} ({})", numbers::level(quantity, &level), variant.name));
+    Some(format!("{} ranged from {low} to {high}", quantity_name(quantity)))
+}
+
+fn no_difference(facts: &ComparisonFacts<'_>) -> String {
+    facts.margin.map_or("No difference".to_owned(), |margin| format!("No difference beyond {}", factor(margin)))
+}
+
+fn worse_sentences(variant: &WorseVariant<'_>) -> Vec<String> {
+    let Variants { name, other, .. } = variant.pair;
+    let Some((worst, further)) = variant.harms.split_first() else { return Vec::new() };
+    let mut sentences = vec![format!("{name} is worse than {other} in {}.", difference(worst))];
+    sentences.extend(further.iter().map(|harm| format!("It is also worse in {}.", difference(harm))));
+    if !variant.also_worse_than.is_empty() {
+        sentences.push(format!("It is also worse than {}.", enumerate(&variant.also_worse_than, 3)));
+    }
+    if worst.level.as_ref().is_some_and(|level| level.runs() == 1) {
+        sentences.push("This was seen in a single run.".to_owned());
+    }
+    sentences
+}
+
+/// Names a quantity and its size in both variants.
+fn difference(finding: &Finding) -> String {
+    let sizes = [&finding.level, &finding.reference].into_iter().flatten().map(|level| {
+        let size = numbers::level(finding.quantity, level);
+        match numbers::shares_by_run(level.range()) {
+            Some(range) if finding.quantity.is_failed_share() => format!("{size} ({range})"),
+            _ => size,
+        }
+    });
+    format!("{}: {}", quantity_name(finding.quantity), sizes.collect::<Vec<_>>().join(" against "))
 }

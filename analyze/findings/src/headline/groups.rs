@@ -1,0 +1,119 @@
+//! Chooses what a headline says about the groups of requests that were hurt, and about the others.
+
+use crate::split::{GroupFindings, Split};
+use crate::{Finding, Level, Quantity};
+
+/// A fact about one side of a split.
+#[derive(Debug)]
+pub(crate) struct GroupFact<'a> {
+    pub(crate) split: &'a Split,
+    /// Whether it is about the groups that were hurt.
+    pub(crate) is_hurt: bool,
+    pub(crate) outcome: GroupOutcome<'a>,
+}
+
+#[derive(Debug)]
+pub(crate) enum GroupOutcome<'a> {
+    /// `reasons` has the failures of all requests, so it includes the `failed_elsewhere` of the other side.
+    Failed {
+        share: f64,
+        reasons: Option<&'a Level>,
+        failed_elsewhere: u64,
+    },
+    /// One percentile of each group.
+    Latency(Vec<&'a Finding>),
+    /// As `Latency`, for groups that show no harm.
+    Unharmed(Vec<&'a Finding>),
+    LatencyUnknown,
+    /// The side's share of all requests.
+    Share(f64),
+}
+
+/// Returns the facts about the groups that were hurt. `finding` is about all requests, and has this split.
+pub(super) fn hurt<'a>(split: &'a Split, finding: &'a Finding) -> Vec<GroupFact<'a>> {
+    let mut outcomes = Vec::new();
+    if split.measure != Quantity::Failed {
+        outcomes.extend(latencies(&split.hurt, split.measure).map(GroupOutcome::Latency));
+    }
+    if split.measure != Quantity::P99 || outcomes.is_empty() {
+        outcomes.extend(failures(&split.hurt, finding.level.as_ref(), count_failed(&split.others)));
+    }
+    if split.hurt.iter().any(GroupFindings::has_failed) {
+        outcomes.reverse();
+    }
+    let share = count(&split.hurt) as f64 / (count(&split.hurt) + count(&split.others)) as f64;
+    outcomes.push(GroupOutcome::Share(share));
+    outcomes.into_iter().map(|outcome| GroupFact { split, is_hurt: true, outcome }).collect()
+}
+
+/// Returns the facts about the other groups, which may have suffered too.
+pub(super) fn others(split: &Split) -> Vec<GroupFact<'_>> {
+    other_outcomes(split).into_iter().map(|outcome| GroupFact { split, is_hurt: false, outcome }).collect()
+}
+
+fn other_outcomes(split: &Split) -> Vec<GroupOutcome<'_>> {
+    let groups = &split.others;
+    let measure = if split.measure == Quantity::Failed { Quantity::Median } else { split.measure };
+    let is_clear = split.has_reference
+        && count_failed(groups) == 0
+        && groups.iter().all(|group| {
+            group.get(measure).is_some_and(|finding| finding.reference.is_some())
+                && !group.findings.iter().any(may_be_harm)
+        });
+    if is_clear && let Some(latencies) = latencies(groups, measure) {
+        return vec![GroupOutcome::Unharmed(latencies)];
+    }
+    let mut outcomes = Vec::new();
+    outcomes.extend(failures(groups, None, 0));
+    if split.has_reference && measure != Quantity::P99 && may_be_slow(groups, Quantity::P99) {
+        outcomes.extend(latencies(groups, Quantity::P99).map(GroupOutcome::Latency));
+    }
+    if outcomes.is_empty() || may_be_slow(groups, measure) {
+        outcomes.extend(latencies(groups, measure).map(GroupOutcome::Latency));
+    }
+    if outcomes.is_empty() {
+        outcomes.push(GroupOutcome::LatencyUnknown);
+    }
+    outcomes
+}
+
+fn may_be_harm(finding: &Finding) -> bool {
+    finding.is_harm() || finding.is_suspect()
+}
+
+fn may_be_slow(groups: &[GroupFindings], measure: Quantity) -> bool {
+    groups.iter().filter_map(|group| group.get(measure)).any(may_be_harm)
+}
+
+/// Returns a percentile of each group for which it is known; `None` if there is no such group.
+fn latencies(groups: &[GroupFindings], measure: Quantity) -> Option<Vec<&Finding>> {
+    let findings: Vec<_> = groups
+        .iter()
+        .filter_map(|group| group.get(measure))
+        .filter(|finding| finding.level.as_ref().is_some_and(|level| !level.has_failed_early()))
+        // These timed out without the fault too, so their latency is unknown on both sides.
+        .filter(|finding| !finding.reference.as_ref().is_some_and(Level::is_lower_bound))
+        .collect();
+    (!findings.is_empty()).then_some(findings)
+}
+
+fn failures<'a>(
+    groups: &[GroupFindings],
+    reasons: Option<&'a Level>,
+    failed_elsewhere: u64,
+) -> Option<GroupOutcome<'a>> {
+    let failed = count_failed(groups);
+    (failed > 0).then(|| GroupOutcome::Failed {
+        share: failed as f64 / count(groups) as f64,
+        reasons,
+        failed_elsewhere,
+    })
+}
+
+fn count(groups: &[GroupFindings]) -> u64 {
+    groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::count).sum()
+}
+
+fn count_failed(groups: &[GroupFindings]) -> u64 {
+    groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::events).sum()
+}

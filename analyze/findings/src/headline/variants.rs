@@ -1,0 +1,82 @@
+//! Chooses the facts of a headline that compares variants.
+
+use std::collections::BTreeSet;
+
+use super::HARMS_MAX;
+use crate::relevance::undecided;
+use crate::variants::Variants;
+use crate::{Answer, Finding, Quantity};
+
+/// What a headline says about two or more variants.
+pub(crate) struct ComparisonFacts<'a> {
+    /// The worst variants; empty if no difference is certain.
+    pub(crate) worse: Vec<WorseVariant<'a>>,
+    /// A possible difference that would matter more than the certain ones.
+    pub(crate) suspect: Option<(&'a Variants, &'a Finding)>,
+    pub(crate) undecided: BTreeSet<Quantity>,
+    /// The margin, if a difference within it is real: "no difference" would then be false.
+    pub(crate) margin: Option<f64>,
+}
+
+pub(crate) struct WorseVariant<'a> {
+    pub(crate) pair: &'a Variants,
+    pub(crate) harms: Vec<&'a Finding>,
+    /// Further variants that beat it in its worst quantity.
+    pub(crate) also_worse_than: Vec<&'a str>,
+}
+
+impl<'a> ComparisonFacts<'a> {
+    /// `pairs` has each pair in both orders.
+    pub(crate) fn new(pairs: &'a [Variants]) -> Self {
+        let mut ranked: Vec<_> =
+            pairs.iter().flat_map(|pair| pair.findings.iter().map(move |finding| (pair, finding))).collect();
+        ranked.sort_by(|(_, a), (_, b)| a.cmp_by_harm(b));
+        let mut worse: Vec<WorseVariant<'_>> = Vec::new();
+        for (pair, finding) in ranked.iter().filter(|(_, finding)| finding.is_harm()) {
+            if worse.len() < HARMS_MAX && worse.iter().all(|named| named.pair.name != pair.name) {
+                worse.push(WorseVariant::new(pair, finding.quantity, pairs));
+            }
+        }
+        let worst = ranked.iter().map(|(_, finding)| finding).find(|finding| finding.is_harm());
+        let suspect = ranked
+            .iter()
+            .find(|(_, finding)| finding.is_suspect() && worst.is_none_or(|worst| finding.quantity < worst.quantity));
+        let margin = all_findings(pairs).find_map(|finding| match (finding.answer, finding.ratio?.interval?) {
+            (Answer::Unchanged { margin, .. }, (low, _)) if low > 1.0 => Some(margin),
+            _ => None,
+        });
+        Self { worse, suspect: suspect.copied(), undecided: undecided(all_findings(pairs)), margin }
+    }
+}
+
+impl<'a> WorseVariant<'a> {
+    fn new(pair: &'a Variants, quantity: Quantity, pairs: &'a [Variants]) -> Self {
+        let others = pairs.iter().filter(|other| {
+            other.name == pair.name
+                && other.other != pair.other
+                && other.findings.iter().any(|finding| finding.is_harm() && finding.quantity == quantity)
+        });
+        Self {
+            pair,
+            harms: pair.findings.iter().filter(|finding| finding.is_harm()).take(HARMS_MAX).collect(),
+            also_worse_than: others.map(|other| other.other.as_str()).collect(),
+        }
+    }
+}
+
+/// Whether a benchmark has more to report than ranges and doubts: a certain difference, or a possible one in events.
+pub(crate) fn has_notable_difference(pairs: &[Variants]) -> bool {
+    all_findings(pairs).any(|finding| finding.is_harm() || (finding.is_suspect() && finding.ratio.is_none()))
+}
+
+/// Returns the uncertain findings about throughput and latency.
+pub(crate) fn uncertain_speeds(pairs: &[Variants]) -> Vec<&Finding> {
+    all_findings(pairs)
+        .filter(|finding| finding.quantity.is_about_requests() && finding.ratio.is_some())
+        .filter(|finding| matches!(finding.answer, Answer::CannotTell { .. }))
+        .collect()
+}
+
+fn all_findings(pairs: &[Variants]) -> impl Iterator<Item = &Finding> {
+    pairs.iter().flat_map(|pair| &pair.findings)
+}

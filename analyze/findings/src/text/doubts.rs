@@ -1,0 +1,106 @@
+//! Says why findings are uncertain, and what would settle them.
+
+use std::collections::BTreeSet;
+
+use super::join;
+use super::numbers::counted;
+use crate::{Answer, Doubt, Finding, Quantity};
+
+/// Larger estimates rest on a difference close to zero, so they are no advice. The column `more_repeats` has them.
+const ADVISED_REPEATS_MAX: u32 = 20;
+
+/// Returns the doubt of a finding and the repeats that it needs, if other findings are likely to have the same doubt.
+pub(super) fn shared_doubt(finding: &Finding) -> Option<(Doubt, Option<u32>)> {
+    use Doubt::{ClientSaturated, Incomplete, RunsVary, TooFewOperations, TooFewRuns, WithinNoise};
+    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return None };
+    let is_shared =
+        matches!(doubt, ClientSaturated | Incomplete | RunsVary | TooFewOperations | TooFewRuns | WithinNoise);
+    (is_shared && finding.level.is_some() && !is_plain_count(finding)).then_some((doubt, more_repeats))
+}
+
+/// Whether no request failed and there is no reference, so that there is no change to be uncertain about.
+pub(super) fn is_plain_count(finding: &Finding) -> bool {
+    finding.quantity.is_failed_share() && finding.reference.is_none() && finding.severity() == 0.0
+}
+
+/// Gives each reason of uncertain findings once, and the fewest repeats that may settle one of them.
+pub(super) fn doubts(findings: &[&Finding]) -> String {
+    let reasons = shared_reasons(findings, Doubt::as_str);
+    match shared_advice(findings) {
+        Some(advice) => format!("{reasons}; {advice}"),
+        None => reasons,
+    }
+}
+
+pub(super) fn shared_reasons(findings: &[&Finding], describe: fn(Doubt) -> &'static str) -> String {
+    let reasons: BTreeSet<_> = findings.iter().filter_map(|finding| Some(describe(shared_doubt(finding)?.0))).collect();
+    reasons.into_iter().collect::<Vec<_>>().join(", or ")
+}
+
+pub(super) fn shared_advice(findings: &[&Finding]) -> Option<String> {
+    let repeats: Vec<_> = findings.iter().filter_map(|finding| Some(shared_doubt(finding)?.1)).collect();
+    let fewest = *repeats.iter().flatten().min()?;
+    let settles_all = repeats.iter().all(|more| *more == Some(fewest));
+    Some(advice(fewest, if settles_all { "it" } else { "part of it" }))
+}
+
+fn advice(repeats: u32, settled: &str) -> String {
+    if repeats > ADVISED_REPEATS_MAX {
+        return "a few more repeats are unlikely to settle it".to_owned();
+    }
+    format!("{} may settle {settled}", counted(repeats.into(), "more repeat"))
+}
+
+/// Says in a few words why a finding is uncertain, and what would settle it.
+pub(super) fn doubt(finding: &Finding) -> String {
+    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return String::new() };
+    match (specific_reason(finding), more_repeats) {
+        (Some(reason), _) => reason.to_owned(),
+        (None, Some(repeats)) => format!("{}; {}", doubt.as_str(), advice(repeats, "it")),
+        (None, None) if doubt == Doubt::NotMeasured => "not measured in every run".to_owned(),
+        (None, None) => doubt.as_str().to_owned(),
+    }
+}
+
+/// Returns the sentences that follow a possible harm. `question` is what is uncertain, as in `the difference is real`.
+pub(super) fn doubt_sentences(finding: &Finding, question: &str) -> Vec<String> {
+    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return Vec::new() };
+    if doubt == Doubt::SmallShift {
+        return vec![doubt.as_str().to_owned()];
+    }
+    let reason = specific_reason(finding).unwrap_or(reason_clause(doubt));
+    let mut sentences = vec![format!("it is not certain that {question}, because {reason}")];
+    sentences.extend(more_repeats.map(|repeats| advice(repeats, "it")));
+    sentences
+}
+
+/// Returns a reason that says more than the finding's [`Doubt`] alone.
+fn specific_reason(finding: &Finding) -> Option<&'static str> {
+    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return None };
+    match (doubt, more_repeats) {
+        (Doubt::LowerBound, _) if matches!(finding.quantity.measure(), Quantity::Recovery | Quantity::CatchUp) => {
+            Some("the recording ended too soon after the fault")
+        }
+        (Doubt::RunsVary | Doubt::TooFewRuns, None) => Some("the difference is borderline"),
+        (Doubt::ShortStall, None) => Some("stalls this short also occur on healthy machines"),
+        _ => None,
+    }
+}
+
+/// Returns a doubt in a form that can follow "because".
+pub(super) fn reason_clause(doubt: Doubt) -> &'static str {
+    match doubt {
+        Doubt::NotMeasured => "it was not measured in every run",
+        Doubt::NoReference => "there is nothing to compare with",
+        Doubt::TooFewOperations => "there are too few operations",
+        Doubt::TooFewFailures => "there are too few failures",
+        Doubt::TooFewRuns => "there are too few runs",
+        _ => doubt.as_str(),
+    }
+}
+
+/// Returns the sentence that qualifies an absence of harm. `noun` is `change` or `difference`.
+pub(super) fn not_ruled_out(noun: &str, quantities: &BTreeSet<Quantity>) -> String {
+    let titles: Vec<_> = quantities.iter().map(|quantity| quantity.title()).collect();
+    format!("however, a {noun} in {} cannot be ruled out", join(&titles, 3, "or"))
+}

@@ -1,0 +1,89 @@
+//! Phrases that headlines and lists share: who, when, why and in how many runs.
+
+use std::collections::BTreeMap;
+
+use super::numbers::{self, counted};
+use crate::failures::Reasons;
+use crate::{Finding, Level, Period, Quantity, Unit};
+
+pub(super) fn watchers(level: &Level) -> String {
+    level.member().map_or("watchers".to_owned(), |member| format!("the watchers on {member}"))
+}
+
+/// Says how much of the longest absence came after the restart.
+pub(super) fn since_restart(level: &Level) -> String {
+    let longest = level.observations.iter().max_by(|a, b| a.value.total_cmp(&b.value));
+    let since_ms = longest.and_then(|run| run.since_restart_ms);
+    since_ms.map_or(String::new(), |ms| format!(" ({} of it after its restart)", numbers::value(Unit::Ms, ms)))
+}
+
+/// Says how many reads were stale, where, and how old; `None` if none was.
+pub(super) fn stale_reads(level: &Level) -> Option<String> {
+    let runs = level.observations.iter().filter_map(|run| run.stale_reads.as_ref());
+    let mut by_member: BTreeMap<&str, u64> = BTreeMap::new();
+    for (member, count) in runs.clone().flat_map(|run| &run.by_member) {
+        *by_member.entry(member).or_default() += count;
+    }
+    let stale: u64 = by_member.values().sum();
+    let (member, most) = by_member.into_iter().max_by_key(|(_, count)| *count)?;
+    Some(format!(
+        "{stale} of {} returned an outdated revision, up to {} old ({} through {member})",
+        counted(runs.map(|run| run.reads).sum(), "serializable get"),
+        numbers::value(Unit::Ms, level.range().1),
+        if most == stale { "all".to_owned() } else { most.to_string() },
+    ))
+}
+
+/// Says when something happened, unless that was only during the fault.
+pub(super) fn when(level: &Level, noun: &str) -> String {
+    let periods = level.periods();
+    match periods.first().zip(periods.last()) {
+        None | Some((Period::During, Period::During)) => String::new(),
+        Some((_, Period::Before)) => format!(" before the {noun}"),
+        Some((Period::Before, _)) => format!(" (beginning before the {noun})"),
+        Some((Period::During, _)) => format!(" during and after the {noun}"),
+        Some((_, Period::Removal)) => format!(" when the {noun} ended"),
+        Some(_) => format!(" after the {noun}"),
+    }
+}
+
+/// Names the most frequent reason of failed requests.
+pub(super) fn main_reason(level: &Level) -> Option<String> {
+    main_reason_without(level, 0)
+}
+
+/// Names the reason that remains the most frequent, whichever `excluded` failures are left out.
+pub(super) fn main_reason_without(level: &Level, excluded: u64) -> Option<String> {
+    let mut reasons = Reasons::new();
+    for (reason, count) in level.observations.iter().flat_map(|run| &run.reasons) {
+        *reasons.entry(reason.clone()).or_default() += count;
+    }
+    let (reason, most) = reasons.iter().max_by_key(|(_, count)| **count)?;
+    if reasons.iter().any(|(other, count)| other != reason && count + excluded > *most) {
+        return None;
+    }
+    Some(format!("{}reason: {reason}", if reasons.len() > 1 { "main " } else { "" }))
+}
+
+/// Returns the shortest recording after the fault among the runs that did not recover.
+pub(super) fn recorded(level: &Level) -> String {
+    let shortest_ms = level.observations.iter().filter_map(|run| run.recorded_ms).fold(f64::INFINITY, f64::min);
+    numbers::value(Unit::Ms, shortest_ms)
+}
+
+/// Says in how many of several runs something happened.
+pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
+    if finding.runs > 1 { format!(" in {affected} of {} runs", finding.runs) } else { String::new() }
+}
+
+/// Names a quantity in a sentence, where its title alone would be too terse.
+pub(super) fn quantity_name(quantity: Quantity) -> String {
+    match quantity {
+        Quantity::Median | Quantity::P90 | Quantity::P99 => format!("{} latency", quantity.title()),
+        Quantity::MemberNotRecovered => "runs where a member did not recover".to_owned(),
+        Quantity::ClientsNotRecovered => "runs where clients did not recover".to_owned(),
+        Quantity::FellBehind => "runs that fell behind".to_owned(),
+        Quantity::FailedAfter => "failed requests after the fault".to_owned(),
+        _ => quantity.title().to_owned(),
+    }
+}
