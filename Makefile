@@ -28,7 +28,7 @@ export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 # program=package pairs for .ci/need.
 BUILD_NEEDS := cc=gcc protoc=protobuf-compiler proto:google/protobuf/descriptor.proto=libprotobuf-dev
 RUN_NEEDS := ip=iproute2 tc=iproute2 iptables-restore=iptables
-TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
+TEST_NEEDS := git=git jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
 	rsvg-convert=librsvg2-bin xz=xz-utils pgrep=procps python:pandas=python3-pandas
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync \

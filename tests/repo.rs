@@ -2,8 +2,10 @@
 
 pub(crate) mod docs;
 mod edges;
+mod examples;
 mod help;
 mod interface;
+mod release;
 mod schedule;
 mod scripts;
 mod studies;

@@ -10,7 +10,7 @@ pub use help::HELP;
 
 /// Analyze the runs recorded by `recorder`, or diagnose an etcd cluster from its logs and metrics.
 #[derive(Debug, Parser)]
-#[command(name = "analyze", version, max_term_width = 110, after_long_help = EXIT_CODES, propagate_version = true)]
+#[command(name = "analyze", version = run_folder::version::current(), max_term_width = 110, after_long_help = EXIT_CODES, propagate_version = true)]
 pub struct Cli {
     #[command(subcommand)]
     command: Command,

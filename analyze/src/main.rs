@@ -11,6 +11,7 @@ use analyze::cli::{Cli, HELP};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    run_folder::version::set_commit(build_commit::commit!());
     let messages = HELP.parse::<Cli>().run();
     let notes = messages.notes.iter().map(|note| format!("note: {note}"));
     let warnings = messages.warnings.iter().map(|warning| format!("warning: {warning}"));

@@ -25,6 +25,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 #[pymodule]
 mod _core {
+    use pyo3::types::PyModuleMethods;
+
     #[pymodule_export]
     use crate::diagnosis::diagnose;
     #[pymodule_export]
@@ -44,11 +46,13 @@ mod _core {
 
     #[pymodule_init]
     fn init(module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
+        run_folder::version::set_commit(build_commit::commit!());
+        module.add("COMMIT", run_folder::version::commit())?;
         crate::work::begin();
         crate::queries::add_to(module)
     }
 
     /// The version of the tool, as in manifests.
     #[pymodule_export]
-    const VERSION: &str = env!("CARGO_PKG_VERSION");
+    const VERSION: &str = run_folder::version::NUMBER;
 }

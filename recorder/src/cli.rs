@@ -52,7 +52,7 @@ use up::{DownCommand, ExecCommand, FaultsCommand, MemberCommand, UpCommand};
 /// for `analyze`. It uses etcd containers if any are running; otherwise it starts a sandbox, which needs neither Docker
 /// nor root.
 #[derive(Debug, Parser)]
-#[command(name = "recorder", version, max_term_width = 110, after_long_help = EXIT_CODES)]
+#[command(name = "recorder", version = run_folder::version::current(), max_term_width = 110, after_long_help = EXIT_CODES)]
 pub struct Cli {
     /// The subcommand.
     #[command(subcommand)]

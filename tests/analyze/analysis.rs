@@ -27,7 +27,10 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
     let verdict = run(&mut place.analyze("verdict --by run")).expect_code(0).stdout;
     // Where lines break depends on the numbers.
     let verdict = verdict.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(verdict.contains("the median put took ") && verdict.contains("clients on the slow member"), "{verdict}");
+    assert!(
+        verdict.to_lowercase().contains("the median put took ") && verdict.contains("clients on the slow member"),
+        "{verdict}"
+    );
 
     let plot = run(&mut place.analyze("plot --pattern delay*_mid")).expect_code(0);
     let svg = std::fs::read_to_string(place.path().join(plot.stdout.trim())).expect("the printed path is a file");

@@ -158,7 +158,7 @@ fn recorder_agrees_with_the_verdict_and_the_report() {
         for (label, headline) in sweep.headlines() {
             let Some(verdict) = verdicts.iter().find(|row| row["label"] == label) else { continue };
             let full = verdict["headline"].as_str().unwrap();
-            assert_eq!(headline.starts_with("Possible"), full.starts_with("Possible"), "{headline}\n{full}");
+            assert_eq!(headline.contains("not certain"), full.contains("not certain"), "{headline}\n{full}");
             compared += 1;
         }
         run(&mut place.analyze(&format!("report --sweep {id} --output report.html"))).expect_code(0);

@@ -31,11 +31,14 @@ fn values_by_run(summary: &[Value], label: &str, phase: &str, column: &str) -> V
 }
 
 #[test]
-fn the_interval_next_to_a_time_is_that_of_the_time() {
+fn headline_has_the_mean_time_and_the_findings_have_its_interval() {
     let verdict = &table(SWEEPS, "verdict --pattern delay50_mid")[0];
     // The three medians are 102.5, 102.8 and 103.4 ms.
-    let expected = "the median put took 103 ms (95 % interval 102 to 104 ms) instead of 2.3 ms";
+    let expected = "The median put took 103 ms instead of 2.3 ms";
     assert!(text(verdict, "headline").contains(expected), "{verdict}");
+    let findings = table(SWEEPS, "verdict --pattern delay50_mid --findings");
+    let median = finding(&findings, "response_p50");
+    assert_eq!(["value_low", "value_high"].map(|end| median[end].as_f64().unwrap().round()), [102.0, 104.0]);
 }
 
 #[test]
@@ -81,7 +84,7 @@ fn two_runs_of_a_compaction_show_its_harm() {
     let findings = place.table("verdict --findings");
     let median = finding(&findings, "response_p50");
     assert_eq!((text(median, "answer"), median["runs"].as_u64()), ("worse", Some(2)), "{median}");
-    assert!(text(&place.table("verdict")[0], "headline").contains("the median put took"));
+    assert!(text(&place.table("verdict")[0], "headline").contains("The median put took"));
 }
 
 #[test]
@@ -98,11 +101,11 @@ fn lost_leases_come_first_and_a_stalled_disk_is_not_normal() {
 #[test]
 fn the_version_with_a_known_bug_is_named_with_the_reason() {
     let stall = table(REGRESSIONS, &format!("etcd --sweep {STALL}"));
-    let expected = "etcd 3.5.12 is worse than etcd 3.5.13: leases lost 36 of 36 against 8 of 36";
+    let expected = "etcd 3.5.12 is worse than etcd 3.5.13 in leases lost: 36 of 36 against 8 of 36";
     assert!(text(&stall[0], "headline").starts_with(expected), "{}", stall[0]);
     assert_eq!([&stall[0]["leases_lost"], &stall[1]["leases_lost"]], [36, 8]);
     let compact = table(REGRESSIONS, &format!("etcd --sweep {COMPACT}"));
-    let expected = "etcd 3.5.18 is worse than etcd 3.5.19: p90 73 ms against 23 ms";
+    let expected = "etcd 3.5.18 is worse than etcd 3.5.19 in p90 latency: 73 ms against 23 ms";
     assert!(text(&compact[0], "headline").starts_with(expected), "{}", compact[0]);
 }
 
@@ -154,7 +157,7 @@ fn missing_runs_are_counted_for_each_sweep() {
 fn compare_names_the_side_that_loses_leases() {
     let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
     let printed = run(&mut place.analyze("compare stall_etcd3.5.13 stall_etcd3.5.12")).expect_code(0).stdout;
-    assert!(printed.starts_with("B is worse than A: leases lost 36 of 36 against 8 of 36"), "{printed}");
+    assert!(printed.starts_with("B is worse than A in leases lost: 36 of 36 against 8 of 36"), "{printed}");
     let findings = place.table("compare stall_etcd3.5.12 stall_etcd3.5.13 --findings");
     assert_eq!(finding(&findings, "leases_lost")["answer"], "better");
 }
@@ -167,4 +170,30 @@ fn the_report_opens_with_the_answer() {
     let order =
         ["etcd 3.5.12 is worse than etcd 3.5.13", "<svg", "<table", "<nav"].map(|part| page.find(part).expect(part));
     assert!(order.is_sorted(), "{order:?}");
+}
+
+#[test]
+fn repeats_of_different_versions_are_pooled_and_named() {
+    let place = Workplace::with_runs(SWEEPS, &["delay50_mid"]);
+    let before = place.table("verdict --findings");
+    let path = RunFolder::list(&place.results()).unwrap()[0].manifest_json();
+    let mut manifest: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    manifest["tool_version"] = "0.2.0".into();
+    manifest["tool_commit"] = "0123456789".into();
+    std::fs::write(path, manifest.to_string()).unwrap();
+
+    assert_eq!(place.table("verdict --findings"), before);
+    let verdict = &place.table("verdict")[0];
+    assert_eq!(verdict["runs"], 3);
+    assert!(text(verdict, "sentence").contains("recorded by Laggard 0.1.0 and 0.2.0"), "{verdict}");
+}
+
+#[test]
+fn suggested_commands_keep_the_results_folder() {
+    let place = Workplace::with_runs(SWEEPS, &["baseline"]);
+    std::fs::rename(place.results(), place.path().join("my results")).unwrap();
+    for command in ["severity", "placement", "plot --kind overview", "verdict 20200101_000000_absent"] {
+        let failed = run(place.analyze(command).args(["--dir", "my results"])).expect_code(3);
+        assert!(failed.stderr.contains("`analyze list --dir 'my results'`"), "{command}: {}", failed.stderr);
+    }
 }

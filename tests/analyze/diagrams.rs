@@ -31,7 +31,7 @@ fn draw_one(place: &Workplace, of: &str, format: &str, kind: &str) -> PathBuf {
     let arguments = format!("diagram --type {kind} --format {format} --output {file} {run_option}");
     let finished = run(&mut place.analyze(&arguments)).expect_code(0);
     assert!(finished.stdout.is_empty(), "{finished:?}");
-    let warning = format!("warning: results may be distorted in {of}: the recorder's limit");
+    let warning = format!("warning: results may be distorted in {of}: response times include a wait");
     let is_warning = Vec::from_iter(finished.stderr.lines().map(|line| line.starts_with(&warning)));
     assert_eq!(is_warning, if of.ends_with("_election") { vec![true] } else { vec![] }, "{finished:?}");
     place.path().join(file)

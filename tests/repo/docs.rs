@@ -83,7 +83,7 @@ fn the_recipe_for_ci_works_as_it_stands() {
 }
 
 /// Every page of the workspace: those at its top, and those of the folders that have some.
-fn pages() -> Vec<PathBuf> {
+pub(crate) fn pages() -> Vec<PathBuf> {
     let pages_in = |folder: &str| {
         let entries = std::fs::read_dir(workspace().join(folder)).expect(folder);
         entries
@@ -142,7 +142,7 @@ fn links_lead_to_pages_and_headings_that_are_there() {
 }
 
 /// Returns `path`, or all files below it, without installed packages.
-fn files(path: PathBuf) -> Vec<PathBuf> {
+pub(crate) fn files(path: PathBuf) -> Vec<PathBuf> {
     if !path.is_dir() {
         return vec![path];
     }
@@ -193,61 +193,25 @@ fn the_readme_leads_to_every_page_through_the_index() {
     assert!(missing.is_empty(), "{missing:?}");
 }
 
-/// Returns the arguments and the shown output of a page's examples that analyze files of the repository.
-fn examples(page: &Path) -> Vec<(Vec<String>, Vec<String>)> {
-    let text = std::fs::read_to_string(page).expect("a page").replace("\\\n", " ");
-    let examples = text.split("\n    $ analyze ").skip(1).map(|example| {
-        let (command, rest) = example.split_once('\n').expect("output follows the command");
-        let output = rest.lines().map_while(|line| line.strip_prefix("    ")).map(str::to_owned).collect();
-        (shlex::split(command).expect("a shell command"), output)
-    });
-    examples
-        .filter(|(args, _)| args.iter().any(|arg| arg.starts_with("notebooks/") || arg.starts_with("tests/")))
-        .collect()
-}
-
-#[test]
-fn manual_shows_the_real_output_of_its_examples() {
-    let place = Workplace::new();
-    for folder in ["notebooks", "tests"] {
-        std::os::unix::fs::symlink(workspace().join(folder), place.path().join(folder)).unwrap();
-    }
-    let examples: Vec<_> = pages().iter().flat_map(|page| examples(page)).collect();
-    assert!(examples.len() >= 7, "{examples:#?}");
-    for (args, shown) in examples {
-        let finished = run(Command::new(&binaries().analyze).args(&args).current_dir(place.path()));
-        // The example of a gate shows a rule that fails.
-        let stdout = finished.expect_code(if args[0] == "gate" { 4 } else { 0 }).stdout;
-        let printed: Vec<&str> = stdout.lines().collect();
-        assert!(!shown.is_empty() && is_excerpt(&shown, &printed), "{args:?} shows\n{shown:#?}\nbut prints\n{stdout}");
-    }
-}
-
-/// Whether the shown lines are exactly the printed ones up to a paragraph's end, where `...` stands for any lines.
-fn is_excerpt(shown: &[String], printed: &[&str]) -> bool {
-    match shown {
-        [] => printed.first().is_none_or(|line| line.is_empty()),
-        [first, rest @ ..] if first == "..." => {
-            (0..=printed.len()).any(|skipped| is_excerpt(rest, &printed[skipped..]))
+/// Returns the text of each of a page's code blocks.
+pub(crate) fn code_blocks(page: &Path) -> Vec<String> {
+    let text = std::fs::read_to_string(page).expect("a page");
+    let mut blocks = Vec::new();
+    let mut current = None;
+    for event in Parser::new(&text) {
+        match (event, &mut current) {
+            (Event::Start(Tag::CodeBlock(_)), _) => current = Some(String::new()),
+            (Event::End(TagEnd::CodeBlock), _) => blocks.extend(current.take()),
+            (Event::Text(lines), Some(block)) => *block += &lines,
+            _ => {}
         }
-        [first, rest @ ..] => printed.first() == Some(&first.as_str()) && is_excerpt(rest, &printed[1..]),
     }
+    blocks
 }
 
 /// The commands of ours in a page's blocks of code, each as its words, without what a shell does with it.
 pub(crate) fn commands(page: &Path) -> Vec<Vec<String>> {
-    let text = std::fs::read_to_string(page).expect("a page");
-    let mut code = String::new();
-    let mut is_code = false;
-    for event in Parser::new(&text) {
-        match event {
-            Event::Start(Tag::CodeBlock(_)) => is_code = true,
-            Event::End(TagEnd::CodeBlock) => is_code = false,
-            Event::Text(lines) if is_code => code += &lines,
-            _ => {}
-        }
-    }
-    let code = code.replace("\\\n", " ");
+    let code = code_blocks(page).concat().replace("\\\n", " ");
     let lines = code.lines().map(|line| line.trim_start().trim_start_matches("$ "));
     let ours = lines.filter(|line| line.starts_with("recorder ") || line.starts_with("analyze "));
     let words = ours.map(|line| shlex::split(line).unwrap_or_else(|| panic!("{}: {line}", page.display())));

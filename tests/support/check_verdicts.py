@@ -186,7 +186,7 @@ def check_app(run: Run, verdict: Verdict) -> Iterator[str]:
     if abs(overlap - (verdict.value("app_overlap") or 0) / 1e3) > EDGE:
         yield "the time with several active copies is wrong"
     has_failed = (run.app.outcome.isin(["failed", "timed_out", "unsent"]) & (run.app.due >= run.start)).any()
-    if has_failed and "none of its" in verdict.headline:
+    if has_failed and "None of its" in verdict.headline:
         yield "requests of the application failed, but none is reported"
 
 

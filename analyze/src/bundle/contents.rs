@@ -21,6 +21,9 @@ pub struct Contents {
     pub bundle_version: u32,
     /// Version of the program that wrote it.
     pub tool_version: String,
+    /// Commit that this program was built from; absent if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tool_commit: Option<String>,
     /// The runs, by name.
     pub runs: Vec<BundledRun>,
     /// Files and runs that belong to the selected runs but are not in the bundle, each with the reason.

@@ -60,7 +60,7 @@ pub(super) fn environment(manifests: &[Manifest]) -> Vec<u8> {
     let mut hosts = Groups::default();
     let mut clusters = Groups::default();
     let mut tools = Groups::default();
-    for Manifest { host, cluster, spec, tool_version, format_version, .. } in manifests {
+    for Manifest { host, cluster, spec, tool_version, tool_commit, format_version, .. } in manifests {
         hosts.add(json!({
             "kernel": host.kernel, "cpu": host.cpu, "cores": host.cores, "memory_bytes": host.memory_bytes,
         }));
@@ -68,7 +68,8 @@ pub(super) fn environment(manifests: &[Manifest]) -> Vec<u8> {
             "backend": cluster.backend, "nodes": spec.cluster.nodes, "etcd_version": cluster.etcd_version,
             "data_file_system": cluster.data_file_system, "image": cluster.image, "engine": cluster.engine,
         }));
-        tools.add(json!({ "tool_version": tool_version, "format_version": format_version }));
+        tools
+            .add(json!({ "tool_version": tool_version, "tool_commit": tool_commit, "format_version": format_version }));
     }
     let worst = |of: fn(&Manifest) -> f64| manifests.iter().map(of).reduce(f64::max);
     let time = |unix_ns: Option<i64>| {

@@ -148,7 +148,8 @@ fn plan(mut parts: Parts) -> Result<(Contents, Vec<Entry>)> {
     let (files, entries): (Vec<_>, Vec<_>) = listed.into_iter().unzip();
     let contents = Contents {
         bundle_version: BUNDLE_VERSION,
-        tool_version: env!("CARGO_PKG_VERSION").to_owned(),
+        tool_version: run_folder::version::NUMBER.to_owned(),
+        tool_commit: run_folder::version::commit(),
         runs,
         left_out: parts.left_out,
         files,

@@ -71,7 +71,7 @@ impl Bundle {
                 contents.files.len(),
                 verified.unpacked_bytes,
                 contents.bundle_version,
-                contents.tool_version
+                run_folder::version::describe(&contents.tool_version, contents.tool_commit.as_deref())
             );
         }
         if let Some(to) = &self.output {
@@ -126,7 +126,8 @@ impl Bundle {
             let found = runs(found.len());
             return Err(Error::nothing(format!(
                 "nothing to bundle: {found} matched, but none is complete\n\
-                 hint: use `analyze list` to see the status of each run"
+                 hint: use {} to see the status of each run",
+                selection.suggest("list")
             )));
         }
         let is_out = |folder: &&RunFolder| !opened.iter().any(|run| run.folder.name() == folder.name());

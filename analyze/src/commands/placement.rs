@@ -35,10 +35,15 @@ pub struct Placements {
     pub wide: bool,
 }
 
-/// Error message when no run can be placed.
-pub(super) const NOTHING: &str = "cannot compare client placements: no run has exactly one fault and records both \
-     its target and which members the clients used\n\
-     hint: check the runs with `analyze list`, or record some with `recorder sweep --preset placement`";
+/// Returns the error when no run can be placed.
+pub(super) fn no_placement(selection: &Selection) -> Error {
+    Error::nothing(format!(
+        "cannot compare client placements: no run has exactly one fault and records both its target and which members \
+         the clients used\n\
+         hint: check the runs with {}, or record some with `recorder sweep --preset placement`",
+        selection.suggest("list")
+    ))
+}
 
 impl Query for Placements {
     fn describe() -> Vec<DocumentedTable> {
@@ -59,7 +64,7 @@ impl Query for Placements {
         messages.warn_all(placement::warnings(&analysis));
         let rows = placement::rows(&analysis)?;
         if rows.is_empty() {
-            return Err(Error::nothing(NOTHING));
+            return Err(no_placement(selection));
         }
         let mut text = text::placement::table(&rows, self.wide)?;
         if analysis.selected().any(RunAnalysis::is_open_loop) {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use run_folder::folder::split_stamp;
 use run_folder::operation::Kind;
+use run_folder::shell::dir_option;
 use run_folder::{DEFAULT_RESULTS_DIR, RunFolder};
 
 use super::PlotKind;
@@ -254,11 +255,11 @@ fn unknown_word(word: &Pattern, catalog: &Catalog, dir: &Path) -> Error {
     let text = word.as_str();
     let is_file_name = text.rsplit_once('.').is_some_and(|(_, extension)| extension.starts_with(char::is_alphabetic));
     let hint = if PlotKind::from_str(text, false).is_ok() {
-        format!("for that plot, use `analyze plot --kind {text}`")
+        format!("for that plot, use `analyze plot --kind {text}{}`", dir_option(dir))
     } else if is_file_name && !Path::new(text).exists() {
         format!("to write that file, use --output {text}")
     } else if split_stamp(text).is_some() {
-        "`analyze list` shows the names of the runs".to_owned()
+        format!("`analyze list{}` shows the names of the runs", dir_option(dir))
     } else {
         let labels = catalog.entries.iter().map(Entry::label).collect();
         return load::no_match("the argument".into(), word, labels, dir);

@@ -125,14 +125,18 @@ impl Query for Severity {
             (frame, text::severity::table(&rows, *wide)?)
         };
         if frame.height() == 0 {
-            return Err(Error::nothing(NOTHING));
+            return Err(no_severity(selection));
         }
         messages.warn_all(severity::describe_skipped(&analysis));
         Ok(Answer { hides_failures: acknowledged::differs_in_runs(&analysis, all_metrics), ..Answer::new(frame, text) })
     }
 }
 
-/// Error message when no run has a fault with a value.
-pub(super) const NOTHING: &str = "cannot compute severity: it needs runs whose fault has a strength, \
-    such as delay 20ms\n\
-     hint: use `analyze list` to see the fault of each run";
+/// Returns the error when no run has a fault with a value.
+pub(super) fn no_severity(selection: &Selection) -> Error {
+    Error::nothing(format!(
+        "cannot compute severity: it needs runs whose fault has a strength, such as delay 20ms\n\
+         hint: use {} to see the fault of each run",
+        selection.suggest("list")
+    ))
+}

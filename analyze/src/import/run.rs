@@ -113,7 +113,8 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
     let missing = source.missing().into_iter().map(|name| format!("{name}: file not found"));
     let manifest = Manifest {
         format_version: BASE_FORMAT_VERSION,
-        tool_version: env!("CARGO_PKG_VERSION").to_owned(),
+        tool_version: run_folder::version::NUMBER.to_owned(),
+        tool_commit: run_folder::version::commit(),
         command: metadata.get("mode").filter(|_| !metadata.is_of_script()).unwrap_or("import").to_owned(),
         sweep: None,
         reproduces: None,

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use cli_help::suggest;
+use run_folder::shell::dir_option;
 use run_folder::shell::quoted;
 use run_folder::{DEFAULT_RESULTS_DIR, RunFolder};
 
@@ -32,7 +33,9 @@ fn open_one(dir: &Path) -> Result<Catalog> {
     if catalog.entries.is_empty() {
         let skipped = describe_skipped(&catalog.skipped).into_iter().reduce(|all, hint| all + "\nhint: " + hint);
         let hint = skipped.or_else(|| import::hint(dir).map(Message::from));
-        let hint = hint.unwrap_or("record some with `recorder sweep quick`, or specify another folder".into());
+        let hint = hint.unwrap_or(
+            format!("record some with `recorder sweep quick{}`, or specify another folder", dir_option(dir)).into(),
+        );
         return Err(no_runs(dir, "no runs found", hint));
     }
     Ok(catalog)

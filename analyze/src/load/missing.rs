@@ -257,11 +257,12 @@ impl<'a> Inventory<'a> {
                 Message::from(format!("its plan was recorded again as {}; select that with ", newest.id))
                     + OptionName::Sweep
             }
-            _ if self.numbers.iter().all(|(sweep, _)| *sweep != plan.id) => {
-                format!("use `recorder sweep PLAN --resume` to complete it, or move sweeps/{}.json away", plan.id)
-                    .into()
-            }
-            _ => "use `recorder sweep PLAN --resume` to complete it".into(),
+            _ if self.numbers.iter().all(|(sweep, _)| *sweep != plan.id) => format!(
+                "repeat its `recorder sweep` command with --resume to complete it, or move sweeps/{}.json away",
+                plan.id
+            )
+            .into(),
+            _ => "repeat its `recorder sweep` command with --resume to complete it".into(),
         }
     }
 }

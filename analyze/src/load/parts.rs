@@ -9,6 +9,7 @@ use run_folder::{Manifest, Part, Status, SweepManifest};
 
 use super::Entry;
 use crate::load::Listed;
+use crate::numbers::counted;
 
 /// A repeat of a part: its sweep, its part and its number. Runs that measure the capacity belong to none.
 type Repeat = (String, Part, Option<u32>);
@@ -108,7 +109,7 @@ pub fn incomplete_parts(results: &Path, listed: &[Listed]) -> Vec<String> {
             let planned = sweep.runs.iter().filter(|run| run.role == Role::Capacity || part.has(run.repeat)).count();
             let of_part = chosen.iter().filter(|((sweep, made, _), _)| sweep == id && *made == part);
             let made: usize = of_part.map(|(_, machine)| machine.runs.len()).sum();
-            (made < planned).then(|| format!("part {part} has {made} of {planned} runs"))
+            (made < planned).then(|| format!("part {part} has {made} of {}", counted(planned, "run")))
         });
         let lacking: Vec<String> = lacking.collect();
         if !lacking.is_empty() {

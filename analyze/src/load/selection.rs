@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use run_folder::operation::Kind;
+use run_folder::shell::dir_option;
 use run_folder::shell::quoted;
 use wildmatch::WildMatch;
 
@@ -105,6 +106,11 @@ impl Selection {
         options.join(" ")
     }
 
+    /// Returns a command of `analyze` on the same folder, in backticks, for a hint.
+    pub(crate) fn suggest(&self, command: &str) -> String {
+        format!("`analyze {command}{}`", dir_option(&self.dir))
+    }
+
     /// Whether the patterns select a run with these labels.
     pub(crate) fn has_label(&self, labels: &[String]) -> bool {
         self.patterns.is_empty() || self.patterns.iter().any(|pattern| pattern.matches_any(labels))
@@ -158,8 +164,11 @@ pub fn no_match(origin: Message, pattern: &Pattern, mut labels: Vec<&str>, dir: 
     let count = labels.len();
     sort_by_likeness(&mut labels, &pattern.as_str().replace(['*', '?'], ""));
     labels.truncate(NEAR_MISSES);
-    let more =
-        if count > labels.len() { format!(" ({count} labels in total; see `analyze list`)") } else { String::new() };
+    let more = if count > labels.len() {
+        format!(" ({count} labels in total; see `analyze list{}`)", dir_option(dir))
+    } else {
+        String::new()
+    };
     let text = pattern.as_str();
     let mistake = if Path::new(text).exists() {
         format!("\nhint: {text} is a path; put a pattern in quotes, so that the shell does not expand it")

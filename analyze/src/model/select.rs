@@ -50,7 +50,8 @@ pub(crate) fn open_with(matches: Matches, terms: Terms, messages: &mut Messages)
     interruption::check()?;
     matches.report_folders(messages);
     if runs.is_empty() {
-        return Err(nothing(matches.entries.len()));
+        let hint = format!("use {} to see the status of each run", matches.selection.suggest("list"));
+        return Err(nothing(matches.entries.len(), &hint));
     }
     let missing = matches.find_missing(messages)?;
     messages.warn_all(warnings::about_runs(runs.iter().map(|run| &run.listed)));
@@ -79,7 +80,11 @@ pub(crate) fn map<R: Sync, T: Send>(
     work: impl Fn(&R) -> Result<T> + Sync,
 ) -> Result<Vec<T>> {
     let done = map_readable(runs, messages, work)?;
-    if done.is_empty() { Err(nothing(runs.len())) } else { Ok(done) }
+    if done.is_empty() {
+        Err(nothing(runs.len(), "the other errors say what is wrong with each run"))
+    } else {
+        Ok(done)
+    }
 }
 
 /// As [`map`], but the result may be empty.
@@ -99,12 +104,8 @@ pub(super) fn map_readable<R: Sync, T: Send>(
     Ok(done)
 }
 
-fn nothing(found: usize) -> Error {
-    let runs = counted(found, "run");
-    Error::nothing(format!(
-        "nothing to analyze: {runs} matched, but none is usable\n\
-         hint: use `analyze list` to see the status of each run"
-    ))
+fn nothing(found: usize, hint: &str) -> Error {
+    Error::nothing(format!("nothing to analyze: {} matched, but none is usable\nhint: {hint}", counted(found, "run")))
 }
 
 /// Concatenates the frames.

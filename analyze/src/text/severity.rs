@@ -60,11 +60,11 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     }
     for row in points.iter().filter(|row| row.runs_lost > 0) {
         text.note(&format!(
-            "{}, {}: no ratio, because {} of {} runs had no successful operations",
+            "{}, {}: no ratio, because {} of {} had no successful operations",
             group(row),
             row.curve.with_unit(&row.fault_value.to_string()),
             row.runs_lost,
-            row.runs,
+            crate::numbers::counted(row.runs as usize, "run"),
         ));
     }
     text.hint("use --crossings for the fault strengths at which harm begins, or --wide for all columns");

@@ -45,6 +45,7 @@ from laggard.errors import LaggardError, LaggardWarning
 __all__ = ["Diagnosis", "LaggardError", "LaggardWarning", "Plot", "Run", "Runs", "Table", "columns", "diagnose", "errors", "report"]
 
 __version__: str = _core.VERSION
+__commit__: str | None = _core.COMMIT
 
 
 def columns(table: str | None = None) -> Table:

@@ -11,6 +11,7 @@ __all__ = [
     "Place",
     "Rows",
     "Selection",
+    "COMMIT",
     "VERSION",
     "app_summary",
     "causes",
@@ -43,6 +44,7 @@ __all__ = [
     "write_image",
 ]
 
+COMMIT: str | None
 VERSION: str
 
 @final

@@ -51,6 +51,7 @@ mod table_row;
 #[cfg(test)]
 mod tests;
 pub mod units;
+pub mod version;
 pub mod writer;
 
 pub use app::AppRow;

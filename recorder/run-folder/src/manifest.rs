@@ -20,6 +20,9 @@ pub struct Manifest {
     pub format_version: u32,
     /// Version of the recorder that wrote it.
     pub tool_version: String,
+    /// Commit that this program was built from; absent if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tool_commit: Option<String>,
     /// The recorder's command, as in `run` or `slow-follower`.
     pub command: String,
     /// The run, exactly as run.
@@ -441,6 +444,11 @@ pub(crate) fn read_json<T: DeserializeOwned>(path: &Path, limit_mib: u64) -> Res
 }
 
 impl Manifest {
+    /// Describes the version and the commit of the program that wrote the run.
+    pub fn describe_tool(&self) -> String {
+        crate::version::describe(&self.tool_version, self.tool_commit.as_deref())
+    }
+
     /// Reads a manifest, and checks its format version first.
     pub fn read(path: &Path) -> Result<Self> {
         read_json(path, MANIFEST_MIB_MAX)

@@ -31,6 +31,9 @@ pub struct SweepManifest {
     pub format_version: u32,
     /// Version of the recorder that wrote it.
     pub tool_version: String,
+    /// Commit that this program was built from; absent if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tool_commit: Option<String>,
     /// `<STAMP>_<NAME>`.
     pub id: String,
     /// The plan's name.
@@ -149,7 +152,8 @@ impl SweepManifest {
         };
         Self {
             format_version: BASE_FORMAT_VERSION,
-            tool_version: env!("CARGO_PKG_VERSION").to_owned(),
+            tool_version: crate::version::NUMBER.to_owned(),
+            tool_commit: crate::version::commit(),
             id,
             name,
             plan: String::new(),

@@ -4,6 +4,7 @@ use recorder_cluster::etcd;
 use recorder_cluster::hosts::{self, Host};
 use recorder_system::clock::monotonic_ns;
 use recorder_system::error::{Result, exit_code};
+use run_folder::in_words::counted;
 
 use crate::cli::EtcdOptions;
 use crate::plan;
@@ -40,7 +41,15 @@ fn print(host: &Host, etcd: &str) -> Result<()> {
     let (machine, offset) = (&host.facts.machine, host.clock().offset(monotonic_ns()));
     let mut lines = vec![
         ("address", host.address().to_string()),
-        ("machine", format!("{} CPUs, {} GB, Linux {}", machine.cores, machine.memory_bytes >> 30, machine.kernel)),
+        (
+            "machine",
+            format!(
+                "{}, {} GB, Linux {}",
+                counted(machine.cores as u64, "CPU"),
+                machine.memory_bytes >> 30,
+                machine.kernel
+            ),
+        ),
         ("etcd", format!("{etcd}, copied to the host; data on {}", host.facts.data_file_system)),
         (
             "clock",

@@ -48,8 +48,8 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
     if let (0, Some(repeated)) = (outcome.code, outcome.finished.first()) {
         if manifest.sweep.is_some() {
             terminal::line(
-                "note: this run is not part of the original's sweep; to add repeats there, use `recorder sweep PLAN --resume \
-                 --repeat N`",
+                "note: this run is not part of the original's sweep; to add repeats there, repeat its `recorder sweep` \
+                 command with --resume --repeat N",
             );
         }
         let original = quoted(&original.dir().to_string_lossy());

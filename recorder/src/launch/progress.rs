@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use recorder_engine::run::{FaultPhase, LiveRun};
 use recorder_system::units;
+use run_folder::in_words::counted;
 use run_folder::{Label, RunSpec};
 
 use crate::ui::terminal;
@@ -181,7 +182,7 @@ impl Display {
             (Some(planned_s), _) if now_s <= planned_s => format!("{:.0} s left", planned_s - now_s),
             (Some(_), _) => "finishing".into(),
             (None, Some(operations)) => {
-                format!("{} operations left", operations.saturating_sub(counts.ok + counts.not_ok))
+                format!("{} left", counted(operations.saturating_sub(counts.ok + counts.not_ok), "operation"))
             }
             (None, None) => String::new(),
         };

@@ -6,6 +6,7 @@ use findings::text::numbers::counted;
 use findings::text::{self, Subject, interference};
 use recorder_system::error::Result;
 use run_folder::in_words::{beside_the_mix, imitation_caveat};
+use run_folder::shell::dir_option;
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
 use run_folder::{Manifest, RunFolder, RunSpec};
 
@@ -72,7 +73,8 @@ pub(crate) fn print_result(folder: &RunFolder) -> Result<()> {
 
 /// Prints what the run's clients experienced, the worst first.
 fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
-    let hint = format!("`analyze verdict --pattern {}`", manifest.spec.label);
+    let dir = folder.dir().parent().map(dir_option).unwrap_or_default();
+    let hint = format!("`analyze verdict --pattern {}{dir}`", manifest.spec.label);
     if manifest.rows.operations > OPERATIONS_MAX {
         interference::caveat(&[manifest], &[], &[]).into_iter().for_each(terminal::line);
         terminal::line(format_args!(
@@ -110,8 +112,8 @@ fn in_brackets(role: &str) -> String {
 fn totals(manifest: &Manifest) -> String {
     let rate = manifest.generator.as_ref().map_or(0.0, |generator| generator.achieved_rate_per_s);
     format!(
-        "finished: {} operations recorded, {rate:.0} acknowledged per second after the warm-up",
-        manifest.rows.operations
+        "finished: {} recorded, {rate:.0} acknowledged per second after the warm-up",
+        counted(manifest.rows.operations, "operation")
     )
 }
 
@@ -124,8 +126,11 @@ pub(crate) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepPro
     let events = run_folder::reader::faults(folder)?;
     let (faults, warnings) = (manifest.spec.faults().count(), manifest.warnings.len());
     if faults > FAULTS_NAMED {
-        let warnings =
-            if warnings > 0 { format!(", {warnings} warnings in the run's manifest.json") } else { String::new() };
+        let warnings = if warnings > 0 {
+            format!(", {} in the run's manifest.json", counted(warnings as u64, "warning"))
+        } else {
+            String::new()
+        };
         terminal::line(format_args!(
             "{line}; {faults} faults confirmed{warnings}{disturbed} ({})",
             sweep_progress.outlook()
@@ -182,12 +187,14 @@ pub(crate) fn in_words(spec: &RunSpec, version: &str) -> String {
     let workload = &spec.workload;
     let seconds = |ms: u64| format!("{} s", ms as f64 / 1000.0);
     let amount = match (workload.operations, workload.duration_ms) {
-        (Some(operations), Some(duration_ms)) => format!("{operations} operations in {}", seconds(duration_ms)),
-        (Some(operations), None) => format!("{operations} operations"),
+        (Some(operations), Some(duration_ms)) => {
+            format!("{} in {}", counted(operations, "operation"), seconds(duration_ms))
+        }
+        (Some(operations), None) => counted(operations, "operation"),
         (None, duration_ms) => seconds(duration_ms.unwrap_or(0)),
     };
     let load = match workload.pacing {
-        Pacing::Closed => format!("closed loop with {} workers, {amount}", workload.concurrency),
+        Pacing::Closed => format!("closed loop with {}, {amount}", counted(workload.concurrency.into(), "worker")),
         Pacing::Even => format!("{amount}, evenly paced"),
         Pacing::Constant => {
             let rate = (workload.rate_per_s.unwrap_or(0.0) * 1e4).round() / 1e4;

@@ -7,6 +7,7 @@ use recorder_cluster::etcd::{installed, member_name};
 use recorder_faults::faults::Mechanism;
 use recorder_system::error::{Error, Result};
 use run_folder::RunSpec;
+use run_folder::in_words::counted;
 use run_folder::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, CongestionControl, Effect, FaultSpec, Maintenance, Pacing, Peer,
     Target, WorkloadSpec,
@@ -122,10 +123,12 @@ impl ResolvedCluster {
     fn check_size(&self, nodes: u8) -> Result<()> {
         let Some(size) = self.location.size().filter(|size| *size != nodes) else { return Ok(()) };
         match &self.location {
-            Location::Hosts(_) => {
-                Err(Error::usage(format!("--hosts lists {size} hosts, but the run has {nodes} members"))
-                    .hint("list one host per member"))
-            }
+            Location::Hosts(_) => Err(Error::usage(format!(
+                "--hosts lists {}, but the run has {}",
+                counted(size as u64, "host"),
+                counted(nodes as u64, "member")
+            ))
+            .hint("list one host per member")),
             Location::Endpoints(_) => {
                 Err(Error::usage(format!("--nodes does not match the number of members in --endpoints ({size})"))
                     .hint("remove --nodes (or `nodes` in the plan)"))

@@ -61,6 +61,6 @@ fn a_sweep_goes_on_until_its_intervals_are_those_asked_for() {
         assert!(reached.stderr.contains(part), "no {part:?} in {}", reached.stderr);
     }
     let next = sweep("--dry-run --until throughput+-100%").expect_code(0);
-    let foretold = "needs 5 repeats in total";
+    let foretold = "needs 5 total repeats";
     assert!(next.stdout.contains("\n15 runs ") && next.stdout.contains(foretold), "{}", next.stdout);
 }

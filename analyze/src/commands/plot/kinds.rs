@@ -242,8 +242,8 @@ fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages
         left_out if left_out == count => {
             return Err(Error::nothing(
                 OptionName::Kind
-                    + " recovery needs a run with data before and after its fault, but none was found\n\
-                         hint: `analyze list` shows when each fault started and ended",
+                    + " recovery needs a run with data before and after its fault, but none was found\n"
+                    + format!("hint: {} shows when each fault started and ended", selection.suggest("list")),
             ));
         }
         left_out => {

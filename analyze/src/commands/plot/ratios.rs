@@ -2,8 +2,8 @@
 
 use super::warnings::{References, select_warnings};
 use super::{Data, Drawn, PlotOptions, groups, render};
-use crate::commands::placement::NOTHING as NO_PLACEMENT;
-use crate::commands::severity::NOTHING as NO_SEVERITY;
+use crate::commands::placement::no_placement;
+use crate::commands::severity::no_severity;
 use crate::commands::{acknowledged, grouped, load_ratios, metrics_of_data};
 use crate::conclusions::curves::has_strength;
 use crate::effects::placement::{self, Placement, PlacementRow};
@@ -58,7 +58,7 @@ pub(super) fn draw_severity(
     let metrics = metrics_of_data(&shown, &severity::USUAL);
     let mut points = severity::rows(&analysis, &metrics)?;
     if points.is_empty() {
-        return Err(Error::nothing(NO_SEVERITY));
+        return Err(no_severity(selection));
     }
     messages.warn_all(severity::describe_skipped(&analysis).map(Message::skipped));
     let mut found = crossings::rows(&analysis, &metrics, crossings::USUAL_PERCENT)?;
@@ -81,7 +81,7 @@ pub(super) fn draw_placement(selection: &Selection, figure: &Figure, messages: &
     messages.warn_all(placement::warnings(&analysis).map(Message::skipped));
     let rows = placement::rows(&analysis)?;
     if rows.is_empty() {
-        return Err(Error::nothing(NO_PLACEMENT));
+        return Err(no_placement(selection));
     }
     let warnings = select_warnings(&analysis, |run| Placement::of(&run.listed).is_ok(), References::All, messages);
     let picture = render(figure, warnings, |figure| plots::placement::draw_svg(&rows, figure))?;

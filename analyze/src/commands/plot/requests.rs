@@ -59,7 +59,11 @@ pub(super) fn draw(
     let scope = Vec::from_iter(scope.into_iter().flatten()).join(", ");
     if counts.groups.is_empty() {
         let problem = format!("nothing to plot: after the warm-up, there are no requests {scope}");
-        return Err(Error::nothing(format!("{}\nhint: `analyze summary` counts the requests", problem.trim_end())));
+        return Err(Error::nothing(format!(
+            "{}\nhint: {} counts the requests",
+            problem.trim_end(),
+            selection.suggest("summary")
+        )));
     }
     counts.scope = (!scope.is_empty()).then(|| format!("Only requests {scope}."));
     messages.note_all(notes(&Grouping { condition: None, ..options.grouping.clone() }, &opened, false, pools_repeats));

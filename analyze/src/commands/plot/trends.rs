@@ -27,7 +27,7 @@ pub(super) fn draw_overview(
     let metrics: Vec<_> = STRENGTH_METRICS.into_iter().filter(|(metric, _)| chosen.contains(metric)).collect();
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
     let trends = trends::by_strength(&overview::experiments(&analysis));
-    check_curve_count(plots::trends::curves(&trends).len())?;
+    check_curve_count(plots::trends::curves(&trends).len(), selection)?;
     messages.warn_all(describe_skipped(&analysis).map(Message::skipped));
 
     let mut quantities: Vec<Quantity> = metrics.iter().map(|(_, quantity)| *quantity).collect();
@@ -40,10 +40,13 @@ pub(super) fn draw_overview(
     Ok(Drawn { picture, run: None, tables: vec![Data::new("points", StrengthRow::frame(&rows)?)] })
 }
 
-fn check_curve_count(curves: usize) -> Result<()> {
+fn check_curve_count(curves: usize, selection: &Selection) -> Result<()> {
     if curves == 0 {
-        let problem = " overview needs runs whose fault has a strength, such as delay 20ms\n\
-                       hint: use `analyze list` to see the fault of each run";
+        let problem = format!(
+            " overview needs runs whose fault has a strength, such as delay 20ms\n\
+                       hint: use {} to see the fault of each run",
+            selection.suggest("list")
+        );
         return Err(Error::nothing(OptionName::Kind + problem));
     }
     if curves > LINES_MAX {

@@ -289,6 +289,11 @@ fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str
             format!("other programs loaded the machine in {disturbed} of {}", counted(group.len(), "run")),
         ));
     }
+    let versions: BTreeSet<_> = group.iter().map(|run| &run.listed.manifest.tool_version).collect();
+    if versions.len() > 1 {
+        let versions = text::enumerate(&versions.into_iter().collect::<Vec<_>>(), 3);
+        lines.push(("mixed versions", format!("recorded by Laggard {versions}; CHANGELOG.md says how they differ")));
+    }
     if is_sweep_baseline(first) {
         return lines;
     }

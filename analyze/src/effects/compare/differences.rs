@@ -98,6 +98,7 @@ fn fields(run: &Listed) -> BTreeMap<String, String> {
         "spec": manifest.spec,
         "status": manifest.status.to_string(),
         "tool_version": manifest.tool_version,
+        "tool_commit": manifest.tool_commit,
         "etcd_version": manifest.cluster.etcd_version,
         "flags": flags(&manifest.cluster.flags),
         "data_file_system": manifest.cluster.data_file_system,

@@ -33,9 +33,9 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
         let what = if matches!(metric, Clients | Throughput | P50 | P99) {
             "had not recovered when the recording ended"
         } else {
-            "were still affected when the recording ended"
+            "remained affected when the recording ended"
         };
-        format!("{} of {} runs {what} (first: {first})", open.len(), group.len())
+        format!("{} of {} {what} (first: {first})", open.len(), crate::numbers::counted(group.len(), "run"))
     });
     Ok(Pooled {
         value: match value.expect("`read_each` fails without values") {

@@ -8,6 +8,7 @@ use super::{NO_BASELINE, Pooled, Reading, read_each};
 use crate::effects::delta::IntervalKind;
 use crate::gate::rule::{Limit, Quantity, Reference, Rule};
 use crate::model::{Analysis, RunAnalysis};
+use crate::numbers::counted;
 use crate::tables::ALL_KINDS;
 use crate::tables::metric::{Metric, Statistic, Time};
 use crate::tables::summary::SummaryRow;
@@ -37,7 +38,7 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
     // A geometric mean with a zero would say that all throughput is lost.
     let lost = rows.iter().filter(|row| row.ops_per_s == Some(0.0)).count();
     if metric == Metric::Throughput && (1..rows.len()).contains(&lost) {
-        return Err(format!("{lost} of {} runs had no acknowledged operations", rows.len()));
+        return Err(format!("{lost} of {} had no acknowledged operations", counted(rows.len(), "run")));
     }
 
     let value = pool_ranges(metric, std::slice::from_ref(&rows));

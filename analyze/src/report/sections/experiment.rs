@@ -62,7 +62,7 @@ fn known(run: &RunAnalysis, field: &str, text: impl FnOnce() -> String) -> Strin
 fn recorder(run: &RunAnalysis) -> String {
     match run.listed.manifest.imported {
         Some(_) => "the older scripts (imported)".to_owned(),
-        None => format!("recorder {}", run.listed.manifest.tool_version),
+        None => format!("recorder {}", run.listed.manifest.describe_tool()),
     }
 }
 

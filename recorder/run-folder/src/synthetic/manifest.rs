@@ -22,7 +22,8 @@ pub(super) fn new(run: &Shape, now: DateTime<Utc>) -> Manifest {
     let spec = spec(run);
     Manifest {
         format_version: spec.format_version(),
-        tool_version: env!("CARGO_PKG_VERSION").to_owned(),
+        tool_version: crate::version::NUMBER.to_owned(),
+        tool_commit: crate::version::commit(),
         command: if run.fault.is_some() { "slow-leader" } else { "baseline" }.to_owned(),
         spec,
         sweep: run.place.clone(),

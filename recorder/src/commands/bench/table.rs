@@ -45,13 +45,15 @@ fn cluster(report: &Report) -> String {
 fn workload(report: &Report) -> String {
     let workload = &report.workload;
     let amount = match (workload.operations, workload.duration_s) {
-        (Some(operations), Some(seconds)) => format!("{operations} operations per workload (time limit {seconds} s)"),
-        (Some(operations), None) => format!("{operations} operations per workload"),
+        (Some(operations), Some(seconds)) => {
+            format!("{} per workload (time limit {seconds} s)", counted(operations, "operation"))
+        }
+        (Some(operations), None) => format!("{} per workload", counted(operations, "operation")),
         (None, seconds) => format!("{} s per workload", seconds.unwrap_or(0.0)),
     };
     let load = match workload.rate_per_s {
         Some(rate) => format!("open loop at {rate:.0} operations/s"),
-        None => format!("{} clients", workload.concurrency),
+        None => counted(workload.concurrency.into(), "client"),
     };
     let connections = match workload.connections {
         1 => "1 connection".to_owned(),

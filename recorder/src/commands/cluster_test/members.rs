@@ -10,6 +10,7 @@ use itertools::Itertools;
 use super::cluster_source::Reach;
 use super::context::TestContext;
 use super::finding::{CheckError, Failure, Finding, names};
+use run_folder::in_words::counted;
 
 /// Time limit for an election in progress when the check begins.
 const SETTLING_TIMEOUT: Duration = Duration::from_secs(5);
@@ -119,7 +120,7 @@ fn judge(answers: &Answers, nodes: usize) -> Result<String, Failure> {
         }
         if status.list.len() != nodes {
             let (count, list) = (status.list.len(), names(&status.list));
-            problems.push((format!("{name} lists {count} members ({list})"), vec![name]));
+            problems.push((format!("{name} lists {} ({list})", counted(count as u64, "member")), vec![name]));
         }
         problems.extend(status.alarms.iter().map(|alarm| (format!("{name}: {alarm}"), vec![*name])));
     }
@@ -139,7 +140,8 @@ fn judge(answers: &Answers, nodes: usize) -> Result<String, Failure> {
     }
     if let (true, Some(leader)) = (problems.is_empty(), leaders.first()) {
         let (leader, term) = (name_of(*leader), led.iter().map(|(_, status)| status.term).max().unwrap_or(0));
-        return Ok(format!("{nodes} members agree that {leader} is the leader in term {term}; no alarms"));
+        let subject = if nodes == 1 { "1 member says".to_owned() } else { format!("{nodes} members agree") };
+        return Ok(format!("{subject} that {leader} is the leader in term {term}; no alarms"));
     }
     let members: BTreeSet<_> = problems.iter().flat_map(|(_, members)| members).copied().cloned().collect();
     Err(Failure {

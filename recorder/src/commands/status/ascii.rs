@@ -1,6 +1,7 @@
 //! Draws a status with ASCII characters: the leader, and below it the other members with their lag.
 
 use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
+use run_folder::in_words::counted;
 
 use super::table::size;
 
@@ -42,7 +43,7 @@ pub(super) fn heading(status: &ClusterStatus) -> String {
         (Some(leader), Some(row)) if !row.answers() => format!("leader {leader} (not responding)"),
         (Some(leader), _) => format!("leader {leader}"),
     };
-    format!("{}  {term}, {leads}, {answering} of {members} members responding", status.time)
+    format!("{}  {term}, {leads}, {answering} of {} responding", status.time, counted(members as u64, "member"))
 }
 
 fn leader_lines(leader: &MemberStatusRow) -> Vec<String> {
@@ -113,7 +114,7 @@ mod tests {
     fn a_leader_that_is_not_there_is_said() {
         let drawn = drawing(rows().split_off(2));
         insta::assert_snapshot!(drawn, @"
-        1970-01-01T00:00:00.000Z  term unknown, no leader, 0 of 1 members responding
+        1970-01-01T00:00:00.000Z  term unknown, no leader, 0 of 1 member responding
 
           +----------------+
           | leader unknown |

@@ -1,5 +1,6 @@
 //! Formats a plan as a table, for `--dry-run`.
 
+use run_folder::in_words::counted;
 use run_folder::spec::Pacing;
 use run_folder::sweep::SweepRun;
 use run_folder::{RunSpec, SweepManifest};
@@ -29,7 +30,7 @@ pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {
     let mut text = aligned(&rows, &[]).join("\n") + "\n";
     let left: Vec<_> = runs.iter().filter(|run| run.finished().is_none()).collect();
     let unknown = left.iter().filter(|run| run.spec.planned_ms().is_none()).count();
-    text += &format!("\n{} runs to record, about {total}", left.len());
+    text += &format!("\n{} to record, about {total}", counted(left.len() as u64, "run"));
     if unknown > 0 {
         text += &format!(" (not counting {unknown} whose duration is unknown)");
     }
@@ -76,8 +77,8 @@ fn workload(spec: &RunSpec) -> String {
         (None, rate) => format!("{}/s", rate.unwrap_or(0.0)),
     };
     match workload.pacing {
-        Pacing::Closed => format!("{} clients", workload.concurrency),
-        Pacing::Even => format!("{} operations", workload.operations.unwrap_or(0)),
+        Pacing::Closed => counted(workload.concurrency.into(), "client"),
+        Pacing::Even => counted(workload.operations.unwrap_or(0), "operation"),
         Pacing::Constant => rate,
         Pacing::Poisson => format!("{rate} Poisson"),
     }

@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal};
 
 use recorder_system::error::{Error, Result};
+use run_folder::in_words::counted;
 use run_folder::{RunSpec, SweepManifest};
 
 use super::estimate::Estimator;
@@ -33,7 +34,8 @@ pub(super) fn confirm_if_long(sweep: &SweepManifest, until: Option<&Until>) -> R
         return Ok(());
     }
     let at_most = if later.is_empty() { "" } else { "up to " };
-    let length = format!("this sweep has {at_most}{} runs, which will take about {time}", specs.len());
+    let length =
+        format!("this sweep has {at_most}{}, which will take about {time}", counted(specs.len() as u64, "run"));
     if !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
         return Err(Error::usage(length)
             .hint("use --yes to confirm, --dry-run to list the runs, or a lower --duration or --repeat"));

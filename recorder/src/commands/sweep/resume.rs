@@ -188,6 +188,12 @@ pub(super) fn merge(
     if added.iter().any(|run| run.extension.is_some()) {
         terminal::line("note: added whole-run faults get separate baselines, because a machine's speed drifts");
     }
+    if earlier.tool_version != run_folder::version::NUMBER {
+        terminal::line(format_args!(
+            "note: Laggard {} began this sweep; CHANGELOG.md says where the results of this version differ",
+            earlier.tool_version
+        ));
+    }
     let ended_unix_ns = if added.is_empty() { earlier.ended_unix_ns } else { None };
     Ok(SweepManifest { runs, ended_unix_ns, ..earlier })
 }

@@ -7,6 +7,7 @@ use recorder_engine::run::PlannedRun;
 use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::{clock, units};
+use run_folder::in_words::counted;
 use run_folder::manifest::{Role, Status};
 use run_folder::message::one_line;
 use run_folder::spec::Backend;
@@ -80,10 +81,10 @@ impl<'a> RunningSweep<'a> {
     fn announce(&mut self) {
         let manifest = &self.series.manifest;
         terminal::line(format_args!(
-            "sweep {}: {} of {} runs to record, about {}",
+            "sweep {}: {} of {} to record, about {}",
             manifest.id,
             self.pending().len(),
-            manifest.runs.len(),
+            counted(manifest.runs.len() as u64, "run"),
             self.time_left()
         ));
         if let Some(until) = &mut self.until {
@@ -273,7 +274,8 @@ impl<'a> RunningSweep<'a> {
         let total = manifest.runs.len();
         let left = self.series.count_unfinished();
         let elapsed = units::in_words(self.start.elapsed().as_secs());
-        terminal::line(format_args!("{} of {total} runs finished; elapsed time {elapsed}", total - left));
+        let runs = counted(total as u64, "run");
+        terminal::line(format_args!("{} of {runs} finished; elapsed time {elapsed}", total - left));
         gaps::print(manifest, results, self.start_unix_ns);
         if stop.is_none() {
             let finished: Vec<_> = manifest.runs.iter().filter_map(|run| self.read_manifest(run.finished()?)).collect();
@@ -287,11 +289,11 @@ impl<'a> RunningSweep<'a> {
             terminal::line(format_args!("  {}: {} ({folder})", run.spec.label, one_line(&reason)));
         }
         match stop {
-            Some(Stop::Interrupted) => terminal::line(format_args!(
-                "interrupted with {left} of {total} runs remaining; use --resume to continue"
-            )),
+            Some(Stop::Interrupted) => {
+                terminal::line(format_args!("interrupted with {left} of {runs} remaining; use --resume to continue"))
+            }
             Some(Stop::Environment) => terminal::line(format_args!(
-                "stopped with {left} of {total} runs remaining; fix the error above, then use --resume to continue"
+                "stopped with {left} of {runs} remaining; fix the error above, then use --resume to continue"
             )),
             None if left > 0 => terminal::line("hint: use --resume to retry the failed runs"),
             None => {}

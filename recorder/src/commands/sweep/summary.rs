@@ -9,8 +9,9 @@ use itertools::Itertools;
 use recorder_system::error::Error;
 use recorder_system::shell;
 use run_folder::manifest::Role;
+use run_folder::shell::dir_option;
 use run_folder::spec::FaultSpec;
-use run_folder::{DEFAULT_RESULTS_DIR, RunFolder, SweepManifest};
+use run_folder::{RunFolder, SweepManifest};
 
 use crate::ui::columns::aligned;
 use crate::ui::terminal;
@@ -93,10 +94,7 @@ fn next_commands(sweep: &SweepManifest, results: &Path) -> Vec<String> {
     } else {
         &["plot --kind severity", "severity", "verdict", "report"]
     };
-    let mut selection = format!("--sweep {}", shell::quoted(&sweep.id));
-    if results != Path::new(DEFAULT_RESULTS_DIR) {
-        selection += &format!(" --dir {}", shell::quoted(&results.to_string_lossy()));
-    }
+    let selection = format!("--sweep {}{}", shell::quoted(&sweep.id), dir_option(results));
     commands.iter().map(|command| format!("analyze {command} {selection}")).collect()
 }
 

@@ -14,6 +14,7 @@ use std::path::Path;
 use findings::{Contrast, REPEATS_MAX};
 use recorder_system::error::{OptionError, Result, exit_code};
 use recorder_system::units;
+use run_folder::in_words::counted;
 use run_folder::message::with_hints;
 use run_folder::{Label, SweepManifest};
 
@@ -113,7 +114,7 @@ impl Until {
         );
         if let Some((earlier, needed)) = self.needed_earlier(sweep, results) {
             self.expected = Some(needed.map_or(most, |needed| needed.min(most)));
-            text += &format!("\n{}, based on sweep {earlier}", estimate(needed, "repeats in total", repeat_ms));
+            text += &format!("\n{}, based on sweep {earlier}", estimate(needed, "total repeat", repeat_ms));
         }
         text
     }
@@ -167,7 +168,7 @@ impl Until {
         let needed = self.needed(wide.iter().map(|(_, effect)| *effect), made).map(|needed| needed.max(made + 1));
         let most = self.most(made);
         self.expected = Some(needed.map_or(most, |needed| needed.min(most)));
-        let more = estimate(needed.map(|needed| needed - made), "more repeats", repeat_ms);
+        let more = estimate(needed.map(|needed| needed - made), "more repeat", repeat_ms);
         let shown: Vec<String> =
             wide.iter().map(|(label, effect)| format!("{label} ±{}", percent(effect.half_width()))).collect();
         if made < most {
@@ -220,10 +221,10 @@ fn highest_number(sweep: &SweepManifest) -> usize {
 }
 
 /// Says how many repeats are needed; `None` are more than can be estimated.
-fn estimate(needed: Option<u32>, repeats: &str, repeat_ms: u64) -> String {
+fn estimate(needed: Option<u32>, noun: &str, repeat_ms: u64) -> String {
     match needed {
-        Some(needed) => format!("probably needs {needed} {repeats}, about {}", time(needed, repeat_ms)),
-        None => format!("probably needs over {REPEATS_MAX} {repeats}"),
+        Some(needed) => format!("probably needs {}, about {}", counted(needed.into(), noun), time(needed, repeat_ms)),
+        None => format!("probably needs over {REPEATS_MAX} {noun}s"),
     }
 }
 

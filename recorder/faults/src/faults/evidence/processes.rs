@@ -2,6 +2,7 @@
 //! that were given.
 
 use run_folder::FaultEvent;
+use run_folder::in_words::counted;
 
 use super::verdict::PEAK_SHARE_MIN;
 use super::{Measurements, Window, require};
@@ -107,9 +108,9 @@ pub(super) fn kill(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
 pub(super) fn cpu(event: &mut FaultEvent, cpu_percent: f64, seen: &Measurements<'_>) -> Result<String, String> {
     let process = process_counters(event, seen)?;
     let text = format!(
-        "{}; the limit was {cpu_percent} %; throttled {} times for {:.0} ms in total",
+        "{}; the limit was {cpu_percent} %; throttled {} for {:.0} ms in total",
         used(event),
-        process.times,
+        counted(process.times, "time"),
         process.held_still_ns as f64 / 1e6
     );
     let most = cpu_percent * LIMIT_SHARE_MAX + LIMIT_SLACK_PERCENT;
