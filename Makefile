@@ -272,11 +272,14 @@ bench-logs: ## Time and memory of analyze diagnose on 1 GB of logs, next to jq (
 	tests/benches/logs $(TARGET)/$(PROFILE:dev=debug)/analyze
 
 pictures: PLOT = $(ANALYZE) plot --dir notebooks/data/recorded.tar.zst
+pictures: STUDY = $(ANALYZE) plot docs/pictures/start.tar.zst
 pictures: FIGURE = $(ANALYZE) plot docs/pictures/levels.tar.zst --width 85mm --title ''
 pictures: needs-build build ## Redraw the manual's example plots; docs/results/ and docs/tune.md have their own commands
 	$(FIGURE) --kind throughput --by value --output docs/pictures/levels-throughput.svg
 	$(FIGURE) --kind cdf --by value --scale linear --output docs/pictures/levels-cdf.svg
 	$(FIGURE) --kind overview --output docs/pictures/levels-overview.svg
+	$(STUDY) --pattern loss20_mid --kind requests --where 'repeat = 1' --output docs/pictures/start-requests.svg
+	$(STUDY) --pattern 'loss*' --kind cdf --by value --scale linear --width 85mm --title '' --output docs/pictures/start-cdf.svg
 	$(PLOT) --kind latency --pattern 'slowleader_mid5*' --output docs/pictures/latency.svg
 	$(PLOT) --kind cdf --pattern 'delay*_full' --pattern loss5_full --output docs/pictures/cdf.svg
 	$(PLOT) --kind delta --sweep 20261229_103126_follower --output docs/pictures/delta.svg

@@ -82,12 +82,6 @@ def test_example_of_the_module_runs(losses, tmp_path, monkeypatch):
     assert (tmp_path / "latency.png").exists() and names["rows"]["fault_value"].nunique() > 1
 
 
-def test_example_of_the_manual_has_its_real_output(monkeypatch):
-    monkeypatch.chdir(WORKSPACE)
-    result = doctest.testfile("docs/python.md", module_relative=False, encoding="utf-8")
-    assert result.attempted > 0 and result.failed == 0
-
-
 def test_findings_take_the_rule_of_recovery(losses):
     assert not losses.findings(hold_s=60).to_pandas().equals(losses.findings().to_pandas())
 

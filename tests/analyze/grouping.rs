@@ -73,18 +73,3 @@ fn a_slow_follower_stands_out_among_round_robin_clients() {
         assert!(roles.contains(&row["role"].as_str().unwrap()), "{row}");
     }
 }
-
-#[test]
-fn the_queries_of_the_manual_return_rows() {
-    let place = Workplace::with_runs("tests/fixtures/sweeps/recorded.tar.zst", &["delay50_mid", "loss5_mid"]);
-    let commands = crate::repo::docs::commands(&workspace().join("docs/sql.md"));
-    let queries: Vec<_> = commands.iter().filter(|words| words[1] == "query" && words.len() == 3).collect();
-    assert_eq!(queries.len(), 2);
-    for words in queries {
-        let rows = table(&place, &["query", &words[2]]);
-        assert!(rows.len() > 1, "{}", words[2]);
-        for name in rows[0].as_object().unwrap().keys() {
-            assert!(rows.iter().any(|row| !row[name].is_null()), "{name} is empty in {}", words[2]);
-        }
-    }
-}

@@ -80,7 +80,9 @@ fn is_excerpt(shown: &[String], printed: &[&str]) -> bool {
 #[test]
 fn every_query_is_an_example_with_its_result() {
     for page in pages().iter().filter(|page| !page.ends_with("ARCHITECTURE.md")) {
-        let written = commands(page).iter().filter(|words| words[1] == "query").count();
+        // test_manual.py checks the queries that are in files.
+        let queries = commands(page).into_iter().filter(|words| words[1] == "query");
+        let written = queries.filter(|words| !words.iter().any(|word| word.starts_with("$(cat docs/"))).count();
         let checked = examples(page).iter().filter(|example| example.args[0] == "query").count();
         assert_eq!(written, checked, "{}: show each query with `$`, shipped data and its output", page.display());
     }

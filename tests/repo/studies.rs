@@ -109,3 +109,9 @@ fn applications_table_matches_its_data() {
     let page = read("applications.md");
     assert_eq!(Vec::from_iter(first_table(&page).iter().map(|row| &row[..3])), expected);
 }
+
+#[test]
+fn readme_repeats_the_study_of_leader_and_follower() {
+    let readme = read("../../README.md").replace(" %", "");
+    assert_eq!(first_table(&readme), first_table(&read("leader-or-follower.md"))[2..]);
+}

@@ -36,7 +36,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         Quantity::MemberNotRecovered => {
             format!("{member} did not catch up within the {} recorded afterwards{runs}", recorded(level))
         }
-        Quantity::LockLost => format!("the lock was lost {}{when}{runs}", times(events)),
+        Quantity::LockLost => format!("the lock was lost {}{when}{runs}", how_often(level)),
         Quantity::LeasesLost => format!("{size} leases {} lost{when}", if events == 1 { "was" } else { "were" }),
         Quantity::WatchMissed => format!("watchers missed {}{when}{runs}", counted(events, "event")),
         Quantity::ClientsNotRecovered => {
@@ -51,7 +51,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
             )
         }
         Quantity::WatchMedian => {
-            format!("the median event reached {} after {}", watchers(level), change(finding, level))
+            format!("the median watch event reached {} after {}", watchers(level), change(finding, level))
         }
         Quantity::WatchP99 | Quantity::WatchP90 => {
             let percent = if quantity == Quantity::WatchP99 { 1 } else { 10 };
@@ -65,10 +65,10 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         Quantity::Alerts => super::alerts::clause(finding, level),
         Quantity::StaleReads => stale_reads(level)?,
         Quantity::Snapshots => format!("the leader sent a snapshot to {}{runs}", enumerate(&level.names(), 3)),
-        Quantity::LeaderChanges => format!("the leader changed {}{when}{runs}", times(events)),
+        Quantity::LeaderChanges => format!("the leader changed {}{when}{runs}", how_often(level)),
         Quantity::Reelections => format!(
             "the leader had to be re-elected{}{when}{runs}",
-            if events > 1 { format!(" {}", times(events)) } else { String::new() }
+            if events > 1 { format!(" {}", how_often(level)) } else { String::new() }
         ),
         Quantity::Leaderless => format!("no leader was reported by a majority of members for {longest}{when}"),
         Quantity::CatchUp => format!("{member} needed {longest} to catch up afterwards"),
@@ -115,7 +115,7 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         Quantity::P90 | Quantity::Median if level.count() == 1 => format!("the only {request}{when} took {change}"),
         Quantity::P90 if level.count() < FEW => format!("the slowest of {} {request}s took {change}", level.count()),
         Quantity::Median if level.count() < FEW => {
-            format!("the median of {} {request}s{when} took {change}", level.count())
+            format!("the median {request}{when} (of only {}) took {change}", level.count())
         }
         Quantity::P99 => format!("the slowest 1 % of {request}s took {change}"),
         Quantity::P90 => format!("the slowest 10 % of {request}s took {change}"),
@@ -138,12 +138,22 @@ fn fell_behind(level: &Level, subject: Subject<'_>, in_runs: &str) -> Option<Str
     Some(format!("{} fell behind{in_runs}: it answered {backlog} {}s a second", subject.responder, subject.operation()))
 }
 
+/// Says how often something happened in each run that had it or, if they differ, in all of them.
+fn how_often(level: &Level) -> String {
+    let (_, most) = level.range();
+    if level.values().all(|count| count == 0.0 || count == most) {
+        times(most as u64)
+    } else {
+        format!("a total of {}", times(level.events()))
+    }
+}
+
 /// Describes a duration by the run in which it was longest.
 fn longest(finding: &Finding, level: &Level) -> String {
     let longest = numbers::value(finding.quantity.unit(), level.range().1);
     match (level.is_lower_bound(), level.runs()) {
         (false, 1) => longest,
-        (false, _) => format!("up to {longest}"),
+        (false, runs) => format!("{longest} (worst of {runs} runs)"),
         (true, 1) => format!("at least {longest}"),
         (true, runs) => format!("at least {longest} (worst of {runs} runs)"),
     }

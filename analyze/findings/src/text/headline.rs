@@ -38,12 +38,11 @@ impl Narrator<'_> {
     fn render(&self, facts: &[Fact<'_>]) -> String {
         let mut sentences = Vec::new();
         let mut opening = None;
-        let mut previous = None;
-        for fact in facts {
+        for (index, fact) in facts.iter().enumerate() {
             if let Fact::Opening(scope) = fact {
                 opening = Some(self.scope(*scope));
             }
-            for clause in self.clauses(fact, previous) {
+            for clause in self.clauses(fact, &facts[..index]) {
                 let sentence = match (opening.take(), fact) {
                     (Some(opening), _) => format!("{}, {clause}", capitalized(&opening)),
                     (None, Fact::Finding(finding)) if starts_with_name(finding) => clause,
@@ -51,7 +50,6 @@ impl Narrator<'_> {
                 };
                 sentences.push(sentence + ".");
             }
-            previous = Some(fact);
         }
         sentences.join(" ")
     }
@@ -65,7 +63,7 @@ impl Narrator<'_> {
     }
 
     /// Returns the sentences of a fact, without capital and full stop.
-    fn clauses(&self, fact: &Fact<'_>, previous: Option<&Fact<'_>>) -> Vec<String> {
+    fn clauses(&self, fact: &Fact<'_>, earlier: &[Fact<'_>]) -> Vec<String> {
         let noun = self.subject.noun;
         match fact {
             Fact::Opening(_) => Vec::new(),
@@ -73,10 +71,18 @@ impl Narrator<'_> {
             Fact::BeforeFault(finding) => {
                 clause(finding, self.subject).iter().map(|clause| format!("before the {noun}, {clause}")).collect()
             }
-            Fact::Doubt(finding) => doubt_sentences(finding, &format!("the {noun} caused this")),
+            Fact::Doubt(finding) => {
+                // The doubt must not seem to cover the certain harm before it.
+                let is_first = matches!(earlier, [Fact::Opening(_), _]);
+                let effect = if is_first { "this" } else { "this last effect" };
+                doubt_sentences(finding, &format!("the {noun} caused {effect}"))
+            }
             Fact::Group(group) => {
-                let continues = matches!(previous, Some(Fact::Group(last)) if last.is_hurt == group.is_hurt);
-                split::sentences(group, continues)
+                let mentions = earlier
+                    .iter()
+                    .rev()
+                    .take_while(|fact| matches!(fact, Fact::Group(other) if other.is_hurt == group.is_hurt));
+                split::sentences(group, mentions.count())
             }
             Fact::WorstRun(share) => vec![format!("in the worst run, it was {}", percent(*share))],
             Fact::AnsweredAfterFault(share) => vec![format!(
@@ -84,7 +90,7 @@ impl Narrator<'_> {
                 percent(*share),
                 self.subject.operation()
             )],
-            Fact::NoStepDown => vec!["the earlier one had not reported stepping down".to_owned()],
+            Fact::NoStepDown => vec!["the earlier copy had not reported stepping down".to_owned()],
             Fact::ClosedLoopWaits => vec![
                 "in a closed loop, every client waits for the slow requests".to_owned(),
                 "to keep the load fixed, record with --rate".to_owned(),
@@ -98,6 +104,9 @@ impl Narrator<'_> {
                 vec!["latency is unknown: no request is known to have run during that period".to_owned()]
             }
             Fact::NoBaseline => vec!["there is no baseline to compare that with".to_owned()],
+            Fact::NoHarm(Scope::Experiment) if self.subject.fault.is_empty() => {
+                vec!["no harm was found (no fault was injected)".to_owned()]
+            }
             Fact::NoHarm(scope) => vec![format!("no harm was found {}", self.scope(*scope))],
             Fact::NoHarmAfterwards => vec!["no harm was found afterwards".to_owned()],
             Fact::NotRuledOut(quantities) => vec![not_ruled_out("change", quantities)],

@@ -71,14 +71,14 @@ impl Split {
     }
 }
 
-/// Returns the sentences of a fact. If it `continues` a fact about the same requests, they are not named again.
-pub(super) fn sentences(fact: &GroupFact<'_>, continues: bool) -> Vec<String> {
+/// Returns the sentences of a fact. `mentions` counts the preceding facts about the same requests.
+pub(super) fn sentences(fact: &GroupFact<'_>, mentions: usize) -> Vec<String> {
     let split = fact.split;
-    let who = if continues {
+    let who = match mentions {
+        0 => format!("the {}", if fact.is_hurt { split.name_hurt() } else { split.name_others() }),
         // "They" could mean only the requests that failed.
-        "that group".to_owned()
-    } else {
-        format!("the {}", if fact.is_hurt { split.name_hurt() } else { split.name_others() })
+        1 => "that group".to_owned(),
+        _ => "it".to_owned(),
     };
     match &fact.outcome {
         GroupOutcome::Failed { share, reasons, failed_elsewhere } => {
@@ -123,9 +123,18 @@ fn reference(split: &Split, findings: &[&Finding]) -> Option<String> {
 }
 
 fn range<'a>(mut levels: impl Iterator<Item = &'a Level> + Clone) -> Option<String> {
-    let values = levels.clone().map(|level| level.value);
-    let ends = (values.clone().reduce(f64::min)?, values.reduce(f64::max)?);
-    let lowest = numbers::value(Unit::Ms, ends.0);
-    let range = if lowest == numbers::value(Unit::Ms, ends.1) { lowest } else { numbers::range(Unit::Ms, ends) };
-    Some(if levels.any(Level::is_lower_bound) { format!("at least {range}") } else { range })
+    let lowest = levels.clone().min_by(|a, b| a.value.total_cmp(&b.value))?;
+    let highest_ms = levels.clone().map(|level| level.value).reduce(f64::max)?;
+    let low = numbers::value(Unit::Ms, lowest.value);
+    let high = numbers::value(Unit::Ms, highest_ms);
+    let has_bound = levels.any(Level::is_lower_bound);
+    Some(if has_bound && (lowest.is_lower_bound() || low == high) {
+        format!("at least {low}")
+    } else if has_bound {
+        format!("{low} to at least {high}")
+    } else if low == high {
+        low
+    } else {
+        numbers::range(Unit::Ms, (lowest.value, highest_ms))
+    })
 }
