@@ -272,9 +272,7 @@ fn a_wrong_answer_is_the_first_thing_that_a_verdict_says() {
     let verdict = &place.table(&format!("verdict --dir {}", stale.display()))[0];
     let headline = verdict["headline"].as_str().expect("a headline");
     assert!(
-        headline.starts_with(
-            "With 2.5 s of delay on the leader (etcd0), etcd gave 1 wrong answer, the requests other than"
-        ),
+        headline.starts_with("With 2.5 s of delay on the leader (etcd0), etcd gave 1 wrong answer. "),
         "{headline}"
     );
     assert!(place.table("verdict")[0]["sentence"].as_str().is_some_and(|list| list.contains("wrong answers: none")));

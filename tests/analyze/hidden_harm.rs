@@ -57,7 +57,7 @@ fn failures_before_the_fault_have_their_own_figures() {
 fn late_events_at_one_member_are_harm() {
     let place = open("late");
     let headline = headline(&place);
-    assert!(headline.contains("the median event reached the watchers on etcd1 after 10"), "{headline}");
+    assert!(headline.contains("the median watch event reached the watchers on etcd1 after 10"), "{headline}");
     let at_end_of_run = Recording::read(&Recorded::only_one_in(&place.results()).folder).unwrap().findings();
     assert!(at_end_of_run.iter().any(|finding| finding.quantity == Quantity::WatchMedian && finding.is_harm()));
 }

@@ -20,7 +20,7 @@ pub use variants::{benchmark_headline, variants_headline};
 
 use run_folder::RunSpec;
 use run_folder::operation::Kind;
-use run_folder::spec::{Attachment, Target};
+use run_folder::spec::{Attachment, Effect, Maintenance, Target};
 
 /// What findings are about.
 #[derive(Debug, Clone, Copy)]
@@ -29,7 +29,7 @@ pub struct Subject<'a> {
     pub kind: &'a str,
     /// The result of [`fault::describe_faults`]; empty without a fault.
     pub fault: &'a str,
-    /// What to call it in short: `fault` or `task`.
+    /// What to call it in short: `fault`, `burst` or `maintenance`.
     pub noun: &'static str,
     /// Who received the requests, as in `the follower`.
     pub responder: &'static str,
@@ -44,7 +44,13 @@ impl<'a> Subject<'a> {
             (Attachment::Target, Some(Target::Follower)) | (Attachment::Follower, _) => "the follower",
             _ => "the clients' member",
         };
-        Self { kind, fault, responder, noun: if spec.fault.is_some() && !spec.has_fault() { "task" } else { "fault" } }
+        let noun = match spec.fault.as_ref().map(|fault| fault.effect) {
+            _ if spec.has_fault() => "fault",
+            Some(Effect::Maintain { task: Maintenance::Burst { .. } }) => "burst",
+            Some(Effect::Maintain { .. }) => "maintenance",
+            _ => "fault",
+        };
+        Self { kind, fault, responder, noun }
     }
 
     fn operation(&self) -> &'static str {

@@ -229,7 +229,7 @@ fn the_headline_names_the_harm() {
             Effect::LostLeases => (Quantity::LeasesLost, "leases were lost"),
             _ => continue,
         };
-        assert!(experiment.headline().contains(words), "{}", experiment.name());
+        assert!(experiment.headline().to_lowercase().contains(words), "{}", experiment.name());
         // A stall before the fault can make a slow tail uncertain; it must then be named as possible harm.
         let finding = experiment.finding(quantity);
         assert!(finding.is_harm() || (experiment.is_noisy && finding.is_suspect()), "{}", experiment.name());
@@ -379,10 +379,8 @@ fn two_runs_with_a_large_effect_each_are_reported_with_their_range() {
     };
     let findings = assess(&[phase(75.0), phase(192.0)], Reference::Paired(&[phase(4.0), phase(4.0)]), |_| None);
     assert_eq!(findings[0].answer, Answer::Worse(Certainty::EveryRun));
-    assert_eq!(
-        fault_headline(&findings, SUBJECT),
-        "With a slow member, the median put took 120 ms (75 to 192 ms over 2 runs) instead of 4.0 ms."
-    );
+    assert_eq!(fault_headline(&findings, SUBJECT), "With a slow member, the median put took 120 ms instead of 4.0 ms.");
+    assert!(describe(&findings[0]).contains("in each of 2 runs: 75 to 192 ms"));
 }
 
 fn harm_is_ranked_from_wrong_answers_to_the_median() {
@@ -403,7 +401,7 @@ fn harm_is_ranked_from_wrong_answers_to_the_median() {
     assert_eq!(harms[harms.len() - 2..], [Quantity::P99, Quantity::Median]);
     assert_eq!(
         fault_headline(&findings, SUBJECT),
-        "With a slow member, etcd gave 2 wrong answers, and 1 of 12 leases was lost. Also, etcd2 did not catch up within the 30 s recorded afterwards."
+        "With a slow member, etcd gave 2 wrong answers. 1 of 12 leases was lost. etcd2 did not catch up within the 30 s recorded afterwards."
     );
 }
 
@@ -433,7 +431,7 @@ fn a_closed_loop_that_waits_for_one_member_is_explained_and_not_called_faster() 
     let median = findings.iter().find(|finding| finding.quantity == Quantity::Median).unwrap();
     assert!(matches!(median.answer, Answer::CannotTell { doubt: Doubt::LowerLoad, .. }), "{median:?}");
     let headline = fault_headline(&findings, SUBJECT);
-    assert!(headline.contains("every client waits for the slow requests; --rate"), "{headline}");
+    assert!(headline.contains("every client waits for the slow requests. To keep the load fixed"), "{headline}");
 }
 
 #[test]
@@ -457,7 +455,9 @@ fn a_stall_in_a_baseline_does_not_hide_a_large_effect() {
         vec![observations; 3]
     });
     let findings = assess(&during, Reference::Paired(&before), |_| Some(80.0));
-    assert!(fault_headline(&findings, SUBJECT).starts_with("Possible harm with a slow member: the slowest 1 %"));
+    let headline = fault_headline(&findings, SUBJECT);
+    assert!(headline.starts_with("With a slow member, the slowest 1 %"), "{headline}");
+    assert!(headline.contains("It is not certain that the fault caused this, because"), "{headline}");
 }
 
 #[test]

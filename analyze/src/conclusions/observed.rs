@@ -300,10 +300,14 @@ mod tests {
     #[test]
     fn a_version_whose_member_never_catches_up_is_worse() {
         let never = headline([Longer(28.5), Longer(29.0), Longer(30.0)]);
-        assert!(never.starts_with("3.7.2 is worse than 3.7.4: member not recovered 3 of 3 runs against 0"), "{never}");
+        assert!(
+            never
+                .starts_with("3.7.2 is worse than 3.7.4 in runs where a member did not recover: 3 of 3 runs against 0"),
+            "{never}"
+        );
         let once = headline([Exactly(6.0), Exactly(5.9), Longer(29.0)]);
         assert!(
-            once.contains("Cannot tell whether 3.7.2 is worse than 3.7.4: member not recovered 1 of 3 runs"),
+            once.contains("3.7.2 may be worse than 3.7.4 in runs where a member did not recover: 1 of 3 runs"),
             "{once}"
         );
     }

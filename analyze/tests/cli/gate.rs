@@ -186,10 +186,10 @@ fn repeats_pass_only_where_each_was_judged_and_seen_to_end() {
     judged(open.path(), "recovery >= 1s", "pass", 3.0, "");
     // The run with most of it stands for the label, and may have had more.
     judged(open.path(), "longest_gap <= 4s", "fail", 10.0, "at least");
-    judged(open.path(), "longest_gap <= 60s", "cannot tell", 10.0, "1 of 3 runs were still affected");
-    judged(open.path(), "unavailable <= 60s", "cannot tell", 10.0, "1 of 3 runs were still affected");
-    judged(open.path(), "ops_lost <= 5000", "cannot tell", 1000.0, "1 of 3 runs were still affected");
-    judged(open.path(), "ops_lost == 1000", "cannot tell", 250.0, "1 of 3 runs were still affected");
+    judged(open.path(), "longest_gap <= 60s", "cannot tell", 10.0, "1 of 3 runs remained affected");
+    judged(open.path(), "unavailable <= 60s", "cannot tell", 10.0, "1 of 3 runs remained affected");
+    judged(open.path(), "ops_lost <= 5000", "cannot tell", 1000.0, "1 of 3 runs remained affected");
+    judged(open.path(), "ops_lost == 1000", "cannot tell", 250.0, "1 of 3 runs remained affected");
     judged(open.path(), "ops_lost <= 900", "fail", 1000.0, "at least");
     judged(dead.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 runs cannot be evaluated: 2027");
     judged(dead.path(), "recovery <= 1s", "fail", 3.0, "the limit");

@@ -82,7 +82,10 @@ fn used_member_is_the_active_copys_whose_exit_leads_the_verdict() {
     assert!(rows(&recorded, AppKind::Active).iter().map(|row| row.copy).eq([2, 0]));
     let verdict = &place.table("verdict")[0];
     let headline = verdict["headline"].as_str().unwrap();
-    assert!(headline.contains("node exited") && headline.contains("No chief was active for "), "{headline}");
+    assert!(
+        headline.contains("node exited") && headline.to_lowercase().contains("no chief was active for "),
+        "{headline}"
+    );
     run(&mut place.analyze("gate --rule app.inactive>1.5s --rule app.failovers==1")).expect_code(0);
 }
 

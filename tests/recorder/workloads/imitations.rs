@@ -37,7 +37,7 @@ fn patroni_steps_down_when_all_members_are_slow_and_keeps_its_lease() {
 
     let verdict = run(&mut home.place.analyze("verdict")).expect_code(0).stdout;
     for text in [stderr, verdict] {
-        assert!(text.contains("the lock was lost once") && text.contains("--app patroni"), "{text}");
+        assert!(text.contains("lock was lost once") && text.contains("--app patroni"), "{text}");
     }
 }
 

@@ -71,7 +71,7 @@ fn a_lock_with_leases_is_that_of_etcds_own_package() {
     let (lost, got) = changes(&recorded);
     assert_eq!((lost.len(), got.len()), (1, 1), "{lost:?} {got:?}");
     assert!(lost[0] != got[0].0 && got[0].1 < 1.0, "the next one waits for the key to go: {lost:?} {got:?}");
-    assert!(said.contains("the lock was lost once"), "{said}");
+    assert!(said.contains("lock was lost once"), "{said}");
     assert_eq!(lock_check(&home), "violated", "the holder knew only at its next renewal that its lease had gone");
     run(&mut home.place.analyze("gate --rule all.lock.lost<=1")).expect_code(0);
 }

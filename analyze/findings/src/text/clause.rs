@@ -102,8 +102,8 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         Quantity::Failed if is_app => {
             format!("{share} of the application's requests failed or were too slow{when}{why}")
         }
-        Quantity::Failed if level.events() < FEW => {
-            format!("{} of {} got no acknowledgement{when}{why}", level.events(), counted(level.count(), request))
+        Quantity::Failed if level.events() < FEW && level.count() > 1 => {
+            format!("{} of the {} got no acknowledgement{when}{why}", level.events(), counted(level.count(), request))
         }
         Quantity::Failed if level.events() == level.count() => format!("no {request} was acknowledged{when}{why}"),
         Quantity::Failed => format!("{share} of {request}s were not acknowledged{when}{why}"),

@@ -104,3 +104,14 @@ pub(super) fn not_ruled_out(noun: &str, quantities: &BTreeSet<Quantity>) -> Stri
     let titles: Vec<_> = quantities.iter().map(|quantity| quantity.title()).collect();
     format!("however, a {noun} in {} cannot be ruled out", join(&titles, 3, "or"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn advises_only_a_practical_number_of_repeats() {
+        assert_eq!(advice(1, "it"), "1 more repeat may settle it");
+        assert_eq!(advice(195, "it"), "a few more repeats are unlikely to settle it");
+    }
+}

@@ -130,7 +130,7 @@ pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEven
 /// A task may last milliseconds or minutes, which decides what a share of its requests means.
 fn task_length(rows: &[&FaultEvent]) -> Option<String> {
     let length_ns = rows.last()?.cleared_ns?.saturating_sub(rows.first()?.applied_ns?);
-    Some(format!(" that took {}", value(Unit::Ms, length_ns as f64 / 1e6)))
+    Some(format!(" lasting {}", value(Unit::Ms, length_ns as f64 / 1e6)))
 }
 
 fn describe_task(task: Maintenance, target: &str) -> String {

@@ -18,8 +18,9 @@ pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
 
 /// Returns the headline of runs without a fault that are not compared with their own parts: their harm, if any, and the
 /// range of their throughput and latency over the runs.
-pub fn levels_headline(findings: &[Finding], subject: Subject<'_>) -> String {
-    Narrator { subject, setting: "without an injected fault" }.render(&whole_run_facts(findings, false))
+pub fn levels_headline(findings: &[Finding], subject: Subject<'_>, experiment: &str) -> String {
+    let setting = format!("in the experiment {experiment}, which had no fault");
+    Narrator { subject, setting: &setting }.render(&whole_run_facts(findings, false))
 }
 
 /// As [`levels_headline`], for runs in which the time of the fault is unknown.
@@ -84,7 +85,7 @@ impl Narrator<'_> {
                     .take_while(|fact| matches!(fact, Fact::Group(other) if other.is_hurt == group.is_hurt));
                 split::sentences(group, mentions.count())
             }
-            Fact::WorstRun(share) => vec![format!("in the worst run, it was {}", percent(*share))],
+            Fact::WorstRun(share) => vec![format!("in the worst run alone, it was {}", percent(*share))],
             Fact::AnsweredAfterFault(share) => vec![format!(
                 "a longer {noun} may be worse, since {} of the {}s were answered only after the {noun} ended",
                 percent(*share),
@@ -105,7 +106,10 @@ impl Narrator<'_> {
             }
             Fact::NoBaseline => vec!["there is no baseline to compare that with".to_owned()],
             Fact::NoHarm(Scope::Experiment) if self.subject.fault.is_empty() => {
-                vec!["no harm was found (no fault was injected)".to_owned()]
+                vec![
+                    "no fault was injected".to_owned(),
+                    "no harm was found in the middle third of the run, compared with its first third".to_owned(),
+                ]
             }
             Fact::NoHarm(scope) => vec![format!("no harm was found {}", self.scope(*scope))],
             Fact::NoHarmAfterwards => vec!["no harm was found afterwards".to_owned()],
@@ -125,5 +129,7 @@ fn percent(share: f64) -> String {
 
 fn level_clause(quantity: Quantity, level: &Level) -> String {
     let at_least = if level.is_lower_bound() { "at least " } else { "" };
-    format!("the {} was {at_least}{}", quantity_name(quantity), numbers::range(quantity.unit(), level.range()))
+    let range = numbers::range(quantity.unit(), level.range());
+    let runs = if level.runs() > 1 { format!(" across {} runs", level.runs()) } else { String::new() };
+    format!("the {} was {at_least}{range}{runs}", quantity_name(quantity))
 }

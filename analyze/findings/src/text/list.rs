@@ -78,7 +78,9 @@ fn sizes(finding: &Finding) -> String {
         text += &format!(", {reason}");
     }
     // Failed requests have the time before the fault as their reference.
-    if let Some(earlier) = finding.before_fault().and_then(|earlier| earlier.level).filter(|_| reference.is_none()) {
+    if reference.is_none()
+        && let Some(earlier) = finding.before_fault().and_then(|earlier| earlier.level)
+    {
         text += &format!(" (before the fault: {})", numbers::level(quantity, &earlier));
     }
     text

@@ -82,6 +82,7 @@ pub(super) fn quantity_name(quantity: Quantity) -> String {
         Quantity::Median | Quantity::P90 | Quantity::P99 => format!("{} latency", quantity.title()),
         Quantity::MemberNotRecovered => "runs where a member did not recover".to_owned(),
         Quantity::ClientsNotRecovered => "runs where clients did not recover".to_owned(),
+        Quantity::Leaderless => "time without a leader".to_owned(),
         Quantity::FellBehind => "runs that fell behind".to_owned(),
         Quantity::FailedAfter => "failed requests after the fault".to_owned(),
         _ => quantity.title().to_owned(),

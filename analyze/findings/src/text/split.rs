@@ -19,8 +19,13 @@ impl Split {
         [self.name_hurt(), self.name_others()]
     }
 
+    /// Whether the hurt requests are easier to name by what they do not include.
+    fn is_named_by_exception(&self) -> bool {
+        self.parts(&self.hurt).len() > 1 && self.parts(&self.others).len() == 1
+    }
+
     fn name_hurt(&self) -> String {
-        if self.parts(&self.hurt).len() > 1 && self.parts(&self.others).len() == 1 {
+        if self.is_named_by_exception() {
             return format!("requests other than {}", self.name(&self.others));
         }
         self.name(&self.hurt)
@@ -75,6 +80,7 @@ impl Split {
 pub(super) fn sentences(fact: &GroupFact<'_>, mentions: usize) -> Vec<String> {
     let split = fact.split;
     let who = match mentions {
+        0 if fact.is_hurt && split.is_named_by_exception() => "the worst-hit requests".to_owned(),
         0 => format!("the {}", if fact.is_hurt { split.name_hurt() } else { split.name_others() }),
         // "They" could mean only the requests that failed.
         1 => "that group".to_owned(),
@@ -92,7 +98,9 @@ pub(super) fn sentences(fact: &GroupFact<'_>, mentions: usize) -> Vec<String> {
         }
         GroupOutcome::Latency(findings) => {
             let usual = reference(split, findings).map_or(String::new(), |usual| format!(" instead of {usual}"));
-            vec![format!("{who} had {}{usual}", latency(findings))]
+            let varies = fact.is_hurt && split.is_named_by_exception();
+            let spread = if varies { ", depending on the kind and the member" } else { "" };
+            vec![format!("{who} had {}{usual}{spread}", latency(findings))]
         }
         GroupOutcome::Unharmed(findings) => {
             let usual =
@@ -101,7 +109,11 @@ pub(super) fn sentences(fact: &GroupFact<'_>, mentions: usize) -> Vec<String> {
         }
         GroupOutcome::LatencyUnknown => vec![format!("the latency of {who} is unknown")],
         GroupOutcome::Share(share) => {
-            vec![format!("{who} made up {} of all requests", numbers::value(Unit::Share, *share))]
+            let mut sentence = format!("{who} made up {} of all requests", numbers::value(Unit::Share, *share));
+            if split.is_named_by_exception() {
+                sentence += &format!(": everything other than the {}", split.name_others());
+            }
+            vec![sentence]
         }
     }
 }

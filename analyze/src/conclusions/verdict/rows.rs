@@ -213,7 +213,7 @@ impl Statement {
         let fault = describe_repeats(group);
         let subject = Subject::new(kind, &fault, &first.listed.manifest.spec);
         let headline = if is_judged_whole(first) {
-            text::levels_headline(&findings, subject)
+            text::levels_headline(&findings, subject, &first.experiment.within_sweep())
         } else if lacks_fault_time(first) {
             text::untimed_headline(&findings, subject)
         } else {
