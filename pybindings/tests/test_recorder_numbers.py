@@ -44,7 +44,7 @@ def test_end_of_a_run(record):
     median_ms, is_bound = run.measure(50, "during")
     assert is_bound
     assert_printed(r"median +at least ([\d.]+) s", output, median_ms / 1000)
-    assert "limit of 4 in flight" in output and "before the fault was removed" not in output
+    assert "limit of 4 requests in flight" in output and "before the fault was removed" not in output
     assert run.faults.cleared_ns.min() >= run.rows.end_ns.max() > 3.5 * S
 
     summary = (run.folder / "summary.txt").read_text()

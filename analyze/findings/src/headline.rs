@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::flow::Backlog;
 use crate::relevance::{distinct_harms, is_implied, is_late, is_part_of_recovery, undecided};
-use crate::{Answer, Doubt, Finding, Level, Quantity};
+use crate::{Answer, Doubt, Finding, Level, Observation, Quantity};
 use groups::GroupFact;
 pub(crate) use survival::Survival;
 
@@ -40,8 +40,11 @@ pub(crate) enum Fact<'a> {
     /// Why the preceding finding may be no harm.
     Doubt(&'a Finding),
     Group(GroupFact<'a>),
-    /// The highest share of failed requests in one run.
-    WorstRun(f64),
+    /// The run with the highest share of failures, and the number of requests in all runs.
+    WorstRun {
+        run: &'a Observation,
+        total: u64,
+    },
     /// The share of requests that were answered only after the fault.
     AnsweredAfterFault(f64),
     /// Two copies count as active because the first did not report otherwise.
@@ -167,9 +170,12 @@ fn period_facts<'a>(harms: &[&'a Finding], count: usize) -> Vec<Fact<'a>> {
     let (worst, rest) = harms.split_at(count.min(harms.len()));
     let explaining = rest.iter().filter(|harm| harm.split.is_some() || harm.quantity == Quantity::MemberAway);
     let election = rest.iter().find(|harm| matches!(harm.quantity, Quantity::LeaderChanges | Quantity::Reelections));
-    let mut facts: Vec<_> = worst.iter().chain(explaining).chain(election).copied().flat_map(finding_facts).collect();
-    if let Some(split) = harms.iter().find_map(|harm| harm.split.as_ref()) {
-        facts.extend(groups::others(split).into_iter().map(Fact::Group));
+    let mut facts = Vec::new();
+    for harm in worst.iter().chain(explaining).chain(election) {
+        facts.extend(finding_facts(harm));
+        if let Some(split) = &harm.split {
+            facts.extend(groups::others(split).into_iter().map(Fact::Group));
+        }
     }
     facts
 }
@@ -180,13 +186,17 @@ fn finding_facts(finding: &Finding) -> Vec<Fact<'_>> {
     if let Some(split) = &finding.split {
         return groups::hurt(split, finding).into_iter().map(Fact::Group).collect();
     }
-    let (_, worst) = level.range();
     let detail = match finding.quantity {
         Quantity::AppOverlap => Some(Fact::NoStepDown),
         Quantity::FellBehind => Backlog::mean(level.observations.iter().filter_map(|run| run.backlog))
             .filter(|backlog| backlog.after_fault_share >= AFTER_FAULT_SHARE_MIN)
             .map(|backlog| Fact::AnsweredAfterFault(backlog.after_fault_share)),
-        quantity if quantity.is_failed_share() && worst > WORST_RUN_RATIO * level.value => Some(Fact::WorstRun(worst)),
+        quantity if quantity.is_failed_share() => level
+            .observations
+            .iter()
+            .max_by(|a, b| a.value.total_cmp(&b.value))
+            .filter(|run| run.value > WORST_RUN_RATIO * level.value)
+            .map(|run| Fact::WorstRun { run, total: level.count() }),
         _ => None,
     };
     [Fact::Finding(finding)].into_iter().chain(detail).collect()

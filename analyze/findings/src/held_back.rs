@@ -89,8 +89,8 @@ impl fmt::Display for HeldBack {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "response times include a wait in the recorder: its limit of {} in flight (--concurrency) held back {} for {} \
-             on average",
+            "response times include a wait in the recorder: its limit of {} requests in flight (--concurrency) held back \
+             {} for {} on average",
             self.limit,
             numbers::counted(self.requests, "request"),
             numbers::value(Unit::Ms, self.total_wait_ms / self.requests as f64)

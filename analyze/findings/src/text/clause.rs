@@ -61,7 +61,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
             "writes reached watchers up to {} after they were sent",
             numbers::value(quantity.unit(), level.range().1)
         ),
-        Quantity::MemberAway => format!("{member} was away for {longest}{}", since_restart(level)),
+        Quantity::MemberAway => format!("{member} was out of service for {longest}{}", since_restart(level)),
         Quantity::Alerts => super::alerts::clause(finding, level),
         Quantity::StaleReads => stale_reads(level)?,
         Quantity::Snapshots => format!("the leader sent a snapshot to {}{runs}", enumerate(&level.names(), 3)),

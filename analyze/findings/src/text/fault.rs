@@ -6,7 +6,6 @@ use run_folder::phases::{Phases, Window};
 use run_folder::spec::{Backend, BurstKind, Direction, Effect, FaultSpec, Maintenance, Peer, Scope, Shape, Target};
 use run_folder::{FaultEvent, Manifest};
 
-use super::enumerate;
 use super::numbers::{counted, value};
 use crate::Unit;
 
@@ -33,7 +32,7 @@ pub fn describe_faults(manifest: &Manifest, events: &[FaultEvent]) -> String {
         let others = faults.split_off(FAULTS_MAX - 1);
         faults.push(counted(others.len() as u64, "more fault"));
     }
-    enumerate(&faults, FAULTS_MAX) + suffix + &time_in_force(manifest, events).unwrap_or_default()
+    faults.join(", plus ") + suffix + &time_in_force(manifest, events).unwrap_or_default()
 }
 
 /// Says how much of the phase `during` had a fault, if pulses or separate faults leave gaps in it.

@@ -4,6 +4,7 @@ use super::clause::{clause, starts_with_name};
 use super::doubts::{doubt_sentences, not_ruled_out};
 use super::phrases::quantity_name;
 use super::{Subject, app, capitalized, numbers, split};
+use crate::headline::groups::{GroupFact, GroupOutcome};
 use crate::headline::{Fact, Scope, fault_facts, whole_run_facts};
 use crate::{Doubt, Finding, Level, Quantity, Unit};
 
@@ -79,13 +80,15 @@ impl Narrator<'_> {
                 doubt_sentences(finding, &format!("the {noun} caused {effect}"))
             }
             Fact::Group(group) => {
-                let mentions = earlier
-                    .iter()
-                    .rev()
-                    .take_while(|fact| matches!(fact, Fact::Group(other) if other.is_hurt == group.is_hurt));
-                split::sentences(group, mentions.count())
+                let follows_latency =
+                    matches!(earlier.last(), Some(Fact::Group(GroupFact { outcome: GroupOutcome::Latency(_), .. })));
+                split::sentences(group, follows_latency)
             }
-            Fact::WorstRun(share) => vec![format!("in the worst run alone, it was {}", percent(*share))],
+            Fact::WorstRun { run, total } => vec![format!(
+                "in the worst run, which sent {} of the {total} requests, it was {}",
+                run.count,
+                percent(run.value)
+            )],
             Fact::AnsweredAfterFault(share) => vec![format!(
                 "a longer {noun} may be worse, since {} of the {}s were answered only after the {noun} ended",
                 percent(*share),

@@ -76,15 +76,15 @@ impl Split {
     }
 }
 
-/// Returns the sentences of a fact. `mentions` counts the preceding facts about the same requests.
-pub(super) fn sentences(fact: &GroupFact<'_>, mentions: usize) -> Vec<String> {
+/// Returns the sentences of a fact.
+pub(super) fn sentences(fact: &GroupFact<'_>, follows_latency: bool) -> Vec<String> {
     let split = fact.split;
-    let who = match mentions {
-        0 if fact.is_hurt && split.is_named_by_exception() => "the worst-hit requests".to_owned(),
-        0 => format!("the {}", if fact.is_hurt { split.name_hurt() } else { split.name_others() }),
-        // "They" could mean only the requests that failed.
-        1 => "that group".to_owned(),
-        _ => "it".to_owned(),
+    let who = if !fact.is_hurt {
+        format!("the {}", split.name_others())
+    } else if split.is_named_by_exception() {
+        "the worst-hit requests".to_owned()
+    } else {
+        format!("the {}", split.name_hurt())
     };
     match &fact.outcome {
         GroupOutcome::Failed { share, reasons, failed_elsewhere } => {
@@ -109,6 +109,8 @@ pub(super) fn sentences(fact: &GroupFact<'_>, mentions: usize) -> Vec<String> {
         }
         GroupOutcome::LatencyUnknown => vec![format!("the latency of {who} is unknown")],
         GroupOutcome::Share(share) => {
+            // After failures, "they" could mean only the requests that failed.
+            let who = if follows_latency { "they" } else { &who };
             let mut sentence = format!("{who} made up {} of all requests", numbers::value(Unit::Share, *share));
             if split.is_named_by_exception() {
                 sentence += &format!(": everything other than the {}", split.name_others());
