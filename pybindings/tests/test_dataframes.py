@@ -6,7 +6,7 @@ import shutil
 import pandas
 import pyarrow.parquet
 import pytest
-from conftest import FIXTURES, RECORDED, WORKSPACE
+from conftest import FIXTURES, RECORDED
 
 import laggard
 from laggard import errors

@@ -79,9 +79,8 @@ pub(super) fn row([a, b]: &[Effects; 2], arms: [&Arm<'_>; 2], names: [&str; 2], 
 fn verdict((a, b): (&Effects, &Effects), row: &CompareRow) -> (Verdict, Option<String>) {
     if a.lost + b.lost > 0 {
         let lost = |name: &str, of: &Effects| {
-            (of.lost > 0).then(|| {
-                format!("{} of {} of {name} had no successful operations", of.lost, counted(of.runs as usize, "run"))
-            })
+            (of.lost > 0)
+                .then(|| format!("{} of {} of {name} had no successful operations", of.lost, counted(of.runs, "run")))
         };
         let why = Some([lost("A", a), lost("B", b)].into_iter().flatten().collect::<Vec<_>>().join(", "));
         let is_whole = |of: &Effects| of.lost == 0 || of.is_nothing();
