@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::flow::Backlog;
 use crate::relevance::{distinct_harms, is_implied, is_late, is_part_of_recovery, undecided};
-use crate::{Answer, Doubt, Finding, Level, Observation, Quantity};
+use crate::{Answer, Doubt, Finding, Level, Quantity};
 use groups::GroupFact;
 pub(crate) use survival::Survival;
 
@@ -40,11 +40,8 @@ pub(crate) enum Fact<'a> {
     /// Why the preceding finding may be no harm.
     Doubt(&'a Finding),
     Group(GroupFact<'a>),
-    /// The run with the highest share of failures, and the number of requests in all runs.
-    WorstRun {
-        run: &'a Observation,
-        total: u64,
-    },
+    /// The lowest and the highest share of failures among the runs.
+    SharesByRun((f64, f64)),
     /// The share of requests that were answered only after the fault.
     AnsweredAfterFault(f64),
     /// Two copies count as active because the first did not report otherwise.
@@ -191,12 +188,9 @@ fn finding_facts(finding: &Finding) -> Vec<Fact<'_>> {
         Quantity::FellBehind => Backlog::mean(level.observations.iter().filter_map(|run| run.backlog))
             .filter(|backlog| backlog.after_fault_share >= AFTER_FAULT_SHARE_MIN)
             .map(|backlog| Fact::AnsweredAfterFault(backlog.after_fault_share)),
-        quantity if quantity.is_failed_share() => level
-            .observations
-            .iter()
-            .max_by(|a, b| a.value.total_cmp(&b.value))
-            .filter(|run| run.value > WORST_RUN_RATIO * level.value)
-            .map(|run| Fact::WorstRun { run, total: level.count() }),
+        quantity if quantity.is_failed_share() && level.range().1 > WORST_RUN_RATIO * level.value => {
+            Some(Fact::SharesByRun(level.range()))
+        }
         _ => None,
     };
     [Fact::Finding(finding)].into_iter().chain(detail).collect()

@@ -20,20 +20,29 @@ pub(crate) enum GroupOutcome<'a> {
         reasons: Option<&'a Level>,
         failed_elsewhere: u64,
     },
-    /// One percentile of each group.
-    Latency(Vec<&'a Finding>),
+    Latency(GroupLatency<'a>),
     /// As `Latency`, for groups that show no harm.
-    Unharmed(Vec<&'a Finding>),
+    Unharmed(GroupLatency<'a>),
     LatencyUnknown,
     /// The side's share of all requests.
     Share(f64),
+}
+
+/// A percentile of the slowest group on one side of a split.
+#[derive(Debug)]
+pub(crate) struct GroupLatency<'a> {
+    pub(crate) quantity: Quantity,
+    pub(crate) level: &'a Level,
+    pub(crate) reference: Option<&'a Level>,
+    /// Whether the side has further groups.
+    pub(crate) is_worst_of_several: bool,
 }
 
 /// Returns the facts about the groups that were hurt. `finding` is about all requests, and has this split.
 pub(super) fn hurt<'a>(split: &'a Split, finding: &'a Finding) -> Vec<GroupFact<'a>> {
     let mut outcomes = Vec::new();
     if split.measure != Quantity::Failed {
-        outcomes.extend(latencies(&split.hurt, split.measure).map(GroupOutcome::Latency));
+        outcomes.extend(worst_latency(&split.hurt, split.measure).map(GroupOutcome::Latency));
     }
     if split.measure != Quantity::P99 || outcomes.is_empty() {
         outcomes.extend(failures(&split.hurt, finding.level.as_ref(), count_failed(&split.others)));
@@ -60,16 +69,16 @@ fn other_outcomes(split: &Split) -> Vec<GroupOutcome<'_>> {
             group.get(measure).is_some_and(|finding| finding.reference.is_some())
                 && !group.findings.iter().any(may_be_harm)
         });
-    if is_clear && let Some(latencies) = latencies(groups, measure) {
-        return vec![GroupOutcome::Unharmed(latencies)];
+    if is_clear && let Some(latency) = worst_latency(groups, measure) {
+        return vec![GroupOutcome::Unharmed(latency)];
     }
     let mut outcomes = Vec::new();
     outcomes.extend(failures(groups, None, 0));
     if split.has_reference && measure != Quantity::P99 && may_be_slow(groups, Quantity::P99) {
-        outcomes.extend(latencies(groups, Quantity::P99).map(GroupOutcome::Latency));
+        outcomes.extend(worst_latency(groups, Quantity::P99).map(GroupOutcome::Latency));
     }
     if outcomes.is_empty() || may_be_slow(groups, measure) {
-        outcomes.extend(latencies(groups, measure).map(GroupOutcome::Latency));
+        outcomes.extend(worst_latency(groups, measure).map(GroupOutcome::Latency));
     }
     if outcomes.is_empty() {
         outcomes.push(GroupOutcome::LatencyUnknown);
@@ -85,16 +94,22 @@ fn may_be_slow(groups: &[GroupFindings], measure: Quantity) -> bool {
     groups.iter().filter_map(|group| group.get(measure)).any(may_be_harm)
 }
 
-/// Returns a percentile of each group for which it is known; `None` if there is no such group.
-fn latencies(groups: &[GroupFindings], measure: Quantity) -> Option<Vec<&Finding>> {
-    let findings: Vec<_> = groups
-        .iter()
-        .filter_map(|group| group.get(measure))
-        .filter(|finding| finding.level.as_ref().is_some_and(|level| !level.has_failed_early()))
+/// Returns the highest percentile among the groups; `None` if it is known for none of them.
+fn worst_latency(groups: &[GroupFindings], measure: Quantity) -> Option<GroupLatency<'_>> {
+    let findings = groups.iter().filter_map(|group| group.get(measure));
+    let latencies = findings.filter_map(|finding| {
+        Some(GroupLatency {
+            quantity: finding.quantity,
+            level: finding.level.as_ref()?,
+            reference: finding.reference.as_ref(),
+            is_worst_of_several: groups.len() > 1,
+        })
+    });
+    latencies
+        .filter(|latency| !latency.level.has_failed_early())
         // These timed out without the fault too, so their latency is unknown on both sides.
-        .filter(|finding| !finding.reference.as_ref().is_some_and(Level::is_lower_bound))
-        .collect();
-    (!findings.is_empty()).then_some(findings)
+        .filter(|latency| !latency.reference.is_some_and(Level::is_lower_bound))
+        .max_by(|a, b| a.level.value.total_cmp(&b.level.value))
 }
 
 fn failures<'a>(

@@ -80,15 +80,12 @@ impl Narrator<'_> {
                 doubt_sentences(finding, &format!("the {noun} caused {effect}"))
             }
             Fact::Group(group) => {
-                let follows_latency =
-                    matches!(earlier.last(), Some(Fact::Group(GroupFact { outcome: GroupOutcome::Latency(_), .. })));
-                split::sentences(group, follows_latency)
+                let follows_whole_group = matches!(earlier.last(), Some(Fact::Group(GroupFact { outcome: GroupOutcome::Latency(latency), .. })) if !latency.is_worst_of_several);
+                split::sentences(group, follows_whole_group)
             }
-            Fact::WorstRun { run, total } => vec![format!(
-                "in the worst run, which sent {} of the {total} requests, it was {}",
-                run.count,
-                percent(run.value)
-            )],
+            Fact::SharesByRun(ends) => {
+                vec![format!("in the individual runs, this share ranged from {}", numbers::range(Unit::Share, *ends))]
+            }
             Fact::AnsweredAfterFault(share) => vec![format!(
                 "a longer {noun} may be worse, since {} of the {}s were answered only after the {noun} ended",
                 percent(*share),

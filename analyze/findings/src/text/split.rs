@@ -6,9 +6,9 @@ use run_folder::operation::Kind;
 
 use super::phrases::main_reason_without;
 use super::{enumerate, numbers, operation_noun};
-use crate::headline::groups::{GroupFact, GroupOutcome};
+use crate::Unit;
+use crate::headline::groups::{GroupFact, GroupLatency, GroupOutcome};
 use crate::split::{GroupFindings, Split};
-use crate::{Finding, Level, Unit};
 
 /// The most members that are named.
 const MEMBERS_MAX: usize = 4;
@@ -77,7 +77,7 @@ impl Split {
 }
 
 /// Returns the sentences of a fact.
-pub(super) fn sentences(fact: &GroupFact<'_>, follows_latency: bool) -> Vec<String> {
+pub(super) fn sentences(fact: &GroupFact<'_>, follows_whole_group: bool) -> Vec<String> {
     let split = fact.split;
     let who = if !fact.is_hurt {
         format!("the {}", split.name_others())
@@ -96,21 +96,14 @@ pub(super) fn sentences(fact: &GroupFact<'_>, follows_latency: bool) -> Vec<Stri
                 vec![format!("{} of {who} were not acknowledged{why}", numbers::value(Unit::Share, *share))]
             }
         }
-        GroupOutcome::Latency(findings) => {
-            let usual = reference(split, findings).map_or(String::new(), |usual| format!(" instead of {usual}"));
-            let varies = fact.is_hurt && split.is_named_by_exception();
-            let spread = if varies { ", depending on the kind and the member" } else { "" };
-            vec![format!("{who} had {}{usual}{spread}", latency(findings))]
-        }
-        GroupOutcome::Unharmed(findings) => {
-            let usual =
-                reference(split, findings).map_or(String::new(), |usual| format!(", against the usual {usual}"));
-            vec![format!("{who} showed no harm"), format!("they had {}{usual}", latency(findings))]
+        GroupOutcome::Latency(latency) => vec![latency_clause(split, &who, latency, " instead of")],
+        GroupOutcome::Unharmed(latency) => {
+            vec![format!("{who} showed no harm"), latency_clause(split, "they", latency, ", against the usual")]
         }
         GroupOutcome::LatencyUnknown => vec![format!("the latency of {who} is unknown")],
         GroupOutcome::Share(share) => {
-            // After failures, "they" could mean only the requests that failed.
-            let who = if follows_latency { "they" } else { &who };
+            // Otherwise "they" could mean only the failed or the slowest requests.
+            let who = if follows_whole_group { "they" } else { &who };
             let mut sentence = format!("{who} made up {} of all requests", numbers::value(Unit::Share, *share));
             if split.is_named_by_exception() {
                 sentence += &format!(": everything other than the {}", split.name_others());
@@ -120,35 +113,21 @@ pub(super) fn sentences(fact: &GroupFact<'_>, follows_latency: bool) -> Vec<Stri
     }
 }
 
-/// Describes a percentile of groups, as a range if they differ.
-fn latency(findings: &[&Finding]) -> String {
-    let mut titles: Vec<_> = findings.iter().map(|finding| finding.quantity.title()).collect();
-    titles.sort_unstable();
-    titles.dedup();
-    let level = range(findings.iter().filter_map(|finding| finding.level.as_ref()));
-    format!("a {} of {}", titles.join(" or "), level.unwrap_or_default())
-}
-
-fn reference(split: &Split, findings: &[&Finding]) -> Option<String> {
-    if !split.has_reference {
-        return None;
-    }
-    range(findings.iter().filter_map(|finding| finding.reference.as_ref()))
-}
-
-fn range<'a>(mut levels: impl Iterator<Item = &'a Level> + Clone) -> Option<String> {
-    let lowest = levels.clone().min_by(|a, b| a.value.total_cmp(&b.value))?;
-    let highest_ms = levels.clone().map(|level| level.value).reduce(f64::max)?;
-    let low = numbers::value(Unit::Ms, lowest.value);
-    let high = numbers::value(Unit::Ms, highest_ms);
-    let has_bound = levels.any(Level::is_lower_bound);
-    Some(if has_bound && (lowest.is_lower_bound() || low == high) {
-        format!("at least {low}")
-    } else if has_bound {
-        format!("{low} to at least {high}")
-    } else if low == high {
-        low
+/// `link` introduces the reference.
+fn latency_clause(split: &Split, who: &str, latency: &GroupLatency<'_>, link: &str) -> String {
+    let title = latency.quantity.title();
+    let size = numbers::level(latency.quantity, latency.level);
+    let mut clause = if !latency.is_worst_of_several {
+        format!("{who} had a {title} of {size}")
+    } else if latency.level.is_lower_bound() {
+        format!("some of {who} had a {title} of {size}")
     } else {
-        numbers::range(Unit::Ms, (lowest.value, highest_ms))
-    })
+        format!("{who} had a {title} of up to {size}")
+    };
+    if split.has_reference
+        && let Some(reference) = latency.reference
+    {
+        clause += &format!("{link} {}", numbers::level(latency.quantity, reference));
+    }
+    clause
 }
