@@ -36,6 +36,8 @@ pub(crate) struct GroupLatency<'a> {
     pub(crate) reference: Option<&'a Level>,
     /// Whether the side has further groups.
     pub(crate) is_worst_of_several: bool,
+    /// Whether the percentile is known for every group, so that none can be slower.
+    pub(crate) is_upper_limit: bool,
 }
 
 /// Returns the facts about the groups that were hurt. `finding` is about all requests, and has this split.
@@ -96,6 +98,7 @@ fn may_be_slow(groups: &[GroupFindings], measure: Quantity) -> bool {
 
 /// Returns the highest percentile among the groups; `None` if it is known for none of them.
 fn worst_latency(groups: &[GroupFindings], measure: Quantity) -> Option<GroupLatency<'_>> {
+    let is_upper_limit = groups.iter().all(|group| group.get(measure).is_some_and(is_exact));
     let findings = groups.iter().filter_map(|group| group.get(measure));
     let latencies = findings.filter_map(|finding| {
         Some(GroupLatency {
@@ -103,6 +106,7 @@ fn worst_latency(groups: &[GroupFindings], measure: Quantity) -> Option<GroupLat
             level: finding.level.as_ref()?,
             reference: finding.reference.as_ref(),
             is_worst_of_several: groups.len() > 1,
+            is_upper_limit,
         })
     });
     latencies
@@ -110,6 +114,11 @@ fn worst_latency(groups: &[GroupFindings], measure: Quantity) -> Option<GroupLat
         // These timed out without the fault too, so their latency is unknown on both sides.
         .filter(|latency| !latency.reference.is_some_and(Level::is_lower_bound))
         .max_by(|a, b| a.level.value.total_cmp(&b.level.value))
+}
+
+fn is_exact(finding: &Finding) -> bool {
+    finding.level.as_ref().is_some_and(|level| !level.is_lower_bound() && !level.has_failed_early())
+        && !finding.reference.as_ref().is_some_and(Level::is_lower_bound)
 }
 
 fn failures<'a>(

@@ -119,10 +119,10 @@ fn latency_clause(split: &Split, who: &str, latency: &GroupLatency<'_>, link: &s
     let size = numbers::level(latency.quantity, latency.level);
     let mut clause = if !latency.is_worst_of_several {
         format!("{who} had a {title} of {size}")
-    } else if latency.level.is_lower_bound() {
-        format!("some of {who} had a {title} of {size}")
-    } else {
+    } else if latency.is_upper_limit {
         format!("{who} had a {title} of up to {size}")
+    } else {
+        format!("for some members or kinds of request, {who} had a {title} of {size}")
     };
     if split.has_reference
         && let Some(reference) = latency.reference

@@ -44,7 +44,7 @@ fn check_curve_count(curves: usize, selection: &Selection) -> Result<()> {
     if curves == 0 {
         let problem = format!(
             " overview needs runs whose fault has a strength, such as delay 20ms\n\
-                       hint: use {} to see the fault of each run",
+             hint: use {} to see the fault of each run",
             selection.suggest("list")
         );
         return Err(Error::nothing(OptionName::Kind + problem));
