@@ -27,7 +27,11 @@ fn examples(page: &Path) -> Vec<Example> {
         let output = rest.lines().map_while(|line| line.strip_prefix("    ")).map(str::to_owned).collect();
         Example { args: shlex::split(command).expect("a shell command"), output }
     });
-    examples.filter(|example| page.ends_with("start.md") || example.args.iter().any(|arg| is_shipped(arg))).collect()
+    if page.ends_with("start.md") {
+        return examples.collect();
+    }
+    // A plot prints only its file's name, and takes seconds.
+    examples.filter(|example| example.args[0] != "plot" && example.args.iter().any(|arg| is_shipped(arg))).collect()
 }
 
 fn is_shipped(path: &str) -> bool {

@@ -165,7 +165,8 @@ pub fn no_match(origin: Message, pattern: &Pattern, mut labels: Vec<&str>, dir: 
     sort_by_likeness(&mut labels, &pattern.as_str().replace(['*', '?'], ""));
     labels.truncate(NEAR_MISSES);
     let more = if count > labels.len() {
-        format!(" ({count} labels in total; see `analyze list{}`)", dir_option(dir))
+        // Python shows this too, so it names no option.
+        format!(" ({count} labels in total; see `analyze list {}`)", quoted(&dir.to_string_lossy()))
     } else {
         String::new()
     };

@@ -345,7 +345,7 @@ fn a_run_and_the_one_that_it_repeats() {
       as a run: delay50 is not a run folder or the name of a run in DIR; the closest names are 20270115_080000_baseline, 20270115_080600_baseline, 20270115_080900_null_mid
       as a label pattern: --pattern "delay50" matches no label in DIR
     hint: a pattern must match the whole label, as '*delay50*' does
-    hint: the closest labels are delay50_mid, delay50_full, delay5_mid, delay10_mid, delay20_mid (13 labels in total; see `analyze list --dir DIR`)
+    hint: the closest labels are delay50_mid, delay50_full, delay5_mid, delay10_mid, delay20_mid (13 labels in total; see `analyze list DIR`)
     "#);
     let (code, _, err) = analyze_in(results.path(), &["compare", a, b, "--margin", "0.5"]);
     assert!(code == 2 && err.contains("--margin"), "{err}");
