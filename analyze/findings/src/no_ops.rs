@@ -78,7 +78,8 @@ impl KindCounts {
         let higher = first.mean().max(last.mean());
         first.count.min(last.count) >= DRIFT_READS_MIN
             && higher > MARGIN * lower
-            && higher - lower > DRIFT_ERRORS_MIN * first.standard_error().hypot(last.standard_error())
+            // `hypot` would make the recorder require glibc 2.35.
+            && higher - lower > DRIFT_ERRORS_MIN * (first.standard_error().powi(2) + last.standard_error().powi(2)).sqrt()
     }
 }
 
