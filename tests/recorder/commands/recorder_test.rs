@@ -222,7 +222,7 @@ fn only_failure<'a>(tested: &'a Value, name: &str, members: &[&str]) -> &'a str 
 #[test]
 fn a_paused_member_is_named_and_nothing_hangs() {
     let home = Home::new();
-    home.up("");
+    let listeners = home.up("");
     home.recorder("pause etcd1").expect_code(0);
     let began = Instant::now();
     let tested = test_json(&home, "", 1);
@@ -261,6 +261,10 @@ fn a_paused_member_is_named_and_nothing_hangs() {
         home.recorder(&format!("resume {member}")).expect_code(0);
     }
     wait_until("they agree again", Duration::from_secs(20), || home.recorder("status").code == Some(0));
+    // A resumed member can know the leader for seconds before it applies new writes again.
+    wait_until("every member acknowledges a write", Duration::from_secs(20), || {
+        listeners.iter().all(|listener| etcdctl(listener, "put resumed yes").code == Some(0))
+    });
     all_passed(&test_json(&home, "", 0));
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
