@@ -89,11 +89,11 @@ impl fmt::Display for HeldBack {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "response times include a wait in the recorder: its limit of {} requests in flight (--concurrency) held back \
-             {} for {} on average",
-            self.limit,
+            "response times include a wait before sending ({} on average for {}), because the recorder reached its \
+             limit of {} in flight (--concurrency)",
+            numbers::value(Unit::Ms, self.total_wait_ms / self.requests as f64),
             numbers::counted(self.requests, "request"),
-            numbers::value(Unit::Ms, self.total_wait_ms / self.requests as f64)
+            numbers::counted(self.limit.into(), "request")
         )
     }
 }
