@@ -174,6 +174,7 @@ mod tests {
 
     use super::*;
     use crate::Split;
+    use crate::headline::groups::{GroupOutcome, others};
 
     const S: i64 = 1_000_000_000;
 
@@ -229,5 +230,26 @@ mod tests {
                 assert_eq!(names.as_ref().map(|[hurt, _]| hurt.as_str()), expected, "{repeats} repeats");
             }
         }
+    }
+
+    /// Fails all requests through etcd1. Elsewhere only the gets get slower, and they stay faster than the puts.
+    fn uneven_harm(member: usize, kind: Kind) -> Option<f64> {
+        match (member, kind) {
+            (1, _) => None,
+            (_, Kind::Put) => Some(0.0),
+            _ => Some(0.3),
+        }
+    }
+
+    #[test]
+    fn slow_kind_of_request_does_not_hide_the_kind_that_slowed_down() {
+        let mut random = Random::seed_from_u64(1);
+        let runs: Vec<_> = (0..5).map(|_| simulate(uneven_harm, &mut random)).collect();
+        let split = Split::find(&runs.iter().collect::<Vec<_>>(), &[], |_| None).unwrap();
+        assert_eq!(split.names()[0], "requests through etcd1");
+        let facts = others(&split);
+        let GroupOutcome::Latency(latency) = &facts.last().unwrap().outcome else { panic!("{facts:?}") };
+        assert_eq!(latency.group.kind, Kind::GetSerializable);
+        assert!(!latency.is_upper_limit);
     }
 }

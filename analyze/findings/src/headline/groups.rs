@@ -28,15 +28,17 @@ pub(crate) enum GroupOutcome<'a> {
     Share(f64),
 }
 
-/// A percentile of the slowest group on one side of a split.
+/// A percentile of the worst group on one side of a split.
 #[derive(Debug)]
 pub(crate) struct GroupLatency<'a> {
+    pub(crate) group: &'a GroupFindings,
+    may_be_harm: bool,
     pub(crate) quantity: Quantity,
     pub(crate) level: &'a Level,
     pub(crate) reference: Option<&'a Level>,
     /// Whether the side has further groups.
     pub(crate) is_worst_of_several: bool,
-    /// Whether the percentile is known for every group, so that none can be slower.
+    /// Whether the percentile is known for every group, and none is slower.
     pub(crate) is_upper_limit: bool,
 }
 
@@ -58,7 +60,7 @@ pub(super) fn hurt<'a>(split: &'a Split, finding: &'a Finding) -> Vec<GroupFact<
 }
 
 /// Returns the facts about the other groups, which may have suffered too.
-pub(super) fn others(split: &Split) -> Vec<GroupFact<'_>> {
+pub(crate) fn others(split: &Split) -> Vec<GroupFact<'_>> {
     other_outcomes(split).into_iter().map(|outcome| GroupFact { split, is_hurt: false, outcome }).collect()
 }
 
@@ -96,24 +98,30 @@ fn may_be_slow(groups: &[GroupFindings], measure: Quantity) -> bool {
     groups.iter().filter_map(|group| group.get(measure)).any(may_be_harm)
 }
 
-/// Returns the highest percentile among the groups; `None` if it is known for none of them.
+/// Returns the highest percentile among the groups; `None` if it is known for none of them. Groups that may have slowed
+/// down come first, so that a kind of request that is always slow does not hide them.
 fn worst_latency(groups: &[GroupFindings], measure: Quantity) -> Option<GroupLatency<'_>> {
-    let is_upper_limit = groups.iter().all(|group| group.get(measure).is_some_and(is_exact));
-    let findings = groups.iter().filter_map(|group| group.get(measure));
-    let latencies = findings.filter_map(|finding| {
+    let are_all_exact = groups.iter().all(|group| group.get(measure).is_some_and(is_exact));
+    let levels = groups.iter().filter_map(|group| group.level(measure));
+    let highest_ms = levels.map(|level| level.value).fold(0.0, f64::max);
+    let latencies = groups.iter().filter_map(|group| {
+        let finding = group.get(measure)?;
+        let level = finding.level.as_ref()?;
         Some(GroupLatency {
+            group,
+            may_be_harm: may_be_harm(finding),
             quantity: finding.quantity,
-            level: finding.level.as_ref()?,
+            level,
             reference: finding.reference.as_ref(),
             is_worst_of_several: groups.len() > 1,
-            is_upper_limit,
+            is_upper_limit: are_all_exact && level.value >= highest_ms,
         })
     });
     latencies
         .filter(|latency| !latency.level.has_failed_early())
         // These timed out without the fault too, so their latency is unknown on both sides.
         .filter(|latency| !latency.reference.is_some_and(Level::is_lower_bound))
-        .max_by(|a, b| a.level.value.total_cmp(&b.level.value))
+        .max_by(|a, b| a.may_be_harm.cmp(&b.may_be_harm).then(a.level.value.total_cmp(&b.level.value)))
 }
 
 fn is_exact(finding: &Finding) -> bool {

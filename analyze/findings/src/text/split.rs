@@ -122,7 +122,7 @@ fn latency_clause(split: &Split, who: &str, latency: &GroupLatency<'_>, link: &s
     } else if latency.is_upper_limit {
         format!("{who} had a {title} of up to {size}")
     } else {
-        format!("for some members or kinds of request, {who} had a {title} of {size}")
+        format!("the {} had a {title} of {size}", split.name(std::slice::from_ref(latency.group)))
     };
     if split.has_reference
         && let Some(reference) = latency.reference
