@@ -82,7 +82,7 @@ pub(super) fn sentences(fact: &GroupFact<'_>, follows_whole_group: bool) -> Vec<
     let who = if !fact.is_hurt {
         format!("the {}", split.name_others())
     } else if split.is_named_by_exception() {
-        "the worst-hit requests".to_owned()
+        format!("the requests (not counting {})", split.name_others())
     } else {
         format!("the {}", split.name_hurt())
     };
@@ -96,33 +96,40 @@ pub(super) fn sentences(fact: &GroupFact<'_>, follows_whole_group: bool) -> Vec<
                 vec![format!("{} of {who} were not acknowledged{why}", numbers::value(Unit::Share, *share))]
             }
         }
-        GroupOutcome::Latency(latency) => vec![latency_clause(split, &who, latency, " instead of")],
+        GroupOutcome::Latency(latency) => vec![latency_clause(fact, &who, latency, " instead of")],
         GroupOutcome::Unharmed(latency) => {
-            vec![format!("{who} showed no harm"), latency_clause(split, "they", latency, ", against the usual")]
+            vec![format!("{who} showed no harm"), latency_clause(fact, "they", latency, ", against the usual")]
         }
         GroupOutcome::LatencyUnknown => vec![format!("the latency of {who} is unknown")],
+        GroupOutcome::Share(share) if split.is_named_by_exception() => {
+            vec![share_clause(&format!("the {}", split.name_others()), 1.0 - share)]
+        }
         GroupOutcome::Share(share) => {
             // Otherwise "they" could mean only the failed or the slowest requests.
             let who = if follows_whole_group { "they" } else { &who };
-            let mut sentence = format!("{who} made up {} of all requests", numbers::value(Unit::Share, *share));
-            if split.is_named_by_exception() {
-                sentence += &format!(": everything other than the {}", split.name_others());
-            }
-            vec![sentence]
+            vec![share_clause(who, *share)]
         }
     }
 }
 
+fn share_clause(who: &str, share: f64) -> String {
+    format!("{who} made up {} of all requests", numbers::value(Unit::Share, share))
+}
+
 /// `link` introduces the reference.
-fn latency_clause(split: &Split, who: &str, latency: &GroupLatency<'_>, link: &str) -> String {
+fn latency_clause(fact: &GroupFact<'_>, who: &str, latency: &GroupLatency<'_>, link: &str) -> String {
+    let split = fact.split;
+    let group = split.name(std::slice::from_ref(latency.group));
     let title = latency.quantity.title();
     let size = numbers::level(latency.quantity, latency.level);
     let mut clause = if !latency.is_worst_of_several {
         format!("{who} had a {title} of {size}")
     } else if latency.is_upper_limit {
         format!("{who} had a {title} of up to {size}")
+    } else if fact.is_hurt {
+        format!("the {group}, for example, had a {title} of {size}")
     } else {
-        format!("the {} had a {title} of {size}", split.name(std::slice::from_ref(latency.group)))
+        format!("among the other requests, the {group} had a {title} of {size}")
     };
     if split.has_reference
         && let Some(reference) = latency.reference
