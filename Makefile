@@ -98,10 +98,11 @@ test-integration: test-live ## Run the other tests of CI: test-live, test-python
 	$(MAKE) test-netem GRID=short
 
 test-live: needs-integration build-tests images ## Run the Rust tests that `make test` omits: long recordings, Docker, SSH, Slurm, Chromium
-	.ci/nextest --tests --ignore-default-filter --filterset 'not default()'
+	LAGGARD_IMAGES_BUILT=1 .ci/nextest --tests --ignore-default-filter --filterset 'not default()'
 
 test-all: needs-integration build-tests images ## Run all tests, also the variants with other faults, backends and versions of etcd
-	.ci/nextest --tests --ignore-default-filter --run-ignored all --filterset 'not test(::netem::) | not package(end-to-end)'
+	LAGGARD_IMAGES_BUILT=1 .ci/nextest --tests --ignore-default-filter --run-ignored all \
+		--filterset 'not test(::netem::) | not package(end-to-end)'
 	$(MAKE) test-python test-python-older test-netem test-dist
 
 # Created again only when its requirements change. Without byte code, since most of it is never imported.

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::sync::OnceLock;
 
 use crate::{Finished, Workplace, binaries, run, skip, workspace};
 
@@ -33,15 +32,15 @@ pub fn lines_of(arguments: &str) -> Vec<String> {
     run(&mut docker(arguments)).expect_code(0).stdout.lines().map(str::to_owned).collect()
 }
 
-/// Builds this tree's images if they are missing.
+/// Builds this tree's images if they are missing or outdated. Checking that takes seconds of CPU time, so `make` does it
+/// once for all tests, and sets `LAGGARD_IMAGES_BUILT`.
 ///
 /// # Panics
 /// When they cannot be built.
 pub fn images() {
-    static BUILT: OnceLock<()> = OnceLock::new();
-    BUILT.get_or_init(|| {
+    if std::env::var_os("LAGGARD_IMAGES_BUILT").is_none() {
         build_images(&binaries().recorder).expect_code(0);
-    });
+    }
 }
 
 /// Returns a workplace with an engine that has the images and no other containers with the members' names; [`skip`]s

@@ -12,6 +12,9 @@ use end_to_end::{Finished, Workplace, run, workspace};
 /// Time limit for a refusal, including the containers that are started to find its reason.
 const AT_ONCE: Duration = Duration::from_secs(15);
 
+const DELAY_RUN: &str = "run x --fault delay --value 50ms --duration 6 --at 2 --for 2";
+const TLS_CLUSTER: &str = "--cluster docker:tls --insecure-skip-tls-verify";
+
 /// A compose file of `tests/fixtures/clusters`, whose containers run until the value is dropped.
 struct Project(&'static str);
 
@@ -124,44 +127,66 @@ fn a_fault_that_passes_by_the_traffic_is_not_confirmed_whatever_its_kind() {
 }
 
 #[test]
-fn of_several_clusters_one_is_chosen_and_what_cannot_be_used_is_refused_at_once() {
+fn ambiguous_and_unusable_clusters_are_refused() {
     let Some(place) = ready() else { return };
-    let names = ["three-lone-members", "tls", "users", "one-member"];
-    let _up =
-        std::thread::scope(|scope| names.map(|name| scope.spawn(|| Project::up(name))).map(|up| up.join().unwrap()));
-    let users = lines_of("ps --filter label=com.docker.compose.project=users --format {{.Names}}").remove(0);
-    wait_until("a user can be added", Duration::from_secs(30), || {
-        run(&mut docker(&format!("exec {users} etcdctl user add root:thicket-41"))).code == Some(0)
-    });
-    run(&mut docker(&format!("exec {users} etcdctl auth enable"))).expect_code(0);
+    let _lone = Project::up("three-lone-members");
+    let _tls = Project::up("tls");
+    wait_until_healthy(&place, TLS_CLUSTER);
 
-    let typed = "run x --fault delay --value 50ms --duration 6 --at 2 --for 2";
     refuses(
         &place,
-        typed,
+        DELAY_RUN,
         3,
         &["several etcd clusters", "three-lone-members: etcd0, etcd1, etcd2", "--cluster docker:NAME"],
     );
-    refuses(&place, &format!("{typed} --cluster docker:other"), 2, &["there is no such cluster", "tls: "]);
-    let lone = format!("{typed} --cluster docker:three-lone-members");
+    refuses(&place, &format!("{DELAY_RUN} --cluster docker:other"), 2, &["there is no such cluster", "tls: "]);
+    let lone = format!("{DELAY_RUN} --cluster docker:three-lone-members");
     refuses(&place, &lone, 3, &["etcd0, etcd1, etcd2 are not one cluster", "--initial-cluster"]);
     let shown = recorder(&place, "status --cluster docker:etcd1").expect_code(1);
     assert!(shown.stderr.contains("a separate cluster"), "{}", shown.stderr);
     recorder(&place, "test --cluster docker:etcd1 --skip lease --skip watch --skip transaction").expect_code(1);
-    refuses(&place, &format!("{typed} --cluster docker:tls"), 3, &["self-signed", "--insecure-skip-tls-verify"]);
+}
+
+#[test]
+fn cluster_with_tls_works_only_with_tls_options() {
+    let Some(place) = ready() else { return };
+    let _up = Project::up("tls");
+    wait_until_healthy(&place, TLS_CLUSTER);
+
+    refuses(&place, &format!("{DELAY_RUN} --cluster docker:tls"), 3, &["self-signed", "--insecure-skip-tls-verify"]);
     refuses(&place, "status --cluster docker:tls", 1, &["self-signed", "--insecure-skip-tls-verify"]);
     refuses(&place, "status --endpoints 127.0.0.1:24379", 3, &["requires TLS", "--cacert"]);
-    refuses(&place, &format!("{typed} --cluster docker:users"), 3, &["requires authentication", "--user"]);
+    assert_commands_work(&place, TLS_CLUSTER);
+}
+
+#[test]
+fn cluster_with_users_and_single_member_are_chosen_by_name() {
+    let Some(place) = ready() else { return };
+    let _single = Project::up("one-member");
+    let _users = Project::up("users");
+    let member = lines_of("ps --filter label=com.docker.compose.project=users --format {{.Names}}").remove(0);
+    wait_until("a user can be added", Duration::from_secs(30), || {
+        run(&mut docker(&format!("exec {member} etcdctl user add root:thicket-41"))).code == Some(0)
+    });
+    run(&mut docker(&format!("exec {member} etcdctl auth enable"))).expect_code(0);
+
+    refuses(&place, &format!("{DELAY_RUN} --cluster docker:users"), 3, &["requires authentication", "--user"]);
     refuses(&place, "bench --operations 200 --cluster docker:users", 3, &["requires authentication", "--user"]);
+    let single = format!("{DELAY_RUN} --cluster docker:one-member --rate 100 --warm-up 0.5 --mechanism queue");
+    refuses(&place, &format!("{single} --target follower"), 2, &["at least 2 members", "--target leader"]);
 
-    let one = format!("{typed} --cluster docker:one-member --rate 100 --warm-up 0.5 --mechanism queue");
-    refuses(&place, &format!("{one} --target follower"), 2, &["at least 2 members", "--target leader"]);
-    recorder(&place, &format!("{one} --target leader")).expect_code(0);
+    recorder(&place, &format!("{single} --target leader")).expect_code(0);
+    assert_commands_work(&place, "--cluster docker:users --user root:thicket-41");
+}
 
-    for options in ["--cluster docker:tls --insecure-skip-tls-verify", "--cluster docker:users --user root:thicket-41"]
-    {
-        for command in ["status", "test", "bench --operations 50", &format!("{typed} --rate 50 --warm-up 0.5")] {
-            recorder(&place, &format!("{command} {options}")).expect_code(0);
-        }
+fn wait_until_healthy(place: &Workplace, options: &str) {
+    wait_until("the cluster is healthy", Duration::from_secs(60), || {
+        recorder(place, &format!("status {options}")).code == Some(0)
+    });
+}
+
+fn assert_commands_work(place: &Workplace, options: &str) {
+    for command in ["status", "test", "bench --operations 50", &format!("{DELAY_RUN} --rate 50 --warm-up 0.5")] {
+        recorder(place, &format!("{command} {options}")).expect_code(0);
     }
 }
