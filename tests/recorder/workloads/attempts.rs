@@ -16,9 +16,14 @@ fn record(then: &str) -> (Vec<Operation>, Vec<Operation>, Recorded) {
     recorded.assert_consistent();
     recorded.assert_older_files_agree();
     run(&mut home.place.analyze("check")).expect_code(0);
-    let is_during = |row: &Operation| (2_100_000_000..5_000_000_000).contains(&row.intended_ns);
-    let (puts, attempts): (Vec<_>, Vec<_>) =
-        recorded.rows().into_iter().filter(is_during).partition(|row| row.kind == Kind::Put);
+    // On a busy machine, the fault starts later than planned.
+    let applied_ns = recorded.faults[0].applied_ns.unwrap();
+    let during_ns = applied_ns + 100_000_000..applied_ns + 3_000_000_000;
+    let (puts, attempts): (Vec<_>, Vec<_>) = recorded
+        .rows()
+        .into_iter()
+        .filter(|row| during_ns.contains(&row.intended_ns))
+        .partition(|row| row.kind == Kind::Put);
     assert!(attempts.iter().all(|row| row.kind == Kind::PutAttempt), "{attempts:?}");
     assert_eq!(puts.len(), 290);
     (puts, attempts, recorded)
