@@ -47,7 +47,7 @@ fn pulses_are_separate_windows() {
 fn failures_before_the_fault_have_their_own_figures() {
     let killed = headline(&open("far"));
     assert!(!killed.contains("median of up to"), "puts through the killed member have no median: {killed}");
-    assert!(killed.contains("The puts through etcd0, for example, had a median of 313 ms"), "{killed}");
+    assert!(killed.contains("The puts through etcd0 had a median of 313 ms"), "{killed}");
     assert!(killed.contains("Before the fault, 29 % of puts were not acknowledged"), "{killed}");
     assert!(!killed.contains("no harm"), "{killed}");
     let findings = open("far_null").table("verdict --findings");

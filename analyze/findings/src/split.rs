@@ -309,3 +309,33 @@ fn name_member(runs: &[&RunGroups], indices: &[Option<usize>], has_fixed_roles: 
     };
     Some(role.to_owned())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Observation;
+    use crate::headline::groups::{GroupOutcome, others};
+
+    fn group(count: u64, p90_ms: f64, p99_ms: f64) -> GroupFindings {
+        let mut run = Observations::default();
+        run.set(Quantity::P90, Some(Observation { count, ..Observation::new(p90_ms) }));
+        run.set(Quantity::P99, Some(Observation { count, ..Observation::new(p99_ms) }));
+        let runs = [run];
+        let findings = assess(&runs, Reference::Paired(&runs), |_| None);
+        GroupFindings { member: None, indices: vec![None], kind: Kind::Put, findings }
+    }
+
+    fn has_upper_limit(groups: Vec<GroupFindings>) -> bool {
+        let split = Split { measure: Quantity::P99, hurt: Vec::new(), others: groups, has_reference: true };
+        match &others(&split)[0].outcome {
+            GroupOutcome::Latency(latency) | GroupOutcome::Unharmed(latency) => latency.is_upper_limit,
+            other => panic!("no latency: {other:?}"),
+        }
+    }
+
+    #[test]
+    fn p99_is_no_upper_limit_for_a_group_that_has_only_a_p90() {
+        assert!(has_upper_limit(vec![group(5000, 4.0, 10.0), group(5000, 5.0, 20.0)]));
+        assert!(!has_upper_limit(vec![group(5000, 4.0, 10.0), group(50, 5.0, 20.0)]));
+    }
+}

@@ -101,7 +101,6 @@ fn may_be_slow(groups: &[GroupFindings], measure: Quantity) -> bool {
 /// Returns the highest percentile among the groups; `None` if it is known for none of them. Groups that may have slowed
 /// down come first, so that a kind of request that is always slow does not hide them.
 fn worst_latency(groups: &[GroupFindings], measure: Quantity) -> Option<GroupLatency<'_>> {
-    let are_all_exact = groups.iter().all(|group| group.get(measure).is_some_and(is_exact));
     let levels = groups.iter().filter_map(|group| group.level(measure));
     let highest_ms = levels.map(|level| level.value).fold(0.0, f64::max);
     let latencies = groups.iter().filter_map(|group| {
@@ -114,7 +113,7 @@ fn worst_latency(groups: &[GroupFindings], measure: Quantity) -> Option<GroupLat
             level,
             reference: finding.reference.as_ref(),
             is_worst_of_several: groups.len() > 1,
-            is_upper_limit: are_all_exact && level.value >= highest_ms,
+            is_upper_limit: are_all_exact(groups, finding.quantity) && level.value >= highest_ms,
         })
     });
     latencies
@@ -122,6 +121,11 @@ fn worst_latency(groups: &[GroupFindings], measure: Quantity) -> Option<GroupLat
         // These timed out without the fault too, so their latency is unknown on both sides.
         .filter(|latency| !latency.reference.is_some_and(Level::is_lower_bound))
         .max_by(|a, b| a.may_be_harm.cmp(&b.may_be_harm).then(a.level.value.total_cmp(&b.level.value)))
+}
+
+/// Whether every group has a value for this percentile. A group with few requests has a p90, but no p99.
+fn are_all_exact(groups: &[GroupFindings], percentile: Quantity) -> bool {
+    groups.iter().all(|group| group.findings.iter().any(|finding| finding.quantity == percentile && is_exact(finding)))
 }
 
 fn is_exact(finding: &Finding) -> bool {

@@ -127,7 +127,7 @@ fn latency_clause(fact: &GroupFact<'_>, who: &str, latency: &GroupLatency<'_>, l
     } else if latency.is_upper_limit {
         format!("{who} had a {title} of up to {size}")
     } else if fact.is_hurt {
-        format!("the {group}, for example, had a {title} of {size}")
+        format!("the {group} had a {title} of {size}")
     } else {
         format!("among the other requests, the {group} had a {title} of {size}")
     };
