@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use cli_help::suggest;
-use run_folder::shell::dir_option;
-use run_folder::shell::quoted;
+use run_folder::shell::{dir_option, quoted};
 use run_folder::{DEFAULT_RESULTS_DIR, RunFolder};
 
 use super::catalog::{Catalog, is_run_folder};

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use run_folder::operation::Kind;
-use run_folder::shell::dir_option;
-use run_folder::shell::quoted;
+use run_folder::shell::{dir_option, quoted};
 use wildmatch::WildMatch;
 
 use crate::{Error, Message};

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use etcd_client::{ResponseHeader, StatusResponse};
 use itertools::Itertools;
+use run_folder::in_words::counted;
 
 use super::cluster_source::Reach;
 use super::context::TestContext;
 use super::finding::{CheckError, Failure, Finding, names};
-use run_folder::in_words::counted;
 
 /// Time limit for an election in progress when the check begins.
 const SETTLING_TIMEOUT: Duration = Duration::from_secs(5);
