@@ -19,8 +19,9 @@ use run_folder::operation::{ErrorKind, Kind};
 const TARGET: usize = 1;
 /// A renewal that is due after 4.7 s and fails after 6 s is in time; one that fails 16 s after the last response is not.
 const TTL_S: u32 = 14;
-/// Leaves time to start etcdctl repeatedly on a busy machine.
-const FAULT_START: Duration = Duration::from_secs(16);
+/// Leaves time to start etcdctl repeatedly on a busy machine. It lies between two puts, because watchers send a ping
+/// after each event, and one whose ping is cut off notices the fault 10 s earlier than the other.
+const FAULT_START: Duration = Duration::from_millis(24_500);
 /// Longer than any client needs to leave the member.
 const FAULT_LENGTH: Duration = Duration::from_secs(20);
 const SETUP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -72,8 +73,8 @@ impl ClientNetwork {
 
     /// Starts etcdctl until it happens to open its stream at the target. `arguments` gets the number of the attempt.
     fn start_at_target(&self, method: &str, arguments: impl Fn(u32) -> String) -> Etcdctl {
+        let before = self.streams_at_target(method);
         for attempt in 0..50 {
-            let before = self.streams_at_target(method);
             let etcdctl = Etcdctl::start(self.etcdctl(&arguments(attempt)));
             if self.streams_at_target(method) > before {
                 return etcdctl;
@@ -147,7 +148,7 @@ fn longest_gap_s(times_s: &[f64]) -> f64 {
 fn etcdctl_outcomes(network: &ClientNetwork, origin: SystemTime) -> Outcomes {
     // The recorder's streams come first, so that they are not taken for etcdctl's.
     wait_until("the recorder watches", SETUP_TIMEOUT, || network.streams_at_target("Watch") == 1);
-    let watch = network.start_at_target("Watch", |_| "watch --prefix 0".into());
+    let watch = network.start_at_target("Watch", |_| "watch --rev 1 --prefix 0".into());
     let granted = run(&mut network.etcdctl(&format!("lease grant {TTL_S}"))).expect_code(0).stdout;
     let id = granted.split(' ').nth(1).unwrap();
     wait_until("the recorder renews", SETUP_TIMEOUT, || network.streams_at_target("LeaseKeepAlive") == 2);
@@ -183,10 +184,10 @@ fn recorder_outcomes(recorded: &Recorded) -> Outcomes {
 fn compare(fault: &str, expect_losses: bool) {
     let home = Home::new();
     let mut command = home.command(&format!(
-        "run compared --cluster sandbox --rate 10 --attach etcd0 --warm-up 0 --duration {} --leases 4 --ttl {TTL_S}s \
+        "run compared --cluster sandbox --rate 1 --attach etcd0 --warm-up 0 --duration {} --leases 4 --ttl {TTL_S}s \
          --watchers 2 --candidates 1 {fault} --target etcd{TARGET} --at {} --for {}",
-        (FAULT_START + FAULT_LENGTH).as_secs() + 1,
-        FAULT_START.as_secs(),
+        (FAULT_START + FAULT_LENGTH).as_secs_f64() + 1.0,
+        FAULT_START.as_secs_f64(),
         FAULT_LENGTH.as_secs(),
     ));
     command.args(["--lock", &format!("etcd ttl={TTL_S}s")]);
