@@ -5,8 +5,8 @@ use end_to_end::{Workplace, run};
 use run_folder::SweepManifest;
 
 /// Short runs that are compared with themselves before the fault, and with baselines. The fault does nothing, so that a
-/// busy machine cannot keep it from being confirmed.
-const PLAN: &str = "baselines = 1\n[run]\nduration = \"0.6s\"\nwarm-up = \"0.1s\"\nrate = 200\nattach = \"leader\"\n\
+/// busy machine cannot keep it from being confirmed. In shorter runs, one stall decides the throughput of a phase.
+const PLAN: &str = "baselines = 1\n[run]\nduration = \"1.5s\"\nwarm-up = \"0.1s\"\nrate = 80\nattach = \"leader\"\n\
                     [[experiment]]\nlabel = \"null_{window}\"\nfault = \"null\"\nwindow = [\"mid\", \"full\"]\n";
 
 /// The upper end of the interval above the ratio of an experiment, in percent, as `analyze delta` has it. Where the
