@@ -19,7 +19,8 @@ RUN = f"{RESULTS}/{NAME}"
 RECORD = "recorder run --cluster sandbox"
 # One recording follows all advice about the recorder's options.
 RECORD_AS_ADVISED = (
-    f"{RECORD} x --fault delay --value 20ms --concurrency 10 --mix put=1,get=4 --at 0 --duration 2 --rate 50 --warm-up 0 --dir new"
+    f"{RECORD} x --fault delay --value 100ms --concurrency 10 --mix put=1,get=4 "
+    "--at 0 --duration 2 --rate 50 --warm-up 0 --dir new"
 )
 
 # Each mistake, and the command that its message leads to; None if it works as it is.

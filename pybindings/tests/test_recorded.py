@@ -87,7 +87,7 @@ def test_a_name_of_a_column_is_text_and_no_page(tmp_path: Path, runs: laggard.Ru
 
 def test_other_readers_take_every_table(tmp_path, recorder):
     """DuckDB and fastparquet do not know every encoding of Parquet."""
-    options = "run other --fault delay --value 5ms --at 1 --for 1 --duration 3 --warm-up 0 --rate 100 --mix put=1,get=1"
+    options = "run other --fault delay --value 100ms --at 1 --for 1 --duration 3 --warm-up 0 --rate 100 --mix put=1,get=1"
     command = [recorder, *options.split(), "--cluster", "sandbox", "--dir", tmp_path]
     subprocess.run(command, check=True, capture_output=True)
     tables = sorted(tmp_path.glob("*/*.parquet"))

@@ -37,13 +37,13 @@ warm-up = "0s"
 rate = 20
 mix = "put=4,list=1"
 fault = "delay"
-value = "20ms"
+value = "100ms"
 jitter = "1ms"
 shape = "ramp:200ms"
 peer = "leader"
 at = "0.5s"
 for = "1s"
-also = "delay 20ms target=leader at=2s for=900ms shape=pulse:400ms/100ms follow-leader=true"
+also = "delay 100ms target=leader at=2s for=900ms shape=pulse:400ms/100ms follow-leader=true"
 leases = 1
 lease-kind = "kubernetes"
 candidates = 2

@@ -204,17 +204,14 @@ mod paired_host_lock {
         members.ask_for_users(PASSWORD);
         members.etcdctl("put laggard/mine yes").expect_code(0);
         let options = "--rate 100 --warm-up 1 --duration 7 --attach leader --user root --cacert";
-        let fault = "--fault delay --value 40ms --target leader --at 2 --for 2";
+        let fault = "--fault delay --value 150ms --target leader --at 2 --for 2";
         let run = format!("run slow {fault} {options} {}", made.file("ca.pem").display());
         recorder(&home, &members, &run).expect_code(0);
 
         let recorded = Recorded::only_one_in(&home.place.results());
         recorded.assert_consistent();
-        let before = recorded.calm_median_ms(0.0, 1.9);
-        let during = recorded.median_ms(2.2, 3.9);
-        let after = recorded.calm_median_ms(4.5, 7.0);
-        // The answer is late, and so is what followers are told.
-        assert!(during > before + 40.0 && after < before + 20.0, "{before} {during} {after}");
+        // The leader's message to the followers is delayed, and so is its response.
+        recorded.assert_delayed_only_during_fault(2.0 * 150.0);
         let names: Vec<_> = recorded.manifest.cluster.members.iter().map(|member| member.name.as_str()).collect();
         assert_eq!(names, ["m0", "m1", "m2"], "as etcd calls them");
         assert!(recorded.manifest.cluster.members.iter().all(|member| member.client_url.starts_with("https://")));

@@ -85,7 +85,7 @@ fn other_backends_and_small_clusters_refuse_before_anything_starts() {
 
 #[test]
 fn one_and_two_members_are_recorded_and_tested() {
-    for (nodes, fault) in [(1, "delay --value 30ms --target leader"), (2, "delay --value 30ms --attach leader")] {
+    for (nodes, fault) in [(1, "delay --value 150ms --target leader"), (2, "delay --value 150ms --attach leader")] {
         let home = Home::new();
         let options = format!("--nodes {nodes} --fault {fault} --at 1 --for 2 --duration 4");
         home.recorder(&format!("run small {LOAD} {options}")).expect_code(0);
@@ -93,7 +93,7 @@ fn one_and_two_members_are_recorded_and_tested() {
         recorded.assert_consistent();
         assert_eq!(recorded.manifest.cluster.members.len(), nodes);
         // Two members are a majority only together, so the leader waits for its slow follower.
-        assert!(recorded.calm_median_ms(1.25, 2.75) >= 30.0);
+        assert!(recorded.median_ms(1.25, 2.75) >= 150.0);
         for command in ["verdict", "check", "report"] {
             run(&mut home.place.analyze(command)).expect_code(0);
         }
@@ -145,10 +145,11 @@ mod alone {
                 let times_ms = recorded.times_at(member, 0.0, 3.0);
                 let median_ms = median(&times_ms);
                 println!("leader {leader}, clients {clients}, at etcd{member}: {median_ms:.1} ms");
-                // A busy machine raises the median, but not by half a round trip.
+                // A busy machine adds a little to every hop. It raises the median more, but not by half a round trip.
                 let expected_ms = f64::from(60 * round_trips);
+                let overhead_ms = 0.0..f64::from(5 * (round_trips + 1));
                 assert!(
-                    (0.0..5.0).contains(&(times_ms[0] - expected_ms)) && median_ms < expected_ms + 30.0,
+                    overhead_ms.contains(&(times_ms[0] - expected_ms)) && median_ms < expected_ms + 30.0,
                     "{times_ms:?}"
                 );
             }

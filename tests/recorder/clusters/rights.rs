@@ -11,7 +11,7 @@ const GUEST: &str = "--user guest:secret";
 #[test]
 fn denied_requests_name_the_role_root() {
     let home = Home::new();
-    let mut members = Foreign::start(3, "");
+    let mut members = Foreign::start(3, "--bcrypt-cost=4");
     members.ask_for_users("secret");
     for arguments in
         ["role add keys", "role grant-permission keys --prefix readwrite laggard/", "user grant-role guest keys"]

@@ -40,7 +40,7 @@ fn works(program: &str) {
         assert_eq!(recorded.faults[0].confirmed, Some(true), "{}", recorded.faults[0].evidence);
         recorded
     };
-    let delayed = record("delayed", "delay --value 30ms --target follower");
+    let delayed = record("delayed", "delay --value 100ms --target follower");
     let states = [metric::LEADER, metric::RAFT_TERM, metric::RAFT_APPLIED_INDEX, metric::DB_SIZE_BYTES];
     for name in states.iter().chain(etcd::ALL) {
         // Histograms are recorded in parts.

@@ -53,15 +53,15 @@ fn what_is_not_within_the_bounds_is_said_and_both_are_kept() {
 #[test]
 fn an_interrupted_search_shows_what_it_has() {
     let place = Workplace::new();
-    let mut command = place.recorder(&format!("run slow {RUNS} --value 20ms..200ms --find p99=100ms"));
+    let mut command = place.recorder(&format!("run slow {RUNS} --value 120ms..600ms --find p99=900ms"));
     let recorder = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the recorder starts");
     wait_until("the first run", Duration::from_secs(60), || finished(&place).len() == 1);
     signal(recorder.id() as i32, Signal::SIGINT);
     let ended = end_to_end::Finished::from(recorder.wait_with_output().expect("the recorder ends")).expect_code(130);
     assert_nothing_left(place.path());
     assert_eq!(finished(&place).len(), 1);
-    assert!(ended.stdout.contains("p99") && ended.stdout.contains("20ms"), "{}", ended.stdout);
-    assert!(ended.stderr.contains("search range: 20ms to 200ms"), "{}", ended.stderr);
+    assert!(ended.stdout.contains("p99") && ended.stdout.contains("120ms"), "{}", ended.stdout);
+    assert!(ended.stderr.contains("search range: 120ms to 600ms"), "{}", ended.stderr);
     assert!(only_sweep(&place).ended_unix_ns.is_some(), "nothing goes on with it");
 }
 

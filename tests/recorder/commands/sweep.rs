@@ -134,7 +134,7 @@ fn old_plotting_code(place: &Workplace) {
 
 #[test]
 fn kill_9_between_and_within_runs_then_resume_gives_the_same_plan() {
-    let place = place_with(&delays("\"50ms\", \"60ms\", \"70ms\""));
+    let place = place_with(&delays("\"150ms\", \"160ms\", \"170ms\""));
     // At the end of a run, as soon as its manifest says so.
     let recorder = start(&place, "");
     wait_until("the first run", Duration::from_secs(40), || finished_labels(&place).len() == 1);
@@ -152,7 +152,7 @@ fn kill_9_between_and_within_runs_then_resume_gives_the_same_plan() {
     let recorder = start(&place, "--resume");
     wait_until("a run under way", Duration::from_secs(40), || {
         let folders = RunFolder::list(&place.results()).unwrap_or_default();
-        let last = folders.last().filter(|folder| folder.label().as_str() == "delay60_full");
+        let last = folders.last().filter(|folder| folder.label().as_str() == "delay160_full");
         last.and_then(|last| last.operations_journal().metadata().ok()).is_some_and(|journal| journal.len() > 10_000)
     });
     signal(recorder.id() as i32, Signal::SIGKILL);
@@ -167,8 +167,13 @@ fn kill_9_between_and_within_runs_then_resume_gives_the_same_plan() {
     assert_eq!(specs(&manifest), specs(&planned), "the same plan, seeds and all");
     let mut labels = finished_labels(&place);
     labels.sort();
-    assert_eq!(labels, ["baseline", "delay50_full", "delay60_full", "delay70_full"], "each once: {}", resumed.stderr);
-    let interrupted = manifest.runs.iter().find(|run| run.spec.label.as_str() == "delay60_full").unwrap();
+    assert_eq!(
+        labels,
+        ["baseline", "delay150_full", "delay160_full", "delay170_full"],
+        "each once: {}",
+        resumed.stderr
+    );
+    let interrupted = manifest.runs.iter().find(|run| run.spec.label.as_str() == "delay160_full").unwrap();
     assert!(
         matches!(interrupted.attempts[0].status, Status::Failed { recovered: true, .. }),
         "what was recorded of it is kept: {:?}",
@@ -188,13 +193,13 @@ fn a_failed_run_does_not_end_the_sweep_and_a_changed_plan_is_listed() {
     let experiment = |loss: &str| {
         short(&format!(
             "[[experiment]]\nlabel = \"rare\"\nfault = \"loss\"\nvalue = \"{loss}\"\nwindow = \"full\"\n\
-             [[experiment]]\nlabel = \"delay50_full\"\nfault = \"delay\"\nvalue = \"50ms\"\nwindow = \"full\"\n"
+             [[experiment]]\nlabel = \"delay150_full\"\nfault = \"delay\"\nvalue = \"150ms\"\nwindow = \"full\"\n"
         ))
     };
     // So few packets are to be lost that none need be, which cannot be told from no fault.
     let place = place_with(&experiment("0.001%"));
     let finished = sweep(&place, "").expect_code(1);
-    assert_eq!(finished_labels(&place), ["baseline", "delay50_full"]);
+    assert_eq!(finished_labels(&place), ["baseline", "delay150_full"]);
     for part in ["2 of 3 runs finished", "rare: failed: fault not confirmed", "--resume"] {
         assert!(finished.stderr.contains(part), "no {part:?} in {}", finished.stderr);
     }
@@ -222,7 +227,7 @@ fn a_failed_run_does_not_end_the_sweep_and_a_changed_plan_is_listed() {
     sweep(&place, "--resume --force").expect_code(0);
     assert_eq!(
         finished_labels(&place),
-        ["baseline", "delay50_full", "baseline", "rare", "baseline"],
+        ["baseline", "delay150_full", "baseline", "rare", "baseline"],
         "only what changed was recorded again, with fresh baselines"
     );
 }
@@ -234,7 +239,7 @@ fn processes(place: &Workplace) -> Vec<i32> {
 
 #[test]
 fn a_run_whose_process_is_killed_does_not_end_the_sweep_nor_does_one_that_cannot_be_recovered() {
-    let place = place_with(&delays("\"50ms\", \"60ms\"").replace("1s", "2s"));
+    let place = place_with(&delays("\"150ms\", \"160ms\"").replace("1s", "2s"));
     let recorder = start(&place, "");
     wait_until("rows of the first run", Duration::from_secs(40), || {
         let folders = RunFolder::list(&place.results()).unwrap_or_default();
@@ -251,7 +256,7 @@ fn a_run_whose_process_is_killed_does_not_end_the_sweep_nor_does_one_that_cannot
         "{}",
         finished.stderr
     );
-    assert_eq!(finished_labels(&place), ["delay50_full", "delay60_full"]);
+    assert_eq!(finished_labels(&place), ["delay150_full", "delay160_full"]);
 
     // A journal that is damaged too: the run is made again, and what is left of the old one is named.
     let broken = RunFolder::list(&place.results()).unwrap().remove(0);
@@ -267,18 +272,18 @@ fn a_run_whose_process_is_killed_does_not_end_the_sweep_nor_does_one_that_cannot
 
 #[test]
 fn a_closed_terminal_does_not_end_what_nohup_started() {
-    let place = place_with(&delays("\"50ms\""));
+    let place = place_with(&delays("\"150ms\""));
     let mut command = wrapped(Command::new("nohup"), &place.recorder("sweep plan.toml"));
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("nohup runs");
     wait_until("the first run", Duration::from_secs(40), || !manifests(&place).is_empty());
     processes(&place).into_iter().for_each(|pid| signal(pid, Signal::SIGHUP));
     wait(child).expect_code(0);
-    assert_eq!(finished_labels(&place), ["baseline", "delay50_full"]);
+    assert_eq!(finished_labels(&place), ["baseline", "delay150_full"]);
 }
 
 #[test]
 fn two_sweeps_into_one_folder_are_refused_and_an_interrupt_can_be_resumed() {
-    let place = place_with(&delays("\"50ms\", \"60ms\"").replace("1s", "4s"));
+    let place = place_with(&delays("\"150ms\", \"160ms\"").replace("1s", "4s"));
     let recorder = start(&place, "");
     wait_until("the first run", Duration::from_secs(40), || {
         manifests(&place).iter().any(|manifest| manifest.clock.origin_unix_ns > 0)
@@ -306,13 +311,13 @@ fn two_sweeps_into_one_folder_are_refused_and_an_interrupt_can_be_resumed() {
 fn a_failed_run_on_a_shared_cluster_costs_the_others_nothing_but_a_fresh_one() {
     let place = place_with(&short(
         "[[experiment]]\nlabel = \"rare\"\nfault = \"loss\"\nvalue = \"0.001%\"\nwindow = \"full\"\n\
-         [[experiment]]\nlabel = \"delay50_full\"\nfault = \"delay\"\nvalue = \"50ms\"\nwindow = \"full\"\n\
-         [[experiment]]\nlabel = \"fsync9_full\"\nfault = \"fsync\"\nvalue = \"9ms\"\nwindow = \"full\"\n",
+         [[experiment]]\nlabel = \"delay150_full\"\nfault = \"delay\"\nvalue = \"150ms\"\nwindow = \"full\"\n\
+         [[experiment]]\nlabel = \"fsync100_full\"\nfault = \"fsync\"\nvalue = \"100ms\"\nwindow = \"full\"\n",
     ));
     let finished = sweep(&place, "--reuse-cluster").expect_code(1);
     assert!(finished.stderr.contains("3 of 4 runs finished"), "{}", finished.stderr);
     // The cluster's first run slows no disk, its last one does.
-    assert_eq!(finished_labels(&place), ["baseline", "delay50_full", "fsync9_full"]);
+    assert_eq!(finished_labels(&place), ["baseline", "delay150_full", "fsync100_full"]);
     let earlier: Vec<_> = manifests(&place).iter().map(|manifest| manifest.cluster.earlier_runs).collect();
     assert_eq!(earlier, [0, 1, 0, 1], "the cluster of the failed run is not trusted");
     assert_nothing_left(place.path());
@@ -343,7 +348,7 @@ fn plans_that_cannot_be_made_are_refused_before_anything_is_recorded() {
     run(&mut place.recorder("sweep plan.toml --preset quick")).expect_code(2);
 
     // A week of runs.
-    let place = place_with(&delays("\"50ms\""));
+    let place = place_with(&delays("\"150ms\""));
     let finished = sweep(&place, "--duration 1h --repeat 84").expect_code(2);
     assert!(finished.stderr.contains("7 d") && finished.stderr.contains("--yes"), "{}", finished.stderr);
     let shown = sweep(&place, "--duration 1h --repeat 84 --dry-run").expect_code(0);
@@ -450,7 +455,7 @@ mod busy {
     fn runs_share_a_cluster_and_a_load_is_a_share_of_its_measured_capacity() {
         let place = place_with(&short(
             "[[experiment]]\nlabel = \"load{load}\"\nload = [\"10%\", \"20%\"]\n\
-             fault = \"delay\"\nvalue = \"50ms\"\nwindow = \"full\"\n",
+             fault = \"delay\"\nvalue = \"150ms\"\nwindow = \"full\"\n",
         ));
         sweep(&place, "--reuse-cluster").expect_code(0);
         assert_nothing_left(place.path());

@@ -44,7 +44,7 @@ fn delay_that_only_probes_felt_is_not_confirmed() {
         shell("iptables-legacy -t mangle -A INPUT -p tcp --tcp-flags PSH PSH -j ACCEPT");
         shell("iptables-legacy -t mangle -A INPUT -m length --length 100: -j ACCEPT");
         let finished = home.recorder(&format!(
-            "run missed --rate 5 --warm-up 0 --duration 5 --fault delay --value 50ms --scope clients --direction ingress \
+            "run missed --rate 5 --warm-up 0 --duration 5 --fault delay --value 200ms --scope clients --direction ingress \
              --target leader --at 1 --for 3 --endpoints {}",
             members.typed()
         ));
@@ -73,9 +73,10 @@ fn pause_of_a_wrapper_is_not_confirmed_while_etcd_answers() {
 fn overlapping_delays_are_each_confirmed() {
     let place = Workplace::new();
     let mut command = place.recorder(
-        "run all --cluster sandbox --rate 20 --warm-up 0 --duration 4 --fault delay --value 30ms --target etcd1 --at 1 --for 2",
+        "run all --cluster sandbox --rate 20 --warm-up 0 --duration 4 --fault delay --value 100ms --target etcd1 --at 1 --for 2",
     );
-    run(command.args(["--also", "delay 80ms target=etcd2 at=1s for=2s; delay 60ms target=etcd0 at=1s"])).expect_code(0);
+    run(command.args(["--also", "delay 200ms target=etcd2 at=1s for=2s; delay 150ms target=etcd0 at=1s"]))
+        .expect_code(0);
     let faults = Recorded::only_one_in(&place.results()).faults;
     assert_eq!(faults.iter().map(|fault| fault.confirmed).collect::<Vec<_>>(), [Some(true); 3]);
 }

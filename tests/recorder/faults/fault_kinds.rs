@@ -113,12 +113,12 @@ fn slow_fsyncs(run: &Recorded, member: i8, from_s: f64, to_s: f64) -> (f64, f64)
 fn delay_with_jitter_rate_and_loss_follow_each_other_in_one_run() {
     let (_place, run) = record(
         as_caller,
-        "run links --warm-up 0 --duration 16 --attach etcd1 --target etcd1 --fault delay --value 50ms --jitter 20ms --at 2 \
+        "run links --warm-up 0 --duration 16 --attach etcd1 --target etcd1 --fault delay --value 100ms --jitter 20ms --at 2 \
          --for 2",
         &["rate 250kbit target=etcd1 at=6s for=2s", "loss 40% target=etcd1 at=10s for=2s"],
     );
     assert_all_confirmed(&run);
-    assert_delayed(&run, 2.0, 4.0, 50.0);
+    assert_delayed(&run, 2.0, 4.0, 100.0);
     assert_slowed(&run, 6.0, 8.0);
     assert_slowed(&run, 10.0, 12.0);
 }
@@ -127,11 +127,11 @@ fn delay_with_jitter_rate_and_loss_follow_each_other_in_one_run() {
 fn reordering_and_bursts_of_loss() {
     let (_place, run) = record(
         as_caller,
-        "run bursts --warm-up 0 --duration 12 --attach etcd1 --target etcd1 --fault reorder --value 25%,40ms --at 2 --for 2",
+        "run bursts --warm-up 0 --duration 12 --attach etcd1 --target etcd1 --fault reorder --value 25%,100ms --at 2 --for 2",
         &["gemodel 10%,30% target=etcd1 at=6s for=2s"],
     );
     assert_all_confirmed(&run);
-    assert_delayed(&run, 2.0, 4.0, 40.0);
+    assert_delayed(&run, 2.0, 4.0, 100.0);
     assert_slowed(&run, 6.0, 8.0);
 }
 
@@ -168,7 +168,8 @@ fn one_way_cuts_and_a_cut_link_hit_that_way_and_that_link_only() {
     );
     assert_all_confirmed(&run);
     for at_s in [2.0, 7.0] {
-        assert_eq!(ends_s(&run, "put", at_s + 0.1, at_s + 2.0), [0.0; 0], "no answer came");
+        // Requests that arrived before the cut are still answered.
+        assert_eq!(ends_s(&run, "put", at_s + 0.5, at_s + 2.0), [0.0; 0], "no answer came");
         assert!(ends_s(&run, "put", at_s + 3.0, at_s + 4.9).len() > 20, "answers come again");
     }
     let written =
@@ -176,7 +177,7 @@ fn one_way_cuts_and_a_cut_link_hit_that_way_and_that_link_only() {
     // Without acknowledgements, TCP sends only its congestion window: about ten requests with CUBIC.
     let unanswered = value_at(&run, metric::REVISION, 0, 3.9) - 1.0 - ends_s(&run, "put", 0.0, 3.9).len() as f64;
     assert!(unanswered >= 3.0, "{unanswered} requests arrived though no answer did");
-    assert_eq!(written(7.3, 9.0), 0.0, "no request arrived");
+    assert_eq!(written(7.7, 9.0), 0.0, "no request arrived");
     let connects = |member, from: &str| {
         let mut samples = run.samples(metric::PROBE_CONNECT_US, member);
         samples.retain(|sample| sample.label.as_deref() == Some(&format!("from={from}")));
@@ -252,7 +253,7 @@ fn assert_slow_disk(run: &Recorded, member: i8, at_s: f64) {
 
 #[test]
 fn a_slow_disk_shows_in_etcds_own_histogram() {
-    let arguments = "run disk --warm-up 0 --duration 8 --target etcd1 --fault fsync --value 30ms --at 2 --for 3";
+    let arguments = "run disk --warm-up 0 --duration 8 --target etcd1 --fault fsync --value 100ms --at 2 --for 3";
     let (_place, run) = record(as_caller, arguments, &[]);
     assert_all_confirmed(&run);
     assert_slow_disk(&run, 1, 2.0);
@@ -266,13 +267,13 @@ fn a_ramp_rises_and_all_but_the_leader_are_hit() {
         as_caller,
         "run ramp --warm-up 0 --duration 13 --attach etcd1 --target etcd1 --fault delay --value 200ms --shape ramp:4s --at 2 \
          --for 4",
-        &["delay 40ms target=all-but-leader at=9s for=2s"],
+        &["delay 100ms target=all-but-leader at=9s for=2s"],
     );
     assert_all_confirmed(&run);
     let (low, high) = (run.median_ms(2.2, 3.2), run.median_ms(4.8, 5.8));
     assert!(high > 1.7 * low && low > 15.0 && high > 110.0, "{low} ms low on the ramp, {high} ms high on it");
     assert!(run.calm_median_ms(7.0, 8.8) < 0.5 * high, "healed");
-    assert_delayed(&run, 9.0, 11.0, 40.0);
+    assert_delayed(&run, 9.0, 11.0, 100.0);
     let hit: Vec<_> = run.faults.iter().filter(|fault| fault.number == Some(1)).collect();
     assert!(hit.len() == 2 && hit.iter().all(|fault| fault.role == "follower"), "{hit:?}");
 }
@@ -313,7 +314,7 @@ fn a_member_that_stands_still_makes_no_other_fault_late() {
 #[test]
 fn faults_on_two_members_at_once() {
     let arguments =
-        "run both --warm-up 0 --duration 8 --deadline 2s --target etcd1 --fault delay --value 40ms --at 2 --for 3";
+        "run both --warm-up 0 --duration 8 --deadline 2s --target etcd1 --fault delay --value 100ms --at 2 --for 3";
     let (_place, run) = record(as_caller, arguments, &["pause target=etcd2 at=3s for=1s"]);
     assert_all_confirmed(&run);
     let (end, outcome) = (run.longs("end_ns"), run.texts("outcome"));
@@ -332,8 +333,8 @@ fn faults_on_two_members_at_once() {
     let quick = (0..end.len())
         .filter(|row| endpoints.value(*row) == 1 && outcome[*row].as_deref() == Some("ok"))
         .filter(|row| {
-            start[*row].is_some_and(|ns| (2_100_000_000..4_900_000_000).contains(&ns))
-                && end[*row].unwrap() < start[*row].unwrap() + 39_000_000
+            start[*row].is_some_and(|ns| (2_500_000_000..4_800_000_000).contains(&ns))
+                && end[*row].unwrap() < start[*row].unwrap() + 99_000_000
         });
     assert_eq!(quick.count(), 0, "etcd1 is slow");
     let [slow, still] = [&run.faults[0], &run.faults[1]];

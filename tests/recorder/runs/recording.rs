@@ -71,8 +71,10 @@ fn mixed_kinds_record_what_reads_saw_and_transactions_decided() {
 
 #[test]
 fn a_fault_shorter_than_a_second_is_shown_by_its_packets() {
-    let (_place, run) = record("run short --fault delay --value 1ms --at 0.5 --for 0.3 --duration 1 --warm-up 0");
-    assert_eq!(run.faults[0].confirmed, Some(true), "{}", run.faults[0].evidence);
+    let (_place, run) =
+        record("run short --fault delay --value 100ms --at 1 --for 0.3 --duration 2 --warm-up 0 --rate 100");
+    let fault = &run.faults[0];
+    assert!(fault.confirmed == Some(true) && fault.evidence.contains("too brief"), "{}", fault.evidence);
 }
 
 #[test]
@@ -99,9 +101,9 @@ fn transactions_go_on_succeeding_beside_deletions() {
 
 #[test]
 fn overloaded_open_loop_keeps_its_schedule_and_its_worker_limit() {
-    // Three operations at a time, each at least 50 ms, and 200 a second due: most are never sent.
+    // Three operations at a time, each at least 100 ms, and 200 a second due: most are never sent.
     let arguments = "run overload --rate 200 --duration 4 --concurrency 3 --deadline 500ms --warm-up 0 --attach target \
-                     --fault delay --value 50ms --at 1 --for 3";
+                     --fault delay --value 100ms --at 1 --for 3";
     let (_place, run) = record(arguments);
     assert_schedule_is_kept(&run);
     assert_three_sequential_workers(&run);
@@ -150,7 +152,7 @@ fn poisson_arrivals_and_zipfian_keys() {
 #[test]
 fn a_run_is_reproduced_from_its_manifest() {
     let place = Workplace::new();
-    let original = "run original --fault delay --value 50ms --at 1 --for 1 --duration 3 --warm-up 0.5 --rate 200 \
+    let original = "run original --fault delay --value 100ms --at 1 --for 1 --duration 3 --warm-up 0.5 --rate 200 \
                     --target leader --connections 2";
     let made = run(&mut place.recorder(original)).expect_code(0).stdout;
     let again = run(&mut place.recorder(&format!("reproduce {}", made.trim()))).expect_code(0);
@@ -172,7 +174,7 @@ fn a_run_is_reproduced_from_its_manifest() {
 #[test]
 fn repeats_have_their_own_seeds_and_clients_on_a_follower() {
     let place = Workplace::new();
-    let args = "run twice --repeat 2 --seed 7 --attach follower --fault delay --value 50ms --target leader --rate 50 \
+    let args = "run twice --repeat 2 --seed 7 --attach follower --fault delay --value 100ms --target leader --rate 50 \
                 --duration 1 --warm-up 0";
     let folders = run(&mut place.recorder(args)).expect_code(0).stdout;
     let manifests = folders.lines().map(|path| RunFolder::open(&place.path().join(path)).unwrap().manifest().unwrap());

@@ -10,7 +10,7 @@ use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 fn record(then: &str) -> (Vec<Operation>, Vec<Operation>, Recorded) {
     let home = Home::new();
     let fault = "--fault pause --target follower --at 2 --for 4";
-    let clients = format!("--on-timeout {then} --attempt-timeout 200ms --rate 100 --warm-up 0 --duration 8");
+    let clients = format!("--on-timeout {then} --attempt-timeout 500ms --rate 50 --warm-up 0 --duration 8");
     run(&mut home.command(&format!("run {then} {fault} {clients} --cluster sandbox"))).expect_code(0);
     let recorded = Recorded::only_one_in(&home.place.results());
     recorded.assert_consistent();
@@ -25,7 +25,7 @@ fn record(then: &str) -> (Vec<Operation>, Vec<Operation>, Recorded) {
         .filter(|row| during_ns.contains(&row.intended_ns))
         .partition(|row| row.kind == Kind::Put);
     assert!(attempts.iter().all(|row| row.kind == Kind::PutAttempt), "{attempts:?}");
-    assert_eq!(puts.len(), 290);
+    assert_eq!(puts.len(), 145);
     (puts, attempts, recorded)
 }
 
@@ -38,13 +38,13 @@ fn the_next_member_answers_in_place_of_one_that_stands_still() {
     for (then, error) in [("next-member", ErrorKind::Deadline), ("hedge", ErrorKind::Cancelled)] {
         let (puts, attempts_during, recorded) = record(then);
         assert!(puts.iter().all(|put| put.outcome == Outcome::Ok), "{then}");
-        assert!((0.2..1.5).contains(&longest_s(&puts)), "{then}: {} s", longest_s(&puts));
+        assert!((0.5..2.5).contains(&longest_s(&puts)), "{then}: {} s", longest_s(&puts));
         let paused = u8::try_from(recorded.faults[0].target).unwrap();
         let attempts = Vec::from_iter(recorded.rows().into_iter().filter(|row| row.kind == Kind::PutAttempt));
         let mut sent_to_paused = 0;
         for put in &puts {
             let Some(first) = attempts.iter().find(|attempt| attempt.start_ns == put.start_ns) else { continue };
-            assert!(first.end_ns - put.intended_ns >= 200_000_000, "{then}: repeated too early: {first:?}");
+            assert!(first.end_ns - put.intended_ns >= 500_000_000, "{then}: repeated too early: {first:?}");
             let answered = attempts.iter().filter(|row| row.outcome == Outcome::Ok && row.end_ns == put.end_ns);
             assert_eq!(Vec::from_iter(answered.map(|row| row.endpoint)), [put.endpoint], "{then}: {put:?}");
             if first.endpoint == paused {
@@ -53,15 +53,15 @@ fn the_next_member_answers_in_place_of_one_that_stands_still() {
                 sent_to_paused += 1;
             }
         }
-        assert!((96..=97).contains(&sent_to_paused), "{then}: {sent_to_paused} is not a third of the puts");
+        assert!((48..=49).contains(&sent_to_paused), "{then}: {sent_to_paused} is not a third of the puts");
 
         // An attempt that stalls at a healthy member is rightly repeated, possibly at the paused one.
         let healthy = attempts.iter().filter(|row| row.endpoint != paused);
-        let stalled = healthy.filter(|row| row.end_ns - row.intended_ns > 190_000_000).count();
+        let stalled = healthy.filter(|row| row.end_ns - row.intended_ns > 490_000_000).count();
         let given_up = attempts_during.iter().filter(|attempt| attempt.error == Some(error)).count();
         let answered = attempts_during.iter().filter(|attempt| attempt.outcome == Outcome::Ok).count();
-        assert!(given_up <= 120 + 2 * stalled, "{then}: {given_up} given up, {stalled} stalled");
-        assert!(answered <= 120 + stalled, "{then}: {answered} answered, {stalled} stalled");
+        assert!(given_up <= 60 + 2 * stalled, "{then}: {given_up} given up, {stalled} stalled");
+        assert!(answered <= 60 + stalled, "{then}: {answered} answered, {stalled} stalled");
     }
 }
 
@@ -69,7 +69,7 @@ fn the_next_member_answers_in_place_of_one_that_stands_still() {
 fn the_same_member_does_not_answer_either() {
     let (puts, attempts, _) = record("retry");
     assert!(longest_s(&puts) > 2.5, "{} s", longest_s(&puts));
-    assert!(attempts.len() > 500, "five a second for each: {}", attempts.len());
+    assert!(attempts.len() > 110, "two a second for each: {}", attempts.len());
 }
 
 #[test]

@@ -181,7 +181,7 @@ fn external_clusters_are_not_filled_and_results_say_so() {
 fn profiles_use_etcd_as_their_applications_do() {
     let cluster = start_cluster(1);
     let account =
-        Account::record(&cluster, "--profile kubernetes --fill-keys --keys 600 --renew 1s --rate 100 --duration 2");
+        Account::record(&cluster, "--profile kubernetes --fill-keys --keys 600 --renew 1s --rate 50 --duration 4");
     assert_eq!([account.calls("Watch"), account.calls("LeaseGrant")], [10, 0]);
     let events = account.acknowledged(Kind::Watch).len();
     assert_eq!(account.total("etcd_debugging_mvcc_events_total"), events);

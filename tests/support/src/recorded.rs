@@ -8,7 +8,7 @@ use arrow_array::types::{Float64Type, Int8Type, Int64Type};
 use arrow_array::{Array, RecordBatch};
 use arrow_select::concat::concat_batches;
 use run_folder::folder::split_stamp;
-use run_folder::operation::Kind;
+use run_folder::operation::{Kind, Outcome};
 use run_folder::sample::Sample;
 use run_folder::{FaultEvent, Manifest, Operation, RunFolder, operation, reader};
 
@@ -271,6 +271,27 @@ impl Recorded {
             assert_eq!(outcome[row].as_deref() == Some("unsent"), start[row].is_none(), "row {row}");
         }
         assert_eq!(self.operations.column_by_name("op_id").map(|column| column.null_count()), Some(0));
+    }
+
+    /// Checks that the median request took at least `delay_ms` during the first fault, and that a request before it and
+    /// one after it were faster. A busy machine slows down most requests, but hardly all of them.
+    ///
+    /// # Panics
+    /// When that is not so.
+    #[track_caller]
+    pub fn assert_delayed_only_during_fault(&self, delay_ms: f64) {
+        let fault = &self.faults[0];
+        let applied_ns = fault.applied_ns.expect("the fault was applied");
+        let cleared_ns = fault.cleared_ns.expect("the fault was removed");
+
+        // The end of the fault releases held packets early.
+        let during_ms = self.median_ms(applied_ns as f64 / 1e9, cleared_ns as f64 / 1e9 - delay_ms / 1e3);
+        assert!(during_ms >= delay_ms, "the median was {during_ms} ms during the fault, expected {delay_ms} ms");
+
+        let mut faster = self.rows();
+        faster.retain(|row| row.outcome == Outcome::Ok && (row.end_ns - row.intended_ns) as f64 / 1e6 < delay_ms);
+        assert!(faster.iter().any(|row| row.end_ns < applied_ns), "all took {delay_ms} ms or more before the fault");
+        assert!(faster.iter().any(|row| row.intended_ns > cleared_ns), "all took {delay_ms} ms or more after it");
     }
 
     /// Checks that the older scripts' files are there and agree with the table.

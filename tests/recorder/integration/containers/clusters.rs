@@ -12,7 +12,7 @@ use end_to_end::{Finished, Workplace, run, workspace};
 /// Time limit for a refusal, including the containers that are started to find its reason.
 const AT_ONCE: Duration = Duration::from_secs(15);
 
-const DELAY_RUN: &str = "run x --fault delay --value 50ms --duration 6 --at 2 --for 2";
+const DELAY_RUN: &str = "run x --fault delay --value 200ms --duration 6 --at 2 --for 2";
 const TLS_CLUSTER: &str = "--cluster docker:tls --insecure-skip-tls-verify";
 
 /// A compose file of `tests/fixtures/clusters`, whose containers run until the value is dropped.
@@ -54,7 +54,7 @@ fn refuses(place: &Workplace, arguments: &str, code: i32, parts: &[&str]) {
 fn members_numbered_from_1_are_found_too() {
     let Some(place) = ready() else { return };
     let _up = Project::up("numbered-from-1");
-    let options = "run probe --fault delay --value 20ms --target etcd3 --cluster docker --duration 5 --at 2 --for 2 --warm-up 1 --rate 200";
+    let options = "run probe --fault delay --value 200ms --target etcd3 --cluster docker --duration 5 --at 2 --for 2 --warm-up 1 --rate 200";
     let made = recorder(&place, options).expect_code(0);
     assert!(made.stderr.contains("using the containers etcd1, etcd2, etcd3"), "{}", made.stderr);
 }
@@ -63,8 +63,8 @@ fn members_numbered_from_1_are_found_too() {
 fn members_are_found_whatever_their_names_ports_and_networks() {
     let Some(place) = ready() else { return };
     let _up = Project::up("two-networks");
-    let options = "run apart --cluster docker:two-networks --fault delay --value 40ms --scope peers --target leader --attach leader \
-                   --duration 7 --at 2 --for 3 --warm-up 1 --rate 100 --mechanism queue";
+    let options = "run apart --cluster docker:two-networks --fault delay --value 250ms --scope peers --target leader --attach leader \
+                   --duration 7 --at 2 --for 3 --warm-up 1 --rate 50 --mechanism queue";
     let made = recorder(&place, options).expect_code(0);
     let recorded = Recorded::only_one_in(&place.results());
     let names: Vec<_> = recorded.manifest.cluster.members.iter().map(|member| member.name.clone()).collect();
@@ -78,9 +78,7 @@ fn members_are_found_whatever_their_names_ports_and_networks() {
         "{fault:?}"
     );
     assert!(fault.etcd_rtt_during_us.unwrap() > fault.etcd_rtt_before_us.unwrap() + 20_000.0, "{fault:?}");
-    let healthy = recorded.calm_median_ms(0.0, 1.8).min(recorded.calm_median_ms(5.2, 7.0));
-    let during = recorded.median_ms(2.5, 4.8);
-    assert!(during > healthy + 35.0, "{healthy} ms without the fault, {during} ms with it");
+    recorded.assert_delayed_only_during_fault(250.0);
 
     let unknown = recorder(&place, "run x --cluster docker --target etcd0 --fault pause --duration 2").expect_code(2);
     assert!(unknown.stderr.contains(&format!("the members are {}", names.join(", "))), "{}", unknown.stderr);

@@ -139,7 +139,7 @@ fn sweep_on(members: usize) {
     let place = Workplace::new();
     let plan = format!(
         "baselines = 1\n[run]\nnodes = {members}\nduration = \"4s\"\nwarm-up = \"1s\"\nrate = 100\n\
-         [[experiment]]\nlabel = \"delay{{value.number}}_mid\"\nfault = \"delay\"\nvalue = \"30ms\"\nwindow = \"mid\"\n"
+         [[experiment]]\nlabel = \"delay{{value.number}}_mid\"\nfault = \"delay\"\nvalue = \"200ms\"\nwindow = \"mid\"\n"
     );
     std::fs::write(place.path().join("plan.toml"), plan).expect("the plan can be written");
     let made = run(&mut place.recorder_beside_engine("sweep plan.toml")).expect_code(0);

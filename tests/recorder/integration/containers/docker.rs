@@ -21,8 +21,8 @@ fn faults(place: &Workplace) -> Vec<String> {
 #[test]
 fn a_run_makes_its_own_containers_and_removes_them() {
     let Some(place) = ready() else { return };
-    let options = "run delay30_mid --cluster docker --mechanism queue --fault delay --value 30ms --direction both \
-                   --at 2 --for 3 --duration 6 --warm-up 1 --rate 200 --attach target --congestion-control reno";
+    let options = "run delay150_mid --cluster docker --mechanism queue --fault delay --value 150ms --direction both \
+                   --at 2 --for 3 --duration 7 --warm-up 1 --rate 50 --attach target --congestion-control reno";
     recorder(&place, options).expect_code(0);
     let recorded = Recorded::only_one_in(&place.results());
     recorded.assert_consistent();
@@ -39,13 +39,8 @@ fn a_run_makes_its_own_containers_and_removes_them() {
     assert_eq!((fault.confirmed, fault.mechanism.as_str()), (Some(true), "queue"), "{fault:?}");
     assert!(fault.commands.contains("client: iptables -t mangle -A PREROUTING"), "{}", fault.commands);
     assert!(fault.commands.contains("-A INPUT"), "what it receives is held where it arrives:\n{}", fault.commands);
-    let before = recorded.calm_median_ms(0.0, 1.8);
-    let during = recorded.median_ms(2.2, 4.8);
-    let after = recorded.calm_median_ms(5.2, 6.0);
-    assert!(
-        during > before + 50.0 && after < during / 2.0,
-        "{before} {during} {after} ms: a round trip pays both ways"
-    );
+    // A put enters and leaves the follower twice: once for its client, and once for the leader.
+    recorded.assert_delayed_only_during_fault(4.0 * 150.0);
     assert_eq!(all_left(), Vec::<String>::new());
 }
 
