@@ -108,6 +108,8 @@ struct Fault {
     ended: Band,
     /// When its removal began, which may be after the end of the workload.
     removed_ns: i64,
+    /// Whether it only divides a run without a fault: see [`Phases::middle_third`].
+    is_hypothetical: bool,
 }
 
 /// The phases of one run.
@@ -145,7 +147,13 @@ impl Phases {
         let end_ns = workload_end_ns.max(0);
         let window = Window { from_ns: end_ns / 3, to_ns: end_ns / 3 * 2 };
         let around = |at_ns| Band::around(at_ns, at_ns, GUARD_NS, end_ns);
-        let fault = Fault { window, began: around(window.from_ns), ended: around(window.to_ns), removed_ns: i64::MAX };
+        let fault = Fault {
+            window,
+            began: around(window.from_ns),
+            ended: around(window.to_ns),
+            removed_ns: i64::MAX,
+            is_hypothetical: true,
+        };
         Self { fault: (end_ns >= 3).then_some(fault), ..Self::derive(&[], warm_up_ms, end_ns) }
     }
 
@@ -195,6 +203,7 @@ impl Phases {
         let Some(fault) = &self.fault else { return due_in };
         match due_in {
             Phase::During | Phase::After | Phase::All => due_in,
+            Phase::WarmUp if fault.is_hypothetical => due_in,
             Phase::WarmUp | Phase::Before if end_ns <= fault.began.from_ns => due_in,
             _ if !has_succeeded || fault.was_certainly_met(intended_ns, end_ns) => Phase::During,
             Phase::WarmUp => Phase::WarmUp,
@@ -335,7 +344,7 @@ impl Fault {
         ended.to_ns = ended.to_ns.max(ended.from_ns);
         let removed_ns =
             in_force.iter().map(|fault| fault.asked_clear_ns.or(fault.cleared_ns).unwrap_or(i64::MAX)).max()?;
-        Some(Self { window: Window { from_ns, to_ns }, began, ended, removed_ns })
+        Some(Self { window: Window { from_ns, to_ns }, began, ended, removed_ns, is_hypothetical: false })
     }
 }
 
@@ -544,6 +553,14 @@ mod tests {
         assert_eq!(phases.window(), Some(Window { from_ns: 10 * S, to_ns: 20 * S }));
         assert_eq!(names(&phases), ["warm_up", "before", "during", "after"]);
         assert_eq!(Phases::middle_third(0, 0).window(), None);
+    }
+
+    #[test]
+    fn thirds_of_a_baseline_exclude_slow_requests_of_its_warm_up() {
+        let phases = Phases::middle_third(1000, 3 * S);
+        for has_succeeded in [true, false] {
+            assert_eq!(phases.operation_phase(-MS, 2 * S, has_succeeded), Phase::WarmUp);
+        }
     }
 
     #[test]
