@@ -28,12 +28,13 @@ fn with_busy_cpus<T: Send>(task: impl FnOnce() -> T + Send) -> T {
     result.unwrap()
 }
 
-/// Returns a place with a plan of some baselines and one experiment, in this order.
+/// Returns a place with a plan of some baselines and one control. The control makes requests fail, which stands out
+/// even from very noisy baselines.
 fn place_with_plan(baselines: usize) -> Workplace {
     let place = Workplace::new();
     let plan = format!(
-        "baselines = {baselines}\n[run]\nrate = 20\nduration = \"2s\"\nwarm-up = \"0s\"\n\
-         [[control]]\nlabel = \"control\"\nfault = \"delay\"\nvalue = \"200ms\"\ntarget = \"leader\"\nat = \"1s\"\n"
+        "baselines = {baselines}\n[run]\nrate = 20\nduration = \"2s\"\nwarm-up = \"0s\"\ndeadline = \"1s\"\n\
+         [[control]]\nlabel = \"control\"\nfault = \"delay\"\nvalue = \"600ms\"\ntarget = \"leader\"\nat = \"1s\"\n"
     );
     std::fs::write(place.path().join("plan.toml"), plan).unwrap();
     place

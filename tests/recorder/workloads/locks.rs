@@ -61,9 +61,13 @@ fn holder(endpoint: &str) -> String {
 
 #[test]
 fn a_lock_with_leases_is_that_of_etcds_own_package() {
-    let (home, recorded, said) = record("etcd ttl=4s renew=500ms", 3, |endpoint| {
+    let (home, recorded, said) = record("etcd ttl=9s renew=3s", 3, |endpoint| {
         let first = holder(endpoint);
         let lease = first.strip_prefix(&format!("{LOCK}/")).unwrap_or_else(|| panic!("{first:?} has the lock"));
+        // Right before a renewal, the holder would notice its loss before the next candidate does.
+        wait_until("the lease has just been renewed", Duration::from_secs(10), || {
+            etcdctl(endpoint, &format!("lease timetolive {lease}")).stdout.contains("remaining(8s)")
+        });
         etcdctl(endpoint, &format!("lease revoke {lease}")).expect_code(0);
         let next = holder(endpoint);
         assert!(next != first && next.starts_with(LOCK), "{next:?}");
