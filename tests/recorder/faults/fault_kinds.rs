@@ -168,8 +168,7 @@ fn one_way_cuts_and_a_cut_link_hit_that_way_and_that_link_only() {
     );
     assert_all_confirmed(&run);
     for at_s in [2.0, 7.0] {
-        // Requests that arrived before the cut are still answered.
-        assert_eq!(ends_s(&run, "put", at_s + 0.5, at_s + 2.0), [0.0; 0], "no answer came");
+        assert_eq!(ends_s(&run, "put", at_s + 0.1, at_s + 2.0), [0.0; 0], "no answer came");
         assert!(ends_s(&run, "put", at_s + 3.0, at_s + 4.9).len() > 20, "answers come again");
     }
     let written =
@@ -177,7 +176,7 @@ fn one_way_cuts_and_a_cut_link_hit_that_way_and_that_link_only() {
     // Without acknowledgements, TCP sends only its congestion window: about ten requests with CUBIC.
     let unanswered = value_at(&run, metric::REVISION, 0, 3.9) - 1.0 - ends_s(&run, "put", 0.0, 3.9).len() as f64;
     assert!(unanswered >= 3.0, "{unanswered} requests arrived though no answer did");
-    assert_eq!(written(7.7, 9.0), 0.0, "no request arrived");
+    assert_eq!(written(7.3, 9.0), 0.0, "no request arrived");
     let connects = |member, from: &str| {
         let mut samples = run.samples(metric::PROBE_CONNECT_US, member);
         samples.retain(|sample| sample.label.as_deref() == Some(&format!("from={from}")));
@@ -329,11 +328,12 @@ fn faults_on_two_members_at_once() {
     assert_eq!(answers(2, 3.2, 3.95), 0, "etcd2 stands still");
     assert!(answers(2, 1.0, 1.9) > 5 && answers(2, 5.5, 7.5) > 5, "and answers before and after");
     // All that etcd1 answers comes late.
+    let applied_ns = run.faults[0].applied_ns.unwrap();
     let start = run.longs("start_ns");
     let quick = (0..end.len())
         .filter(|row| endpoints.value(*row) == 1 && outcome[*row].as_deref() == Some("ok"))
         .filter(|row| {
-            start[*row].is_some_and(|ns| (2_500_000_000..4_800_000_000).contains(&ns))
+            start[*row].is_some_and(|ns| (applied_ns..4_840_000_000).contains(&ns))
                 && end[*row].unwrap() < start[*row].unwrap() + 99_000_000
         });
     assert_eq!(quick.count(), 0, "etcd1 is slow");

@@ -38,7 +38,7 @@ fn the_next_member_answers_in_place_of_one_that_stands_still() {
     for (then, error) in [("next-member", ErrorKind::Deadline), ("hedge", ErrorKind::Cancelled)] {
         let (puts, attempts_during, recorded) = record(then);
         assert!(puts.iter().all(|put| put.outcome == Outcome::Ok), "{then}");
-        assert!((0.5..2.5).contains(&longest_s(&puts)), "{then}: {} s", longest_s(&puts));
+        assert!((0.5..1.8).contains(&longest_s(&puts)), "{then}: {} s", longest_s(&puts));
         let paused = u8::try_from(recorded.faults[0].target).unwrap();
         let attempts = Vec::from_iter(recorded.rows().into_iter().filter(|row| row.kind == Kind::PutAttempt));
         let mut sent_to_paused = 0;

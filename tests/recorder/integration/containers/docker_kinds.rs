@@ -147,8 +147,8 @@ fn pulses_of_a_pause_and_little_cpu_time_come_from_the_engine_and_go() {
     assert_eq!(fault.mechanism, "engine");
     let percent = cpu_percent(&cpu_time.seen(limited.manifest.clock.origin_unix_ns), from_s + 0.1, to_s);
     assert!(percent < 10.0, "{percent} % of a CPU, 5 % were asked for");
-    let before = limited.calm_median_ms(0.0, from_s);
-    let during = longest_ms(&limited.times_at(target, from_s, to_s));
+    let (before, during) =
+        (median_ms(&limited.times_at(target, 0.0, from_s)), longest_ms(&limited.times_at(target, from_s, to_s)));
     assert!(during > 2.0 * before, "{before} ms before, at most {during} ms with little CPU time");
 }
 
