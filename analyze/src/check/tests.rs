@@ -600,16 +600,21 @@ fn times_of_another_unit_break_littles_law() {
     assert_eq!(verdict_in(&findings(&sampled(points), &rows), Check::LittlesLaw), Verdict::Violated);
 }
 
-#[test]
-fn a_long_history_is_judged_in_order_of_n_log_n() {
-    // 200,000 operations on one key: an algorithm quadratic in a key's history would take minutes.
-    let rows: Vec<_> = (0..200_000)
-        .map(|at| match at % 4 {
-            0 => put(at, (at, at), 11 + at / 4),
-            _ => get(at, (at, at), 11 + at / 4, 11 + at / 4),
-        })
-        .collect();
-    let started = std::time::Instant::now();
-    check(&rows, &[]);
-    assert!(started.elapsed().as_secs() < 60, "{:?}", started.elapsed());
+mod timed {
+    use super::*;
+
+    #[test]
+    #[ignore = "depends on the speed of the machine: make test-live"]
+    fn a_long_history_is_judged_in_order_of_n_log_n() {
+        // 200,000 operations on one key: an algorithm quadratic in a key's history would take minutes.
+        let rows: Vec<_> = (0..200_000)
+            .map(|at| match at % 4 {
+                0 => put(at, (at, at), 11 + at / 4),
+                _ => get(at, (at, at), 11 + at / 4, 11 + at / 4),
+            })
+            .collect();
+        let started = std::time::Instant::now();
+        check(&rows, &[]);
+        assert!(started.elapsed().as_secs() < 60, "{:?}", started.elapsed());
+    }
 }

@@ -118,12 +118,16 @@ mod tests {
         assert_eq!(times.len(), 1);
         assert!(*busy_ns >= 90_000_000, "{times:?}");
         let sleep = || {
+            let started = std::time::Instant::now();
+            let before_ns: u64 = thread_times("test-sleeper").into_values().sum();
             std::thread::sleep(std::time::Duration::from_millis(100));
-            thread_times("test-sleeper")
+            let after_ns = thread_times("test-sleeper").into_values().next().expect("the worker had times");
+            // Waiting for a CPU counts as busy, and adds just as much to the elapsed time.
+            started.elapsed().saturating_sub(std::time::Duration::from_nanos(after_ns - before_ns))
         };
         let sleeper = std::thread::Builder::new().name("test-sleeper".into()).spawn(sleep).unwrap();
-        let slept = sleeper.join().unwrap().into_values().next().expect("the worker had times");
-        assert!(slept < 90_000_000, "{slept:?}");
+        let idle = sleeper.join().unwrap();
+        assert!(idle.as_millis() >= 50, "{idle:?}");
         assert!(thread_times("no-such-thread").is_empty());
     }
 }

@@ -235,12 +235,17 @@ mod tests {
         assert!(warning.is_some_and(|text| text.contains("(+0.6 s)")), "two steps add up");
     }
 
-    #[test]
-    fn the_clocks_of_this_machine_agree_while_it_is_awake() {
-        let watch = StallDetector::start(RunClock::starting_in(Duration::ZERO)).unwrap();
-        std::thread::sleep(TICK * 3);
-        assert!(watch.trouble().borrow().is_none());
-        let (trouble, warning) = watch.finish();
-        assert!(trouble.is_none() && warning.is_none(), "{trouble:?} {warning:?}");
+    mod timed {
+        use super::*;
+
+        #[test]
+        #[ignore = "depends on the speed of the machine: make test-live"]
+        fn the_clocks_of_this_machine_agree_while_it_is_awake() {
+            let watch = StallDetector::start(RunClock::starting_in(Duration::ZERO)).unwrap();
+            std::thread::sleep(TICK * 3);
+            assert!(watch.trouble().borrow().is_none());
+            let (trouble, warning) = watch.finish();
+            assert!(trouble.is_none() && warning.is_none(), "{trouble:?} {warning:?}");
+        }
     }
 }

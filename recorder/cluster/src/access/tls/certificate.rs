@@ -156,17 +156,25 @@ fn contents(value: &impl EncodeValue) -> der::Result<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
+    use tokio_rustls::rustls::pki_types::pem::PemObject;
 
     use super::*;
 
+    /// From `openssl req -x509 -newkey ed25519 -subj /CN=m -addext subjectAltName=DNS:*.etcd`.
+    const WILDCARD: &str = "\
+-----BEGIN CERTIFICATE-----
+MIIBPzCB8qADAgECAhQ1R6oEsei8eWB+EWozEnKSS6TpTTAFBgMrZXAwDDEKMAgG
+A1UEAwwBbTAeFw0yNzAxMDExNjE1MDJaFw0yNzAxMzExNjE1MDJaMAwxCjAIBgNV
+BAMMAW0wKjAFBgMrZXADIQDwDBLTaC6Qc2+Qt8VJxWjdR/tl/NiRruRtAozbdBag
+laNmMGQwHQYDVR0OBBYEFGbwMKEk6GLUt/JfzE0Nbkj/DwWIMB8GA1UdIwQYMBaA
+FGbwMKEk6GLUt/JfzE0Nbkj/DwWIMA8GA1UdEwEB/wQFMAMBAf8wEQYDVR0RBAow
+CIIGKi5ldGNkMAUGAytlcANBAHSL4YmSGxSek0pRoqGEk5mL/APzeVMAofoPGRUR
+6oBIHrZ1AG1oxLm8y+Kargw1cc8TG3z9Wl4wF9/EMz3V0QI=
+-----END CERTIFICATE-----";
+
     #[test]
     fn short_wildcard_matches_exactly_one_label() {
-        let args =
-            "req -x509 -newkey ed25519 -nodes -keyout key -subj /CN=m -addext subjectAltName=DNS:*.etcd -outform der";
-        let folder = tempfile::tempdir().unwrap();
-        let der = Command::new("openssl").args(args.split(' ')).current_dir(&folder).output().unwrap().stdout;
-        let certificate = Certificate::parse(&der.into()).unwrap();
+        let certificate = Certificate::parse(&CertificateDer::from_pem_slice(WILDCARD.as_bytes()).unwrap()).unwrap();
         let hosts = ["etcd-0.etcd", "A.ETCD", "etcd", "a.b.etcd", "a.etcd.example", "127.0.0.1"];
         assert_eq!(
             hosts.map(|host| certificate.has_wildcard_for(&host.try_into().unwrap())),

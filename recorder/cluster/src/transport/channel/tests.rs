@@ -127,26 +127,6 @@ fn late_responses_do_not_close_the_connection() {
 }
 
 #[test]
-fn data_keep_a_connection_alive_while_a_pong_is_late() {
-    runtime().unwrap().block_on(async {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let keepalive = Keepalive::new(Duration::from_millis(100));
-        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), Some(keepalive));
-        let serving = async {
-            let mut socket = accept_http2(&listener).await;
-            skip_to_frame(&mut socket, PING, 0).await;
-            for data in [frame(SETTINGS, 0, 0, &[]), frame(HEADERS, END_HEADERS, 1, STATUS_OK)] {
-                tokio::time::sleep(keepalive.timeout.mul_f64(0.55)).await;
-                socket.write_all(&data).await.unwrap();
-            }
-            socket
-        };
-        let (_socket, response) = tokio::join!(serving, channel.send(Request::new(Body::empty())));
-        response.unwrap();
-    });
-}
-
-#[test]
 fn data_are_followed_by_a_ping_even_if_no_request_reads_them() {
     runtime().unwrap().block_on(async {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -190,4 +170,29 @@ fn requests_after_the_end_of_a_connection_go_to_a_new_one() {
         assert_eq!(refused.code(), tonic::Code::Unavailable, "{refused}");
         assert!(std::error::Error::source(&refused).is_some_and(|source| source.is::<ConnectError>()));
     });
+}
+
+mod timed {
+    use super::*;
+
+    #[test]
+    #[ignore = "depends on the speed of the machine: make test-live"]
+    fn data_keep_a_connection_alive_while_a_pong_is_late() {
+        runtime().unwrap().block_on(async {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let keepalive = Keepalive::new(Duration::from_millis(100));
+            let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), Some(keepalive));
+            let serving = async {
+                let mut socket = accept_http2(&listener).await;
+                skip_to_frame(&mut socket, PING, 0).await;
+                for data in [frame(SETTINGS, 0, 0, &[]), frame(HEADERS, END_HEADERS, 1, STATUS_OK)] {
+                    tokio::time::sleep(keepalive.timeout.mul_f64(0.55)).await;
+                    socket.write_all(&data).await.unwrap();
+                }
+                socket
+            };
+            let (_socket, response) = tokio::join!(serving, channel.send(Request::new(Body::empty())));
+            response.unwrap();
+        });
+    }
 }

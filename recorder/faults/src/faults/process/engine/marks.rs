@@ -144,10 +144,10 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
-    use crate::faults::process::tests::once_unlocked;
+    use crate::faults::process::tests::wait_for;
 
     fn left(folder: &Path, count: usize) -> Vec<Result<(Mark, MarkContents)>> {
-        once_unlocked(|| Some(Mark::left(folder).unwrap()).filter(|left| left.len() == count))
+        wait_for(|| Some(Mark::left(folder).unwrap()).filter(|left| left.len() == count))
     }
 
     #[test]

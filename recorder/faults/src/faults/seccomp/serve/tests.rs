@@ -118,7 +118,7 @@ fn injection(delay_us: u64, at_ns: i64, until_ns: Option<i64>) -> Injection {
 }
 
 /// How long the file's data take to the disk.
-fn timed(file: &File) -> Duration {
+fn time_sync(file: &File) -> Duration {
     let began = Instant::now();
     file.sync_data().expect("the call goes on as if nothing had been");
     began.elapsed()
@@ -156,63 +156,12 @@ fn each_call_is_held_by_the_delay_and_counted() {
         let began = Instant::now();
         (0..3).for_each(|_| file.sync_all().expect("the call goes on"));
         assert!(began.elapsed() >= Duration::from_millis(60));
-        (0..5).map(|_| timed(file)).min().expect("five calls")
+        (0..5).map(|_| time_sync(file)).min().expect("five calls")
     });
     assert!(member.join().expect("no panic") >= Duration::from_millis(20));
     let (reason, counters) = stage.heal();
     assert_eq!((reason, counters.received, counters.held, counters.let_go_early), (HealReason::Asked, 8, 8, 0));
     assert!(counters.hold_sum_ns >= 160_000_000 && counters.hold_max_ns >= 20_000_000, "{counters:?}");
-    stage.end();
-}
-
-#[test]
-fn the_window_begins_and_ends_by_the_clock() {
-    let mut stage = Stage::start();
-    let at_ns = monotonic_ns() + 300 * MS;
-    let until_ns = at_ns + 1000 * MS;
-    stage.ask(&Request::Inject(injection(VERY_LONG_US, at_ns, Some(until_ns))));
-    let (member, _) = stage.member(move |file| {
-        let mut calls = Vec::new();
-        while monotonic_ns() < until_ns + 10 * MS {
-            let began_ns = monotonic_ns();
-            file.sync_data().expect("the call goes on");
-            calls.push((began_ns, monotonic_ns()));
-        }
-        calls
-    });
-    let calls = member.join().expect("no panic");
-    assert!(matches!(stage.report(), Report::Applied { done_ns, .. } if done_ns >= at_ns));
-    let (reason, counters) = stage.cleared();
-    assert!(counters.process.and_then(|process| process.seen_running_ns).is_some_and(|seen_ns| seen_ns >= until_ns));
-    assert_eq!((reason, counters.received, counters.let_go_early, counters.held), (HealReason::Asked, 1, 1, 0));
-    // What came within the window came out at its end, and nothing came out before.
-    assert!(calls.iter().all(|(began_ns, ended_ns)| *began_ns < at_ns || *ended_ns >= until_ns));
-    assert!(calls.iter().filter(|(_, ended_ns)| *ended_ns < at_ns).count() > 1);
-    stage.end();
-}
-
-#[test]
-fn the_delay_of_a_call_goes_with_the_strength_at_its_time() {
-    let mut stage = Stage::start();
-    let at_ns = monotonic_ns();
-    let pulse = Shape::Pulse { on_ms: 400, off_ms: 600_000 };
-    stage.ask(&Request::Inject(Injection { shape: pulse, ..injection(40_000, at_ns, None) }));
-    assert!(matches!(stage.report(), Report::Applied { .. }));
-    let (member, _) = stage.member(move |file| {
-        let first = timed(file);
-        while monotonic_ns() < at_ns + 410 * MS {
-            std::thread::sleep(Duration::from_millis(1));
-        }
-        timed(file);
-        first
-    });
-    let first = member.join().expect("no panic");
-    let (_, counters) = stage.heal();
-    assert_eq!((counters.received, counters.held), (2, 2));
-    // On a busy machine the first call may come after the pulse, or be held for longer.
-    let is_held = first >= Duration::from_millis(40);
-    let second_ns = counters.hold_sum_ns - counters.hold_max_ns;
-    assert!(!is_held || counters.hold_max_ns >= 40_000_000 && second_ns < 40_000_000, "{counters:?}");
     stage.end();
 }
 
@@ -234,9 +183,9 @@ fn when_the_input_closes_what_is_held_goes_on_and_later_calls_do_too() {
     stage.inject(VERY_LONG_US);
     let (again, told) = channel::<()>();
     let (member, who) = stage.member(move |file| {
-        timed(file);
+        time_sync(file);
         told.recv().expect("the test lives");
-        timed(file);
+        time_sync(file);
     });
     stage.wait_until_held(who.recv().expect("the member lives"));
     stage.recorder.end_sending();
@@ -254,37 +203,12 @@ fn a_recorder_that_is_silent_loses_its_fault() {
     let mut stage = Stage::start();
     let began = Instant::now();
     stage.inject(VERY_LONG_US);
-    let (member, _) = stage.member(timed);
+    let (member, _) = stage.member(time_sync);
     std::thread::sleep(Duration::from_secs(1));
     stage.ask(&Request::KeepAlive);
     assert_eq!(stage.cleared().0, HealReason::Deadline);
     assert!(began.elapsed() >= Duration::from_secs(6));
     member.join().expect("no panic");
-    stage.end();
-}
-
-#[test]
-fn signals_do_not_shorten_the_time_of_a_call() {
-    let mut stage = Stage::start();
-    extern "C" fn nothing(_: i32) {}
-    let action = SigAction::new(SigHandler::Handler(nothing), SaFlags::SA_RESTART, SigSet::empty());
-    // SAFETY: the handler does nothing, and nothing else in the tests uses this signal, which Go's runtime does.
-    unsafe { sigaction(Signal::SIGURG, &action) }.expect("a handler");
-    stage.inject(300_000);
-    let (member, who) = stage.member(timed);
-    let who = who.recv().expect("the member lives");
-    stage.wait_until_held(who);
-    // SAFETY: tgkill takes plain integers.
-    let interrupt = || unsafe { libc::syscall(libc::SYS_tgkill, libc::getpid(), who, libc::SIGURG) } == 0;
-    assert!(interrupt(), "the call was not held");
-    // On a busy machine the call may end before all signals are sent.
-    while !member.is_finished() && interrupt() {
-        std::thread::sleep(Duration::from_millis(2));
-    }
-    assert!(member.join().expect("no panic") >= Duration::from_millis(300));
-    // Kernels before 5.19 have the call begin anew at each signal.
-    let (_, counters) = stage.heal();
-    assert_eq!((counters.held, counters.let_go_early), (1, 0));
     stage.end();
 }
 
@@ -332,4 +256,89 @@ fn when_the_supervisor_is_gone_calls_fail() {
     });
     let error = refused.join().expect("no panic").expect_err("there is no listener");
     assert_eq!(error.raw_os_error(), Some(libc::ENOSYS));
+}
+
+mod timed {
+    use super::*;
+
+    #[test]
+    #[ignore = "depends on the speed of the machine: make test-live"]
+    fn the_window_begins_and_ends_by_the_clock() {
+        let mut stage = Stage::start();
+        let at_ns = monotonic_ns() + 300 * MS;
+        let until_ns = at_ns + 1000 * MS;
+        stage.ask(&Request::Inject(injection(VERY_LONG_US, at_ns, Some(until_ns))));
+        let (member, _) = stage.member(move |file| {
+            let mut calls = Vec::new();
+            while monotonic_ns() < until_ns + 10 * MS {
+                let began_ns = monotonic_ns();
+                file.sync_data().expect("the call goes on");
+                calls.push((began_ns, monotonic_ns()));
+            }
+            calls
+        });
+        let calls = member.join().expect("no panic");
+        assert!(matches!(stage.report(), Report::Applied { done_ns, .. } if done_ns >= at_ns));
+        let (reason, counters) = stage.cleared();
+        assert!(
+            counters.process.and_then(|process| process.seen_running_ns).is_some_and(|seen_ns| seen_ns >= until_ns)
+        );
+        assert_eq!((reason, counters.received, counters.let_go_early, counters.held), (HealReason::Asked, 1, 1, 0));
+        // What came within the window came out at its end, and nothing came out before.
+        assert!(calls.iter().all(|(began_ns, ended_ns)| *began_ns < at_ns || *ended_ns >= until_ns));
+        assert!(calls.iter().filter(|(_, ended_ns)| *ended_ns < at_ns).count() > 1);
+        stage.end();
+    }
+
+    #[test]
+    #[ignore = "depends on the speed of the machine: make test-live"]
+    fn the_delay_of_a_call_goes_with_the_strength_at_its_time() {
+        let mut stage = Stage::start();
+        let at_ns = monotonic_ns();
+        let pulse = Shape::Pulse { on_ms: 400, off_ms: 600_000 };
+        stage.ask(&Request::Inject(Injection { shape: pulse, ..injection(40_000, at_ns, None) }));
+        assert!(matches!(stage.report(), Report::Applied { .. }));
+        let (member, _) = stage.member(move |file| {
+            let first = time_sync(file);
+            while monotonic_ns() < at_ns + 410 * MS {
+                std::thread::sleep(Duration::from_millis(1));
+            }
+            time_sync(file);
+            first
+        });
+        let first = member.join().expect("no panic");
+        let (_, counters) = stage.heal();
+        assert_eq!((counters.received, counters.held), (2, 2));
+        // On a busy machine the first call may come after the pulse, or be held for longer.
+        let is_held = first >= Duration::from_millis(40);
+        let second_ns = counters.hold_sum_ns - counters.hold_max_ns;
+        assert!(!is_held || counters.hold_max_ns >= 40_000_000 && second_ns < 40_000_000, "{counters:?}");
+        stage.end();
+    }
+
+    #[test]
+    #[ignore = "depends on the speed of the machine: make test-live"]
+    fn signals_do_not_shorten_the_time_of_a_call() {
+        let mut stage = Stage::start();
+        extern "C" fn nothing(_: i32) {}
+        let action = SigAction::new(SigHandler::Handler(nothing), SaFlags::SA_RESTART, SigSet::empty());
+        // SAFETY: the handler does nothing, and nothing else in the tests uses this signal, which Go's runtime does.
+        unsafe { sigaction(Signal::SIGURG, &action) }.expect("a handler");
+        stage.inject(300_000);
+        let (member, who) = stage.member(time_sync);
+        let who = who.recv().expect("the member lives");
+        stage.wait_until_held(who);
+        // SAFETY: tgkill takes plain integers.
+        let interrupt = || unsafe { libc::syscall(libc::SYS_tgkill, libc::getpid(), who, libc::SIGURG) } == 0;
+        assert!(interrupt(), "the call was not held");
+        // On a busy machine the call may end before all signals are sent.
+        while !member.is_finished() && interrupt() {
+            std::thread::sleep(Duration::from_millis(2));
+        }
+        assert!(member.join().expect("no panic") >= Duration::from_millis(300));
+        // Kernels before 5.19 have the call begin anew at each signal.
+        let (_, counters) = stage.heal();
+        assert_eq!((counters.held, counters.let_go_early), (1, 0));
+        stage.end();
+    }
 }
