@@ -1,6 +1,5 @@
 //! Tests of `analyze` on real recordings.
 
-mod analysis;
 mod analyze_check;
 mod bad_runs;
 mod bundle;
@@ -10,6 +9,7 @@ mod conclusions;
 mod detection;
 mod diagnose;
 mod diagrams;
+mod full_output;
 mod gate;
 mod grouping;
 mod hidden_harm;
@@ -21,4 +21,3 @@ mod older_scripts;
 mod overload;
 mod plots;
 mod recovery;
-mod report;

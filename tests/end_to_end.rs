@@ -1,4 +1,4 @@
-//! All end-to-end tests in one program, since each further program would have to be linked with everything again.
+//! The end-to-end tests that start no cluster. They share one program, since each further one would be linked again.
 
 mod analyze;
 mod recorder;

@@ -1,9 +1,6 @@
-//! Tests of `recorder` on real etcd.
+//! Tests of `recorder` that start no cluster: refusals, dry runs and output.
 
-mod apps;
-mod clusters;
+mod bad_input;
 mod commands;
-mod faults;
-mod integration;
-mod runs;
-mod workloads;
+mod dry_runs;
+mod run_options;

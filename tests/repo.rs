@@ -6,6 +6,6 @@ mod examples;
 mod help;
 mod interface;
 mod release;
-mod schedule;
+mod rerun;
 mod scripts;
 mod studies;

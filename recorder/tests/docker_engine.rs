@@ -4,6 +4,8 @@
 //! (`.config/nextest.toml`), because some leave objects that others would remove. Without an engine, tests
 //! are skipped with a message, or fail if `LAGGARD_REQUIRE_ALL` is set, as in CI.
 
+mod docker;
+
 use std::collections::BTreeSet;
 use std::future::Future;
 use std::io::{Read, Write};
@@ -15,6 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use docker::{connect_to, message};
 use recorder_faults::docker::{
     Capability, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Role, SessionLabel, Sidecar,
     SidecarNetwork, SidecarSpec, Status, UpSpec, image,
@@ -32,7 +35,7 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Prints why a test is skipped; fails if all tests are required.
 fn skip(why: &str) {
     assert!(std::env::var_os("LAGGARD_REQUIRE_ALL").is_none(), "this machine must run every test, but {why}");
-    eprintln!("skipped: {why}");
+    eprintln!("skipped: {}: {why}", std::thread::current().name().unwrap_or("unnamed"));
 }
 
 /// Runs a test on the engine, and removes everything that is left of its cluster, also after a failure.
@@ -140,15 +143,6 @@ fn is_healthy(endpoint: SocketAddr) -> bool {
         Ok(answer)
     };
     ask().is_ok_and(|answer| answer.contains("\"health\":\"true\""))
-}
-
-fn message<T: std::fmt::Debug>(result: recorder_system::error::Result<T>, parts: &[&str]) -> String {
-    let error = result.expect_err("this must fail");
-    let text = error.to_string();
-    for part in parts {
-        assert!(text.contains(part), "{part:?} is not in: {text}");
-    }
-    text
 }
 
 #[test]
@@ -623,64 +617,6 @@ fn a_missing_image_is_told_with_what_to_do() {
     });
 }
 
-fn connect_to(host: &str) -> recorder_system::error::Result<Engine> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(Engine::connect_to(Some(host)))
-}
-
-#[test]
-fn no_engine_is_told_with_what_to_do() {
-    message(
-        connect_to("unix:///nonexistent/docker.sock"),
-        &["unix:///nonexistent/docker.sock", "no Docker engine", "start Docker"],
-    );
-    let place = tempfile::tempdir().unwrap();
-    let socket = place.path().join("docker.sock");
-    drop(UnixListener::bind(&socket).unwrap());
-    message(connect_to(&format!("unix://{}", socket.display())), &["refused", "start Docker", "--cluster sandbox"]);
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-    let over_network = format!("tcp://{}", listener.local_addr().unwrap());
-    message(connect_to(&over_network), &[&over_network, "this machine", "unset DOCKER_HOST"]);
-}
-
-#[test]
-fn a_socket_without_permission_is_told_with_what_to_do() {
-    use std::os::unix::fs::PermissionsExt;
-    let place = tempfile::tempdir().unwrap();
-    std::fs::set_permissions(place.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
-    let socket = place.path().join("docker.sock");
-    let _listener = UnixListener::bind(&socket).unwrap();
-    std::fs::set_permissions(&socket, std::fs::Permissions::from_mode(0o000)).unwrap();
-    let host = format!("unix://{}", socket.display());
-    // Root may use any socket, so the test uses a thread that switches to the user `nobody`.
-    let trying = std::thread::spawn(move || {
-        if nix::unistd::geteuid().is_root() {
-            // SAFETY: the raw call changes this thread alone, and needs no memory.
-            assert_eq!(unsafe { libc::syscall(libc::SYS_setresuid, 65_534, 65_534, 65_534) }, 0);
-        }
-        message(connect_to(&host), &["usermod -aG docker", "--cluster sandbox"]);
-    });
-    trying.join().unwrap();
-}
-
-#[test]
-fn an_engine_that_is_too_old_or_none_is_told() {
-    const OLD: &str = r#"{"Version":"19.03.15","ApiVersion":"1.40"}"#;
-    message(connect_to(&answering(&[OLD])), &["too old", "19.03.15", "1.40", "20.10"]);
-    message(connect_to(&answering(&["what?"])), &["Docker API", "DOCKER_HOST"]);
-}
-
-/// A stub, because Podman leaves this state by itself moments later.
-#[test]
-fn stopped_container_of_podman_is_not_an_error() {
-    const CONTAINERS: &str = r#"[{"Id":"1","Names":["/web"],"Image":"nginx","State":"stopped"}]"#;
-    let host = answering(&[r#"{"Version":"5.4.2","ApiVersion":"1.41"}"#, "{}", CONTAINERS]);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let cluster =
-        runtime.block_on(async { Engine::connect_to(Some(&host)).await?.find_cluster(&Naming::etcd()).await });
-    assert!(cluster.unwrap().is_none());
-}
-
 #[test]
 #[ignore = "make test-all"]
 fn an_engine_that_goes_away_is_told_and_one_that_hangs_is_given_up() {
@@ -798,25 +734,4 @@ fn a_member_of_the_group_docker_needs_no_root() {
         });
         as_user.join().unwrap();
     });
-}
-
-/// Opens a socket that gives the same answer to every request.
-fn answering(bodies: &'static [&'static str]) -> String {
-    let place = tempfile::tempdir().unwrap().keep();
-    let socket = place.join("docker.sock");
-    let listener = UnixListener::bind(&socket).unwrap();
-    std::thread::spawn(move || {
-        // The first connection only tests whether the engine accepts one.
-        for body in [""].iter().chain(bodies) {
-            let (mut stream, _) = listener.accept().unwrap();
-            let _ = stream.read(&mut [0; 4096]);
-            let _ = write!(
-                stream,
-                "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
-                body.len()
-            );
-        }
-        let _ = std::fs::remove_dir_all(place);
-    });
-    format!("unix://{}", socket.display())
 }

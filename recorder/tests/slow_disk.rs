@@ -35,12 +35,6 @@ fn main() -> ExitCode {
         // The recorder's own program starts the supervisor with the same arguments.
         ["supervise", latency_us] => ExitCode::from(serve::serve(latency_us.parse().expect("a number"))),
         ["inside", place] => ExitCode::from(sandbox::run_inside(|| in_sandbox(Path::new(place))).expect("a sandbox")),
-        // nextest lists tests before it runs them.
-        ["--list", .., "--ignored"] => ExitCode::SUCCESS,
-        ["--list", ..] => {
-            println!("slow_disk: test");
-            ExitCode::SUCCESS
-        }
         // A filter that excludes this test.
         [first, ..] if !(first.starts_with('-') || "slow_disk".contains(first)) => ExitCode::SUCCESS,
         _ => outside(),

@@ -197,3 +197,15 @@ fn suggested_commands_keep_the_results_folder() {
         assert!(failed.stderr.contains("`analyze list --dir 'my results'`"), "{command}: {}", failed.stderr);
     }
 }
+
+#[test]
+fn sparse_scrapes_cannot_show_that_a_disk_was_fast() {
+    let place = Workplace::with_runs(SWEEPS, &["loss5_mid"]);
+    assert!(place.table("verdict")[0]["sentence"].to_string().contains("fsync p99: not raised"));
+    for folder in RunFolder::list(&place.results()).unwrap() {
+        let mut manifest = folder.manifest().unwrap();
+        manifest.spec.workload.sample_interval_ms = Some(5_000);
+        manifest.write(&folder.manifest_json()).unwrap();
+    }
+    assert!(place.table("verdict")[0]["sentence"].to_string().contains("fsync p99: not measured"));
+}

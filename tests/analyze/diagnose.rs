@@ -4,7 +4,6 @@ mod archives;
 mod bad_input;
 mod failures;
 mod recorded;
-mod repairs;
 mod samples;
 mod slowness;
 mod weighing;

@@ -1,15 +1,11 @@
-//! The rules on which chaos jobs usually fail, on real etcd.
+//! The rules on which chaos jobs usually fail, on recordings.
 
+use end_to_end::recorded::RULES;
 use end_to_end::{Workplace, run};
-
-const WORKLOAD: &str = "--cluster sandbox --warm-up 1 --target leader";
 
 #[test]
 fn gate_fails_on_an_election() {
-    let place = Workplace::new();
-    let fault = "--fault pause --at 1 --for 4 --duration 7 --rate 20";
-    let clients = "--leases 3 --ttl 60s --renew 1s --candidates 2 --watchers 3";
-    run(&mut place.recorder(&format!("run leader_paused {fault} {clients} {WORKLOAD}"))).expect_code(0);
+    let place = Workplace::with_runs(RULES, &["leader_paused"]);
 
     let rules = "[[rule]]\nname = \"the leader stays\"\nrule = \"leader_changes <= 0\"\n\n\
                  [[rule]]\nname = \"the disks are fast\"\nrule = \"fsync.p99 < 10s\"\n";
@@ -33,10 +29,7 @@ fn gate_fails_on_an_election() {
 
 #[test]
 fn gate_and_causes_find_a_stalled_disk() {
-    let place = Workplace::new();
-    // If the backend has nothing to commit when the first fsync stalls, its next commit starts 3 s later and lasts 2 s.
-    let fault = "--fault fsync --value 3s --at 3 --for 5 --duration 10 --rate 50";
-    run(&mut place.recorder(&format!("run stall {fault} {WORKLOAD}"))).expect_code(0);
+    let place = Workplace::with_runs(RULES, &["stall"]);
 
     let causes = place.table("causes");
     let stalled = causes.iter().find(|row| row["metric"] == "wal_fsync_p99_ms" && row["is_faulted"] == true);

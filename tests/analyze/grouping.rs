@@ -1,5 +1,6 @@
 //! Grouped tables and SQL on real recordings.
 
+use end_to_end::recorded::RULES;
 use end_to_end::{Workplace, run, workspace};
 use serde_json::Value;
 
@@ -46,11 +47,7 @@ fn polars_and_the_single_pass_agree_on_all_fixtures() {
 
 #[test]
 fn a_slow_follower_stands_out_among_round_robin_clients() {
-    let place = Workplace::new();
-    let options = "--attach round-robin --rate 60 --duration 6 --warm-up 0.5";
-    run(&mut place
-        .recorder(&format!("run slow --fault delay --value 200ms --target follower --at 2 --for 3 {options}")))
-    .expect_code(0);
+    let place = Workplace::with_runs(RULES, &["slow"]);
     let target = place.table("list")[0]["target"].clone();
     let rows = place.table("summary --by member");
     let during: Vec<&Value> = rows.iter().filter(|row| row["phase"] == "during").collect();

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use end_to_end::requirements::has_programs;
 use end_to_end::{Finished, Workplace, cargo, run, workspace};
 use run_folder::version::{NUMBER, describe};
 
@@ -54,6 +55,9 @@ fn build_and_run(package: &Path) -> Finished {
 
 #[test]
 fn new_commit_recompiles_the_program_but_not_its_library() {
+    if !has_programs("git", "git") {
+        return;
+    }
     let place = Workplace::new();
     let root = place.path().join("sources");
     let package = root.join("probe");

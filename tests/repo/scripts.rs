@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use end_to_end::requirements::{has_programs, has_user_namespaces};
 use end_to_end::{Finished, Workplace, run, workspace};
 
 #[test]
@@ -15,17 +16,28 @@ fn notebook_recordings_are_kept_if_bundling_fails() {
     assert!(stderr.contains(&*kept.path().to_string_lossy()), "{stderr}");
 }
 
-/// Runs a script at the top of the checkout, in a user namespace. `stub NAME BODY` puts a program first on its PATH.
+/// Runs a script at the top of the checkout. `stub NAME BODY` puts a program first on its PATH.
 fn run_with_stubs(script: &str) -> Finished {
+    run_in_shell(&["bash"], script)
+}
+
+fn run_in_user_namespace(script: &str) -> Finished {
+    run_in_shell(&["unshare", "-Urm", "bash"], script)
+}
+
+fn run_in_shell(shell_words: &[&str], script: &str) -> Finished {
     let stubs = Workplace::new();
     let prelude = r#"PATH=$STUBS:$PATH; stub() { printf '#!/bin/sh\n%s\n' "$2" >"$STUBS/$1"; chmod +x "$STUBS/$1"; }"#;
-    let mut shell = Command::new("unshare");
-    shell.args(["-Urm", "bash", "-ec", &format!("{prelude}\n{script}")]);
+    let mut shell = Command::new(shell_words[0]);
+    shell.args(&shell_words[1..]).args(["-ec", &format!("{prelude}\n{script}")]);
     run(shell.env("STUBS", stubs.path()).env_remove("MAKEFLAGS").current_dir(workspace()))
 }
 
 #[test]
 fn targets_refuse_an_old_rust_before_they_build() {
+    if !has_programs("make", "make") {
+        return;
+    }
     for target in ["demo", "test", "install", "notebook"] {
         let finished =
             run_with_stubs(&format!("stub cargo 'echo cargo 1.63.0'; make --silent {target}")).expect_code(2);
@@ -36,6 +48,9 @@ fn targets_refuse_an_old_rust_before_they_build() {
 
 #[test]
 fn restriction_of_namespaces_is_lifted_only_after_a_yes() {
+    if !has_user_namespaces() || !has_programs("script setpriv", "bsdutils util-linux") {
+        return;
+    }
     // The kernel refuses a new /proc to an ordinary user while a part of the old one is covered.
     let setup = "mount -t tmpfs tmpfs /proc/sys/kernel
                  echo 1 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
@@ -44,7 +59,7 @@ fn restriction_of_namespaces_is_lifted_only_after_a_yes() {
     let on_terminal = format!("script -qec '{check}' /dev/null");
     let remedy = "sysctl -w kernel.apparmor_restrict_unprivileged_userns=0";
     for (reply, command, is_run) in [("y", check, false), ("", &on_terminal, false), ("y", &on_terminal, true)] {
-        let output = run_with_stubs(&format!("{setup}\necho {reply} | {command} 2>&1")).expect_code(1).stdout;
+        let output = run_in_user_namespace(&format!("{setup}\necho {reply} | {command} 2>&1")).expect_code(1).stdout;
         assert!(output.contains(&format!("sudo {remedy}")), "{output}");
         assert_eq!(output.contains(&format!("ran {remedy}")), is_run, "{output}");
     }
@@ -52,15 +67,21 @@ fn restriction_of_namespaces_is_lifted_only_after_a_yes() {
 
 #[test]
 fn packages_are_installed_with_a_sudo_that_cannot_validate() {
+    if !has_user_namespaces() || !has_programs("python3", "python3") {
+        return;
+    }
     let script = r#"stub sudo '[ "$1" != -v ] && exec env -i PATH="$PATH" "$@"'
                     stub apt-get 'echo "$DEBIAN_FRONTEND $*"'
                     unshare --user .ci/need sh=present python:json=present absent=one python:absent=two"#;
-    let output = run_with_stubs(script).expect_code(0).stdout;
+    let output = run_in_user_namespace(script).expect_code(0).stdout;
     assert!(output.ends_with("noninteractive install -q -y --no-install-recommends one two\n"), "{output}");
 }
 
 #[test]
 fn old_protoc_is_refused_before_the_build() {
+    if !has_programs("make", "make") {
+        return;
+    }
     let old = "unset PROTOC; stub protoc 'echo libprotoc 3.6.1'";
     let refused = run_with_stubs(&format!("{old}; make --silent needs-build")).expect_code(2);
     assert!(refused.error().contains("needs protoc 3.12 or later"), "{refused:?}");

@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::Command;
 
+use end_to_end::requirements::has_programs;
 use end_to_end::{Workplace, run};
 
 use super::{answers, diagnose, sample};
@@ -16,6 +17,9 @@ fn pack(script: &str) -> Workplace {
 
 #[test]
 fn nested_archives_are_read() {
+    if !has_programs("python3 zstd", "python3 zstd") {
+        return;
+    }
     let place = pack(
         "gzip log; python3 -m tarfile -c a.tar.xz log.gz; python3 -m zipfile -c b.zip a.tar.xz; tar caf c.tar.zst b.zip",
     );
@@ -40,6 +44,9 @@ fn archives_beyond_the_limits_are_refused() {
 
 #[test]
 fn sparse_files_and_skippable_frames_are_read() {
+    if !has_programs("zstd", "zstd") {
+        return;
+    }
     let place = pack(
         "truncate --size 5M sparse.log; cat log >>sparse.log; tar --sparse -cf sparse.tar sparse.log
          printf '\\120\\052\\115\\030\\0\\0\\0\\0' >framed.zst; zstd -c log >>framed.zst

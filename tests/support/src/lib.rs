@@ -9,11 +9,16 @@ pub mod engine;
 pub mod external_cluster;
 pub mod graphviz;
 pub mod grid;
+pub mod interface;
+pub mod invariants;
 pub mod mermaid;
 pub mod namespace;
 pub mod processes;
 pub mod proxies;
 pub mod recorded;
+pub mod requirements;
+pub mod resumable;
+pub mod unwritable;
 pub mod user_home;
 pub mod vm;
 
@@ -23,6 +28,7 @@ use std::process::{Command, Output, Stdio};
 use std::sync::OnceLock;
 
 use nix::sys::signal::{SigHandler, Signal};
+pub use requirements::{python_with_pandas, skip};
 
 /// The programs of this tree.
 #[derive(Debug)]
@@ -35,7 +41,7 @@ pub struct Binaries {
     pub shaper: PathBuf,
 }
 
-/// Returns the paths of the programs, which `make build-tests` has built.
+/// Returns the paths of the programs, which cargo builds for the tests of their own packages.
 ///
 /// # Panics
 /// When the test's own path is unknown.
@@ -65,26 +71,6 @@ pub fn workspace() -> PathBuf {
 /// The cargo that runs the tests.
 pub fn cargo() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
-}
-
-/// Prints why a test does not run on this machine, and what to install. `.ci/skipped` lists these lines.
-///
-/// # Panics
-/// When `LAGGARD_REQUIRE_ALL` is set.
-pub fn skip(why: &str) {
-    assert!(std::env::var_os("LAGGARD_REQUIRE_ALL").is_none(), "this machine must run every test, but {why}");
-    eprintln!("skipped: {why}");
-}
-
-/// Returns a Python that has pandas: the one on PATH, or the system's. Without one, it calls [`skip`].
-pub fn python_with_pandas() -> Option<&'static str> {
-    let found = ["python3", "/usr/bin/python3"].into_iter().find(|python| {
-        Command::new(python).args(["-c", "import pandas"]).output().is_ok_and(|output| output.status.success())
-    });
-    if found.is_none() {
-        skip("python3 has no pandas (apt install python3-pandas)");
-    }
-    found
 }
 
 /// A temporary working folder, with the recorder's results in `etcd_bench_results` below it. All users may read it,
@@ -123,6 +109,18 @@ impl Workplace {
         self.path().join("etcd_bench_results")
     }
 
+    /// Writes an executable shell script into this folder, and returns its path.
+    ///
+    /// # Panics
+    /// When it cannot be written.
+    pub fn script(&self, name: &str, body: &str) -> PathBuf {
+        let path = self.path().join(name);
+        // By a child: a process that another test forks could inherit the open file, which then cannot be executed.
+        let write = r#"printf '#!/bin/sh\n%s\n' "$1" >"$0" && chmod 755 "$0""#;
+        run(Command::new("sh").args(["-c", write]).arg(&path).arg(body)).expect_code(0);
+        path
+    }
+
     /// Returns a command of the recorder in this folder, with arguments separated by spaces. It finds no Docker engine,
     /// so that it never uses containers of the machine's users.
     pub fn recorder(&self, arguments: &str) -> Command {
@@ -136,11 +134,9 @@ impl Workplace {
         self.command(&binaries().recorder, arguments)
     }
 
-    /// Returns a command of the analyzer in this folder, at a low priority: tests that measure run beside it.
+    /// Returns a command of the analyzer in this folder.
     pub fn analyze(&self, arguments: &str) -> Command {
-        let mut command = self.command(Path::new("nice"), "-n 19");
-        command.arg(&binaries().analyze).args(arguments.split_whitespace());
-        command
+        self.command(&binaries().analyze, arguments)
     }
 
     /// Returns the rows of a table of the analyzer.

@@ -8,7 +8,7 @@ use crate::{Finished, run, skip, workspace};
 
 /// Feeds files to mermaid's parser: it ends with 0 when it accepts all of them, and says `FILE: KIND` of each of these;
 /// else with 1, and names the others with what is wrong on standard error. [`skip`]s the test, and gives nothing, where
-/// the parser cannot be installed.
+/// the parser is not installed.
 ///
 /// # Panics
 /// When Node cannot be started.
@@ -25,7 +25,7 @@ pub fn parse(files: &[PathBuf]) -> Option<Finished> {
 
 /// The folder that the parser is installed in.
 fn folder() -> Result<PathBuf, String> {
-    let Finished { code, stdout, stderr } = run(&mut Command::new(workspace().join(".ci/mermaid")));
+    let Finished { code, stdout, stderr } = run(Command::new(workspace().join(".ci/mermaid")).arg("--installed"));
     let folder = Path::new(stdout.trim()).to_path_buf();
     if code == Some(0) { Ok(folder) } else { Err(format!("there is no mermaid parser: {}", stderr.trim())) }
 }

@@ -1,10 +1,24 @@
-//! Runs a test in a network namespace of its own, where its packet filter rules and locks disturb no other test.
+//! Keeps the packet filter rules and locks of a test from disturbing other tests.
 
+use std::fs::File;
 use std::process::Command;
 
 use nix::sched::{CloneFlags, unshare};
 
 use crate::{binaries, run, skip};
+
+/// Waits until no other test injects faults with `--endpoints` in the host's network namespace, which only one recorder
+/// can do at a time. The turn lasts until the result is dropped.
+///
+/// # Panics
+/// When the lock cannot be taken.
+#[must_use]
+pub fn wait_for_host_network() -> File {
+    // The threads of `cargo test` and the processes of nextest share this file, and every user may read it.
+    let program = File::open("/proc/self/exe").expect("the test program is readable");
+    program.lock().expect("it can be locked");
+    program
+}
 
 /// Runs `test`, and all processes that it starts, in a new namespace that has only a loopback. Skips it without root.
 ///

@@ -37,23 +37,13 @@ pub fn signal(pid: i32, signal: Signal) {
 ///
 /// # Panics
 /// When it does not hold in time.
+#[track_caller]
 pub fn wait_until(what: &str, timeout: Duration, mut done: impl FnMut() -> bool) {
     let deadline = Instant::now() + timeout;
     while !done() {
         assert!(Instant::now() < deadline, "{what}: not within {timeout:?}");
         std::thread::sleep(Duration::from_millis(20));
     }
-}
-
-/// Checks that no process of a recorder in `place` is left. Namespaces, links and rules end with the last process in
-/// them.
-///
-/// # Panics
-/// When something is left.
-pub fn assert_nothing_left(place: &Path) {
-    wait_until("processes of the run end", Duration::from_secs(5), || {
-        mentioning(place, "etcd").is_empty() && mentioning(place, "recorder").is_empty()
-    });
 }
 
 fn all_pids() -> impl Iterator<Item = i32> {

@@ -8,7 +8,7 @@ use arrow_array::types::{Float64Type, Int8Type, Int64Type};
 use arrow_array::{Array, RecordBatch};
 use arrow_select::concat::concat_batches;
 use run_folder::folder::split_stamp;
-use run_folder::operation::{Kind, Outcome};
+use run_folder::operation::Outcome;
 use run_folder::sample::Sample;
 use run_folder::{FaultEvent, Manifest, Operation, RunFolder, operation, reader};
 
@@ -18,6 +18,8 @@ use crate::{Workplace, workspace};
 pub const FIXTURE: &str = "tests/fixtures/recorded.tar.zst";
 /// Sweeps of puts under delay and loss, with repeats and baselines, as commit 06873d94 released them.
 pub const SWEEPS: &str = "tests/fixtures/sweeps/recorded.tar.zst";
+/// A paused leader, a stalled disk and a slow follower: see `tests/fixtures/record-rules`.
+pub const RULES: &str = "tests/fixtures/rules.tar.zst";
 
 /// Two runs of the first version of the format.
 pub const FORMAT_1: &str = "tests/fixtures/format1.tar.zst";
@@ -250,29 +252,6 @@ impl Recorded {
         found
     }
 
-    /// Checks what must hold of every table of operations: numbers from 0 without gaps, times in order, and every row
-    /// either acknowledged or with an error.
-    ///
-    /// # Panics
-    /// When it does not.
-    pub fn assert_consistent(&self) {
-        let rows = self.operations.num_rows();
-        assert_eq!(rows as u64, self.manifest.rows.operations, "rows in the table and in the manifest");
-        let mut numbers: Vec<_> = self.longs("op_id").into_iter().flatten().collect();
-        numbers.sort_unstable();
-        assert!(numbers.iter().copied().eq(0..rows as i64), "operation numbers have gaps or repeat");
-        let (intended, start, end) = (self.longs("intended_ns"), self.longs("start_ns"), self.longs("end_ns"));
-        let (outcome, error) = (self.texts("outcome"), self.texts("error"));
-        for row in 0..rows {
-            let lifetime = intended[row].expect("never null")..=end[row].expect("never null");
-            assert!(!lifetime.is_empty(), "row {row} ends before it is due");
-            assert!(start[row].is_none_or(|start| lifetime.contains(&start)), "row {row}");
-            assert_eq!(outcome[row].as_deref() == Some("ok"), error[row].is_none(), "row {row}");
-            assert_eq!(outcome[row].as_deref() == Some("unsent"), start[row].is_none(), "row {row}");
-        }
-        assert_eq!(self.operations.column_by_name("op_id").map(|column| column.null_count()), Some(0));
-    }
-
     /// Checks that the median request took at least `delay_ms` during the first fault, and that a request before it and
     /// one after it were faster. A busy machine slows down most requests, but hardly all of them.
     ///
@@ -292,43 +271,6 @@ impl Recorded {
         faster.retain(|row| row.outcome == Outcome::Ok && (row.end_ns - row.intended_ns) as f64 / 1e6 < delay_ms);
         assert!(faster.iter().any(|row| row.end_ns < applied_ns), "all took {delay_ms} ms or more before the fault");
         assert!(faster.iter().any(|row| row.intended_ns > cleared_ns), "all took {delay_ms} ms or more after it");
-    }
-
-    /// Checks that the older scripts' files are there and agree with the table.
-    ///
-    /// # Panics
-    /// When they do not.
-    pub fn assert_older_files_agree(&self) {
-        let (intended, outcome, kind) = (self.longs("intended_ns"), self.texts("outcome"), self.texts("kind"));
-        let is_of_mix = |row: usize| kind[row].as_deref().and_then(Kind::named).is_some_and(Kind::is_of_mix);
-        let measured = |row: &usize| intended[*row].is_some_and(|ns| ns >= 0) && is_of_mix(*row);
-        let rows: Vec<usize> = (0..intended.len()).filter(measured).collect();
-        let acknowledged = rows.iter().filter(|row| outcome[**row].as_deref() == Some("ok")).count();
-        let lines = |path: std::path::PathBuf| std::fs::read_to_string(path).expect("the file is there");
-        let latency = lines(self.folder.latency_log());
-        assert_eq!(latency.lines().next(), Some("end_ms,latency_ms"));
-        assert_eq!(latency.lines().count() - 1, acknowledged, "lines of latency.log");
-        let is_whole = |line: &str| line.bytes().all(|byte| byte.is_ascii_digit() || byte == b',');
-        assert!(latency.lines().skip(1).all(is_whole), "older programs take only digits for a number");
-        let anomalies = lines(self.folder.anomaly_log());
-        assert_eq!(anomalies.lines().count(), rows.len() - acknowledged, "lines of anomaly.log");
-        let throughput = lines(self.folder.throughput_csv());
-        let counts: Vec<usize> = throughput
-            .lines()
-            .skip(1)
-            .enumerate()
-            .map(|(second, line)| {
-                let (named, ops) = line.split_once(',').expect("two columns");
-                assert_eq!(named.parse(), Ok(second), "every second is present, in order");
-                ops.parse().expect("a count")
-            })
-            .collect();
-        assert_eq!(counts.iter().sum::<usize>(), acknowledged, "sum of throughput.csv");
-        for key in ["label=", "mode=", "leader=", "endpoints=", "inject_at=", "target="] {
-            let metadata = lines(self.folder.metadata_txt());
-            assert!(metadata.lines().any(|line| line.starts_with(key)), "{key} in metadata.txt:\n{metadata}");
-        }
-        assert!(lines(self.folder.summary_txt()).contains("p99"), "percentiles in summary.txt");
     }
 }
 

@@ -5,7 +5,6 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::processes::assert_nothing_left;
 use crate::{Finished, NOBODY, Workplace, run};
 
 /// A user's folders for a persistent cluster, separate from the developer's own.
@@ -122,16 +121,6 @@ impl Home {
     /// When there is none.
     pub fn daemon(&self) -> i32 {
         self.state()["process"]["pid"].as_i64().unwrap() as i32
-    }
-
-    /// Checks that no process and no file of a kept cluster is left.
-    ///
-    /// # Panics
-    /// When something is.
-    pub fn assert_nothing_left(&self) {
-        assert_nothing_left(self.place.path());
-        assert!(!self.state_folder().exists(), "the state folder is left");
-        assert!(!self.place.results().join(".laggard-data").exists(), "the members' data are left");
     }
 }
 

@@ -1,0 +1,99 @@
+//! No file of a run, a sweep or a bundle has a secret.
+
+use std::path::Path;
+
+use end_to_end::external_cluster::Foreign;
+use end_to_end::{Workplace, run};
+use run_folder::{RunFolder, reader};
+
+const PASSWORD: &str = "MadeUp/Word1";
+const TOKEN: &str = "MadeUpToken2";
+/// `root:` and the password, by coreutils' base64.
+const BASIC_AUTH: &str = "cm9vdDpNYWRlVXAvV29yZDE";
+/// Passwords within URLs, which the application prints.
+const PRINTED_URLS: &str = r"db://h?user=me&password=MadeUp3 db://me:a@MadeUp4@h db:\/\/me:MadeUp5@h db;PWD=MadeUp6";
+/// One that it is given, with a password that is too short for an ordinary secret.
+const GIVEN_URL: &str = "db://h?pwd=M@de7";
+
+/// Returns the content of all files below a folder, with the rows of Parquet files decoded.
+fn contents(folder: &Path) -> String {
+    let mut text = String::new();
+    for path in folder.read_dir().unwrap().map(|entry| entry.unwrap().path()) {
+        text += &if path.is_dir() {
+            contents(&path)
+        } else {
+            String::from_utf8_lossy(&std::fs::read(&path).unwrap()).into_owned()
+        };
+        if path.ends_with("app.parquet") {
+            let run = RunFolder::open(folder).unwrap();
+            reader::each_app_row(&run, |row| text += &format!("{row:?}")).unwrap();
+            reader::each_sample(&run, |row| text += &format!("{row:?}")).unwrap();
+            reader::each_operation(&run, |row| text += &format!("{row:?}")).unwrap();
+            text += &format!("{:?}{:?}", reader::faults(&run).unwrap(), reader::final_state(&run).unwrap());
+        }
+    }
+    text
+}
+
+#[test]
+fn secrets_that_an_application_prints_or_is_given_are_not_recorded() {
+    let mut members = Foreign::start(1, "");
+    members.ask_for_users(PASSWORD);
+    let place = Workplace::new();
+    place.script("leak",
+        r#"echo "leaked $* $API_TOKEN $(echo "$1" | sed s,/,%2F,) $(printf "root:$1" | base64)" >&2; cat urls >&2; echo >&2; echo "$*" >>witness; exit 1"#,
+    );
+    std::fs::write(place.path().join("urls"), PRINTED_URLS).unwrap();
+    place.script("probe", r#"[ -e once ] || exec touch once; exec ./leak "$@""#);
+    let operation = r#"{\"laggard_operation\":\"get\",\"start_unix_s\":$(date +%s),\"duration_s\":0,\"error\":\"$5\"}"#;
+    // Its last line ends within a password.
+    let server = format!(
+        r#"./leak "$@"; trap 'printf db://me:MadeUp8; exit' TERM; while echo "{operation}"; do sleep 0.2; done"#
+    );
+    place.script("server", &server);
+    let args = format!("{{password}} {PASSWORD} {TOKEN} {{secret}} {GIVEN_URL}");
+    let plan = format!(
+        "repeat = 1\n[[experiment]]\nlabel = 'planned{{ready}}'\nrate = 10\nduration = '1s'\nwarm-up = '0s'\n\
+         app = './server {args}'\nready = 'true db://me:MadeUp9@h'"
+    );
+    std::fs::write(place.path().join("plan.toml"), plan).unwrap();
+    let recorder = |line: &str| {
+        let mut command = place.recorder("");
+        command.args(shlex::split(line).unwrap()).args(["--endpoints", &members.typed()]);
+        command.envs([("ETCDCTL_USER", "root"), ("ETCDCTL_PASSWORD", PASSWORD), ("API_TOKEN", TOKEN)]);
+        command
+    };
+    let mut text = String::new();
+    for (line, code) in [
+        (format!("run probed --keep-raw --warm-up 0 --duration 2 --app './server {args}' --probe './probe {args}'"), 0),
+        (format!("run exited --app './leak {args}' --ready false"), 1),
+        ("sweep plan.toml".to_owned(), 0),
+        ("sweep plan.toml --resume".to_owned(), 0),
+    ] {
+        text += &run(&mut recorder(&line)).expect_code(code).stderr;
+    }
+    std::fs::remove_file(place.path().join("once")).unwrap();
+    let probed = RunFolder::list(&place.results()).unwrap().remove(0);
+    let mut reproduce = recorder(&format!("reproduce {} --trust-app", probed.dir().display()));
+    let refused = run(&mut reproduce).expect_code(3).stderr;
+    assert!(refused.contains("hint: set the environment variable URL_1_PASSWORD"), "{refused}");
+    text += &run(reproduce.env("URL_1_PASSWORD", "M@de7")).expect_code(0).stderr;
+    run(&mut place.analyze("bundle --include-failed --output all.tar.zst")).expect_code(0);
+    let bundle = zstd::Decoder::new(std::fs::File::open(place.path().join("all.tar.zst")).unwrap()).unwrap();
+    tar::Archive::new(bundle).unpack(place.results().join("unpacked")).unwrap();
+    text += &contents(&place.results());
+
+    assert!(text.contains(r#"detail: Some("code 1: leaked *** *** *** *** db://h?pwd=*** *** *** ***"#));
+    assert!(text.contains(r#"detail: Some("db://h?pwd=***")"#), "operations are recorded");
+    assert!(text.contains(r"db://h?user=me&password=*** db://me:***@h db:\/\/me:***@h db;PWD=***"));
+    assert!(text.contains("db://me:***\n"), "the unfinished line is kept");
+    for line in std::fs::read_to_string(place.path().join("witness")).unwrap().lines() {
+        let generated = line
+            .strip_prefix(&format!("{PASSWORD} {PASSWORD} {TOKEN} "))
+            .and_then(|rest| rest.strip_suffix(&format!(" {GIVEN_URL}")))
+            .expect("programs get the secrets");
+        for secret in ["MadeUp", "M@de7", BASIC_AUTH, generated] {
+            assert!(!text.contains(secret), "{secret} was recorded");
+        }
+    }
+}

@@ -1,0 +1,13 @@
+//! Commands other than `recorder run`.
+
+mod bench;
+mod collect;
+mod find;
+pub(crate) mod parts;
+mod recorder_test;
+mod resume;
+mod sweep;
+mod torture;
+mod tune;
+mod tune_round_trip;
+mod until;

@@ -1,0 +1,88 @@
+//! Runs on a lab's machine. Mounting NFS needs root and a server, so `lab_machine.c` imitates its type and its locks.
+
+use std::fs;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use end_to_end::invariants::assert_nothing_left;
+use end_to_end::processes::{mentioning, signal, wait_until};
+use end_to_end::recorded::{Recorded, only_folder_in};
+use end_to_end::{Workplace, run, workspace};
+use nix::sys::signal::Signal;
+
+use super::crashes::{wait, wait_for_rows};
+
+const LONG_RUN: &str = "run long --nodes 1 --rate 200 --warm-up 0 --duration 60";
+
+fn lab() -> Workplace {
+    let place = Workplace::new();
+    let mut compiler = Command::new("cc");
+    compiler.args(["-shared", "-fPIC", "-Wall", "-Werror", "-o"]).arg(place.path().join("lab.so"));
+    run(compiler.arg(workspace().join("tests/fixtures/lab_machine.c")).arg("-ldl")).expect_code(0);
+    place
+}
+
+/// Returns a command whose results folder seems to be on NFS.
+fn recorder(place: &Workplace, args: &str) -> Command {
+    fs::create_dir_all(place.results()).unwrap();
+    let mut command = place.recorder(args);
+    command.env("LD_PRELOAD", place.path().join("lab.so")).env("NFS_FOLDER", place.results().canonicalize().unwrap());
+    command.env("TMPDIR", place.path()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+#[test]
+fn killed_run_on_nfs_is_recovered_and_cleaned_up() {
+    let place = lab();
+    let child = recorder(&place, &format!("{LONG_RUN} --data-dir etcd_bench_results")).spawn().unwrap();
+    wait_for_rows(&place);
+    signal(child.id() as i32, Signal::SIGKILL);
+    wait(child);
+    assert_nothing_left(place.path());
+    let killed = only_folder_in(&place.results());
+    run(recorder(&place, "recover").arg(killed.dir())).expect_code(0);
+    let warnings = killed.manifest().unwrap().warnings;
+    assert!(warnings.iter().any(|warning| warning.contains("network file system (nfs)")), "{warnings:?}");
+
+    let next = run(&mut recorder(&place, "run next --nodes 1 --operations 5 --warm-up 0")).expect_code(0);
+    assert!(!place.results().join(".laggard-data").exists(), "{}", next.stderr);
+    assert_eq!(next.stderr.matches("so etcd's data goes to /").count(), 1, "{}", next.stderr);
+    assert_ne!(Recorded::labelled(&place.results(), "next").manifest.cluster.data_file_system, "nfs");
+}
+
+#[test]
+fn run_without_locks_survives_recover_and_a_closed_terminal() {
+    let place = lab();
+    let mut command = recorder(&place, &format!("{LONG_RUN} --data-dir etcd_bench_results"));
+    let child = command.env("NO_LOCKS", "1").spawn().unwrap();
+    let pid = child.id() as i32;
+    wait_for_rows(&place);
+    let folder = only_folder_in(&place.results());
+    let refused = run(recorder(&place, "recover").env("NO_LOCKS", "1").arg(folder.dir()));
+
+    // The recording process is stopped, so that both signals arrive before its cleanup.
+    let inner = mentioning(place.path(), "run long").into_iter().find(|other| *other != pid).unwrap();
+    signal(inner, Signal::SIGSTOP);
+    for _ in 0..2 {
+        signal(pid, Signal::SIGHUP);
+        wait_until("the signal's delivery", Duration::from_secs(10), || {
+            fs::read_to_string(format!("/proc/{pid}/status")).unwrap().contains("ShdPnd:\t0000000000000000")
+        });
+    }
+    signal(inner, Signal::SIGCONT);
+    wait(child).expect_code(130);
+
+    assert!(refused.stderr.contains("still being recorded"), "{}", refused.stderr);
+    assert!(folder.manifest().unwrap().status.to_string().contains("interrupted by SIGHUP"));
+    assert!(!place.results().join(".laggard-data").exists());
+}
+
+#[test]
+fn cpu_ramp_throttles_a_member_on_96_cpus() {
+    let place = lab();
+    let args = "run ramp --nodes 1 --rate 200 --warm-up 0 --duration 3.5 --target leader --fault cpu --value 1% \
+                --mechanism signals --shape ramp:2s --at 1 --for 2";
+    run(recorder(&place, args).env("SIMULATED_CPUS", "96")).expect_code(0);
+    let recorded = Recorded::only_one_in(&place.results());
+    assert!(recorded.faults[0].held_still_us.unwrap() > 200_000.0, "{:?}", recorded.faults);
+}

@@ -1,0 +1,62 @@
+//! What `recorder sweep --dry-run` would record.
+
+use end_to_end::recorded::FORMAT_12;
+use end_to_end::resumable::{pending, study};
+use end_to_end::{Finished, Workplace, run};
+use run_folder::SweepManifest;
+
+fn dry_run(place: &Workplace, plan: &str, options: &str) -> Finished {
+    std::fs::write(place.path().join("plan.toml"), plan).unwrap();
+    run(&mut place.recorder(&format!("sweep plan.toml --cluster sandbox --dry-run {options}")))
+}
+
+#[test]
+fn a_preset_can_be_printed_changed_and_run_as_a_plan() {
+    let place = Workplace::new();
+    for preset in ["quick", "slow-follower", "slow-leader", "placement"] {
+        let printed = run(&mut place.recorder(&format!("sweep --preset {preset} --print-plan"))).expect_code(0).stdout;
+        let of_preset = run(&mut place.recorder(&format!("sweep --preset {preset} --dry-run --seed 3"))).expect_code(0);
+        let of_plan = dry_run(&place, &printed, "--seed 3").expect_code(0);
+        assert_eq!(of_preset.stdout, of_plan.stdout);
+        assert!(of_plan.stdout.contains("null_mid") && of_plan.stdout.contains("unusedlink_mid"), "{}", of_plan.stdout);
+    }
+}
+
+#[test]
+fn repeats_and_levels_are_added_without_force() {
+    let place = study(str::to_owned);
+    assert_eq!(pending(&place, ""), "");
+    assert_eq!(pending(&place, "--repeat 2"), "baseline delay10ms baseline delay20ms baseline");
+    let place = study(|plan| plan.replace(r#"["10ms""#, r#"["2ms", "10ms""#));
+    assert_eq!(pending(&place, ""), "baseline delay2ms baseline");
+    // The default number of baselines would be higher than the sweep's.
+    let mid = "[[experiment]]\nlabel = 'mid'\nfault = 'pause'\nwindow = 'mid'\n";
+    assert_eq!(pending(&study(|plan| plan.replace("baselines = 1", "") + mid), ""), "mid");
+    assert_eq!(pending(&study(|plan| format!("{plan}{mid}keys = 5")), ""), "baseline_keys5 mid");
+}
+
+#[test]
+fn keys_that_do_not_fit_are_reduced_or_left_empty() {
+    for (settings, code, message) in [
+        ("value-size = '1MB'", 0, "note: using --keys 90, because filling 10000 keys would write 10"),
+        ("etcd-flag = 'quota-backend-bytes=4000000'", 0, "note: using --keys 2000"),
+        ("value-size = '1MB'\nkeys = 1000", 0, "warning: the keys start empty"),
+        ("value-size = '1MB'\nkeys = 10000\nfill-keys = true", 2, "etcd's quota leaves"),
+    ] {
+        let plan = format!("[[experiment]]\nlabel = 'reads'\nmix = 'get'\n{settings}");
+        let finished = dry_run(&Workplace::new(), &plan, "--repeat 2").expect_code(code);
+        assert_eq!(finished.stderr.matches(message).count(), 1, "{finished:?}");
+    }
+}
+
+#[test]
+fn a_sweep_that_began_without_filled_keys_resumes_without_them() {
+    let place = Workplace::with_runs(FORMAT_12, &["baseline", "delay10ms", "delay20ms"]);
+    let mut earlier = SweepManifest::list(&place.results()).unwrap().remove(0);
+    earlier.runs.iter_mut().for_each(|run| run.spec.workload.mix.get = 1);
+    earlier.write(&place.results()).unwrap();
+    let plan = earlier.plan.replace("[run]", "[run]\nmix = 'put,get'");
+    dry_run(&place, &plan, "--resume --repeat 2").expect_code(0);
+    let refused = dry_run(&place, &plan.replace("[run]", "[run]\nfill-keys = true"), "--resume").expect_code(2);
+    assert!(refused.error().contains("workload.filled changed"), "{refused:?}");
+}
