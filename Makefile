@@ -29,9 +29,9 @@ export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 BUILD_NEEDS := cc=gcc protoc=protobuf-compiler proto:google/protobuf/descriptor.proto=libprotobuf-dev
 RUN_NEEDS := ip=iproute2 tc=iproute2 iptables-restore=iptables
 TEST_NEEDS := git=git jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
-	rsvg-convert=librsvg2-bin xz=xz-utils pgrep=procps python:pandas=python3-pandas
+	rsvg-convert=librsvg2-bin xz=xz-utils pgrep=procps python3=python3 python:pandas=python3-pandas etcdctl=etcd-client
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
-	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync \
+	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client sshd=openssh-server rsync=rsync \
 	patroni=patroni /usr/lib/python3/dist-packages/etcd/__init__.py=python3-etcd /usr/share/doc/postgresql=postgresql \
 	prometheus=prometheus curl=curl
 PYTHON_NEEDS := python3=python3 python:ensurepip=python3-venv
@@ -78,32 +78,70 @@ notebook: needs-python ## Open the quick start in Jupyter, with the demo's build
 	source $(JUPYTER)/bin/activate && jupyter lab --ServerApp.root_dir=. $(if $(filter 0,$(shell id -u)),--allow-root) \
 		$(JUPYTER_FLAGS) notebooks/1_quick_start.ipynb
 
-test: needs-test build-tests ## Run the tests that need no daemons (TEST=name: any tests whose names contain it)
+# The tests of tests/live that `make test` runs. They are short, need no daemon, and work with every supported etcd.
+SHORT_TESTS := runs::bad_input:: runs::crashes:: runs::debug_log:: runs::early_checks:: runs::full_output:: \
+	clusters::access:: clusters::persistent_cluster:: clusters::persistent_programs:: faults::fault_evidence:: \
+	analyze::recorded_runs:: analyze::repairs:: repo:: schedule::
+CARGO_TEST = cargo test --workspace --no-fail-fast $(CARGO_TEST_FLAGS)
+# The etcd that `make demo` uses.
+WITH_ETCD = PATH="$$(.ci/need-etcd $(CURRENT_ETCD))"
+TEST_LOG := $(TARGET)/test.log
+# Where REPORT_DIR is set, a failed live test is noted for `.ci/rerun finish`.
+defer = $(if $(REPORT_DIR),.ci/rerun defer $(1))
+
+# Concurrent tests disturb each other, and sweeps must not repeat their runs for that.
+test test-%: export LAGGARD_KEEP_DISTURBED = 1
+
+test: needs-test ## Run `cargo test`, and short recordings on real etcd (TEST=name: any tests whose names contain it)
 ifdef TEST
-	.ci/test '$(TEST)'
+	cargo build --workspace --bins --example shaper
+	$(WITH_ETCD) .ci/test '$(TEST)'
 else
-	.ci/nextest --tests
+	@mkdir -p $(TARGET)
+	@set -o pipefail; $(MAKE) --no-print-directory test-without-etcd test-short 2>&1 | tee $(TEST_LOG)
+	@.ci/skipped $(TEST_LOG)
 endif
 
-TESTS_recorder := package(/^recorder/) | package(run-folder) | test(/^recorder::/)
-TESTS_others := not ($(TESTS_recorder))
+test-without-etcd:
+	$(CARGO_TEST) --tests -- --quiet
 
-test-as-user: needs-test build-tests ## As root: run `make test` as an ordinary user, and then as root the tests that this skipped (PART=recorder or others)
-	.ci/nextest --tests $(if $(PART),--filterset '$(TESTS_$(PART))') \
-		--config 'target."cfg(unix)".runner = ["unshare", "--mount", "$(CURDIR)/.ci/as-user"]'
-	.ci/nextest --tests --no-tests pass --filterset "$$(.ci/skipped --filterset target/nextest/default/junit.xml)"
+# These tests mostly wait for a cluster, so their number does not depend on the CPUs.
+test-short:
+	$(WITH_ETCD) $(call defer,libtest) $(CARGO_TEST) --test live -- --test-threads 4 $(SHORT_TESTS)
+	$(WITH_ETCD) $(CARGO_TEST) --test slow_disk
 
-test-integration: test-live ## Run the other tests of CI: test-live, test-python and the short test-netem
+AS_USER := --config 'target.\"cfg(unix)\".runner = [\"unshare\", \"--mount\", \"$(CURDIR)/.ci/as-user\"]'
+
+test-as-user: needs-test ## As root: run `make test` as an ordinary user with Debian's etcd, and then as root the tests that this skipped
+	@.ci/need /usr/bin/etcd=etcd-server /usr/bin/etcdctl=etcd-client
+	$(MAKE) test CARGO_TEST_FLAGS="$(AS_USER)"
+	$(call defer,libtest) $(CARGO_TEST) --test live -- --quiet --exact none $$(.ci/skipped --names $(TEST_LOG))
+	$(CARGO_TEST) --tests -- --quiet --exact none $$(.ci/skipped --names $(TEST_LOG))
+
+test-integration: test-live test-alone ## Run the other tests of CI: test-live, test-alone, test-python and the short test-netem
 	$(MAKE) test-python
 	$(MAKE) test-netem GRID=short
 
-test-live: needs-integration build-tests images ## Run the Rust tests that `make test` omits: long recordings, Docker, SSH, Slurm, Chromium
-	LAGGARD_IMAGES_BUILT=1 .ci/nextest --tests --ignore-default-filter --filterset 'not default()'
+NEXTEST = LAGGARD_IMAGES_BUILT=1 $(call defer,nextest) .ci/nextest
+LIVE_TARGETS := --test live --test docker_engine
+ALONE := test(::alone::) | test(::last::)
 
-test-all: needs-integration build-tests images ## Run all tests, also the variants with other faults, backends and versions of etcd
-	LAGGARD_IMAGES_BUILT=1 .ci/nextest --tests --ignore-default-filter --run-ignored all \
-		--filterset 'not test(::netem::) | not package(end-to-end)'
+test-live: needs-integration build-tests images ## Run the live tests that `make test` omits and that may run concurrently: long recordings, Docker, SSH, Slurm, Chromium
+	$(NEXTEST) $(LIVE_TARGETS) --filterset 'not ($(ALONE))' -- $(addprefix --skip ,$(SHORT_TESTS))
+
+test-alone: needs-integration build-tests images ## Run the tests with upper bounds on small times, one at a time
+	$(NEXTEST) $(LIVE_TARGETS) --filterset '$(ALONE)'
+	$(NEXTEST) --lib --run-ignored only --filterset 'test(::timed::)'
+
+test-all: export REPORT_DIR = $(abspath $(TARGET))/reports
+test-all: needs-all build-tests images ## Run all tests, also the variants with other faults, backends and versions of etcd
+	rm -rf $(REPORT_DIR) && mkdir $(REPORT_DIR)
+	$(CARGO_TEST) --tests -- --quiet --include-ignored --skip ::timed::
+	$(CARGO_TEST) --test slow_disk
+	$(NEXTEST) $(LIVE_TARGETS) --run-ignored all --filterset 'not test(::netem::)'
+	$(NEXTEST) --lib --run-ignored only --filterset 'test(::timed::)'
 	$(MAKE) test-python test-python-older test-netem test-dist
+	.ci/rerun finish
 
 # Created again only when its requirements change. Without byte code, since most of it is never imported.
 $(TESTED)/made: pybindings/tests/requirements.txt
@@ -115,28 +153,25 @@ $(TESTED)/made: pybindings/tests/requirements.txt
 python-env: needs-python $(TESTED)/made ## Make an environment with the module, the programs and all that their tests need
 	$(TESTED)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps --config-settings profile=$(PROFILE) .
 
-README_TEST := pybindings/tests/test_readme.py
-junit = $(if $(JUNIT_DIR),--junit-xml $(JUNIT_DIR)/$(1).xml)
-
 # Many container images turn the cache of byte code off, and then every subprocess compiles pandas again.
-test-python: export PYTHONDONTWRITEBYTECODE =
+test-python pytest-live pytest-module: export PYTHONDONTWRITEBYTECODE =
 test-python: needs-demo python-env ## Test `import laggard`: types, pytest, notebooks
 	cargo build --workspace --bins --example generate-runs
 ifdef TEST
 	$(TESTED)/bin/python -m pytest -q pybindings/tests -k '$(TEST)'
 else
-	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy --package laggard
-	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy.stubtest laggard._core --concise
-	$(MAKE) --jobs 2 --output-sync pytest-readme pytest-module
+	$(MAKE) --jobs 2 --output-sync pytest-live pytest-module
 endif
 
-pytest-readme:
-	$(TESTED)/bin/python -m pytest -q --timeout 900 $(README_TEST) $(call junit,readme)
+pytest-live:
+	$(call defer,pytest) $(TESTED)/bin/python -m pytest -q --timeout 900 -m live pybindings/tests
 
-# At the lowest priority, so that it does not disturb the README's sweep, which mostly waits.
+# At the lowest priority, so that it does not disturb live tests, which mostly wait.
 pytest-module:
-	nice -n 19 $(TESTED)/bin/python -m pytest -q --timeout 600 --numprocesses 2 --dist loadfile pybindings/tests \
-		--ignore $(README_TEST) $(call junit,module)
+	cd pybindings && nice -n 19 $(abspath $(TESTED))/bin/python -m mypy --package laggard
+	cd pybindings && nice -n 19 $(abspath $(TESTED))/bin/python -m mypy.stubtest laggard._core --concise
+	nice -n 19 $(TESTED)/bin/python -m pytest -q --timeout 1200 --numprocesses 2 --dist loadfile -m 'not live' pybindings/tests \
+		$(if $(REPORT_DIR),--junit-xml $(REPORT_DIR)/module.xml)
 
 test-python-older: wheel ## Test tables with the older pandas
 	cargo build --workspace --bins --example generate-runs
@@ -163,11 +198,12 @@ test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a
 
 # Not through nextest, because these tests share one virtual machine, which has its own timeout.
 test-netem: needs-integration build ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
-	GRID=$(GRID) cargo test --workspace --test end_to_end -- netem:: --ignored --nocapture $(if $(filter short,$(GRID)),--skip timelines)
+	GRID=$(GRID) $(call defer,libtest) $(CARGO_TEST) --test live -- netem:: --ignored --nocapture $(if $(filter short,$(GRID)),--skip timelines)
 
 lint: needs-python $(LINTERS)/made ## Check formatting and lints of Rust, Python and shell scripts
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets -- --deny warnings
+	cargo clippy --workspace --test '*' -- --deny warnings
 	@.ci/need shellcheck=shellcheck
 	.ci/lint-scripts $(LINTERS)/bin
 
@@ -188,7 +224,8 @@ build: ## Build the two programs
 	cargo build --workspace --bins
 
 build-tests:
-	cargo build --workspace --bins --example shaper --example generate-runs $(if $(TEST),,--tests)
+	cargo build --workspace --bins --example shaper --example generate-runs --test '*'
+	cargo build --workspace --tests
 
 images: needs-images build ## Build the Docker images laggard/etcd and laggard/tools
 	compose/images/build all --recorder $(RECORDER)
@@ -210,7 +247,7 @@ needs-install: needs-build
 
 needs-demo: needs-sandbox
 	@.ci/need $(BUILD_NEEDS) $(RUN_NEEDS)
-	@PATH="$(USER_PATH)" .ci/need-etcd $(CURRENT_ETCD)
+	@PATH="$(USER_PATH)" .ci/need-etcd $(CURRENT_ETCD) >/dev/null
 
 needs-images: needs-etcd
 	@.ci/need docker=docker.io
@@ -226,15 +263,17 @@ needs-etcd: needs-python
 		echo "etcd $(CURRENT_ETCD) cannot be built, see above; the one on PATH is taken instead" >&2; }
 	@.ci/need etcd=etcd-server etcdctl=etcd-client
 
-# etcd comes last, because building it takes minutes.
-needs-test: needs-sandbox
-	@.ci/need $(BUILD_NEEDS) $(PYTHON_NEEDS) $(RUN_NEEDS) $(TEST_NEEDS)
-	@$(MAKE) --no-print-directory needs-etcd
+needs-test: needs-demo
+	@$(WITH_ETCD) .ci/need $(TEST_NEEDS)
 
-needs-integration: needs-test
+needs-integration: needs-test needs-etcd
 	@.ci/need $(INTEGRATION_NEEDS) $(VM_NEEDS)
-	@{ .ci/kubernetes && tests/support/example-app; } >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
+	@tests/support/example-app >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 	@.ci/mermaid >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
+
+needs-all: needs-integration
+	@.ci/need parallel=parallel
+	@.ci/kubernetes >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 
 # What CI installs while it compiles.
 needs-ci: needs-integration $(LINTERS)/made $(TESTED)/made

@@ -33,7 +33,6 @@ jobs:
       - uses: actions/checkout@v5
       - run: rustup toolchain install stable --profile minimal
       - uses: Swatinem/rust-cache@v2
-      - uses: taiki-e/install-action@nextest
       # Ubuntu restricts the user namespaces that the sandbox is made of.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make test

@@ -19,6 +19,8 @@ import laggard
 ROWS = 200_000
 RUNS = 8
 
+pytestmark = pytest.mark.live
+
 
 @pytest.fixture(scope="module")
 def long(generated: Callable[[int, int], Path]) -> Path:

@@ -97,6 +97,7 @@ def attempt(command):
     return ran.returncode in (0, 4), "".join(f"{line}\n" for line in lines if line)
 
 
+@pytest.mark.live
 def test_each_mistake_works_or_gets_a_next_step_that_works(home):
     follow = functools.cache(attempt)
     transcript = []

@@ -23,6 +23,7 @@ def type_line(start, more=""):
     return finished
 
 
+@pytest.mark.live
 def test_readme_lines_work_as_typed(tmp_path, monkeypatch):
     programs = Path(sys.executable).parent
     assert (programs / "recorder").exists() and (programs / "analyze").exists()

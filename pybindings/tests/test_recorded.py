@@ -85,6 +85,7 @@ def test_a_name_of_a_column_is_text_and_no_page(tmp_path: Path, runs: laggard.Ru
     assert "&lt;img src=x&gt;" in page and "<img" not in page
 
 
+@pytest.mark.live
 def test_other_readers_take_every_table(tmp_path, recorder):
     """DuckDB and fastparquet do not know every encoding of Parquet."""
     options = "run other --fault delay --value 100ms --at 1 --for 1 --duration 3 --warm-up 0 --rate 100 --mix put=1,get=1"

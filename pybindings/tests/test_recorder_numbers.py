@@ -15,6 +15,8 @@ BACKLOG = {"fault": "delay", "attach": "target", "rate": 100, "concurrency": 4, 
 OPTIONS = " ".join(f"--{name} {value}" for name, value in BACKLOG.items())
 STUDENT_T_FOR_5_RUNS = 2.7764
 
+pytestmark = pytest.mark.live
+
 
 @pytest.fixture
 def record(recorder, tmp_path):
