@@ -249,7 +249,7 @@ fn problem(error: &TlsError) -> Error {
             Error::new("the member requires a client certificate").hint("add --cert FILE and --key FILE")
         }
         TlsError::AlertReceived(alert) => Error::new(format!("the member rejected the TLS connection ({alert:?})"))
-            .hint("use --cert and --key with a certificate from a CA that the member trusts"),
+            .hint("use --cert FILE and --key FILE with a certificate from a CA that the member trusts"),
         other => Error::new(format!("TLS error: {other}")),
     }
 }
