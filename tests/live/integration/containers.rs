@@ -1,5 +1,4 @@
-//! Tests of containers. Their names and ports are fixed, so they run one after the other. They take the longest in
-//! total, so the module's name sorts them before most others, which run in parallel.
+//! Tests of containers. Their names and ports are fixed, so they run one after the other.
 
 mod clusters;
 mod compose;
