@@ -604,7 +604,7 @@ mod timed {
     use super::*;
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn a_long_history_is_judged_in_order_of_n_log_n() {
         // 200,000 operations on one key: an algorithm quadratic in a key's history would take minutes.
         let rows: Vec<_> = (0..200_000)

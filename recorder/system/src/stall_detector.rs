@@ -239,7 +239,7 @@ mod tests {
         use super::*;
 
         #[test]
-        #[ignore = "depends on the speed of the machine: make test-live"]
+        #[ignore = "depends on the speed of the machine: make test-alone"]
         fn the_clocks_of_this_machine_agree_while_it_is_awake() {
             let watch = StallDetector::start(RunClock::starting_in(Duration::ZERO)).unwrap();
             std::thread::sleep(TICK * 3);

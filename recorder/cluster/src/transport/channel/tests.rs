@@ -176,7 +176,7 @@ mod timed {
     use super::*;
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn data_keep_a_connection_alive_while_a_pong_is_late() {
         runtime().unwrap().block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

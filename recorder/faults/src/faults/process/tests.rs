@@ -211,7 +211,7 @@ mod timed {
     }
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn a_paused_process_stands_still_between_its_pulses_and_runs_again() {
         let busy = Busy::start();
         let mut fault = prepare(&busy.injection(Mechanism::Signals, Effect::Pause)).unwrap();
@@ -235,13 +235,13 @@ mod timed {
     }
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn signals_limit_cpu_time() {
         check_limit(Mechanism::Signals);
     }
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn control_groups_limit_cpu_time() {
         if has_groups() {
             check_limit(Mechanism::Cgroup);
@@ -249,7 +249,7 @@ mod timed {
     }
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn a_process_that_stays_below_its_limit_is_not_stopped() {
         let child = Command::new("sleep").arg("60").process_group(0).spawn().unwrap();
         let idle = Busy(child);
@@ -259,7 +259,7 @@ mod timed {
     }
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn a_control_group_that_a_holder_left_is_cleared_and_one_in_use_is_not() {
         if !has_groups() {
             return;

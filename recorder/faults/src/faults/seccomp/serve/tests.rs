@@ -262,7 +262,7 @@ mod timed {
     use super::*;
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn the_window_begins_and_ends_by_the_clock() {
         let mut stage = Stage::start();
         let at_ns = monotonic_ns() + 300 * MS;
@@ -291,7 +291,7 @@ mod timed {
     }
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn the_delay_of_a_call_goes_with_the_strength_at_its_time() {
         let mut stage = Stage::start();
         let at_ns = monotonic_ns();
@@ -317,7 +317,7 @@ mod timed {
     }
 
     #[test]
-    #[ignore = "depends on the speed of the machine: make test-live"]
+    #[ignore = "depends on the speed of the machine: make test-alone"]
     fn signals_do_not_shorten_the_time_of_a_call() {
         let mut stage = Stage::start();
         extern "C" fn nothing(_: i32) {}
