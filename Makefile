@@ -197,8 +197,9 @@ test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a
 	tests/support/dist $(DIST)
 
 # Not through nextest, because these tests share one virtual machine, which has its own timeout.
+# .ci/rerun reads the message of a failure from the captured output.
 test-netem: needs-integration build ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
-	GRID=$(GRID) $(call defer,libtest) $(CARGO_TEST) --test live -- netem:: --ignored --nocapture $(if $(filter short,$(GRID)),--skip timelines)
+	GRID=$(GRID) $(call defer,libtest) $(CARGO_TEST) --test live -- netem:: --ignored $(if $(REPORT_DIR),,--nocapture) $(if $(filter short,$(GRID)),--skip timelines)
 
 lint: needs-python $(LINTERS)/made ## Check formatting and lints of Rust, Python and shell scripts
 	cargo fmt --all --check

@@ -35,7 +35,7 @@ fn recorder_without_retries(home: &Home, members: &Foreign, arguments: &str) -> 
 }
 
 /// Checks that a command fails with all these words, and names the member.
-fn assert_refused(home: &Home, members: &Foreign, arguments: &str, expected: &[&str]) {
+fn assert_refused(home: &Home, members: &Foreign, arguments: &str, member: &str, expected: &[&str]) {
     let finished = recorder_without_retries(home, members, arguments);
     assert!(matches!(finished.code, Some(1..=3)), "{arguments}: {finished:?}");
     for word in expected {
@@ -43,9 +43,7 @@ fn assert_refused(home: &Home, members: &Foreign, arguments: &str, expected: &[&
     }
     // A mistake on the command line is no member's fault.
     let is_usage = finished.code == Some(2);
-    // A member that gives its status to everybody is known by its name.
-    let names_member = finished.stderr.contains(&members.endpoints[0]) || finished.stderr.contains("error: m0: ");
-    assert!(is_usage || names_member, "{arguments}: {}", finished.stderr);
+    assert!(is_usage || finished.stderr.contains(member), "{arguments}: {}", finished.stderr);
 }
 
 /// Checks that no file below the results has the password.
@@ -68,7 +66,7 @@ fn every_refusal_names_the_member_and_what_to_do() {
     };
     let refused = |members: &Foreign, options: &str, expected: &[&str]| {
         for command in COMMANDS {
-            assert_refused(&home, members, &format!("{command} {options}"), expected);
+            assert_refused(&home, members, &format!("{command} {options}"), &members.endpoints[0], expected);
         }
     };
     let plain = Foreign::start(1, "");
@@ -86,7 +84,9 @@ fn every_refusal_names_the_member_and_what_to_do() {
         if command == "status" && is_status_public {
             recorder_without_retries(&home, &secured, &arguments).expect_code(0);
         } else {
-            assert_refused(&home, &secured, &arguments, &["--user"]);
+            // A run that could read the status knows the member's name.
+            let member = if is_status_public && command.starts_with("run") { "m0: " } else { &secured.endpoints[0] };
+            assert_refused(&home, &secured, &arguments, member, &["--user"]);
         }
     }
     refused(&secured, &format!("{ca} --user nobody"), &["--user", "password"]);
