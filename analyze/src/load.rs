@@ -40,7 +40,7 @@ use listed::FAULT_COLUMNS_NEEDED;
 pub use catalog::Entry;
 pub(crate) use catalog::{Catalog, EXCLUDED, is_run_folder};
 pub use findings::design::Factors;
-pub(crate) use findings::overview::reading_order;
+pub(crate) use findings::design::reading_order;
 pub(crate) use for_checks::OlderFiles;
 pub use frames::read_source;
 pub use listed::Listed;
@@ -282,7 +282,9 @@ impl Run {
 
     /// Returns why and when operations failed.
     pub(crate) fn failures(&self, phases: &Phases) -> Result<Failures> {
-        undamaged(&self.folder.operations_parquet(), || Ok(Failures::read(&self.folder, phases, self.is_asked())?))
+        undamaged(&self.folder.operations_parquet(), || {
+            Ok(Failures::read(&self.folder, &self.listed.manifest, phases, self.is_asked())?)
+        })
     }
 
     fn is_asked(&self) -> impl Fn(Kind) -> bool + use<> {

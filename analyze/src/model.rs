@@ -21,7 +21,9 @@ pub(crate) mod select;
 
 use std::collections::{BTreeMap, HashSet};
 
-use findings::design::{Condition, Design, RatioTo, describe_differences, group, name_experiments, with_details};
+use findings::design::{
+    Condition, Design, RatioTo, describe_differences, describe_unused_baseline, group, name_experiments, with_details,
+};
 use findings::text::enumerate;
 use run_folder::manifest::Role;
 
@@ -83,6 +85,10 @@ impl Analysis {
             // Of the folder's other runs, only missing baselines matter.
             let others = whole_folder.find_missing(&mut Messages::default())?;
             missing.extend(others.into_iter().map(|run| MissingRun { is_selected: false, ..run }));
+        }
+        let baselines = whole_folder.baselines();
+        for run in runs.iter_mut().filter(|run| run.factors.fault.is_some()) {
+            run.unused_baseline = describe_unused_baseline(&run.factors, &baselines);
         }
         let references = whole_folder.open_references(selected, messages)?;
         runs.extend(select::map_readable(&references, messages, |run| read::read_reference(run, needs))?);

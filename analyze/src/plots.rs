@@ -78,7 +78,7 @@ pub(crate) struct PlottedRun<T = ()> {
     pub(crate) leader_changes: Vec<LeaderChange>,
     /// Operations by phase, the phase `all` last.
     pub(crate) rates: Vec<PhaseRate>,
-    /// How far the cluster fell behind a fixed rate under the fault, or in a run without one.
+    /// By how much responses fell short of a fixed rate under the fault, or in a run without one.
     pub(crate) backlog: Option<Backlog>,
     /// The times of elections that the leader won again.
     pub(crate) reelections_s: Vec<f64>,

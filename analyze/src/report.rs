@@ -67,11 +67,7 @@ impl Part {
     /// Returns the verdicts, the most harmful experiment first.
     fn ranked_verdicts(&self) -> Vec<&Verdict> {
         let mut verdicts = Vec::from_iter(&self.tables.verdicts);
-        verdicts.sort_by(|a, b| {
-            (a.row.factors.role != Role::Experiment)
-                .cmp(&(b.row.factors.role != Role::Experiment))
-                .then(a.cmp_by_harm(b))
-        });
+        verdicts.sort_by_key(|verdict| (verdict.row.factors.role != Role::Experiment, verdict.rank));
         verdicts
     }
 

@@ -2,7 +2,7 @@
 
 use end_to_end::recorded::{Recorded, SWEEPS};
 use end_to_end::{Workplace, run, workspace};
-use findings::recording::{Recording, Sweep};
+use findings::recording::{Recording, Sweep, judge_run};
 use run_folder::RunFolder;
 use run_folder::operation::{Kind, Operation};
 use serde_json::Value;
@@ -107,7 +107,7 @@ fn member_is_away_until_it_serves_again() {
     // The fault's own probes saw the member respond; the verdict uses the samples.
     let away_ms = (kill.clear_confirmed_ns.unwrap() - kill.applied_ns.unwrap()) as f64 / 1e6;
     assert_close(number(&finding(&place, "member_away"), "value"), away_ms);
-    let by_recorder = Recording::read(&recorded.folder).unwrap().findings();
+    let by_recorder = judge_run(&recorded.folder, u64::MAX).unwrap().unwrap().findings;
     assert!(by_recorder.iter().any(|finding| finding.quantity == findings::Quantity::MemberAway && finding.is_harm()));
 }
 
@@ -164,7 +164,7 @@ fn recorder_agrees_with_the_verdict_and_the_report() {
         run(&mut place.analyze(&format!("report --sweep {id} --output report.html"))).expect_code(0);
         let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();
         let mut cells = report.split(['<', '>']).map(|text| text.replace("&gt;", ">"));
-        for table in findings::overview::tables(&sweep.experiments()) {
+        for table in findings::text::overview::tables(&sweep.experiments()) {
             for cell in table.sections.iter().flatten().flatten().filter(|cell| !cell.is_empty()) {
                 assert!(cells.any(|text| text == *cell), "{cell} is missing from the report, or out of order");
             }

@@ -11,7 +11,7 @@ use std::fs;
 use end_to_end::recorded::Recorded;
 use end_to_end::{Workplace, run};
 use findings::Quantity;
-use findings::recording::Recording;
+use findings::recording::judge_run;
 
 fn open(label: &str) -> Workplace {
     Workplace::with_runs("tests/fixtures/hidden-harm.tar.zst", &[label])
@@ -60,6 +60,6 @@ fn late_events_at_one_member_are_harm() {
     let place = open("late");
     let headline = headline(&place);
     assert!(headline.contains("the median watch event reached the watchers on etcd1 after 10"), "{headline}");
-    let at_end_of_run = Recording::read(&Recorded::only_one_in(&place.results()).folder).unwrap().findings();
+    let at_end_of_run = judge_run(&Recorded::only_one_in(&place.results()).folder, u64::MAX).unwrap().unwrap().findings;
     assert!(at_end_of_run.iter().any(|finding| finding.quantity == Quantity::WatchMedian && finding.is_harm()));
 }

@@ -4,7 +4,7 @@
 use end_to_end::recorded::Recorded;
 use end_to_end::{Workplace, run};
 use findings::Quantity;
-use findings::recording::Recording;
+use findings::recording::judge_run;
 
 const OVERLOAD: &str = "tests/fixtures/overload.tar.zst";
 
@@ -64,7 +64,7 @@ fn a_leader_does_not_lead_before_its_election() {
 #[test]
 fn the_end_of_a_run_has_the_outage_of_the_verdict() {
     let place = Workplace::with_runs(OVERLOAD, &["switch"]);
-    let findings = Recording::read(&Recorded::only_one_in(&place.results()).folder).unwrap().findings();
+    let findings = judge_run(&Recorded::only_one_in(&place.results()).folder, u64::MAX).unwrap().unwrap().findings;
     let outage = findings.iter().find(|finding| finding.quantity == Quantity::LongestGap && finding.is_harm());
     let outage_s = outage.unwrap().level.as_ref().unwrap().value / 1e3;
     assert!((outage_s - place.table("verdict")[0]["longest_gap_s"].as_f64().unwrap()).abs() < 1e-6);

@@ -169,6 +169,17 @@ fn diagnosis_modules_use_only_those_below_them() {
 }
 
 #[test]
+fn stages_of_findings_use_only_earlier_ones() {
+    check_module_order("analyze/findings/src");
+    // The names that the root exports would hide which stage they come from.
+    for source in sources(&workspace().join("analyze/findings/src")) {
+        let used = root_items_used(&std::fs::read_to_string(&source).unwrap(), 9);
+        let stages = ["observe", "judge", "claims", "text"];
+        assert!(used.iter().all(|item| stages.contains(&item.as_str())), "{} uses {used:?}", source.display());
+    }
+}
+
+#[test]
 fn module_order_check_sees_groups_and_super_paths() {
     let source = "\
 use crate::{

@@ -1,32 +1,32 @@
 //! Reads summaries and findings directly from a finished run's folder, without the analyzer's tables.
 
+mod references;
 mod sweep;
 
 use std::collections::BTreeMap;
 
-use run_folder::leaders::LeaderChange;
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::{Phase, Phases};
 use run_folder::sample::metric;
 use run_folder::spec::Pacing;
-use run_folder::{Manifest, Operation, Result, RunFolder, leaders, reader};
+use run_folder::{FaultEvent, Manifest, Operation, Result, RunFolder, leaders, reader};
 
-use crate::absence::{self, Status};
-use crate::app::AppSummary;
-use crate::bootstrap::{Bootstrap, PhaseIntervals};
-use crate::design::{Elections, Factors, RunFacts};
-use crate::failures::Failures;
-use crate::groups::{GroupCollector, RunGroups};
-use crate::outage::Writes;
-use crate::overview::RunLevels;
-use crate::resources::{ResourceCollector, Resources};
-use crate::summary::{PhaseSummary, Summarizer, Timing};
-use crate::{
-    Estimate, Finding, Observation, Observations, PhaseLevels, Quantity, Reference, add_group_findings, assess, watches,
-};
+use crate::judge::design::{Elections, Factors, RunFacts};
+use crate::judge::overview::RunLevels;
+use crate::observe::absence::{self, Status};
+use crate::observe::app::AppSummary;
+use crate::observe::bootstrap::{Bootstrap, PhaseIntervals};
+use crate::observe::failures::Failures;
+use crate::observe::groups::{GroupCollector, RunGroups};
+use crate::observe::outage::{Waits, Writes};
+use crate::observe::resources::{ResourceCollector, Resources};
+use crate::observe::stretches::StretchCollector;
+use crate::observe::summary::{PhaseSummary, Summarizer, Timing};
+use crate::observe::{Estimate, Observation, Observations, PhaseLevels, Quantity, watches};
 
-pub use sweep::Sweep;
+pub use references::judge_run;
+pub use sweep::{RunVerdict, Sweep};
 
 /// The operations of a run's mix, by phase.
 #[derive(Debug)]
@@ -105,14 +105,14 @@ impl RunSummary {
             intervals.unwrap_or_default(),
             self.deadline_ms,
         )?;
-        Some(PhaseLevels { reasons: failures.reasons(phase), ..levels })
+        Some(levels.with_failures(failures, phase))
     }
 }
 
 /// What the members' samples show.
 #[derive(Debug)]
 struct MemberFacts {
-    leader_changes: Vec<LeaderChange>,
+    leader_changes_ns: Vec<i64>,
     elections: Elections,
     resources: Resources,
     longest_absence: Option<Observation>,
@@ -139,11 +139,24 @@ impl MemberFacts {
                 *highest = highest.max(sample.value);
             }
         })?;
-        let mut leader_changes = leaders::changes(reported, manifest.cluster.deciding_members());
-        leader_changes.retain(|change| change.time_ns < end_ns);
-        let elections = Elections::new(!leader_changes.is_empty(), terms[1] > terms[0]);
+        let changes = leaders::changes(reported, manifest.cluster.deciding_members());
+        let leader_changes_ns: Vec<_> = changes.iter().map(|change| change.time_ns).filter(|&ns| ns < end_ns).collect();
+        let elections = Elections::new(!leader_changes_ns.is_empty(), terms[1] > terms[0]);
         let longest_absence = absence::longest(&reader::faults(folder)?, &statuses, &member_names(manifest));
-        Ok(Self { leader_changes, elections, resources: resources.finish(), longest_absence })
+        Ok(Self { leader_changes_ns, elections, resources: resources.finish(), longest_absence })
+    }
+
+    /// Adds only what happened: whether the samples have gaps is for the analyzer to say.
+    fn observe(&self, phases: &Phases, observations: &mut Observations) {
+        let start_ns = phases.window().map_or(0, |window| window.from_ns);
+        let changes =
+            Observation::count_events(phases, self.leader_changes_ns.iter().copied().filter(|&ns| ns >= start_ns));
+        if changes.value > 0.0 {
+            observations.set(Quantity::LeaderChanges, changes);
+        }
+        if let Some(absence) = &self.longest_absence {
+            observations.set(Quantity::MemberAway, absence.clone());
+        }
     }
 }
 
@@ -163,15 +176,15 @@ pub fn read_facts(folder: &RunFolder, manifest: &Manifest) -> Result<RunFacts> {
 /// The quantities that have a noise floor.
 const NOISY: [Quantity; 4] = [Quantity::Throughput, Quantity::Median, Quantity::P90, Quantity::P99];
 
-/// What a run's application and clients experienced. It lacks what only the analyzer computes: wrong answers, recovery,
-/// elections and the members' own measurements.
+/// What a run's application and clients experienced. It lacks what only the analyzer computes: wrong answers, alarms,
+/// recovery, re-elections and the members' own measurements.
 #[derive(Debug)]
 pub struct Recording {
     manifest: Manifest,
     factors: Factors,
-    phases: Phases,
+    faults: Vec<FaultEvent>,
     /// Its only kind of operation, or `all`.
-    pub kind: &'static str,
+    kind: &'static str,
     observations: Observations,
     before: Option<Observations>,
     /// The requests of the whole run.
@@ -198,15 +211,19 @@ impl Recording {
         let mut tally = bootstrap.tally();
         let faults = reader::faults(folder)?;
         let mut groups = GroupCollector::new(&manifest, &faults, phases);
+        let mut stretches = StretchCollector::new(&manifest, &faults, phases);
         let mut writes = Writes::default();
+        let mut waits = Waits::new(&manifest);
         let summary = RunSummary::read_with(folder, &manifest, compared, |operation, timing| {
             bootstrap.add(&mut tally, timing);
             writes.add(operation);
+            waits.add(timing);
+            stretches.add(operation.kind, timing);
             groups.add(operation.endpoint.into(), operation.kind, timing);
         })?;
         let intervals = bootstrap.intervals(&tally, summary.deadline_ms);
         let is_closed_loop = manifest.spec.workload.pacing == Pacing::Closed;
-        let failures = Failures::read(folder, &phases, Kind::is_of_mix)?;
+        let failures = Failures::read(folder, &manifest, &phases, Kind::is_of_mix)?;
 
         let whole = summary.levels(Phase::All, &intervals, &failures).unwrap_or_default();
         let mut whole = Observations::from_phase(&whole, is_closed_loop);
@@ -217,17 +234,18 @@ impl Recording {
         };
         observations.set_other_clients(&OtherClients::of(folder, &manifest)?, &member_names(&manifest));
         observations.set_periods(&failures);
-        writes.observe(&phases, &mut observations);
+        stretches.finish().observe(&failures, &mut observations);
+        let members = MemberFacts::read(folder, &manifest)?;
+        members.observe(&phases, &mut observations);
+        if let Some(outage) = writes.longest_outage(&phases) {
+            outage.observe(&phases, &waits, &members.leader_changes_ns, &mut observations);
+        }
         let before = summary.levels(Phase::Before, &intervals, &failures).filter(|_| has_fault);
         let mut before = before.map(|levels| Observations::from_phase(&levels, is_closed_loop));
         if let Some(app) = AppSummary::read(folder, &manifest, phases)? {
             app.observe(&mut observations);
             app.observe_requests(Phase::All, &mut whole);
             before.iter_mut().for_each(|before| app.observe_requests(Phase::Before, before));
-        }
-        let members = MemberFacts::read(folder, &manifest)?;
-        if members.longest_absence.is_some() {
-            observations.set(Quantity::MemberAway, members.longest_absence.clone());
         }
         let values = summary.summaries.iter().map(|(&phase, part)| {
             let values = NOISY.map(|quantity| match quantity.quantile() {
@@ -243,19 +261,12 @@ impl Recording {
             groups: groups.finish().with_watchers(watches::read(folder, &manifest, &faults, phases)?),
             factors: Factors::new(&manifest, &faults),
             manifest,
-            phases,
+            faults,
             observations,
             before,
             whole,
             members,
         })
-    }
-
-    /// Judges the run by itself.
-    pub fn findings(&self) -> Vec<Finding> {
-        let before = [self.before.clone().unwrap_or_default()];
-        let findings = assess(std::slice::from_ref(&self.observations), Reference::Paired(&before), |_| None);
-        add_group_findings(findings, &[&self.groups], &[], |_| None)
     }
 
     fn observe_as_variant(&self) -> Observations {
@@ -266,10 +277,5 @@ impl Recording {
 
     fn value(&self, phase: Phase, quantity: Quantity) -> Option<f64> {
         self.values.get(&phase)?[NOISY.iter().position(|noisy| *noisy == quantity)?]
-    }
-
-    fn has_leader_change_since_fault(&self) -> bool {
-        let start_ns = self.phases.window().map_or(0, |window| window.from_ns);
-        self.members.leader_changes.iter().any(|change| change.time_ns >= start_ns)
     }
 }

@@ -1,4 +1,4 @@
-//! Renders findings as headlines and lists, for the terminal, the report, JSON, Python and the end of a run.
+//! The last stage: words statements and findings, for the terminal, the report, JSON, Python and the end of a run.
 
 mod alerts;
 mod app;
@@ -9,16 +9,22 @@ mod headline;
 pub mod interference;
 mod list;
 pub mod load;
+mod measurement;
 pub mod numbers;
+pub mod overview;
 mod phrases;
 mod split;
+mod stretches;
 mod variants;
+mod workload;
 
-pub use headline::{fault_headline, levels_headline, untimed_headline};
-pub use list::{describe, lines, list, notes};
+pub use headline::Headline;
+pub use list::{aligned, describe, lines, list, notes};
+pub use run_folder::in_words::enumerate;
 pub use variants::{benchmark_headline, variants_headline};
 
 use run_folder::RunSpec;
+use run_folder::in_words::join;
 use run_folder::operation::Kind;
 use run_folder::spec::{Attachment, Effect, Maintenance, Target};
 
@@ -89,20 +95,10 @@ pub fn capitalized(text: &str) -> String {
     letters.next().map_or(String::new(), |first| first.to_uppercase().chain(letters).collect())
 }
 
-/// Joins names as in `a, b and c`, and gives only the number of those after the first `most`.
-pub fn enumerate(names: &[impl AsRef<str>], most: usize) -> String {
-    join(names, most, "and")
-}
-
-fn join(names: &[impl AsRef<str>], most: usize, conjunction: &str) -> String {
-    let mut names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
-    let more = format!("{} more", names.len().saturating_sub(most));
-    if names.len() > most + 1 {
-        names.truncate(most);
-        names.push(&more);
-    }
-    match &names[..] {
-        [first @ .., last] if !first.is_empty() => format!("{} {conjunction} {last}", first.join(", ")),
-        _ => names.concat(),
+/// Joins the clauses of a sentence, as in `a, b, and c`.
+fn join_clauses(clauses: &[String]) -> String {
+    match clauses {
+        [first @ .., last] if !first.is_empty() => format!("{}, and {last}", first.join(", ")),
+        _ => clauses.concat(),
     }
 }

@@ -2,11 +2,11 @@
 
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::summary::{Summarizer, Timing};
-use findings::text::{Subject, describe, fault_headline, variants_headline};
+use findings::text::{Headline, Subject, describe, variants_headline};
 use findings::variants::{Variant, Variants};
 use findings::{
-    Answer, Certainty, Doubt, Finding, MARGIN, Observation, Observations, PhaseLevels, Quantity, Reference, assess,
-    compare,
+    Answer, Assessment, Basis, Certainty, Doubt, Evidence, Finding, MARGIN, Observation, Observations, PhaseLevels,
+    Quantity, Reference, assess, compare,
 };
 use rand::{RngExt, SeedableRng};
 use rand_distr::{Distribution, StandardNormal};
@@ -72,6 +72,12 @@ impl Effect {
     }
 }
 
+fn fault_headline(findings: &[Finding]) -> String {
+    let mut assessment = Assessment::default();
+    assessment.findings = findings.to_vec();
+    Headline::new(&Evidence::new(&assessment, Basis::Fault), SUBJECT).text
+}
+
 fn normal(random: &mut Random) -> f64 {
     StandardNormal.sample(random)
 }
@@ -127,7 +133,7 @@ fn simulate(effect: Effect, is_noisy: bool, random: &mut Random) -> Run {
     during
         .set_other_clients(&OtherClients { leases: Some(Leases { lost, count: 12 }), ..OtherClients::default() }, &[]);
     for quantity in [Quantity::LeaderChanges, Quantity::Fsync] {
-        during.set(quantity, (effect != Effect::MissingSamples).then(|| Observation::new(0.0)));
+        during.try_set(quantity, (effect != Effect::MissingSamples).then(|| Observation::new(0.0)), "no samples");
     }
     Run { before, during, median_ms }
 }
@@ -145,7 +151,7 @@ impl Experiment {
     }
 
     fn headline(&self) -> String {
-        fault_headline(&self.findings, SUBJECT)
+        fault_headline(&self.findings)
     }
 
     fn name(&self) -> String {
@@ -374,12 +380,12 @@ fn three_repeats_name_the_worse_variant_and_the_reason() {
 fn two_runs_with_a_large_effect_each_are_reported_with_their_range() {
     let phase = |median_ms: f64| {
         let mut observations = Observations::default();
-        observations.set(Quantity::Median, Some(Observation { count: 1000, ..Observation::new(median_ms) }));
+        observations.set(Quantity::Median, Observation { count: 1000, ..Observation::new(median_ms) });
         observations
     };
     let findings = assess(&[phase(75.0), phase(192.0)], Reference::Paired(&[phase(4.0), phase(4.0)]), |_| None);
     assert_eq!(findings[0].answer, Answer::Worse(Certainty::EveryRun));
-    assert_eq!(fault_headline(&findings, SUBJECT), "With a slow member, the median put took 120 ms instead of 4.0 ms.");
+    assert_eq!(fault_headline(&findings), "With a slow member, the median put took 120 ms instead of 4.0 ms.");
     assert!(describe(&findings[0]).contains("in each of 2 runs: 75 to 192 ms"));
 }
 
@@ -387,20 +393,20 @@ fn harm_is_ranked_from_wrong_answers_to_the_median() {
     let experiment =
         EXPERIMENTS.iter().find(|experiment| experiment.effect == Effect::Median(6.0) && !experiment.is_noisy).unwrap();
     let mut during = experiment.runs[0].during.clone();
-    during.set(Quantity::Failed, Observation::share(5, 1000));
-    during.set(Quantity::LeasesLost, Observation::share(1, 12));
+    during.set(Quantity::Failed, Observation::share(5, 1000).unwrap());
+    during.set(Quantity::LeasesLost, Observation::share(1, 12).unwrap());
     during.set(
         Quantity::MemberNotRecovered,
-        Some(Observation { member: Some("etcd2".to_owned()), recorded_ms: Some(30e3), ..Observation::new(1.0) }),
+        Observation { member: Some("etcd2".to_owned()), recorded_ms: Some(30e3), ..Observation::new(1.0) },
     );
-    during.set(Quantity::WrongAnswers, Some(Observation::new(2.0)));
+    during.set(Quantity::WrongAnswers, Observation::new(2.0));
     let findings = assess(&[during], Reference::Paired(&[experiment.runs[0].before.clone()]), |_| None);
     let harms: Vec<Quantity> =
         findings.iter().filter(|finding| finding.is_harm()).map(|finding| finding.quantity).collect();
     assert_eq!(harms[..3], [Quantity::WrongAnswers, Quantity::MemberNotRecovered, Quantity::LeasesLost]);
     assert_eq!(harms[harms.len() - 2..], [Quantity::P99, Quantity::Median]);
     assert_eq!(
-        fault_headline(&findings, SUBJECT),
+        fault_headline(&findings),
         "With a slow member, etcd gave 2 wrong answers. 1 of 12 leases was lost. etcd2 did not catch up within the 30 s recorded afterwards."
     );
 }
@@ -412,7 +418,7 @@ fn a_closed_loop_that_stalls_is_harm_although_no_request_was_due() {
         Observations::from_phase(&levels, true)
     };
     let findings = assess(&[phase(0)], Reference::Paired(&[phase(3000)]), |_| None);
-    assert_eq!(fault_headline(&findings, SUBJECT), "With a slow member, throughput was 0/s instead of 1500/s.");
+    assert_eq!(fault_headline(&findings), "With a slow member, throughput was 0/s instead of 1500/s.");
     let findings = assess(&[phase(0), phase(20)], Reference::Paired(&[phase(3000), phase(3000)]), |_| None);
     assert_eq!((findings[0].quantity, findings[0].is_harm()), (Quantity::Throughput, true));
 }
@@ -423,14 +429,14 @@ fn a_closed_loop_that_waits_for_one_member_is_explained_and_not_called_faster() 
         let mut observations = Observations::default();
         for (quantity, value) in [Quantity::Throughput, Quantity::Median, Quantity::GroupMedian].into_iter().zip(values)
         {
-            observations.set(quantity, Some(Observation { count: 1000, ..Observation::new(value) }));
+            observations.set(quantity, Observation { count: 1000, ..Observation::new(value) });
         }
         observations
     });
     let findings = assess(&[during], Reference::Paired(&[before]), |_| None);
     let median = findings.iter().find(|finding| finding.quantity == Quantity::Median).unwrap();
     assert!(matches!(median.answer, Answer::CannotTell { doubt: Doubt::LowerLoad, .. }), "{median:?}");
-    let headline = fault_headline(&findings, SUBJECT);
+    let headline = fault_headline(&findings);
     assert!(headline.contains("every client waits for the slow requests. To keep the load fixed"), "{headline}");
 }
 
@@ -438,7 +444,7 @@ fn a_closed_loop_that_waits_for_one_member_is_explained_and_not_called_faster() 
 fn many_more_failures_are_harm_although_requests_failed_before() {
     let phase = |failed: u64| {
         let mut observations = Observations::default();
-        observations.set(Quantity::Failed, Observation::share(failed, 1000));
+        observations.set(Quantity::Failed, Observation::share(failed, 1000).unwrap());
         [observations]
     };
     assert!(assess(&phase(500), Reference::Paired(&phase(300)), |_| None)[0].is_harm());
@@ -451,11 +457,11 @@ fn many_more_failures_are_harm_although_requests_failed_before() {
 fn a_stall_in_a_baseline_does_not_hide_a_large_effect() {
     let [before, during] = [4.0, 200.0].map(|ms| {
         let mut observations = Observations::default();
-        observations.set(Quantity::P99, Some(Observation { count: 1000, ..Observation::new(ms) }));
+        observations.set(Quantity::P99, Observation { count: 1000, ..Observation::new(ms) });
         vec![observations; 3]
     });
     let findings = assess(&during, Reference::Paired(&before), |_| Some(80.0));
-    let headline = fault_headline(&findings, SUBJECT);
+    let headline = fault_headline(&findings);
     assert!(headline.starts_with("With a slow member, the slowest 1 %"), "{headline}");
     assert!(headline.contains("It is not certain that the fault caused this, because"), "{headline}");
 }
@@ -465,7 +471,7 @@ fn only_a_failed_recovery_is_described_as_one() {
     for quantity in [Quantity::ClientsNotRecovered, Quantity::MemberNotRecovered] {
         for (failures, expected) in [(0.0, "none"), (1.0, "not within the 5.0 s recorded after the fault")] {
             let mut during = Observations::default();
-            during.set(quantity, Some(Observation { recorded_ms: Some(5e3), ..Observation::new(failures) }));
+            during.set(quantity, Observation { recorded_ms: Some(5e3), ..Observation::new(failures) });
             let findings = assess(&[during], Reference::Paired(&[Observations::default()]), |_| None);
             assert_eq!(describe(&findings[0]), expected);
         }
@@ -477,7 +483,7 @@ fn single_saturated_run_is_never_worse() {
     for (repeats, is_saturated, is_worse) in [(1, false, true), (1, true, false), (3, true, true)] {
         let [slow, fast] = [30.0, 3.0].map(|ms| {
             let mut observations = Observations::default();
-            observations.set(Quantity::Median, Some(Observation { count: 1000, ..Observation::new(ms) }));
+            observations.set(Quantity::Median, Observation { count: 1000, ..Observation::new(ms) });
             Variant {
                 name: format!("{ms} ms"),
                 runs: vec![observations; repeats],

@@ -1,7 +1,6 @@
 //! Reads what the checks need of a run, and runs them.
 
 use polars::prelude::DataFrame;
-use run_folder::spec::{Backend, BurstKind, Effect, LeaseKind, Maintenance};
 
 use super::history::History;
 use super::recording::{Intake, Known};
@@ -57,40 +56,8 @@ impl Run {
             store: manifest.store.clone(),
             final_keys: self.final_keys()?,
             points: Vec::new(),
-            other_writers: self.other_writers().map(str::to_owned),
-            more_writes: self.more_writes().map(str::to_owned),
+            other_writers: manifest.other_writers().map(str::to_owned),
+            more_writes: manifest.more_writes().map(str::to_owned),
         })
-    }
-
-    /// Returns why the run's own clients wrote more than its operations. They use other keys, so that the checks of
-    /// single keys still hold.
-    fn more_writes(&self) -> Option<&'static str> {
-        let workload = &self.listed.manifest.spec.workload;
-        if workload.app.is_some() {
-            return Some("the application also writes to etcd");
-        }
-        let mut effects = self.listed.manifest.spec.faults().map(|fault| fault.effect);
-        if effects.any(|effect| {
-            matches!(effect, Effect::Maintain { task: Maintenance::Burst { kind: BurstKind::Write, .. } })
-        }) {
-            return Some("the write burst adds unrecorded writes");
-        }
-        let updates = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
-        (updates || workload.lock.is_some()).then_some("the lock or lease clients also write to etcd")
-    }
-
-    /// Returns why other clients may have written to the cluster.
-    fn other_writers(&self) -> Option<&'static str> {
-        let manifest = &self.listed.manifest;
-        let cluster = &manifest.cluster;
-        if cluster.adopted || manifest.spec.cluster.backend == Backend::Endpoints {
-            Some("other clients may have written to the cluster, which was not created for this run")
-        } else if self.is_recovered() {
-            Some("the recorder was killed, so the operations in flight were not recorded")
-        } else if cluster.earlier_runs > 0 {
-            Some("writes that timed out in an earlier run on this cluster may have been applied later")
-        } else {
-            None
-        }
     }
 }

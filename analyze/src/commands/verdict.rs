@@ -9,15 +9,16 @@ use crate::conclusions::finding_rows::{self, FindingRow};
 use crate::conclusions::overview::{self, OverviewRow};
 use crate::conclusions::verdict::{self, SweepVerdictRow};
 use crate::load::Selection;
-use crate::model::{Need, Needs, Pooling};
+use crate::model::{Analysis, Needs, Pooling};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-The headline names the fault and the worst findings during and after it: incorrect responses, a member that does not \
-recover, lost locks and leases, failed requests, higher tail latency, higher median latency. Each line below it is one \
-finding, compared with the value before the fault, or with the baselines if the fault lasts the whole run. If the \
-clients of some members, or some kinds of request, bore the harm, the headline names them. A sweep's experiments \
+The headline has at most four sentences. After incidents such as incorrect responses or lost leases, it gives what the \
+clients got: throughput and latency in a closed loop, or failures, the median and the tail at a fixed rate. It then says \
+who was hurt, and what the rows show about the cause. With several faults, it gives the worst stretch of time. Each line \
+below it is one finding, compared with the value before the fault, or with the baselines if the fault lasts the whole \
+run. A sweep's experiments \
 without a fault are compared with each other.
 
 Latency or throughput counts as changed if it moved by more than x1.25 and beyond normal variation, with p < 0.01 \
@@ -88,12 +89,12 @@ impl Query for Verdict {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        if self.overview {
-            return answer_overview(selection, messages);
-        }
         let analysis = super::load_ratios(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
         let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Repeats };
         let verdicts = verdict::by_repeats(&analysis, pooling);
+        if self.overview {
+            return answer_overview(&analysis, &verdicts);
+        }
         if self.findings {
             let rows = verdicts.iter().flat_map(|verdict| {
                 let row = &verdict.row;
@@ -108,10 +109,10 @@ impl Query for Verdict {
         }
         if self.by != VerdictBy::Sweep {
             let mut text = text::verdict::table(&verdicts);
-            let experiments: Vec<_> =
-                overview::experiments(&analysis).into_iter().map(|(experiment, _)| experiment).collect();
-            if experiments.len() >= MANY_EXPERIMENTS {
-                text.appendices.extend(text::overview::tables(&experiments));
+            if analysis.repeats(Pooling::Repeats).len() >= MANY_EXPERIMENTS {
+                let by_label =
+                    if pooling == Pooling::Run { &verdict::by_repeats(&analysis, Pooling::Repeats) } else { &verdicts };
+                text.appendices.extend(text::overview::tables(&overview::ranked(&analysis, by_label)));
             }
             return Ok(Answer::new(verdict::frame(&verdicts, self.by == VerdictBy::Run)?, text));
         }
@@ -121,14 +122,11 @@ impl Query for Verdict {
     }
 }
 
-fn answer_overview(selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-    let analysis =
-        super::load_ratios(selection, &Needs::new(&[Need::References, Need::Summary, Need::Resources]), messages)?;
-    let (rows, experiments): (Vec<_>, Vec<_>) = overview::experiments(&analysis)
-        .into_iter()
-        .map(|(experiment, first)| (OverviewRow::new(&experiment, first), experiment))
-        .unzip();
-    let mut tables = text::overview::tables(&experiments);
+fn answer_overview(analysis: &Analysis, verdicts: &[verdict::Verdict]) -> Result<Answer> {
+    let experiments = overview::experiments(analysis);
+    let rows: Vec<_> = experiments.iter().map(|(experiment, first)| OverviewRow::new(experiment, first)).collect();
+    let ranked = overview::ranked(analysis, verdicts);
+    let mut tables = text::overview::tables(&ranked);
     let mut text = tables.next().unwrap_or_default();
     text.appendices.extend(tables);
     Ok(Answer::new(OverviewRow::frame(&rows)?, text))

@@ -61,8 +61,8 @@ impl Conclusion {
     fn ranked(&self) -> Vec<(&LabelFindings, &Finding)> {
         let labels =
             self.labels.iter().filter_map(|label| Some((label, variants::worst(&label.pairs)?.findings.first()?)));
-        let mut labels: Vec<_> = labels.filter(|(.., worst)| worst.is_harm() || worst.is_suspect()).collect();
-        labels.sort_by(|(.., a), (.., b)| a.cmp_by_harm(b));
+        let mut labels: Vec<_> = labels.filter(|(.., worst)| worst.may_be_harm()).collect();
+        labels.sort_by(|(.., a), (.., b)| a.reading_order(b));
         labels
     }
 

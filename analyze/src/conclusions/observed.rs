@@ -1,7 +1,8 @@
 //! Converts the results of a run to the observations that findings are computed from.
 
 use findings::groups::RunGroups;
-use findings::{Finding, Observation, Observations, Period, PhaseLevels, Quantity, Split};
+use findings::outage::Outage;
+use findings::{NOT_IMPORTED, Observation, Observations, Period, PhaseLevels, Quantity, Split};
 use run_folder::phases::Phase;
 
 use crate::check;
@@ -19,8 +20,6 @@ use crate::tables::writes::is_write;
 const NEVER_SHARE: f64 = 0.9;
 /// Older stale reads are named in the headline. Healthy followers lag by milliseconds.
 const STALE_MS_MIN: f64 = 200.0;
-/// The samples of a majority show an event up to this late.
-const SAMPLE_LAG_NS: i64 = 200_000_000;
 
 /// Returns the observations of a run, with the latencies of one phase.
 pub(super) fn observe(run: &RunAnalysis, phase: Phase) -> Observations {
@@ -39,7 +38,11 @@ pub(super) fn observe(run: &RunAnalysis, phase: Phase) -> Observations {
             observations.set_backlog(&whole);
         }
     }
-    observations.set(Quantity::WrongAnswers, wrong_answers(&results.checks));
+    if has_fault && phase == Phase::During {
+        results.request_details.stretches.observe(&results.failures, &mut observations);
+    }
+    let why_not = why_unmeasured(run, "not every guarantee could be checked (see `analyze check`)");
+    observations.try_set(Quantity::WrongAnswers, wrong_answers(&results.checks), why_not);
     observations.set_other_clients(&results.other_clients, &run.info.members);
     observations.set_periods(&results.failures);
     add_leadership(&mut observations, run);
@@ -47,7 +50,7 @@ pub(super) fn observe(run: &RunAnalysis, phase: Phase) -> Observations {
     add_member_events(&mut observations, run);
     if let Some(stale) = results.checks.iter().find_map(|check| check.stale_reads.clone()) {
         let age = Observation { is_raised: stale.oldest_ms >= STALE_MS_MIN, ..Observation::new(stale.oldest_ms) };
-        observations.set(Quantity::StaleReads, Some(Observation { stale_reads: Some(stale), ..age }));
+        observations.set(Quantity::StaleReads, Observation { stale_reads: Some(stale), ..age });
     }
     if let Some(app) = &*results.app {
         app.observe(&mut observations);
@@ -83,16 +86,8 @@ pub fn find_split(analysis: &Analysis, runs: &[&RunAnalysis]) -> Option<Split> {
     Split::find(&client_groups(runs), &baselines, |quantity| noise(analysis, runs[0], quantity))
 }
 
-/// Adds what only the groups of requests and watchers show.
-pub(super) fn add_group_findings(findings: Vec<Finding>, analysis: &Analysis, runs: &[&RunAnalysis]) -> Vec<Finding> {
-    let baselines = client_groups(&analysis.all_baselines(runs));
-    findings::add_group_findings(findings, &client_groups(runs), &baselines, |quantity| {
-        noise(analysis, runs[0], quantity)
-    })
-}
-
-fn client_groups<'a>(runs: &[&'a RunAnalysis]) -> Vec<&'a RunGroups> {
-    runs.iter().map(|run| &*run.results.client_groups).collect()
+pub(super) fn client_groups<'a>(runs: &[&'a RunAnalysis]) -> Vec<&'a RunGroups> {
+    runs.iter().map(|run| &run.results.request_details.groups).collect()
 }
 
 /// Returns the normal variation of a quantity of all requests under a run's fault.
@@ -107,21 +102,30 @@ pub(super) fn noise(analysis: &Analysis, run: &RunAnalysis, quantity: Quantity) 
     analysis.noise(run, Ratio { metric, to: run.ratio_to(), kind: run.main_kind(), group: "" })
 }
 
+/// Returns why a run lacks something that the recorder finds out about the members.
+fn why_unmeasured(run: &RunAnalysis, reason: &'static str) -> &'static str {
+    if run.listed.manifest.imported.is_some() { NOT_IMPORTED } else { reason }
+}
+
+/// As [`why_unmeasured`], for what samples would show.
+fn why_unsampled(run: &RunAnalysis, reason: &'static str) -> &'static str {
+    let is_off = run.listed.manifest.spec.workload.sample_interval().is_none();
+    why_unmeasured(run, if is_off { "sampling was off (see --sample-interval)" } else { reason })
+}
+
 fn add_member_events(observations: &mut Observations, run: &RunAnalysis) {
     let MemberEvents { alarms, longest_absence, snapshot_receivers } = &*run.results.member_events;
     if !alarms.is_empty() {
-        let count = count_events(run, alarms.values().copied());
-        observations.set(Quantity::Alarms, Some(Observation { names: alarms.keys().cloned().collect(), ..count }));
+        let count = Observation::count_events(&run.info.phases, alarms.values().copied());
+        observations.set(Quantity::Alarms, Observation { names: alarms.keys().cloned().collect(), ..count });
     }
-    if longest_absence.is_some() {
-        observations.set(Quantity::MemberAway, longest_absence.clone());
+    if let Some(absence) = longest_absence {
+        observations.set(Quantity::MemberAway, absence.clone());
     }
     if !snapshot_receivers.is_empty() {
         let count = Observation::new(snapshot_receivers.len() as f64);
-        observations.set(
-            Quantity::Snapshots,
-            Some(Observation { names: snapshot_receivers.clone(), is_raised: true, ..count }),
-        );
+        observations
+            .set(Quantity::Snapshots, Observation { names: snapshot_receivers.clone(), is_raised: true, ..count });
     }
 }
 
@@ -134,28 +138,23 @@ fn wrong_answers(checks: &[check::Finding]) -> Option<Observation> {
     is_known.then(|| Observation::new(violations as f64))
 }
 
-/// Counts what the samples showed at these times.
-fn count_events(run: &RunAnalysis, times_ns: impl Iterator<Item = i64>) -> Observation {
-    let phases = &run.info.phases;
-    let periods = Vec::from_iter(times_ns.map(|time_ns| match Period::at(phases, time_ns) {
-        Period::Removal => Period::at(phases, time_ns - SAMPLE_LAG_NS).max(Period::During),
-        period => period,
-    }));
-    Observation { value: periods.len() as f64, periods: periods.into_iter().collect(), ..Observation::default() }
-}
-
 fn add_leadership(observations: &mut Observations, run: &RunAnalysis) {
     let phases = &run.info.phases;
     let start_ns = phases.window().map_or(0, |window| window.from_ns);
     // Otherwise the members' reports have gaps, in which an election may have happened.
     let is_measured = run.results.causes.iter().any(|row| row.metric == "leaderless_s" && row.all.is_some());
+    let why_not = why_unsampled(run, "the samples of the members have gaps");
     let changes_ns = Vec::from_iter(run.leader_changes.iter().map(|change| change.time_ns));
     for (quantity, times_ns) in
         [(Quantity::LeaderChanges, changes_ns), (Quantity::Reelections, run.reelections_ns().collect())]
     {
-        let since = count_events(run, times_ns.iter().copied().filter(|&time_ns| time_ns >= start_ns));
+        let since = Observation::count_events(
+            &run.info.phases,
+            times_ns.iter().copied().filter(|&time_ns| time_ns >= start_ns),
+        );
         let earlier = Observation::new(times_ns.len() as f64 - since.value);
-        observations.set(quantity, (is_measured || since.value > 0.0).then(|| since.with_earlier(Some(earlier))));
+        let observation = (is_measured || since.value > 0.0).then(|| since.with_earlier(Some(earlier)));
+        observations.try_set(quantity, observation, why_not);
     }
     let mut leaderless = Observation::default();
     for (from_ns, to_ns) in
@@ -165,7 +164,7 @@ fn add_leadership(observations: &mut Observations, run: &RunAnalysis) {
         leaderless.value += ms(span_ns.end - span_ns.start);
         leaderless.periods.extend(Period::spanning(phases, &span_ns));
     }
-    observations.set(Quantity::Leaderless, is_measured.then_some(leaderless));
+    observations.try_set(Quantity::Leaderless, is_measured.then_some(leaderless), why_not);
 }
 
 fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
@@ -183,17 +182,21 @@ fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
     ] {
         let mut rows: Vec<&CausesRow> =
             causes.iter().filter(|row| row.metric == metric && row.judged.is_some()).collect();
-        let is_complete = match quantity {
-            _ if run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()) => false,
-            Quantity::Steal => true,
-            Quantity::Fsync | Quantity::Commit if lacks_scrapes => false,
-            _ => rows.len() >= run.info.members.len(),
+        let gap = match quantity {
+            _ if run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()) => {
+                Some("the samples of the members have gaps")
+            }
+            Quantity::Steal => None,
+            Quantity::Fsync | Quantity::Commit if lacks_scrapes => Some("some member's metrics do not cover that time"),
+            _ if rows.len() < run.info.members.len() => Some("some member has too few samples to compare"),
+            _ => None,
         };
         rows.retain(|row| quantity != Quantity::OtherLinks || row.is_faulted == Some(false));
         let samples = rows.into_iter().filter_map(|row| sampled(row, quantity, causes));
         let worst = samples.max_by(|a, b| a.is_raised.cmp(&b.is_raised).then(a.value.total_cmp(&b.value)));
         // A member that reported nothing may be the one that stalled.
-        observations.set(quantity, worst.filter(|worst| worst.is_raised || is_complete));
+        let why_not = why_unsampled(run, gap.unwrap_or("there are no samples to compare"));
+        observations.try_set(quantity, worst.filter(|worst| worst.is_raised || gap.is_none()), why_not);
     }
 }
 
@@ -210,8 +213,14 @@ fn sampled(row: &CausesRow, quantity: Quantity, causes: &[CausesRow]) -> Option<
 
 fn add_recovery(observations: &mut Observations, row: &RecoveryRow, run: &RunAnalysis) {
     if let Some((from_s, gap_s)) = row.longest_gap_from_s.zip(row.levels.longest_gap_s) {
-        let gap_ns = (from_s * 1e9).round() as i64..((from_s + gap_s) * 1e9).round() as i64;
-        observations.set_outage(&run.info.phases, gap_ns, row.longest_gap_censored == Some(true), writes_per_s(run));
+        let outage = Outage {
+            span_ns: (from_s * 1e9).round() as i64..((from_s + gap_s) * 1e9).round() as i64,
+            is_open: row.longest_gap_censored == Some(true),
+            writes_per_s: writes_per_s(run),
+        };
+        let changes_ns = run.leader_changes.iter().map(|change| change.time_ns);
+        let elections_ns: Vec<_> = changes_ns.chain(run.reelections_ns()).collect();
+        outage.observe(&run.info.phases, &run.results.request_details.waits, &elections_ns, observations);
     }
     let Some(recorded_s) = row.levels.observed_s else { return };
     let clients = row.client_recoveries();
@@ -225,9 +234,13 @@ fn add_recovery(observations: &mut Observations, row: &RecoveryRow, run: &RunAna
     ] {
         let (time, has_failed) = recovery(times, member, recorded_s);
         if time.is_some() {
-            observations.set(never, has_failed);
+            observations.try_set(never, has_failed, "the run ended too soon after the fault");
         }
-        observations.set(duration, time);
+        let why_not = match duration {
+            Quantity::Recovery => row.why.unwrap_or("too few requests succeeded before the fault"),
+            _ => why_unsampled(run, "the members were not sampled for long enough after the fault"),
+        };
+        observations.try_set(duration, time, why_not);
     }
 }
 
@@ -260,16 +273,19 @@ pub(super) fn levels(run: &RunAnalysis, phase: Phase) -> Option<PhaseLevels> {
         .summary
         .total(phase)
         .filter(|row| row.length_s.is_some() || (phase == Phase::During && row.count > 0))?;
-    Some(PhaseLevels {
+    let levels = PhaseLevels {
         due: row.count,
         ok: row.ok,
         ops_per_s: row.ops_per_s,
         ops_per_s_interval: row.intervals.ops_per_s,
         backlog: row.backlog,
         times: row.response_times,
-        // Runs that are loaded only as references have none.
-        reasons: run.results.failures.if_requested().map(|failures| failures.reasons(phase)).unwrap_or_default(),
         ..PhaseLevels::default()
+    };
+    // Runs that are loaded only as references have none.
+    Some(match run.results.failures.if_requested() {
+        Some(failures) => levels.with_failures(failures, phase),
+        None => levels,
     })
 }
 
@@ -285,8 +301,8 @@ mod tests {
         caught_up.map(|time| {
             let (duration, has_failed) = recovery(&[time], Some("etcd1".to_owned()), 30.0);
             let mut observations = Observations::default();
-            observations.set(Quantity::CatchUp, duration);
-            observations.set(Quantity::MemberNotRecovered, has_failed);
+            observations.try_set(Quantity::CatchUp, duration, "");
+            observations.try_set(Quantity::MemberNotRecovered, has_failed, "");
             observations
         })
     }

@@ -3,11 +3,12 @@
 use findings::design::{ExperimentName, RatioTo};
 use findings::overview::{Experiment, PHASES, RunLevels};
 use findings::text::load;
-use findings::{Level, Quantity};
+use findings::{Harm, Level, Quantity};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 
 use super::observed::levels;
+use super::verdict::Verdict;
 use crate::effects::severity::Aim;
 use crate::model::{Analysis, Pooling, RunAnalysis};
 use crate::tables::table_row::table_row;
@@ -31,6 +32,12 @@ pub fn experiments(analysis: &Analysis) -> Vec<(Experiment, &RunAnalysis)> {
         (experiment, first)
     });
     experiments.collect()
+}
+
+/// Returns the experiments with their place in the order of harm. `verdicts` are those of [`Pooling::Repeats`].
+pub fn ranked(analysis: &Analysis, verdicts: &[Verdict]) -> Vec<(Experiment, Harm)> {
+    let experiments = experiments(analysis).into_iter().zip(verdicts);
+    experiments.map(|((experiment, _), verdict)| (experiment, verdict.rank)).collect()
 }
 
 fn run_levels(run: &RunAnalysis) -> RunLevels {

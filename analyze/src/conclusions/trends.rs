@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use findings::design::ExperimentName;
-use findings::overview::{Experiment, reading_order};
+use findings::design::reading_order;
+use findings::overview::Experiment;
 use findings::{Level, Quantity};
 use run_folder::phases::Phase;
 

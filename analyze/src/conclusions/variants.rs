@@ -35,7 +35,7 @@ pub fn benchmark(analysis: &Analysis, sweep: Option<&str>) -> Vec<Variant> {
 /// Returns the pair with the most harmful finding; of equal ones the first.
 pub fn worst(pairs: &[Variants]) -> Option<&Variants> {
     let ranked = pairs.iter().filter_map(|pair| Some((pair, pair.findings.first()?)));
-    ranked.min_by(|(_, a), (_, b)| a.cmp_by_harm(b)).map(|(pair, _)| pair)
+    ranked.min_by(|(_, a), (_, b)| a.reading_order(b)).map(|(pair, _)| pair)
 }
 
 /// Returns the aligned list of the worst pair's findings, below a line that names the pair.

@@ -3,6 +3,7 @@
 //! Nothing is measured here: [`findings`] judges and words what [`super::observed`] collects from the other tables.
 
 mod columns;
+mod conclusion;
 mod rows;
 mod sweep;
 

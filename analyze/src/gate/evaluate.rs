@@ -31,9 +31,6 @@ use crate::tables::factors::ExperimentColumns;
 use crate::tables::metric::Metric;
 use crate::tables::table_row::{enum_cells, table_row};
 
-const NO_BASELINE: &str = "no baseline: record a run without a fault, with the same workload and cluster, in the same sweep (or the same \
-     folder if there is no sweep); runs with an election are not used";
-
 /// A value, or the reason why there is none.
 type Reading<T> = Result<T, String>;
 
@@ -214,6 +211,14 @@ pub(crate) fn nothing(rule: &Rule, why: String) -> GateRow {
     }
 }
 
+fn no_baseline(run: &RunAnalysis) -> String {
+    format!(
+        "no baseline{}: record a run without a fault, with the same workload and cluster, in the same sweep (or the same \
+         folder if there is no sweep); runs with an election are not used",
+        run.describe_unused_baseline()
+    )
+}
+
 /// Explains why there is no run to apply a rule to.
 fn no_run(rule: &Rule, analysis: &Analysis) -> String {
     const LABELS: usize = 5;
@@ -357,6 +362,8 @@ struct Pooled {
     doubt: Option<String>,
     /// Why the value or the limit may be a range.
     why_inexact: String,
+    /// For the throughput of runs that kept their rate: the factor by which it rises if their last responses count too.
+    rate_factor: Option<f64>,
 }
 
 impl Pooled {
@@ -367,7 +374,10 @@ impl Pooled {
         let (interval, kind) = self.interval.unzip();
         let value = interval.filter(|_| rule.is_sure).map_or((low, high), |(from, to)| (from, to + (high - low)));
         let is_unsure = rule.is_sure && kind != Some(IntervalKind::BetweenRun);
-        let (verdict, why) = match decide(op, value, limit) {
+        let plain = decide(op, value, limit);
+        let factor = self.rate_factor.filter(|_| !op.is_upper()).unwrap_or(1.0);
+        let decided = plain.min(decide(op, (value.0 * factor, value.1 * factor), limit));
+        let (verdict, why) = match decided {
             _ if is_unsure && row.runs == 1 => (
                 Verdict::CannotTell,
                 Some("\"sure = true\" needs repeats for a confidence interval, but there is only one run".to_owned()),
@@ -381,6 +391,9 @@ impl Pooled {
                 (Verdict::Fail, excess.map(|excess| excess + &cause))
             }
             _ if doubt.is_some() => (Verdict::CannotTell, doubt),
+            Verdict::Pass if plain != Verdict::Pass => {
+                (Verdict::Pass, Some("kept the rate; only its last responses arrived too late to count".to_owned()))
+            }
             Verdict::Pass => (Verdict::Pass, None),
             Verdict::CannotTell if low < high || limit.0 < limit.1 => {
                 (Verdict::CannotTell, Some(format!("{}, so only a lower bound is known", self.why_inexact)))

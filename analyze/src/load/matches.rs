@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 use std::path::Path;
 
-use findings::design::group;
+use findings::design::{Factors, group};
 use findings::text::enumerate;
 use run_folder::folder::split_stamp;
 use run_folder::shell::quoted;
@@ -159,6 +159,15 @@ impl Matches {
             return Ok(Cow::Borrowed(self));
         }
         Ok(Cow::Owned(Self { catalog: Catalog::read(&self.catalog.dir)?, ..self.clone() }))
+    }
+
+    /// Returns the factors of the folder's finished baselines, with one run for its repeats.
+    pub(crate) fn baselines(&self) -> Vec<Factors> {
+        let entries = self.catalog.entries.iter().filter(|entry| {
+            entry.manifest.as_ref().is_some_and(|run| run.status == Status::Finished && run.spec.fault.is_none())
+        });
+        let repeats = group(entries.filter_map(Entry::factors), Factors::is_repeat);
+        repeats.into_iter().filter_map(|runs| runs.into_iter().next()).collect()
     }
 
     /// Opens the other baselines and controls of these runs' cohorts, whether or not the selection matches them.

@@ -38,7 +38,6 @@ pub enum Need {
     Checks,
     /// Only the checks that can find a wrong answer.
     ResponseChecks,
-    ClientGroups,
     Detection,
     /// The histograms of fsyncs and commits.
     Disks,
@@ -52,6 +51,7 @@ pub enum Need {
     Rates,
     Recovery,
     RecoveryCurve,
+    RequestDetails,
     Resources,
     Settings,
     Throughput,
@@ -66,7 +66,7 @@ impl Need {
         match self {
             Self::Summary | Self::Intervals | Self::Cdf => &summary::COLUMNS_NEEDED,
             Self::Recovery | Self::RecoveryCurve => &recovery::COLUMNS_NEEDED,
-            Self::ClientGroups => &collected::COLUMNS_NEEDED,
+            Self::RequestDetails => &collected::COLUMNS_NEEDED,
             Self::Detection => &detection::COLUMNS_NEEDED,
             Self::Latency | Self::Members => &latency::COLUMNS_NEEDED,
             Self::Rates | Self::Throughput => &throughput::COLUMNS_NEEDED,
@@ -111,7 +111,7 @@ impl Needs {
     /// Requests everything that findings are computed from.
     pub fn for_findings(recovery: Rule) -> Self {
         use Need::*;
-        let clients = [App, ClientGroups, ResponseChecks, NoOps, OtherClients, Failures, Recovery];
+        let clients = [App, RequestDetails, ResponseChecks, NoOps, OtherClients, Failures, Recovery];
         let parts = [Need::EFFECTS, &clients, &[MissingRuns, Causes, MemberEvents, Resources]].concat();
         Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
     }
@@ -134,7 +134,7 @@ pub(super) fn read_selected(run: &Run, selected: &[Run], needs: &Needs) -> Resul
 pub(super) fn read_reference(run: &Run, needs: &Needs) -> Result<RunAnalysis> {
     use Need::*;
     let mut needs = needs.clone();
-    needs.parts.retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | ClientGroups | Disks));
+    needs.parts.retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | RequestDetails | Disks));
     Ok(RunAnalysis { is_selected: false, ..read(run, &[], &needs)? })
 }
 
@@ -231,9 +231,10 @@ impl Recording<'_> {
                     || *results.other_clients != Default::default();
                 results.failures = if has_any { run.failures(&info.phases)? } else { Failures::default() }.into();
             }
-            Need::ClientGroups => {
-                let requests = collected::groups(operations, &run.listed, info)?;
-                results.client_groups = requests.with_watchers(run.watchers(info.phases)?).into();
+            Need::RequestDetails => {
+                let details = collected::details(operations, &run.listed, info)?;
+                let groups = details.groups.with_watchers(run.watchers(info.phases)?);
+                results.request_details = collected::RequestDetails { groups, ..details }.into();
             }
             Need::MemberEvents => {
                 results.member_events = MemberEvents::new(samples, &run.listed.faults, leadership, info)?.into();

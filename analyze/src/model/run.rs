@@ -3,7 +3,6 @@
 use findings::app::AppSummary;
 use findings::design::{Elections, ExperimentName, PhaseValues, RatioTo, RunFacts, RunId};
 use findings::failures::Failures;
-use findings::groups::RunGroups;
 use findings::resources::Resources;
 use polars::prelude::DataFrame;
 use run_folder::AppRow;
@@ -18,6 +17,7 @@ use crate::check::Finding;
 use crate::load::{Factors, Listed, RunInfo};
 use crate::sql::factors::Setting;
 use crate::tables::causes::CausesRow;
+use crate::tables::collected::RequestDetails;
 use crate::tables::detection::DetectionRow;
 use crate::tables::disk_latency::DiskHistogram;
 use crate::tables::latency::LatencyRow;
@@ -52,6 +52,8 @@ pub struct RunAnalysis {
     pub leader_changes: Vec<LeaderChange>,
     /// Elections and times without a leader, including those that the same leader followed.
     pub leader_losses: Vec<Change>,
+    /// How the most similar baseline of its folder differs from it, if one does and references were requested.
+    pub unused_baseline: Option<String>,
     /// What its recording lacks.
     pub gaps: Gaps,
     /// Its tables.
@@ -81,7 +83,6 @@ pub struct Results {
     pub(crate) causes: Requested<Vec<CausesRow>>,
     pub(crate) cdf: Requested<DataFrame>,
     pub(crate) checks: Requested<Vec<Finding>>,
-    pub(crate) client_groups: Requested<RunGroups>,
     pub(crate) commits: Requested<Vec<DiskHistogram>>,
     pub(crate) detection: Requested<DetectionRow>,
     pub(crate) failures: Requested<Failures>,
@@ -96,6 +97,7 @@ pub struct Results {
     /// The main kind is last.
     pub(crate) recovery: Requested<Vec<RecoveryRow>>,
     pub(crate) recovery_curve: Requested<Vec<CurveRow>>,
+    pub(crate) request_details: Requested<RequestDetails>,
     pub(crate) resources: Requested<Resources>,
     /// Empty for a run with a fault.
     pub(crate) settings: Requested<Vec<Setting>>,
@@ -128,6 +130,7 @@ impl RunAnalysis {
             is_selected: true,
             leader_changes: Vec::new(),
             leader_losses: Vec::new(),
+            unused_baseline: None,
             gaps: Gaps::default(),
             results: Results::default(),
         }
@@ -177,6 +180,13 @@ impl RunAnalysis {
     /// Whether it is an experiment of a sweep that has no fault, and so is compared with the other such experiments.
     pub fn is_benchmark(&self) -> bool {
         self.factors.fault.is_none() && self.factors.role == Role::Experiment
+    }
+
+    /// Returns what follows the words "no baseline"; empty if there is nothing to add.
+    pub(crate) fn describe_unused_baseline(&self) -> String {
+        let remark =
+            self.unused_baseline.as_ref().map(|difference| format!(" (the most similar one has {difference})"));
+        remark.unwrap_or_default()
     }
 
     /// Whether all its repeats have the same baselines. In a sweep that was recorded in parts they do not.

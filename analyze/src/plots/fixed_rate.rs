@@ -103,7 +103,7 @@ pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
             .any(|bin| bin.ok + bin.not_ok == 0)
             .then_some("Gaps: no request was due."),
         has_failures.then_some("Failed requests count as the deadline."),
-        has_backlog.then_some("Fell behind: mean throughput and offered rate during the fault, or the run."),
+        has_backlog.then_some("Text: mean throughput and offered rate during the fault, or the run."),
         (groups.len() < runs.len()).then_some("One line per run."),
         figure.zoom_note(),
     ]);
@@ -127,9 +127,10 @@ pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
         if let Some(backlog) = Backlog::mean(group.iter().filter_map(|run| run.backlog)).filter(|_| has_backlog) {
             let behind = group.iter().filter(|run| run.backlog.is_some()).count();
             let runs = if behind < group.len() { format!(" in {}", counted(behind, "run")) } else { String::new() };
-            let long = format!("fell behind{runs}: {backlog} a second");
+            let [long, short] = if backlog.have_waits_grown { ["fell behind", "behind"] } else { ["answered"; 2] };
+            let long = format!("{long}{runs}: {backlog} a second");
             let fits = text_width(&long, NOTE) <= lower.right() - lower.left();
-            let text = if fits { long } else { format!("behind{runs}: {backlog}/s") };
+            let text = if fits { long } else { format!("{short}{runs}: {backlog}/s") };
             canvas.text((lower.left(), divide + PANEL_GAP / 2.0), Anchor::Left, Font { size: 10.0, ..NOTE }, &text)?;
         }
         if labelled.y {

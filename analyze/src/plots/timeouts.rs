@@ -56,7 +56,7 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture>
         Some(if has_failovers {
             "Bars: 90 % confidence interval (top), 95 % (bottom)."
         } else {
-            "Bars: 90 % confidence interval. Failover was not measured."
+            "Bars: 90 % confidence interval. Failover was not measured: no leader crashed and was replaced."
         }),
         (lines.len() > 1).then_some("Marks at one timeout are set side by side."),
     ]);

@@ -13,11 +13,11 @@ const INTERVALS: &str = include_str!("../../stats/src/intervals.rs");
 /// Titles in the order in which numbers are made, each with a source file and the declarations whose documentation is
 /// shown; without any it is the file's own.
 const METHODS: &[(&str, &str, &[&str])] = &[
-    ("Findings: changed, unchanged, or cannot tell", include_str!("../../findings/src/assessment.rs"), &[]),
+    ("Findings: changed, unchanged, or cannot tell", include_str!("../../findings/src/judge/rules.rs"), &[]),
     ("Phases", PHASES, &[]),
     ("When a fault starts and ends", PHASES, &["pub fn derive("]),
     ("Percentiles", QUANTILES, &[]),
-    ("Percentiles when some operations got no response", include_str!("../../findings/src/estimate.rs"), &[]),
+    ("Percentiles when some operations got no response", include_str!("../../findings/src/observe/estimate.rs"), &[]),
     ("Fault effects, confidence intervals and normal variation", include_str!("../effects/delta.rs"), &[]),
     ("Confidence intervals between runs: Student's t", INTERVALS, &["pub fn student("]),
     ("Confidence intervals for comparisons with baselines: Welch's t", INTERVALS, &["pub fn welch("]),
@@ -36,7 +36,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("Member metrics", include_str!("../tables/causes.rs"), &[]),
     ("Consistency checks", include_str!("../check.rs"), &[]),
     ("Leader changes", include_str!("../../../recorder/run-folder/src/leaders.rs"), &["pub fn changes("]),
-    ("Which runs are compared", include_str!("../../findings/src/design.rs"), &[]),
+    ("Which runs are compared", include_str!("../../findings/src/judge/design.rs"), &[]),
 ];
 
 /// Every method with its documentation.

@@ -1,7 +1,9 @@
-//! Passes a run's rows to the collectors of [`findings`]: requests by member and kind, and the members' resources.
+//! Passes a run's rows to the collectors of [`findings`]: the details of its requests, and the members' resources.
 
 use findings::groups::{GroupCollector, RunGroups};
+use findings::outage::Waits;
 use findings::resources::{ResourceCollector, Resources};
+use findings::stretches::{RunStretches, StretchCollector};
 use polars::prelude::*;
 use run_folder::operation::Kind;
 
@@ -9,21 +11,34 @@ use super::sampled;
 use crate::load::{Listed, RunInfo};
 
 /// Columns of `operations` that are read.
-pub(crate) const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "end_ns", "outcome", "endpoint"];
+pub(crate) const COLUMNS_NEEDED: [&str; 6] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"];
 
-/// Summarises the requests of each member and kind.
-pub(crate) fn groups(operations: &DataFrame, listed: &Listed, info: &RunInfo) -> PolarsResult<RunGroups> {
-    let mut collector = GroupCollector::new(&listed.manifest, &listed.faults, info.phases);
+/// What a total of a run's requests can hide.
+#[derive(Debug, Clone)]
+pub(crate) struct RequestDetails {
+    pub(crate) groups: RunGroups,
+    pub(crate) stretches: RunStretches,
+    pub(crate) waits: Waits,
+}
+
+/// Summarises the the details of its requests, and by stretch.
+pub(crate) fn details(operations: &DataFrame, listed: &Listed, info: &RunInfo) -> PolarsResult<RequestDetails> {
+    let mut groups = GroupCollector::new(&listed.manifest, &listed.faults, info.phases);
+    let mut stretches = StretchCollector::new(&listed.manifest, &listed.faults, info.phases);
+    let mut waits = Waits::new(&listed.manifest);
     let mut kinds: Vec<Option<Kind>> = Vec::new();
     for operation in super::operations(operations)? {
         if operation.kind_index == kinds.len() {
             kinds.push(Kind::named(operation.kind));
         }
         if let Some(kind) = kinds[operation.kind_index] {
-            collector.add(operation.asked(info.members.len()).unwrap_or(usize::MAX), kind, operation.timing());
+            let timing = operation.timing();
+            groups.add(operation.asked(info.members.len()).unwrap_or(usize::MAX), kind, timing);
+            stretches.add(kind, timing);
+            waits.add(timing);
         }
     }
-    Ok(collector.finish())
+    Ok(RequestDetails { groups: groups.finish(), stretches: stretches.finish(), waits })
 }
 
 /// Sums up the members' CPU time and memory.

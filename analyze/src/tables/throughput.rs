@@ -151,7 +151,7 @@ pub struct PhaseRate {
     /// Acknowledged operations per second of the phase, see [`super::summary`]; `None` where its length is not
     /// known.
     pub ops_per_s: Option<f64>,
-    /// How far the cluster fell behind, if it did.
+    /// By how much responses fell short of the rate, if they did.
     pub backlog: Option<Backlog>,
 }
 

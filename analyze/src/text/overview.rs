@@ -1,6 +1,8 @@
 //! Prints the overview.
 
-use findings::overview::{self, Experiment, Table};
+use findings::Harm;
+use findings::overview::Experiment;
+use findings::text::overview::{self, Table};
 
 use crate::output::text::TextTable;
 
@@ -8,7 +10,7 @@ use crate::output::text::TextTable;
 const NAME_CHARS_MAX: usize = 30;
 
 /// Returns the tables of these experiments, each below its caption.
-pub(crate) fn tables(experiments: &[Experiment]) -> impl Iterator<Item = TextTable> {
+pub(crate) fn tables(experiments: &[(Experiment, Harm)]) -> impl Iterator<Item = TextTable> {
     overview::tables(experiments).into_iter().map(|overview| {
         let mut text = table(&overview);
         text.lead(&format!("{}:", overview.caption));

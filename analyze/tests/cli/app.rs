@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use findings::app::AppSummary;
-use findings::text::{Subject, fault_headline};
+use findings::recording::judge_run;
 use run_folder::app::{AppKind, AppOutcome};
 use run_folder::spec::{AppSpec, Copies, Effect, Election, ProgramSpec};
 use run_folder::{AppRow, AppWriter, Manifest, Operation, RunFolder, reader};
@@ -139,12 +139,8 @@ fn application_leads_the_verdict_of_both_programs() {
     let lines = harms.map(|row| format!("{}: {}", row["quantity"], row["text"]));
     insta::assert_snapshot!(Vec::from_iter(lines).join("\n"));
     let folder = RunFolder::list(results.path()).expect("runs").remove(0);
-    let recording = findings::recording::Recording::read(&folder).unwrap();
-    let findings = recording.findings();
-    let kind = recording.kind;
-    let at_end_of_run =
-        fault_headline(&findings, Subject { kind, fault: "a slow member", noun: "fault", responder: "the cluster" });
-    assert!(at_end_of_run.starts_with(&format!("With a slow member, {expected}")), "{at_end_of_run}");
+    let at_end_of_run = judge_run(&folder, u64::MAX).unwrap().unwrap().headline.text;
+    assert!(at_end_of_run.contains(&format!("(etcd1), {expected}")), "{at_end_of_run}");
 }
 
 #[test]

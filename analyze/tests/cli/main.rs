@@ -2,6 +2,7 @@
 
 mod app;
 mod bundles;
+mod claims;
 mod columns;
 mod default_plot;
 mod diagrams;

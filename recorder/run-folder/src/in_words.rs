@@ -7,6 +7,25 @@ pub fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
+/// Joins names as in `a, b and c`, and gives only the number of those after the first `most`.
+pub fn enumerate(names: &[impl AsRef<str>], most: usize) -> String {
+    join(names, most, "and")
+}
+
+/// As [`enumerate`], with another conjunction.
+pub fn join(names: &[impl AsRef<str>], most: usize, conjunction: &str) -> String {
+    let mut names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
+    let more = format!("{} more", names.len().saturating_sub(most));
+    if names.len() > most + 1 {
+        names.truncate(most);
+        names.push(&more);
+    }
+    match &names[..] {
+        [first @ .., last] if !first.is_empty() => format!("{} {conjunction} {last}", first.join(", ")),
+        _ => names.concat(),
+    }
+}
+
 /// Describes what a workload has besides the operations of its mix, as in `, 30 leases, 6 watchers`; empty if it has nothing.
 pub fn beside_the_mix(workload: &WorkloadSpec) -> String {
     let leases = workload.leases.map(|leases| counted(leases.count.into(), "lease"));

@@ -1,5 +1,7 @@
 //! Reads and writes `manifest.json`: what was run, where, and how it ended.
 
+mod writers;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;

@@ -22,6 +22,8 @@
 
 mod windows;
 
+pub use windows::own_windows;
+
 use crate::FaultEvent;
 
 const NS_PER_MS: i64 = 1_000_000;

@@ -1,9 +1,9 @@
 //! Prints a description of a run before it starts, and its results afterwards.
 
-use findings::recording::Recording;
-use findings::text::fault::describe_faults;
+use findings::Quantity;
+use findings::recording::{RunVerdict, judge_run};
 use findings::text::numbers::counted;
-use findings::text::{self, Subject, interference};
+use findings::text::{self, interference};
 use recorder_system::error::Result;
 use run_folder::in_words::{beside_the_mix, imitation_caveat};
 use run_folder::shell::dir_option;
@@ -15,7 +15,8 @@ use crate::ui::terminal;
 
 /// The line of a run in a sweep names each fault, unless there are more.
 const FAULTS_NAMED: usize = 4;
-/// Findings of a longer run would take seconds and over 100 MB; `analyze verdict` has them for any run.
+/// Findings of more, in a run and its baselines together, would take seconds and over 100 MB.
+/// `analyze verdict` has them for any run.
 const OPERATIONS_MAX: u64 = 5_000_000;
 
 /// Prints what was recorded: the folder on standard output, everything else on standard error.
@@ -71,31 +72,28 @@ pub(crate) fn print_result(folder: &RunFolder) -> Result<()> {
     terminal::result_path(folder.dir())
 }
 
-/// Prints what the run's clients experienced, the worst first.
+/// Prints what the run's clients experienced.
 fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     let dir = folder.dir().parent().map(dir_option).unwrap_or_default();
     let hint = format!("`analyze verdict --pattern {}{dir}`", manifest.spec.label);
-    if manifest.rows.operations > OPERATIONS_MAX {
-        interference::caveat(&[manifest], &[], &[]).into_iter().for_each(terminal::line);
+    let load = interference::describe(manifest).map(|load| format!("note: {load}"));
+    let Some(RunVerdict { mut findings, headline }) = judge_run(folder, OPERATIONS_MAX)? else {
+        load.into_iter().for_each(terminal::line);
         terminal::line(format_args!(
             "note: the run is too large to summarize automatically; run {hint} to see the results"
         ));
         return Ok(());
-    }
-    let recording = Recording::read(folder)?;
-    let mut findings = recording.findings();
+    };
     let has_fault = manifest.spec.fault.is_some();
-    let has_latency = has_fault && findings.iter().any(|finding| finding.quantity == findings::Quantity::Median);
+    let has_latency = has_fault && findings.iter().any(|finding| finding.quantity == Quantity::Median);
     if has_latency || findings.iter().any(|finding| finding.is_harm() || finding.split.is_some()) {
-        let fault = describe_faults(manifest, &run_folder::reader::faults(folder)?);
-        terminal::line(text::fault_headline(&findings, Subject::new(recording.kind, &fault, &manifest.spec)));
+        terminal::line(&headline.text);
     }
-    let load = interference::describe(manifest).map(|load| format!("note: {load}"));
-    interference::caveat(&[manifest], &[], &findings).or(load).into_iter().for_each(terminal::line);
     findings.retain(|finding| {
         has_fault || finding.is_harm() || !finding.quantity.is_about_requests() || finding.quantity.is_app()
     });
-    text::list(&findings).into_iter().for_each(terminal::line);
+    text::aligned(&[text::lines(&findings), headline.lines].concat()).into_iter().for_each(terminal::line);
+    load.into_iter().for_each(terminal::line);
     if let Some(caveat) = imitation_caveat(&manifest.spec.workload) {
         terminal::line(format_args!("  simulated clients: {caveat}"));
     }

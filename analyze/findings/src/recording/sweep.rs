@@ -3,17 +3,29 @@
 
 use std::collections::BTreeSet;
 
+use run_folder::Manifest;
 use run_folder::manifest::Role;
 
 use super::Recording;
-use crate::design::{
-    Design, Elections, ExperimentName, PhaseValues, Pooling, RatioTo, RunFacts, RunId, name_experiments,
+use crate::claims::{Basis, Evidence, RunContext};
+use crate::judge::design::{
+    Design, Elections, ExperimentName, PhaseValues, Pooling, RatioTo, RunFacts, RunId, name_experiments, reading_order,
 };
-use crate::overview::{Experiment, reading_order};
+use crate::judge::overview::Experiment;
+use crate::judge::variants::Variant;
+use crate::judge::{Assessment, Finding, Harm, Reference, pool_baselines};
+use crate::observe::{Observations, Quantity};
 use crate::text::fault::describe_faults;
-use crate::text::{self, Subject, interference};
-use crate::variants::Variant;
-use crate::{Finding, Observations, Quantity, Reference, add_group_findings, assess};
+use crate::text::{self, Headline, Subject, interference};
+
+/// What the recorder says about a run or an experiment.
+#[derive(Debug)]
+pub struct RunVerdict {
+    /// In reading order.
+    pub findings: Vec<Finding>,
+    /// The sentences, and the lines that follow the findings.
+    pub headline: Headline,
+}
 
 /// The finished runs of a sweep, without those that measure its capacity.
 #[derive(Debug)]
@@ -39,28 +51,45 @@ impl Sweep {
         }
     }
 
-    /// Returns the rows of [`crate::overview::tables`].
-    pub fn experiments(&self) -> Vec<Experiment> {
-        self.design.groups(Pooling::Repeats).iter().map(|repeats| self.experiment(repeats)).collect()
+    /// Returns the rows of [`text::overview::tables`].
+    pub fn experiments(&self) -> Vec<(Experiment, Harm)> {
+        let groups = self.design.groups(Pooling::Repeats);
+        groups.iter().map(|repeats| (self.experiment(repeats), Harm::new(&self.assess(repeats).findings))).collect()
     }
 
-    /// Returns the name and the headline of each experiment with a fault that shows harm, or possible harm. The findings lack
-    /// elections and wrong answers, so they cannot show that there was none.
+    /// Returns the name and the headline of each experiment with a fault that shows harm, or possible harm, the worst first.
+    /// The findings lack wrong answers and recovery, so they cannot show that there was none.
     pub fn headlines(&self) -> Vec<(String, String)> {
-        let mut headlines = Vec::new();
-        for repeats in self.groups(Pooling::Repeats, Role::Experiment) {
-            let Recording { manifest, kind, .. } = &self.runs[repeats[0]];
-            let findings = if manifest.spec.fault.is_some() { self.assess(&repeats) } else { Vec::new() };
-            if findings.iter().any(|finding| finding.is_harm() || finding.is_suspect()) {
-                let [runs, baselines] =
-                    [&repeats, &self.used_baselines(&repeats)].map(|runs| self.map(runs, |run| &run.manifest));
-                let fault = describe_faults(manifest, &[]);
-                let mut sentences = vec![text::fault_headline(&findings, Subject::new(kind, &fault, &manifest.spec))];
-                sentences.extend(interference::caveat(&runs, &baselines, &findings));
-                headlines.push((self.experiment(&repeats).name(), sentences.join(" ")));
-            }
-        }
-        headlines
+        let experiments = self.groups(Pooling::Repeats, Role::Experiment);
+        let mut verdicts: Vec<_> = experiments
+            .filter(|repeats| self.runs[repeats[0]].factors.fault.is_some())
+            .map(|repeats| (self.experiment(&repeats).name(), self.verdict(&repeats, None)))
+            .filter(|(_, verdict)| verdict.findings.iter().any(Finding::may_be_harm))
+            .collect();
+        verdicts.sort_by_key(|(_, verdict)| Harm::new(&verdict.findings));
+        verdicts.into_iter().map(|(name, verdict)| (name, verdict.headline.text)).collect()
+    }
+
+    /// Judges the run with this manifest by itself.
+    pub(super) fn judge_run(&self, manifest: &Manifest, unused_baseline: Option<&str>) -> Option<RunVerdict> {
+        let run = self.runs.iter().position(|run| run.manifest == *manifest)?;
+        Some(self.verdict(&[run], unused_baseline))
+    }
+
+    fn verdict(&self, repeats: &[RunId], unused_baseline: Option<&str>) -> RunVerdict {
+        let Recording { manifest, faults, kind, .. } = &self.runs[repeats[0]];
+        let assessment = self.assess(repeats);
+        let basis = if manifest.spec.fault.is_some() { Basis::Fault } else { Basis::Whole(None) };
+        let runs = self.map(repeats, |run| RunContext {
+            manifest: &run.manifest,
+            faults: &run.faults,
+            resources: run.members.resources,
+        });
+        let baselines = self.map(&self.used_baselines(repeats), |run| &run.manifest);
+        let evidence = Evidence { runs, baselines, unused_baseline, ..Evidence::new(&assessment, basis) };
+        let fault = describe_faults(manifest, if repeats.len() == 1 { faults } else { &[] });
+        let headline = Headline::new(&evidence, Subject::new(kind, &fault, &manifest.spec));
+        RunVerdict { headline, findings: assessment.findings }
     }
 
     /// Compares the experiments without a fault, if there are several.
@@ -90,10 +119,9 @@ impl Sweep {
 
     /// Returns the labels of the controls that show harm.
     pub fn harmed_controls(&self) -> Vec<&str> {
-        let harmed = self.groups(Pooling::Repeats, Role::Control).filter(|runs| {
-            runs.iter().any(|&run| self.runs[run].has_leader_change_since_fault())
-                || self.assess(runs).iter().any(Finding::is_harm)
-        });
+        let harmed = self
+            .groups(Pooling::Repeats, Role::Control)
+            .filter(|runs| self.assess(runs).findings.iter().any(Finding::is_harm));
         let mut labels = Vec::from_iter(harmed.map(|runs| self.names[runs[0]].label.as_str()));
         labels.dedup();
         labels
@@ -107,19 +135,20 @@ impl Sweep {
         runs.iter().map(|&run| read(&self.runs[run])).collect()
     }
 
-    fn assess(&self, repeats: &[RunId]) -> Vec<Finding> {
+    fn assess(&self, repeats: &[RunId]) -> Assessment {
         let first = &self.runs[repeats[0]];
-        let reference = if first.before.is_none() && first.factors.block.is_none() {
+        let reference = if first.factors.fault.is_none() {
+            Reference::Independent(&[])
+        } else if first.before.is_none() && first.factors.block.is_none() {
             Reference::Independent(&self.observe_baselines(repeats[0]))
         } else {
             Reference::Paired(&Vec::from_iter(repeats.iter().map(|&run| {
-                self.runs[run].before.clone().unwrap_or_else(|| Observations::pool(&self.observe_baselines(run)))
+                self.runs[run].before.clone().unwrap_or_else(|| pool_baselines(&self.observe_baselines(run)))
             })))
         };
         let during = self.map(repeats, |run| run.observations.clone());
-        let findings = assess(&during, reference, |quantity| self.noise(repeats[0], quantity));
         let [runs, baselines] = [repeats, &self.used_baselines(repeats)].map(|runs| self.map(runs, |run| &run.groups));
-        add_group_findings(findings, &runs, &baselines, |quantity| self.noise(repeats[0], quantity))
+        Assessment::new(&during, reference, &runs, &baselines, |quantity| self.noise(repeats[0], quantity))
     }
 
     /// Returns the baselines of the repeats that have no time before their fault.

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::enumerate;
 use super::numbers::{self, counted};
 use super::phrases::in_runs;
-use crate::app::AlertOutcome;
-use crate::{Finding, Level, Unit};
+use crate::judge::{Finding, Level};
+use crate::observe::Unit;
+use crate::observe::app::AlertOutcome;
 
 /// The most alerts or members that a headline names.
 const NAMES_MAX: usize = 3;

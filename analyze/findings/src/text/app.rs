@@ -3,8 +3,9 @@
 use super::numbers::{self, counted, times};
 use super::phrases::in_runs;
 use super::{enumerate, join};
-use crate::headline::Survival;
-use crate::{Finding, Level, Period, Quantity, Unit};
+use crate::claims::survival::Survival;
+use crate::judge::{Finding, Level};
+use crate::observe::{Period, Quantity, Unit};
 
 /// The most programs or events that a clause names.
 const NAMES_MAX: usize = 2;
@@ -49,8 +50,8 @@ fn onset(level: &Level, noun: &str) -> Option<String> {
     Some(format!("after {delay}{late}"))
 }
 
-/// Returns the sentences about an application that survived.
-pub(super) fn survival(survival: &Survival<'_>) -> Vec<String> {
+/// Describes an application that survived.
+pub(super) fn survival(survival: &Survival<'_>) -> String {
     let absent = [survival.watched_exits.then_some("exit"), survival.watched_failovers.then_some("fail over")];
     let absent: Vec<_> = absent.into_iter().flatten().collect();
     let total = counted(survival.requests, "request");
@@ -61,9 +62,15 @@ pub(super) fn survival(survival: &Survival<'_>) -> Vec<String> {
         1 => format!("1 of its {total} failed or was too slow"),
         failed => format!("{failed} of its {total} failed or were too slow"),
     };
-    let mut sentences = vec![format!("the application did not {}", join(&absent, NAMES_MAX, "or")), requests];
-    if let Some(level) = survival.began_inactive {
-        sentences.push(format!("however, no {} was active when the fault began", role(level)));
+    let mut limits = Vec::new();
+    limits.extend(survival.began_inactive.map(|level| format!("no {} was active when the fault began", role(level))));
+    if survival.lacks_events {
+        limits.push("its log events could not be counted, because a process printed nothing".to_owned());
     }
-    sentences
+    let however = if limits.is_empty() { "" } else { "; however, " };
+    format!(
+        "the application did not {}, and {requests}{however}{}",
+        join(&absent, NAMES_MAX, "or"),
+        limits.join(", and ")
+    )
 }

@@ -3,11 +3,11 @@
 use super::numbers::{self, counted, times};
 use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads, watchers, when};
 use super::{Subject, app, enumerate};
-use crate::flow::Backlog;
-use crate::{Finding, Level, Quantity};
+use crate::judge::{Finding, Level};
+use crate::observe::Quantity;
 
 /// Fewer requests are given as a number, not as a share.
-const FEW: u64 = 10;
+pub(super) const FEW: u64 = 10;
 
 /// Returns what happened; `None` for what was not measured, or is no harm.
 pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> {
@@ -22,10 +22,13 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
     let when = when(level, subject.noun);
     Some(match quantity {
         _ if quantity.is_about_requests() => about_requests(finding, level, subject),
-        Quantity::FellBehind => fell_behind(level, subject, &runs)?,
         Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
         Quantity::AppOverlap => {
-            format!("more than one copy of the application claimed to be the {} for {longest}{when}", app::role(level))
+            format!(
+                "more than one copy of the application claimed to be the {} for {longest}{when} (the earlier copy had not \
+                 reported stepping down)",
+                app::role(level)
+            )
         }
         Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents => {
             app::incidents(finding, level, subject.noun)
@@ -102,11 +105,7 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         Quantity::Failed if is_app => {
             format!("{share} of the application's requests failed or were too slow{when}{why}")
         }
-        Quantity::Failed if level.events() < FEW && level.count() > 1 => {
-            format!("{} of the {} got no acknowledgement{when}{why}", level.events(), counted(level.count(), request))
-        }
-        Quantity::Failed if level.events() == level.count() => format!("no {request} was acknowledged{when}{why}"),
-        Quantity::Failed => format!("{share} of {request}s were not acknowledged{when}{why}"),
+        Quantity::Failed => format!("{}{when}{why}", unacknowledged(level, request)),
         Quantity::LongestGap if is_app => format!("no {request} succeeded for {longest}{when}"),
         Quantity::LongestGap => format!("no write was acknowledged for {longest}{when}"),
         measure if level.has_failed_early() => {
@@ -119,8 +118,7 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         }
         Quantity::P99 => format!("the slowest 1 % of {request}s took {change}"),
         Quantity::P90 => format!("the slowest 10 % of {request}s took {change}"),
-        Quantity::Throughput if is_app => format!("the application's throughput was {change}"),
-        Quantity::Throughput => format!("throughput was {change}"),
+        Quantity::Throughput => format!("the application's throughput was {change}"),
         Quantity::Slowest => {
             let usual = finding.reference.as_ref().map(|usual| numbers::value(quantity.unit(), usual.range().1));
             format!(
@@ -132,10 +130,15 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
     }
 }
 
-/// Says how far the cluster fell behind in the runs in which it did.
-fn fell_behind(level: &Level, subject: Subject<'_>, in_runs: &str) -> Option<String> {
-    let backlog = Backlog::mean(level.observations.iter().filter_map(|run| run.backlog))?;
-    Some(format!("{} fell behind{in_runs}: it answered {backlog} {}s a second", subject.responder, subject.operation()))
+/// Says how many requests were not acknowledged.
+pub(super) fn unacknowledged(level: &Level, request: &str) -> String {
+    match level.events() {
+        failed if failed < FEW && level.count() > 1 => {
+            format!("{failed} of the {} got no acknowledgement", counted(level.count(), request))
+        }
+        failed if failed == level.count() => format!("no {request} was acknowledged"),
+        _ => format!("{} of {request}s were not acknowledged", numbers::level(Quantity::Failed, level)),
+    }
 }
 
 /// Says how often something happened in each run that had it or, if they differ, in all of them.

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::join;
 use super::numbers::counted;
-use crate::{Answer, Doubt, Finding, Quantity};
+use super::{enumerate, join};
+use crate::judge::{Answer, Doubt, Finding};
+use crate::observe::Quantity;
 
 /// Larger estimates rest on a difference close to zero, so they are no advice. The column `more_repeats` has them.
 const ADVISED_REPEATS_MAX: u32 = 20;
@@ -57,21 +58,37 @@ pub(super) fn doubt(finding: &Finding) -> String {
     match (specific_reason(finding), more_repeats) {
         (Some(reason), _) => reason.to_owned(),
         (None, Some(repeats)) => format!("{}; {}", doubt.as_str(), advice(repeats, "it")),
-        (None, None) if doubt == Doubt::NotMeasured => "not measured in every run".to_owned(),
+        (None, None) if doubt == Doubt::NotMeasured => with_reason("not measured in every run", finding),
         (None, None) => doubt.as_str().to_owned(),
     }
 }
 
-/// Returns the sentences that follow a possible harm. `question` is what is uncertain, as in `the difference is real`.
-pub(super) fn doubt_sentences(finding: &Finding, question: &str) -> Vec<String> {
-    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return Vec::new() };
-    if doubt == Doubt::SmallShift {
-        return vec![doubt.as_str().to_owned()];
-    }
+/// Adds why a quantity was not measured.
+pub(super) fn with_reason(text: &str, finding: &Finding) -> String {
+    finding.why_unmeasured.map_or(text.to_owned(), |reason| format!("{text}: {reason}"))
+}
+
+/// Says why a finding is uncertain, and what would settle it, beginning with "because".
+pub(super) fn uncertain_because(finding: &Finding) -> String {
+    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return String::new() };
     let reason = specific_reason(finding).unwrap_or(reason_clause(doubt));
-    let mut sentences = vec![format!("it is not certain that {question}, because {reason}")];
-    sentences.extend(more_repeats.map(|repeats| advice(repeats, "it")));
-    sentences
+    let advice = more_repeats.map(|repeats| format!("; {}", advice(repeats, "it"))).unwrap_or_default();
+    format!("because {reason}{advice}")
+}
+
+/// Qualifies measured numbers that may be harm. The first gives the reason.
+pub(super) fn doubtful_change(findings: &[&Finding]) -> String {
+    let titles: Vec<_> = findings.iter().map(|finding| finding.quantity.title()).collect();
+    let change = format!("the change in {}", enumerate(&titles, titles.len()));
+    match findings[0].answer {
+        Answer::CannotTell { doubt: doubt @ (Doubt::SmallShift | Doubt::FailedBefore), .. } => {
+            doubt.as_str().to_owned()
+        }
+        _ if findings.iter().all(|finding| finding.is_probable()) => {
+            format!("{change} is probably real, but not certain, {}", uncertain_because(findings[0]))
+        }
+        _ => format!("{change} is not certain, {}", uncertain_because(findings[0])),
+    }
 }
 
 /// Returns a reason that says more than the finding's [`Doubt`] alone.
@@ -99,10 +116,10 @@ pub(super) fn reason_clause(doubt: Doubt) -> &'static str {
     }
 }
 
-/// Returns the sentence that qualifies an absence of harm. `noun` is `change` or `difference`.
+/// Returns the clause that qualifies an absence of harm. `noun` is `change` or `difference`.
 pub(super) fn not_ruled_out(noun: &str, quantities: &BTreeSet<Quantity>) -> String {
     let titles: Vec<_> = quantities.iter().map(|quantity| quantity.title()).collect();
-    format!("however, a {noun} in {} cannot be ruled out", join(&titles, 3, "or"))
+    format!("a {noun} in {} cannot be ruled out", join(&titles, 3, "or"))
 }
 
 #[cfg(test)]

@@ -6,8 +6,10 @@ use run_folder::phases::{Phases, Window};
 use run_folder::spec::{Backend, BurstKind, Direction, Effect, FaultSpec, Maintenance, Peer, Scope, Shape, Target};
 use run_folder::{FaultEvent, Manifest};
 
+use super::capitalized;
 use super::numbers::{counted, value};
-use crate::Unit;
+use crate::claims::caveats::idle_fault;
+use crate::observe::Unit;
 
 /// The most faults of a run that are described.
 const FAULTS_MAX: usize = 3;
@@ -78,10 +80,11 @@ fn ms_to_ns(ms: u64) -> i64 {
 
 /// Returns a sentence about a fault that was in force, but is not known to have acted on anything.
 pub fn idle_caveat(events: &[FaultEvent]) -> Option<String> {
-    let mut applied = events.iter().filter(|event| event.cleared_ns.is_some() && !event.evidence.is_empty());
-    let idle =
-        applied.find(|event| events.iter().all(|other| other.number != event.number || other.confirmed.is_none()))?;
-    Some(format!("The {} fault had no confirmed effect: {}.", idle.kind, one_line(&idle.evidence)))
+    Some(format!("{}.", capitalized(&describe_idle(idle_fault(events)?))))
+}
+
+pub(super) fn describe_idle(event: &FaultEvent) -> String {
+    format!("the {} fault had no confirmed effect: {}", event.kind, one_line(&event.evidence))
 }
 
 /// Describes one fault of a run: its strength, its target, and whatever narrows it.

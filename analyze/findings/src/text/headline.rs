@@ -1,135 +1,227 @@
-//! Words the facts of a headline, one in a sentence.
+//! Words the statements about an experiment, one in a sentence.
 
 use super::clause::{clause, starts_with_name};
-use super::doubts::{doubt_sentences, not_ruled_out};
-use super::phrases::quantity_name;
-use super::{Subject, app, capitalized, numbers, split};
-use crate::headline::groups::{GroupFact, GroupOutcome};
-use crate::headline::{Fact, Scope, fault_facts, whole_run_facts};
-use crate::{Doubt, Finding, Level, Quantity, Unit};
+use super::doubts::{doubtful_change, not_ruled_out, uncertain_because};
+use super::measurement::MeasurementWording;
+use super::numbers::{self, counted};
+use super::phrases::in_runs;
+use super::{Subject, app, capitalized, fault, interference, join_clauses, split, stretches, variants};
+use crate::claims::caveats::Caveat;
+use crate::claims::headline::{BacklogClaim, SENTENCES_MAX, Statement, statements};
+use crate::claims::{Basis, Evidence};
+use crate::judge::Finding;
+use crate::observe::Unit;
+use crate::observe::flow::Backlog;
+use crate::observe::outage::OutageContext;
 
-/// Returns the headline of a fault's findings, which must be in the order of harm.
-pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
-    let setting = match subject.fault {
-        "" => "without an injected fault".to_owned(),
-        fault => format!("with {fault}"),
-    };
-    Narrator { subject, setting: &setting }.render(&fault_facts(findings, !subject.fault.is_empty()))
+/// What is said about an experiment, besides the lines of its findings.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Headline {
+    /// At most four sentences.
+    pub text: String,
+    /// The title and the text of each stretch, and of the statements for which the sentences have no room.
+    pub lines: Vec<(&'static str, String)>,
 }
 
-/// Returns the headline of runs without a fault that are not compared with their own parts: their harm, if any, and the
-/// range of their throughput and latency over the runs.
-pub fn levels_headline(findings: &[Finding], subject: Subject<'_>, experiment: &str) -> String {
-    let setting = format!("in the experiment {experiment}, which had no fault");
-    Narrator { subject, setting: &setting }.render(&whole_run_facts(findings, false))
+impl Headline {
+    /// Words the evidence.
+    pub fn new(evidence: &Evidence<'_>, subject: Subject<'_>) -> Self {
+        let narrator = Narrator { evidence, subject };
+        let statements = statements(evidence);
+        let (first, rest) = statements.split_at(statements.len().min(SENTENCES_MAX));
+        let sentences = first.iter().enumerate().map(|(index, statement)| narrator.sentence(statement, index == 0));
+        let mut lines = stretches::lines(&evidence.assessment.stretches, narrator.measurement_wording());
+        lines.extend(rest.iter().filter_map(|statement| Some((line_title(statement)?, narrator.clause(statement)))));
+        Self { text: sentences.collect::<Vec<_>>().join(" "), lines }
+    }
 }
 
-/// As [`levels_headline`], for runs in which the time of the fault is unknown.
-pub fn untimed_headline(findings: &[Finding], subject: Subject<'_>) -> String {
-    let levels = Narrator { subject, setting: "over the whole run" }.render(&whole_run_facts(findings, true));
-    format!("{levels} The effect of {} cannot be judged without its start and end.", subject.fault)
+/// Returns `None` for a statement that adds nothing to the other lines.
+fn line_title(statement: &Statement<'_>) -> Option<&'static str> {
+    Some(match statement {
+        Statement::WhoWasHurt(_) => "who was hurt",
+        Statement::Action(_) => "action",
+        Statement::Outage(_) => "outage",
+        Statement::Disturbance(_) => "other programs",
+        Statement::Backlog(_) => "backlog",
+        Statement::ClosedLoopWaits => "closed loop",
+        Statement::Caveat(Caveat::Incomplete | Caveat::Untimed) => return None,
+        Statement::Caveat(_) => "caveat",
+        _ => return None,
+    })
 }
 
 struct Narrator<'a> {
+    evidence: &'a Evidence<'a>,
     subject: Subject<'a>,
-    /// The words for [`Scope::Experiment`].
-    setting: &'a str,
 }
 
 impl Narrator<'_> {
-    fn render(&self, facts: &[Fact<'_>]) -> String {
-        let mut sentences = Vec::new();
-        let mut opening = None;
-        for (index, fact) in facts.iter().enumerate() {
-            if let Fact::Opening(scope) = fact {
-                opening = Some(self.scope(*scope));
+    fn sentence(&self, statement: &Statement<'_>, is_first: bool) -> String {
+        let clause = self.clause(statement);
+        match statement {
+            _ if is_first => format!("{}, {clause}.", self.setting()),
+            Statement::Measurement { .. } if self.has_app() => format!("At etcd itself, {clause}."),
+            Statement::Measurement { measurement, .. } if self.has_fault() && measurement.stretch.is_none() => {
+                format!("During the {}, {clause}.", self.subject.noun)
             }
-            for clause in self.clauses(fact, &facts[..index]) {
-                let sentence = match (opening.take(), fact) {
-                    (Some(opening), _) => format!("{}, {clause}", capitalized(&opening)),
-                    (None, Fact::Finding(finding)) if starts_with_name(finding) => clause,
-                    (None, _) => capitalized(&clause),
-                };
-                sentences.push(sentence + ".");
-            }
-        }
-        sentences.join(" ")
-    }
-
-    fn scope(&self, scope: Scope) -> String {
-        match scope {
-            Scope::Experiment => self.setting.to_owned(),
-            Scope::Etcd => "at etcd itself".to_owned(),
-            Scope::DuringFault => format!("during the {}", self.subject.noun),
+            Statement::Findings(findings) if starts_with_name(findings[0]) => format!("{clause}."),
+            Statement::Suspect(finding) if starts_with_name(finding) => format!("{clause}."),
+            Statement::Comparison(comparison) => variants::sentence(comparison),
+            _ => format!("{}.", capitalized(&clause)),
         }
     }
 
-    /// Returns the sentences of a fact, without capital and full stop.
-    fn clauses(&self, fact: &Fact<'_>, earlier: &[Fact<'_>]) -> Vec<String> {
+    fn setting(&self) -> String {
+        match self.evidence.basis {
+            Basis::Fault => format!("With {}", self.subject.fault),
+            Basis::Thirds | Basis::Whole(None) => "Without an injected fault".to_owned(),
+            Basis::Whole(Some(experiment)) => format!("In the experiment {experiment}, which had no fault"),
+            Basis::Untimed => "Over the whole run".to_owned(),
+        }
+    }
+
+    fn has_fault(&self) -> bool {
+        self.evidence.basis == Basis::Fault
+    }
+
+    fn has_app(&self) -> bool {
+        self.evidence.assessment.findings.iter().any(|finding| finding.quantity.is_app())
+    }
+
+    fn measurement_wording(&self) -> MeasurementWording<'_> {
+        MeasurementWording {
+            subject: self.subject,
+            basis: self.evidence.basis,
+            has_references: true,
+            marks_doubts: false,
+        }
+    }
+
+    /// Returns the sentence of a statement, without its capital and full stop.
+    fn clause(&self, statement: &Statement<'_>) -> String {
         let noun = self.subject.noun;
-        match fact {
-            Fact::Opening(_) => Vec::new(),
-            Fact::Finding(finding) => clause(finding, self.subject).into_iter().collect(),
-            Fact::BeforeFault(finding) => {
-                clause(finding, self.subject).iter().map(|clause| format!("before the {noun}, {clause}")).collect()
+        match statement {
+            Statement::Findings(findings) => self.findings(findings.iter().copied()),
+            Statement::AppSurvived(survival) => app::survival(survival),
+            Statement::Measurement { measurement, marks_doubts } => {
+                let numbers = MeasurementWording { marks_doubts: *marks_doubts, ..self.measurement_wording() };
+                match measurement.stretch {
+                    Some(time) => {
+                        format!("clients fared worst {}: {}", stretches::time(time), numbers.describe(measurement))
+                    }
+                    None => numbers.describe(measurement),
+                }
             }
-            Fact::Doubt(finding) => {
-                // The doubt must not seem to cover the certain harm before it.
-                let is_first = matches!(earlier, [Fact::Opening(_), _]);
-                let effect = if is_first { "this" } else { "this last effect" };
-                doubt_sentences(finding, &format!("the {noun} caused {effect}"))
+            Statement::Doubt(findings) => doubtful_change(findings),
+            Statement::WhoWasHurt(groups) if self.evidence.assessment.stretches.len() > 1 => {
+                format!("over all stretches, {}", split::clause(groups))
             }
-            Fact::Group(group) => {
-                let follows_whole_group = matches!(earlier.last(), Some(Fact::Group(GroupFact { outcome: GroupOutcome::Latency(latency), .. })) if !latency.is_worst_of_several);
-                split::sentences(group, follows_whole_group)
+            Statement::WhoWasHurt(groups) => split::clause(groups),
+            Statement::Action(effect) => stretches::action(effect),
+            Statement::Outage(finding) => self.outage(finding),
+            Statement::Disturbance(disturbance) => interference::clause(disturbance, self.evidence),
+            Statement::Backlog(claim) => self.backlog(claim),
+            Statement::OtherStretch(measurement) => {
+                let numbers = MeasurementWording { has_references: false, ..self.measurement_wording() };
+                format!(
+                    "{}, {}",
+                    measurement.stretch.map(stretches::time).unwrap_or_default(),
+                    numbers.describe(measurement)
+                )
             }
-            Fact::SharesByRun(ends) => {
-                vec![format!("in the individual runs, this share ranged from {}", numbers::range(Unit::Share, *ends))]
+            Statement::Suspect(finding) => {
+                format!("{}, but this may be chance, {}", self.findings([*finding]), uncertain_because(finding))
             }
-            Fact::AnsweredAfterFault(share) => vec![format!(
-                "a longer {noun} may be worse, since {} of the {}s were answered only after the {noun} ended",
-                percent(*share),
-                self.subject.operation()
-            )],
-            Fact::NoStepDown => vec!["the earlier copy had not reported stepping down".to_owned()],
-            Fact::ClosedLoopWaits => vec![
-                "in a closed loop, every client waits for the slow requests".to_owned(),
-                "to keep the load fixed, record with --rate".to_owned(),
-            ],
-            Fact::AppSurvived(survival) => app::survival(survival),
-            Fact::AppPrintedNothing => {
-                vec!["log events could not be counted, because an application process printed nothing".to_owned()]
+            Statement::Caveat(caveat) => self.caveat(caveat),
+            Statement::AllClear { undecided, margin } => {
+                let place = if self.has_app() { " at etcd itself" } else { "" };
+                let limit = match margin {
+                    _ if !undecided.is_empty() => format!(", but {}", not_ruled_out("change", undecided)),
+                    Some(margin) => format!(": latency did not rise by more than {}", percent(margin - 1.0)),
+                    None => String::new(),
+                };
+                format!("no harm was found{place}{limit}")
             }
-            Fact::FailedBefore => vec![format!("however, {}", Doubt::FailedBefore.as_str())],
-            Fact::LatencyUnknown => {
-                vec!["latency is unknown: no request is known to have run during that period".to_owned()]
+            Statement::Comparison(comparison) => variants::sentence(comparison),
+            Statement::BeforeFault(findings) => format!("before the {noun}, {}", self.findings(findings)),
+            Statement::ClosedLoopWaits => {
+                "in a closed loop, every client waits for the slow requests; to keep the load fixed, record with --rate"
+                    .to_owned()
             }
-            Fact::NoBaseline => vec!["there is no baseline to compare that with".to_owned()],
-            Fact::NoHarm(Scope::Experiment) if self.subject.fault.is_empty() => {
-                vec![
-                    "no fault was injected".to_owned(),
-                    "no harm was found in the middle third of the run, compared with its first third".to_owned(),
-                ]
+        }
+    }
+
+    fn findings<'f>(&self, findings: impl IntoIterator<Item = &'f Finding>) -> String {
+        let clauses: Vec<_> = findings.into_iter().filter_map(|finding| clause(finding, self.subject)).collect();
+        join_clauses(&clauses)
+    }
+
+    fn outage(&self, finding: &Finding) -> String {
+        let mut text = self.findings([finding]);
+        let runs = finding.level.iter().flat_map(|level| &level.observations);
+        let Some(longest) = runs.max_by(|a, b| a.value.total_cmp(&b.value)) else { return text };
+        let OutageContext { waiting_ms, leader_ms } = longest.outage;
+        let [length, waiting] = [longest.value, waiting_ms].map(|ms| numbers::value(Unit::Ms, ms));
+        match leader_ms.map(|ms| numbers::value(Unit::Ms, ms)) {
+            Some(leader) if leader == length => text += ", until the cluster had a leader again",
+            Some(leader) => text += &format!(", although the cluster had a leader again after {leader}"),
+            None => {}
+        }
+        if waiting_ms > 0.0 {
+            let time = if waiting == length { "in".to_owned() } else { format!("for {waiting} of") };
+            text += &format!("; {time} that time, all clients were waiting for an earlier request and sent nothing");
+        }
+        text
+    }
+
+    fn backlog(&self, claim: &BacklogClaim<'_>) -> String {
+        let Subject { noun, responder, .. } = self.subject;
+        let request = self.subject.operation();
+        let behind = claim.fell_behind.and_then(|finding| {
+            let runs = finding.level.as_ref()?.observations.iter().filter(|run| run.value > 0.0);
+            let backlog = Backlog::mean(runs.clone().filter_map(|run| run.backlog))?;
+            Some(format!(
+                "{responder} fell behind{}: it answered {backlog} {request}s a second",
+                in_runs(runs.count(), finding)
+            ))
+        });
+        let late = claim.after_fault_share.map(|share| {
+            format!(
+                "{} of the {request}s were answered only after the {noun} ended, so a longer {noun} may be worse",
+                percent(share)
+            )
+        });
+        join_clauses(&behind.into_iter().chain(late).collect::<Vec<_>>())
+    }
+
+    fn caveat(&self, caveat: &Caveat<'_>) -> String {
+        match caveat {
+            Caveat::Untimed => {
+                format!("the effect of {} cannot be judged without its start and end", self.subject.fault)
             }
-            Fact::NoHarm(scope) => vec![format!("no harm was found {}", self.scope(*scope))],
-            Fact::NoHarmAfterwards => vec!["no harm was found afterwards".to_owned()],
-            Fact::NotRuledOut(quantities) => vec![not_ruled_out("change", quantities)],
-            Fact::LatencyWithin { margin } => {
-                vec![format!("latency did not rise by more than {}", percent(margin - 1.0))]
+            Caveat::NoBaseline(None) => "there is no baseline to compare that with".to_owned(),
+            Caveat::NoBaseline(Some(difference)) => {
+                format!("there is no baseline to compare that with: the most similar one has {difference}")
             }
-            Fact::Levels(levels) if levels.is_empty() => vec!["throughput and latency are unknown".to_owned()],
-            Fact::Levels(levels) => levels.iter().map(|(quantity, level)| level_clause(*quantity, level)).collect(),
+            Caveat::Incomplete => "the recording is incomplete".to_owned(),
+            Caveat::IdleFault(event) => fault::describe_idle(event),
+            Caveat::WeakDelay => {
+                "the median rose by less than half of the delay, so that member may not have been the \
+                                  leader, or the fault may not have worked"
+                    .to_owned()
+            }
+            Caveat::Unconfirmed => "the imported files do not show whether the fault worked".to_owned(),
+            Caveat::BusyCpus(cpus) => format!(
+                "the members shared {}, so a slow member leaves more CPU time to the others, which may explain the gain",
+                counted(*cpus as u64, "busy CPU")
+            ),
+            Caveat::HeldBack(held) => held.to_string(),
+            Caveat::NoOps(no_ops) => no_ops.warnings().join("; "),
         }
     }
 }
 
 fn percent(share: f64) -> String {
     numbers::value(Unit::Share, share)
-}
-
-fn level_clause(quantity: Quantity, level: &Level) -> String {
-    let at_least = if level.is_lower_bound() { "at least " } else { "" };
-    let range = numbers::range(quantity.unit(), level.range());
-    let runs = if level.runs() > 1 { format!(" across {} runs", level.runs()) } else { String::new() };
-    format!("the {} was {at_least}{range}{runs}", quantity_name(quantity))
 }

@@ -3,9 +3,14 @@
 use run_folder::Manifest;
 use run_folder::interference::{Episode, Interference, Resource};
 
-use super::capitalized;
+use super::enumerate;
 use super::numbers::counted;
-use crate::{Finding, Quantity};
+use crate::claims::Evidence;
+use crate::claims::caveats::minutes_to_distant_baselines;
+use crate::claims::interference::Disturbance;
+
+/// The most quantities that are named.
+const QUANTITIES_MAX: usize = 3;
 
 /// Describes the load that disturbed a run, as in `other programs used 1.6 of 2 CPUs from 4.1 to 7.0 s`.
 pub fn describe(manifest: &Manifest) -> Option<String> {
@@ -55,67 +60,31 @@ pub fn describe_runs(runs: &[&Manifest], noun: &str) -> Option<String> {
     })
 }
 
-/// Returns the sentences that follow a headline if its runs, or the baselines that they are compared with, were disturbed.
-/// There are none if the load cannot change the conclusion.
-pub fn caveat(runs: &[&Manifest], baselines: &[&Manifest], findings: &[Finding]) -> Option<String> {
-    if let Some(load) = describe_runs(runs, "run").filter(|_| !outlasts_load(runs, findings)) {
-        let worst = findings.iter().find(|finding| finding.is_harm() || finding.is_suspect());
-        let consequence = match worst.map(|finding| finding.quantity) {
-            // No load excuses a wrong answer.
-            None | Some(Quantity::WrongAnswers) => "They may distort the measured times.",
-            Some(quantity) if quantity.is_about_requests() => "The slowdown may come from them.",
-            Some(_) => "The harm may come from them.",
-        };
-        return Some(format!("{}. {consequence}", capitalized(&load)));
+/// Describes a load, and what it means for the conclusion.
+pub(super) fn clause(disturbance: &Disturbance, evidence: &Evidence<'_>) -> String {
+    let load = describe_runs(&evidence.manifests(), "run").unwrap_or_default();
+    match disturbance {
+        Disturbance::PossibleCause(quantities) => {
+            let titles: Vec<_> = quantities.iter().map(|quantity| quantity.title()).collect();
+            let noun =
+                if quantities.iter().all(|quantity| quantity.is_about_requests()) { "change in" } else { "result for" };
+            format!("{load}, so the {noun} {} may come from them", enumerate(&titles, QUANTITIES_MAX))
+        }
+        Disturbance::Distortion => format!("{load}, which may distort these times"),
+        Disturbance::SlowBaselines => {
+            let place = if evidence.baselines.len() == 1 { "in the baseline run, " } else { "" };
+            let load = describe_runs(&evidence.baselines, "baseline run").unwrap_or_default();
+            format!("{place}{load}, which may hide an effect of the fault")
+        }
     }
-    // Slow baselines can only hide a slowdown, and one of most requests was found all the same.
-    let is_slower = findings.iter().any(|finding| finding.is_harm() && finding.quantity == Quantity::Median);
-    let load = describe_runs(baselines, "baseline run").filter(|_| !is_slower)?;
-    let place = if baselines.len() == 1 { "in the baseline run, " } else { "" };
-    Some(format!("{}. They may hide an effect of the fault.", capitalized(&format!("{place}{load}"))))
-}
-
-/// Whether the worst harm is to the requests under the fault, and hit over twice as many as the load can have met.
-fn outlasts_load(runs: &[&Manifest], findings: &[Finding]) -> bool {
-    let disturbed = runs.iter().map(|run| disturbed_share(run)).fold(0.0, f64::max);
-    let harms = findings.iter().take_while(|finding| finding.is_harm() && finding.quantity.is_about_requests());
-    let mut shares =
-        harms.filter(|harm| harm.quantity == harm.quantity.during()).filter_map(|harm| match harm.quantity.measure() {
-            Quantity::Failed => Some(harm.level.as_ref()?.range().0),
-            Quantity::Median => Some(0.5),
-            _ => None,
-        });
-    shares.any(|share| share > 2.0 * disturbed)
-}
-
-/// Returns the share of the fault's time in which a run was disturbed.
-fn disturbed_share(run: &Manifest) -> f64 {
-    let Some(interference) = run.disturbed_by() else { return 0.0 };
-    // Only a single fault that is no task has a window that is known from the manifest.
-    let Some(fault) = run.spec.fault.as_ref().filter(|_| run.spec.also.is_empty() && run.spec.has_fault()) else {
-        return 1.0;
-    };
-    let from_s = fault.at_ms as f64 / 1e3;
-    let to_s = fault.for_ms.map_or(seconds(run.clock.workload_end_ns), |for_ms| from_s + for_ms as f64 / 1e3);
-    let overlaps_s =
-        interference.episodes.iter().map(|load| seconds(load.to_ns).min(to_s) - seconds(load.from_ns).max(from_s));
-    overlaps_s.map(|overlap_s| overlap_s.max(0.0)).sum::<f64>() / (to_s - from_s)
 }
 
 /// Warns if a run was recorded long before or after all its baselines, as when a sweep is resumed the next day.
 pub fn distant_baselines(run: &Manifest, baselines: &[&Manifest]) -> Option<String> {
-    const NS_PER_MINUTE: i64 = 60_000_000_000;
-    const GAP_MINUTES_MAX: i64 = 30;
-    let gaps_ns = baselines.iter().map(|baseline| {
-        let later_start_ns = run.clock.origin_unix_ns.max(baseline.clock.origin_unix_ns);
-        later_start_ns.saturating_sub(run.clock.ended_unix_ns.min(baseline.clock.ended_unix_ns))
-    });
-    let minutes = gaps_ns.min()? / NS_PER_MINUTE;
-    (run.sweep.is_some() && minutes > GAP_MINUTES_MAX).then(|| {
-        format!(
-            "{minutes} minutes lie between a run of {} and its nearest baseline, so a change in the machine's speed can look \
-             like an effect",
-            run.spec.label
-        )
-    })
+    Some(format!(
+        "{} minutes lie between a run of {} and its nearest baseline, so a change in the machine's speed can look like an \
+         effect",
+        minutes_to_distant_baselines(run, baselines)?,
+        run.spec.label
+    ))
 }

@@ -1,13 +1,14 @@
 //! Renders each finding as one line of a list.
 
-use super::doubts::{doubt, doubts, is_plain_count, shared_doubt};
+use super::doubts::{doubt, doubts, is_plain_count, shared_doubt, with_reason};
 use super::numbers::{self, factor};
 use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads, watchers, when};
-use super::{app, enumerate, join};
-use crate::flow::Backlog;
-use crate::quantity::Scale;
-use crate::relevance::{is_listed, is_redundant};
-use crate::{Answer, Certainty, Doubt, Finding, Level, Quantity, Unit};
+use super::{app, enumerate, join, stretches};
+use crate::claims::relevance::{is_listed, is_redundant};
+use crate::judge::{Answer, Certainty, Doubt, Finding, Level};
+use crate::observe::flow::Backlog;
+use crate::observe::quantity::Scale;
+use crate::observe::{Quantity, Unit};
 
 /// Shorter recoveries are immediate.
 const IMMEDIATE_MS: f64 = 50.0;
@@ -32,7 +33,11 @@ pub fn lines(findings: &[Finding]) -> Vec<(&'static str, String)> {
 
 /// Returns [`lines`] indented, with their descriptions aligned.
 pub fn list(findings: &[Finding]) -> Vec<String> {
-    let lines = lines(findings);
+    aligned(&lines(findings))
+}
+
+/// Indents titled lines, and aligns their texts.
+pub fn aligned(lines: &[(&str, String)]) -> Vec<String> {
     let width = lines.iter().map(|(title, _)| title.len()).max().unwrap_or(0);
     lines.iter().map(|(title, text)| format!("  {title:width$}  {text}")).collect()
 }
@@ -44,7 +49,7 @@ fn shown_reference(finding: &Finding) -> Option<&Level> {
 
 /// Describes a finding's size and its reference.
 fn sizes(finding: &Finding) -> String {
-    let Some(level) = &finding.level else { return Doubt::NotMeasured.as_str().to_owned() };
+    let Some(level) = &finding.level else { return with_reason(Doubt::NotMeasured.as_str(), finding) };
     let quantity = finding.quantity;
     let reference = shown_reference(finding);
     let mut text = match reference {
@@ -59,6 +64,9 @@ fn sizes(finding: &Finding) -> String {
         && let Some(group) = split.slowest_group()
     {
         text = format!("median of {}: {text}", split.name(std::slice::from_ref(group)));
+    }
+    if let Some(span_ns) = level.observations[0].span_ns.as_ref().filter(|_| quantity.is_of_stretch()) {
+        text += &format!(", from {}", stretches::span(span_ns));
     }
     if quantity.is_watch_percentile() {
         text += &format!(", for {}", watchers(level));
@@ -131,6 +139,9 @@ fn observed(finding: &Finding, level: &Level) -> String {
             )
         }
         Quantity::FellBehind => match Backlog::mean(level.observations.iter().filter_map(|run| run.backlog)) {
+            Some(backlog) if level.events() == 0 => {
+                format!("{backlog} requests a second, but no growing wait was seen")
+            }
             Some(backlog) => format!("{backlog} requests a second{}", in_runs(level.events() as usize, finding)),
             None => "no backlog was found".to_owned(),
         },

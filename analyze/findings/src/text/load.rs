@@ -6,7 +6,7 @@ use run_folder::spec::{Pacing, WorkloadSpec};
 
 use super::enumerate;
 use super::numbers::counted;
-use crate::design::group;
+use crate::judge::design::group;
 
 /// Accompanies the throughput of open loops.
 pub const FIXED_RATE_NOTE: &str =

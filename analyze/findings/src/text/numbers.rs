@@ -1,8 +1,12 @@
 //! Formats the numbers of findings with the digits that a reader needs.
 
+use std::fmt;
+
 pub use run_folder::in_words::counted;
 
-use crate::{Level, Quantity, Unit};
+use crate::judge::Level;
+use crate::observe::flow::Backlog;
+use crate::observe::{Quantity, Unit};
 
 /// Formats a value in its unit.
 pub fn value(unit: Unit, value: f64) -> String {
@@ -100,6 +104,14 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
 /// Formats the range of a pooled share, as in `0 to 75 % by run`; `None` if the runs do not differ.
 pub fn shares_by_run((low, high): (f64, f64)) -> Option<String> {
     (value(Unit::Share, low) != value(Unit::Share, high)).then(|| format!("{} by run", range(Unit::Share, (low, high))))
+}
+
+/// Writes both rates, as in `27 of 200`.
+impl fmt::Display for Backlog {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let digits = usize::from(self.ops_per_s > 0.0 && self.ops_per_s < 10.0);
+        write!(formatter, "{:.digits$} of {:.0}", self.ops_per_s, self.due_per_s)
+    }
 }
 
 /// Whether the quantity is the length of an episode, which [`level`] writes as the range over the runs.

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::numbers::{self, counted};
-use crate::failures::Reasons;
-use crate::{Finding, Level, Period, Quantity, Unit};
+use crate::judge::{Finding, Level};
+use crate::observe::failures::Reasons;
+use crate::observe::{Period, Quantity, Unit};
 
 pub(super) fn watchers(level: &Level) -> String {
     level.member().map_or("watchers".to_owned(), |member| format!("the watchers on {member}"))
@@ -49,19 +50,11 @@ pub(super) fn when(level: &Level, noun: &str) -> String {
 
 /// Names the most frequent reason of failed requests.
 pub(super) fn main_reason(level: &Level) -> Option<String> {
-    main_reason_without(level, 0)
-}
-
-/// Names the reason that remains the most frequent, whichever `excluded` failures are left out.
-pub(super) fn main_reason_without(level: &Level, excluded: u64) -> Option<String> {
     let mut reasons = Reasons::new();
     for (reason, count) in level.observations.iter().flat_map(|run| &run.reasons) {
         *reasons.entry(reason.clone()).or_default() += count;
     }
-    let (reason, most) = reasons.iter().max_by_key(|(_, count)| **count)?;
-    if reasons.iter().any(|(other, count)| other != reason && count + excluded > *most) {
-        return None;
-    }
+    let (reason, _) = reasons.iter().max_by_key(|(_, count)| **count)?;
     Some(format!("{}reason: {reason}", if reasons.len() > 1 { "main " } else { "" }))
 }
 
@@ -79,6 +72,7 @@ pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
 /// Names a quantity in a sentence, where its title alone would be too terse.
 pub(super) fn quantity_name(quantity: Quantity) -> String {
     match quantity {
+        _ if quantity.is_of_stretch() => format!("{} in one stretch", quantity_name(quantity.measure())),
         Quantity::Median | Quantity::P90 | Quantity::P99 => format!("{} latency", quantity.title()),
         Quantity::MemberNotRecovered => "runs where a member did not recover".to_owned(),
         Quantity::ClientsNotRecovered => "runs where clients did not recover".to_owned(),

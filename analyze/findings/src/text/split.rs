@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use run_folder::operation::Kind;
 
-use super::phrases::main_reason_without;
 use super::{enumerate, numbers, operation_noun};
-use crate::Unit;
-use crate::headline::groups::{GroupFact, GroupLatency, GroupOutcome};
-use crate::split::{GroupFindings, Split};
+use crate::claims::groups::{GroupLatency, GroupOutcome, WhoWasHurt};
+use crate::judge::split::{GroupFindings, Split};
+use crate::observe::Unit;
 
 /// The most members that are named.
 const MEMBERS_MAX: usize = 4;
@@ -76,65 +75,45 @@ impl Split {
     }
 }
 
-/// Returns the sentences of a fact.
-pub(super) fn sentences(fact: &GroupFact<'_>, follows_whole_group: bool) -> Vec<String> {
-    let split = fact.split;
-    let who = if !fact.is_hurt {
-        format!("the {}", split.name_others())
-    } else if split.is_named_by_exception() {
-        format!("the requests (not counting {})", split.name_others())
+/// Says how both sides of a split fared.
+pub(super) fn clause(groups: &WhoWasHurt<'_>) -> String {
+    let split = groups.split;
+    let [hurt, others] = [&groups.hurt, &groups.others]
+        .map(|outcomes| outcomes.iter().map(|outcome| predicate(split, outcome)).collect::<Vec<_>>().join(" and "));
+    let share = |share| format!("{} of all requests", numbers::value(Unit::Share, share));
+    if split.is_named_by_exception() {
+        let name = split.name_others();
+        format!("the {name} ({}) {others}, while all other requests {hurt}", share(1.0 - groups.share))
     } else {
-        format!("the {}", split.name_hurt())
-    };
-    match &fact.outcome {
-        GroupOutcome::Failed { share, reasons, failed_elsewhere } => {
-            let reason = reasons.and_then(|level| main_reason_without(level, *failed_elsewhere));
-            let why = reason.map_or(String::new(), |reason| format!(" ({reason})"));
-            if *share == 1.0 {
-                vec![format!("none of {who} was acknowledged{why}")]
-            } else {
-                vec![format!("{} of {who} were not acknowledged{why}", numbers::value(Unit::Share, *share))]
-            }
-        }
-        GroupOutcome::Latency(latency) => vec![latency_clause(fact, &who, latency, " instead of")],
-        GroupOutcome::Unharmed(latency) => {
-            vec![format!("{who} showed no harm"), latency_clause(fact, "they", latency, ", against the usual")]
-        }
-        GroupOutcome::LatencyUnknown => vec![format!("the latency of {who} is unknown")],
-        GroupOutcome::Share(share) if split.is_named_by_exception() => {
-            vec![share_clause(&format!("the {}", split.name_others()), 1.0 - share)]
-        }
-        GroupOutcome::Share(share) => {
-            // Otherwise "they" could mean only the failed or the slowest requests.
-            let who = if follows_whole_group { "they" } else { &who };
-            vec![share_clause(who, *share)]
-        }
+        let [hurt_name, other_name] = split.names();
+        format!("the {hurt_name} ({}) {hurt}, while the {other_name} {others}", share(groups.share))
     }
 }
 
-fn share_clause(who: &str, share: f64) -> String {
-    format!("{who} made up {} of all requests", numbers::value(Unit::Share, share))
+fn predicate(split: &Split, outcome: &GroupOutcome<'_>) -> String {
+    match outcome {
+        GroupOutcome::Failed { share, usual } => {
+            let [now, before] = [share, usual].map(|share| numbers::value(Unit::Share, *share));
+            let text = if *share == 1.0 { "all failed".to_owned() } else { format!("failed in {now} of cases") };
+            if split.has_reference && *usual > 0.0 { format!("{text} ({before} without the fault)") } else { text }
+        }
+        GroupOutcome::Latency(latency) => latency_predicate(split, latency),
+        GroupOutcome::Unharmed => "showed no harm".to_owned(),
+        GroupOutcome::LatencyUnknown => "have no known latency".to_owned(),
+    }
 }
 
-/// `link` introduces the reference.
-fn latency_clause(fact: &GroupFact<'_>, who: &str, latency: &GroupLatency<'_>, link: &str) -> String {
-    let split = fact.split;
-    let group = split.name(std::slice::from_ref(latency.group));
-    let title = latency.quantity.title();
+fn latency_predicate(split: &Split, latency: &GroupLatency<'_>) -> String {
+    let up_to = if latency.is_worst_of_several && latency.is_upper_limit { "up to " } else { "" };
     let size = numbers::level(latency.quantity, latency.level);
-    let mut clause = if !latency.is_worst_of_several {
-        format!("{who} had a {title} of {size}")
-    } else if latency.is_upper_limit {
-        format!("{who} had a {title} of up to {size}")
-    } else if fact.is_hurt {
-        format!("the {group} had a {title} of {size}")
-    } else {
-        format!("among the other requests, the {group} had a {title} of {size}")
-    };
+    let mut text = format!("had a {} of {up_to}{size}", latency.quantity.title());
     if split.has_reference
         && let Some(reference) = latency.reference
     {
-        clause += &format!("{link} {}", numbers::level(latency.quantity, reference));
+        text += &format!(" instead of {}", numbers::level(latency.quantity, reference));
     }
-    clause
+    if latency.is_worst_of_several && !latency.is_upper_limit {
+        text += &format!(" (measured for the {})", split.name(std::slice::from_ref(latency.group)));
+    }
+    text
 }

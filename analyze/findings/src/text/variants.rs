@@ -1,32 +1,19 @@
 //! Words the headline of a comparison of variants.
 
-use super::doubts::{doubt_sentences, not_ruled_out, reason_clause, shared_advice, shared_reasons};
+use super::doubts::{not_ruled_out, reason_clause, shared_advice, shared_reasons, uncertain_because};
 use super::numbers::{self, factor};
 use super::phrases::quantity_name;
-use super::{capitalized, enumerate};
-use crate::headline::variants::{ComparisonFacts, WorseVariant, has_notable_difference, uncertain_speeds};
-use crate::variants::{Variant, Variants, compare_benchmark, extremes};
-use crate::{Finding, Quantity};
+use super::{enumerate, join_clauses};
+use crate::claims::variants::{
+    Comparison, WorseVariant, comparisons, has_notable_difference, margin_of_real_difference, uncertain_speeds,
+};
+use crate::judge::variants::{Variant, Variants, compare_benchmark, extremes};
+use crate::judge::{Answer, Doubt, Finding};
+use crate::observe::Quantity;
 
 /// Returns the headline of a comparison of two or more variants. `pairs` has each pair in both orders.
 pub fn variants_headline(pairs: &[Variants]) -> String {
-    let facts = ComparisonFacts::new(pairs);
-    let mut sentences: Vec<_> = facts.worse.iter().flat_map(worse_sentences).collect();
-    if sentences.is_empty() {
-        let mut names: Vec<&str> = pairs.iter().map(|pair| pair.name.as_str()).collect();
-        names.sort_unstable();
-        names.dedup();
-        let verb = if facts.suspect.is_some() { "is certain" } else { "was found" };
-        sentences.push(format!("{} {verb} between {}.", no_difference(&facts), enumerate(&names, 4)));
-        if !facts.undecided.is_empty() {
-            sentences.push(sentence(not_ruled_out("difference", &facts.undecided)));
-        }
-    }
-    if let Some((pair, finding)) = facts.suspect {
-        sentences.push(format!("{} may be worse than {} in {}.", pair.name, pair.other, difference(finding)));
-        sentences.extend(doubt_sentences(finding, "they differ").into_iter().map(sentence));
-    }
-    sentences.join(" ")
+    comparisons(pairs).iter().map(sentence).collect::<Vec<_>>().join(" ")
 }
 
 /// Compares the experiments of a sweep that have no fault, if there are several: how far apart they are, and which of the
@@ -37,28 +24,23 @@ pub fn benchmark_headline(variants: &[Variant]) -> Option<String> {
         return None;
     }
     let quantities = [Quantity::Throughput, Quantity::Median, Quantity::P99];
-    let mut ranges = quantities.into_iter().filter_map(|quantity| range_clause(variants, quantity));
-    let Some(first) = ranges.next() else { return Some(variants_headline(&pairs)) };
-    let mut sentences = vec![format!("Without a fault, {first}.")];
-    sentences.extend(ranges.next().map(sentence));
-
-    let no_difference = no_difference(&ComparisonFacts::new(&pairs));
+    let ranges: Vec<_> =
+        quantities.into_iter().filter_map(|quantity| range_clause(variants, quantity)).take(2).collect();
+    if ranges.is_empty() {
+        return Some(variants_headline(&pairs));
+    }
     let uncertain = uncertain_speeds(&pairs);
-    if has_notable_difference(&pairs) {
-        sentences.push(variants_headline(&pairs));
+    let conclusion = if has_notable_difference(&pairs) {
+        variants_headline(&pairs)
     } else if uncertain.is_empty() {
-        sentences.push(format!("{no_difference} was found in throughput or latency."));
+        format!("{} was found in throughput or latency.", no_difference(&pairs))
     } else {
         let reasons = shared_reasons(&uncertain, reason_clause);
         let because = if reasons.is_empty() { "" } else { ", because " };
-        sentences.push(format!("{no_difference} is certain{because}{reasons}."));
-        sentences.extend(shared_advice(&uncertain).map(sentence));
-    }
-    Some(sentences.join(" "))
-}
-
-fn sentence(clause: String) -> String {
-    capitalized(&clause) + "."
+        let advice = shared_advice(&uncertain).map(|advice| format!("; {advice}")).unwrap_or_default();
+        format!("{} is certain{because}{reasons}{advice}.", no_difference(&pairs))
+    };
+    Some(format!("Without a fault, {}. {conclusion}", join_clauses(&ranges)))
 }
 
 fn range_clause(variants: &[Variant], quantity: Quantity) -> Option<String> {
@@ -67,22 +49,48 @@ fn range_clause(variants: &[Variant], quantity: Quantity) -> Option<String> {
     Some(format!("{} ranged from {low} to {high}", quantity_name(quantity)))
 }
 
-fn no_difference(facts: &ComparisonFacts<'_>) -> String {
-    facts.margin.map_or("No difference".to_owned(), |margin| format!("No difference beyond {}", factor(margin)))
+fn no_difference(pairs: &[Variants]) -> String {
+    let beyond = margin_of_real_difference(pairs).map(|margin| format!(" beyond {}", factor(margin)));
+    format!("No difference{}", beyond.unwrap_or_default())
 }
 
-fn worse_sentences(variant: &WorseVariant<'_>) -> Vec<String> {
+pub(super) fn sentence(comparison: &Comparison<'_>) -> String {
+    match comparison {
+        Comparison::Worse(variant) => worse_sentence(variant),
+        Comparison::NoDifference { pairs, has_suspect, undecided } => {
+            let mut names: Vec<&str> = pairs.iter().map(|pair| pair.name.as_str()).collect();
+            names.sort_unstable();
+            names.dedup();
+            let verb = if *has_suspect { "is certain" } else { "was found" };
+            let limit = if undecided.is_empty() {
+                String::new()
+            } else {
+                format!(", but {}", not_ruled_out("difference", undecided))
+            };
+            format!("{} {verb} between {}{limit}.", no_difference(pairs), enumerate(&names, 4))
+        }
+        Comparison::Suspect(pair, finding) => {
+            let doubt = if finding.answer == Answer::cannot_tell(Doubt::SmallShift) {
+                Doubt::SmallShift.as_str().to_owned()
+            } else {
+                format!("this is not certain, {}", uncertain_because(finding))
+            };
+            format!("{} may be worse than {} in {}; {doubt}.", pair.name, pair.other, difference(finding))
+        }
+    }
+}
+
+fn worse_sentence(variant: &WorseVariant<'_>) -> String {
     let Variants { name, other, .. } = variant.pair;
-    let Some((worst, further)) = variant.harms.split_first() else { return Vec::new() };
-    let mut sentences = vec![format!("{name} is worse than {other} in {}.", difference(worst))];
-    sentences.extend(further.iter().map(|harm| format!("It is also worse in {}.", difference(harm))));
+    let differences: Vec<_> = variant.harms.iter().map(|harm| format!("in {}", difference(harm))).collect();
+    let mut sentence = format!("{name} is worse than {other} {}", join_clauses(&differences));
+    if variant.harms.iter().any(|harm| harm.level.as_ref().is_some_and(|level| level.runs() == 1)) {
+        sentence += " (seen in a single run)";
+    }
     if !variant.also_worse_than.is_empty() {
-        sentences.push(format!("It is also worse than {}.", enumerate(&variant.also_worse_than, 3)));
+        sentence += &format!("; it is also worse than {}", enumerate(&variant.also_worse_than, 3));
     }
-    if worst.level.as_ref().is_some_and(|level| level.runs() == 1) {
-        sentences.push("This was seen in a single run.".to_owned());
-    }
-    sentences
+    sentence + "."
 }
 
 /// Names a quantity and its size in both variants.

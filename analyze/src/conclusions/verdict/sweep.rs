@@ -1,6 +1,5 @@
 //! Summarises a sweep: which of its faults matter, which is the worst, and whether its controls show no effect.
 
-use findings::Finding;
 use findings::text::{benchmark_headline, enumerate, harmed_controls};
 use polars::prelude::{PlIndexSet, PolarsResult};
 use run_folder::manifest::Role;
@@ -63,10 +62,10 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> SweepVerdictRow {
     let benchmark = benchmark_headline(&benchmark(analysis, sweep.as_deref()));
     let mut judged = experiments.clone();
     judged.retain(|verdict| benchmark.is_none() || verdict.row.factors.fault.is_some() || verdict.harm().is_some());
-    let first = judged.iter().copied().min_by(|a, b| a.cmp_by_harm(b));
-    let worst = first.filter(|verdict| verdict.harm().is_some()).map(|verdict| &verdict.row);
+    judged.sort_by_key(|verdict| verdict.rank);
+    let worst = judged.iter().find(|verdict| verdict.harm().is_some()).map(|verdict| &verdict.row);
     let total = count(&experiments, |_| true);
-    let about_faults = (first.is_some() || benchmark.is_none()).then(|| headline(first, count(&judged, |_| true)));
+    let about_faults = (!judged.is_empty() || benchmark.is_none()).then(|| headline(&judged));
     let mut headline = Vec::from_iter(about_faults.into_iter().chain(benchmark)).join(" ");
     let has_faults = all.iter().any(|verdict| verdict.row.factors.fault.is_some());
     let missing =
@@ -120,30 +119,38 @@ fn count(verdicts: &[&Verdict], is_wanted: fn(&VerdictRow) -> bool) -> u64 {
     labels(verdicts, |verdict| is_wanted(&verdict.row)).len() as u64
 }
 
-/// Returns the headline of a sweep, given its most harmful experiment.
-fn headline(first: Option<&Verdict>, experiments: u64) -> String {
-    match first {
-        None => "There are no fault experiments among the selected runs.".to_owned(),
-        Some(only) if experiments == 1 => only.headline().to_owned(),
-        Some(worst) if worst.harm().is_some() => {
-            format!(
-                "The worst of {experiments} experiments is {}. {}",
-                worst.row.experiment.within_sweep(),
-                worst.headline()
-            )
+/// Returns the headline of a sweep, given its experiments in the order of harm.
+fn headline(ranked: &[&Verdict]) -> String {
+    let experiments = count(ranked, |_| true);
+    let harmed = labels(ranked, |verdict| verdict.harm().is_some());
+    let [first, ..] = ranked else { return "There are no fault experiments among the selected runs.".to_owned() };
+    let (verdict, opening) = match ranked.iter().find(|verdict| verdict.harm().is_some()) {
+        _ if experiments == 1 => return first.headline().to_owned(),
+        Some(worst) if worst.rank == first.rank => (worst, format!("The worst of {experiments} experiments is")),
+        // Requests can be slower in an experiment without its fault being to blame.
+        Some(only) if harmed.len() == 1 => {
+            (only, format!("The only one of {experiments} experiments with conclusive harm is"))
         }
-        Some(first) if first.findings.iter().any(Finding::is_suspect) => {
-            format!(
-                "None of the {experiments} experiments shows conclusive harm. {}: {}",
-                first.row.experiment.within_sweep(),
-                first.headline()
-            )
-        }
-        Some(_) => format!(
-            "No harm was found in any of the {experiments} experiments. Their verdicts show which effects cannot be \
-             ruled out."
-        ),
-    }
+        Some(worst) => (worst, format!("The worst of the {} experiments with conclusive harm is", harmed.len())),
+        None => match ranked.iter().find(|verdict| !verdict.is_all_clear) {
+            Some(open) => (
+                open,
+                format!("None of the {experiments} experiments shows conclusive harm, but it is not ruled out for"),
+            ),
+            None => {
+                return format!(
+                    "No harm was found in any of the {experiments} experiments. Their verdicts show which effects cannot \
+                     be ruled out."
+                );
+            }
+        },
+    };
+    format!("{opening} {}: {}", verdict.row.experiment.within_sweep(), uncapitalized(verdict.headline()))
+}
+
+fn uncapitalized(sentence: &str) -> String {
+    let mut letters = sentence.chars();
+    letters.next().map_or(String::new(), |first| first.to_lowercase().chain(letters).collect())
 }
 
 /// Says in how many of several experiments harm was found.
@@ -155,7 +162,7 @@ fn tally(experiments: &[&Verdict]) -> String {
         (2, 0) => "Harm was found in both experiments.".to_owned(),
         (all, 0) => format!("Harm was found in all {all} experiments."),
         (some, _) => format!(
-            "Harm was found in {}; none was detected in {}.",
+            "Harm was found in {}; there is no conclusive harm in {}.",
             counted(some, "experiment"),
             enumerate(&others, NAMED_MAX)
         ),
@@ -176,6 +183,9 @@ fn control_sentence(controls: &[&Verdict], has_others: bool) -> String {
         0 if has_others => "The selection excludes the control runs, which check for false alarms.".to_owned(),
         0 => "There is no control run to check for false alarms.".to_owned(),
         _ if !harmed.is_empty() => harmed_controls(&Vec::from_iter(harmed.iter().map(String::as_str))),
+        _ if controls.iter().any(|control| !control.is_all_clear) => {
+            "The control runs, whose faults should have no effect, show no conclusive harm.".to_owned()
+        }
         1 => "No harm was found in the control experiment, whose fault should have no effect.".to_owned(),
         all => format!("No harm was found in the {all} control experiments, whose faults should have no effect."),
     }

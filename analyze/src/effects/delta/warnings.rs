@@ -28,7 +28,7 @@ pub fn warnings(analysis: &Analysis) -> Vec<Message> {
             Some(_) if !run.results.groups.is_empty() && analysis.baselines(run).next().is_some() => {
                 has_unmatched_groups = true
             }
-            Some(_) => without_baseline.push(run.name()),
+            Some(_) => without_baseline.push(run),
             None if comparisons.is_empty() => without_phases.push(run),
             None => {}
         }
@@ -39,8 +39,10 @@ pub fn warnings(analysis: &Analysis) -> Vec<Message> {
     if let [first, others @ ..] = &without_baseline[..] {
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
         let text = format!(
-            "no baseline for {first}{others}; record a run without a fault, with the same workload and cluster, in \
-             the same sweep (or the same results folder, if there is no sweep)"
+            "no baseline for {}{others}{}; record a run without a fault, with the same workload and cluster, in the \
+             same sweep (or the same results folder, if there is no sweep)",
+            first.name(),
+            first.describe_unused_baseline()
         );
         warnings.push(Message::warning(Topic::Result, "some runs have no baseline to be compared with", text));
     }

@@ -9,7 +9,7 @@ use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 
 use super::requests::geometric_mean;
-use super::{GateRow, NO_BASELINE, Reading, Verdict, app, decide, read_each};
+use super::{GateRow, Reading, Verdict, app, decide, no_baseline, read_each};
 use crate::gate::rule::{HealthMetric, Limit, Reference, Rule};
 use crate::model::{Analysis, RunAnalysis};
 use crate::numbers::number;
@@ -111,7 +111,7 @@ fn leadership(run: &RunAnalysis, metric: &str, phase: Phase) -> Reading<f64> {
         Phase::After => row.after,
         _ => row.all,
     });
-    Ok(value.ok_or("leadership was not measured")?)
+    Ok(value.ok_or("leadership was not measured: the members were not sampled throughout that time")?)
 }
 
 fn disk_p99(run: &RunAnalysis, histograms: &[DiskHistogram], calls: &str, phase: Phase) -> Reading<Bounds> {
@@ -192,7 +192,7 @@ fn compare(rule: &Rule, metric: HealthMetric, run: &RunAnalysis, analysis: &Anal
 fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Reading<Bounds> {
     let baselines: Vec<_> = analysis.baselines(run).collect();
     if baselines.is_empty() {
-        return Err(NO_BASELINE.to_owned());
+        return Err(no_baseline(run));
     }
     let (values, doubt) = read_each(&baselines, |baseline| measure(baseline, metric, Phase::All))?;
     let (low, high) = geometric_mean(values.iter().map(|bounds| (bounds.low, bounds.high)));

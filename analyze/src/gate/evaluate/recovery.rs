@@ -43,6 +43,7 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
             RecoveryTime::Longer(value) => (value, f64::INFINITY),
         },
         limit: (limit, limit),
+        rate_factor: None,
         interval: interval.zip(Some(IntervalKind::BetweenRun)),
         doubt: doubt.or(unseen),
         why_inexact: "the recording ended too early".to_owned(),
@@ -72,7 +73,13 @@ fn read(quantity: &Quantity, metric: RecoveryMetric, run: &RunAnalysis) -> Readi
         Unavailable => censor(row.levels.unavailable_s, is_gap_open),
         OpsLost => censor(row.levels.ops_lost, row.recovery.is_some_and(|time| time.s().is_none())),
     };
-    value.ok_or_else(|| row.why.map_or_else(|| format!("{} was not measured", quantity.column), str::to_owned))
+    let lack = match metric {
+        FirstWrite | LongestGap | Unavailable => "the workload has no writes",
+        Backlog => "a closed loop has no backlog",
+        CatchUp => "the members were not sampled for long enough after the fault",
+        _ => "too few requests succeeded before the fault",
+    };
+    value.ok_or_else(|| row.why.map_or_else(|| format!("{} was not measured: {lack}", quantity.column), str::to_owned))
 }
 
 fn censor(value: Option<f64>, is_lower_bound: bool) -> Option<RecoveryTime> {

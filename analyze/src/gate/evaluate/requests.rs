@@ -4,7 +4,7 @@ use findings::{Against, Contrast, Estimate, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
-use super::{NO_BASELINE, Pooled, Reading, read_each};
+use super::{Pooled, Reading, no_baseline, read_each};
 use crate::effects::delta::IntervalKind;
 use crate::gate::rule::{Limit, Quantity, Reference, Rule};
 use crate::model::{Analysis, RunAnalysis};
@@ -32,7 +32,7 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
                 .filter_map(|baseline| find_row(quantity, metric, Phase::All, baseline).ok())
                 .collect(),
         };
-        if references.is_empty() { Err(NO_BASELINE.to_owned()) } else { Ok((row, references)) }
+        if references.is_empty() { Err(no_baseline(run)) } else { Ok((row, references)) }
     })?;
     let (rows, references): (Vec<_>, Vec<_>) = pairs.into_iter().unzip();
     // A geometric mean with a zero would say that all throughput is lost.
@@ -66,6 +66,8 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
             ((factor * low, factor * high), interval)
         }
     };
+    let has_fixed_rate = metric == Metric::Throughput && group[0].is_open_loop();
+    let rate_factor = if has_fixed_rate { rate_factor(&rows) } else { None };
     let (inexact, place) = if value.0 < value.1 {
         (rows, "")
     } else {
@@ -77,8 +79,17 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
         limit,
         interval,
         doubt,
+        rate_factor,
         why_inexact: format!("{} of {due} operations were not acknowledged{place}", due - ok),
     })
+}
+
+/// Returns the acknowledged requests by the responses that arrived in time, if every run kept its rate. A constant delay
+/// moves the last responses past the end of a phase, which would cost a short run more than a long one.
+fn rate_factor(rows: &[&SummaryRow]) -> Option<f64> {
+    let factors =
+        rows.iter().map(|row| row.has_kept_rate().then_some(row.ok as f64 / (row.ops_per_s? * row.length_s?)));
+    stats::geometric_mean(&factors.collect::<Option<Vec<_>>>()?).filter(|factor| factor.is_finite())
 }
 
 /// Returns the row of the rule's kind in a phase, if it has the metric.

@@ -146,7 +146,12 @@ fn draw_panel(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>, outcome: Out
     let points: Vec<(f64, &AppSeverityRow, Point)> =
         curve.iter().zip(0..).filter_map(|(row, x)| Some((f64::from(x), row, outcome.point(row)?))).collect();
     if points.is_empty() {
-        return canvas.text(panel.at((0.0, panel.y.values.1 / 2.0)), Anchor::Left, TICK, "not measured");
+        return canvas.text(
+            panel.at((0.0, panel.y.values.1 / 2.0)),
+            Anchor::Left,
+            TICK,
+            "not measured for this application",
+        );
     }
     let means: Vec<(f64, f64)> = points.iter().map(|(x, _, point)| (*x, point.mean)).collect();
     panel.line(canvas, &means, (VERMILLION, Stroke::Solid), 1.0, 1.8)?;

@@ -113,7 +113,12 @@ impl<'a> TrendPanel<'a> {
         let is_measured = self.trend.points.iter().any(|point| level(point, scale.quantity).is_some());
         panel.axes(canvas, &self.x_ticks(), &panel.y.stacked(y_ticks), Labelled { x: true, y: is_measured })?;
         if !is_measured {
-            return canvas.text((panel.left() + 8.0, panel.top() + 12.0), Anchor::Left, TICK, "not measured");
+            return canvas.text(
+                (panel.left() + 8.0, panel.top() + 12.0),
+                Anchor::Left,
+                TICK,
+                "not in these recordings",
+            );
         }
         for (index, curve) in curves.iter().enumerate() {
             let references = self

@@ -175,8 +175,15 @@ fn other_load(runs: &[&Manifest]) -> String {
     let measured: Vec<_> = runs.iter().filter_map(|run| run.interference.as_ref()).collect();
     interference::describe_runs(runs, "run").unwrap_or_else(|| match runs.len() - measured.len() {
         0 if measured.iter().all(|run| run.is_disk_measured) => "no disturbance by other programs was found".to_owned(),
-        0 => "no disturbance of the CPUs was found; other use of the disk was not measured".to_owned(),
-        unmeasured => format!("the load of other programs was not measured in {}", counted(unmeasured, "run")),
+        0 => {
+            "no disturbance of the CPUs was found; other use of the disk was not measured, because its counters could \
+              not be read"
+                .to_owned()
+        }
+        unmeasured => format!(
+            "the load of other programs was not measured in {}; older, imported and remote runs lack it",
+            counted(unmeasured, "run")
+        ),
     })
 }
 

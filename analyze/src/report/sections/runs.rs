@@ -129,7 +129,9 @@ fn leaders(run: &RunAnalysis) -> String {
         [] if run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()) => {
             words + "; samples are missing in between, so a change may have been missed"
         }
-        [] if manifest.spec.workload.sample_interval().is_none() => words + "; not measured in between",
+        [] if manifest.spec.workload.sample_interval().is_none() => {
+            words + "; not measured in between, because sampling was off"
+        }
         [] => words + "; no change seen",
         changes => {
             let changes =

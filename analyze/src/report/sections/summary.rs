@@ -1,6 +1,7 @@
 //! The section that opens a part with its answer: one sentence, one plot and one table.
 
-use findings::overview::{self, Experiment};
+use findings::overview::Experiment;
+use findings::text::overview;
 use findings::{Finding, Quantity};
 use maud::{Markup, html};
 use run_folder::manifest::Role;
@@ -41,7 +42,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         Some(plot) => Some(plot),
         None => plot(part, &verdicts)?,
     };
-    let overviews = overview::tables(&Vec::from_iter(experiments.into_iter().map(|(experiment, _)| experiment)));
+    let overviews = overview::tables(&conclusions::overview::ranked(&part.analysis, &tables.verdicts));
     Ok(Some(html! {
         p .answer { (headline) }
         @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
@@ -89,11 +90,7 @@ fn plot(part: &Part, verdicts: &[&Verdict]) -> Result<Option<(Vec<String>, Strin
         .and_then(|experiment| variants::worst(&experiment.pairs))
         .map_or(&first.findings, |pair| &pair.findings);
     // Of the headline's findings, the one that most experiments share shows best how they compare.
-    let named = worst.iter().filter(|finding| finding.is_harm() || finding.is_suspect()).take(if variants.is_some() {
-        1
-    } else {
-        2
-    });
+    let named = worst.iter().filter(|finding| finding.may_be_harm()).take(if variants.is_some() { 1 } else { 2 });
     let quantity = named.map(|finding| finding.quantity).min_by_key(|&quantity| {
         verdicts.iter().filter(|verdict| !measured(&verdict.findings, quantity).is_some_and(Finding::is_harm)).count()
     });

@@ -59,7 +59,8 @@ pub(super) fn end_with_last_pulse(fault: &FaultEvent, end_ns: i64) -> FaultEvent
     fault
 }
 
-fn own_windows(fault: &FaultEvent, end_ns: i64) -> Vec<Window> {
+/// Returns the times in which one row of a fault was in force: its pulses, or a single window.
+pub fn own_windows(fault: &FaultEvent, end_ns: i64) -> Vec<Window> {
     let Some(from_ns) = fault.applied_ns else { return Vec::new() };
     let whole = Window { from_ns, to_ns: fault.cleared_ns.unwrap_or(end_ns) };
     match Pulses::new(fault, end_ns) {

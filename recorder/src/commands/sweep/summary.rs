@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use findings::overview::{self, Table};
 use findings::recording::{Recording, Sweep};
 use findings::text;
+use findings::text::overview::{self, Table};
 use itertools::Itertools;
 use recorder_system::error::Error;
 use recorder_system::shell;

@@ -1,0 +1,32 @@
+//! The third stage: chooses what to say about findings.
+//!
+//! A *measurement* says what the rows hold. A *claim* interprets them, and is made only if its condition is known to hold.
+//! Each condition is checked in one place:
+//!
+//! | claim | condition |
+//! |---|---|
+//! | no harm was found | [`is_all_clear`] |
+//! | unchanged, also with several faults | `judge::rules` and `judge::stretches` |
+//! | an action ended the harm | [`action::ActionEffect::find`] |
+//! | fell behind | `observe::flow` |
+//! | all clients were waiting; there was a leader again | `observe::outage` |
+//! | etcd applied writes that timed out | `observe::revisions` |
+//! | other programs may be the cause | [`interference::Disturbance::find`] |
+//! | busy CPUs explain a gain; there is no baseline | [`caveats`] |
+//! | worst | `judge::Harm` |
+
+pub(crate) mod action;
+mod all_clear;
+pub(crate) mod caveats;
+mod evidence;
+pub(crate) mod groups;
+pub(crate) mod headline;
+pub(crate) mod interference;
+pub(crate) mod measurement;
+pub(crate) mod relevance;
+pub(crate) mod survival;
+pub(crate) mod targets;
+pub(crate) mod variants;
+
+pub use all_clear::is_all_clear;
+pub use evidence::{Basis, Evidence, RunContext};

@@ -1,0 +1,195 @@
+//! Chooses the statements about an experiment, and their order. Each is one sentence. The first four are the headline, and
+//! the others go into the lines below it.
+
+use std::collections::BTreeSet;
+
+use super::action::ActionEffect;
+use super::caveats::{self, Caveat};
+use super::groups::WhoWasHurt;
+use super::interference::Disturbance;
+use super::measurement::Measurement;
+use super::relevance::{distinct_harms, is_implied, is_part_of_recovery, undecided};
+use super::survival::Survival;
+use super::variants::{self, Comparison};
+use super::{Basis, Evidence, all_clear};
+use crate::judge::{Answer, Finding, Harm, StretchFindings};
+use crate::observe::Quantity;
+use crate::observe::flow::Backlog;
+
+/// The most sentences of a headline.
+pub(crate) const SENTENCES_MAX: usize = 4;
+/// The most harms in one sentence.
+const HARMS_MAX: usize = 2;
+/// A smaller share of requests that outlasted the fault is not mentioned: a constant delay moves some past its end.
+const AFTER_FAULT_SHARE_MIN: f64 = 0.2;
+
+/// One thing that is said about an experiment.
+#[derive(Debug)]
+pub(crate) enum Statement<'a> {
+    /// Findings that speak for themselves.
+    Findings(Vec<&'a Finding>),
+    AppSurvived(Survival<'a>),
+    /// Unless it `marks_doubts` itself, a later statement has them.
+    Measurement {
+        measurement: Measurement<'a>,
+        marks_doubts: bool,
+    },
+    /// The measured numbers that may be harm.
+    Doubt(Vec<&'a Finding>),
+    WhoWasHurt(WhoWasHurt<'a>),
+    Action(ActionEffect<'a>),
+    Outage(&'a Finding),
+    Disturbance(Disturbance),
+    Backlog(BacklogClaim<'a>),
+    /// The worst stretch with other faults in force than the measured one.
+    OtherStretch(Measurement<'a>),
+    /// A possible harm besides the measured numbers.
+    Suspect(&'a Finding),
+    Caveat(Caveat<'a>),
+    /// With what cannot be ruled out, or else the margin within which latency stayed.
+    AllClear {
+        undecided: BTreeSet<Quantity>,
+        margin: Option<f64>,
+    },
+    Comparison(Comparison<'a>),
+    BeforeFault(Vec<Finding>),
+    /// Some slow requests hold up every client of a closed loop.
+    ClosedLoopWaits,
+}
+
+/// What is said about responses that fell short of a fixed rate. At least one part is present.
+#[derive(Debug)]
+pub(crate) struct BacklogClaim<'a> {
+    pub(crate) fell_behind: Option<&'a Finding>,
+    /// The share of requests that were answered only after the fault.
+    pub(crate) after_fault_share: Option<f64>,
+}
+
+impl<'a> BacklogClaim<'a> {
+    fn find(findings: &[&'a Finding]) -> Option<Self> {
+        let finding = find(findings, Quantity::FellBehind)?;
+        let backlog = Backlog::mean(finding.level.as_ref()?.observations.iter().filter_map(|run| run.backlog))?;
+        let has_responses = find(findings, Quantity::Failed).is_none_or(|failed| failed.severity() < 1.0);
+        let fell_behind = (finding.is_harm() && has_responses).then_some(finding);
+        let after_fault_share = Some(backlog.after_fault_share).filter(|share| *share >= AFTER_FAULT_SHARE_MIN);
+        (fell_behind.is_some() || after_fault_share.is_some()).then_some(Self { fell_behind, after_fault_share })
+    }
+}
+
+/// Returns everything that is said about an experiment, the most important first.
+pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
+    let assessment = evidence.assessment;
+    let findings: Vec<&Finding> = assessment.findings.iter().collect();
+    let harms = distinct_harms(&findings);
+    let measurement = Measurement::new(assessment);
+    let all_clear = all_clear(evidence, &findings);
+    let doubtful = if measurement.shows_harm() { Vec::new() } else { measurement.doubtful() };
+
+    let (mut statements, later_incidents) = incidents(&findings, &harms);
+    let marks_doubts = all_clear.is_none() && doubtful.is_empty();
+    statements.push(Statement::Measurement { measurement: measurement.clone(), marks_doubts });
+    statements.extend((!doubtful.is_empty()).then_some(Statement::Doubt(doubtful)));
+    statements.extend(WhoWasHurt::find(&findings).map(Statement::WhoWasHurt));
+    statements.extend(remarks(&findings, &[Quantity::Alerts]));
+    let action = ActionEffect::find(&assessment.stretches).map(Statement::Action);
+    let other_stretch = if action.is_none() { other_stretch(&assessment.stretches, &measurement) } else { None };
+    statements.extend(action);
+    statements.extend(find(&harms, Quantity::LongestGap).map(Statement::Outage));
+    statements.extend(Disturbance::find(evidence).map(Statement::Disturbance));
+    statements.extend(other_stretch);
+    let mut further = further_harms(later_incidents, &harms).into_iter();
+    statements.extend(further.next());
+    statements.extend(BacklogClaim::find(&findings).map(Statement::Backlog));
+    statements.extend(further);
+    statements.extend(suspect(&findings, &harms).map(Statement::Suspect));
+    // These precede the all-clear, so that it never stands without them.
+    statements.extend(caveats::find(evidence, &measurement).into_iter().map(Statement::Caveat));
+    statements.extend(before_fault(&findings));
+    statements.extend(all_clear);
+    statements.extend(variants::comparisons(evidence.variants).into_iter().map(Statement::Comparison));
+    statements.extend(remarks(&findings, &[Quantity::StaleReads, Quantity::Snapshots]));
+    let has_slow_group = find(&harms, Quantity::GroupMedian).is_some();
+    if has_slow_group && find(&findings, Quantity::Throughput).is_some_and(Finding::is_harm) {
+        statements.push(Statement::ClosedLoopWaits);
+    }
+    statements
+}
+
+fn find<'a>(findings: &[&'a Finding], quantity: Quantity) -> Option<&'a Finding> {
+    findings.iter().copied().find(|finding| finding.quantity == quantity)
+}
+
+/// Returns what precedes the measurement, which is at most two sentences, and the incidents for which these have no room.
+fn incidents<'a>(findings: &[&'a Finding], harms: &[&'a Finding]) -> (Vec<Statement<'a>>, Vec<&'a Finding>) {
+    let mut incidents: Vec<_> = harms.iter().copied().filter(|harm| harm.quantity.is_incident()).collect();
+    let later = incidents.split_off(incidents.len().min(HARMS_MAX));
+    let mut statements = Vec::new();
+    if !incidents.is_empty() {
+        statements.push(Statement::Findings(incidents));
+    }
+    statements.extend(Survival::from_findings(findings).map(Statement::AppSurvived));
+    (statements, later)
+}
+
+/// Returns the harms that no other statement has. Elections come early, because they often explain the rest.
+fn further_harms<'a>(incidents: Vec<&'a Finding>, harms: &[&'a Finding]) -> Vec<Statement<'a>> {
+    use Quantity::{FellBehind, GroupMedian, LeaderChanges, LongestGap, Reelections};
+    let mut others = harms.to_vec();
+    others.retain(|harm| {
+        let quantity = harm.quantity;
+        !quantity.is_incident()
+            && !Measurement::covers(quantity)
+            && !matches!(quantity, GroupMedian | LongestGap | FellBehind)
+    });
+    others.sort_by_key(|harm| !matches!(harm.quantity, LeaderChanges | Reelections));
+    [incidents, others].concat().chunks(HARMS_MAX).map(|harms| Statement::Findings(harms.to_vec())).collect()
+}
+
+fn other_stretch<'a>(stretches: &'a [StretchFindings], measured: &Measurement<'_>) -> Option<Statement<'a>> {
+    let in_force = measured.stretch?.in_force();
+    let others = stretches.iter().filter(|stretch| stretch.time.in_force() != in_force);
+    let worst = others.min_by_key(|stretch| Harm::new(&stretch.findings))?;
+    Some(Statement::OtherStretch(Measurement::from_stretch(worst)))
+}
+
+/// Returns the worst possible harm outside the measurement, if it is an incident or no harm is certain.
+fn suspect<'a>(findings: &[&'a Finding], harms: &[&Finding]) -> Option<&'a Finding> {
+    let suspect = findings.iter().find(|finding| {
+        finding.is_suspect()
+            && !Measurement::covers(finding.quantity)
+            && !is_implied(finding, harms)
+            && !is_part_of_recovery(finding, findings)
+    })?;
+    (harms.is_empty() || suspect.quantity.is_incident()).then_some(suspect)
+}
+
+/// An application has its own statement, so this one is about etcd and the recorder's clients.
+fn all_clear<'a>(evidence: &Evidence<'_>, findings: &[&Finding]) -> Option<Statement<'a>> {
+    let own: Vec<_> = findings.iter().copied().filter(|finding| !finding.quantity.is_app()).collect();
+    if !matches!(evidence.basis, Basis::Fault | Basis::Thirds) || !all_clear::holds(&own, evidence.assessment) {
+        return None;
+    }
+    let compared =
+        own.iter().copied().filter(|finding| finding.ratio.is_some() || finding.quantity == Quantity::Failed);
+    let margin = match find(&own, Quantity::Median)?.answer {
+        Answer::Unchanged { margin, .. } => Some(margin),
+        _ => None,
+    };
+    Some(Statement::AllClear { undecided: undecided(compared), margin })
+}
+
+/// Returns what is no harm of a fault, but must not be missed.
+fn remarks<'a>(findings: &[&'a Finding], quantities: &[Quantity]) -> Option<Statement<'a>> {
+    let mut remarks: Vec<_> = quantities.iter().filter_map(|&quantity| find(findings, quantity)).collect();
+    remarks.retain(|remark| remark.quantity == Quantity::Alerts || matches!(remark.answer, Answer::Worse(_)));
+    (!remarks.is_empty()).then_some(Statement::Findings(remarks))
+}
+
+/// The measurement has the earlier failures of the recorder's requests.
+fn before_fault<'a>(findings: &[&Finding]) -> Option<Statement<'a>> {
+    let others = findings.iter().filter(|finding| finding.quantity != Quantity::Failed);
+    let mut earlier: Vec<_> = others.filter_map(|finding| finding.before_fault()).collect();
+    earlier.sort_by_key(|finding| finding.quantity);
+    earlier.truncate(HARMS_MAX);
+    (!earlier.is_empty()).then_some(Statement::BeforeFault(earlier))
+}

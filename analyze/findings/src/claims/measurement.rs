@@ -1,0 +1,81 @@
+//! Chooses the numbers that every headline has, in the same order.
+
+use super::all_clear::points_to_harm;
+use crate::judge::{Answer, Assessment, Doubt, Finding, StretchFindings};
+use crate::observe::stretches::StretchTime;
+use crate::observe::{MARGIN, Quantity};
+
+/// A closed loop begins with its throughput. An open loop has none, and so begins with its failures.
+const ORDER: [Quantity; 5] = [Quantity::Throughput, Quantity::Failed, Quantity::Median, Quantity::P99, Quantity::P90];
+
+/// What the clients got.
+#[derive(Debug, Clone)]
+pub(crate) struct Measurement<'a> {
+    /// Each has a level.
+    pub(crate) findings: Vec<&'a Finding>,
+    /// The stretch that they are about; `None` for the whole time of the faults.
+    pub(crate) stretch: Option<&'a StretchTime>,
+    pub(crate) is_latency_unknown: bool,
+    /// Whether requests failed after the fault, so that it matters that these numbers end with it.
+    pub(crate) has_later_failures: bool,
+}
+
+impl<'a> Measurement<'a> {
+    /// Measures the worst stretch if one points to harm, and otherwise the whole time.
+    pub(super) fn new(assessment: &'a Assessment) -> Self {
+        let whole = Self::from_findings(&assessment.findings);
+        let worst = StretchFindings::worst(&assessment.stretches).filter(|_| assessment.stretches.len() > 1);
+        worst.map_or(whole, Self::from_stretch)
+    }
+
+    pub(crate) fn from_stretch(stretch: &'a StretchFindings) -> Self {
+        Self { stretch: Some(&stretch.time), ..Self::from_findings(&stretch.findings) }
+    }
+
+    fn from_findings(all: &'a [Finding]) -> Self {
+        let get = |quantity| all.iter().find(|finding| finding.quantity == quantity && finding.level.is_some());
+        let median = get(Quantity::Median).and_then(|median| median.level.as_ref());
+        let is_closed_loop = get(Quantity::Throughput).is_some();
+        let findings = ORDER.into_iter().filter_map(get).filter(|finding| match finding.quantity {
+            Quantity::Throughput => true,
+            Quantity::Failed => !is_closed_loop || finding.severity() > 0.0,
+            // Requests that failed immediately have no latency.
+            _ if finding.level.as_ref().is_some_and(|level| level.has_failed_early()) => false,
+            Quantity::Median => true,
+            _ => median.is_some_and(|median| !median.is_lower_bound() && median.count() > 1),
+        });
+        Self {
+            findings: findings.collect(),
+            stretch: None,
+            is_latency_unknown: median.is_none(),
+            has_later_failures: get(Quantity::FailedAfter).is_some_and(|failed| failed.severity() > 0.0),
+        }
+    }
+
+    pub(super) fn shows_harm(&self) -> bool {
+        self.findings.iter().any(|finding| finding.is_harm())
+    }
+
+    /// Returns the numbers that point to harm without showing it.
+    pub(super) fn doubtful(&self) -> Vec<&'a Finding> {
+        let open = self.findings.iter().copied().filter(|finding| matches!(finding.answer, Answer::CannotTell { .. }));
+        open.filter(|finding| finding.reference.is_some() && points_to_harm(finding)).collect()
+    }
+
+    /// Whether a number suggests a change that may be chance. Latencies within the margin suggest none.
+    pub(crate) fn may_be_chance(finding: &Finding) -> bool {
+        use Doubt::{RunsVary, TooFewOperations, TooFewRuns, WithinNoise};
+        let is_exact = finding.level.as_ref().is_some_and(|level| !level.is_lower_bound());
+        let suggests_change = finding.quantity == Quantity::Throughput || finding.severity().ln().abs() > MARGIN.ln();
+        let is_open = matches!(
+            finding.answer,
+            Answer::CannotTell { doubt: RunsVary | TooFewOperations | TooFewRuns | WithinNoise, .. }
+        );
+        is_exact && suggests_change && is_open
+    }
+
+    /// Whether a measurement already stands for a quantity.
+    pub(super) fn covers(quantity: Quantity) -> bool {
+        ORDER.contains(&quantity) || quantity.is_of_stretch()
+    }
+}

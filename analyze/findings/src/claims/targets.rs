@@ -1,0 +1,119 @@
+//! Compares the throughput of a closed loop under the same fault on the leader and on a follower.
+
+use run_folder::manifest::Role;
+use run_folder::phases::Phase;
+use run_folder::spec::{Attachment, Pacing, Target};
+use stats::intervals::Bounded;
+
+use crate::judge::design::{Condition, group};
+use crate::judge::overview::Experiment;
+use crate::judge::{ALPHA, Against, Contrast, Scale};
+use crate::observe::{MARGIN, Quantity};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SlowMember {
+    Leader,
+    FollowerWithClients,
+    FollowerWithoutClients,
+}
+
+impl SlowMember {
+    pub(crate) const ALL: [Self; 3] = [Self::Leader, Self::FollowerWithClients, Self::FollowerWithoutClients];
+}
+
+/// How much throughput a slow leader costs, compared with a slow follower.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LeaderCost {
+    More,
+    Less,
+    Same,
+    Unknown,
+}
+
+/// The effect of one experiment on throughput.
+pub(crate) struct Cell<'a> {
+    pub(crate) experiment: &'a Experiment,
+    slow_member: SlowMember,
+    /// Without the target and the clients' members, so that it is equal within a row.
+    condition: Condition,
+    /// The logarithm of the throughput during the fault divided by the throughput before it.
+    pub(crate) effect: Contrast,
+}
+
+impl<'a> Cell<'a> {
+    fn new(experiment: &'a Experiment) -> Option<Self> {
+        let spec = &experiment.manifest.spec;
+        let is_closed_loop = spec.workload.pacing == Pacing::Closed && experiment.manifest.imported.is_none();
+        if !is_closed_loop || experiment.factors.role != Role::Experiment || experiment.has_leader_change {
+            return None;
+        }
+        let slow_member = match (&spec.fault.as_ref()?.target, spec.target_has_clients()?) {
+            (Target::Leader, true) => SlowMember::Leader,
+            (Target::Follower, true) => SlowMember::FollowerWithClients,
+            (Target::Follower, false) => SlowMember::FollowerWithoutClients,
+            _ => return None,
+        };
+        let mut condition = Condition::clone(&experiment.factors.condition);
+        condition.faults[0].target = Target::Leader;
+        condition.setup.workload.attachment = Attachment::RoundRobin;
+
+        let mut during = Vec::new();
+        let mut before = Vec::new();
+        for run in &experiment.runs {
+            during.push(Bounded::from(run.observe(Phase::During, Quantity::Throughput)?.value));
+            before.push(vec![Bounded::from(run.observe(Phase::Before, Quantity::Throughput)?.value)]);
+        }
+        let effect = Contrast::new(&during, Against::Paired(&before), Scale::Logarithm)?;
+        Some(Self { experiment, slow_member, condition, effect })
+    }
+}
+
+/// One fault on different members.
+pub(crate) struct Row<'a>(pub(crate) Vec<Cell<'a>>);
+
+impl Row<'_> {
+    pub(crate) fn fault(&self) -> &str {
+        self.0[0].experiment.factors.fault.as_deref().unwrap_or_default()
+    }
+
+    /// Returns `None` also if several experiments fit.
+    pub(crate) fn cell(&self, slow_member: SlowMember) -> Option<&Cell<'_>> {
+        let mut cells = self.0.iter().filter(|cell| cell.slow_member == slow_member);
+        let first = cells.next();
+        if cells.next().is_none() { first } else { None }
+    }
+
+    /// Says whether the leader or a follower cost more, by the test and the margin of findings.
+    pub(crate) fn leader_cost(&self, follower: SlowMember) -> Option<LeaderCost> {
+        Some(match self.compare(follower)?.test() {
+            Some(test) if test.p < ALPHA && test.mean < -MARGIN.ln() => LeaderCost::More,
+            Some(test) if test.p < ALPHA && test.mean > MARGIN.ln() => LeaderCost::Less,
+            Some(test) if test.low.abs().max(test.high.abs()) <= MARGIN.ln() => LeaderCost::Same,
+            _ => LeaderCost::Unknown,
+        })
+    }
+
+    /// Returns the leader's effect minus a follower's.
+    fn compare(&self, follower: SlowMember) -> Option<Contrast> {
+        let [leader, follower] = [self.cell(SlowMember::Leader)?, self.cell(follower)?];
+        // A member with all clients costs more than one with a third of them, whatever its role.
+        let [is_leader_shared, is_follower_shared] = [leader, follower]
+            .map(|cell| matches!(cell.experiment.workload().attachment, Attachment::RoundRobin | Attachment::Balanced));
+        let is_fair =
+            is_leader_shared == is_follower_shared || follower.slow_member == SlowMember::FollowerWithoutClients;
+        is_fair.then(|| leader.effect.minus(&follower.effect))
+    }
+}
+
+/// Returns the rows, if one sweep has the same faults on the leader and on a follower, and varies nothing else.
+pub(crate) fn rows<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Option<Vec<Row<'a>>> {
+    let mut cells: Vec<Cell<'_>> = experiments.filter_map(Cell::new).collect();
+    cells.sort_by(|a, b| a.experiment.factors.reading_order(&b.experiment.factors));
+    let rows =
+        group(cells, |a, b| a.condition == b.condition && a.experiment.factors.sweep == b.experiment.factors.sweep);
+    let mut rows: Vec<Row<'_>> = rows.into_iter().map(Row).collect();
+    rows.retain(|row| SlowMember::ALL[1..].iter().any(|&follower| row.compare(follower).is_some()));
+    let setup = &rows.first()?.0[0].condition.setup;
+    let has_unique_faults = group(&rows, |a, b| a.fault() == b.fault()).len() == rows.len();
+    (has_unique_faults && rows.iter().all(|row| row.0[0].condition.setup == *setup)).then_some(rows)
+}

@@ -1,0 +1,26 @@
+//! The second stage: turns the observations of repeats into [`Finding`]s.
+//!
+//! [`design`] decides which runs belong together. [`assess`] compares a fault with its reference, and [`compare`] one variant
+//! with another. An [`Assessment`] adds who was hurt and when, and [`Harm`] orders experiments.
+
+mod assessment;
+mod contrast;
+pub mod design;
+mod finding;
+mod harm;
+pub mod overview;
+mod rules;
+pub(crate) mod split;
+mod standing_failures;
+mod stretches;
+pub mod variants;
+mod watches;
+
+pub use assessment::Assessment;
+pub use contrast::{Against, Contrast, REPEATS_MAX, Scale};
+pub use finding::{Answer, Certainty, Doubt, Finding, Level};
+pub use harm::Harm;
+pub(crate) use rules::ALPHA;
+pub use rules::{NOISE_FLOOR_MIN, Reference, assess, compare, mark_incomplete, pool_baselines};
+pub use split::Split;
+pub(crate) use stretches::StretchFindings;

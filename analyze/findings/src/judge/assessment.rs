@@ -1,0 +1,38 @@
+//! Judges the repeats of an experiment in every way: as a whole, by group of requests, and by stretch.
+
+use super::split::{ReferenceSource, judge_by_role};
+use super::{Finding, Reference, Split, StretchFindings, assess, standing_failures, stretches, watches};
+use crate::observe::groups::RunGroups;
+use crate::observe::{Observations, Quantity};
+
+/// What the repeats of an experiment show.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Assessment {
+    /// In [`Finding::reading_order`].
+    pub findings: Vec<Finding>,
+    /// In order of time; empty if the same faults were in force throughout.
+    pub(crate) stretches: Vec<StretchFindings>,
+}
+
+impl Assessment {
+    /// Judges repeats. `groups` are those of each run, `baseline_groups` are needed only for runs without a time before
+    /// their fault, and `noise` is as for [`assess`].
+    pub fn new(
+        runs: &[Observations],
+        reference: Reference<'_>,
+        groups: &[&RunGroups],
+        baseline_groups: &[&RunGroups],
+        noise: impl Fn(Quantity) -> Option<f64> + Copy,
+    ) -> Self {
+        let mut findings = assess(runs, reference, noise);
+        if let Some(source @ ReferenceSource::Before) = ReferenceSource::choose(groups, baseline_groups) {
+            standing_failures::withdraw_harm(&mut findings, &judge_by_role(groups, source));
+        }
+        findings.extend(watches::assess(groups, baseline_groups));
+        if let Some(split) = Split::find(groups, baseline_groups, noise) {
+            findings = split.add_to(findings);
+        }
+        let stretches = stretches::assess(runs, reference, noise);
+        Self { findings: stretches::apply(findings, &stretches), stretches }
+    }
+}

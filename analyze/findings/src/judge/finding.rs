@@ -1,0 +1,331 @@
+//! A conclusion about one quantity.
+
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use stats::intervals::{Bounded, mean};
+
+use crate::judge::Split;
+use crate::observe::quantity::Scale;
+use crate::observe::{Observation, Periods, Quantity, Unit};
+
+/// What the runs show about one quantity.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Finding {
+    /// What was measured.
+    pub quantity: Quantity,
+    /// Whether it changed.
+    pub answer: Answer,
+    /// Its size; absent if no run measured it.
+    pub level: Option<Level>,
+    /// What it is compared with: before the fault, the baselines, or the other variant.
+    pub reference: Option<Level>,
+    /// Level by reference with its 95 % interval, for latencies and throughput.
+    pub ratio: Option<Bounded>,
+    /// The runs to which the quantity applies, whether they measured it or not.
+    pub runs: usize,
+    /// Why some or all runs did not measure it.
+    pub why_unmeasured: Option<&'static str>,
+    /// Whether the runs point to harm in another way than by the size of its mean.
+    pub(crate) has_sign_of_harm: bool,
+    /// Whether the reference is another variant, rather than a time without a fault.
+    pub compares_variants: bool,
+    /// Who was hurt, if it was not all requests alike.
+    pub split: Option<Arc<Split>>,
+}
+
+/// Whether a quantity changed.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Answer {
+    /// It changed for the worse.
+    Worse(Certainty),
+    /// It changed for the better.
+    Better(Certainty),
+    /// It did not change by more than the margin.
+    Unchanged {
+        /// A factor for latencies and throughput, else a difference in the quantity's unit.
+        margin: f64,
+        /// What shows that.
+        certainty: Certainty,
+    },
+    /// The runs do not tell.
+    CannotTell {
+        /// Why not.
+        doubt: Doubt,
+        /// How many more repeats would probably settle it; absent if they would not help.
+        more_repeats: Option<u32>,
+    },
+}
+
+/// What an answer rests on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Certainty {
+    /// It was counted or timed in these runs; it is no estimate.
+    Observed,
+    /// An interval over repeats.
+    BetweenRuns,
+    /// An interval within a single run; the next run may differ.
+    WithinRun,
+    /// No interval shows it, but every run shows a large effect by itself.
+    EveryRun,
+}
+
+/// Why the runs do not tell whether a quantity changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Doubt {
+    /// Some or all runs did not measure it.
+    NotMeasured,
+    /// Planned runs, or the end of a recording, are missing.
+    Incomplete,
+    /// There is neither a time before the fault nor a baseline.
+    NoReference,
+    /// Too few operations support it.
+    TooFewOperations,
+    /// So few requests failed that it may be chance.
+    TooFewFailures,
+    /// The same groups of requests failed as often before the fault.
+    FailedBefore,
+    /// The load generator may have caused the difference.
+    ClientSaturated,
+    /// The clients of a closed loop sent fewer requests, which makes these faster.
+    LowerLoad,
+    /// Only a lower bound is known.
+    LowerBound,
+    /// Runs without a fault differ as much.
+    WithinNoise,
+    /// Nearly all requests were slower, but by less than the margin.
+    SmallShift,
+    /// A request stalled, but not for longer than on a busy machine.
+    ShortStall,
+    /// It is unchanged over the whole time of several faults, but not in each stretch of it.
+    Stretches,
+    /// There are too few runs to show how much they vary.
+    TooFewRuns,
+    /// The runs vary too much.
+    RunsVary,
+}
+
+impl Certainty {
+    /// Returns the name in tables.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Observed => "observed",
+            Self::BetweenRuns => "between-run",
+            Self::WithinRun => "within-run",
+            Self::EveryRun => "every run",
+        }
+    }
+}
+
+impl Doubt {
+    /// Returns the reason, for tables and sentences.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::NotMeasured => "not measured",
+            Self::Incomplete => "the recording is incomplete",
+            Self::NoReference => "nothing to compare with",
+            Self::TooFewOperations => "too few operations",
+            Self::TooFewFailures => "too few failures",
+            Self::FailedBefore => "the same clients already failed before the fault",
+            Self::ClientSaturated => "the load generator was saturated",
+            Self::LowerLoad => "the load was lower",
+            Self::LowerBound => "only a lower bound is known",
+            Self::WithinNoise => "runs without a fault differ as much",
+            Self::SmallShift => "nearly all requests were slower, but only slightly",
+            Self::ShortStall => "healthy machines sometimes stall as long",
+            Self::Stretches => "it may have changed in one stretch",
+            Self::TooFewRuns => "too few runs",
+            Self::RunsVary => "the runs vary too much",
+        }
+    }
+}
+
+impl Answer {
+    pub(crate) fn cannot_tell(doubt: Doubt) -> Self {
+        Self::CannotTell { doubt, more_repeats: None }
+    }
+
+    /// Returns the name in tables.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Worse(_) => "worse",
+            Self::Better(_) => "better",
+            Self::Unchanged { .. } => "unchanged",
+            Self::CannotTell { .. } => "cannot tell",
+        }
+    }
+
+    /// Returns what the answer rests on; `None` if it cannot be told.
+    pub fn certainty(self) -> Option<Certainty> {
+        match self {
+            Self::Worse(certainty) | Self::Better(certainty) | Self::Unchanged { certainty, .. } => Some(certainty),
+            Self::CannotTell { .. } => None,
+        }
+    }
+}
+
+/// The size of a quantity over one or several runs.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Level {
+    /// The geometric mean of latencies and throughput, the share among all operations or leases, else the mean.
+    pub value: f64,
+    /// The 95 % interval of this value, for latencies and throughput: over repeats, or within the only run.
+    pub interval: Option<(f64, f64)>,
+    /// The evidence: one observation for each run that measured the quantity.
+    pub observations: Vec<Observation>,
+}
+
+impl Level {
+    /// Pools the observations of runs; `None` without any.
+    pub fn new(quantity: Quantity, observations: Vec<Observation>) -> Option<Self> {
+        let values: Vec<f64> = observations.iter().map(|run| run.value).collect();
+        let only_interval = observations.first()?.interval.filter(|_| values.len() == 1);
+        let mut level = Self { value: mean(&values), interval: None, observations };
+        if let Scale::Ratio { .. } = quantity.scale() {
+            // A closed loop that stalled has a throughput of 0, which leaves only the arithmetic mean.
+            level.value = stats::geometric_mean(&values).unwrap_or(level.value);
+            level.interval = stats::ratio_interval(&values).or(only_interval).filter(|_| !level.is_lower_bound());
+        } else if quantity.unit() == Unit::Share {
+            level.value = level.events() as f64 / level.count() as f64;
+        }
+        Some(level)
+    }
+
+    /// Returns the value of each run.
+    pub fn values(&self) -> impl Iterator<Item = f64> {
+        self.observations.iter().map(|run| run.value)
+    }
+
+    /// Returns the lowest and the highest value of the runs.
+    pub fn range(&self) -> (f64, f64) {
+        (self.values().fold(f64::INFINITY, f64::min), self.values().fold(0.0, f64::max))
+    }
+
+    /// Returns the number of runs that measured the quantity.
+    pub fn runs(&self) -> usize {
+        self.observations.len()
+    }
+
+    /// Returns the events of all runs together, for counts and shares.
+    pub fn events(&self) -> u64 {
+        self.observations.iter().map(|run| (run.value * run.count.max(1) as f64).round() as u64).sum()
+    }
+
+    /// Returns the operations or leases of all runs together.
+    pub fn count(&self) -> u64 {
+        self.observations.iter().map(|run| run.count).sum()
+    }
+
+    /// Whether the true value may be higher.
+    pub fn is_lower_bound(&self) -> bool {
+        self.observations.iter().any(|run| run.is_lower_bound)
+    }
+
+    /// Whether it is a percentile that falls, in some run, among requests that failed without timing out.
+    pub fn has_failed_early(&self) -> bool {
+        self.observations.iter().any(|run| run.has_failed_early)
+    }
+
+    /// Returns when it happened in the runs that had a considerable part of it.
+    pub fn periods(&self) -> Periods {
+        let affected = self.observations.iter().filter(|run| run.value >= self.range().1 / 10.0);
+        affected.flat_map(|run| run.periods.iter().copied()).collect()
+    }
+
+    /// Returns the programs, events or members that the runs name, each once.
+    pub(crate) fn names(&self) -> Vec<&str> {
+        let mut names = Vec::new();
+        for name in self.observations.iter().flat_map(|run| &run.names) {
+            if !names.contains(&name.as_str()) {
+                names.push(name.as_str());
+            }
+        }
+        names
+    }
+
+    /// Returns the member that all runs with a value above 0 name, if they agree.
+    pub fn member(&self) -> Option<&str> {
+        let mut members = self.observations.iter().filter(|run| run.value > 0.0).map(|run| run.member.as_deref());
+        let first = members.next()?;
+        first.filter(|_| members.all(|member| member == first))
+    }
+}
+
+/// An undecided difference is worth a mention in a headline from this ratio on.
+const SUSPECT_RATIO: f64 = 2.0;
+
+impl Finding {
+    pub(crate) fn with_sign_of_harm(self, has_sign_of_harm: bool) -> Self {
+        Self { has_sign_of_harm, ..self }
+    }
+
+    /// Returns what the runs showed of the same quantity before their faults began, if anything.
+    pub(crate) fn before_fault(&self) -> Option<Self> {
+        let runs = self.level.iter().flat_map(|level| &level.observations);
+        let level = Level::new(self.quantity, runs.filter_map(|run| run.earlier.as_deref().cloned()).collect())?;
+        (level.value > 0.0).then_some(Self { level: Some(level), reference: None, split: None, ..self.clone() })
+    }
+
+    /// Returns the ratio, unless its reference is only a lower bound.
+    pub fn known_ratio(&self) -> Option<Bounded> {
+        self.ratio.filter(|_| !self.reference.as_ref().is_some_and(Level::is_lower_bound))
+    }
+
+    /// Whether it is harm that the runs show.
+    pub fn is_harm(&self) -> bool {
+        self.quantity.is_harm() && matches!(self.answer, Answer::Worse(_))
+    }
+
+    /// Whether the runs cannot tell, but their values are far worse than the reference.
+    pub fn is_suspect(&self) -> bool {
+        let Answer::CannotTell { doubt, .. } = self.answer else { return false };
+        let (Some(level), Some(reference)) = (&self.level, &self.reference) else { return false };
+        self.has_sign_of_harm
+            || !matches!(doubt, Doubt::WithinNoise | Doubt::FailedBefore)
+                && match self.quantity.scale() {
+                    Scale::Ratio { .. } => self.severity() >= SUSPECT_RATIO,
+                    Scale::Difference { margin } => {
+                        level.value - reference.value > margin && level.value >= SUSPECT_RATIO * reference.value
+                    }
+                    Scale::Sampled => false,
+                }
+    }
+
+    /// Whether only a lack of repeats keeps a change from being certain: its whole interval is on one side.
+    pub(crate) fn is_probable(&self) -> bool {
+        let interval = self.ratio.and_then(|ratio| ratio.interval);
+        matches!(self.answer, Answer::CannotTell { doubt: Doubt::RunsVary | Doubt::TooFewRuns, .. })
+            && interval.is_some_and(|(low, high)| low > 1.0 || high < 1.0)
+    }
+
+    /// Whether it is harm, or [suspect](Self::is_suspect).
+    pub fn may_be_harm(&self) -> bool {
+        self.is_harm() || self.is_suspect()
+    }
+
+    /// Returns a number that orders findings about one quantity: higher is worse.
+    pub fn severity(&self) -> f64 {
+        match (self.ratio, &self.level) {
+            (Some(ratio), _) if self.quantity.measure() == Quantity::Throughput => 1.0 / ratio.value,
+            (Some(ratio), _) => ratio.value,
+            (None, level) => level.as_ref().map_or(0.0, |level| level.value),
+        }
+    }
+
+    /// Orders findings for reading: harm, suspected harm, other changes, open questions, and what is unchanged; within
+    /// each the worst first.
+    pub fn reading_order(&self, other: &Self) -> Ordering {
+        let order = (self.group(), self.quantity).cmp(&(other.group(), other.quantity));
+        order.then_with(|| other.severity().total_cmp(&self.severity()))
+    }
+
+    fn group(&self) -> u8 {
+        match self.answer {
+            _ if self.is_harm() => 0,
+            _ if self.is_suspect() => 1,
+            Answer::Worse(_) | Answer::Better(_) => 2,
+            Answer::CannotTell { .. } => 3,
+            Answer::Unchanged { .. } => 4,
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! The levels of experiments in each phase, for the tables of the overview and for plots of trends.
+
+use run_folder::Manifest;
+use run_folder::manifest::Role;
+use run_folder::phases::Phase;
+use run_folder::spec::WorkloadSpec;
+
+use crate::judge::Level;
+use crate::judge::design::Factors;
+use crate::observe::resources::Resources;
+use crate::observe::{Observation, Observations, PhaseLevels, Quantity};
+
+/// The phases that the tables show.
+pub const PHASES: [Phase; 3] = [Phase::Before, Phase::During, Phase::After];
+
+/// What the tables need of a run.
+#[derive(Debug, Clone)]
+pub struct RunLevels {
+    /// In the order of [`PHASES`].
+    phases: [Option<Observations>; PHASES.len()],
+    resources: Resources,
+}
+
+impl RunLevels {
+    /// Collects the phases of a run. All of a run without a fault counts as [`Phase::During`].
+    pub fn new(manifest: &Manifest, levels: impl Fn(Phase) -> Option<PhaseLevels>, resources: Resources) -> Self {
+        let has_fault = manifest.spec.fault.is_some() || !manifest.knows("spec.fault");
+        let phases = if has_fault { PHASES.map(levels) } else { [None, levels(Phase::All), None] };
+        let phases = phases.map(|levels| Some(Observations::from_phase(&levels?, true).without_unmeasured(manifest)));
+        Self { phases, resources }
+    }
+
+    fn phase(&self, phase: Phase) -> Option<&Observations> {
+        self.phases[PHASES.iter().position(|known| *known == phase)?].as_ref()
+    }
+
+    pub(crate) fn observe(&self, phase: Phase, quantity: Quantity) -> Option<Observation> {
+        let observations = self.phase(phase)?;
+        match quantity {
+            Quantity::Cpu => self.resources.cpu_cores.map(Observation::new),
+            Quantity::CpuPerRequest => {
+                self.resources.cpu_us_per_request(observations.get(Quantity::Throughput)?.value).map(Observation::new)
+            }
+            Quantity::PeakMemory => self.resources.memory_peak_mib.map(Observation::new),
+            _ => observations.get(quantity).cloned(),
+        }
+    }
+}
+
+/// The repeats of a label, either all with or all without a leader change.
+#[derive(Debug, Clone)]
+pub struct Experiment {
+    /// The runs' label, with what tells them from other runs with that label.
+    pub label: String,
+    /// The factors of the first run.
+    pub factors: Factors,
+    /// The manifest of the first run.
+    pub manifest: Manifest,
+    /// Whether the leader changed in them.
+    pub has_leader_change: bool,
+    /// One for each repeat.
+    pub runs: Vec<RunLevels>,
+    /// What a whole-run fault is compared with; empty for other runs.
+    pub baselines: Vec<RunLevels>,
+}
+
+impl Experiment {
+    /// Returns the label, with whatever sets these runs apart.
+    pub fn name(&self) -> String {
+        let change = if self.has_leader_change { ", leader changed" } else { "" };
+        format!("{}{change}{}", self.label, if self.factors.role == Role::Control { " (control)" } else { "" })
+    }
+
+    /// Whether the runs have a fault.
+    pub fn has_fault(&self) -> bool {
+        self.factors.fault.is_some()
+    }
+
+    /// Pools a quantity of a phase over the repeats. The baselines of a whole-run fault stand in for the time before it.
+    pub fn level(&self, phase: Phase, quantity: Quantity) -> Option<Level> {
+        let observations = if phase == Phase::Before && !self.baselines.is_empty() {
+            self.baselines.iter().filter_map(|run| run.observe(Phase::During, quantity)).collect()
+        } else {
+            self.runs.iter().filter_map(|run| run.observe(phase, quantity)).collect()
+        };
+        Level::new(quantity, observations)
+    }
+
+    pub(crate) fn workload(&self) -> &WorkloadSpec {
+        &self.manifest.spec.workload
+    }
+}

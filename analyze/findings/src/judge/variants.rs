@@ -1,0 +1,120 @@
+//! Compares variants of one experiment with each other, such as versions of etcd or numbers of members.
+
+use run_folder::spec::{Effect, FaultSpec};
+
+use crate::judge::rules::{mark_chance, mark_incomplete, mark_saturated};
+use crate::judge::stretches;
+use crate::judge::{Finding, Level, compare};
+use crate::observe::{MARGIN, Observations, Quantity};
+
+/// With more variants than this, a benchmark compares only those that are the best or the worst in something.
+const BENCHMARK_VARIANTS_MAX: usize = 12;
+
+/// Two variants and how the first differs from the second.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Variants {
+    /// Name of the variant that the findings describe.
+    pub name: String,
+    /// Name of their reference.
+    pub other: String,
+    /// The result of [`crate::compare`].
+    pub findings: Vec<Finding>,
+}
+
+/// The repeats of one variant.
+#[derive(Debug, Clone, Default)]
+pub struct Variant {
+    /// Its name in sentences.
+    pub name: String,
+    /// One for each run.
+    pub runs: Vec<Observations>,
+    /// The faults of each run.
+    pub faults: Vec<FaultSpec>,
+    /// Whether planned repeats, or the end of a recording, are missing.
+    pub is_incomplete: bool,
+    /// Whether the load generator was saturated in some run.
+    pub is_saturated: bool,
+}
+
+impl Variant {
+    /// Pools a quantity over the runs.
+    pub fn level(&self, quantity: Quantity) -> Option<Level> {
+        Level::new(quantity, self.runs.iter().filter_map(|run| run.get(quantity)).cloned().collect())
+    }
+
+    /// Returns how it differs from `other`. `tests` is the number of pairs that are compared in all.
+    pub fn compare(&self, other: &Self, tests: usize, margin: f64) -> Variants {
+        let by_stretch = stretches::compare(&self.runs, &other.runs, tests, margin);
+        let mut findings = stretches::apply(compare(&self.runs, &other.runs, tests, margin), &by_stretch);
+        if self.is_incomplete || other.is_incomplete {
+            findings = mark_incomplete(findings);
+        }
+        if self.runs.len().min(other.runs.len()) == 1 {
+            if self.is_saturated || other.is_saturated {
+                findings = mark_saturated(findings);
+            }
+            if let Some(factor) = chance_factor(&self.faults, &other.faults) {
+                findings = mark_chance(findings, factor);
+            }
+        }
+        Variants { name: self.name.clone(), other: other.name.clone(), findings }
+    }
+}
+
+/// Returns the factor by which single runs with these faults may differ by chance, if either drops packets at random.
+/// Such a run has only a handful of TCP stalls, which decide its percentiles.
+pub fn chance_factor(a: &[FaultSpec], b: &[FaultSpec]) -> Option<f64> {
+    /// The medians of recorded repeats with 20 % loss differ fivefold.
+    const BETWEEN_DIFFERENT_FAULTS: f64 = 10.0;
+    let [a, b] = [a, b].map(|faults| Vec::from_iter(faults.iter().map(|fault| (fault.effect, &fault.target))));
+    let is_random = a
+        .iter()
+        .chain(&b)
+        .any(|(effect, _)| matches!(effect, Effect::Loss { .. } | Effect::Gemodel { .. } | Effect::Corrupt { .. }));
+    (is_random && !a.is_empty() && !b.is_empty()).then_some(if a == b {
+        f64::INFINITY
+    } else {
+        BETWEEN_DIFFERENT_FAULTS
+    })
+}
+
+/// Returns the number of unordered pairs.
+pub fn count_pairs(variants: usize) -> usize {
+    variants * variants.saturating_sub(1) / 2
+}
+
+/// Compares each variant with each other one, in both orders. `experiments` is the number of such comparisons that are
+/// read together, which makes each stricter.
+pub fn compare_all(variants: &[Variant], experiments: usize, margin: f64) -> Vec<Variants> {
+    compare_pairs(&Vec::from_iter(variants), experiments * count_pairs(variants.len()), margin)
+}
+
+fn compare_pairs(variants: &[&Variant], tests: usize, margin: f64) -> Vec<Variants> {
+    let mut pairs = Vec::new();
+    for (index, variant) in variants.iter().enumerate() {
+        let others = variants[..index].iter().chain(&variants[index + 1..]);
+        pairs.extend(others.map(|other| variant.compare(other, tests, margin)));
+    }
+    pairs
+}
+
+/// Compares the experiments of a sweep that have no fault.
+pub(crate) fn compare_benchmark(variants: &[Variant]) -> Vec<Variants> {
+    let mut compared = Vec::from_iter(variants);
+    if variants.len() > BENCHMARK_VARIANTS_MAX {
+        let quantities = variants.iter().flat_map(|variant| &variant.runs).flat_map(Observations::quantities);
+        let quantities = std::collections::BTreeSet::from_iter(quantities);
+        let ends = quantities.into_iter().filter_map(|quantity| extremes(variants, quantity)).flatten();
+        let names = Vec::from_iter(ends.map(|(variant, _)| &variant.name));
+        compared.retain(|variant| names.contains(&&variant.name));
+    }
+    compare_pairs(&compared, count_pairs(variants.len()), MARGIN)
+}
+
+/// Returns the variants with the lowest and the highest level of a quantity, if at least two have one.
+pub(crate) fn extremes(variants: &[Variant], quantity: Quantity) -> Option<[(&Variant, Level); 2]> {
+    let mut levels = Vec::from_iter(variants.iter().filter_map(|variant| Some((variant, variant.level(quantity)?))));
+    levels.sort_by(|(_, a), (_, b)| a.value.total_cmp(&b.value));
+    let highest = levels.pop()?;
+    Some([levels.into_iter().next()?, highest])
+}

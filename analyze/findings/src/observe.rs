@@ -1,0 +1,34 @@
+//! The first stage: reduces the rows of one run to [`Observations`], which hold one value of each [`Quantity`].
+//!
+//! [`summary`] and [`bootstrap`] give the numbers and intervals of each phase, and [`app`] does the same for the rows of an
+//! application. [`Estimate`] defines percentiles, and [`flow`] throughput.
+
+pub mod absence;
+pub mod app;
+pub mod bootstrap;
+mod estimate;
+pub mod failures;
+pub mod flow;
+pub mod groups;
+mod held_back;
+mod no_ops;
+mod observations;
+pub mod outage;
+mod period;
+pub(crate) mod quantity;
+pub mod recovery;
+mod requests;
+pub mod resources;
+mod revisions;
+pub mod stretches;
+pub mod summary;
+pub mod watches;
+
+pub use estimate::{Estimate, ResponseTimes};
+pub use held_back::HeldBack;
+pub(crate) use no_ops::NoOpCount;
+pub use no_ops::NoOps;
+pub use observations::{NOT_IMPORTED, Observation, Observations, StaleReads};
+pub use period::{Period, Periods};
+pub use quantity::{MARGIN, Quantity, Unit};
+pub use requests::PhaseLevels;

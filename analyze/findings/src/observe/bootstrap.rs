@@ -1,0 +1,149 @@
+//! Computes the 95 % intervals of one run's own numbers by the block bootstrap of [`stats::bootstrap`].
+
+use run_folder::operation::Outcome;
+use run_folder::phases::{Phase, Phases};
+use stats::QUANTILES;
+use stats::bootstrap::Random;
+use stats::bootstrap::phase::{Draws, Interval, Values};
+
+use crate::observe::summary::Timing;
+
+/// Constant, so that the same run always gives the same intervals.
+const SEED: u64 = 1;
+
+/// The intervals of a time, in milliseconds.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct TimeIntervals {
+    /// Interval of the mean.
+    pub mean: Interval,
+    /// Intervals of [`QUANTILES`], rounded to 0.1 %.
+    pub quantiles: [Interval; QUANTILES.len()],
+}
+
+/// The intervals of a phase; each is missing if some draw has no data.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct PhaseIntervals {
+    /// Acknowledged operations per second.
+    pub ops_per_s: Interval,
+    /// [`QUANTILES`] of the response time of all operations.
+    pub response_due: [Interval; QUANTILES.len()],
+    /// Response time of the acknowledged operations.
+    pub response: TimeIntervals,
+    /// Service time.
+    pub service: TimeIntervals,
+    /// Share of the operations that were not acknowledged.
+    pub not_ok_share: Interval,
+}
+
+/// The draws for each phase of a run that lasts at least three seconds.
+#[derive(Debug)]
+pub struct Bootstrap {
+    phases: Phases,
+    /// Each phase with its start.
+    draws: Vec<(Phase, i64, Draws)>,
+}
+
+impl Bootstrap {
+    /// Draws every part of a run but its warm-up, and also [`Phase::All`] if `has_all` is set.
+    pub fn new(phases: Phases, has_all: bool) -> Self {
+        let mut parts: Vec<Phase> = phases.parts().into_iter().filter(|&phase| phase != Phase::WarmUp).collect();
+        if has_all && !parts.contains(&Phase::All) {
+            parts.push(Phase::All);
+        }
+        let mut random = Random::new(SEED);
+        let draws = parts.into_iter().filter_map(|phase| {
+            let from_ns = phases.start_of(phase)?;
+            Some((phase, from_ns, Draws::new(phases.end_of(phase)? - from_ns, &mut random)?))
+        });
+        Self { draws: draws.collect(), phases }
+    }
+
+    /// Returns a tally without operations.
+    pub fn tally(&self) -> Tally {
+        Tally(self.draws.iter().map(|(.., draws)| Slices::new(draws.cells())).collect())
+    }
+
+    /// Adds an operation to a tally.
+    pub fn add(&self, tally: &mut Tally, operation: Timing) {
+        let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
+        let is_ok = outcome == Outcome::Ok;
+        let phase = self.phases.operation_phase(intended_ns, end_ns, is_ok);
+        if phase == Phase::WarmUp {
+            return;
+        }
+        let arrived_in = self.phases.response_phase(intended_ns, end_ns).filter(|_| is_ok);
+        for ((part, from_ns, draws), slices) in self.draws.iter().zip(&mut tally.0) {
+            if arrived_in.is_some_and(|phase| *part == phase || *part == Phase::All) {
+                slices.arrived[draws.cell(end_ns - from_ns) as usize] += 1.0;
+            }
+            if *part == phase || *part == Phase::All {
+                let cell = draws.cell(intended_ns - from_ns);
+                slices.not_ok[cell as usize] += f64::from(!is_ok);
+                slices.due[cell as usize] += 1.0;
+                if is_ok {
+                    slices.response_ns.push(cell, end_ns.saturating_sub(intended_ns));
+                    slices.service_ns.push(cell, end_ns.saturating_sub(start_ns));
+                }
+            }
+        }
+    }
+
+    /// Returns the intervals of each phase that was drawn.
+    pub fn intervals(&self, tally: &Tally, deadline_ms: f64) -> Vec<(Phase, PhaseIntervals)> {
+        let phases = self.draws.iter().zip(&tally.0);
+        phases
+            .map(|((phase, _, draws), slices)| {
+                (*phase, slices.intervals(draws, self.phases.length_s(*phase), deadline_ms))
+            })
+            .collect()
+    }
+}
+
+/// Operations by phase and time slice.
+#[derive(Debug, Clone)]
+pub struct Tally(Vec<Slices>);
+
+#[derive(Debug, Clone)]
+struct Slices {
+    arrived: Vec<f64>,
+    due: Vec<f64>,
+    not_ok: Vec<f64>,
+    response_ns: Values,
+    service_ns: Values,
+}
+
+impl Slices {
+    fn new(cells: usize) -> Self {
+        Self {
+            arrived: vec![0.0; cells],
+            due: vec![0.0; cells],
+            not_ok: vec![0.0; cells],
+            response_ns: Values::new(cells),
+            service_ns: Values::new(cells),
+        }
+    }
+
+    fn intervals(&self, draws: &Draws, length_s: Option<f64>, deadline_ms: f64) -> PhaseIntervals {
+        let response = time_intervals(&self.response_ns, draws);
+        let not_ok_share = draws.of_sums([&self.not_ok, &self.due], |[not_ok, due]| (due > 0.0).then(|| not_ok / due));
+        PhaseIntervals {
+            ops_per_s: draws.of_sums([&self.arrived], |[ok]| Some(ok / length_s?)),
+            response_due: if self.not_ok.iter().all(|&count| count == 0.0) {
+                response.quantiles
+            } else {
+                draws.censored_quantiles(&self.response_ns, &self.not_ok, deadline_ms * 1e6).map(to_ms)
+            },
+            response,
+            service: time_intervals(&self.service_ns, draws),
+            not_ok_share: not_ok_share.map(|(low, high)| (low, high.min(1.0))),
+        }
+    }
+}
+
+fn time_intervals(values_ns: &Values, draws: &Draws) -> TimeIntervals {
+    TimeIntervals { mean: to_ms(draws.of_mean(values_ns)), quantiles: draws.of_quantiles(values_ns).map(to_ms) }
+}
+
+fn to_ms(interval_ns: Interval) -> Interval {
+    interval_ns.map(|(low, high)| (low / 1e6, high / 1e6))
+}

@@ -1,0 +1,139 @@
+//! A percentile covers all requests that were due. A request that was not acknowledged ranks behind all others, however
+//! soon it failed; otherwise a cluster that drops its slow requests would look fast.
+//!
+//! A percentile that falls among these requests is a *lower bound*. Its value is the deadline, or the slowest response if
+//! that took clearly longer, as watch events can. It has no upper limit, and nothing is divided by it.
+
+use stats::QUANTILES;
+use stats::bootstrap::phase::Interval;
+use stats::intervals::Bounded;
+use stats::sorted::Sorted;
+
+/// Timers are inexact, so times within this factor of the deadline count as the deadline.
+const DEADLINE_TOLERANCE: f64 = 1.05;
+
+/// A number, with what is known of its certainty.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Estimate {
+    /// The number.
+    pub value: f64,
+    /// Its 95 % interval. For a lower bound, it is the interval of the bound, and does not limit the true value.
+    pub interval: Interval,
+    /// Whether the true value may be any higher one.
+    pub is_lower_bound: bool,
+    /// False for a percentile of so few requests that it is their maximum.
+    pub is_supported: bool,
+}
+
+impl Estimate {
+    /// Creates an exact value without an interval.
+    pub fn exact(value: f64) -> Self {
+        Self { value, interval: None, is_lower_bound: false, is_supported: true }
+    }
+
+    /// Returns a percentile of `due` requests in milliseconds, given the response times of the acknowledged ones. `None`
+    /// without requests, and if there is neither a response nor a deadline above 0.
+    pub fn percentile(ok_ns: &Sorted, due: usize, quantile: f64, deadline_ms: f64) -> Option<Self> {
+        let exact_ms = ok_ns.at(stats::nearest_rank(due, quantile)?).map(to_ms);
+        let bound_ms =
+            ok_ns.max().map(to_ms).filter(|&ms| ms > deadline_ms * DEADLINE_TOLERANCE).unwrap_or(deadline_ms);
+        Some(Self {
+            value: exact_ms.or((bound_ms > 0.0).then_some(bound_ms))?,
+            interval: None,
+            is_lower_bound: exact_ms.is_none(),
+            is_supported: stats::is_supported(due, quantile),
+        })
+    }
+
+    /// Returns the value unless it is a lower bound.
+    pub fn exact_value(self) -> Option<f64> {
+        (!self.is_lower_bound).then_some(self.value)
+    }
+
+    /// Returns the interval of the true value, which a lower bound lacks.
+    pub fn closed_interval(self) -> Interval {
+        self.interval.filter(|_| !self.is_lower_bound)
+    }
+}
+
+impl From<Estimate> for Bounded {
+    fn from(estimate: Estimate) -> Self {
+        Self { value: estimate.value, interval: estimate.interval }
+    }
+}
+
+/// The response times of all requests of a phase, in milliseconds.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct ResponseTimes {
+    /// [`QUANTILES`], and then the maximum.
+    pub percentiles: [Option<Estimate>; QUANTILES.len() + 1],
+    /// For each of [`QUANTILES`], whether it is a bound for which the requests did not wait.
+    has_failed_early: [bool; QUANTILES.len()],
+    /// The 10th and the 90th percentile of the acknowledged requests.
+    pub(crate) bulk_ms: Option<(f64, f64)>,
+    /// The longest time until a response or a failure; a lower bound for a failure.
+    pub(crate) longest_wait: Option<Estimate>,
+    /// The mean, in which a failure counts as the slowest response possible.
+    pub(crate) mean_ms: Option<f64>,
+}
+
+impl ResponseTimes {
+    /// Combines the times of the acknowledged requests and of the others.
+    pub fn new(ok_ns: &Sorted, failed_ns: &Sorted, deadline_ms: f64) -> Self {
+        let mut all_ns = ok_ns.clone();
+        all_ns.add(failed_ns);
+        let percentiles = std::array::from_fn(|index| {
+            let quantile = QUANTILES.get(index).map_or(1.0, |(_, quantile)| *quantile);
+            Estimate::percentile(ok_ns, all_ns.len(), quantile, deadline_ms)
+        });
+        let has_failed_early = std::array::from_fn(|index| {
+            percentiles[index].filter(|percentile| percentile.is_lower_bound).is_some_and(|bound| {
+                let timeout_ms = if deadline_ms > 0.0 { deadline_ms } else { bound.value };
+                all_ns.quantile(QUANTILES[index].1).is_some_and(|ns| to_ms(ns) * DEADLINE_TOLERANCE < timeout_ms)
+            })
+        });
+        let bulk_ms = ok_ns.quantile(0.1).map(to_ms).zip(ok_ns.quantile(0.9).map(to_ms));
+        let is_lower_bound = failed_ns.max() > ok_ns.max();
+        let failure_ms = ok_ns.max().map_or(0.0, to_ms).max(deadline_ms);
+        let total_ms = ok_ns.mean().unwrap_or(0.0) / 1e6 * ok_ns.len() as f64 + failure_ms * failed_ns.len() as f64;
+        Self {
+            mean_ms: (!all_ns.is_empty()).then(|| total_ms / all_ns.len() as f64),
+            percentiles,
+            has_failed_early,
+            bulk_ms: bulk_ms.filter(|_| stats::is_supported(ok_ns.len(), 0.9)),
+            longest_wait: all_ns.max().map(|ns| Estimate { is_lower_bound, ..Estimate::exact(to_ms(ns)) }),
+        }
+    }
+
+    /// Adds the intervals of [`QUANTILES`].
+    pub fn with_intervals(mut self, intervals: [Interval; QUANTILES.len()]) -> Self {
+        for (percentile, interval) in self.percentiles.iter_mut().zip(intervals) {
+            *percentile = percentile.map(|percentile| Estimate { interval, ..percentile });
+        }
+        self
+    }
+
+    /// Returns one of [`QUANTILES`].
+    pub fn percentile(&self, quantile: f64) -> Option<Estimate> {
+        self.percentiles[quantile_index(quantile)?]
+    }
+
+    /// Whether one of [`QUANTILES`] falls among requests that failed before their deadline.
+    pub(crate) fn has_failed_early(&self, quantile: f64) -> bool {
+        quantile_index(quantile).is_some_and(|index| self.has_failed_early[index])
+    }
+
+    /// Returns the name of the lowest percentile that is a bound.
+    pub fn first_bound(&self) -> Option<&'static str> {
+        let index = self.percentiles.iter().position(|found| found.is_some_and(|found| found.is_lower_bound))?;
+        Some(QUANTILES.get(index).map_or("max", |(name, _)| name))
+    }
+}
+
+fn to_ms(ns: i64) -> f64 {
+    ns as f64 / 1e6
+}
+
+fn quantile_index(quantile: f64) -> Option<usize> {
+    QUANTILES.iter().position(|(_, known)| *known == quantile)
+}

@@ -1,0 +1,213 @@
+//! Counts the requests that became due in each phase and the responses that arrived in it: throughput, and whether the
+//! cluster fell behind.
+
+use run_folder::operation::Outcome;
+use run_folder::phases::{Phase, Phases};
+
+use crate::observe::summary::Timing;
+
+/// Responses fall short if they are less than this share of the rate.
+pub(crate) const KEPT_SHARE_MIN: f64 = 0.9;
+/// Fewer waiting requests are no backlog: this many, or as many as become due in this time.
+const BACKLOG_MIN: f64 = 10.0;
+const BACKLOG_S_MIN: f64 = 0.1;
+/// Waits grow if they gain this many seconds in a second. They gain 0.11 where responses begin to fall short.
+const GROWTH_MIN: f64 = 0.05;
+/// They also grow if a request is still waiting after this share of its phase.
+const OLDEST_SHARE_MIN: f64 = 0.9;
+
+/// Requests that became due in some time, and acknowledgements that arrived in it.
+#[derive(Debug, Clone, Copy, Default)]
+struct Balance {
+    due: u64,
+    acknowledged: u64,
+}
+
+impl Balance {
+    fn is_short(self) -> bool {
+        (self.acknowledged as f64) < KEPT_SHARE_MIN * self.due as f64
+    }
+
+    fn plus(self, other: Self) -> Self {
+        Self { due: self.due + other.due, acknowledged: self.acknowledged + other.acknowledged }
+    }
+}
+
+/// The sums for a straight line through response times over the times at which their requests were due, in seconds.
+#[derive(Debug, Clone, Copy, Default)]
+struct Trend {
+    count: f64,
+    due: f64,
+    due_squared: f64,
+    wait: f64,
+    product: f64,
+}
+
+impl Trend {
+    #[inline]
+    fn add(&mut self, due_ns: i64, end_ns: i64) {
+        let due = due_ns as f64 * 1e-9;
+        let wait = end_ns.saturating_sub(due_ns) as f64 * 1e-9;
+        self.merge(Self { count: 1.0, due, due_squared: due * due, wait, product: due * wait });
+    }
+
+    #[inline]
+    fn merge(&mut self, other: Self) {
+        self.count += other.count;
+        self.due += other.due;
+        self.due_squared += other.due_squared;
+        self.wait += other.wait;
+        self.product += other.product;
+    }
+
+    fn is_rising(self) -> bool {
+        let mean_due = self.due / self.count;
+        let variance = self.due_squared / self.count - mean_due * mean_due;
+        let slope = (self.product - mean_due * self.wait) / self.count / variance;
+        // The length of a time over which requests are spread evenly.
+        let span_s = (12.0 * variance).sqrt();
+        slope >= GROWTH_MIN && slope * span_s >= BACKLOG_S_MIN
+    }
+}
+
+/// The requests and responses in the time of one phase.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Flow {
+    /// Before and after the middle of the fault. A constant delay costs responses only in the first half.
+    halves: [Balance; 2],
+    /// Requests that had not ended at the end of the phase, and at the end of the workload.
+    in_flight: u64,
+    in_flight_at_end: u64,
+    /// Requests in flight that were acknowledged after the fault.
+    after_fault: u64,
+    /// When the oldest request in flight at the end of the phase was due.
+    oldest_due_ns: Option<i64>,
+    /// The requests that were acknowledged within the phase.
+    trend: Trend,
+}
+
+/// By how much responses fell short of a fixed rate, while many requests were waiting.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Backlog {
+    /// Requests that became due per second.
+    pub due_per_s: f64,
+    /// The throughput.
+    pub ops_per_s: f64,
+    /// Share of the requests that were acknowledged only after the fault.
+    pub after_fault_share: f64,
+    /// Whether work piled up, which is the condition for saying that the cluster *fell behind*. Responses also fall
+    /// short if they all come just after the deadline.
+    pub have_waits_grown: bool,
+}
+
+impl Backlog {
+    /// Returns the mean of repeats; `None` without any.
+    pub fn mean(runs: impl Iterator<Item = Self> + Clone) -> Option<Self> {
+        let count = runs.clone().count() as f64;
+        (count > 0.0).then(|| Self {
+            due_per_s: runs.clone().map(|run| run.due_per_s).sum::<f64>() / count,
+            ops_per_s: runs.clone().map(|run| run.ops_per_s).sum::<f64>() / count,
+            have_waits_grown: runs.clone().all(|run| run.have_waits_grown),
+            after_fault_share: runs.map(|run| run.after_fault_share).sum::<f64>() / count,
+        })
+    }
+}
+
+impl Flow {
+    fn whole(&self) -> Balance {
+        self.halves[0].plus(self.halves[1])
+    }
+
+    /// Returns the throughput. Edges have none, because they last milliseconds.
+    pub fn ops_per_s(&self, phases: &Phases, phase: Phase) -> Option<f64> {
+        let length_s = phases.length_s(phase).filter(|_| phase != Phase::Edge)?;
+        Some(self.whole().acknowledged as f64 / length_s)
+    }
+
+    /// Returns the requests that had not ended at the end of their phase; `None` for edges, which have no single end.
+    pub fn in_flight(&self, phase: Phase) -> Option<u64> {
+        match phase {
+            Phase::Edge => None,
+            Phase::All => Some(self.in_flight_at_end),
+            _ => Some(self.in_flight),
+        }
+    }
+
+    /// Returns by how much the responses fell short, if they did. It has a meaning only in an open loop.
+    pub fn backlog(&self, phases: &Phases, phase: Phase) -> Option<Backlog> {
+        let due_per_s = self.whole().due as f64 / phases.length_s(phase)?;
+        let is_short = self.whole().is_short()
+            && (phase != Phase::During || self.halves[1].is_short())
+            && self.in_flight(phase)? as f64 >= BACKLOG_MIN.max(BACKLOG_S_MIN * due_per_s);
+        let end_ns = phases.end_of(phase)?;
+        let oldest_wait_s = self.oldest_due_ns.map_or(0.0, |due_ns| (end_ns - due_ns) as f64 / 1e9);
+        is_short.then_some(Backlog {
+            due_per_s,
+            ops_per_s: self.ops_per_s(phases, phase)?,
+            after_fault_share: self.after_fault as f64 / self.whole().due as f64,
+            have_waits_grown: self.trend.is_rising() || oldest_wait_s >= OLDEST_SHARE_MIN * phases.length_s(phase)?,
+        })
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.whole().due + self.whole().acknowledged == 0
+    }
+
+    /// Adds another kind or phase.
+    pub fn merge(&mut self, other: &Self) {
+        self.halves = [0, 1].map(|half| self.halves[half].plus(other.halves[half]));
+        self.in_flight += other.in_flight;
+        self.in_flight_at_end += other.in_flight_at_end;
+        self.after_fault += other.after_fault;
+        self.oldest_due_ns = self.oldest_due_ns.into_iter().chain(other.oldest_due_ns).min();
+        self.trend.merge(other.trend);
+    }
+}
+
+/// Counts the flow of every phase.
+#[derive(Debug, Default)]
+pub struct FlowCounter([Flow; Phase::ALL.len()]);
+
+impl FlowCounter {
+    /// Adds a request.
+    #[inline(always)]
+    pub fn add(&mut self, phases: &Phases, Timing { intended_ns, end_ns, outcome, .. }: Timing) {
+        let is_ok = outcome == Outcome::Ok;
+        let phase = phases.of(intended_ns);
+        let Flow { halves, trend, .. } = &mut self.0[phase as usize];
+        halves[half_at(phases, intended_ns)].due += 1;
+        if phases.end_of(phase).is_some_and(|phase_end_ns| end_ns < phase_end_ns) {
+            halves[half_at(phases, end_ns)].acknowledged += u64::from(is_ok);
+            if is_ok {
+                trend.add(intended_ns, end_ns);
+            }
+        } else {
+            self.add_late_end(phases, intended_ns, end_ns, is_ok);
+        }
+    }
+
+    /// Counts the end of a request that may have outlasted its phase.
+    #[cold]
+    fn add_late_end(&mut self, phases: &Phases, intended_ns: i64, end_ns: i64, is_ok: bool) {
+        let flow = &mut self.0[phases.of(intended_ns) as usize];
+        flow.in_flight_at_end += u64::from(end_ns > phases.end_ns());
+        if phases.is_outlasted(intended_ns, end_ns) {
+            flow.in_flight += 1;
+            flow.oldest_due_ns = Some(flow.oldest_due_ns.map_or(intended_ns, |oldest_ns| oldest_ns.min(intended_ns)));
+            flow.after_fault += u64::from(is_ok && phases.is_after_fault(end_ns));
+        }
+        if is_ok && let Some(phase) = phases.response_phase(intended_ns, end_ns) {
+            self.0[phase as usize].halves[half_at(phases, end_ns)].acknowledged += 1;
+        }
+    }
+
+    /// Returns a phase's flow. [`Phase::All`] is empty in a run with a fault, where it is a union of others.
+    pub fn get(&self, phase: Phase) -> Flow {
+        self.0[phase as usize]
+    }
+}
+
+#[inline]
+fn half_at(phases: &Phases, time_ns: i64) -> usize {
+    usize::from(phases.window().is_some_and(|window| time_ns >= window.from_ns.midpoint(window.to_ns)))
+}

@@ -1,0 +1,214 @@
+//! The values of one run that findings are computed from.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use run_folder::Manifest;
+use run_folder::other_clients::OtherClients;
+use run_folder::phases::Phases;
+use stats::bootstrap::phase::Interval;
+
+use crate::observe::failures::{Failures, Reasons};
+use crate::observe::flow::Backlog;
+use crate::observe::outage::OutageContext;
+use crate::observe::stretches::Stretch;
+use crate::observe::{Estimate, Period, Periods, Quantity};
+
+/// A member is named if its watchers were this many times as late as all others: a large effect on a tail.
+const LATE_RATIO: i64 = 6;
+/// Why an imported run lacks a quantity.
+pub const NOT_IMPORTED: &str = "the imported files do not record it";
+
+/// The value of a quantity in one run.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Observation {
+    /// In the quantity's unit.
+    pub value: f64,
+    /// Its 95 % interval within the run.
+    pub interval: Interval,
+    /// The number of operations or leases behind the value; 0 where that has no meaning.
+    pub count: u64,
+    /// Whether the true value may be higher, because it was cut off by a timeout or by the end of the recording.
+    pub is_lower_bound: bool,
+    /// For a percentile that is a lower bound: whether its requests failed without waiting that long.
+    pub has_failed_early: bool,
+    /// By how much the responses fell short of the rate.
+    pub backlog: Option<Backlog>,
+    /// The member that the value belongs to.
+    pub member: Option<String>,
+    /// How long the recording went on after the fault, for recoveries that it did not show.
+    pub recorded_ms: Option<f64>,
+    /// For the members' own measurements: whether the value is well above its reference.
+    pub is_raised: bool,
+    /// The alarms, or the members that were sent a snapshot; for an application the programs that exited, the events, or the role of the active copy.
+    pub names: Vec<String>,
+    /// Time from the fault's start to the first of the counted incidents; without a fault, from time 0.
+    pub onset_ms: Option<f64>,
+    /// When it happened, for quantities that do not belong to one phase.
+    pub periods: Periods,
+    /// Why requests failed.
+    pub reasons: Reasons,
+    /// For a median: the 10th and the 90th percentile, if there are enough requests.
+    pub bulk_ms: Option<(f64, f64)>,
+    /// For a median: the mean, with failures counted as the deadline.
+    pub mean_ms: Option<f64>,
+    /// For a share of failures: how many of them were writes that etcd applied all the same. It is a lower bound.
+    pub applied: u64,
+    /// For a time without a write, and for the quantities of a stretch: when that was.
+    pub span_ns: Option<Range<i64>>,
+    /// For a time without a write: what else happened in it.
+    pub outage: OutageContext,
+    /// For a member that was away: how much of that time came after its restart.
+    pub since_restart_ms: Option<f64>,
+    /// For the age of the oldest stale read: how many there were, and where.
+    pub stale_reads: Option<StaleReads>,
+    /// For the number of alerts that fired: what became of each rule.
+    pub alerts: Vec<crate::observe::app::Alert>,
+    /// The same quantity before the fault's start, which is reported but not attributed to the fault.
+    pub earlier: Option<Box<Observation>>,
+}
+
+/// The serializable reads of a run that returned a revision older than one that another response had already shown.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct StaleReads {
+    /// All serializable reads, stale or not.
+    pub reads: u64,
+    /// The stale ones, by the member that served them.
+    pub by_member: BTreeMap<String, u64>,
+    /// The longest time for which a newer revision had been known.
+    pub oldest_ms: f64,
+}
+
+impl From<Estimate> for Observation {
+    fn from(estimate: Estimate) -> Self {
+        Self {
+            interval: estimate.closed_interval(),
+            is_lower_bound: estimate.is_lower_bound,
+            ..Self::new(estimate.value)
+        }
+    }
+}
+
+impl Observation {
+    /// Creates an exact value.
+    pub fn new(value: f64) -> Self {
+        Self { value, ..Self::default() }
+    }
+
+    /// Creates the share of `events` among `count` operations or leases; `None` if there are none.
+    pub fn share(events: u64, count: u64) -> Option<Self> {
+        (count > 0).then(|| Self { count, ..Self::new(events as f64 / count as f64) })
+    }
+
+    /// Counts the events that samples showed at these times.
+    pub fn count_events(phases: &Phases, times_ns: impl Iterator<Item = i64>) -> Self {
+        let periods: Vec<_> = times_ns.map(|time_ns| Period::of_sample(phases, time_ns)).collect();
+        Self { value: periods.len() as f64, periods: periods.into_iter().collect(), ..Self::default() }
+    }
+
+    /// Adds the same quantity before the fault.
+    pub fn with_earlier(self, earlier: Option<Self>) -> Self {
+        Self { earlier: earlier.map(Box::new), ..self }
+    }
+}
+
+/// The observations of one run, or of the phase that it is compared with.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Observations {
+    /// A quantity is absent if it does not apply. An error says why it was not measured.
+    values: BTreeMap<Quantity, Result<Observation, &'static str>>,
+    /// The parts of the time under several faults; empty if the same faults were in force throughout.
+    pub(crate) stretches: Vec<Stretch>,
+}
+
+impl Observations {
+    /// Adds a quantity that was measured.
+    pub fn set(&mut self, quantity: Quantity, observation: Observation) {
+        self.values.insert(quantity, Ok(observation));
+    }
+
+    /// Adds a quantity that applies to the run, with the reason if it was not measured.
+    pub fn try_set(&mut self, quantity: Quantity, observation: Option<Observation>, why_not: &'static str) {
+        self.values.insert(quantity, observation.ok_or(why_not));
+    }
+
+    /// Adds what became of leases, the lock and watches.
+    pub fn set_other_clients(&mut self, others: &OtherClients, members: &[String]) {
+        if let Some(leases) = others.leases {
+            self.try_set(Quantity::LeasesLost, Observation::share(leases.lost, leases.count), "no lease was granted");
+        }
+        if let Some(lock) = others.lock {
+            self.set(Quantity::LockLost, Observation::new(lock.lost as f64));
+            self.set(Quantity::LockFree, Observation::new(lock.free_ns as f64 / 1e6));
+        }
+        if let Some(watches) = others.watches {
+            self.set(Quantity::WatchMissed, Observation::new(watches.missed as f64));
+            let only = watches.worst_member.filter(|(_, others_ns)| watches.late_ns / LATE_RATIO > *others_ns);
+            let late = Observation {
+                is_lower_bound: watches.missed > 0,
+                member: only.and_then(|(member, _)| members.get(usize::from(member)).cloned()),
+                ..Observation::new(watches.late_ns as f64 / 1e6)
+            };
+            self.set(Quantity::WatchDelay, Observation { value: watches.delay_ns as f64 / 1e6, ..late.clone() });
+            self.set(Quantity::WatchLate, late);
+        }
+    }
+
+    /// Adds when leases, the lock and watches were harmed.
+    pub fn set_periods(&mut self, failures: &Failures) {
+        for (quantity, periods) in &failures.periods {
+            if let Some(Ok(observation)) = self.values.get_mut(quantity) {
+                observation.periods.clone_from(periods);
+            }
+        }
+    }
+
+    /// Adds observations of requests as the application's.
+    pub(crate) fn extend_for_app(&mut self, requests: Self) {
+        self.values
+            .extend(requests.values.into_iter().filter_map(|(quantity, value)| Some((quantity.for_app()?, value))));
+    }
+
+    /// Withdraws what the files of an imported run did not record.
+    pub fn without_unmeasured(mut self, manifest: &Manifest) -> Self {
+        let starts_midway = manifest.spec.fault.as_ref().map_or(!manifest.knows("spec.fault"), |fault| fault.at_ms > 0);
+        for (quantity, is_measured) in [
+            (Quantity::Failed, manifest.has_all_failures()),
+            (Quantity::FailedAfter, manifest.has_all_failures()),
+            (
+                Quantity::Throughput,
+                manifest.knows(if starts_midway { "operations.end_ns" } else { "clock.workload_end_ns" }),
+            ),
+            (Quantity::Recovery, manifest.knows("operations.end_ns")),
+        ] {
+            if !is_measured && let Some(observed) = self.get(quantity).cloned() {
+                let has_failures = quantity.is_failed_share() && observed.value > 0.0;
+                let bound = has_failures.then_some(Observation { is_lower_bound: true, ..observed });
+                self.try_set(quantity, bound, NOT_IMPORTED);
+            }
+        }
+        self
+    }
+
+    /// Removes a quantity, so that it does not apply.
+    pub fn remove(&mut self, quantity: Quantity) {
+        self.values.remove(&quantity);
+    }
+
+    /// Returns a quantity's value, if it was measured.
+    pub fn get(&self, quantity: Quantity) -> Option<&Observation> {
+        self.values.get(&quantity)?.as_ref().ok()
+    }
+
+    pub(crate) fn why_unmeasured(&self, quantity: Quantity) -> Option<&'static str> {
+        self.values.get(&quantity)?.as_ref().err().copied()
+    }
+
+    pub(crate) fn applies(&self, quantity: Quantity) -> bool {
+        self.values.contains_key(&quantity)
+    }
+
+    pub(crate) fn quantities(&self) -> impl Iterator<Item = Quantity> {
+        self.values.keys().copied()
+    }
+}

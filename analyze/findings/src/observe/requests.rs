@@ -1,0 +1,145 @@
+//! Observes requests: the recorder's own, and an application's.
+
+use run_folder::phases::{Phase, Phases};
+use stats::bootstrap::phase::Interval;
+
+use crate::observe::bootstrap::PhaseIntervals;
+use crate::observe::failures::{Failures, Reasons};
+use crate::observe::flow::Backlog;
+use crate::observe::summary::PhaseSummary;
+use crate::observe::{Observation, Observations, Quantity, ResponseTimes};
+
+const NO_REQUEST: &str = "no request is known to have run in that time";
+
+/// The requests of one phase.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct PhaseLevels {
+    /// Requests that were due.
+    pub due: u64,
+    /// Those that were acknowledged.
+    pub ok: u64,
+    /// Acknowledged ones that count as failed, because they were too slow for the application.
+    pub too_slow: u64,
+    /// Unacknowledged ones that do not count as failed, because the run was stopped.
+    pub interrupted: u64,
+    /// Throughput.
+    pub ops_per_s: Option<f64>,
+    /// Its interval.
+    pub ops_per_s_interval: Interval,
+    /// By how much the responses fell short of the rate, if they did.
+    pub backlog: Option<Backlog>,
+    /// Response times.
+    pub times: ResponseTimes,
+    /// Why requests failed.
+    pub reasons: Reasons,
+    /// Unacknowledged writes that etcd is known to have applied.
+    pub applied: u64,
+}
+
+impl PhaseLevels {
+    /// Combines a phase's summary with its intervals; `None` if the phase has neither a length nor requests.
+    pub fn new(
+        phases: &Phases,
+        phase: Phase,
+        summary: &PhaseSummary,
+        intervals: PhaseIntervals,
+        deadline_ms: f64,
+    ) -> Option<Self> {
+        (phases.length_s(phase).is_some() || summary.counts.due() > 0).then(|| Self {
+            due: summary.counts.due(),
+            ok: summary.counts.ok,
+            ops_per_s: summary.flow.ops_per_s(phases, phase),
+            ops_per_s_interval: intervals.ops_per_s,
+            backlog: summary.flow.backlog(phases, phase),
+            times: summary.response_times(deadline_ms).with_intervals(intervals.response_due),
+            ..Self::default()
+        })
+    }
+
+    /// Adds what the failed requests of the phase show.
+    pub fn with_failures(self, failures: &Failures, phase: Phase) -> Self {
+        Self { reasons: failures.reasons(phase), applied: failures.applied(phase), ..self }
+    }
+
+    fn response(&self, quantile: f64) -> Option<Observation> {
+        Some(Observation {
+            count: self.due,
+            has_failed_early: self.times.has_failed_early(quantile),
+            bulk_ms: self.times.bulk_ms.filter(|_| quantile == 0.5),
+            mean_ms: self.times.mean_ms,
+            ..self.times.percentile(quantile)?.into()
+        })
+    }
+}
+
+fn failed(phase: &PhaseLevels) -> Option<Observation> {
+    let share = Observation::share(phase.due - phase.ok - phase.interrupted + phase.too_slow, phase.due)?;
+    Some(Observation {
+        is_lower_bound: phase.interrupted > 0,
+        reasons: phase.reasons.clone(),
+        applied: phase.applied,
+        ..share
+    })
+}
+
+fn slowest<'a>(phases: impl IntoIterator<Item = &'a PhaseLevels>) -> Option<Observation> {
+    let maxima = phases.into_iter().filter_map(|levels| levels.times.longest_wait);
+    maxima.max_by(|a, b| a.value.total_cmp(&b.value)).map(Observation::from)
+}
+
+impl Observations {
+    /// Creates the observations of a phase's requests.
+    pub fn from_phase(levels: &PhaseLevels, is_closed_loop: bool) -> Self {
+        let mut observations = Self::default();
+        observations.set_failures(levels);
+        for quantity in [Quantity::P99, Quantity::P90, Quantity::Median] {
+            observations.try_set(
+                quantity,
+                quantity.quantile().and_then(|quantile| levels.response(quantile)),
+                NO_REQUEST,
+            );
+        }
+        if is_closed_loop {
+            let throughput = levels
+                .ops_per_s
+                .map(|value| Observation { interval: levels.ops_per_s_interval, ..Observation::new(value) });
+            observations.try_set(Quantity::Throughput, throughput, "that time was too short");
+        } else {
+            observations.set_backlog(levels);
+        }
+        observations
+    }
+
+    /// Creates the observations of the requests during and after a fault, given the phases that the run has.
+    pub fn from_fault(levels: impl Fn(Phase) -> Option<PhaseLevels>, is_closed_loop: bool) -> Self {
+        let [before, during, edge, after] = [Phase::Before, Phase::During, Phase::Edge, Phase::After].map(levels);
+        let during = during.unwrap_or_default();
+        let mut observations = Self::from_phase(&during, is_closed_loop);
+        let earlier = before.as_ref().and_then(failed);
+        observations.try_set(Quantity::Failed, failed(&during).map(|during| during.with_earlier(earlier)), NO_REQUEST);
+        // The removal of a fault can stall a request that was due just then.
+        observations.try_set(Quantity::Slowest, slowest(edge.iter().chain([&during])), NO_REQUEST);
+        if let Some(after) = &after {
+            observations.try_set(Quantity::FailedAfter, failed(after), NO_REQUEST);
+            observations.try_set(Quantity::SlowestAfter, slowest([after]), NO_REQUEST);
+            observations.try_set(Quantity::MedianAfter, after.response(0.5), NO_REQUEST);
+        }
+        observations
+    }
+
+    /// Sets whether the cluster fell behind the rate of an open loop.
+    pub fn set_backlog(&mut self, levels: &PhaseLevels) {
+        let backlog = levels.backlog;
+        let is_behind = backlog.is_some_and(|backlog| backlog.have_waits_grown);
+        // Requests that time out hide whether their waits would have grown.
+        let is_lower_bound = backlog.is_some() && !is_behind;
+        let observation = Observation { backlog, is_lower_bound, ..Observation::new(f64::from(is_behind)) };
+        self.try_set(Quantity::FellBehind, (levels.due > 0).then_some(observation), NO_REQUEST);
+    }
+
+    /// Sets the failed share and the slowest request.
+    pub fn set_failures(&mut self, levels: &PhaseLevels) {
+        self.try_set(Quantity::Failed, failed(levels), NO_REQUEST);
+        self.try_set(Quantity::Slowest, slowest([levels]), NO_REQUEST);
+    }
+}

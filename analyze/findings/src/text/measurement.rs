@@ -1,0 +1,125 @@
+//! Words what the clients got, against what they got without the fault.
+
+use super::clause::{FEW, unacknowledged};
+use super::phrases::main_reason;
+use super::{Subject, join_clauses, numbers};
+use crate::claims::Basis;
+use crate::claims::measurement::Measurement;
+use crate::judge::design::with_details;
+use crate::judge::{Answer, Doubt, Finding, Level};
+use crate::observe::{Quantity, Unit};
+
+/// How a measurement is worded.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct MeasurementWording<'a> {
+    pub(super) subject: Subject<'a>,
+    pub(super) basis: Basis<'a>,
+    /// Whether each number is followed by its reference.
+    pub(super) has_references: bool,
+    /// Whether each uncertain change is followed by its doubt.
+    pub(super) marks_doubts: bool,
+}
+
+impl MeasurementWording<'_> {
+    pub(super) fn describe(self, measurement: &Measurement<'_>) -> String {
+        let mut clauses = Vec::new();
+        let mut is_first_ratio = true;
+        for finding in &measurement.findings {
+            let Some(level) = &finding.level else { continue };
+            if finding.quantity == Quantity::Failed {
+                clauses.push(self.failures(finding, level, measurement.has_later_failures));
+            } else {
+                clauses.push(self.speed(finding, level, is_first_ratio));
+                is_first_ratio = false;
+            }
+        }
+        if measurement.is_latency_unknown {
+            clauses.push("latency is unknown, because no request is known to have run in that time".to_owned());
+        }
+        let runs = measurement.findings.first().map_or(1, |finding| finding.runs);
+        let scope = if self.gives_ranges() && runs > 1 { format!(" (over {runs} runs)") } else { String::new() };
+        join_clauses(&clauses) + &scope
+    }
+
+    /// Runs that are compared with nothing show how much they vary instead.
+    fn gives_ranges(self) -> bool {
+        matches!(self.basis, Basis::Whole(_) | Basis::Untimed)
+    }
+
+    fn failures(self, finding: &Finding, level: &Level, has_later_failures: bool) -> String {
+        let request = self.subject.operation();
+        let mut text = match level.events() {
+            0 if level.is_lower_bound() => format!("no {request} is known to have failed"),
+            0 if has_later_failures => format!("no {request} failed while the {} lasted", self.subject.noun),
+            0 => format!("no {request} failed"),
+            _ => unacknowledged(level, request),
+        };
+        let mut details: Vec<String> = main_reason(level).filter(|_| level.events() > 0).into_iter().collect();
+        details.extend(match level.observations.iter().map(|run| run.applied).sum() {
+            0 => None,
+            1 if level.events() == 1 => Some("etcd applied it anyway".to_owned()),
+            applied if applied == level.events() => Some("etcd applied all of them anyway".to_owned()),
+            applied => Some(format!("etcd applied at least {applied} of these {} anyway", level.events())),
+        });
+        details.extend(numbers::shares_by_run(level.range()));
+        if !details.is_empty() {
+            text += &format!(" ({})", details.join("; "));
+        }
+        if let Some(usual) = finding.reference.as_ref().filter(|usual| self.has_references && usual.events() > 0) {
+            text += &format!(" against {} without the {}", numbers::level(Quantity::Failed, usual), self.subject.noun);
+        }
+        text
+    }
+
+    /// Describes a throughput or a percentile.
+    fn speed(self, finding: &Finding, level: &Level, is_first: bool) -> String {
+        let request = self.subject.operation();
+        let count = level.count();
+        let (what, or_more) = match finding.quantity {
+            Quantity::Throughput => ("throughput was".to_owned(), ""),
+            Quantity::Median if count == 1 => (format!("the only {request} took"), ""),
+            Quantity::Median if count < FEW => (format!("the median of only {count} {request}s was"), ""),
+            Quantity::Median => (format!("the median {request} took"), ""),
+            _ if count < FEW => ("the slowest took".to_owned(), ""),
+            tail if self.gives_ranges() && level.runs() > 1 => (format!("the {} was", tail.title()), ""),
+            Quantity::P99 => ("the slowest 1 % took".to_owned(), " or more"),
+            _ => ("the slowest 10 % took".to_owned(), " or more"),
+        };
+        let unit = finding.quantity.unit();
+        let value = numbers::value(unit, level.value);
+        let mut text = if level.is_lower_bound() {
+            format!("{what} at least {value}")
+        } else if self.gives_ranges() {
+            format!("{what} {}{or_more}", numbers::range(unit, level.range()))
+        } else {
+            format!("{what} {value}{or_more}")
+        };
+        let Some(reference) = finding.reference.as_ref().filter(|_| self.has_references) else { return text };
+        let usual = numbers::level(finding.quantity, reference);
+        if self.basis == Basis::Thirds && is_first {
+            text += &format!(" in the middle third of the run against {usual} in the first");
+        } else if self.basis == Basis::Thirds {
+            text += &format!(" against {usual}");
+        } else if usual == numbers::level(finding.quantity, level) {
+            return format!("{text} (as without the {})", self.subject.noun);
+        } else {
+            text += &format!(" instead of {usual}");
+        }
+        let details: Vec<_> = throughput_change(finding).into_iter().chain(self.doubt(finding)).collect();
+        with_details(&text, &details)
+    }
+
+    fn doubt(self, finding: &Finding) -> Option<String> {
+        if finding.answer == Answer::cannot_tell(Doubt::LowerLoad) {
+            return Some("at this lower load".to_owned());
+        }
+        (self.marks_doubts && Measurement::may_be_chance(finding)).then(|| "possibly by chance".to_owned())
+    }
+}
+
+/// Returns the change of a throughput, as in `26 % less`.
+fn throughput_change(finding: &Finding) -> Option<String> {
+    let ratio = finding.ratio.filter(|ratio| finding.quantity == Quantity::Throughput && ratio.value > 0.0)?.value;
+    let direction = if ratio < 1.0 { "less" } else { "more" };
+    Some(format!("{} {direction}", numbers::value(Unit::Share, (ratio - 1.0).abs())))
+}

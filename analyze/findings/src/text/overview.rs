@@ -1,0 +1,172 @@
+//! The tables that summarise experiments: at the end of a sweep and of a verdict, at the top of a report, and as
+//! `analyze verdict --overview`.
+
+mod targets;
+#[cfg(test)]
+mod tests;
+
+use run_folder::manifest::Role;
+use run_folder::phases::Phase;
+use run_folder::spec::Pacing;
+
+use crate::judge::Harm;
+use crate::judge::design::reading_order;
+use crate::judge::overview::Experiment;
+use crate::observe::{Quantity, Unit};
+use crate::text::{load, numbers};
+
+const MISSING: &str = "-";
+
+/// A column of numbers.
+struct Column {
+    heading: [&'static str; 2],
+    phase: Phase,
+    quantity: Quantity,
+}
+
+const fn column(above: &'static str, heading: &'static str, phase: Phase, quantity: Quantity) -> Column {
+    Column { heading: [above, heading], phase, quantity }
+}
+
+const WITH_FAULT: [Column; 12] = [
+    column("p99", "before", Phase::Before, Quantity::P99),
+    column("p99", "during", Phase::During, Quantity::P99),
+    column("p99", "after", Phase::After, Quantity::P99),
+    column("median", "before", Phase::Before, Quantity::Median),
+    column("median", "during", Phase::During, Quantity::Median),
+    column("median", "after", Phase::After, Quantity::Median),
+    column("failed", "before", Phase::Before, Quantity::Failed),
+    column("failed", "during", Phase::During, Quantity::Failed),
+    column("failed", "after", Phase::After, Quantity::Failed),
+    column("ops/s", "before", Phase::Before, Quantity::Throughput),
+    column("ops/s", "during", Phase::During, Quantity::Throughput),
+    column("ops/s", "after", Phase::After, Quantity::Throughput),
+];
+
+const WITHOUT_FAULT: [Column; 7] = [
+    column("requests", "per s", Phase::During, Quantity::Throughput),
+    column("requests", "failed", Phase::During, Quantity::Failed),
+    column("median", "ms", Phase::During, Quantity::Median),
+    column("p99", "ms", Phase::During, Quantity::P99),
+    column("CPU", "cores", Phase::During, Quantity::Cpu),
+    column("CPU", "us/request", Phase::During, Quantity::CpuPerRequest),
+    column("memory", "MiB", Phase::During, Quantity::PeakMemory),
+];
+
+/// A table as text. The first column has names, all others numbers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Table {
+    /// What it shows, without a full stop.
+    pub caption: &'static str,
+    /// The heading that each column shares with its neighbours, and its own.
+    pub headings: Vec<[&'static str; 2]>,
+    /// The rows of experiments, and the rows of controls and baselines.
+    pub sections: [Vec<Vec<String>>; 2],
+    /// What its marks and headings mean.
+    pub legends: Vec<String>,
+    /// What a reader must know about the numbers.
+    pub notes: Vec<String>,
+}
+
+impl Table {
+    fn new(caption: &'static str, columns: &[Column], experiments: &[&Experiment]) -> Self {
+        let mut sections: [Vec<Vec<String>>; 2] = Default::default();
+        for experiment in experiments {
+            let cells = columns.iter().map(|column| cell(experiment, column));
+            let row = [experiment.name()].into_iter().chain(cells).chain([experiment.runs.len().to_string()]);
+            sections[usize::from(experiment.factors.role != Role::Experiment)].push(row.collect());
+        }
+        let mut levels = experiments
+            .iter()
+            .flat_map(|row| columns.iter().filter_map(|column| row.level(column.phase, column.quantity)));
+        let bounds = levels
+            .any(|level| level.is_lower_bound() && !level.has_failed_early())
+            .then_some("> marks a lower bound: the percentile falls among requests that timed out");
+        let headings = columns.iter().map(|column| column.heading);
+        let headings = [["", "experiment"]].into_iter().chain(headings).chain([["", "runs"]]).collect();
+        Self {
+            caption,
+            headings,
+            sections,
+            legends: bounds.map(str::to_owned).into_iter().collect(),
+            notes: notes(experiments),
+        }
+    }
+}
+
+/// Returns a table of the experiments with a fault, one of those without, and one that compares a slow leader with a
+/// slow follower, as far as there are such experiments.
+pub fn tables(experiments: &[(Experiment, Harm)]) -> Vec<Table> {
+    let has_faults = experiments.iter().any(|(experiment, _)| experiment.has_fault());
+    let mut sorted: Vec<_> = experiments.iter().collect();
+    sorted.sort_by(|(a, _), (b, _)| {
+        reading_order(&a.label, &b.label).then(a.has_leader_change.cmp(&b.has_leader_change))
+    });
+    let (mut with_fault, without_fault): (Vec<_>, Vec<_>) = sorted.into_iter().partition(|(experiment, _)| {
+        has_faults && (experiment.has_fault() || experiment.factors.role != Role::Experiment)
+    });
+    with_fault.sort_by_key(|(_, harm)| harm);
+    let [ranked, without_fault] =
+        [with_fault, without_fault].map(|rows| rows.into_iter().map(|(experiment, _)| experiment).collect::<Vec<_>>());
+    let mut tables = Vec::new();
+    if !ranked.is_empty() {
+        // Requests rarely fail before a fault, and the table is wide enough without that column.
+        let mut failed_before =
+            ranked.iter().filter_map(|experiment| experiment.level(Phase::Before, Quantity::Failed));
+        let mut columns = Vec::from(WITH_FAULT);
+        if failed_before.all(|level| level.value == 0.0) {
+            columns.retain(|column| column.phase != Phase::Before || column.quantity != Quantity::Failed);
+        }
+        tables.push(Table::new(
+            "Response time in milliseconds, failures and throughput, the worst first",
+            &columns,
+            &ranked,
+        ));
+    }
+    if !without_fault.is_empty() {
+        let mut table = Table::new("Runs without a fault", &WITHOUT_FAULT, &without_fault);
+        table
+            .legends
+            .push("CPU is the time of all members together, and memory the peak of the largest one".to_owned());
+        tables.push(table);
+    }
+    tables.extend(targets::table(experiments.iter().map(|(experiment, _)| experiment)));
+    tables
+}
+
+fn cell(experiment: &Experiment, column: &Column) -> String {
+    let Some(level) = experiment.level(column.phase, column.quantity) else { return MISSING.to_owned() };
+    if level.has_failed_early() {
+        return "failed".to_owned();
+    }
+    let number = match column.quantity.unit() {
+        Unit::Ms => numbers::milliseconds(level.value),
+        Unit::Share => numbers::value(Unit::Share, level.value),
+        Unit::Cores => format!("{:.2}", level.value),
+        unit => numbers::number_and_unit(unit, level.value, 0).0,
+    };
+    if level.is_lower_bound() { format!(">{number}") } else { number }
+}
+
+/// Returns what a reader must know about the numbers of these experiments, in any format.
+fn notes(experiments: &[&Experiment]) -> Vec<String> {
+    let mut notes = Vec::new();
+    if experiments.iter().any(|experiment| !experiment.baselines.is_empty()) {
+        notes.push("for a fault that lasts the whole run, `before` shows its baselines".to_owned());
+    }
+    let workloads = experiments.iter().map(|experiment| experiment.workload());
+    if workloads.clone().any(|workload| workload.pacing != Pacing::Closed) {
+        notes.push(load::FIXED_RATE_NOTE.to_owned());
+    }
+    if workloads.clone().any(|workload| workload.app.is_some() || workload.has_others()) {
+        notes.push(
+            "this table does not cover all clients; the verdict also judges applications, leases, locks and watches"
+                .to_owned(),
+        );
+    }
+    notes.extend(experiments.iter().filter_map(|experiment| {
+        let range = numbers::shares_by_run(experiment.level(Phase::During, Quantity::Failed)?.range())?;
+        Some(format!("failed in {}: {range}", experiment.name()))
+    }));
+    notes
+}

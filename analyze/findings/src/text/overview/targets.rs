@@ -1,0 +1,62 @@
+//! Lays out the comparison of a slow leader with a slow follower.
+
+use super::{MISSING, Table};
+use crate::claims::targets::{self, Cell, LeaderCost, Row, SlowMember};
+use crate::judge::design::{group, with_details};
+use crate::judge::overview::Experiment;
+use crate::observe::{MARGIN, Unit};
+use crate::text::{enumerate, load, numbers};
+
+fn name(slow_member: SlowMember) -> &'static str {
+    match slow_member {
+        SlowMember::Leader => "slow leader",
+        SlowMember::FollowerWithClients => "slow follower with clients",
+        SlowMember::FollowerWithoutClients => "slow follower without clients",
+    }
+}
+
+/// Formats the share of the throughput that remained, and its interval over the repeats.
+fn cell_text(cell: &Cell<'_>) -> String {
+    let interval = cell.effect.test().map(|test| numbers::range(Unit::Share, (test.low.exp(), test.high.exp())));
+    with_details(&numbers::value(Unit::Share, cell.effect.difference.exp()), interval.as_slice())
+}
+
+/// Returns the table, if the experiments allow the comparison.
+pub(super) fn table<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Option<Table> {
+    let rows = targets::rows(experiments)?;
+    let mut columns = SlowMember::ALL.to_vec();
+    columns.retain(|&column| rows.iter().any(|row| row.cell(column).is_some()));
+    let mut headings = vec![["", "fault"]];
+    headings.extend(columns.iter().map(|column| ["", name(*column)]));
+    let lines = rows.iter().map(|row| {
+        let texts = columns.iter().map(|&column| row.cell(column).map_or(MISSING.to_owned(), cell_text));
+        [row.fault().to_owned()].into_iter().chain(texts).collect()
+    });
+    let load = load::describe(rows[0].0[0].experiment.workload());
+    let mut legends = vec![format!("{load}; runs with a leader change or without any response are left out")];
+    legends.extend(columns[1..].iter().flat_map(|&follower| conclusions(&rows, follower)));
+    Some(Table {
+        caption: "Share of the throughput that remains during the fault, with its 95 % interval over repeats",
+        headings,
+        sections: [lines.collect(), Vec::new()],
+        legends,
+        notes: Vec::new(),
+    })
+}
+
+/// Says under which faults the leader or the follower cost more.
+fn conclusions(rows: &[Row<'_>], follower: SlowMember) -> Vec<String> {
+    let name = name(follower);
+    let costs = rows.iter().filter_map(|row| Some((row.leader_cost(follower)?, row.fault())));
+    let sentences = group(costs, |a, b| a.0 == b.0).into_iter().map(|equal| {
+        let statement = match equal[0].0 {
+            LeaderCost::More => format!("A slow leader cost more throughput than a {name}"),
+            LeaderCost::Less => format!("A slow leader cost less throughput than a {name}"),
+            LeaderCost::Same => format!("A slow leader and a {name} left the same throughput, within x{MARGIN},"),
+            LeaderCost::Unknown => format!("The runs do not show whether a slow leader or a {name} costs more"),
+        };
+        let faults: Vec<&str> = equal.iter().map(|(_, fault)| *fault).collect();
+        format!("{statement} at {}.", enumerate(&faults, faults.len()))
+    });
+    sentences.collect()
+}
