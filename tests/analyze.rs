@@ -4,6 +4,7 @@ mod analyze_check;
 mod bad_runs;
 mod bundle;
 mod cases;
+mod claims;
 mod clients;
 mod conclusions;
 mod detection;

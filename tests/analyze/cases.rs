@@ -95,7 +95,7 @@ fn tail_counts_timeouts() {
 
 #[test]
 fn slowdown_of_every_request_is_possible_harm() {
-    assert_headline(FORMAT_9, "sites", "It is not certain that the fault caused this");
+    assert_headline(FORMAT_9, "sites", "Nearly all requests were slower");
 }
 
 #[test]

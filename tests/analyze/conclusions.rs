@@ -34,7 +34,7 @@ fn values_by_run(summary: &[Value], label: &str, phase: &str, column: &str) -> V
 fn headline_has_the_mean_time_and_the_findings_have_its_interval() {
     let verdict = &table(SWEEPS, "verdict --pattern delay50_mid")[0];
     // The three medians are 102.5, 102.8 and 103.4 ms.
-    let expected = "The median put took 103 ms instead of 2.3 ms";
+    let expected = "the median put took 103 ms instead of 2.3 ms";
     assert!(text(verdict, "headline").contains(expected), "{verdict}");
     let findings = table(SWEEPS, "verdict --pattern delay50_mid --findings");
     let median = finding(&findings, "response_p50");
@@ -44,7 +44,7 @@ fn headline_has_the_mean_time_and_the_findings_have_its_interval() {
 #[test]
 fn a_slow_tail_is_the_headline_although_the_median_hardly_moves() {
     let verdict = &table(SWEEPS, "verdict --pattern loss5_mid")[0];
-    assert!(text(verdict, "headline").contains("the slowest 1 % of puts took 209 ms"), "{verdict}");
+    assert!(text(verdict, "headline").contains("the slowest 1 % took 209 ms"), "{verdict}");
     let findings = table(SWEEPS, "verdict --pattern loss5_mid --findings");
     assert_eq!(finding(&findings, "response_p50")["answer"], "cannot tell");
 }
@@ -84,7 +84,7 @@ fn two_runs_of_a_compaction_show_its_harm() {
     let findings = place.table("verdict --findings");
     let median = finding(&findings, "response_p50");
     assert_eq!((text(median, "answer"), median["runs"].as_u64()), ("worse", Some(2)), "{median}");
-    assert!(text(&place.table("verdict")[0], "headline").contains("The median put took"));
+    assert!(text(&place.table("verdict")[0], "headline").contains("the median put took"));
 }
 
 #[test]

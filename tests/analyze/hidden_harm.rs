@@ -47,8 +47,8 @@ fn pulses_are_separate_windows() {
 fn failures_before_the_fault_have_their_own_figures() {
     let killed = headline(&open("far"));
     assert!(!killed.contains("median of up to"), "puts through the killed member have no median: {killed}");
-    assert!(killed.contains("The puts through etcd0 had a median of 313 ms"), "{killed}");
-    assert!(killed.contains("Before the fault, 29 % of puts were not acknowledged"), "{killed}");
+    assert!(killed.contains("a median of 313 ms instead of 14 ms (measured for the puts through etcd0)"), "{killed}");
+    assert!(killed.contains("against 29 % without the fault"), "{killed}");
     assert!(!killed.contains("no harm"), "{killed}");
     let findings = open("far_null").table("verdict --findings");
     assert!(findings.iter().any(|row| row["quantity"] == "not_ok_share" && row["answer"] == "cannot tell"));
@@ -59,7 +59,7 @@ fn failures_before_the_fault_have_their_own_figures() {
 fn late_events_at_one_member_are_harm() {
     let place = open("late");
     let headline = headline(&place);
-    assert!(headline.contains("the median watch event reached the watchers on etcd1 after 10"), "{headline}");
+    assert!(headline.contains("The median watch event reached the watchers on etcd1 after 10"), "{headline}");
     let at_end_of_run = judge_run(&Recorded::only_one_in(&place.results()).folder, u64::MAX).unwrap().unwrap().findings;
     assert!(at_end_of_run.iter().any(|finding| finding.quantity == Quantity::WatchMedian && finding.is_harm()));
 }

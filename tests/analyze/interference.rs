@@ -22,8 +22,9 @@ fn harm_is_reported_with_the_load_that_may_explain_it() {
         let verdict = place.table("verdict").remove(0);
         assert_eq!(verdict["disturbed"], 1);
         let headline = verdict["headline"].as_str().unwrap();
-        assert!(headline.contains(&format!("puts took {p99} or more")), "{headline}");
-        assert!(headline.ends_with(&format!("Other programs {load}. The slowdown may come from them.")), "{headline}");
+        assert!(headline.contains(&format!("took {p99} or more")), "{headline}");
+        let blame = format!("Other programs {load}, so the change in p99 and median may come from them.");
+        assert!(headline.ends_with(&blame), "{headline}");
         assert!(report(&place).contains(headline));
         let summary = run(&mut place.analyze("summary")).expect_code(0).stdout;
         assert!(summary.contains("results may be distorted"), "{summary}");

@@ -169,8 +169,8 @@ def check_groups(run: Run, verdict: Verdict) -> Iterator[str]:
         slow = now[(now / usual).reindex(now.index).ge(4) & (now >= 4 * now.min())]
         if slow.empty or not (now / usual).le(2).any():
             continue
-        # "Requests other than ..." names the slow ones by naming the rest.
-        groups = now.index.difference(slow.index) if "other than" in verdict.headline else slow.index
+        # "All other requests" names the slow ones by naming the rest.
+        groups = now.index.difference(slow.index) if "all other requests" in verdict.headline else slow.index
         names = [NOUNS[group] if column == "kind" else run.members[group] for group in groups]
         if "of all requests" not in verdict.headline or not any(re.search(pattern.format(name), verdict.headline) for name in names):
             yield f"the requests of one {'kind' if column == 'kind' else 'member'} got several times slower, but are not named"
@@ -186,7 +186,7 @@ def check_app(run: Run, verdict: Verdict) -> Iterator[str]:
     if abs(overlap - (verdict.value("app_overlap") or 0) / 1e3) > EDGE:
         yield "the time with several active copies is wrong"
     has_failed = (run.app.outcome.isin(["failed", "timed_out", "unsent"]) & (run.app.due >= run.start)).any()
-    if has_failed and "None of its" in verdict.headline:
+    if has_failed and "none of its" in verdict.headline:
         yield "requests of the application failed, but none is reported"
 
 

@@ -230,7 +230,7 @@ fn the_headline_names_the_harm() {
     for experiment in EXPERIMENTS.iter() {
         let (quantity, words) = match experiment.effect {
             Effect::Median(6.0) => (Quantity::Median, "the median put took"),
-            Effect::Tail => (Quantity::P99, "the slowest 1 % of puts took"),
+            Effect::Tail => (Quantity::P99, "the slowest 1 % took"),
             Effect::Failures => (Quantity::Failed, "of puts were not acknowledged"),
             Effect::LostLeases => (Quantity::LeasesLost, "leases were lost"),
             _ => continue,
@@ -405,10 +405,10 @@ fn harm_is_ranked_from_wrong_answers_to_the_median() {
         findings.iter().filter(|finding| finding.is_harm()).map(|finding| finding.quantity).collect();
     assert_eq!(harms[..3], [Quantity::WrongAnswers, Quantity::MemberNotRecovered, Quantity::LeasesLost]);
     assert_eq!(harms[harms.len() - 2..], [Quantity::P99, Quantity::Median]);
-    assert_eq!(
-        fault_headline(&findings),
-        "With a slow member, etcd gave 2 wrong answers. 1 of 12 leases was lost. etcd2 did not catch up within the 30 s recorded afterwards."
-    );
+    let headline = fault_headline(&findings);
+    let incidents = "With a slow member, etcd gave 2 wrong answers, and etcd2 did not catch up within the 30 s recorded afterwards.";
+    assert!(headline.starts_with(&format!("{incidents} During the fault, 5 of the 1000 puts")), "{headline}");
+    assert!(headline.ends_with("1 of 12 leases was lost."), "{headline}");
 }
 
 #[test]
@@ -418,7 +418,7 @@ fn a_closed_loop_that_stalls_is_harm_although_no_request_was_due() {
         Observations::from_phase(&levels, true)
     };
     let findings = assess(&[phase(0)], Reference::Paired(&[phase(3000)]), |_| None);
-    assert_eq!(fault_headline(&findings), "With a slow member, throughput was 0/s instead of 1500/s.");
+    assert!(fault_headline(&findings).starts_with("With a slow member, throughput was 0/s instead of 1500/s, and"));
     let findings = assess(&[phase(0), phase(20)], Reference::Paired(&[phase(3000), phase(3000)]), |_| None);
     assert_eq!((findings[0].quantity, findings[0].is_harm()), (Quantity::Throughput, true));
 }
@@ -437,7 +437,7 @@ fn a_closed_loop_that_waits_for_one_member_is_explained_and_not_called_faster() 
     let median = findings.iter().find(|finding| finding.quantity == Quantity::Median).unwrap();
     assert!(matches!(median.answer, Answer::CannotTell { doubt: Doubt::LowerLoad, .. }), "{median:?}");
     let headline = fault_headline(&findings);
-    assert!(headline.contains("every client waits for the slow requests. To keep the load fixed"), "{headline}");
+    assert!(headline.contains("every client waits for the slow requests; to keep the load fixed"), "{headline}");
 }
 
 #[test]
@@ -457,13 +457,14 @@ fn many_more_failures_are_harm_although_requests_failed_before() {
 fn a_stall_in_a_baseline_does_not_hide_a_large_effect() {
     let [before, during] = [4.0, 200.0].map(|ms| {
         let mut observations = Observations::default();
+        observations.set(Quantity::Median, Observation { count: 1000, ..Observation::new(2.0) });
         observations.set(Quantity::P99, Observation { count: 1000, ..Observation::new(ms) });
         vec![observations; 3]
     });
     let findings = assess(&during, Reference::Paired(&before), |_| Some(80.0));
     let headline = fault_headline(&findings);
-    assert!(headline.starts_with("With a slow member, the slowest 1 %"), "{headline}");
-    assert!(headline.contains("It is not certain that the fault caused this, because"), "{headline}");
+    assert!(headline.contains("the slowest 1 % took 200 ms or more"), "{headline}");
+    assert!(headline.contains("The change in p99 is not certain, because"), "{headline}");
 }
 
 #[test]

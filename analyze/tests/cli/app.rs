@@ -131,7 +131,7 @@ fn gate(results: &Path, rule: &str) -> serde_json::Value {
 #[test]
 fn application_leads_the_verdict_of_both_programs() {
     let results = repeats(&shop(), &[harmed()]);
-    let expected = "ctl exited after 6.0 s. No controller was active for 5.0 s during and after the fault.";
+    let expected = "ctl exited after 6.0 s, and no controller was active for 5.0 s during and after the fault.";
     let text = headline(&results);
     assert!(text.starts_with(expected), "{text}");
     let findings = table(results.path(), &["verdict", "--findings"]);
@@ -148,13 +148,13 @@ fn wrong_answers_precede_the_application() {
     let results = tempfile::tempdir().expect("a folder");
     add_harmed_app(&plant(results.path(), "slow", &slow_middle(), true, same));
     let text = headline(&results);
-    assert!(text.starts_with("etcd gave ") && text.contains(" wrong answers. ctl exited after 6.0 s."), "{text}");
+    assert!(text.starts_with("etcd gave ") && text.contains(" wrong answers, and ctl exited after 6.0 s."), "{text}");
 }
 
 #[test]
 fn unharmed_application_precedes_harm_to_etcds_clients() {
     let text = headline(&repeats(&shop(), &[healthy()]));
-    let expected = "the application did not exit or fail over. None of its 200 requests failed or was too slow. \
+    let expected = "the application did not exit or fail over, and none of its 200 requests failed or was too slow. \
                     At etcd itself, ";
     assert!(text.starts_with(expected) && text.contains("puts"), "{text}");
 }
@@ -163,7 +163,7 @@ fn unharmed_application_precedes_harm_to_etcds_clients() {
 fn verdict_claims_nothing_that_the_application_cannot_show() {
     let results = repeats(&AppSpec { name: "bare".to_owned(), ..AppSpec::default() }, &[Vec::new()]);
     let text = headline(&results);
-    assert!(text.starts_with("the application did not exit. No request to it was measured. "), "{text}");
+    assert!(text.starts_with("the application did not exit, and no request to it was measured. "), "{text}");
     for metric in ["failovers", "events", "inactive_s", "failed", "p99"] {
         assert_eq!(gate(results.path(), &format!("app.{metric} <= 1")), json!(["cannot tell", null]), "{metric}");
     }
@@ -176,11 +176,9 @@ fn harm_before_the_fault_is_reported_but_not_blamed_on_it() {
     let results = repeats(&shop(), &[[&healthy()[..], &early].concat()]);
     let text = headline(&results);
     assert!(text.starts_with("the application did not exit "), "{text}");
-    assert!(text.contains(". However, no controller was active when the fault began. "), "{text}");
+    assert!(text.contains("; however, no controller was active when the fault began. "), "{text}");
     assert!(
-        text.contains(
-            " Before the fault, ctl exited once. Before the fault, no controller was active for at least 3.0 s."
-        ),
+        text.contains(" Before the fault, ctl exited once, and no controller was active for at least 3.0 s."),
         "{text}"
     );
     let findings = table(results.path(), &["verdict", "--findings"]);
@@ -238,10 +236,9 @@ fn request_in_flight_at_the_faults_start_counts_unless_it_was_too_slow_already()
 #[test]
 fn table_pools_repeats_by_name_and_phase() {
     let results = repeats(&shop(), &[harmed(), healthy()]);
-    assert!(
-        headline(&results)
-            .starts_with("ctl exited after 6.0 s in 1 of 2 runs. No controller was active for 5.0 s (worst of 2 runs)")
-    );
+    assert!(headline(&results).starts_with(
+        "ctl exited after 6.0 s in 1 of 2 runs, and no controller was active for 5.0 s (worst of 2 runs)"
+    ));
     let columns =
         ["phase", "requests", "failed", "too_slow", "p50_ms", "p99_ms", "exits", "events", "failovers", "inactive_s"];
     let rows = table(results.path(), &["app"]);

@@ -27,7 +27,7 @@ fn events_of_a_silent_program_are_not_measured() {
     let place = Workplace::new();
     record(&place, "--nodes 1 --duration 1 --event lost", &["--app", "sleep 600"]);
     run(&mut place.analyze("gate --rule app.events<=0")).expect_code(5);
-    assert!(place.table("verdict")[0]["headline"].to_string().contains("Log events could not be counted"));
+    assert!(place.table("verdict")[0]["headline"].to_string().contains("log events could not be counted"));
 }
 
 #[test]

@@ -48,7 +48,7 @@ mod busy {
         let place = Workplace::new();
         let mut command = place.recorder("run x --rate 20 --warm-up 0 --duration 2");
         let finished = with_busy_cpus(|| run(&mut command)).expect_code(0);
-        assert!(finished.stderr.contains("Other programs used "), "{}", finished.stderr);
+        assert!(finished.stderr.contains("note: other programs used "), "{}", finished.stderr);
         let manifest = Recorded::only_one_in(&place.results()).manifest;
         assert!(manifest.disturbed_by().unwrap().length_ns() > 1_500_000_000, "{:?}", manifest.interference);
     }

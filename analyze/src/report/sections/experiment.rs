@@ -176,12 +176,13 @@ fn other_load(runs: &[&Manifest]) -> String {
     interference::describe_runs(runs, "run").unwrap_or_else(|| match runs.len() - measured.len() {
         0 if measured.iter().all(|run| run.is_disk_measured) => "no disturbance by other programs was found".to_owned(),
         0 => {
-            "no disturbance of the CPUs was found; other use of the disk was not measured, because its counters could \
-              not be read"
+            "no disturbance of the CPUs was found; other use of the disk was not measured, because the file system or the \
+              members' user does not allow it"
                 .to_owned()
         }
         unmeasured => format!(
-            "the load of other programs was not measured in {}; older, imported and remote runs lack it",
+            "the load of other programs was not measured in {}; older and imported runs lack it, as do those on other \
+             machines or without sampling",
             counted(unmeasured, "run")
         ),
     })
