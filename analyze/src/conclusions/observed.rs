@@ -188,7 +188,7 @@ fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
             }
             Quantity::Steal => None,
             Quantity::Fsync | Quantity::Commit if lacks_scrapes => Some("some member's metrics do not cover that time"),
-            _ if rows.len() < run.info.members.len() => Some("some member has too few samples to compare"),
+            _ if rows.len() < run.info.members.len() => Some("some member lacks a value, or one to compare it with"),
             _ => None,
         };
         rows.retain(|row| quantity != Quantity::OtherLinks || row.is_faulted == Some(false));

@@ -15,7 +15,7 @@ pub(crate) struct Measurement<'a> {
     pub(crate) findings: Vec<&'a Finding>,
     /// The stretch that they are about; `None` for the whole time of the faults.
     pub(crate) stretch: Option<&'a StretchTime>,
-    pub(crate) is_latency_unknown: bool,
+    pub(crate) lacks_requests: bool,
     /// Whether requests failed after the fault, so that it matters that these numbers end with it.
     pub(crate) has_later_failures: bool,
 }
@@ -47,7 +47,7 @@ impl<'a> Measurement<'a> {
         Self {
             findings: findings.collect(),
             stretch: None,
-            is_latency_unknown: median.is_none(),
+            lacks_requests: median.is_none() && get(Quantity::Failed).is_none(),
             has_later_failures: get(Quantity::FailedAfter).is_some_and(|failed| failed.severity() > 0.0),
         }
     }

@@ -61,6 +61,10 @@ impl PhaseLevels {
         Self { reasons: failures.reasons(phase), applied: failures.applied(phase), ..self }
     }
 
+    fn why_no_latency(&self) -> &'static str {
+        if self.due == 0 { NO_REQUEST } else { "no request succeeded, and the deadline is unknown" }
+    }
+
     fn response(&self, quantile: f64) -> Option<Observation> {
         Some(Observation {
             count: self.due,
@@ -93,11 +97,8 @@ impl Observations {
         let mut observations = Self::default();
         observations.set_failures(levels);
         for quantity in [Quantity::P99, Quantity::P90, Quantity::Median] {
-            observations.try_set(
-                quantity,
-                quantity.quantile().and_then(|quantile| levels.response(quantile)),
-                NO_REQUEST,
-            );
+            let response = quantity.quantile().and_then(|quantile| levels.response(quantile));
+            observations.try_set(quantity, response, levels.why_no_latency());
         }
         if is_closed_loop {
             let throughput = levels
@@ -122,7 +123,7 @@ impl Observations {
         if let Some(after) = &after {
             observations.try_set(Quantity::FailedAfter, failed(after), NO_REQUEST);
             observations.try_set(Quantity::SlowestAfter, slowest([after]), NO_REQUEST);
-            observations.try_set(Quantity::MedianAfter, after.response(0.5), NO_REQUEST);
+            observations.try_set(Quantity::MedianAfter, after.response(0.5), after.why_no_latency());
         }
         observations
     }

@@ -33,7 +33,7 @@ impl MeasurementWording<'_> {
                 is_first_ratio = false;
             }
         }
-        if measurement.is_latency_unknown {
+        if measurement.lacks_requests {
             clauses.push("latency is unknown, because no request is known to have run in that time".to_owned());
         }
         let runs = measurement.findings.first().map_or(1, |finding| finding.runs);
