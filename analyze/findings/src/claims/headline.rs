@@ -12,6 +12,7 @@ use super::relevance::{distinct_harms, is_implied, is_part_of_recovery, undecide
 use super::survival::Survival;
 use super::variants::{self, Comparison};
 use super::{Basis, Evidence, all_clear};
+use crate::judge::design::group;
 use crate::judge::{Answer, Finding, Harm, StretchFindings};
 use crate::observe::Quantity;
 use crate::observe::flow::Backlog;
@@ -95,10 +96,13 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     let other_stretch = if action.is_none() { other_stretch(&assessment.stretches, &measurement) } else { None };
     statements.extend(action);
     statements.extend(find(&harms, Quantity::LongestGap).map(Statement::Outage));
-    statements.extend(Disturbance::find(evidence).map(Statement::Disturbance));
+    // It follows the harm that it may explain.
+    let mut disturbance = Disturbance::find(evidence);
+    statements.extend(disturbance.take_if(|found| found.is_about_requests()).map(Statement::Disturbance));
     statements.extend(other_stretch);
     let mut further = further_harms(later_incidents, &harms).into_iter();
     statements.extend(further.next());
+    statements.extend(disturbance.map(Statement::Disturbance));
     statements.extend(BacklogClaim::find(&findings).map(Statement::Backlog));
     statements.extend(further);
     statements.extend(suspect(&findings, &harms).map(Statement::Suspect));
@@ -148,7 +152,9 @@ fn further_harms<'a>(incidents: Vec<&'a Finding>, harms: &[&'a Finding]) -> Vec<
 fn other_stretch<'a>(stretches: &'a [StretchFindings], measured: &Measurement<'_>) -> Option<Statement<'a>> {
     let in_force = measured.stretch?.in_force();
     let others = stretches.iter().filter(|stretch| stretch.time.in_force() != in_force);
-    let worst = others.min_by_key(|stretch| Harm::new(&stretch.findings))?;
+    // A later stretch with the same faults also has the aftermath of those in between.
+    let alike = group(others, |a, b| a.time.in_force() == b.time.in_force());
+    let worst = alike.into_iter().map(|stretches| stretches[0]).min_by_key(|stretch| Harm::new(&stretch.findings))?;
     Some(Statement::OtherStretch(Measurement::from_stretch(worst)))
 }
 

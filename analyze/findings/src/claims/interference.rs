@@ -48,6 +48,15 @@ impl Disturbance {
         let is_slower = findings.iter().any(|finding| finding.is_harm() && finding.quantity == Quantity::Median);
         (!is_slower && evidence.baselines.iter().any(|baseline| is_disturbed(baseline))).then_some(Self::SlowBaselines)
     }
+
+    /// Whether it concerns failures, latency or throughput.
+    pub(super) fn is_about_requests(&self) -> bool {
+        match self {
+            Self::PossibleCause(quantities) => quantities.iter().any(|quantity| quantity.is_about_requests()),
+            Self::Distortion | Self::SlowBaselines => true,
+        }
+    }
+
 }
 
 fn is_disturbed(run: &Manifest) -> bool {

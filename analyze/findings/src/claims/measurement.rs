@@ -62,8 +62,9 @@ impl<'a> Measurement<'a> {
         open.filter(|finding| finding.reference.is_some() && points_to_harm(finding)).collect()
     }
 
-    /// Whether a number suggests a change that may be chance. Latencies within the margin suggest none.
-    pub(crate) fn may_be_chance(finding: &Finding) -> bool {
+    /// Whether a number suggests a change that may be chance. Latencies within the margin suggest none, and a tail is no
+    /// chance if even the median has overtaken its usual value.
+    pub(crate) fn may_be_chance(&self, finding: &Finding) -> bool {
         use Doubt::{RunsVary, TooFewOperations, TooFewRuns, WithinNoise};
         let is_exact = finding.level.as_ref().is_some_and(|level| !level.is_lower_bound());
         let suggests_change = finding.quantity == Quantity::Throughput || finding.severity().ln().abs() > MARGIN.ln();
@@ -71,7 +72,10 @@ impl<'a> Measurement<'a> {
             finding.answer,
             Answer::CannotTell { doubt: RunsVary | TooFewOperations | TooFewRuns | WithinNoise, .. }
         );
-        is_exact && suggests_change && is_open
+        let median = self.findings.iter().find(|median| median.quantity == Quantity::Median && median.is_harm());
+        let is_overtaken = matches!(finding.quantity, Quantity::P99 | Quantity::P90)
+            && median.and_then(|median| median.level.as_ref()).zip(finding.reference.as_ref()).is_some_and(|(median, usual)| median.value > MARGIN * usual.value);
+        is_exact && suggests_change && is_open && !is_overtaken
     }
 
     /// Whether a measurement already stands for a quantity.

@@ -27,9 +27,9 @@ impl MeasurementWording<'_> {
         for finding in &measurement.findings {
             let Some(level) = &finding.level else { continue };
             if finding.quantity == Quantity::Failed {
-                clauses.push(self.failures(finding, level, measurement.has_later_failures));
+                clauses.push(self.failures(finding, level, measurement));
             } else {
-                clauses.push(self.speed(finding, level, is_first_ratio));
+                clauses.push(self.speed(finding, level, is_first_ratio, self.doubt(finding, measurement)));
                 is_first_ratio = false;
             }
         }
@@ -46,12 +46,16 @@ impl MeasurementWording<'_> {
         matches!(self.basis, Basis::Whole(_) | Basis::Untimed)
     }
 
-    fn failures(self, finding: &Finding, level: &Level, has_later_failures: bool) -> String {
+    fn failures(self, finding: &Finding, level: &Level, measurement: &Measurement<'_>) -> String {
         let request = self.subject.operation();
         let mut text = match level.events() {
             0 if level.is_lower_bound() => format!("no {request} is known to have failed"),
-            0 if has_later_failures => format!("no {request} failed while the {} lasted", self.subject.noun),
+            0 if measurement.has_later_failures => format!("no {request} failed while the {} lasted", self.subject.noun),
             0 => format!("no {request} failed"),
+            // A share would hide how little happens in a short stretch.
+            failed if measurement.stretch.is_some() && level.count() < 100 => {
+                format!("{failed} of the {} got no acknowledgement", numbers::counted(level.count(), request))
+            }
             _ => unacknowledged(level, request),
         };
         let mut details: Vec<String> = main_reason(level).filter(|_| level.events() > 0).into_iter().collect();
@@ -72,7 +76,7 @@ impl MeasurementWording<'_> {
     }
 
     /// Describes a throughput or a percentile.
-    fn speed(self, finding: &Finding, level: &Level, is_first: bool) -> String {
+    fn speed(self, finding: &Finding, level: &Level, is_first: bool, doubt: Option<String>) -> String {
         let request = self.subject.operation();
         let count = level.count();
         let (what, or_more) = match finding.quantity {
@@ -105,15 +109,15 @@ impl MeasurementWording<'_> {
         } else {
             text += &format!(" instead of {usual}");
         }
-        let details: Vec<_> = throughput_change(finding).into_iter().chain(self.doubt(finding)).collect();
+        let details: Vec<_> = throughput_change(finding).into_iter().chain(doubt).collect();
         with_details(&text, &details)
     }
 
-    fn doubt(self, finding: &Finding) -> Option<String> {
+    fn doubt(self, finding: &Finding, measurement: &Measurement<'_>) -> Option<String> {
         if finding.answer == Answer::cannot_tell(Doubt::LowerLoad) {
             return Some("at this lower load".to_owned());
         }
-        (self.marks_doubts && Measurement::may_be_chance(finding)).then(|| "possibly by chance".to_owned())
+        (self.marks_doubts && measurement.may_be_chance(finding)).then(|| "possibly by chance".to_owned())
     }
 }
 
