@@ -47,7 +47,10 @@ fn pulses_are_separate_windows() {
 fn failures_before_the_fault_have_their_own_figures() {
     let killed = headline(&open("far"));
     assert!(!killed.contains("median of up to"), "puts through the killed member have no median: {killed}");
-    assert!(killed.contains("a median of 313 ms instead of 14 ms (measured for the puts through etcd0)"), "{killed}");
+    assert!(
+        killed.contains("a median of 313 ms instead of 14 ms in their worst group (puts through etcd0)"),
+        "{killed}"
+    );
     assert!(killed.contains("against 29 % without the fault"), "{killed}");
     assert!(!killed.contains("no harm"), "{killed}");
     let findings = open("far_null").table("verdict --findings");

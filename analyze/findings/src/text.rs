@@ -48,7 +48,7 @@ impl<'a> Subject<'a> {
             (Attachment::RoundRobin | Attachment::Balanced, _) => "the cluster",
             _ if spec.workload.on_timeout.is_some() => "the cluster",
             (Attachment::Target, Some(Target::Follower)) | (Attachment::Follower, _) => "the follower",
-            _ => "the clients' member",
+            _ => "the member that the clients use",
         };
         let noun = match spec.fault.as_ref().map(|fault| fault.effect) {
             _ if spec.has_fault() => "fault",

@@ -74,7 +74,10 @@ fn other_outcomes(split: &Split) -> Vec<GroupOutcome<'_>> {
     let is_only_the_tail = split.has_reference && may_be_slow(groups, Quantity::P99) && !may_be_slow(groups, measure);
     let measure = if is_only_the_tail { Quantity::P99 } else { measure };
     if outcomes.is_empty() || may_be_slow(groups, measure) {
-        outcomes.extend(worst_latency(groups, measure).map(GroupOutcome::Latency));
+        // A percentile among the failures would only repeat them.
+        let latency =
+            worst_latency(groups, measure).filter(|worst| outcomes.is_empty() || !worst.level.is_lower_bound());
+        outcomes.extend(latency.map(GroupOutcome::Latency));
     }
     if outcomes.is_empty() {
         outcomes.push(GroupOutcome::LatencyUnknown);

@@ -70,8 +70,8 @@ impl<'a> BacklogClaim<'a> {
     fn find(findings: &[&'a Finding]) -> Option<Self> {
         let finding = find(findings, Quantity::FellBehind)?;
         let backlog = Backlog::mean(finding.level.as_ref()?.observations.iter().filter_map(|run| run.backlog))?;
-        let has_responses = find(findings, Quantity::Failed).is_none_or(|failed| failed.severity() < 1.0);
-        let fell_behind = (finding.is_harm() && has_responses).then_some(finding);
+        // Without any response, it is an outage.
+        let fell_behind = (finding.is_harm() && backlog.ops_per_s > 0.0).then_some(finding);
         let after_fault_share = Some(backlog.after_fault_share).filter(|share| *share >= AFTER_FAULT_SHARE_MIN);
         (fell_behind.is_some() || after_fault_share.is_some()).then_some(Self { fell_behind, after_fault_share })
     }

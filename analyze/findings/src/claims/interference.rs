@@ -56,7 +56,6 @@ impl Disturbance {
             Self::Distortion | Self::SlowBaselines => true,
         }
     }
-
 }
 
 fn is_disturbed(run: &Manifest) -> bool {

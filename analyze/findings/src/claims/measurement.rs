@@ -74,7 +74,10 @@ impl<'a> Measurement<'a> {
         );
         let median = self.findings.iter().find(|median| median.quantity == Quantity::Median && median.is_harm());
         let is_overtaken = matches!(finding.quantity, Quantity::P99 | Quantity::P90)
-            && median.and_then(|median| median.level.as_ref()).zip(finding.reference.as_ref()).is_some_and(|(median, usual)| median.value > MARGIN * usual.value);
+            && median
+                .and_then(|median| median.level.as_ref())
+                .zip(finding.reference.as_ref())
+                .is_some_and(|(median, usual)| median.value > MARGIN * usual.value);
         is_exact && suggests_change && is_open && !is_overtaken
     }
 

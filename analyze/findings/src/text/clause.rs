@@ -73,7 +73,9 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
             "the leader had to be re-elected{}{when}{runs}",
             if events > 1 { format!(" {}", how_often(level)) } else { String::new() }
         ),
-        Quantity::Leaderless => format!("no leader was reported by a majority of members for {longest}{when}"),
+        Quantity::Leaderless => {
+            format!("no leader was reported by a majority of members for a total of {longest}{when}")
+        }
         Quantity::CatchUp => format!("{member} needed {longest} to catch up afterwards"),
         Quantity::Recovery => format!("{clients} needed {longest} to recover afterwards"),
         _ => return None,
@@ -120,9 +122,10 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         Quantity::P90 => format!("the slowest 10 % of {request}s took {change}"),
         Quantity::Throughput => format!("the application's throughput was {change}"),
         Quantity::Slowest => {
+            let sent = if quantity == quantity.during() { "" } else { " sent" };
             let usual = finding.reference.as_ref().map(|usual| numbers::value(quantity.unit(), usual.range().1));
             format!(
-                "the slowest {request}{when} took {longest}{}",
+                "the slowest {request}{sent}{when} took {longest}{}",
                 usual.map_or(String::new(), |usual| format!(" instead of {usual}"))
             )
         }

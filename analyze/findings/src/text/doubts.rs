@@ -119,7 +119,7 @@ pub(super) fn reason_clause(doubt: Doubt) -> &'static str {
 /// Returns the clause that qualifies an absence of harm. `noun` is `change` or `difference`.
 pub(super) fn not_ruled_out(noun: &str, quantities: &BTreeSet<Quantity>) -> String {
     let titles: Vec<_> = quantities.iter().map(|quantity| quantity.title()).collect();
-    format!("a {noun} in {} cannot be ruled out", join(&titles, 3, "or"))
+    format!("there is not enough data to rule out a {noun} in {}", join(&titles, 3, "or"))
 }
 
 #[cfg(test)]

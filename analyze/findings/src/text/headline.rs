@@ -169,8 +169,12 @@ impl Narrator<'_> {
             None => {}
         }
         if waiting_ms > 0.0 {
-            let time = if waiting == length { "in".to_owned() } else { format!("for {waiting} of") };
-            text += &format!("; {time} that time, all clients were waiting for an earlier request and sent nothing");
+            let time = if waiting == length {
+                format!("during those {length}")
+            } else {
+                format!("for {waiting} of that time")
+            };
+            text += &format!("; {time}, all clients were waiting for an earlier request and sent nothing");
         }
         text
     }

@@ -50,7 +50,9 @@ impl MeasurementWording<'_> {
         let request = self.subject.operation();
         let mut text = match level.events() {
             0 if level.is_lower_bound() => format!("no {request} is known to have failed"),
-            0 if measurement.has_later_failures => format!("no {request} failed while the {} lasted", self.subject.noun),
+            0 if measurement.has_later_failures => {
+                format!("no {request} failed while the {} lasted", self.subject.noun)
+            }
             0 => format!("no {request} failed"),
             // A share would hide how little happens in a short stretch.
             failed if measurement.stretch.is_some() && level.count() < 100 => {
@@ -63,7 +65,7 @@ impl MeasurementWording<'_> {
             0 => None,
             1 if level.events() == 1 => Some("etcd applied it anyway".to_owned()),
             applied if applied == level.events() => Some("etcd applied all of them anyway".to_owned()),
-            applied => Some(format!("etcd applied at least {applied} of these {} anyway", level.events())),
+            applied => Some(format!("of these {} {request}s, etcd applied at least {applied} anyway", level.events())),
         });
         details.extend(numbers::shares_by_run(level.range()));
         if !details.is_empty() {

@@ -80,13 +80,14 @@ pub(super) fn clause(groups: &WhoWasHurt<'_>) -> String {
     let split = groups.split;
     let [hurt, others] = [&groups.hurt, &groups.others]
         .map(|outcomes| outcomes.iter().map(|outcome| predicate(split, outcome)).collect::<Vec<_>>().join(" and "));
+    let link = if matches!(groups.others[..], [GroupOutcome::Failed { .. }, ..]) { ";" } else { ", while" };
     let share = |share| format!("{} of all requests", numbers::value(Unit::Share, share));
     if split.is_named_by_exception() {
         let name = split.name_others();
-        format!("the {name} ({}) {others}, while all other requests {hurt}", share(1.0 - groups.share))
+        format!("the {name} ({}) {others}{link} all other requests {hurt}", share(1.0 - groups.share))
     } else {
         let [hurt_name, other_name] = split.names();
-        format!("the {hurt_name} ({}) {hurt}, while the {other_name} {others}", share(groups.share))
+        format!("the {hurt_name} ({}) {hurt}{link} the {other_name} {others}", share(groups.share))
     }
 }
 
@@ -113,7 +114,7 @@ fn latency_predicate(split: &Split, latency: &GroupLatency<'_>) -> String {
         text += &format!(" instead of {}", numbers::level(latency.quantity, reference));
     }
     if latency.is_worst_of_several && !latency.is_upper_limit {
-        text += &format!(" (measured for the {})", split.name(std::slice::from_ref(latency.group)));
+        text += &format!(" in their worst group ({})", split.name(std::slice::from_ref(latency.group)));
     }
     text
 }

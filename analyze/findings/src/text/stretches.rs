@@ -20,10 +20,10 @@ pub(super) fn span(span_ns: &Range<i64>) -> String {
     format!("{:.1} to {:.1} s", span_ns.start as f64 / 1e9, span_ns.end as f64 / 1e9)
 }
 
-/// Says when a stretch was, as in `from 5.0 to 8.0 s (during both faults)`.
+/// Says when a stretch was, as in `from 5.0 to 8.0 s into the run (during both faults)`.
 pub(super) fn time(time: &StretchTime) -> String {
     let periods = if time.periods > 1 { format!("in {} periods ", time.periods) } else { String::new() };
-    format!("{periods}from {} ({})", span(&time.span_ns), faults_in_force(time))
+    format!("{periods}from {} into the run ({})", span(&time.span_ns), faults_in_force(time))
 }
 
 fn faults_in_force(time: &StretchTime) -> String {
