@@ -301,6 +301,10 @@ bench-diagnose: needs-etcd needs-demo build ## Record 60 incidents with known ca
 	@.ci/need /usr/bin/etcd=etcd-server
 	tests/benches/diagnose --programs $(PROGRAMS) --dir $(TARGET)/incidents --seed $(SEED) --etcd /usr/bin/etcd "$$(command -v etcd)"
 
+bench-headlines: needs-etcd needs-demo build ## Record 12 experiments with known answers, and print these next to the headlines (4 minutes, resumable)
+	@.ci/need jq=jq
+	tests/benches/headlines $(RECORDER) $(ANALYZE) $(TARGET)/headlines
+
 bench-verdicts: SEED = 1
 bench-verdicts: needs-etcd needs-demo build $(TESTED)/made ## Record 30 random runs and check their verdicts against their rows (10 minutes, resumable; SEED=2: other runs)
 	@.ci/need /usr/bin/etcd=etcd-server

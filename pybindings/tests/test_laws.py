@@ -264,7 +264,9 @@ def test_only_a_growing_backlog_is_called_falling_behind(results, analyze, tmp_p
     simulated = results["simulated"]
     headlines = {row["label"]: row["headline"] for row in simulated.table("verdict")}
     behind = {label for label, headline in headlines.items() if "of 100 puts a second" in headline}
-    assert behind == {f"{fault}30_open_loop" for fault in ["backlog", "timeouts", "pause", "outage"]}
+    assert behind == {"backlog30_open_loop"}
+    # Their waits end at the deadline, as they would under a constant delay, so the failures stand alone.
+    assert all("acknowledged (reason: timeout" in headlines[f"{fault}30_open_loop"] for fault in ["timeouts", "pause", "outage"])
     assert " took " not in headlines["refusals30_open_loop"], "requests that failed immediately did not wait"
 
     rate, _ = simulated.runs["backlog30_open_loop"].measure("throughput", "during")

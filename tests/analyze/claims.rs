@@ -29,7 +29,7 @@ fn second_fault_is_judged_in_its_own_stretch() {
 fn waiting_clients_are_told_from_an_outage() {
     // Each of 16 clients loses a put in a handover of 0.2 s, and waits 5 s for its timeout.
     let headline = headline(&Workplace::with_runs(CLAIMS, &["moved"]));
-    assert!(headline.contains("4.9 s, although the cluster had a leader again after 114 ms"), "{headline}");
+    assert!(headline.contains("4.9 s, although the cluster had elected a leader after 114 ms"), "{headline}");
     assert!(headline.contains("all clients were waiting") && !headline.contains("Harm remained"), "{headline}");
 }
 

@@ -47,10 +47,8 @@ fn pulses_are_separate_windows() {
 fn failures_before_the_fault_have_their_own_figures() {
     let killed = headline(&open("far"));
     assert!(!killed.contains("median of up to"), "puts through the killed member have no median: {killed}");
-    assert!(
-        killed.contains("a median of 313 ms instead of 14 ms in their worst group (puts through etcd0)"),
-        "{killed}"
-    );
+    let group = open("far").table("verdict --findings").into_iter().find(|row| row["quantity"] == "group_response_p50");
+    assert!(group.unwrap()["text"].to_string().contains("puts through etcd0: 313 ms"));
     assert!(killed.contains("against 29 % without the fault"), "{killed}");
     assert!(!killed.contains("no harm"), "{killed}");
     let findings = open("far_null").table("verdict --findings");

@@ -53,7 +53,10 @@ impl<'a> WhoWasHurt<'a> {
 fn hurt_outcomes(split: &Split) -> Vec<GroupOutcome<'_>> {
     let mut outcomes: Vec<_> = failures(&split.hurt).into_iter().collect();
     if split.measure != Quantity::Failed {
-        outcomes.extend(worst_latency(&split.hurt, split.measure).map(GroupOutcome::Latency));
+        // Next to the failures of a whole side, the latency of a part of it would confuse.
+        let latency = worst_latency(&split.hurt, split.measure)
+            .filter(|worst| outcomes.is_empty() || worst.is_upper_limit || !worst.is_worst_of_several);
+        outcomes.extend(latency.map(GroupOutcome::Latency));
     }
     if outcomes.is_empty() {
         outcomes.push(GroupOutcome::LatencyUnknown);

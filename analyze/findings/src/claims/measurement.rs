@@ -52,6 +52,10 @@ impl<'a> Measurement<'a> {
         }
     }
 
+    pub(crate) fn has_failures(&self) -> bool {
+        self.findings.iter().any(|finding| finding.quantity == Quantity::Failed && finding.severity() > 0.0)
+    }
+
     pub(super) fn shows_harm(&self) -> bool {
         self.findings.iter().any(|finding| finding.is_harm())
     }

@@ -81,8 +81,11 @@ pub(super) fn doubtful_change(findings: &[&Finding]) -> String {
     let titles: Vec<_> = findings.iter().map(|finding| finding.quantity.title()).collect();
     let change = format!("the change in {}", enumerate(&titles, titles.len()));
     match findings[0].answer {
-        Answer::CannotTell { doubt: doubt @ (Doubt::SmallShift | Doubt::FailedBefore), .. } => {
-            doubt.as_str().to_owned()
+        Answer::CannotTell { doubt: doubt @ Doubt::SmallShift, .. } => doubt.as_str().to_owned(),
+        Answer::CannotTell { doubt: Doubt::FailedBefore, .. } => {
+            "the fault is not to blame: the clients that failed were \
+            failing just as often before it, and their last timeouts count towards its time"
+                .to_owned()
         }
         _ if findings.iter().all(|finding| finding.is_probable()) => {
             format!("{change} is probably real, but not certain, {}", uncertain_because(findings[0]))

@@ -108,14 +108,19 @@ impl Narrator<'_> {
                 let numbers = MeasurementWording { marks_doubts: *marks_doubts, ..self.measurement_wording() };
                 match measurement.stretch {
                     Some(time) => {
-                        format!("clients fared worst {}: {}", stretches::time(time), numbers.describe(measurement))
+                        let worst = if measurement.has_failures() {
+                            "failures were most frequent"
+                        } else {
+                            "clients fared worst"
+                        };
+                        format!("{worst} {}: {}", stretches::time(time), numbers.describe(measurement))
                     }
                     None => numbers.describe(measurement),
                 }
             }
             Statement::Doubt(findings) => doubtful_change(findings),
             Statement::WhoWasHurt(groups) if self.evidence.assessment.stretches.len() > 1 => {
-                format!("over all stretches, {}", split::clause(groups))
+                format!("over the whole time, {}", split::clause(groups))
             }
             Statement::WhoWasHurt(groups) => split::clause(groups),
             Statement::Action(effect) => stretches::action(effect),
@@ -164,8 +169,8 @@ impl Narrator<'_> {
         let OutageContext { waiting_ms, leader_ms } = longest.outage;
         let [length, waiting] = [longest.value, waiting_ms].map(|ms| numbers::value(Unit::Ms, ms));
         match leader_ms.map(|ms| numbers::value(Unit::Ms, ms)) {
-            Some(leader) if leader == length => text += ", until the cluster had a leader again",
-            Some(leader) => text += &format!(", although the cluster had a leader again after {leader}"),
+            Some(leader) if leader == length => text += ", until the cluster had elected a leader",
+            Some(leader) => text += &format!(", although the cluster had elected a leader after {leader}"),
             None => {}
         }
         if waiting_ms > 0.0 {

@@ -5,6 +5,7 @@ use std::ops::Range;
 use run_folder::spec::{Effect, Maintenance};
 
 use super::measurement::MeasurementWording;
+use super::numbers::counted;
 use super::{enumerate, join_clauses, numbers};
 use crate::claims::action::{ActionEffect, ActionOutcome};
 use crate::claims::measurement::Measurement;
@@ -22,8 +23,15 @@ pub(super) fn span(span_ns: &Range<i64>) -> String {
 
 /// Says when a stretch was, as in `from 5.0 to 8.0 s into the run (during both faults)`.
 pub(super) fn time(time: &StretchTime) -> String {
-    let periods = if time.periods > 1 { format!("in {} periods ", time.periods) } else { String::new() };
-    format!("{periods}from {} into the run ({})", span(&time.span_ns), faults_in_force(time))
+    let periods = time.periods as u64;
+    match time.states[..] {
+        [FaultState::InForce] => format!("during the {}", counted(periods, "pulse")),
+        [FaultState::BetweenPulses] => format!("in the {} between the pulses", counted(periods, "gap")),
+        _ => {
+            let parts = if periods > 1 { format!("in {periods} periods ") } else { String::new() };
+            format!("{parts}from {} into the run ({})", span(&time.span_ns), faults_in_force(time))
+        }
+    }
 }
 
 fn faults_in_force(time: &StretchTime) -> String {
@@ -34,7 +42,6 @@ fn faults_in_force(time: &StretchTime) -> String {
     let during = match (&names[..], time.effects.len()) {
         ([], _) if time.states.contains(&FaultState::BetweenPulses) => "between the pulses".to_owned(),
         ([], _) => "while no fault was in force".to_owned(),
-        ([_], 1) => "during the pulses".to_owned(),
         ([_, _], 2) if !has_tasks => "during both faults".to_owned(),
         ([only], _) if last_task.is_none() => format!("during {only} alone"),
         _ => format!("during {}", enumerate(&names, FAULTS_MAX)),
