@@ -112,8 +112,9 @@ def test_different_loads_are_named(builder, tmp_path):
         assert any("closed loop, 10 workers in" in text and "open loop, 100 ops/s in" in text for text in caught(make))
 
 
-@pytest.mark.parametrize(("pacing", "worst"), [("constant", "loss5_mid"), ("closed", "delay50_mid")])
-def test_slowing_some_clients_is_not_worse_than_slowing_all_of_them_more(builder, tmp_path, pacing, worst):
+@pytest.mark.parametrize("pacing", ["constant", "closed"])
+def test_slowing_some_clients_is_not_worse_than_slowing_all_of_them_more(builder, tmp_path, pacing):
+    worst = "delay50_mid"
     changes = {"spec.workload.pacing": pacing}
     builder.add(tmp_path, "some", sorted(builder.sweeps.glob("*_delay50_follower_clients_round-robin")), changes)
     builder.add(tmp_path, worst, builder.pick(worst, 3), changes)

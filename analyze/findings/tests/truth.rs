@@ -1,12 +1,13 @@
 //! Checks findings against synthetic experiments whose true effect is known.
 
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
+use findings::resources::Resources;
 use findings::summary::{Summarizer, Timing};
 use findings::text::{Headline, Subject, describe, variants_headline};
 use findings::variants::{Variant, Variants};
 use findings::{
     Answer, Assessment, Basis, Certainty, Doubt, Evidence, Finding, MARGIN, Observation, Observations, PhaseLevels,
-    Quantity, Reference, assess, compare,
+    Quantity, Reference, RunContext, assess, compare,
 };
 use rand::{RngExt, SeedableRng};
 use rand_distr::{Distribution, StandardNormal};
@@ -15,6 +16,7 @@ use run_folder::FaultEvent;
 use run_folder::operation::Outcome;
 use run_folder::other_clients::{Leases, OtherClients};
 use run_folder::phases::{Phase, Phases};
+use run_folder::synthetic::{Shape, write_run};
 use std::sync::LazyLock;
 
 const S: i64 = 1_000_000_000;
@@ -494,5 +496,23 @@ fn single_saturated_run_is_never_worse() {
             }
         });
         assert_eq!(slow.compare(&fast, 1, MARGIN).findings[0].is_harm(), is_worse, "{repeats} repeats");
+    }
+}
+
+#[test]
+fn gain_under_a_fault_names_shared_cpus_only_if_they_were_busy() {
+    let results = tempfile::tempdir().unwrap();
+    let mut manifest = write_run(results.path(), &Shape::busy(1, 1), Default::default()).unwrap().manifest().unwrap();
+    manifest.generator = None;
+    for (ops_per_s, cores, is_named) in [(3000.0, 1.8, true), (3000.0, 0.3, false), (300.0, 1.8, false)] {
+        let [before, during] = [1000.0, ops_per_s].map(|ops_per_s| {
+            [Observations::from_phase(&PhaseLevels { ops_per_s: Some(ops_per_s), ..PhaseLevels::default() }, true)]
+        });
+        let assessment = Assessment::new(&during, Reference::Paired(&before), &[], &[], |_| None);
+        let mut resources = Resources::default();
+        resources.cpu_cores = Some(cores);
+        let runs = vec![RunContext { manifest: &manifest, faults: &[], resources }];
+        let headline = Headline::new(&Evidence { runs, ..Evidence::new(&assessment, Basis::Fault) }, SUBJECT).text;
+        assert_eq!(headline.contains("shared 2 busy CPUs"), is_named, "{headline}");
     }
 }

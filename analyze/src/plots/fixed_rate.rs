@@ -124,8 +124,12 @@ pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
             canvas.lines((upper.left() + 4.0, upper.top() + 9.0), NOTE, &name)?;
         }
         draw_rates(canvas, &lower, group)?;
-        if let Some(backlog) = Backlog::mean(group.iter().filter_map(|run| run.backlog)).filter(|_| has_backlog) {
-            let behind = group.iter().filter(|run| run.backlog.is_some()).count();
+        let mut backlogs: Vec<Backlog> = group.iter().filter_map(|run| run.backlog).collect();
+        if backlogs.iter().any(|backlog| backlog.have_waits_grown) {
+            backlogs.retain(|backlog| backlog.have_waits_grown);
+        }
+        if let Some(backlog) = Backlog::mean(backlogs.iter().copied()).filter(|_| has_backlog) {
+            let behind = backlogs.len();
             let runs = if behind < group.len() { format!(" in {}", counted(behind, "run")) } else { String::new() };
             let [long, short] = if backlog.have_waits_grown { ["fell behind", "behind"] } else { ["answered"; 2] };
             let long = format!("{long}{runs}: {backlog} a second");
