@@ -375,7 +375,7 @@ impl Pooled {
         let value = interval.filter(|_| rule.is_sure).map_or((low, high), |(from, to)| (from, to + (high - low)));
         let is_unsure = rule.is_sure && kind != Some(IntervalKind::BetweenRun);
         let plain = decide(op, value, limit);
-        let factor = self.rate_factor.filter(|_| !op.is_upper()).unwrap_or(1.0);
+        let factor = if op.is_upper() { 1.0 } else { self.rate_factor.unwrap_or(1.0) };
         let decided = plain.min(decide(op, (value.0 * factor, value.1 * factor), limit));
         let (verdict, why) = match decided {
             _ if is_unsure && row.runs == 1 => (

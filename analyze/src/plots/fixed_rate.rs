@@ -128,7 +128,7 @@ pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
         if backlogs.iter().any(|backlog| backlog.have_waits_grown) {
             backlogs.retain(|backlog| backlog.have_waits_grown);
         }
-        if let Some(backlog) = Backlog::mean(backlogs.iter().copied()).filter(|_| has_backlog) {
+        if has_backlog && let Some(backlog) = Backlog::mean(backlogs.iter().copied()) {
             let behind = backlogs.len();
             let runs = if behind < group.len() { format!(" in {}", counted(behind, "run")) } else { String::new() };
             let [long, short] = if backlog.have_waits_grown { ["fell behind", "behind"] } else { ["answered"; 2] };

@@ -71,7 +71,10 @@ pub(crate) fn idle_fault(events: &[FaultEvent]) -> Option<&FaultEvent> {
 /// Doubts an imported fault that had less effect than it should have, since nothing confirms it.
 fn unconfirmed_fault(manifest: &Manifest, findings: &[Finding]) -> Option<Caveat<'static>> {
     let spec = &manifest.spec;
-    let fault = spec.fault.as_ref().filter(|_| manifest.imported.is_some() && !spec.is_control())?;
+    if manifest.imported.is_none() || spec.is_control() {
+        return None;
+    }
+    let fault = spec.fault.as_ref()?;
     let median = median(findings)?;
     let level = median.level.as_ref().filter(|level| !level.is_lower_bound())?;
     let added_us = (level.value - median.reference.as_ref()?.value) * 1e3;

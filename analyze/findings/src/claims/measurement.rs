@@ -24,7 +24,7 @@ impl<'a> Measurement<'a> {
     /// Measures the worst stretch if one points to harm, and otherwise the whole time.
     pub(super) fn new(assessment: &'a Assessment) -> Self {
         let whole = Self::from_findings(&assessment.findings);
-        let worst = StretchFindings::worst(&assessment.stretches).filter(|_| assessment.stretches.len() > 1);
+        let worst = if assessment.stretches.len() > 1 { StretchFindings::worst(&assessment.stretches) } else { None };
         worst.map_or(whole, Self::from_stretch)
     }
 

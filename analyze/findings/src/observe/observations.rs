@@ -102,7 +102,7 @@ impl Observation {
 
     /// Counts the events that samples showed at these times.
     pub fn count_events(phases: &Phases, times_ns: impl Iterator<Item = i64>) -> Self {
-        let periods: Vec<_> = times_ns.map(|time_ns| Period::of_sample(phases, time_ns)).collect();
+        let periods: Vec<_> = times_ns.map(|time_ns| Period::from_sample(phases, time_ns)).collect();
         Self { value: periods.len() as f64, periods: periods.into_iter().collect(), ..Self::default() }
     }
 

@@ -39,7 +39,7 @@ impl Period {
     }
 
     /// Returns the period of an event that samples showed at a time.
-    pub(super) fn of_sample(phases: &Phases, time_ns: i64) -> Self {
+    pub(super) fn from_sample(phases: &Phases, time_ns: i64) -> Self {
         match Self::at(phases, time_ns) {
             Self::Removal => Self::at(phases, time_ns - SAMPLE_LAG_NS).max(Self::During),
             period => period,

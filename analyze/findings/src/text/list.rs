@@ -65,7 +65,9 @@ fn sizes(finding: &Finding) -> String {
     {
         text = format!("median of {}: {text}", split.name(std::slice::from_ref(group)));
     }
-    if let Some(span_ns) = level.observations[0].span_ns.as_ref().filter(|_| quantity.is_of_stretch()) {
+    if quantity.is_of_stretch()
+        && let Some(span_ns) = &level.observations[0].span_ns
+    {
         text += &format!(", from {}", stretches::span(span_ns));
     }
     if quantity.is_watch_percentile() {

@@ -60,7 +60,10 @@ impl MeasurementWording<'_> {
             }
             _ => unacknowledged(level, request),
         };
-        let mut details: Vec<String> = main_reason(level).filter(|_| level.events() > 0).into_iter().collect();
+        let mut details: Vec<String> = Vec::new();
+        if level.events() > 0 {
+            details.extend(main_reason(level));
+        }
         details.extend(match level.observations.iter().map(|run| run.applied).sum() {
             0 => None,
             1 if level.events() == 1 => Some("etcd applied it anyway".to_owned()),
@@ -100,7 +103,10 @@ impl MeasurementWording<'_> {
         } else {
             format!("{what} {value}{or_more}")
         };
-        let Some(reference) = finding.reference.as_ref().filter(|_| self.has_references) else { return text };
+        if !self.has_references {
+            return text;
+        }
+        let Some(reference) = &finding.reference else { return text };
         let usual = numbers::level(finding.quantity, reference);
         if self.basis == Basis::Thirds && is_first {
             text += &format!(" in the middle third of the run against {usual} in the first");

@@ -52,7 +52,7 @@ fn faults_in_force(time: &StretchTime) -> String {
     }
 }
 
-/// Names one of a run's faults by its kind, and by its position among those of the same kind.
+/// Names one of a run's faults by its kind, and by its position among faults of the same kind.
 fn name(effects: &[Effect], number: usize) -> String {
     let kind = noun(effects[number]);
     let count_in = |effects: &[Effect]| effects.iter().filter(|other| noun(**other) == kind).count();

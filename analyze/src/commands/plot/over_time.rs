@@ -34,7 +34,9 @@ pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, mes
         ..Needs::new(&[Need::Rates, Need::Settings, Need::Throughput])
     };
     needs.parts.extend(has_fixed_rate.then_some(Need::Latency));
-    needs.parts.extend([Need::References, Need::RequestDetails, Need::Summary].into_iter().filter(|_| is_default));
+    if is_default {
+        needs.parts.extend([Need::References, Need::RequestDetails, Need::Summary]);
+    }
     let analysis = Analysis::from_runs(&opened, &needs, messages)?;
     let runs = PlottedRun::all(&analysis, |results| results.throughput.to_vec());
 

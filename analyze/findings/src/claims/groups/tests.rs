@@ -70,8 +70,8 @@ fn split_has_exactly_the_groups_that_were_harmed() {
     let mut random = Random::seed_from_u64(1);
     for (harm, expected) in cases {
         for repeats in [1, 3].repeat(10) {
-            let runs = Vec::from_iter((0..repeats).map(|_| simulate(harm, &mut random)));
-            let split = Split::find(&Vec::from_iter(&runs), &[], |_| None);
+            let runs: Vec<_> = (0..repeats).map(|_| simulate(harm, &mut random)).collect();
+            let split = Split::find(&runs.iter().collect::<Vec<_>>(), &[], |_| None);
             assert_eq!(split.as_ref().map(hurt_groups), expected, "{repeats} repeats");
         }
     }
