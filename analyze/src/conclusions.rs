@@ -2,7 +2,6 @@
 
 pub mod check;
 pub mod compare;
-pub(crate) mod curves;
 pub mod etcd;
 pub mod finding_rows;
 pub mod observed;

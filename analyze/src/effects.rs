@@ -4,6 +4,7 @@
 pub(crate) mod app;
 pub mod compare;
 mod comparison;
+pub(crate) mod curves;
 pub mod delta;
 pub mod levels;
 pub mod placement;

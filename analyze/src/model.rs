@@ -22,7 +22,8 @@ pub(crate) mod select;
 use std::collections::{BTreeMap, HashSet};
 
 use findings::design::{
-    Condition, Design, RatioTo, describe_differences, describe_unused_baseline, group, name_experiments, with_details,
+    Condition, Design, RatioTo, assign_sections, describe_differences, describe_unused_baseline, group,
+    name_experiments, with_details,
 };
 use findings::text::enumerate;
 use run_folder::manifest::Role;
@@ -106,6 +107,7 @@ impl Analysis {
 
     /// Relates runs to each other.
     pub fn new(mut runs: Vec<RunAnalysis>, missing: Vec<MissingRun>) -> Self {
+        assign_sections(runs.iter_mut().map(|run| &mut run.factors));
         runs.sort_by(|a, b| a.factors.reading_order(&b.factors).then_with(|| a.name().cmp(b.name())));
         runs.iter_mut().enumerate().for_each(|(id, run)| run.id = id);
         let names = name_experiments(runs.iter().filter(|run| run.is_selected).map(|run| &run.factors));

@@ -12,45 +12,50 @@ pub(crate) mod compare;
 pub(crate) mod delta;
 pub(crate) mod diagnosis;
 mod figure;
-pub(crate) mod fixed_rate;
 pub(crate) mod grouped;
 mod heading;
 pub(crate) mod latency;
 mod legibility;
 pub(crate) mod lines;
 pub(crate) mod members;
+pub(crate) mod over_time;
 pub(crate) mod overview;
 mod panels;
 pub(crate) mod phases;
 pub(crate) mod placement;
 pub(crate) mod recovery;
 pub(crate) mod requests;
+mod scale;
 mod sections;
 pub mod severity;
-mod split;
 pub(crate) mod throughput;
 pub(crate) mod timeline;
 pub(crate) mod timeouts;
 pub(crate) mod trends;
 mod warnings;
+mod wording;
 mod y_limits;
 
 pub use figure::{Figure, Picture, Width};
+pub use scale::AxisScale;
+pub use wording::Rename;
+pub(crate) use wording::Wording;
 pub(crate) use y_limits::YLimits;
 
 use findings::design::ExperimentName;
 use findings::flow::Backlog;
-use findings::text::fault::describe_faults;
+use findings::text::fault::{self, describe_faults};
 use run_folder::Manifest;
-use run_folder::phases::Phase;
+use run_folder::phases::{Phase, Window, own_windows};
 
-use crate::conclusions::curves::{Strength, find_strengths};
+use crate::effects::curves::{Strength, find_strengths};
 use crate::load::Factors;
 use crate::model::{Analysis, Pooling, Results, RunAnalysis};
 use crate::numbers::{counted, grouped};
 use crate::sql::factors::Setting;
 use crate::tables::throughput::PhaseRate;
 use crate::tables::{runs, seconds};
+use crate::text::workload;
 
 /// A run in plots, with the table that is drawn.
 #[derive(Debug, Clone)]
@@ -72,6 +77,8 @@ pub(crate) struct PlottedRun<T = ()> {
     pub(crate) workload: String,
     /// The times in which a fault was in force, in seconds after time 0.
     pub(crate) windows_s: Vec<(f64, f64)>,
+    /// Each fault and task, if there are several.
+    pub(crate) faults: Vec<FaultPeriod>,
     /// End of the workload in seconds after time 0.
     pub(crate) end_s: f64,
     pub(crate) deadline_ms: f64,
@@ -83,6 +90,13 @@ pub(crate) struct PlottedRun<T = ()> {
     /// The times of elections that the leader won again.
     pub(crate) reelections_s: Vec<f64>,
     pub(crate) table: T,
+}
+
+/// The times in which one fault or task was in force.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct FaultPeriod {
+    name: String,
+    windows_s: Vec<(f64, f64)>,
 }
 
 /// A leader change with the names of the members.
@@ -111,8 +125,9 @@ impl<T> PlottedRun<T> {
             settings: run.results.settings.if_requested().cloned().unwrap_or_default(),
             fault: runs::fault_in_words(&run.listed),
             planned_fault: planned_fault(manifest),
-            workload: runs::workload_in_words(&manifest.spec.workload),
+            workload: workload::describe([manifest]),
             windows_s: runs::windows_s(&run.listed, &run.info.phases),
+            faults: fault_periods(run),
             end_s: seconds(run.info.phases.end_ns()),
             deadline_ms: run.info.deadline_ms,
             leader_changes: leader_changes.collect(),
@@ -126,6 +141,11 @@ impl<T> PlottedRun<T> {
 
     /// Returns each selected run with one of its tables.
     pub(crate) fn all(analysis: &Analysis, table: impl Fn(&Results) -> T) -> Vec<Self> {
+        Self::all_with(analysis, |run| table(&run.results))
+    }
+
+    /// As [`Self::all`], for a table that is not among the results.
+    pub(crate) fn all_with(analysis: &Analysis, mut table: impl FnMut(&RunAnalysis) -> T) -> Vec<Self> {
         let design = analysis.design();
         let mut strengths = find_strengths(analysis.selected());
         let mut baselines = analysis.repeats(Pooling::Repeats);
@@ -136,7 +156,7 @@ impl<T> PlottedRun<T> {
                     && other.factors.extension == run.factors.extension
             });
             let baseline = baseline.map(|baseline| baseline.experiment.clone()).filter(|name| *name != run.experiment);
-            Self { baseline, strength: strengths.remove(run.name()), ..Self::new(run, table(&run.results)) }
+            Self { baseline, strength: strengths.remove(run.name()), ..Self::new(run, table(run)) }
         });
         runs.collect()
     }
@@ -166,6 +186,20 @@ impl<T> PlottedRun<T> {
         }
         words
     }
+}
+
+fn fault_periods(run: &RunAnalysis) -> Vec<FaultPeriod> {
+    let manifest = &run.listed.manifest;
+    if manifest.spec.also.is_empty() {
+        return Vec::new();
+    }
+    let periods = manifest.spec.faults().zip(0..).map(|(fault, number)| {
+        let windows = run.listed.faults_of(number).flat_map(|event| own_windows(event, run.info.phases.end_ns()));
+        let mut windows_s: Vec<_> = windows.map(Window::seconds).collect();
+        windows_s.sort_by(|a, b| a.0.total_cmp(&b.0));
+        FaultPeriod { name: fault::describe(fault, manifest, None), windows_s }
+    });
+    periods.collect()
 }
 
 fn planned_fault(manifest: &Manifest) -> String {

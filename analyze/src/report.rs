@@ -15,16 +15,16 @@ mod page;
 mod sections;
 mod tables;
 
-use findings::Split;
+use findings::design::{FEW_EXPERIMENTS, group};
 use maud::Markup;
 use run_folder::SweepManifest;
 use run_folder::manifest::Role;
 
 use crate::conclusions::verdict::Verdict;
 use crate::model::{Analysis, RunAnalysis};
-use crate::plots::Figure;
+use crate::plots::over_time::Series;
 use crate::plots::requests::RequestCounts;
-use crate::tables::latency::SplitLatency;
+use crate::plots::{Figure, PlottedRun};
 
 pub(crate) use page::html;
 pub(crate) use tables::Tables;
@@ -53,8 +53,8 @@ pub(crate) struct Part {
     /// The sweep's manifest, if it exists.
     pub(crate) plan: Option<SweepManifest>,
     pub(crate) analysis: Analysis,
-    /// Latency over time for [`Self::leading_split`].
-    pub(crate) split_latency: Option<SplitLatency>,
+    /// The runs of the opening plot, if [`Self::is_clearest_over_time`].
+    pub(crate) over_time: Vec<PlottedRun<Series>>,
     /// The requests of [`Self::worst_runs`].
     pub(crate) requests: Option<RequestCounts>,
 }
@@ -75,10 +75,12 @@ impl Part {
         self.runs().find(|run| verdict.runs.first() == Some(&run.listed.run))
     }
 
-    /// Returns the first run of the most harmful experiment, and who was hurt in it, unless all requests fared alike.
-    pub(crate) fn leading_split(&self) -> Option<(&RunAnalysis, &Split)> {
-        let verdict = *self.ranked_verdicts().first()?;
-        Some((self.first_run(verdict)?, verdict.findings.iter().find_map(|finding| finding.split.as_deref())?))
+    /// Whether the default plot shows all experiments at a glance.
+    pub(crate) fn is_clearest_over_time(&self) -> bool {
+        let has_experiments = self.runs().any(|run| run.factors.role == Role::Experiment);
+        let mut shown = self.runs().filter(|run| !has_experiments || run.factors.role == Role::Experiment);
+        let are_few = group(shown.clone(), |a, b| a.experiment == b.experiment).len() <= FEW_EXPERIMENTS;
+        are_few && shown.all(|run| run.listed.manifest.knows("operations.end_ns"))
     }
 
     /// Returns the first run of each of the most harmful experiments.
@@ -87,7 +89,7 @@ impl Part {
     }
 
     fn figure(&self) -> Figure {
-        Figure::new(self.subject())
+        Figure::new(self.subject()).with_runs(&self.analysis.listed().collect::<Vec<_>>())
     }
 
     /// Describes the part, for titles of pictures.

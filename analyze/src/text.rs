@@ -23,6 +23,7 @@ pub mod severity;
 pub mod summary;
 pub(crate) mod timeouts;
 pub(crate) mod verdict;
+pub(crate) mod workload;
 
 /// Returns the note below a table that shows only the totals, which have these kinds.
 fn describe_totals<'a>(kinds: impl Iterator<Item = &'a str>) -> String {

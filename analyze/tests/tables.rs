@@ -117,7 +117,11 @@ fn summarise(operations: &DataFrame, info: &RunInfo, is_baseline: bool) -> Summa
 }
 
 fn model(runs: &[RunAnalysis]) -> Analysis {
-    Analysis::new(runs.to_vec(), Vec::new())
+    let mut runs = runs.to_vec();
+    for run in runs.iter_mut().filter(|run| run.factors.condition.faults.is_empty()) {
+        Arc::make_mut(&mut run.factors.condition).faults = run.listed.manifest.spec.faults().cloned().collect();
+    }
+    Analysis::new(runs, Vec::new())
 }
 
 fn by_run(runs: &[RunAnalysis]) -> DataFrame {
@@ -286,7 +290,7 @@ fn every_second_is_there_and_what_ends_outside_of_the_workload_is_not() {
     ];
     let mut facts = facts(false);
     facts.phases = Phases::derive(&[], 0, 2_500 * MS);
-    let rows = throughput::rows(&operations(&planted), &facts, Bins::SECONDS).expect("rows");
+    let rows = throughput::rows(&operations(&planted), &facts, Bins::SECONDS.divide(&facts)).expect("rows");
     let found: Vec<_> = rows.iter().map(|row| (row.second, row.length_s, row.ok, row.unknown, row.unsent)).collect();
     assert_eq!(found, [(0, 1.0, 1, 0, 0), (1, 1.0, 1, 0, 0), (2, 0.5, 1, 1, 0)]);
     assert_eq!(rows.iter().map(|row| row.ops_per_s).collect::<Vec<_>>(), [1.0, 1.0, 2.0]);
@@ -301,7 +305,7 @@ fn latency_bins_keep_the_outliers() {
         ("put", 2000, Some(2000), 2007, "ok", 0),
         ("put", 3000, Some(3000), 3001, "ok", 0),
     ];
-    let rows = latency::rows(&operations(&planted), &facts(false), Bins::SECONDS).expect("rows");
+    let rows = latency::rows(&operations(&planted), &facts(false), &Bins::SECONDS.divide(&facts(false))).expect("rows");
     let found: Vec<_> = rows.iter().map(|row| (row.from_s, row.ok, row.not_ok)).collect();
     assert_eq!(found, [(0.0, 2, 0), (1.0, 0, 1), (2.0, 1, 0)]);
     let times: Vec<_> = rows

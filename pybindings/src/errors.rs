@@ -105,6 +105,7 @@ fn argument(option: OptionName) -> &'static str {
         OptionName::Margin => "margin",
         OptionName::Metric => "metric",
         OptionName::Pattern => "pattern",
+        OptionName::Rename => "rename",
         OptionName::Rule => "the rules argument",
         OptionName::Scale => "scale",
         OptionName::Share => "share",
@@ -114,8 +115,12 @@ fn argument(option: OptionName) -> &'static str {
         OptionName::To => "to_s",
         OptionName::Where => "where",
         OptionName::Width => "width",
+        OptionName::XLabel => "xlabel",
+        OptionName::XScale => "xscale",
+        OptionName::YLabel => "ylabel",
         OptionName::YMax => "y_max",
         OptionName::YMin => "y_min",
+        OptionName::YScale => "yscale",
     }
 }
 

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use analyze::Messages;
 use analyze::commands;
 use analyze::output::image::ImageFile;
+use analyze::plots::Rename;
 use pyo3::prelude::*;
 
 use crate::arguments::{choice, grouping, invalid, parse};
@@ -53,6 +54,11 @@ pub(crate) struct PlotArgs {
     metric: Option<Vec<String>>,
     y_min: Option<String>,
     y_max: Option<String>,
+    xscale: Option<String>,
+    yscale: Option<String>,
+    xlabel: Option<Vec<String>>,
+    ylabel: Option<Vec<String>>,
+    rename: Vec<(String, String)>,
     no_notes: bool,
 }
 
@@ -88,6 +94,11 @@ pub(crate) fn draw(
         metrics: args.metric.unwrap_or_default(),
         y_min: number(py, "y_min", args.y_min)?,
         y_max: number(py, "y_max", args.y_max)?,
+        xscale: args.xscale.map(|scale| choice(py, "xscale", &scale)).transpose()?,
+        yscale: args.yscale.map(|scale| choice(py, "yscale", &scale)).transpose()?,
+        xlabels: args.xlabel.unwrap_or_default(),
+        ylabels: args.ylabel.unwrap_or_default(),
+        renames: args.rename.into_iter().map(|(old, new)| Rename { old, new }).collect(),
         no_notes: args.no_notes,
         width: args.width.map(|width| parse(py, "width", &width)).transpose()?,
     };

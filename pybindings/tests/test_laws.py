@@ -272,7 +272,7 @@ def test_only_a_growing_backlog_is_called_falling_behind(results, analyze, tmp_p
     rate, _ = simulated.runs["backlog30_open_loop"].measure("throughput", "during")
     for command, name in [("plot", "plot.svg"), ("report", "report.html")]:
         analyze(command, "--dir", simulated.folder, "--pattern", "backlog30_open_loop", "--output", tmp_path / name)
-        assert f"{rate:.0f} of 100 a second" in (tmp_path / name).read_text()
+        assert f"{rate:.0f} of 100/s" in (tmp_path / name).read_text()
 
 
 def test_rows_decide_between_etcd_versions(results, analyze, tmp_path):

@@ -33,6 +33,7 @@ def test_readme_lines_work_as_typed(tmp_path, monkeypatch):
 
     output = type_line("recorder sweep", "--duration 3").stderr
     assert output.index("--preset slow-follower") < output.index("[ 1/30]")
+    assert "next: analyze plot --kind overview --sweep " in output
 
     plot = type_line("analyze plot").stdout.strip()
     assert plot == "etcd_bench_results/plots/throughput_latest_loss_mid.svg"

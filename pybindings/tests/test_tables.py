@@ -189,7 +189,7 @@ def test_what_cannot_be_asked(runs: laggard.Runs) -> None:
     ]:
         with pytest.raises(errors.ArgumentError, match=message):
             asked()
-    with pytest.raises(errors.NoRunsError, match="cannot compute severity"):
+    with pytest.raises(errors.NoRunsError, match="needs runs whose fault has a strength"):
         runs.filter(label="baseline").severity()
     with pytest.raises(errors.NoRunsError, match="cannot compare client placements"):
         runs.filter(label="baseline").placement()

@@ -68,7 +68,7 @@ fn default_plot_shows_the_split() {
     let place = Workplace::with_runs(CLIENTS, &["members"]);
     let path = run(&mut place.analyze("plot")).expect_code(0).stdout;
     let svg = std::fs::read_to_string(place.path().join(path.trim())).unwrap();
-    assert!(svg.contains("puts through etcd1") && svg.contains("puts through etcd0 and etcd2"), "{svg}");
+    assert!(svg.contains("median of puts through the follower with the fault"), "{svg}");
 }
 
 #[test]

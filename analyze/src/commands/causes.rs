@@ -5,6 +5,7 @@ use clap::Args;
 use super::{Answer, Query};
 use crate::columns::DocumentedTable;
 use crate::load::Selection;
+use crate::load::imported::{Input, warn_missing};
 use crate::model::{Analysis, Need, Needs};
 use crate::tables::causes::CausesRow;
 use crate::tables::table_row::{Cells, TableRow};
@@ -45,6 +46,7 @@ impl Query for Causes {
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Causes]), messages)?;
+        messages.warn_all(warn_missing(analysis.listed(), &[Input::Samples]));
         let rows: Vec<_> = analysis.selected().flat_map(|run| run.results.causes.to_vec()).collect();
         Ok(Answer::new(CausesRow::frame(&rows)?, text::causes::table(&rows, self.wide)?))
     }

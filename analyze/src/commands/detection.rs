@@ -5,6 +5,7 @@ use clap::Args;
 use super::{Answer, Query};
 use crate::columns::DocumentedTable;
 use crate::load::Selection;
+use crate::load::imported::{Input, warn_missing};
 use crate::model::{Analysis, Need, Needs};
 use crate::tables::detection::DetectionRow;
 use crate::tables::table_row::{Cells, TableRow};
@@ -46,6 +47,7 @@ impl Query for Detection {
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let analysis = Analysis::load(selection, &Needs::new(&[Need::Detection]), messages)?;
+        messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime, Input::Samples]));
         let detected: Vec<_> = analysis.selected().map(|run| DetectionRow::clone(&run.results.detection)).collect();
         let text = text::detection::table(&detected, self.wide)?;
         Ok(Answer::new(DetectionRow::frame(&detected)?, text))

@@ -13,6 +13,7 @@ use crate::output::image::ImageFile;
 use crate::output::{self, Destination};
 use crate::plots;
 use crate::tables::{replication, runs, writes};
+use crate::text::workload;
 use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
@@ -153,7 +154,7 @@ fn recorded_of(run: &Run) -> Result<Recorded> {
     Ok(Recorded {
         fault: runs::fault_in_words(&run.listed),
         windows_s: runs::windows_s(&run.listed, &facts.phases),
-        workload: runs::workload_in_words(&manifest.spec.workload),
+        workload: workload::describe([manifest]),
         lags: replication::lags(&leadership, &facts),
         writes: writes::Writes::of(&operations, &facts)?,
         facts,

@@ -8,6 +8,7 @@ use crate::columns::DocumentedTable;
 use crate::conclusions::etcd::{self, EtcdRow};
 use crate::conclusions::finding_rows;
 use crate::load::Selection;
+use crate::load::imported::{Input, MissingInputs};
 use crate::model::{Analysis, Needs};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
@@ -49,6 +50,12 @@ impl Query for Etcd {
         let analysis = Analysis::load(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
         let experiments = etcd::experiments(&analysis);
         if experiments.is_empty() {
+            if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::EtcdVersion]) {
+                return Err(
+                    missing.into_error("differences between versions of etcd", "recorder sweep --preset versions")
+                );
+            }
+
             return Err(Error::nothing(
                 "nothing to compare: no fault was recorded with several etcd versions or flag sets under otherwise \
                  identical settings\n\

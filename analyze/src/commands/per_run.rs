@@ -133,7 +133,7 @@ impl Query for Throughput {
         let frame = if grouping.is_default() {
             let rows = map(&runs, messages, |run| {
                 let facts = run.facts_beforehand()?;
-                let mut parts = throughput::Parts::new(&facts, Bins::SECONDS);
+                let mut parts = throughput::Parts::new(&facts, Bins::SECONDS.divide(&facts));
                 run.operations_in_parts(&throughput::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
                 Ok(parts.rows())
             })?;

@@ -7,7 +7,8 @@ use super::{Answer, Query};
 use crate::columns::DocumentedTable;
 use crate::effects::placement::{self, PlacementRow};
 use crate::load::Selection;
-use crate::model::{Need, Needs, RunAnalysis};
+use crate::load::imported::{Input, MissingInputs};
+use crate::model::{Analysis, Need, Needs, RunAnalysis};
 use crate::tables::metric::Metric;
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
@@ -36,7 +37,11 @@ pub struct Placements {
 }
 
 /// Returns the error when no run can be placed.
-pub(super) fn no_placement(selection: &Selection) -> Error {
+pub(super) fn no_placement(selection: &Selection, analysis: &Analysis) -> Error {
+    if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::Clients]) {
+        return missing.into_error("client placements", "recorder sweep --preset placement");
+    }
+
     Error::nothing(format!(
         "cannot compare client placements: no run has exactly one fault and records both its target and which members \
          the clients used\n\
@@ -64,7 +69,7 @@ impl Query for Placements {
         messages.warn_all(placement::warnings(&analysis));
         let rows = placement::rows(&analysis)?;
         if rows.is_empty() {
-            return Err(no_placement(selection));
+            return Err(no_placement(selection, &analysis));
         }
         let mut text = text::placement::table(&rows, self.wide)?;
         if analysis.selected().any(RunAnalysis::is_open_loop) {

@@ -4,6 +4,7 @@
 //! picture, its data or both, is the same for all kinds and decided here.
 
 mod app;
+mod context;
 mod files;
 mod groups;
 mod kinds;
@@ -12,7 +13,6 @@ pub(super) mod over_time;
 mod ratios;
 pub(super) mod requests;
 mod trends;
-mod warnings;
 
 use std::path::{Path, PathBuf};
 
@@ -26,8 +26,8 @@ use crate::model::RunAnalysis;
 use crate::model::select::all;
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
-use crate::plots::{Figure, Picture};
-use crate::{Error, Message, Messages, Result};
+use crate::plots::{Figure, Picture, Wording};
+use crate::{Error, Messages, Result};
 
 use crate::output::image::ImageFile;
 /// Lists and parses the kinds of plots.
@@ -84,8 +84,7 @@ pub struct Drawn {
     pub tables: Vec<Data>,
 }
 
-/// Draws a plot of the selected runs, with its warnings: one picture, or one per run. Without a kind it draws throughput,
-/// and for runs at a fixed rate also latency.
+/// Draws a plot of the selected runs, with its warnings: one picture, or one per run.
 pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Messages) -> Result<Vec<Drawn>> {
     options.check()?;
     let figure = Figure {
@@ -93,10 +92,14 @@ pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Message
         width: options.width,
         range: options.range(),
         y_limits: options.y_limits(),
+        x_scale: options.xscale,
+        y_scale: options.yscale,
+        wording: Wording::new(options.renames.clone(), options.xlabels.clone(), options.ylabels.clone()),
         has_notes: !options.no_notes,
         ..Figure::new(subject(selection))
     };
     let pictures = kinds::draw(selection, options, &figure, messages)?;
+    figure.wording.check_used()?;
     for Drawn { picture, .. } in &pictures {
         messages.note_all(figure.describe_height(picture));
         if options.no_notes {
@@ -110,13 +113,9 @@ fn find_run<'a>(opened: &'a [Run], run: &RunAnalysis) -> &'a Run {
     opened.iter().find(|opened| opened.listed.run == run.name()).expect("a selected run was opened")
 }
 
-fn render(figure: &Figure, warnings: Vec<Message>, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
-    Figure { warnings, ..figure.clone() }.fit(draw)
-}
-
 /// Draws the picture of a single run, with only that run's warnings.
 fn render_run(figure: &Figure, run: &Listed, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
-    render(figure, load::warnings::about_runs([run]), draw)
+    Figure { warnings: load::warnings::about_runs([run]), ..figure.with_runs(&[run]) }.fit(draw)
 }
 
 /// A plotted table.

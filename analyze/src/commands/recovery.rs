@@ -6,6 +6,7 @@ use super::{Answer, Query, options};
 use crate::columns::DocumentedTable;
 use crate::effects::recovery_by_label;
 use crate::load::Selection;
+use crate::load::imported::{Input, warn_missing};
 use crate::model::{Analysis, Need, Needs};
 use crate::tables::recovery::{self, LabelRecoveryRow, RecoveryRow, Rule};
 use crate::tables::table_row::{Cells, TableRow};
@@ -115,6 +116,7 @@ impl Query for Recovery {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let rule = self.rule.rule()?;
         let analysis = Analysis::load(selection, &Needs { recovery: rule, ..Needs::new(&[Need::Recovery]) }, messages)?;
+        messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
         let rows: Vec<_> = analysis.selected().flat_map(|run| run.results.recovery.to_vec()).collect();
         let (frame, text) = match self.by {
             RecoveryBy::Run => (RecoveryRow::frame(&rows)?, text::recovery::by_run(&rows, self.wide, &rule)?),

@@ -4,20 +4,20 @@ use std::path::PathBuf;
 
 use clap::Args;
 use run_folder::SweepManifest;
+use run_folder::manifest::Role;
 use run_folder::message::one_line;
 
 use super::plot::{self, PlotOptions};
 use super::{RunArgs, check_file_name};
 use crate::effects::delta;
-use crate::load::{self, CapacityRuns, Matches, Run, Selection};
+use crate::load::{self, CapacityRuns, Matches, Selection};
 use crate::model::select::open;
 use crate::model::{Analysis, Need, Needs};
 use crate::report::{self, Part, Tables};
 use crate::tables::KindDetail;
-use crate::tables::latency::SplitLatency;
 use crate::tables::recovery::Rule;
-use crate::tables::time_bins::Bins;
-use crate::{Messages, Result, plots};
+use crate::tables::time_bins::TimeRange;
+use crate::{Messages, Result};
 
 /// Text below the options in `--help`.
 pub(super) const HELP: &str = "\
@@ -76,8 +76,13 @@ pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Me
         // The model reports a plan that is absent or unreadable.
         let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(plans.get(sweep)?, sweep).ok());
         let mut part =
-            Part { tables: Tables::new(&analysis)?, sweep, plan, analysis, split_latency: None, requests: None };
-        part.split_latency = split_latency(&part, &selected)?;
+            Part { tables: Tables::new(&analysis)?, sweep, plan, analysis, over_time: Vec::new(), requests: None };
+        if part.is_clearest_over_time() {
+            part.over_time = plot::over_time::read_series(&part.analysis, &selected, TimeRange::default())?;
+            if part.over_time.iter().any(|run| run.factors.role == Role::Experiment) {
+                part.over_time.retain(|run| run.factors.role == Role::Experiment);
+            }
+        }
         let panels = Vec::from_iter(part.worst_runs().map(|run| vec![run]));
         if !panels.is_empty() {
             part.requests = Some(plot::requests::count(&panels, &selected, &PlotOptions::default(), messages)?);
@@ -94,17 +99,11 @@ pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Me
     })
 }
 
-/// Reads both sides of the split in the part's leading verdict, for the first of its runs.
-fn split_latency(part: &Part, opened: &[Run]) -> Result<Option<SplitLatency>> {
-    let Some((run, split)) = part.leading_split() else { return Ok(None) };
-    let bin_ns = plots::fixed_rate::bin_ns(run.info.phases.end_ns());
-    plot::over_time::read_split(opened, run, split, 0, Bins::new(bin_ns)).map(Some)
-}
-
 fn needs() -> Needs {
     use Need::*;
     let mut needs = Needs::for_findings(Rule::default());
     needs.parts.extend([AppRows, Cdf, Checks, Detection, Latency, Members, Rates, RecoveryCurve, Settings, Throughput]);
+    needs.parts.extend([LatencyLine, ThroughputLine]);
     Needs {
         kinds: KindDetail::Each,
         bin_ns: |run, runs| plot::latency_bin_ns(runs.iter().filter(|other| other.factors.sweep == run.factors.sweep)),

@@ -4,6 +4,7 @@ use clap::Args;
 
 use super::{Answer, Query, find_metrics};
 use crate::columns::DocumentedTable;
+use crate::load::imported::{Input, warn_missing};
 use crate::load::{CapacityRuns, Selection};
 use crate::model::select::{map, select};
 use crate::tables::samples::{self as members, METRICS, Metric};
@@ -17,13 +18,15 @@ pub(super) fn help() -> String {
 }
 
 const HELP: &str = "\
-The data has one row per second, member and metric, with the columns run, label, second, member, metric, unit and \
-value. Second s covers [s, s + 1) after the warm-up. Unsampled values are null (empty in CSV), never 0. etcd's \
+The data has one row per second, member and metric, with the columns run, label, second, member, metric, unit, \
+value and seen_from. Second s covers [s, s + 1) after the warm-up. Unsampled values are null (empty in CSV), never 0. etcd's \
 counters are shown as their increase during the second, interpolated at its boundaries; they are null across a \
 sampling gap or a restart.
 
 Status requests and TCP connects are sampled 10 times per second; etcd probes its peers about every 30 s. The upper \
 bound of a p99 is a bucket boundary in etcd's histogram. Raft lag is null for the leader.
+
+Connect times and round trips belong to the link between `member` and `seen_from`. Either end may be the slow one.
 
 Metrics:";
 
@@ -48,10 +51,11 @@ impl Query for Samples {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         find_metrics(&self.metrics, &METRICS.iter().map(|metric| metric.name).collect::<Vec<_>>())?;
         let runs = select(selection, CapacityRuns::Keep, messages)?;
+        messages.warn_all(warn_missing(runs.iter().map(|run| &run.listed), &[Input::Samples]));
         let rows = map(&runs, messages, |run| {
             let info = run.facts_beforehand()?;
             let samples = run.samples(&members::COLUMNS_NEEDED)?;
-            Ok(members::rows(&samples, &run.leadership(&samples, &info)?, &info)?)
+            Ok(members::rows(&samples, &run.leadership(&samples, &info)?, &info, &run.listed.manifest.cluster.members)?)
         })?
         .concat();
         Ok(Answer::new(members::frame(&rows, &self.metrics)?, text::samples::table(&rows, &self.metrics)))

@@ -7,14 +7,15 @@ use crate::columns::DocumentedTable;
 use crate::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
 use crate::effects::severity::{self, USUAL};
 use crate::load::Selection;
-use crate::model::{Need, Needs};
+use crate::load::imported::{Input, MissingInputs};
+use crate::model::{Analysis, Need, Needs};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
-Runs that differ only in fault strength form a curve. They share a family (the label without the strength), a target \
-and a comparison (mid: during/before; full: during/baseline). Repeats are pooled as in `analyze delta`. Runs with a \
-leader change are shown as separate points and excluded from the curve.
+Runs that differ only in fault strength form a curve. It is named after their family (the label without the \
+strength). Repeats are pooled as in `analyze delta`. Runs with a leader change are shown as separate points and \
+excluded from the curve.
 
 `lost` is 1 - ratio for throughput and 1 - 1/ratio for latency, so 50 % means half the throughput or twice the \
 latency. A fault starts to matter at a loss of --begins percent (by default throughput x0.9, latency x1.11) and is \
@@ -114,28 +115,36 @@ impl Query for Severity {
         let analysis = super::load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
         let all_metrics = &super::metrics_of_data(metrics, &USUAL);
         let (frame, text) = if *crossings {
-            let mut rows = crossings::rows(&analysis, all_metrics, (*begins, *certain))?;
+            let mut rows = crossings::rows(&analysis, all_metrics, (*begins, *certain));
             let frame = CrossingRow::frame(&rows)?;
             rows.retain(|row| metrics.contains(&row.curve.metric));
             (frame, text::severity::crossings(&rows, *wide)?)
         } else {
-            let mut rows = severity::rows(&analysis, all_metrics)?;
+            let mut rows = severity::rows(&analysis, all_metrics);
             let frame = severity::frame(&rows)?;
             rows.retain(|row| metrics.contains(&row.curve.metric));
             (frame, text::severity::table(&rows, *wide)?)
         };
         if frame.height() == 0 {
-            return Err(no_severity(selection));
+            return Err(no_severity(selection, &analysis));
         }
         messages.warn_all(severity::describe_skipped(&analysis));
         Ok(Answer { hides_failures: acknowledged::differs_in_runs(&analysis, all_metrics), ..Answer::new(frame, text) })
     }
 }
 
-/// Returns the error when no run has a fault with a value.
-pub(super) fn no_severity(selection: &Selection) -> Error {
+/// Says why no run is on a curve.
+pub(super) fn no_severity(selection: &Selection, analysis: &Analysis) -> Error {
+    if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::Fault, Input::FaultTime]) {
+        return missing.into_error("performance by fault strength", "recorder sweep");
+    }
+    let problem = if analysis.selected().any(|run| run.factors.has_strength()) {
+        "no request was due during a fault"
+    } else {
+        "it needs runs whose fault has a strength, such as delay 20ms"
+    };
     Error::nothing(format!(
-        "cannot compute severity: it needs runs whose fault has a strength, such as delay 20ms\n\
+        "cannot show performance by fault strength: {problem}\n\
          hint: use {} to see the fault of each run",
         selection.suggest("list")
     ))

@@ -9,7 +9,7 @@ use run_folder::phases::Phase;
 
 use super::observed::levels;
 use super::verdict::Verdict;
-use crate::effects::severity::Aim;
+use crate::effects::curves::describe_target;
 use crate::model::{Analysis, Pooling, RunAnalysis};
 use crate::tables::table_row::table_row;
 
@@ -40,7 +40,7 @@ pub fn ranked(analysis: &Analysis, verdicts: &[Verdict]) -> Vec<(Experiment, Har
     experiments.map(|((experiment, _), verdict)| (experiment, verdict.rank)).collect()
 }
 
-fn run_levels(run: &RunAnalysis) -> RunLevels {
+pub(super) fn run_levels(run: &RunAnalysis) -> RunLevels {
     // Runs that are loaded only as references have no resources.
     let resources = run.results.resources.if_requested().copied().unwrap_or_default();
     RunLevels::new(&run.listed.manifest, |phase| levels(run, phase), resources)
@@ -91,13 +91,13 @@ impl OverviewRow {
     pub fn new(experiment: &Experiment, first: &RunAnalysis) -> Self {
         let Experiment { factors, manifest, baselines, .. } = experiment;
         let workload = &manifest.spec.workload;
-        let aim = Aim::of(&first.listed);
+        let fault = first.factors.condition.faults.first();
         Self {
             experiment: first.experiment.clone(),
             fault: factors.fault.clone(),
-            fault_kind: aim.as_ref().map(|aim| aim.fault_kind),
+            fault_kind: fault.map(|fault| fault.effect.kind()),
             fault_value: factors.value,
-            target: if manifest.knows("spec.fault.target") { aim.map(|aim| aim.target) } else { None },
+            target: if manifest.knows("spec.fault.target") { fault.map(describe_target) } else { None },
             attachment: manifest.knows("spec.workload.attachment").then(|| workload.attachment.to_string()),
             load: load::describe(workload),
             label: factors.label.clone(),

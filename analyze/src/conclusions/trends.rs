@@ -8,8 +8,9 @@ use findings::overview::Experiment;
 use findings::{Level, Quantity};
 use run_folder::phases::Phase;
 
-use super::curves::{find_strengths, strength_unit};
-use crate::model::RunAnalysis;
+use super::overview::run_levels;
+use crate::effects::curves::{find_strengths, strength_label};
+use crate::model::{Analysis, RunAnalysis};
 use crate::sql::factors::Setting;
 use crate::tables::factors::ExperimentColumns;
 use crate::tables::metric::Metric;
@@ -28,8 +29,8 @@ pub const STRENGTH_METRICS: [(Metric, Quantity); 4] = [
 pub struct Trend {
     /// What was varied: a kind of fault, or a setting.
     pub varied: String,
-    /// The unit of a fault's strength.
-    pub unit: Option<&'static str>,
+    /// The same in words, with its unit.
+    pub axis_label: String,
     /// Along the axis.
     pub points: Vec<Point>,
 }
@@ -39,6 +40,8 @@ pub struct Trend {
 pub struct Point {
     /// Points with the same text differ only in what was varied.
     pub curve: String,
+    /// The same for a legend.
+    pub legend: String,
     /// The varied value.
     pub value: String,
     /// The same as a number, if it is one.
@@ -50,15 +53,11 @@ pub struct Point {
 }
 
 impl Trend {
-    fn new(varied: String, unit: Option<&'static str>, mut points: Vec<Point>) -> Self {
+    fn new(varied: String, axis_label: String, mut points: Vec<Point>) -> Self {
         points.sort_by(|a, b| {
             a.number.unwrap_or(0.0).total_cmp(&b.number.unwrap_or(0.0)).then_with(|| reading_order(&a.value, &b.value))
         });
-        Self { varied, unit, points }
-    }
-
-    pub(crate) fn has_several_values_on_a_curve(&self) -> bool {
-        self.points.iter().any(|a| self.points.iter().any(|b| a.curve == b.curve && a.value != b.value))
+        Self { varied, axis_label, points }
     }
 }
 
@@ -70,16 +69,14 @@ pub fn by_strength(experiments: &[(Experiment, &RunAnalysis)]) -> Vec<Trend> {
         let Some(strength) = strengths.get(run.name()) else { continue };
         points_by_kind.entry(strength.fault_kind).or_default().push(Point {
             curve: strength.curve.clone(),
+            legend: strength.curve.clone(),
             value: strength.value.to_string(),
             number: Some(strength.value),
             name: run.experiment.clone(),
             experiment: experiment.clone(),
         });
     }
-    points_by_kind
-        .into_iter()
-        .map(|(kind, points)| Trend::new(kind.to_owned(), Some(strength_unit(kind)), points))
-        .collect()
+    points_by_kind.into_iter().map(|(kind, points)| Trend::new(kind.to_owned(), strength_label(kind), points)).collect()
 }
 
 /// Returns the runs without a fault along the setting that has the most values; `None` with fewer than two labels.
@@ -109,13 +106,33 @@ pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
         let name = run.experiment.clone();
         let experiment = experiment.clone();
         if !is_explained {
-            return Point { curve: String::new(), value: experiment.label.clone(), number: None, name, experiment };
+            return Point {
+                curve: String::new(),
+                legend: String::new(),
+                value: experiment.label.clone(),
+                number: None,
+                name,
+                experiment,
+            };
         }
         let others = columns[1..].iter().map(|&column| format!("{} {}", settings[column].name, settings[column].text));
         let Setting { text, number, .. } = &settings[varied];
-        Point { curve: Vec::from_iter(others).join(", "), value: text.clone(), number: *number, name, experiment }
+        let legend: Vec<_> = columns[1..].iter().map(|&column| settings[column].describe()).collect();
+        Point {
+            curve: others.collect::<Vec<_>>().join(", "),
+            legend: legend.join(", "),
+            value: text.clone(),
+            number: *number,
+            name,
+            experiment,
+        }
     });
-    Some(Trend::new(if is_explained { rows[0][varied].name } else { "label" }.to_owned(), None, points.collect()))
+    let setting = &rows[0][varied];
+    Some(if is_explained {
+        Trend::new(setting.name.to_owned(), setting.axis_label(), points.collect())
+    } else {
+        Trend::new("label".to_owned(), "label".to_owned(), points.collect())
+    })
 }
 
 fn count_labels<'a>(experiments: impl Iterator<Item = &'a (Experiment, &'a RunAnalysis)>) -> usize {
@@ -217,6 +234,48 @@ impl StrengthRow {
                     is_at_least: level.as_ref().is_some_and(Level::is_lower_bound),
                     reference: experiment.level(Phase::Before, quantity).map(|level| level.value),
                     experiment: name.into(),
+                });
+            }
+        }
+        rows
+    }
+}
+
+table_row! {
+    /// A metric of a single run behind a [`StrengthRow`].
+    pub struct StrengthRunRow {
+        run: String, "text", "run folder name";
+        label: String, "text", "the run's label";
+        fault_kind: &'static str, "text", "kind of the first fault, such as delay or loss";
+        fault_value: f64, "number", "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent";
+        curve: String, "text", "the fault's target, and whatever else tells the curve from the others";
+        leader_changed: bool, "yes/no", "whether the leader changed in the run";
+        metric: Metric, "text", "ops_per_s, response_due_p50_ms, response_due_p99_ms or not_ok_share";
+        value: Option<f64>, "number", "the metric during the fault; null if not measured";
+        is_at_least: bool, "yes/no", "whether value is a lower bound";
+    }
+}
+
+impl StrengthRunRow {
+    /// Returns a row for each metric of each run that is on a curve.
+    pub fn from_analysis(analysis: &Analysis, metrics: &[(Metric, Quantity)]) -> Vec<Self> {
+        let strengths = find_strengths(analysis.selected());
+        let mut rows = Vec::new();
+        for run in analysis.selected() {
+            let Some(strength) = strengths.get(run.name()) else { continue };
+            let levels = run_levels(run);
+            for &(metric, quantity) in metrics {
+                let observation = levels.observe(Phase::During, quantity);
+                rows.push(Self {
+                    run: run.name().to_owned(),
+                    label: run.factors.label.clone(),
+                    fault_kind: strength.fault_kind,
+                    fault_value: strength.value,
+                    curve: strength.curve.clone(),
+                    leader_changed: run.has_leader_change(),
+                    metric,
+                    value: observation.as_ref().map(|observation| observation.value),
+                    is_at_least: observation.is_some_and(|observation| observation.is_lower_bound),
                 });
             }
         }

@@ -10,6 +10,7 @@
 
 mod rows;
 
+use findings::design::effect_order;
 use findings::design::{Condition, describe_differences, group};
 use findings::{Contrast, Scale};
 use polars::prelude::*;
@@ -17,7 +18,7 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, FaultSpec, Target};
 
 use super::comparison::{Compared, Comparison, IntervalKind, Repeats, comparisons};
-use crate::load::{Listed, reading_order};
+use crate::load::Listed;
 use crate::model::{Analysis, RunAnalysis};
 use crate::tables::group_by::{group_items, keys};
 use crate::tables::metric::{Metric, Statistic, Time};
@@ -214,16 +215,10 @@ fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
         let [a, b] = [a, b].map(|Group { placement, setting, repeats, .. }| {
             let Comparison { run, compared, .. } = repeats.first();
             let sweep = (&run.factors.sweep, run.factors.role != Role::Experiment);
-            (
-                sweep,
-                placement.fault.effect.to_string(),
-                compared.as_str(),
-                setting,
-                (placement.place(), run.has_leader_change()),
-            )
+            (sweep, placement.fault.effect, compared.as_str(), setting, (placement.place(), run.has_leader_change()))
         });
         a.0.cmp(&b.0)
-            .then_with(|| reading_order(&a.1, &b.1))
+            .then_with(|| effect_order(a.1, b.1))
             .then(a.2.cmp(b.2))
             .then_with(|| a.3.order(b.3))
             .then(a.4.cmp(&b.4))

@@ -1,7 +1,7 @@
 //! Severity is how much performance is lost at each fault strength, and at which strength the loss becomes too large.
 //!
-//! Runs that differ only in fault strength form a *curve*: they share a family, target, kind of operation and
-//! comparison. The loss is expressed as a *degradation*: `1 - ratio` for throughput and `1 - 1/ratio` for latency. So
+//! Runs that differ only in fault strength form a *curve*, for each kind of operation.
+//! The loss is expressed as a *degradation*: `1 - ratio` for throughput and `1 - 1/ratio` for latency. So
 //! 50 % means half the throughput or twice the latency, and the same thresholds apply to both. In a closed loop, where
 //! one is the inverse of the other, both degrade equally. With the loss as a log ratio, both are `1 - exp(-loss)`.
 //!
@@ -13,17 +13,16 @@
 pub mod crossings;
 mod rows;
 
+use findings::design::group;
 use findings::text::load;
 use findings::{Contrast, Scale};
-use polars::prelude::*;
 use run_folder::manifest::Role;
-use run_folder::spec::{Direction, FaultSpec, Scope, SeverityScale};
+use run_folder::spec::SeverityScale;
 
 use super::comparison::{Comparison, Repeats, comparisons};
+use super::curves::{find_curves, strength};
 use super::delta::{Compared, METRICS};
-use crate::load::Listed;
 use crate::model::Analysis;
-use crate::tables::group_by::{group_items, keys};
 use crate::tables::metric::Metric;
 
 pub use rows::{CurveName, SeverityRow, frame, rows};
@@ -42,49 +41,6 @@ pub fn describe_skipped(analysis: &Analysis) -> Option<String> {
     let mut names = Vec::from_iter(skipped.map(|run| run.experiment.to_string()));
     names.dedup();
     (!names.is_empty()).then(|| format!("skipped {}: no fault with a strength", findings::text::enumerate(&names, 3)))
-}
-
-/// The fault of a run, and its target.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Aim {
-    /// The target as requested, as in `leader`, with further restrictions on the affected traffic.
-    pub target: String,
-    /// Kind of the fault, see [`run_folder::spec::Effect::kind`].
-    pub fault_kind: &'static str,
-    /// All faults without the value of the first one: runs with the same text differ only in that value.
-    pub faults: String,
-}
-
-impl Aim {
-    /// Derives it from a run's manifest; `None` for a run without a fault.
-    pub fn of(run: &Listed) -> Option<Self> {
-        let spec = run.manifest.spec.with_used_mechanisms(&run.faults);
-        let fault = spec.fault.as_ref()?;
-        let same = FaultSpec { effect: fault.effect.without_severity(), ..fault.clone() };
-        let faults = serde_json::json!([same, spec.also]).to_string();
-        Some(Self { target: aimed(fault), fault_kind: fault.effect.kind(), faults })
-    }
-}
-
-fn aimed(fault: &FaultSpec) -> String {
-    let mut words = fault.target.to_string();
-    if !fault.effect.is_on_packets() {
-        return words;
-    }
-    match fault.scope {
-        Scope::All => {}
-        Scope::Peers => words += ", peers only",
-        Scope::Clients => words += ", clients only",
-    }
-    if let Some(peer) = &fault.peer {
-        words += &format!(", only to {peer}");
-    }
-    match fault.direction {
-        Direction::Egress => {}
-        Direction::Ingress => words += ", ingress",
-        Direction::Both => words += ", both ways",
-    }
-    words
 }
 
 /// Whether smaller values of this kind of fault are worse, as for a rate limit; then no value means "no fault".
@@ -182,7 +138,7 @@ impl Curve {
 }
 
 /// Returns the position of a value of a fault in the order of severity.
-fn place(fault_kind: &str, value: f64) -> f64 {
+pub(super) fn place(fault_kind: &str, value: f64) -> f64 {
     if is_falling(fault_kind) { -value } else { value }
 }
 
@@ -194,95 +150,49 @@ fn percent(loss: f64) -> f64 {
     100.0 * (1.0 - (-loss).exp())
 }
 
-/// A comparison that belongs to a curve.
-struct OnCurve<'a> {
-    /// Its position in reading order.
-    index: usize,
-    aim: Aim,
-    value: f64,
-    comparison: Comparison<'a>,
-}
-
-impl OnCurve<'_> {
-    fn by_severity(&self, other: &Self) -> std::cmp::Ordering {
-        let [own, others] =
-            [self, other].map(|run| (place(run.aim.fault_kind, run.value), run.comparison.run.has_leader_change()));
-        own.0.total_cmp(&others.0).then(own.1.cmp(&others.1))
-    }
-}
-
 /// Builds the curves of the experiments in reading order; the metrics of a curve are neighbours.
-fn curves(analysis: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<Curve>> {
-    let mut runs = Vec::new();
-    for run in analysis.selected().filter(|run| run.factors.role == Role::Experiment) {
-        let Some((aim, value)) = Aim::of(&run.listed).zip(run.factors.value) else { continue };
-        for comparison in comparisons(analysis, run).into_iter().filter(|row| row.compared != Compared::AfterBefore) {
-            runs.push(OnCurve { index: runs.len(), aim: aim.clone(), value, comparison });
-        }
-    }
+fn curves(analysis: &Analysis, metrics: &[Metric]) -> Vec<Curve> {
     let mut curves: Vec<Curve> = Vec::new();
-    for mut runs in group_by_curve(&runs, analysis)? {
-        let OnCurve { aim, comparison, .. } = runs[0];
-        let manifest = &comparison.run.listed.manifest;
-        runs.sort_by(|a, b| a.by_severity(b));
-        for metric in self::metrics().filter(|metric| metrics.contains(metric)) {
-            let mut name = CurveName {
-                title: comparison.run.family_name.clone(),
-                is_total: comparison.is_total(),
-                load: load::describe(&manifest.spec.workload),
-                kept_rate: kept_rate(&runs),
-                target_has_clients: if manifest.imported.is_none() { manifest.spec.target_has_clients() } else { None },
-                sweep: comparison.run.factors.sweep.clone(),
-                family: comparison.run.factors.family.clone(),
-                target: aim.target.clone(),
-                fault_kind: aim.fault_kind,
-                kind: comparison.kind().to_owned(),
-                compared: comparison.compared,
-                metric,
-                fault_unit: SeverityScale::of_kind(aim.fault_kind).map_or("", |scale| scale.unit),
-            };
-            if curves.iter().any(|curve| curve.name == name) {
-                name.title = comparison.run.experiment.within_sweep();
+    for curve in find_curves(analysis.selected()) {
+        let all = curve.runs.iter().flat_map(|run| comparisons(analysis, run));
+        let during = all.filter(|comparison| comparison.compared != Compared::AfterBefore);
+        for runs in group(during, |a, b| a.kind() == b.kind() && a.compared == b.compared) {
+            let first = &runs[0];
+            let namesake = curve.namesake();
+            for metric in self::metrics().filter(|metric| metrics.contains(metric)) {
+                let mut name = CurveName {
+                    title: namesake.family_name.clone(),
+                    legend: curve.name.clone(),
+                    is_total: first.is_total(),
+                    load: load::describe(&first.run.listed.manifest.spec.workload),
+                    kept_rate: kept_rate(&runs),
+                    sweep: namesake.factors.sweep.clone(),
+                    family: namesake.factors.family.clone(),
+                    target: curve.target.clone(),
+                    fault_kind: curve.fault_kind,
+                    kind: first.kind().to_owned(),
+                    compared: first.compared,
+                    metric,
+                    fault_unit: SeverityScale::of_kind(curve.fault_kind).map_or("", |scale| scale.unit),
+                };
+                if curves.iter().any(|other| CurveName { legend: name.legend.clone(), ..other.name.clone() } == name) {
+                    name.title = namesake.experiment.within_sweep();
+                }
+                let repeats = runs.chunk_by(|a, b| {
+                    a.run.factors.value == b.run.factors.value && a.run.has_leader_change() == b.run.has_leader_change()
+                });
+                curves.push(Curve { name, points: repeats.map(|runs| point(runs, metric, analysis)).collect() });
             }
-            let repeats = runs.chunk_by(|a, b| a.by_severity(b).is_eq());
-            curves.push(Curve { name, points: repeats.map(|runs| point(runs, metric, analysis)).collect() });
         }
     }
-    Ok(curves)
+    curves
 }
 
-/// Groups the runs whose labels or whose faults differ only in the value, in the order of their first rows.
-fn group_by_curve<'a, 'b>(runs: &'a [OnCurve<'b>], analysis: &Analysis) -> PolarsResult<Vec<Vec<&'a OnCurve<'b>>>> {
-    let keys = keys!(runs, |OnCurve { aim, comparison, .. }| {
-        "cohort" => analysis.design().cohort_id(comparison.run.id),
-        "target" => aim.target.as_str(),
-        "fault_kind" => aim.fault_kind,
-        "kind" => comparison.kind(),
-        "compared" => comparison.compared.as_str(),
-    })?;
-    let mut curves: Vec<Vec<&OnCurve<'_>>> = Vec::new();
-    for mut rest in group_items(&Vec::from_iter(runs), &keys)? {
-        // "Same family or same faults" is not transitive, so it cannot be a key.
-        while let Some(&first) = rest.first() {
-            let family = &first.comparison.run.factors.family;
-            let mut curve = Vec::from_iter(rest.extract_if(.., |run| run.aim.faults == first.aim.faults));
-            // The family's other faults may add strengths, but a point never pools different faults.
-            for run in std::mem::take(&mut rest) {
-                let is_free = curve.iter().all(|other| other.value != run.value || other.aim.faults == run.aim.faults);
-                if is_free && run.comparison.run.factors.family == *family { curve.push(run) } else { rest.push(run) }
-            }
-            curves.push(curve);
-        }
-    }
-    curves.sort_by_key(|runs| runs[0].index);
-    Ok(curves)
-}
-
-fn point(runs: &[&OnCurve<'_>], metric: Metric, analysis: &Analysis) -> Point {
-    let repeats = Repeats::new(runs.iter().map(|run| run.comparison.clone()).collect());
+fn point(runs: &[Comparison<'_>], metric: Metric, analysis: &Analysis) -> Point {
+    let repeats = Repeats::new(runs.to_vec());
     let contrast = repeats.contrast(metric, Scale::Logarithm);
     Point {
-        value: runs[0].value,
+        value: strength(runs[0].run),
         runs: repeats.names(),
         leader_changes: repeats.leader_changes(),
         level: repeats.mean(Scale::Logarithm, |run| run.changed.value(metric)),
@@ -294,6 +204,6 @@ fn point(runs: &[&OnCurve<'_>], metric: Metric, analysis: &Analysis) -> Point {
     }
 }
 
-fn kept_rate(runs: &[&OnCurve<'_>]) -> Option<bool> {
-    runs[0].comparison.run.is_open_loop().then(|| runs.iter().all(|run| run.comparison.changed.has_kept_rate()))
+fn kept_rate(runs: &[Comparison<'_>]) -> Option<bool> {
+    runs[0].run.is_open_loop().then(|| runs.iter().all(|run| run.changed.has_kept_rate()))
 }

@@ -19,6 +19,7 @@ pub enum OptionName {
     Margin,
     Metric,
     Pattern,
+    Rename,
     Rule,
     Scale,
     Share,
@@ -28,8 +29,12 @@ pub enum OptionName {
     To,
     Where,
     Width,
+    XLabel,
+    XScale,
+    YLabel,
     YMax,
     YMin,
+    YScale,
 }
 
 impl fmt::Display for OptionName {
@@ -47,6 +52,7 @@ impl fmt::Display for OptionName {
             Self::Margin => "--margin",
             Self::Metric => "--metric",
             Self::Pattern => "--pattern",
+            Self::Rename => "--rename",
             Self::Rule => "--rule",
             Self::Scale => "--scale",
             Self::Share => "--share",
@@ -56,8 +62,12 @@ impl fmt::Display for OptionName {
             Self::To => "--to",
             Self::Where => "--where",
             Self::Width => "--width",
+            Self::XLabel => "--xlabel",
+            Self::XScale => "--xscale",
+            Self::YLabel => "--ylabel",
             Self::YMax => "--y-max",
             Self::YMin => "--y-min",
+            Self::YScale => "--yscale",
         })
     }
 }

@@ -1,6 +1,8 @@
 //! Pools the runs whose operations are grouped together, and reads these operations.
 
-use findings::design::group;
+use std::cmp::Ordering;
+
+use findings::design::{effect_order, group};
 use polars::prelude::*;
 
 use super::{Grouping, Key, OperationKey};
@@ -68,7 +70,7 @@ impl Grouping {
             pools.push(Pool { keys, runs });
         }
         if self.pools_runs() {
-            pools.sort_by(|a, b| reading_order(&first_row_text(&a.keys), &first_row_text(&b.keys)));
+            pools.sort_by(Pool::order);
         }
         Ok(pools)
     }
@@ -134,6 +136,25 @@ fn check_members_known(run: &Run, keys: &[OperationKey], part: &DataFrame) -> Po
 }
 
 impl Pool<'_> {
+    /// Compares key by key. Numbers and strengths are in numeric order, and missing ones come last.
+    fn order(&self, other: &Self) -> Ordering {
+        let [own, others] = [self, other].map(|pool| &pool.runs[0].factors);
+        for (a, b) in self.keys.columns().iter().zip(other.keys.columns()) {
+            let by_text = reading_order(&cell_text(a, 0), &cell_text(b, 0));
+            let by_value = match (a.name().as_str(), own.condition.faults.first(), others.condition.faults.first()) {
+                ("label" | "experiment", ..) => own.label_order(others),
+                ("fault", Some(a), Some(b)) => effect_order(a.effect, b.effect),
+                ("fault", a, b) => a.is_none().cmp(&b.is_none()),
+                _ => first_number(a).total_cmp(&first_number(b)),
+            };
+            let order = by_value.then(by_text);
+            if order.is_ne() {
+                return order;
+            }
+        }
+        Ordering::Equal
+    }
+
     /// Whether it has runs of several experiments.
     pub fn is_mixed(&self) -> bool {
         self.runs.iter().any(|run| run.experiment != self.runs[0].experiment)
@@ -161,4 +182,8 @@ pub fn cell_text(column: &Column, row: usize) -> String {
         AnyValue::Float64(value) => format!("{name} {value}"),
         value => value.get_str().map_or_else(|| format!("{name} {value}"), str::to_owned),
     }
+}
+
+fn first_number(column: &Column) -> f64 {
+    column.f64().ok().and_then(|numbers| numbers.get(0)).unwrap_or(f64::INFINITY)
 }

@@ -1,8 +1,10 @@
 //! Special rules for runs imported from older files: see [`run_folder::manifest::Imported`].
 
+use findings::text::enumerate;
 use run_folder::FaultEvent;
 
 use super::Listed;
+use crate::{Error, Message};
 use run_folder::phases::Phases;
 
 /// Uncertainty of the edges that older files contain, in nanoseconds. Scripts count from their own start, shortly
@@ -47,4 +49,92 @@ pub(crate) fn note<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Option<Str
              not measured, and are assumed to be accurate to 0.5 s. Leader changes are unknown"
         )
     })
+}
+
+/// Something that a table or plot needs, and that an imported run may lack.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Input {
+    Fault,
+    FaultTime,
+    Timestamps,
+    Clients,
+    Samples,
+    EtcdVersion,
+}
+
+impl Input {
+    fn is_missing(self, run: &Listed) -> bool {
+        let manifest = &run.manifest;
+        let field = match self {
+            Self::FaultTime => {
+                let has_fault = manifest.spec.fault.is_some() || Self::Fault.is_missing(run);
+                let has_window = phases(run, manifest.clock.workload_end_ns).window().is_some();
+                return manifest.imported.is_some() && has_fault && !has_window;
+            }
+            Self::Fault => "spec.fault",
+            Self::Timestamps => "operations.end_ns",
+            Self::Clients => "spec.workload.attachment",
+            Self::Samples => "samples",
+            Self::EtcdVersion => "cluster.etcd_version",
+        };
+        !manifest.knows(field)
+    }
+
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Fault => "the kind and strength of the fault",
+            Self::FaultTime => "the time of the fault",
+            Self::Timestamps => "timestamps",
+            Self::Clients => "the members that the clients used",
+            Self::Samples => "the members' status and metrics",
+            Self::EtcdVersion => "the version of etcd",
+        }
+    }
+
+    /// Returns the options of `analyze import` that supply it, if any can.
+    fn import_options(self) -> Option<&'static str> {
+        match self {
+            Self::Fault => Some("--fault"),
+            Self::FaultTime => Some("--inject-at and --inject-for"),
+            Self::Timestamps | Self::Clients | Self::Samples | Self::EtcdVersion => None,
+        }
+    }
+}
+
+/// What some imported runs lack.
+pub(crate) struct MissingInputs {
+    problem: String,
+    /// Absent if only a new recording helps.
+    remedy: Option<String>,
+}
+
+impl MissingInputs {
+    /// Returns the `needed` inputs that the first incomplete run lacks.
+    pub(crate) fn find<'a>(runs: impl Iterator<Item = &'a Listed> + Clone, needed: &[Input]) -> Option<Self> {
+        let first = runs.clone().find(|run| needed.iter().any(|input| input.is_missing(run)))?;
+        let missing: Vec<_> = needed.iter().filter(|input| input.is_missing(first)).collect();
+        let alike = runs.filter(|run| missing.iter().all(|input| input.is_missing(run)));
+        let names: Vec<&str> = alike.map(|run| run.run.as_str()).collect();
+        let inputs: Vec<&str> = missing.iter().map(|input| input.describe()).collect();
+        let options: Option<Vec<&str>> = missing.iter().map(|input| input.import_options()).collect();
+        Some(Self {
+            problem: format!("the imported files of {} lack {}", enumerate(&names, 2), inputs.join(", and ")),
+            remedy: options.map(|options| {
+                format!("delete each such run, and repeat `analyze import` with {}", options.join(", "))
+            }),
+        })
+    }
+
+    /// `recording` is a command that records what `result` needs.
+    pub(crate) fn into_error(self, result: &str, recording: &str) -> Error {
+        let hint = self.remedy.unwrap_or_else(|| format!("record new runs, for example with `{recording}`"));
+        Error::nothing(format!("cannot show {result}: {}\nhint: {hint}", self.problem))
+    }
+}
+
+/// Explains the empty cells or panels of imported runs, which could pass for an all-clear.
+pub(crate) fn warn_missing<'a>(runs: impl Iterator<Item = &'a Listed> + Clone, needed: &[Input]) -> Option<Message> {
+    let MissingInputs { problem, remedy } = MissingInputs::find(runs, needed)?;
+    let remedy = remedy.map_or(String::new(), |remedy| format!("; {remedy}"));
+    Some(Message::left_out(format!("some results are unknown, because {problem}{remedy}")))
 }

@@ -44,6 +44,8 @@ pub enum Need {
     /// The reasons and times of failures. It must follow the summary and the other clients.
     Failures,
     Latency,
+    /// Latency in bins that are cut at the faults.
+    LatencyLine,
     MemberEvents,
     Members,
     NoOps,
@@ -55,6 +57,8 @@ pub enum Need {
     Resources,
     Settings,
     Throughput,
+    /// Throughput in bins that are cut at the faults.
+    ThroughputLine,
 }
 
 impl Need {
@@ -68,8 +72,8 @@ impl Need {
             Self::Recovery | Self::RecoveryCurve => &recovery::COLUMNS_NEEDED,
             Self::RequestDetails => &collected::COLUMNS_NEEDED,
             Self::Detection => &detection::COLUMNS_NEEDED,
-            Self::Latency | Self::Members => &latency::COLUMNS_NEEDED,
-            Self::Rates | Self::Throughput => &throughput::COLUMNS_NEEDED,
+            Self::Latency | Self::LatencyLine | Self::Members => &latency::COLUMNS_NEEDED,
+            Self::Rates | Self::Throughput | Self::ThroughputLine => &throughput::COLUMNS_NEEDED,
             _ => &[],
         }
     }
@@ -208,6 +212,7 @@ impl Recording<'_> {
                     facts: compared,
                     factors,
                     leader_changes: leader_changes.len(),
+                    members: &manifest.cluster.members,
                     targets: &manifest.fault_targets,
                     leader: manifest.leaders.injection.or(manifest.leaders.start),
                     leadership,
@@ -245,13 +250,17 @@ impl Recording<'_> {
             }
             Need::Latency => {
                 let bins = needs.range.latency_bins((needs.bin_ns)(run, selected), selected);
-                results.latency = latency::rows(operations, info, bins)?.into();
+                results.latency = latency::rows(operations, info, &bins.divide(info))?.into();
+            }
+            Need::LatencyLine => {
+                let bins = needs.range.latency_line_bins(selected).cut_at_faults(&run.listed, info);
+                results.latency_line = latency::rows(operations, info, &bins)?.into();
             }
             Need::Members => {
                 /// Latency in shorter bins could not be compared with samples taken once a second.
                 const BIN_NS_MIN: i64 = 100_000_000;
                 let bin_ns = (needs.bin_ns)(run, std::slice::from_ref(run)).max(BIN_NS_MIN);
-                let mut seconds = samples::rows(samples, leadership, info)?;
+                let mut seconds = samples::rows(samples, leadership, info, &run.listed.manifest.cluster.members)?;
                 let phases = samples::by_phase(&seconds, info);
                 if needs.range.is_zoomed() {
                     let span_ns = Bins { range: needs.range, ..Bins::SECONDS }.span_ns(info.phases.end_ns());
@@ -268,7 +277,7 @@ impl Recording<'_> {
                     latency: latency::rows(
                         operations,
                         info,
-                        needs.range.latency_bins(bin_ns, std::slice::from_ref(run)),
+                        &needs.range.latency_bins(bin_ns, std::slice::from_ref(run)).divide(info),
                     )?,
                     phases,
                     seconds,
@@ -291,7 +300,12 @@ impl Recording<'_> {
             }
             Need::RecoveryCurve => results.recovery_curve = curve::rows(operations, compared, &needs.recovery)?.into(),
             Need::Throughput => {
-                results.throughput = throughput::rows(operations, info, needs.range.throughput_bins(selected))?.into()
+                let bins = needs.range.throughput_bins(selected).divide(info);
+                results.throughput = throughput::rows(operations, info, bins)?.into();
+            }
+            Need::ThroughputLine => {
+                let bins = needs.range.throughput_line_bins(selected).cut_at_faults(&run.listed, info);
+                results.throughput_line = throughput::rows(operations, info, bins)?.into();
             }
         }
         Ok(())

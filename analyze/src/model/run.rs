@@ -88,6 +88,7 @@ pub struct Results {
     pub(crate) failures: Requested<Failures>,
     pub(crate) fsyncs: Requested<Vec<DiskHistogram>>,
     pub(crate) latency: Requested<Vec<LatencyRow>>,
+    pub(crate) latency_line: Requested<Vec<LatencyRow>>,
     pub(crate) member_events: Requested<MemberEvents>,
     pub(crate) members: Requested<MemberSeries>,
     pub(crate) other_clients: Requested<OtherClients>,
@@ -102,6 +103,7 @@ pub struct Results {
     /// Empty for a run with a fault.
     pub(crate) settings: Requested<Vec<Setting>>,
     pub(crate) throughput: Requested<Vec<ThroughputRow>>,
+    pub(crate) throughput_line: Requested<Vec<ThroughputRow>>,
 }
 
 /// The time series of a run's members.

@@ -4,6 +4,7 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use findings::design::assign_sections;
 use polars::prelude::*;
 use run_folder::RunFolder;
 use run_folder::manifest::Role;
@@ -46,7 +47,8 @@ pub(crate) fn open(matches: Matches, capacity: CapacityRuns, messages: &mut Mess
 
 /// As [`open`], with explicit terms.
 pub(crate) fn open_with(matches: Matches, terms: Terms, messages: &mut Messages) -> Result<OpenRuns> {
-    let runs = load::open(&matches.entries, terms, messages);
+    let mut runs = load::open(&matches.entries, terms, messages);
+    assign_sections(runs.iter_mut().map(|run| &mut run.factors));
     interruption::check()?;
     matches.report_folders(messages);
     if runs.is_empty() {

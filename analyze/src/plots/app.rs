@@ -13,7 +13,7 @@ use super::PlottedRun;
 use super::axis::{Tick, extent, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GRID, INK, Stroke, VERMILLION, text_width};
 use super::heading::{Heading, Swatch};
-use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, join_notes};
+use super::panels::{LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, join_notes};
 use super::{Figure, Picture};
 use crate::Result;
 use crate::numbers::{counted, grouped};
@@ -69,12 +69,13 @@ pub(crate) fn draw_svg(
     let title = format!("{} in {}", shortened(&summary.spec.name), run.run);
     let heading = Heading::for_figure(&title, format!("{}: {}. {outcome}", run.run, run.fault), WIDTH, figure);
     let mut heading = heading
-        .context(&run.fault)
+        .context(&format!("{}; {}", run.fault, run.workload))
         .key_if(!series.is_empty(), Swatch::Symbol("•", BLUE), "request")
         .key_if(series.iter().any(|series| series.failed > 0), Swatch::Symbol("×", VERMILLION), "failed or too slow")
         .key_if(!series.is_empty(), Swatch::Line((INK, Stroke::Dashed), 0.8), "latency limit")
         .key_if(!summary.active.is_empty(), Swatch::Area(BLUE, 0.45), "active copy")
-        .key_if(!run.windows_s.is_empty(), Swatch::FAULT, "fault");
+        .key_if(!run.windows_s.is_empty(), Swatch::FAULT, "fault")
+        .fault_edge_key(!run.faults.is_empty());
     for (kind, symbol, name) in [
         (IncidentKind::Exit, "▼", "exit"),
         (IncidentKind::Restart, "△", "restart"),
@@ -117,7 +118,7 @@ pub(crate) fn draw_svg(
                 draw_lane(canvas, &lane_panel, lane_panel.top() + (index as f64 + 0.5) * LANE_HEIGHT, lane)?;
             }
         }
-        canvas.text((left + width / 2.0, bottom + 34.0), Anchor::Middle, AXIS_TITLE, "time (s)")
+        canvas.x_label((left + width / 2.0, bottom + 34.0), "time (s)")
     })
 }
 
@@ -201,17 +202,14 @@ fn log_latency(row: &AppRow) -> f64 {
 }
 
 fn draw_background(canvas: &Canvas<'_>, panel: &Panel, run: &PlottedRun) -> Result<()> {
-    panel.shade(canvas, &run.windows_s, 1.0)
+    panel.shade(canvas, &run.windows_s, 1.0)?;
+    panel.mark_faults(canvas, &run.faults)
 }
 
 fn draw_requests(canvas: &Canvas<'_>, panel: &Panel, summary: &AppSummary, series: &RequestSeries<'_>) -> Result<()> {
     let y = panel.top() - 14.0;
-    let x = canvas.text_until((panel.left(), y), LABEL, &shortened(&series.name))?;
-    canvas.vertical_text(
-        ((panel.left() - 60.0).max(MARGIN), f64::midpoint(panel.top(), panel.bottom())),
-        AXIS_TITLE,
-        "latency (ms)",
-    )?;
+    let x = canvas.text_until((panel.left(), y), LABEL, &canvas.wording.name(&shortened(&series.name)))?;
+    canvas.y_label(((panel.left() - 60.0).max(MARGIN), f64::midpoint(panel.top(), panel.bottom())), "latency (ms)")?;
     let counts = format!("{} of {} failed", grouped(series.failed as u64), grouped(series.rows.len() as u64));
     canvas.text((x + 12.0, y), Anchor::Left, NOTE, &counts)?;
     let mut cells = BTreeSet::new();

@@ -2,19 +2,33 @@
 
 use super::canvas::text_width;
 use super::panels::TICK;
+use super::scale::{Domain, Transform};
 use crate::numbers::{grouped, round_values};
+
+/// A longer logarithmic axis has labels only at the powers of ten.
+pub(super) const LABELLED_DECADES_MAX: f64 = 2.2;
 
 /// A range of values and the range of pixels that shows it.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Axis {
     pub(super) values: (f64, f64),
     pub(super) pixels: (f64, f64),
+    pub(super) transform: Transform,
 }
 
 impl Axis {
+    pub(super) fn new(domain: impl Into<Domain>, pixels: (f64, f64)) -> Self {
+        let Domain { range, transform } = domain.into();
+        Self { values: range, pixels, transform }
+    }
+
+    pub(super) fn domain(&self) -> Domain {
+        Domain { range: self.values, transform: self.transform }
+    }
+
     /// The pixel of a value; values outside of the range are moved to its end.
     pub(super) fn at(&self, value: f64) -> f64 {
-        let (from, to) = self.values;
+        let [from, to, value] = [self.values.0, self.values.1, value].map(|value| self.transform.apply(value));
         let share = if to > from { ((value - from) / (to - from)).clamp(0.0, 1.0) } else { 0.5 };
         self.pixels.0 + share * (self.pixels.1 - self.pixels.0)
     }
@@ -27,7 +41,7 @@ impl Axis {
     pub(super) fn spaced(&self, mut ticks: Vec<Tick>) -> Vec<Tick> {
         ticks.retain(|tick| tick.label.is_some());
         let mut kept = ticks.clone();
-        if ticks.iter().filter(|tick| tick.is_decade()).count() > 1 {
+        if self.transform == Transform::Identity && ticks.iter().filter(|tick| tick.is_decade()).count() > 1 {
             ticks.retain(Tick::is_decade);
         }
         for step in 1..=ticks.len() {
@@ -50,6 +64,19 @@ impl Axis {
             }
         }
         kept
+    }
+
+    /// Removes the labels that have no room on a horizontal axis. Ticks must ascend, and the last one keeps its label.
+    pub(super) fn thinned(&self, mut ticks: Vec<Tick>) -> Vec<Tick> {
+        let mut free_until = f64::MAX;
+        for tick in ticks.iter_mut().rev() {
+            if self.at(tick.value) + tick.width() / 2.0 <= free_until {
+                free_until = self.at(tick.value) - tick.width() / 2.0 - 4.0;
+            } else {
+                tick.label = None;
+            }
+        }
+        ticks
     }
 
     /// Whether the labels of these ticks stay apart on a horizontal axis.
@@ -128,7 +155,7 @@ pub(super) fn linear_ticks(range: (f64, f64), most: usize) -> Vec<Tick> {
 /// Ticks of a logarithmic axis whose values are log10 of milliseconds. Where it shows few decades, 2 and 5 have
 /// labels too; a range too short for two such labels has round numbers.
 pub(super) fn log_ticks((from, to): (f64, f64)) -> Vec<Tick> {
-    let labelled: &[u32] = if to - from <= 2.2 { &[1, 2, 5] } else { &[1] };
+    let labelled: &[u32] = if to - from <= LABELLED_DECADES_MAX { &[1, 2, 5] } else { &[1] };
     let mut ticks = Vec::new();
     for decade in (from.floor() as i32)..=(to.ceil() as i32) {
         for digit in 1..10_u32 {

@@ -11,8 +11,9 @@ use plotters::element::{Circle, PathElement, Polygon, Rectangle, Text};
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use plotters::style::{Color, FontStyle, FontTransform, IntoFont, RGBColor, ShapeStyle, TextStyle};
 
+use super::Wording;
 use super::legibility::{TextBox, find_illegible};
-use super::panels::NOTE_LINE;
+use super::panels::{AXIS_TITLE, NOTE_LINE};
 use crate::output::text::break_lines;
 use crate::{Error, Result};
 
@@ -139,6 +140,7 @@ pub(super) struct Canvas<'a> {
     overlays: RefCell<String>,
     texts: RefCell<Vec<TextBox>>,
     has_tiny_panel: Cell<bool>,
+    pub(super) wording: &'a Wording,
 }
 
 /// A straight line between two points.
@@ -149,6 +151,7 @@ pub(super) fn draw(
     (width, height): (f64, f64),
     title: &str,
     description: &str,
+    wording: &Wording,
     paint: impl FnOnce(&Canvas<'_>) -> Result<()>,
 ) -> Result<String> {
     let mut svg = String::new();
@@ -162,6 +165,7 @@ pub(super) fn draw(
         overlays: RefCell::default(),
         texts: RefCell::default(),
         has_tiny_panel: Cell::default(),
+        wording,
     };
     canvas.area.fill(&PAPER).map_err(failed)?;
     paint(&canvas)?;
@@ -363,10 +367,20 @@ impl Canvas<'_> {
         lines.try_for_each(|(index, line)| self.text((x, y + index as f64 * NOTE_LINE), Anchor::Left, font, line))
     }
 
-    /// A centred line of text that reads upwards.
-    pub(super) fn vertical_text(&self, at: (f64, f64), font: Font, text: &str) -> Result<()> {
-        self.texts.borrow_mut().push(TextBox::vertical(at, font, text));
-        let style = text_style(Anchor::Middle, font).transform(FontTransform::Rotate270);
+    /// The name of a panel or a row, which the user can replace.
+    pub(super) fn name(&self, at: (f64, f64), anchor: Anchor, font: Font, default: &str) -> Result<()> {
+        self.text(at, anchor, font, &self.wording.name(default))
+    }
+
+    pub(super) fn x_label(&self, at: (f64, f64), default: &str) -> Result<()> {
+        self.text(at, Anchor::Middle, AXIS_TITLE, &self.wording.x_label(default))
+    }
+
+    /// It is centred, and reads upwards.
+    pub(super) fn y_label(&self, at: (f64, f64), default: &str) -> Result<()> {
+        let text = &self.wording.y_label(default);
+        self.texts.borrow_mut().push(TextBox::vertical(at, AXIS_TITLE, text));
+        let style = text_style(Anchor::Middle, AXIS_TITLE).transform(FontTransform::Rotate270);
         self.area.draw(&Text::new(shown(text), pixel(at), style)).map_err(failed)
     }
 }
@@ -433,7 +447,7 @@ mod tests {
     #[test]
     fn a_broken_line_is_one_line_with_dashes_and_its_own_width() {
         let points: Vec<(f64, f64)> = (0..300).map(|at| (f64::from(at), f64::from(at % 7))).collect();
-        let svg = draw((300.0, 10.0), "t", "d", |canvas| {
+        let svg = draw((300.0, 10.0), "t", "d", &Wording::default(), |canvas| {
             Stroke::ALL.into_iter().try_for_each(|stroke| canvas.stroke(&points, (BLUE, stroke), 1.0, 1.8))
         });
         let svg = svg.expect("a picture");
@@ -449,7 +463,7 @@ mod tests {
 
     #[test]
     fn a_hint_is_text_above_the_drawing() {
-        let svg = draw((30.0, 10.0), "t", "d", |canvas| {
+        let svg = draw((30.0, 10.0), "t", "d", &Wording::default(), |canvas| {
             canvas.hint_at((10.0, 6.0), "p50");
             canvas.hint_at((12.0, 5.0), "p90");
             canvas.hint((1.0, 2.0), (4.0, 8.0), "5 s\na<b & \u{1}c");

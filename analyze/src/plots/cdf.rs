@@ -12,6 +12,7 @@ use super::axis::{Tick, extent, is_outside, linear_ticks, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, FAULT_EDGE, Font, GREEN, GRID, INK, LineStyle, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
 use super::panels::TICK;
+use super::scale::Domain;
 use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{DAGGER, PlottedRun, by_experiment, compact_count, counted_runs, distinct, grouped};
 use super::{Figure, Picture, YLimits};
@@ -117,13 +118,13 @@ pub(crate) fn draw_svg(
     let room = 0.03 * (to - from).max(0.3);
     let y = scale.range(all().map(|point| point.1), figure.y_limits)?;
     let heading = heading.clip_keys(y, all().map(|point| point.1));
-    let x = (from - room, to + room);
+    let x = Domain::for_logarithms((from - room, to + room), YLimits::default(), figure.x_scale)?;
     let y_ticks = scale.ticks(y);
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
     let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
     layout.draw(&heading, ("response time (ms)", Some("percentile")), CAPTION, |canvas, at, panel, labelled| {
         let (label, group) = &groups[at];
-        let x_ticks = panel.x.spaced(log_ticks(x));
+        let x_ticks = panel.x.spaced(x.ticks(log_ticks));
         for tick in &x_ticks {
             panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8)?;
         }

@@ -9,7 +9,7 @@ use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, INK, Stroke, VERMILLION, e
 use super::cdf::{self, Points, Scale};
 use super::distinct;
 use super::heading::{Heading, Swatch};
-use super::panels::{AXIS_TITLE, Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
+use super::panels::{Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
 use super::{Figure, Picture};
 use crate::Result;
 use crate::effects::compare::{CompareRow, Verdict, main_rows};
@@ -70,7 +70,7 @@ pub(crate) fn draw_svg(
         }
         for (at, metric) in metrics.iter().enumerate() {
             let from = left + at as f64 * (width + FIGURES + PANEL_GAP);
-            let axis = Axis { values: range(&rows, *metric), pixels: (from, from + width) };
+            let axis = Axis::new(range(&rows, *metric), (from, from + width));
             let ticks = match metric {
                 Metric::NotOkShare => ticks_of_shares(&axis),
                 Metric::Throughput => percent_ticks(&axis, 44.0),
@@ -88,7 +88,7 @@ pub(crate) fn draw_svg(
             }
             ratio_axis(canvas, &axis, &ticks, (top, bottom), &[bottom + 10.0])?;
             let x_title = if *metric == Metric::NotOkShare { "B − A (percentage points)" } else { "B / A" };
-            canvas.text((from + width / 2.0, bottom + 28.0), Anchor::Middle, AXIS_TITLE, x_title)?;
+            canvas.x_label((from + width / 2.0, bottom + 28.0), x_title)?;
             effects().try_for_each(|(effect, y)| effect.draw(canvas, &axis, y))?;
         }
         draw_overlays(canvas, &overlays, (whole, bottom + 60.0))

@@ -10,7 +10,7 @@ use super::axis::{Axis, Tick, factor_ticks, percent_ticks, ratio_range};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION, text_width};
 use super::counted;
 use super::heading::{Heading, Swatch};
-use super::panels::{AXIS_TITLE, MARGIN, TICK, WIDTH, join_notes, place_rows, ratio_axis};
+use super::panels::{MARGIN, TICK, WIDTH, join_notes, place_rows, ratio_axis};
 use super::{Figure, Picture};
 use crate::Result;
 use crate::effects::delta::{Compared, DeltaRow, IntervalKind, describe_correction};
@@ -38,20 +38,26 @@ const WITHIN_NOISE: RGBColor = RGBColor(0x9C, 0x9C, 0x9C);
 /// drawn.
 pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
-    let rows = rows(labels, runs, metrics);
+    let mut rows = rows(labels, runs, metrics);
+    for row in &mut rows {
+        row.name = figure.wording.name(&row.name);
+    }
     let count = runs.iter().map(|row| &row.run).collect::<BTreeSet<_>>().len();
     let words: Vec<String> = rows.iter().map(Row::described).collect();
     let description = format!("Ratios by label for {subject}. {}", words.join(" "));
     let heading = Heading::for_figure("Effect of each fault", description, WIDTH, figure);
     let correction = describe_correction(labels).map_or(String::new(), |correction| format!("; {correction}"));
-    let heading =
-        add_legend(heading.context(&format!("{}; {subject}{correction}", counted(count, "run"))), &rows, metrics.len());
+    let heading = add_legend(
+        heading.context(&format!("{}; {subject}; {}{correction}", counted(count, "run"), figure.workload)),
+        &rows,
+        metrics.len(),
+    );
     let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max).min(heading.width * 0.4);
     let left = MARGIN + names + 12.0;
     let columns = if figure.columns_max >= metrics.len() { metrics.len() } else { 1 };
     let width = (heading.width - left - MARGIN + PANEL_GAP) / columns as f64 - PANEL_GAP;
     let top = heading.bottom() + 50.0;
-    let (places, bottom) = place_rows(&rows, top, (ROW, FAMILY_GAP), |a, b| a.first.family == b.first.family);
+    let (places, bottom) = place_rows(&rows, top, (ROW, FAMILY_GAP), |a, b| a.first.section == b.first.section);
     let pitch = bottom - top + 64.0;
     let end = bottom + (metrics.len() / columns - 1) as f64 * pitch;
     let mut caption = caption(&rows);
@@ -60,7 +66,7 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric
     }
     heading.draw(end + 48.0, &caption, |canvas| {
         let middle = f64::midpoint(left, heading.width - MARGIN);
-        canvas.text((middle, end + 32.0), Anchor::Middle, AXIS_TITLE, "relative to no fault")?;
+        canvas.x_label((middle, end + 32.0), "relative to no fault")?;
         canvas.note_panel_width(width);
         for (at, &metric) in metrics.iter().enumerate() {
             let offset = (at / columns) as f64 * pitch;
@@ -72,11 +78,11 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric
                 canvas.text((left - 12.0, y), Anchor::Right, font, &row.name)?;
             }
             let from = left + (at % columns) as f64 * (width + PANEL_GAP);
-            let axis = Axis {
-                values: range(&rows, at),
-                pixels: (from, from + width - if metric == Metric::Throughput { PERCENT_OVERHANG } else { 0.0 }),
-            };
-            canvas.text((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
+            let axis = Axis::new(
+                range(&rows, at),
+                (from, from + width - if metric == Metric::Throughput { PERCENT_OVERHANG } else { 0.0 }),
+            );
+            canvas.name((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.noise(canvas, &axis, at, y))?;
             places.iter().try_for_each(|&y| canvas.line(&[(from, y), (from + width, y)], GRID, 1.0, 0.4))?;
             let ticks = if metric == Metric::Throughput { percent_ticks(&axis, 46.0) } else { ticks(&axis) };

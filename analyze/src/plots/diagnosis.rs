@@ -67,8 +67,7 @@ struct Painter {
 
 impl Painter {
     fn x(&self, time_ns: i64) -> f64 {
-        Axis { values: (0.0, self.range.length_ns() as f64), pixels: (LEFT, RIGHT) }
-            .at((time_ns - self.range.start_ns) as f64)
+        Axis::new((0.0, self.range.length_ns() as f64), (LEFT, RIGHT)).at((time_ns - self.range.start_ns) as f64)
     }
 
     /// Returns the ends of a span, far enough apart to be seen.
@@ -134,7 +133,7 @@ impl Painter {
             _ => VERMILLION,
         };
         let (height, alpha) = match bar.seconds {
-            Some(seconds) => (Axis { values: (-3.0, 1.0), pixels: (1.5, BAR) }.at(seconds.max(1e-3).log10()), 1.0),
+            Some(seconds) => (Axis::new((-3.0, 1.0), (1.5, BAR)).at(seconds.max(1e-3).log10()), 1.0),
             None => (BAR * 0.6, 0.45),
         };
         canvas.rectangle((start, base - height), (end, base), colour, alpha)?;

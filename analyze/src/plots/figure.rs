@@ -1,13 +1,19 @@
-//! How a plot is presented: its title, width, notes and the ranges of its axes.
+//! How a plot is presented: its words, its width, and the ranges and scales of its axes.
 
 use std::fmt;
 use std::str::FromStr;
 
-use super::YLimits;
+use run_folder::manifest::Role;
+
 use super::canvas;
 use super::panels::WIDTH;
+use super::scale::Domain;
+use super::{AxisScale, Rename, Wording, YLimits, distinct};
+use crate::load::Listed;
+use crate::sql::factors::spell_out_baseline;
 use crate::tables::seconds;
 use crate::tables::time_bins::TimeRange;
+use crate::text::workload;
 use crate::{Error, Message, OptionName, Result};
 
 /// Units and their length in CSS pixels.
@@ -79,10 +85,19 @@ pub struct Figure {
     /// Says which operations are counted. It stays if the heading is replaced.
     pub(crate) filter: String,
     pub(crate) width: Option<Width>,
+    /// The width of a plot of runs, unless one is given.
+    pub(crate) default_width: f64,
     pub(crate) range: TimeRange,
     /// Limits the panels in a row.
     pub(crate) columns_max: usize,
     pub(crate) y_limits: YLimits,
+    pub(crate) x_scale: Option<AxisScale>,
+    pub(crate) y_scale: Option<AxisScale>,
+    pub(crate) wording: Wording,
+    /// The load and the clients of the runs.
+    pub(crate) workload: String,
+    /// Whether a narrow plot is refused if it cannot be read in print.
+    pub(crate) is_for_print: bool,
     pub(crate) warnings: Vec<Message>,
     /// Whether notes and warnings are drawn.
     pub(crate) has_notes: bool,
@@ -98,18 +113,59 @@ impl Figure {
             title: None,
             filter: String::new(),
             width: None,
+            default_width: WIDTH,
             range: TimeRange::default(),
             columns_max: 4,
             y_limits: YLimits::default(),
+            x_scale: None,
+            y_scale: None,
+            wording: Wording::default(),
+            workload: String::new(),
+            is_for_print: true,
             warnings: Vec::new(),
             has_notes: true,
             scale: 1.0,
         }
     }
 
+    /// Adds what captions and legends must know about the drawn runs.
+    pub(crate) fn with_runs(&self, runs: &[&Listed]) -> Self {
+        let mut figure = Self { workload: workload::describe(runs.iter().map(|run| &run.manifest)), ..self.clone() };
+        let baselines =
+            runs.iter().filter(|run| run.manifest.sweep.as_ref().is_some_and(|place| place.role == Role::Baseline));
+        figure.wording.generated_labels =
+            distinct(baselines.map(|run| Rename { old: run.label.clone(), new: spell_out_baseline(&run.label) }));
+        figure
+    }
+
+    /// Returns the figure for a page that has its title and its caption.
+    pub(crate) fn embedded(&self, width_px: f64) -> Self {
+        let width = Some(Width { value: width_px, unit: "px", unit_px: 1.0 });
+        Self { width, title: Some(String::new()), has_notes: false, is_for_print: false, ..self.clone() }
+    }
+
+    /// Returns the y axis for log10 of milliseconds.
+    pub(super) fn latency_domain(&self, default: (f64, f64)) -> Result<Domain> {
+        Domain::for_logarithms(default, self.y_limits, self.y_scale)
+    }
+
+    /// Whether an x axis with these distinct, ascending values is logarithmic. By default it is if half of them would
+    /// crowd into the first tenth of a linear one.
+    pub(super) fn has_log_x(&self, values: &[f64]) -> Result<bool> {
+        let are_positive = values.iter().all(|&value| value > 0.0);
+        match (self.x_scale, values) {
+            (Some(AxisScale::Log), _) if !are_positive => {
+                Err(Error::invalid_value(OptionName::XScale, "log", "the axis has the value 0\nhint: use linear"))
+            }
+            (Some(scale), _) => Ok(scale == AxisScale::Log),
+            (None, [_, _, .., highest]) => Ok(are_positive && values[(values.len() - 1) / 2] <= highest / 10.0),
+            (None, _) => Ok(false),
+        }
+    }
+
     /// Returns the figure with smaller text and a denser legend, if it is as narrow as a column.
     pub(super) fn compact(&self) -> Self {
-        let is_column = self.width.is_some_and(|width| width.px() < COLUMN_PX_MAX);
+        let is_column = self.is_for_print && self.width.is_some_and(|width| width.px() < COLUMN_PX_MAX);
         Self { scale: if is_column { COMPACT_SCALE } else { 1.0 }, ..self.clone() }
     }
 

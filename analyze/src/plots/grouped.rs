@@ -2,6 +2,7 @@
 
 mod values;
 
+use findings::design::group_order;
 use findings::text::enumerate;
 use polars::prelude::*;
 use run_folder::manifest::Role;
@@ -15,6 +16,7 @@ use super::panels::{WIDTH, join_notes};
 use super::throughput::describe_failures;
 use super::{Figure, Picture, PlottedRun, counted, counted_repeats, distinct, group_by_key, shared};
 use crate::grouped::{Grouping, cell_text};
+use crate::sql::factors::Factor;
 use crate::tables::group_by;
 use crate::tables::metric::Metric;
 use crate::{Error, Message, OptionName, Result};
@@ -41,7 +43,7 @@ impl GroupedPlot<'_> {
     pub(crate) fn draw_svg(&self, figure: &Figure) -> Result<Picture> {
         let (legend, rows) = match self.key {
             Some(key) => self.compare_pools(key, figure)?,
-            None => self.compare_groups()?,
+            None => self.compare_groups(figure)?,
         };
         if rows.len() > ROWS_MAX {
             let problem = format!("the plot would have {} rows of panels (at most {ROWS_MAX})", rows.len());
@@ -53,9 +55,13 @@ impl GroupedPlot<'_> {
         }
         let title = match &self.line_keys()[..] {
             [] => self.chart.title().to_owned(),
-            keys => format!("{} by {}", self.chart.title(), keys.join(" and ").replace('_', " ")),
+            keys => {
+                let keys: Vec<_> =
+                    keys.iter().map(|&key| Factor::find(key).map_or(key.replace('_', " "), Factor::title)).collect();
+                format!("{} by {}", self.chart.title(), keys.join(" and "))
+            }
         };
-        let workload = shared(self.runs().map(|run| run.workload.as_str())).unwrap_or("workloads differ");
+        let workload = &figure.workload;
         let context = format!("{}; {}{workload}", counted(self.runs().count(), "run"), figure.filter);
         let names: Vec<&str> = legend.entries.iter().map(|entry| entry.name.as_str()).collect();
         let description = format!("{title}, {context}. Lines: {}.", names.join("; "));
@@ -88,7 +94,7 @@ impl GroupedPlot<'_> {
 
     /// Puts all pools into one panel. If there are too many experiments, each family of labels gets one.
     fn compare_pools(&self, key: LineKey, figure: &Figure) -> Result<(Legend, Vec<Row>)> {
-        let legend = Legend::new(&self.pools, key, figure.is_narrow());
+        let legend = Legend::new(&self.pools, key, figure);
         let is_split = self.pools.len() > LINES_MAX && key.is_experiment();
         let families =
             if is_split { self.split_families(&legend) } else { vec![("", legend.entries.iter().collect())] };
@@ -120,9 +126,9 @@ impl GroupedPlot<'_> {
             let dependents = factors
                 .iter()
                 .filter(|other| own.role == Role::Baseline && other.role != Role::Baseline && other.is_comparable(own));
-            let mut families = distinct(dependents.map(|other| other.family.as_str()));
+            let mut families = distinct(dependents.map(|other| other.section.as_str()));
             if families.is_empty() {
-                families.push(&own.family);
+                families.push(&own.section);
             }
             members.extend(families.into_iter().map(|family| (family, entry)));
         }
@@ -140,14 +146,14 @@ impl GroupedPlot<'_> {
     }
 
     /// Gives each pool a row of panels, with a line for each group of its requests.
-    fn compare_groups(&self) -> Result<(Legend, Vec<Row>)> {
+    fn compare_groups(&self, figure: &Figure) -> Result<(Legend, Vec<Row>)> {
         let keys = self.line_keys();
         let groups = self.tables.iter().map(|table| split(table, &keys)).collect::<PolarsResult<Vec<_>>>()?;
         let mut names: Vec<String> = groups.iter().flatten().map(|(name, _)| name.clone()).collect();
-        names.sort_by(|a, b| crate::load::reading_order(a, b));
+        names.sort_by(|a, b| group_order(a, b));
         names.dedup();
         check_line_count(names.len(), &keys)?;
-        let legend = Legend::unordered(&names);
+        let legend = Legend::unordered(&names, &figure.wording);
         let faults: Vec<_> =
             self.pools.iter().map(|pool| shared(pool.runs.iter().map(|run| run.planned_fault.clone()))).collect();
         let faults_differ = distinct(faults.iter().flatten()).len() == faults.len();
@@ -164,7 +170,7 @@ impl GroupedPlot<'_> {
             }
             for (title, measure) in self.group_measures(&self.tables[index])? {
                 let lines = legend.entries.iter().filter_map(|entry| {
-                    let (_, rows) = groups[index].iter().find(|(name, _)| *name == entry.name)?;
+                    let (_, rows) = groups[index].iter().find(|(name, _)| *name == names[entry.index])?;
                     Some(measure.line(rows, entry, &pool.runs, self.bin_s))
                 });
                 row.facets.push(Facet { title, lines: lines.collect::<PolarsResult<_>>()? });

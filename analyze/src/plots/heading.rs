@@ -1,10 +1,10 @@
-//! The text around a plot: a title, one line of context and the legend above it, and a caption below it.
+//! The text around a plot: a title, its context and the legend above it, and a caption below it.
 
 use plotters::style::RGBColor;
 
 use super::axis::is_outside;
-use super::canvas::{Anchor, Canvas, FAULT, Font, GREEN, INK, LineStyle, draw, elided, text_width, wrapped_anywhere};
-use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE, WIDTH};
+use super::canvas::{Anchor, Canvas, FAULT, Font, GREEN, INK, LineStyle, draw, text_width, wrapped_anywhere};
+use super::panels::{FAULT_BOUND, MARGIN, NOTE, NOTE_LINE, SUBTITLE};
 use super::{Figure, Picture, PlottedRun, counted, distinct, shared, warnings};
 use crate::Result;
 
@@ -77,15 +77,6 @@ impl LegendEntry {
     }
 }
 
-/// Drops trailing clauses that do not fit. The first two say which data is shown, so they always stay.
-fn fit_context(context: &str, font: Font, width: f64) -> String {
-    let mut clauses: Vec<&str> = context.split("; ").collect();
-    while clauses.len() > 2 && text_width(&clauses.join("; "), font) > width {
-        clauses.pop();
-    }
-    elided(&clauses.join("; "), font, width)
-}
-
 fn title_font(figure: &Figure) -> Font {
     if figure.is_narrow() { NARROW_TITLE } else { TITLE }
 }
@@ -138,23 +129,19 @@ impl Heading {
         }
     }
 
-    /// Creates a legend for a plot within a page, which has its title.
-    pub(super) fn legend_only(width: f64) -> Self {
-        Self { top: -4.0, ..Self::new("", String::new(), width) }
-    }
-
     /// Names what the runs have in common: label, fault and workload.
     pub(super) fn from_runs<T>(what: &str, runs: &[PlottedRun<T>], description: String, figure: &Figure) -> Self {
         let label = shared(runs.iter().map(|run| &run.factors.label));
-        let title = label.map_or(what.to_owned(), |label| format!("{what}: {label}"));
+        let name = label.map(|label| figure.wording.name(label)).filter(|name| !name.is_empty());
+        let title = name.map_or(what.to_owned(), |name| format!("{what}: {name}"));
         let count = counted(runs.len(), "run");
         let subject = match (runs, shared(runs.iter().map(|run| &run.planned_fault))) {
             ([run], _) => run.fault.clone(),
             (_, Some(fault)) => format!("{count} with {fault}"),
             (_, None) => count,
         };
-        let workload = shared(runs.iter().map(|run| run.workload.as_str())).unwrap_or("workloads differ");
-        Self::for_figure(&title, description, WIDTH, figure).context(&format!("{subject}; {workload}"))
+        let workload = shared(runs.iter().map(|run| run.workload.as_str())).unwrap_or(&figure.workload);
+        Self::for_figure(&title, description, figure.default_width, figure).context(&format!("{subject}; {workload}"))
     }
 
     /// Sets the line below the title. A title that was given replaces both.
@@ -164,10 +151,8 @@ impl Heading {
             self.description += &format!(" {context}.");
             let filter = if self.figure.has_notes { self.figure.filter.trim_end_matches("; ") } else { "" };
             self.context_lines = wrapped_anywhere(filter, self.context_font(), self.room());
-        } else if self.figure.is_narrow() {
-            self.context_lines = wrapped_anywhere(context, NOTE, self.room());
         } else {
-            self.context_lines = vec![fit_context(context, self.context_font(), self.room())];
+            self.context_lines = wrapped_anywhere(context, self.context_font(), self.room());
         }
         self
     }
@@ -182,8 +167,18 @@ impl Heading {
     }
 
     /// Adds an entry to the legend.
-    pub(super) fn key(mut self, swatch: Swatch, text: &str) -> Self {
-        let lines = wrapped_anywhere(text, LEGEND, self.room() - swatch.width());
+    pub(super) fn key(self, swatch: Swatch, text: &str) -> Self {
+        self.labelled_key(swatch, text, "")
+    }
+
+    /// As [`Self::key`], for an entry that can also be renamed by the label of its runs.
+    pub(super) fn labelled_key(mut self, swatch: Swatch, text: &str, label: &str) -> Self {
+        let wording = &self.figure.wording;
+        let text = wording.find(&[label, text]).unwrap_or_else(|| wording.readable(text));
+        if text.is_empty() {
+            return self;
+        }
+        let lines = wrapped_anywhere(&text, LEGEND, self.room() - swatch.width());
         let mut entry = LegendEntry { swatch, lines, x: MARGIN, y: 0.0 };
         if let Some(last) = self.legend.last() {
             entry.x = last.right() + if self.figure.is_compact() { 8.0 } else { 12.0 };
@@ -216,7 +211,13 @@ impl Heading {
             .iter()
             .flat_map(|run| &run.leader_changes)
             .any(|change| self.figure.range.overlaps((change.at_s, change.at_s)));
-        self.key_if(has_fault, Swatch::FAULT, "fault").key_if(has_changes, Swatch::Symbol("▼", INK), "leader change")
+        self.key_if(has_fault, Swatch::FAULT, "fault")
+            .fault_edge_key(runs.iter().any(|run| !run.faults.is_empty()))
+            .key_if(has_changes, Swatch::Symbol("▼", INK), "leader change")
+    }
+
+    pub(super) fn fault_edge_key(self, is_drawn: bool) -> Self {
+        self.key_if(is_drawn, Swatch::Line(FAULT_BOUND, 1.0), "start or end of one fault")
     }
 
     pub(super) fn reelection_key<T>(self, runs: &[PlottedRun<T>]) -> Self {
@@ -240,7 +241,7 @@ impl Heading {
         self.bottom() + if self.figure.is_compact() { 0.0 } else { 10.0 }
     }
 
-    pub(super) fn draw_legend(&self, canvas: &Canvas<'_>) -> Result<()> {
+    fn draw_legend(&self, canvas: &Canvas<'_>) -> Result<()> {
         for entry in &self.legend {
             let y = self.legend_top() + 14.0 + entry.y;
             let x = entry.x + entry.swatch.width();
@@ -287,7 +288,7 @@ impl Heading {
         let [note_lines, warning_lines] = self.footer(notes);
         let height = (bottom + self.footer_height(notes)).ceil();
         let notes_y = bottom + NOTE_LINE / 2.0;
-        let svg = draw((self.width, height), &self.title, &self.description, |canvas| {
+        let svg = draw((self.width, height), &self.title, &self.description, &self.figure.wording, |canvas| {
             canvas.lines((MARGIN, notes_y + note_lines.len() as f64 * NOTE_LINE), warnings::FONT, &warning_lines)?;
             for (line, below) in self.title_lines.iter().zip((0..self.title_lines.len()).rev()) {
                 let y = self.top - 17.0 - below as f64 * TITLE_LINE;
@@ -297,13 +298,14 @@ impl Heading {
                 let y = self.top + (index as f64 + 0.5) * CONTEXT_HEIGHT;
                 canvas.text((MARGIN, y), Anchor::Left, self.context_font(), line)?;
             }
-            if matches!(&self.context_lines[..], [line] if *line != self.context) {
-                canvas.hint((MARGIN, self.top), (MARGIN + self.room(), self.legend_top()), &self.context);
-            }
             self.draw_legend(canvas)?;
             paint(canvas)?;
             canvas.lines((MARGIN, notes_y), NOTE, &note_lines)?;
-            if self.figure.is_narrow() { canvas.check_legibility(Figure::visible_x(self.width)) } else { Ok(()) }
+            if self.figure.is_narrow() && self.figure.is_for_print {
+                canvas.check_legibility(Figure::visible_x(self.width))
+            } else {
+                Ok(())
+            }
         })?;
         Ok(Picture {
             svg: self.figure.crop(svg, height)?,

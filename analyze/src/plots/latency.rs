@@ -8,6 +8,7 @@ use super::axis::{extent, log_ms, log_ticks, milliseconds};
 use super::canvas::{Anchor, BLUE, Canvas, INK, LineStyle, Stroke, VERMILLION, text_width};
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, MARGIN, NOTE, Panel, join_notes};
+use super::scale::Domain;
 use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{Figure, Picture};
 use super::{MANY_REPEATS, PlottedRun, by_experiment, compact_count, counted, grouped};
@@ -63,8 +64,8 @@ pub(crate) fn draw_svg(
         .key_if(bands.iter().any(|bands| bands.service_is_apart), Swatch::Line(SERVICE, 1.8), "service time (p50, p99)")
         .key_if(bands.iter().any(|bands| bands.not_ok > 0), Swatch::Symbol("×", INK), "failed")
         .event_keys(runs);
-    let y = figure.y_limits.logarithmic(latency_range(&bands))?;
-    let heading = heading.clip_keys(y, bands.iter().flat_map(Bands::logs));
+    let y = figure.latency_domain(latency_range(&bands))?;
+    let heading = heading.clip_keys(y.range, bands.iter().flat_map(Bands::logs));
     if runs.len() == 1 && !figure.is_narrow() {
         one_panel(&runs[0], &bands[0], y, &heading)
     } else {
@@ -201,7 +202,7 @@ impl Bands {
         self.draw_failures(canvas, panel, weight)
     }
 
-    pub(super) fn draw_failures(&self, canvas: &Canvas<'_>, panel: &Panel, weight: f64) -> Result<()> {
+    fn draw_failures(&self, canvas: &Canvas<'_>, panel: &Panel, weight: f64) -> Result<()> {
         self.not_ok_s.iter().try_for_each(|&at_s| canvas.cross(panel.at((at_s, self.deadline)), 3.4 * weight, INK))
     }
 }
@@ -235,9 +236,9 @@ fn not_acknowledged(runs: &[Run]) -> String {
     }
 }
 
-fn one_panel(run: &Run, bands: &Bands, y: (f64, f64), heading: &Heading) -> Result<Picture> {
+fn one_panel(run: &Run, bands: &Bands, y: Domain, heading: &Heading) -> Result<Picture> {
     let x = heading.figure.time_axis(run.end_s.max(1e-3))?;
-    let y_ticks = log_ticks(y);
+    let y_ticks = y.ticks(log_ticks);
     let left = left_of(&y_ticks);
     let top = heading.bottom() + if run.has_changes() { 28.0 } else { 16.0 };
     let panel = Panel::new((left, top), (heading.width - left - MARGIN, PLOT_HEIGHT), x, y);
@@ -251,6 +252,7 @@ fn one_panel(run: &Run, bands: &Bands, y: (f64, f64), heading: &Heading) -> Resu
     let note = join_notes([Some(note.as_str()), heading.figure.zoom_note()]);
     heading.draw(panel.bottom() + 56.0, &note, |canvas| {
         panel.shade(canvas, &run.windows_s, 1.0)?;
+        panel.mark_faults(canvas, &run.faults)?;
         panel.axes(canvas, &panel.time_ticks(10), &y_ticks, Labelled { x: true, y: true })?;
         bands.draw(canvas, &panel, 1.0)?;
         panel.leader_changes(canvas, &run.leader_changes)?;
@@ -266,9 +268,9 @@ fn one_panel(run: &Run, bands: &Bands, y: (f64, f64), heading: &Heading) -> Resu
     })
 }
 
-fn small_multiples(runs: &[Run], bands: &[Bands], y: (f64, f64), heading: &Heading) -> Result<Picture> {
+fn small_multiples(runs: &[Run], bands: &[Bands], y: Domain, heading: &Heading) -> Result<Picture> {
     let x = heading.figure.time_axis(runs.iter().map(|run| run.end_s).fold(1e-3, f64::max))?;
-    let y_ticks = log_ticks(y);
+    let y_ticks = y.ticks(log_ticks);
     let titles: Vec<_> = (0..runs.len()).map(|index| numbered_title(runs, index)).collect();
     let layout = Sections::new(&titles, heading, left_of(&y_ticks), Shape::Flat, (x, y));
     let y_ticks = layout.readable(y_ticks);
@@ -277,6 +279,7 @@ fn small_multiples(runs: &[Run], bands: &[Bands], y: (f64, f64), heading: &Headi
     layout.draw(heading, (X_TITLE, Some(Y_TITLE)), &note, |canvas, at, panel, labelled| {
         let run = &runs[at];
         panel.shade(canvas, &run.windows_s, 1.0)?;
+        panel.mark_faults(canvas, &run.faults)?;
         panel.axes(canvas, &panel.time_ticks(6), &y_ticks, labelled)?;
         bands[at].draw(canvas, panel, 0.7)?;
         run.leader_changes.iter().try_for_each(|change| panel.marker(canvas, change.at_s, INK))?;

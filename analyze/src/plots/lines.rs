@@ -13,10 +13,13 @@ use self::line::distinct_windows;
 use super::canvas::{Anchor, Canvas, GRID, INK, text_width, wrapped_anywhere};
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE_LINE, Panel, TICK};
+use super::scale::Domain;
 use super::sections::left_of;
 use super::{Picture, shared};
 use crate::Result;
 
+/// The opacity of the range of repeats.
+pub(super) const RANGE_ALPHA: f64 = 0.25;
 const COLUMN_WIDTH_MIN: f64 = 200.0;
 const PANEL_HEIGHT_MIN: f64 = 80.0;
 /// Room below a panel for the labels of its ticks, and below the last one for the title of the axis.
@@ -49,8 +52,8 @@ pub(super) struct LinePlot {
 
 /// What all panels have in common.
 struct Grid {
-    x: (f64, f64),
-    y: (f64, f64),
+    x: Domain,
+    y: Domain,
     /// The width of all columns.
     room: f64,
     columns: usize,
@@ -68,10 +71,13 @@ impl LinePlot {
     }
 
     /// Draws the plot below a heading that has the keys of the lines.
-    pub(super) fn draw(&self, heading: Heading, notes: &str) -> Result<Picture> {
+    pub(super) fn draw(mut self, heading: Heading, notes: &str) -> Result<Picture> {
+        for text in self.rows.iter_mut().flat_map(|row| [&mut row.title, &mut row.subtitle]) {
+            *text = heading.figure.wording.name(text);
+        }
         let lines: Vec<&Line> = self.facets().flat_map(|facet| &facet.lines).collect();
         let mut grid = self.grid(&lines, &heading)?;
-        let heading = self.chart.clip_keys(self.add_keys(heading, &lines), &lines, grid.y);
+        let heading = self.chart.clip_keys(self.add_keys(heading, &lines), &lines, grid.y.range);
         if let [row] = &self.rows[..]
             && row.facets.len() == 1
         {
@@ -85,13 +91,13 @@ impl LinePlot {
                 top += grid.row_height(row);
             }
             let middle = f64::midpoint(grid.left, heading.width);
-            canvas.text((middle, bottom + 8.0), Anchor::Middle, AXIS_TITLE, self.chart.x_title())
+            canvas.x_label((middle, bottom + 8.0), &self.chart.x_title(grid.x))
         })
     }
 
     fn grid(&self, lines: &[&Line], heading: &Heading) -> Result<Grid> {
         let figure = &heading.figure;
-        let y = self.chart.y_range(lines, figure.y_limits)?;
+        let y = self.chart.y_domain(lines, figure)?;
         let room = heading.room();
         let facets = self.rows.iter().map(|row| row.facets.len()).max().unwrap_or(1);
         let columns = facets.min((room / COLUMN_WIDTH_MIN) as usize).clamp(1, figure.columns_max);
@@ -103,7 +109,7 @@ impl LinePlot {
             _ => 210.0,
         };
         Ok(Grid {
-            x: self.chart.x_range(lines, figure)?,
+            x: self.chart.x_domain(lines, figure)?,
             y,
             room,
             columns,
@@ -129,11 +135,10 @@ impl LinePlot {
         let times_differ = self.facets().any(|facet| distinct_windows(&facet.lines, SHADE_TOLERANCE_S).len() > 1);
         let has_changes =
             lines.iter().flat_map(|line| &line.leader_changes).any(|change| range.overlaps((change.at_s, change.at_s)));
-        heading.key_if(has_fault, Swatch::FAULT, if times_differ { "fault (times differ)" } else { "fault" }).key_if(
-            has_changes,
-            Swatch::Symbol("▼", INK),
-            "leader change",
-        )
+        heading
+            .key_if(has_fault, Swatch::FAULT, if times_differ { "fault (times differ)" } else { "fault" })
+            .fault_edge_key(lines.iter().any(|line| !line.faults.is_empty()))
+            .key_if(has_changes, Swatch::Symbol("▼", INK), "leader change")
     }
 
     fn draw_row(&self, canvas: &Canvas<'_>, row: &Row, grid: &Grid, mut top: f64) -> Result<()> {
@@ -148,7 +153,7 @@ impl LinePlot {
                 let left = MARGIN + column as f64 * width + grid.left;
                 let panel = Panel::new((left, panel_top), (width - grid.left, grid.panel_height), grid.x, grid.y);
                 if !facet.title.is_empty() {
-                    canvas.text((left, top + 10.0), Anchor::Left, AXIS_TITLE, &facet.title)?;
+                    canvas.name((left, top + 10.0), Anchor::Left, AXIS_TITLE, &facet.title)?;
                 }
                 let mut lanes_top = top + facet.title_height();
                 for lanes in Lanes::for_lines(&facet.lines) {
@@ -157,8 +162,8 @@ impl LinePlot {
                 }
                 if column == 0 {
                     // A title that is longer than its axis overhangs at the bottom, where there is room.
-                    let length = text_width(&self.y_title, AXIS_TITLE).max(grid.panel_height);
-                    canvas.vertical_text((MARGIN, panel_top + length / 2.0), AXIS_TITLE, &self.y_title)?;
+                    let length = text_width(&canvas.wording.y_label(&self.y_title), AXIS_TITLE).max(grid.panel_height);
+                    canvas.y_label((MARGIN, panel_top + length / 2.0), &self.y_title)?;
                 }
                 self.draw_panel(canvas, &panel, &facet.lines, grid)?;
             }
@@ -178,9 +183,10 @@ impl LinePlot {
             x_ticks.iter().try_for_each(|tick| panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8))?;
         }
         panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: true, y: true })?;
-        let is_alone = lines.len() == 1;
-        lines.iter().try_for_each(|line| line.draw_range(canvas, panel, is_alone))?;
-        lines.iter().try_for_each(|line| line.draw(canvas, panel, is_alone))?;
+        lines.iter().try_for_each(|line| panel.mark_faults(canvas, &line.faults))?;
+        let alpha = if lines.len() == 1 { RANGE_ALPHA } else { RANGE_ALPHA / 2.0 };
+        lines.iter().try_for_each(|line| line.draw_range(canvas, panel, alpha))?;
+        lines.iter().try_for_each(|line| line.draw(canvas, panel))?;
         panel.hints(canvas, lines.iter().flat_map(|line| line.hints(self.chart)));
         match shared(lines.iter().map(|line| &line.leader_changes)) {
             Some(changes) if grid.names_leaders => panel.leader_changes(canvas, changes),

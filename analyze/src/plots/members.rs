@@ -1,7 +1,10 @@
 //! Draws one run with panels for its members (leader, disk, peers, replication) below those for its clients. All panels
 //! share one time axis.
 
-use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks, spread};
+mod lines;
+
+use self::lines::MetricLines;
+use super::axis::{Tick, extent, linear_ticks, log_ticks};
 use super::canvas::{
     Anchor, BLUE, Canvas, FAULT_EDGE, Font, GREY, INK, LineStyle, PAPER, SERIES, Stroke, VERMILLION, text_width,
 };
@@ -25,14 +28,12 @@ const CAPTION_LINE: f64 = 14.0;
 /// Gap between the panels and the names of their lines.
 const NAME_GAP: f64 = 20.0;
 const CAPTION: Font = Font::new(12.0, INK).bold();
-/// Limit on named lines; the names of more would overlap.
-const CAPTIONS_MAX: usize = 5;
 
 /// The metrics that have a panel, each with the one that counts its failures.
 const SHOWN: [(&str, Option<&str>); 8] = [
     ("wal_fsync_p99_at_most_ms", None),
     ("backend_commit_mean_ms", None),
-    ("peer_rtt_mean_ms", None),
+    ("peer_rtt_slowest_ms", None),
     ("raft_lag_max_entries", None),
     ("peer_sent_mib_per_s", None),
     ("status_median_ms", Some("status_unanswered")),
@@ -47,31 +48,38 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
     let whole = run.table.iter().filter(|row| row.is_whole);
     let throughput = Vec::from_iter(whole.map(|row| (row.span_s(), row.ops_per_s)));
     let bands = Bands::new(&sampled.latency, run.deadline_ms);
-    let lines = SHOWN.into_iter().filter_map(|(name, failures)| Lines::new(sampled, name, failures));
-    let (panels, missing): (Vec<Lines>, Vec<Lines>) = lines.partition(|lines| !lines.is_empty());
+    let lines =
+        SHOWN.into_iter().filter_map(|(name, failures)| MetricLines::new(sampled, &figure.wording, name, failures));
+    let (panels, missing): (Vec<MetricLines>, Vec<MetricLines>) = lines.partition(|lines| !lines.is_empty());
 
     let x = figure.time_axis(run.end_s.max(1e-3))?;
-    let names: Vec<String> = sampled.members.iter().map(|name| shown_name(name, &sampled.targets)).collect();
+
     let missing: Vec<&str> = missing.iter().map(|lines| lines.metric.meaning).collect();
     let not_sampled = (!missing.is_empty()).then(|| format!("Not sampled: {}.", missing.join("; ")));
     let description =
         join_notes([Some(run.described().as_str()), Some(described(&sampled.phases).as_str()), not_sampled.as_deref()]);
     let mut heading = Heading::for_figure(&format!("Members of {}", run.run), description, WIDTH, figure)
         .context(&format!("{}; {}", run.fault, run.workload));
-    for (member, name) in names.iter().enumerate() {
-        heading = heading.key(Swatch::Line(style(member), 2.0), name);
+    for (member, name) in sampled.members.iter().enumerate() {
+        heading = heading.labelled_key(Swatch::Line(style(member), 2.0), &shown_name(name, &sampled.targets), name);
     }
-    let has_failures = panels.iter().flat_map(|lines| &lines.failed).any(|failed| !failed.is_empty());
+    let has_failures = panels.iter().any(MetricLines::has_failures);
     let heading =
         heading.key_if(has_failures, Swatch::Symbol("×", INK), "no response").event_keys(std::slice::from_ref(run));
-    let captions = names.iter().map(|name| text_width(name, CAPTION)).fold(110.0, f64::max).min(220.0);
-    let lane_names = sampled.members.iter().map(|name| text_width(name, TICK)).fold(0.0, f64::max);
+    let captions = panels
+        .iter()
+        .flat_map(MetricLines::names)
+        .map(|name| text_width(name, CAPTION))
+        .fold(110.0, f64::max)
+        .min(400.0);
+    let lane_names =
+        sampled.members.iter().map(|name| text_width(&figure.wording.name(name), TICK)).fold(0.0, f64::max);
     let left = (MARGIN + 62.0).max(MARGIN + lane_names.min(150.0) + 10.0);
     let width = heading.width - left - captions - NAME_GAP - MARGIN;
     let ribbon_height = LANE * sampled.members.len().max(1) as f64;
     // Panels below each other: their tops, and where the last one ends.
     let mut bottom = heading.bottom() + 8.0;
-    let heights = [78.0, 104.0, ribbon_height].into_iter().chain(panels.iter().map(|_| 70.0));
+    let heights = [78.0, 104.0, ribbon_height].into_iter().chain(panels.iter().map(MetricLines::height));
     let places: Vec<(f64, f64)> = heights
         .map(|height| {
             let top = bottom + NAME;
@@ -116,17 +124,17 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
 
         for (at, lines) in panels.iter().enumerate() {
             let is_log = is_log(lines.metric);
-            let y = range(extent(lines.pieces.iter().flatten().flatten().map(|point| point.1)), is_log);
+            let y = range(extent(lines.values()), is_log);
             let panel = panel_at(3 + at, y);
             let ticks = if is_log { sparse(log_ticks(y), &panel) } else { linear_ticks(y, 3) };
             base(canvas, run, &panel, (lines.metric.meaning, lines.metric.unit), &ticks)?;
-            lines.draw(canvas, &panel, &names)?;
+            lines.draw(canvas, &panel)?;
         }
         for tick in panel.time_ticks(10) {
             let label = tick.label.unwrap_or_default();
             canvas.text((panel.x.at(tick.value), bottom + 6.0), Anchor::Middle, TICK, &label)?;
         }
-        canvas.text((left + width / 2.0, bottom + 28.0), Anchor::Middle, AXIS_TITLE, X_TITLE)
+        canvas.x_label((left + width / 2.0, bottom + 28.0), X_TITLE)
     })
 }
 
@@ -140,9 +148,11 @@ fn described(phases: &[MemberPhaseRow]) -> String {
     let of_metric = |(name, _): (&str, _)| {
         let metric = &METRICS[position(name)?];
         let rows = phases.iter().filter(|row| row.metric == name);
-        let in_words =
-            |row: &MemberPhaseRow| Some(format!("{} {} {:.3} {}", row.member, row.phase, row.median?, row.unit));
-        let found: Vec<String> = rows.filter_map(in_words).collect();
+        let found = rows.filter_map(|row| {
+            let other_end = row.seen_from.as_ref().map_or(String::new(), |name| format!(" from {name}"));
+            Some(format!("{}{other_end} {} {:.3} {}", row.member, row.phase, row.median?, row.unit))
+        });
+        let found: Vec<String> = found.collect();
         (!found.is_empty()).then(|| format!("{} (median per phase): {}.", metric.meaning, found.join(", ")))
     };
     SHOWN.into_iter().filter_map(of_metric).collect::<Vec<_>>().join(" ")
@@ -197,11 +207,12 @@ fn sparse(ticks: Vec<Tick>, panel: &Panel) -> Vec<Tick> {
 /// What every panel has: its name, the shaded window, leader changes, axes without labels of the seconds.
 fn base(canvas: &Canvas<'_>, run: &Run, panel: &Panel, (name, unit): (&str, &str), ticks: &[Tick]) -> Result<()> {
     // The name lies above, so that no line can lie over it.
-    canvas.text((panel.left(), panel.top() - 9.0), Anchor::Left, AXIS_TITLE, name)?;
+    canvas.name((panel.left(), panel.top() - 9.0), Anchor::Left, AXIS_TITLE, name)?;
     if !unit.is_empty() {
         panel.y_title(canvas, unit)?;
     }
     panel.shade(canvas, &run.windows_s, 1.0)?;
+    panel.mark_faults(canvas, &run.faults)?;
     panel.axes(canvas, &panel.time_ticks(10), ticks, Labelled { x: false, y: true })?;
     let mut changes = run.leader_changes.iter().filter(|change| panel.x.contains(change.at_s));
     changes.try_for_each(|change| panel.vertical(canvas, panel.x.at(change.at_s), INK, 0.8, 0.9))
@@ -216,89 +227,12 @@ fn side(canvas: &Canvas<'_>, panel: &Panel, lines: &[&str]) -> Result<()> {
     Ok(())
 }
 
-fn steps(canvas: &Canvas<'_>, panel: &Panel, points: &[(f64, f64)], style: LineStyle, width: f64) -> Result<()> {
-    let ends = points.iter().flat_map(|&(second, value)| [(second, value), (second + 1.0, value)]);
-    panel.line(canvas, &ends.collect::<Vec<_>>(), style, 1.0, width)
-}
-
-/// The lines of one panel.
-struct Lines {
-    metric: &'static Metric,
-    /// For each member its pieces without a gap: seconds, and values or their log10.
-    pieces: Vec<Vec<Vec<(f64, f64)>>>,
-    /// For each member the seconds in which requests were not answered.
-    failed: Vec<Vec<f64>>,
-}
-
-impl Lines {
-    /// `None` for an unknown metric.
-    fn new(sampled: &MemberSeries, name: &str, failures: Option<&str>) -> Option<Self> {
-        let (at, failures) = (position(name)?, failures.and_then(position));
-        let mut lines = Self { metric: &METRICS[at], pieces: Vec::new(), failed: Vec::new() };
-        for member in &sampled.members {
-            let rows = || sampled.seconds.iter().filter(|row| row.member == *member);
-            let points: Vec<(f64, Option<f64>)> = rows().map(|row| (row.second as f64, row.values[at])).collect();
-            let scaled = |value: f64| if is_log(lines.metric) { log_ms(value) } else { value };
-            let pieces = points.split(|(_, value)| value.is_none()).filter(|piece| !piece.is_empty());
-            let piece = |piece: &[(f64, Option<f64>)]| {
-                piece.iter().filter_map(|&(second, value)| Some((second, scaled(value?)))).collect()
-            };
-            lines.pieces.push(pieces.map(piece).collect());
-            let failed = rows().filter(|row| failures.and_then(|at| row.values[at]) > Some(0.0));
-            lines.failed.push(failed.map(|row| row.second as f64).collect());
-        }
-        Some(lines)
-    }
-
-    fn is_empty(&self) -> bool {
-        self.pieces.iter().all(Vec::is_empty) && self.failed.iter().all(Vec::is_empty)
-    }
-
-    fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, names: &[String]) -> Result<()> {
-        let mut values = Vec::new();
-        for (member, pieces) in self.pieces.iter().enumerate() {
-            for piece in pieces {
-                steps(canvas, panel, piece, style(member), 1.3)?;
-            }
-            let unit = self.metric.unit;
-            let value = |value: f64| if is_log(self.metric) { 10_f64.powf(value) } else { value };
-            let in_words = |&(second, shown): &(f64, f64)| {
-                ((second, second + 1.0), format!("{}: {} {unit}", names[member], number(value(shown))))
-            };
-            values.extend(pieces.iter().flatten().map(in_words));
-            // Each member has a height of its own for the marks, so that none hides another's.
-            let y = panel.top() + 5.0 + 7.0 * (member % CAPTIONS_MAX) as f64;
-            for second in &self.failed[member] {
-                canvas.cross((panel.x.at(second + 0.5), y), 2.8, style(member).0)?;
-            }
-        }
-        panel.hints(canvas, values);
-        let end = |(member, pieces): (usize, &Vec<Vec<(f64, f64)>>)| {
-            let &(second, value) = pieces.last()?.last()?;
-            Some((member, panel.at((second + 1.0, value))))
-        };
-        let ends: Vec<(usize, (f64, f64))> = self.pieces.iter().enumerate().filter_map(end).collect();
-        if ends.len() > CAPTIONS_MAX {
-            return Ok(());
-        }
-        let wanted: Vec<f64> = ends.iter().map(|(_, at)| at.1).collect();
-        let placed = spread(&wanted, CAPTION_LINE, (panel.top() + 4.0, panel.bottom() - 4.0));
-        for ((member, from), y) in ends.into_iter().zip(placed) {
-            let (colour, stroke) = style(member);
-            let x = panel.right() + NAME_GAP;
-            canvas.stroke(&[from, (panel.right() + 5.0, from.1), (x - 5.0, y)], (colour, stroke), 0.7, 0.8)?;
-            canvas.text((x, y), Anchor::Left, Font { colour, ..CAPTION }, &names[member])?;
-        }
-        Ok(())
-    }
-}
-
 /// The role of each member over time.
 fn ribbon(canvas: &Canvas<'_>, panel: &Panel, sampled: &MemberSeries) -> Result<()> {
     let top_of = |member: usize| panel.top() + member as f64 * LANE + 2.0;
     for (member, name) in sampled.members.iter().enumerate() {
         let y = top_of(member) + LANE / 2.0 - 2.0;
-        canvas.text((panel.left() - 8.0, y), Anchor::Right, TICK, &shortened(name, 20))?;
+        canvas.text((panel.left() - 8.0, y), Anchor::Right, TICK, &shortened(&canvas.wording.name(name), 20))?;
     }
     for row in sampled.roles.iter().filter(|row| row.to_s >= panel.x.values.0 && row.from_s <= panel.x.values.1) {
         let Some(member) = sampled.members.iter().position(|name| *name == row.member) else { continue };

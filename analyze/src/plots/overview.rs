@@ -1,16 +1,13 @@
-//! Draws the plot that opens a report, at any width: one run's latency over time, or one quantity across experiments.
+//! Draws one quantity across experiments at any width, to open a report.
 
 use findings::text::numbers;
 use findings::{Finding, Unit};
 
+use super::Wording;
 use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks};
 use super::canvas::{self, Anchor, BLUE, Canvas, Font, GRID, INK, VERMILLION, text_width};
-use super::heading::Heading;
-use super::latency::Bands;
 use super::panels::{Labelled, Panel, TICK};
-use super::{PlottedRun, split};
 use crate::Result;
-use crate::tables::latency::{LatencyRow, SplitLatency};
 
 const NAME: Font = Font::new(12.0, INK);
 const TOP: f64 = 30.0;
@@ -18,40 +15,6 @@ const BOTTOM: f64 = 28.0;
 const BOTH_AXES: Labelled = Labelled { x: true, y: true };
 /// Below this width, the names of rows stand above their marks.
 const NARROW: f64 = 500.0;
-
-/// Draws the response times of a run, with its fault shaded; with `sides`, separately for the requests that were hurt.
-pub(crate) fn draw_timeline(
-    run: &PlottedRun<Vec<LatencyRow>>,
-    sides: Option<&SplitLatency>,
-    width: f64,
-) -> Result<String> {
-    const HEIGHT: f64 = 270.0;
-    const LEFT: f64 = 48.0;
-    let mut bands = Bands::new(&run.table, run.deadline_ms);
-    bands.service_is_apart = false;
-    let (lowest, highest) = extent(bands.logs()).unwrap_or((0.0, 1.0));
-    let x = (0.0, run.end_s.max(1e-3));
-    let y = (lowest - 0.1, highest + 0.1);
-    let legend = sides.map(|sides| split::add_keys(Heading::legend_only(width), &sides.names));
-    let top = legend.as_ref().map_or(0.0, Heading::bottom);
-    let panel = Panel::new((LEFT, top + TOP), (width - LEFT - 16.0, HEIGHT - top - TOP - BOTTOM), x, y);
-    let mut x_ticks = linear_ticks(x, (width / 70.0) as usize);
-    x_ticks.iter_mut().for_each(|tick| tick.label.iter_mut().for_each(|label| label.push_str(" s")));
-    canvas::draw((width, HEIGHT), "Response time during the run", &run.described(), |canvas| {
-        panel.shade(canvas, &run.windows_s, 1.0)?;
-        panel.axes(canvas, &x_ticks, &log_ticks(y), BOTH_AXES)?;
-        canvas.text((2.0, top + 9.0), Anchor::Left, NAME, "response time, ms (thick line: median; grey: fault)")?;
-        if let Some(backlog) = run.backlog {
-            let text = format!("answered {backlog} a second");
-            canvas.text((panel.left() + 4.0, panel.top() - 5.0), Anchor::Left, TICK, &text)?;
-        }
-        let Some((sides, legend)) = sides.zip(legend) else { return bands.draw(canvas, &panel, 1.0) };
-        legend.draw_legend(canvas)?;
-        panel.hints(canvas, split::hints(sides));
-        split::draw(canvas, &panel, sides, 1.0)?;
-        bands.draw_failures(canvas, &panel, 1.0)
-    })
-}
 
 /// Draws a row for each named finding, all about one quantity, with a dot for each run and for each reference.
 pub(crate) fn draw_rows(rows: &[(String, &Finding)], has_references: bool, width: f64) -> Result<String> {
@@ -77,7 +40,7 @@ pub(crate) fn draw_rows(rows: &[(String, &Finding)], has_references: bool, width
     let title = format!("{}, {}", first.quantity.title(), if unit == Unit::Share { "%" } else { unit.as_str() });
     let description: Vec<String> =
         rows.iter().map(|(name, finding)| format!("{name}: {}.", findings::text::describe(finding))).collect();
-    canvas::draw((width, TOP + height + BOTTOM), &title, &description.join(" "), |canvas| {
+    canvas::draw((width, TOP + height + BOTTOM), &title, &description.join(" "), &Wording::default(), |canvas| {
         let ticks = scale.ticks(x, width);
         for tick in ticks.iter().filter(|tick| tick.label.is_some()) {
             panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8)?;

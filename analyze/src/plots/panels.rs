@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use plotters::style::RGBColor;
 
-use super::LeaderChange;
 use super::axis::{Axis, Tick, linear_ticks};
-use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, text_width};
+use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, Stroke, text_width};
+use super::scale::Domain;
+use super::{FaultPeriod, LeaderChange};
 use crate::Result;
 
 pub(super) const AXIS_TITLE: Font = Font::new(12.0, INK);
@@ -14,6 +15,9 @@ pub(super) const SUBTITLE: Font = Font::new(13.0, GREY);
 pub(super) const LABEL: Font = Font::new(13.0, INK).bold();
 pub(super) const TICK: Font = Font::new(12.0, GREY);
 pub(super) const NOTE: Font = Font::new(11.0, GREY);
+
+/// Where one of several faults starts or ends.
+pub(super) const FAULT_BOUND: LineStyle = (INK, Stroke::Dotted);
 
 /// Height of a line of notes.
 pub(super) const NOTE_LINE: f64 = 15.0;
@@ -42,10 +46,10 @@ pub(super) struct Labelled {
 
 impl Panel {
     /// A panel at a place in pixels, showing ranges of values.
-    pub(super) fn new(left_top: (f64, f64), size: (f64, f64), x: (f64, f64), y: (f64, f64)) -> Self {
+    pub(super) fn new(left_top: (f64, f64), size: (f64, f64), x: impl Into<Domain>, y: impl Into<Domain>) -> Self {
         let (left, top) = left_top;
         let (width, height) = size;
-        Self { x: Axis { values: x, pixels: (left, left + width) }, y: Axis { values: y, pixels: (top + height, top) } }
+        Self { x: Axis::new(x, (left, left + width)), y: Axis::new(y, (top + height, top)) }
     }
 
     pub(super) fn left(&self) -> f64 {
@@ -115,6 +119,15 @@ impl Panel {
         Ok(())
     }
 
+    /// Marks where each of several faults starts and ends, which their common shading hides.
+    pub(super) fn mark_faults(&self, canvas: &Canvas<'_>, faults: &[FaultPeriod]) -> Result<()> {
+        let edges = faults.iter().flat_map(|fault| self.spans(&fault.windows_s)).flat_map(|(from, to)| [from, to]);
+        for x in edges.filter(|&x| self.left() < x && x < self.right()) {
+            canvas.stroke(&[(x, self.top()), (x, self.bottom())], FAULT_BOUND, 1.0, 0.8)?;
+        }
+        Ok(())
+    }
+
     /// Returns the pixels of the visible windows, joined where a gap would be too narrow to see.
     pub(super) fn spans(&self, windows_s: &[(f64, f64)]) -> Vec<(f64, f64)> {
         const GAP_MIN: f64 = 1.5;
@@ -154,12 +167,12 @@ impl Panel {
 
     /// Titles the x axis, below the labels of its ticks.
     pub(super) fn x_title(&self, canvas: &Canvas<'_>, title: &str) -> Result<()> {
-        canvas.text((f64::midpoint(self.left(), self.right()), self.bottom() + 36.0), Anchor::Middle, AXIS_TITLE, title)
+        canvas.x_label((f64::midpoint(self.left(), self.right()), self.bottom() + 36.0), title)
     }
 
     /// Titles the y axis of a panel in the first column.
     pub(super) fn y_title(&self, canvas: &Canvas<'_>, title: &str) -> Result<()> {
-        canvas.vertical_text((MARGIN, f64::midpoint(self.top(), self.bottom())), AXIS_TITLE, title)
+        canvas.y_label((MARGIN, f64::midpoint(self.top(), self.bottom())), title)
     }
 
     /// Marks leader changes by lines over the whole height. Changes too close for labels of their own share one.

@@ -48,7 +48,7 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
         ""
     };
     let mut heading = Heading::for_figure("Latency before, during and after the fault", description, WIDTH, figure)
-        .context(&format!("{}; {kind} operations{means}", counted(count, "run")));
+        .context(&format!("{}; {}; {kind} operations{means}", counted(count, "run"), figure.workload));
     for (phase, (name, colour)) in PHASES.into_iter().enumerate() {
         let is_drawn = levels().any(|level| level.phase == phase) || dots.iter().any(|dot| dot.phase == phase);
         heading = heading.key_if(is_drawn, Swatch::Symbol(SYMBOLS[phase], colour), name);
@@ -66,9 +66,9 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
     let last_quantile = levels().map(|level| level.quantile).max().unwrap_or(0);
     let quantiles = &QUANTILES[..=last_quantile];
     let x = (0.0, quantiles.len() as f64);
-    let y = figure.y_limits.logarithmic((lowest - room, highest + room))?;
-    let heading = heading.clip_keys(y, cut.into_iter().chain([lowest, highest]));
-    let y_ticks = log_ticks(y);
+    let y = figure.latency_domain((lowest - room, highest + room))?;
+    let heading = heading.clip_keys(y.range, cut.into_iter().chain([lowest, highest]));
+    let y_ticks = y.ticks(log_ticks);
     let titles: Vec<_> = shown.iter().map(panel_title).collect();
     let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
     let y_ticks = layout.readable(y_ticks);
@@ -92,7 +92,7 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
             let at = panel.at((dot.quantile as f64 + place(&places, dot.phase), dot.value));
             canvas.hint_at(at, &format!("{phase}: {}", in_words(dot.quantile, dot.value, None)));
             if !panel.shows(dot.value) {
-                canvas.arrowhead(at, dot.value > y.1, colour)?;
+                canvas.arrowhead(at, dot.value > y.range.1, colour)?;
             } else if dot.leader_changed {
                 canvas.cross(at, 2.6, colour)?;
             } else {

@@ -43,9 +43,13 @@ pub(crate) fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<P
     let title = "Slowdown by slow member and client placement";
     let runs = counted(grids.iter().map(Grid::runs).sum(), "run");
     let heading = Heading::for_figure(title, described(&grids, &sentences(placements), subject), WIDTH, figure)
-        .context(&format!("{runs}; response time with the fault divided by response time without it"));
+        .context(&format!(
+            "{runs}; {}; response time with the fault divided by response time without it, geometric mean over repeats",
+            figure.workload
+        ));
     let rows = || grids.iter().flat_map(|grid| &grid.rows);
-    let names = rows().map(|row| text_width(&row.target, NAME).max(text_width(&row.traffic, TRAFFIC)));
+    let names =
+        rows().map(|row| text_width(&figure.wording.name(&row.target), NAME).max(text_width(&row.traffic, TRAFFIC)));
     let left = MARGIN + names.fold(80.0, f64::max) + 12.0;
     let logs = |cell| METRICS.into_iter().filter_map(move |(metric, _)| log10(cell, metric));
     let ramp = Ramp::of(grids.iter().flat_map(Grid::cells).flat_map(logs));
@@ -64,11 +68,11 @@ pub(crate) fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<P
 }
 
 fn draw_grid(canvas: &Canvas<'_>, grid: &Grid<'_>, ramp: &Ramp, (left, top): (f64, f64), right: f64) -> Result<()> {
-    canvas.text((MARGIN, top + 8.0), Anchor::Left, SECTION, &grid.heading)?;
+    canvas.name((MARGIN, top + 8.0), Anchor::Left, SECTION, &grid.heading)?;
     let first = top + 16.0 + ABOVE;
     for (at, row) in grid.rows.iter().enumerate() {
         let y = first + at as f64 * ROW;
-        canvas.text((MARGIN, y + ROW / 2.0 - 8.0), Anchor::Left, NAME, &row.target)?;
+        canvas.name((MARGIN, y + ROW / 2.0 - 8.0), Anchor::Left, NAME, &row.target)?;
         canvas.text((MARGIN, y + ROW / 2.0 + 8.0), Anchor::Left, TRAFFIC, &row.traffic)?;
     }
     let gaps = PANEL_GAP * (METRICS.len() - 1) as f64;
@@ -76,10 +80,10 @@ fn draw_grid(canvas: &Canvas<'_>, grid: &Grid<'_>, ramp: &Ramp, (left, top): (f6
     let width = panel / grid.columns.len().max(1) as f64;
     for (panel_at, (metric, name)) in METRICS.into_iter().enumerate() {
         let from = left + panel_at as f64 * (panel + PANEL_GAP);
-        canvas.text((from, top + 34.0), Anchor::Left, PANEL, &format!("{name}, with clients connected to"))?;
+        canvas.name((from, top + 34.0), Anchor::Left, PANEL, &format!("{name}, with clients connected to"))?;
         for (at, column) in grid.columns.iter().enumerate() {
             let x = from + (at as f64 + 0.5) * width;
-            let lines = wrapped(column, COLUMN, width - 6.0);
+            let lines = wrapped(&canvas.wording.name(column), COLUMN, width - 6.0);
             for (line, words) in lines.iter().rev().enumerate() {
                 canvas.text((x, first - 11.0 - line as f64 * 14.0), Anchor::Middle, COLUMN, words)?;
             }
@@ -155,7 +159,7 @@ fn draw_key(canvas: &Canvas<'_>, ramp: &Ramp, top: f64) -> Result<()> {
     const HEIGHT: f64 = 12.0;
     let title = "slowdown (×1 = no effect)";
     canvas.text((MARGIN, top + 6.0), Anchor::Left, SUBTITLE, title)?;
-    let axis = Axis { values: ramp.range(), pixels: (MARGIN, MARGIN + KEY_WIDTH) };
+    let axis = Axis::new(ramp.range(), (MARGIN, MARGIN + KEY_WIDTH));
     let (from, to) = (top + 18.0, top + 18.0 + HEIGHT);
     for step in 0..STEPS {
         let at = |step: usize| axis.pixels.0 + KEY_WIDTH * step as f64 / STEPS as f64;

@@ -1,10 +1,11 @@
 //! Arranges small multiples: panels of one size and scale, grouped by families of labels.
 
-use super::Picture;
 use super::axis::Tick;
 use super::canvas::{Anchor, Canvas, Font, INK, elided, text_width, wrapped, wrapped_anywhere};
 use super::heading::Heading;
-use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, NOTE_LINE, Panel, TICK};
+use super::panels::{Labelled, MARGIN, NOTE, NOTE_LINE, Panel, TICK};
+use super::scale::{Domain, Transform};
+use super::{Picture, Wording};
 use super::{PlottedRun, distinct, group_by_key, shared};
 use crate::Result;
 use crate::load::Factors;
@@ -53,21 +54,38 @@ impl<'a> PanelTitle<'a> {
     }
 }
 
-/// Orders the panels: each family of several labels stays together, and all other labels come last.
-fn panel_order(titles: &[PanelTitle<'_>]) -> Vec<usize> {
+/// Groups the panels: each family of several labels stays together, and all other labels come last.
+fn group_panels(titles: &[PanelTitle<'_>]) -> Vec<Vec<usize>> {
     let mut sections = group_by_key(titles.iter().enumerate().map(|(index, title)| {
-        let family = &title.factors.family;
-        let relatives = titles.iter().filter(|other| other.factors.family == *family);
+        let family = &title.factors.section;
+        let relatives = titles.iter().filter(|other| other.factors.section == *family);
         let has_several = distinct(relatives.map(|other| &other.factors.label)).len() > 1;
         (has_several.then_some(family), index)
     }));
     sections.sort_by_key(|(family, _)| family.is_none());
-    sections.into_iter().flat_map(|(_, indices)| indices).collect()
+    sections.into_iter().map(|(_, indices)| indices).collect()
 }
 
-/// Whether the fault alone tells each panel from the others.
+/// Returns the number of panels in a row that leaves the fewest places empty.
+fn count_columns(sections: &[Vec<usize>], columns_max: usize) -> usize {
+    match sections.concat().len() {
+        count @ 0..=3 => count.max(1),
+        4 => 2,
+        _ => {
+            let choices = (columns_max.max(4) - 1..=columns_max.max(4)).rev();
+            choices
+                .min_by_key(|&columns| {
+                    sections.iter().map(|panels| panels.len().next_multiple_of(columns)).sum::<usize>()
+                })
+                .unwrap_or(1)
+        }
+    }
+}
+
+/// Whether the fault and the details tell each panel from the others.
 fn faults_differ(titles: &[PanelTitle<'_>]) -> bool {
-    distinct(titles.iter().map(|title| &title.fault)).len() == titles.len()
+    let has_several = titles.len() == 1 || titles.iter().any(|title| title.fault != titles[0].fault);
+    has_several && distinct(titles.iter().map(|title| (&title.fault, &title.details))).len() == titles.len()
 }
 
 /// A placed panel.
@@ -88,7 +106,7 @@ pub(super) struct Sections {
     bottom: f64,
     size: (f64, f64),
     /// The ranges that every panel shows.
-    ranges: ((f64, f64), (f64, f64)),
+    ranges: (Domain, Domain),
     title_font: Font,
     is_narrow: bool,
     /// Height of the line for counts, if they do not fit next to the labels.
@@ -102,14 +120,14 @@ impl Sections {
         heading: &Heading,
         left: f64,
         shape: Shape,
-        ranges: ((f64, f64), (f64, f64)),
+        (x, y): (impl Into<Domain>, impl Into<Domain>),
     ) -> Self {
-        let columns = match titles.len() {
-            count @ 0..=3 => count.max(1),
-            4 => 2,
-            5 | 6 | 9 => 3,
-            _ => 4,
-        };
+        let mut sections = group_panels(titles);
+        // Long families begin a row each, so that equal strengths stand above each other.
+        if sections.len() < 2 || sections[..2].iter().any(|panels| panels.len() < 3) {
+            sections = vec![sections.concat()];
+        }
+        let columns = count_columns(&sections, heading.figure.columns_max);
         let room = heading.width - left - MARGIN + COLUMN_GAP;
         // With many panels, small ones are better than a picture that is higher than a page.
         let width_min = if titles.len() > 3 { 100.0 } else { 160.0 };
@@ -133,19 +151,20 @@ impl Sections {
             left,
             bottom: heading.bottom(),
             size: (width, height),
-            ranges,
+            ranges: (x.into(), y.into()),
             title_font,
             is_narrow,
             counts_height,
         };
-        for row in panel_order(titles).chunks(columns) {
-            layout.add_row(row, titles);
+        for row in sections.iter().flat_map(|panels| panels.chunks(columns)) {
+            layout.add_row(row, titles, &heading.figure.wording);
         }
         layout
     }
 
-    fn add_row(&mut self, row: &[usize], titles: &[PanelTitle<'_>]) {
-        let texts: Vec<[Vec<String>; 2]> = row.iter().map(|&index| self.title_lines(&titles[index], titles)).collect();
+    fn add_row(&mut self, row: &[usize], titles: &[PanelTitle<'_>], wording: &Wording) {
+        let texts: Vec<[Vec<String>; 2]> =
+            row.iter().map(|&index| self.title_lines(&titles[index], titles, wording)).collect();
         let lines = texts.iter().map(|[bold, rest]| bold.len() + rest.len()).max().unwrap_or(0);
         let top = self.bottom + ROW_GAP + lines as f64 * NOTE_LINE + self.counts_height;
         for (column, (&index, [bold_lines, name_lines])) in row.iter().zip(texts).enumerate() {
@@ -157,9 +176,17 @@ impl Sections {
     }
 
     /// Returns the bold lines of a title, and the others.
-    fn title_lines(&self, title: &PanelTitle<'_>, titles: &[PanelTitle<'_>]) -> [Vec<String>; 2] {
-        let mut names = vec![title.label.clone()];
-        names.extend(title.details.iter().flat_map(|details| details.split(", ")).map(str::to_owned));
+    fn title_lines(&self, title: &PanelTitle<'_>, titles: &[PanelTitle<'_>], wording: &Wording) -> [Vec<String>; 2] {
+        let mut names = vec![wording.readable(&title.label)];
+        names.extend(title.details.iter().flat_map(|details| details.split(", ")).map(|detail| wording.name(detail)));
+        let repeat = title.label.strip_prefix(&title.factors.label).unwrap_or_default();
+        let shared_name = wording.find(&[&title.factors.label, &title.fault]).map(|name| name + repeat);
+        if let Some(name) = wording.find(&[&title.label]).or(shared_name) {
+            // The details stay, and so does the line that the counts are in.
+            names.remove(0);
+            names.extend((self.counts_height == 0.0).then(String::new));
+            return [wrapped_anywhere(&name, self.title_font, self.title_width()), names];
+        }
         if faults_differ(titles) {
             return [self.wrap_fault(&title.fault, self.title_font), names];
         }
@@ -182,7 +209,7 @@ impl Sections {
 
     /// Long names often differ only at their end, so they shrink instead of being cut.
     fn shrunk(&self, font: Font, text: &str) -> Font {
-        Font { size: font.size * (self.title_width() / text_width(text, font)).min(1.0), ..font }
+        Font { size: font.size * (self.title_width() / text_width(text, font).max(1.0)).min(1.0), ..font }
     }
 
     fn wrap_fault(&self, fault: &str, font: Font) -> Vec<String> {
@@ -197,10 +224,10 @@ impl Sections {
     /// Ticks of a logarithmic axis without the labels between decades where these would touch each other.
     pub(super) fn readable(&self, ticks: Vec<Tick>) -> Vec<Tick> {
         const LINE: f64 = 14.0;
-        let (_, (from, to)) = self.ranges;
+        let (_, Domain { range: (from, to), transform }) = self.ranges;
         let closest = 2_f64.log10() * self.size.1 / (to - from);
         let has_decade = ticks.iter().any(|tick| tick.label.is_some() && tick.is_decade());
-        if closest >= LINE || !has_decade {
+        if closest >= LINE || !has_decade || transform != Transform::Identity {
             return ticks;
         }
         let bare = |tick: Tick| if tick.is_decade() { tick } else { Tick { label: None, ..tick } };
@@ -224,14 +251,14 @@ impl Sections {
                 }
             }
             let middle = f64::midpoint(self.left, self.cells.last().map_or(heading.width, |cell| cell.panel.right()));
-            canvas.text((middle, self.bottom + 12.0), Anchor::Middle, AXIS_TITLE, x_title)
+            canvas.x_label((middle, self.bottom + 12.0), x_title)
         })
     }
 
     fn draw_title(&self, canvas: &Canvas<'_>, cell: &Cell, counts: &[String]) -> Result<()> {
         let left = cell.panel.left();
         let counts_y = cell.panel.top() - 10.0;
-        let label_y = counts_y - self.counts_height - (cell.name_lines.len() - 1) as f64 * NOTE_LINE;
+        let label_y = counts_y - self.counts_height - (cell.name_lines.len() as f64 - 1.0) * NOTE_LINE;
         for (index, line) in cell.bold_lines.iter().enumerate() {
             let y = label_y - (cell.bold_lines.len() - index) as f64 * NOTE_LINE;
             canvas.text((left, y), Anchor::Left, self.shrunk(self.title_font, line), line)?;

@@ -1,15 +1,17 @@
 //! Draws severity: the remaining performance at each value of a fault, with the danger zone below.
 //!
-//! Lines between points are straight, as crossings are interpolated: linear in the value, logarithmic in the ratio.
+//! Crossings are interpolated linearly in the strength, so on a logarithmic x axis they lie slightly off the straight lines.
 
 mod curves;
 mod panel;
+mod strengths;
 
 use super::axis::ratio_range;
 use super::canvas::{GREY, INK, Stroke};
 use super::heading::{Heading, Swatch};
-use super::panels::{AXIS_TITLE, MARGIN};
-use super::{Figure, Picture, YLimits};
+use super::panels::MARGIN;
+use super::scale::Domain;
+use super::{Figure, Picture};
 use super::{counted, distinct, shared};
 use crate::Result;
 use crate::effects::delta::DeltaRow;
@@ -19,6 +21,7 @@ use crate::tables::metric::Metric;
 
 use curves::{Line, Plotted, panels};
 use panel::{NAMES, NOISE_ALPHA, STRIP, Y_LABELS};
+use strengths::StrengthAxis;
 
 const WIDTH: f64 = 1080.0;
 
@@ -51,21 +54,25 @@ pub fn draw_svg(
     let keys = curves().map(|curve| {
         let label =
             if shared_load.is_some() { curve.label() } else { format!("{}; {}", curve.label(), curve.rows[0].load) };
-        (curve.symbol(), curve.colour, label)
+        (curve.symbol(), curve.colour, label, &curve.name)
     });
-    for (symbol, colour, label) in distinct(keys) {
-        heading = heading.key(Swatch::Symbol(symbol, colour), &label);
+    for (symbol, colour, label, name) in distinct(keys) {
+        heading = heading.labelled_key(Swatch::Symbol(symbol, colour), &label, name);
     }
     let of_first = panels.iter().filter(|panel| panel.of.metric == metrics[0]).flat_map(|panel| &panel.curves);
     let count = counted(of_first.map(Line::runs).sum(), "run");
     let points: Vec<_> = curves().flat_map(|curve| &curve.points).collect();
     let has_single = points.iter().any(|point| point.row.runs == 1 && point.interval.is_some());
     let single = if has_single { "; intervals from a single run do not cover variation between runs" } else { "" };
-    let load = shared_load.map_or(String::new(), |load| format!(", {load}"));
+    let axes = panels.iter().map(|panel| StrengthAxis::new(panel, figure)).collect::<Result<Vec<_>>>()?;
     let heading = heading
-        .context(&format!("{count}{load}{single}"))
+        .context(&format!("{count}; {}{single}", figure.workload))
         .key_if(points.iter().any(|point| point.runs.len() > 1), Swatch::Symbol("•", GREY), "single run")
-        .key(Swatch::Line((INK, Stroke::Dashed), 1.6), "below the tested range")
+        .key_if(
+            axes.iter().any(StrengthAxis::has_origin),
+            Swatch::Line((INK, Stroke::Dashed), 1.6),
+            "below the tested range",
+        )
         .key_if(
             points.iter().any(|point| point.row.noise.is_some()),
             Swatch::Area(GREY, NOISE_ALPHA),
@@ -94,13 +101,13 @@ pub fn draw_svg(
     heading.draw(top + rows_per_kind * kinds.iter().map(row_height).sum::<f64>(), CAPTION, |canvas| {
         let mut y = top;
         for (kind, metrics) in kinds.iter().flat_map(|kind| metrics.chunks(columns).map(move |row| (kind, row))) {
-            for panel in panels.iter().filter(|panel| panel.of.fault_kind == *kind) {
+            for (panel, x) in panels.iter().zip(&axes).filter(|(panel, _)| panel.of.fault_kind == *kind) {
                 let Some(at) = metrics.iter().position(|metric| *metric == panel.of.metric) else { continue };
                 let left_top = (MARGIN + at as f64 * pitch, y);
                 let size = (pitch - Y_LABELS - NAMES, plot_height);
-                panel.draw(canvas, left_top, size, range(&panels, panel.of.metric, figure.y_limits)?)?;
+                panel.draw(canvas, left_top, size, x, y_domain(&panels, panel.of.metric, figure)?)?;
             }
-            canvas.vertical_text((MARGIN, y + 26.0 + plot_height / 2.0), AXIS_TITLE, "relative to no fault")?;
+            canvas.y_label((MARGIN, y + 26.0 + plot_height / 2.0), "relative to no fault")?;
             y += row_height(kind);
         }
         Ok(())
@@ -108,12 +115,13 @@ pub fn draw_svg(
 }
 
 /// Returns the range of a metric's ratios. Limits are in per cent for throughput, and factors for latency.
-fn range(panels: &[Plotted<'_>], metric: Metric, limits: YLimits) -> Result<(f64, f64)> {
+fn y_domain(panels: &[Plotted<'_>], metric: Metric, figure: &Figure) -> Result<Domain> {
     let curves = || panels.iter().filter(|panel| panel.of.metric == metric).flat_map(|panel| &panel.curves);
     let points = || curves().flat_map(|curve| &curve.points);
     let ratios = points().flat_map(|point| std::iter::once(point.ratio).chain(point.runs.iter().copied()));
     let (low, high) = ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.12);
     let decades = if metric == Metric::Throughput { 2.0 } else { 0.0 };
-    let (low, high) = limits.logarithmic((low + decades, high + decades))?;
-    Ok((low - decades, high - decades))
+    let domain = Domain::for_logarithms((low + decades, high + decades), figure.y_limits, figure.y_scale)?;
+    let (low, high) = domain.range;
+    Ok(Domain { range: (low - decades, high - decades), ..domain })
 }

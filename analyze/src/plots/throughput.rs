@@ -9,37 +9,43 @@ use super::lines::{Bin, Chart, Facet, Line, LinePlot, Row, Trace};
 use super::panels::join_notes;
 use super::{DAGGER_NOTE, Figure, Picture, PlottedRun, by_experiment, counted_repeats, grouped, is_pooled, steady};
 use crate::Result;
-use crate::tables::repeats::Repeats;
-use crate::tables::throughput::{RepeatsRow, ThroughputRow};
+use crate::tables::repeats::{AlignedBin, align};
+use crate::tables::throughput::ThroughputRow;
 
 /// The most levels that share a panel.
 const LEVELS_MAX: usize = 12;
+/// The ranges of more lines would merge into a haze.
+const BANDS_MAX: usize = 4;
 
 type Run = PlottedRun<Vec<ThroughputRow>>;
 
-/// Draws the experiments in one panel, or each in a separate one if their lines could not be told apart. `across` comes
-/// from [`super::combine_repeats`].
-pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], figure: &Figure) -> Result<Picture> {
+/// Draws the experiments in one panel, or each in a separate one if their lines could not be told apart.
+pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
     let words: Vec<String> = runs.iter().map(PlottedRun::described).collect();
     let description = format!("Acknowledged operations per second for {}. {}", figure.subject, words.join(" "));
     let series: Vec<_> =
         by_experiment(runs).into_iter().map(|(name, runs)| Series { name: name.to_string(), runs }).collect();
-    let legend = Legend::new(&series, LineKey::Label, figure.is_narrow());
+    let legend = Legend::new(&series, LineKey::Label, figure);
     let on_one_scale = if legend.curves == 1 && legend.levels <= LEVELS_MAX { legend.levels } else { 0 };
     if series.len() - on_one_scale > SERIES.len() {
-        return by_label::draw_svg(runs, across, Heading::from_runs("Throughput", runs, description, figure));
+        return by_label::draw_svg(runs, Heading::from_runs("Throughput", runs, description, figure));
     }
-    let lines: Vec<Line> = legend
-        .entries
-        .iter()
-        .map(|entry| line(&entry.name, entry.pen, &series[entry.index].runs, &across[entry.index]))
-        .collect();
+    let mut lines: Vec<Line> =
+        legend.entries.iter().map(|entry| line(&entry.name, entry.pen, &series[entry.index].runs)).collect();
 
+    let has_bands = lines.len() <= BANDS_MAX;
+    if !has_bands {
+        lines.iter_mut().for_each(|line| line.range = Default::default());
+    }
     let (pooled, others): (Vec<_>, Vec<_>) = series.iter().partition(|line| is_pooled(&line.runs));
     let repeats: Vec<usize> = pooled.iter().map(|line| steady(&line.runs).count()).collect();
     let has_runs_apart = lines.iter().flat_map(|line| &line.traces).any(|trace| matches!(trace, Trace::Apart(_)));
     let notes = join_notes([
-        (!pooled.is_empty()).then_some(&format!("Lines in bands: median of {}.", counted_repeats(&repeats))),
+        (!pooled.is_empty()).then_some(&format!(
+            "Lines{}: median of {}.",
+            if has_bands { " in bands" } else { "" },
+            counted_repeats(&repeats)
+        )),
         others.iter().any(|line| line.runs.len() > 1).then_some(if pooled.is_empty() {
             "One line per run."
         } else {
@@ -52,7 +58,7 @@ pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], figure: &Figure
     ]);
     let band_colour = if let [line] = &lines[..] { line.pen.colour } else { GREY };
     let heading = legend.add_keys(Heading::from_runs("Throughput", runs, description, &figure.compact())).key_if(
-        !pooled.is_empty(),
+        has_bands && !pooled.is_empty(),
         Swatch::Area(band_colour, 0.3),
         "range of runs",
     );
@@ -72,13 +78,11 @@ pub(super) fn describe_failures<'a, T: 'a>(
 }
 
 /// Returns the median and the range of many repeats, and otherwise each run.
-fn line(name: &str, pen: Pen, runs: &[&Run], across: &[RepeatsRow]) -> Line {
+fn line(name: &str, pen: Pen, runs: &[&Run]) -> Line {
     let mut line = Line::new(name, pen, runs);
     let rows = runs.iter().flat_map(|run| &run.table);
     if is_pooled(runs) {
-        let bin_s = rows.clone().map(|row| row.length_s).fold(0.0, f64::max);
-        line.traces.push(Trace::OverTime(pooled_bins(across, bin_s, |rates| rates.median)));
-        line.range = [pooled_bins(across, bin_s, |rates| rates.min), pooled_bins(across, bin_s, |rates| rates.max)];
+        line = line.with_repeats(align_rates(steady(runs).flat_map(|run| &run.table)));
     }
     for run in runs.iter().filter(|run| !is_pooled(runs) || run.has_changes()) {
         // A last bin that the workload did not fill would look like a drop.
@@ -96,11 +100,9 @@ fn line(name: &str, pen: Pen, runs: &[&Run], across: &[RepeatsRow]) -> Line {
     line
 }
 
-fn pooled_bins(across: &[RepeatsRow], bin_s: f64, rate: fn(&Repeats) -> Option<f64>) -> Vec<Bin> {
-    across
-        .iter()
-        .filter_map(|row| Some(Bin { span_s: (row.second, row.second + bin_s), value: rate(&row.columns[0])? }))
-        .collect()
+/// Lines up the throughput of repeats.
+pub(super) fn align_rates<'a>(rows: impl Iterator<Item = &'a ThroughputRow>) -> Vec<AlignedBin> {
+    align(rows.filter(|row| row.is_whole).map(|row| (row.span_s(), Some(row.ops_per_s))))
 }
 
 /// The start and the end of a bin, at its rate.

@@ -6,7 +6,7 @@ use super::Picture;
 use super::axis::Axis;
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, GRID, INK, PAPER, VERMILLION, text_width, wrapped};
 use super::heading::Heading;
-use super::panels::{AXIS_TITLE, LABEL, MARGIN, NOTE, Panel, TICK};
+use super::panels::{LABEL, MARGIN, NOTE, Panel, TICK};
 use crate::Result;
 use crate::diagrams::{Kind, Span, Timeline, ticks};
 
@@ -21,7 +21,7 @@ pub(crate) fn draw_svg(title: &str, notes: &[String], timeline: &Timeline) -> Re
     let heading = Heading::new(title, notes.join(" "), WIDTH);
     let names = timeline.lanes.iter().map(|lane| text_width(&lane.name, LABEL)).fold(40.0, f64::max);
     let left = MARGIN + names + 12.0;
-    let axis = Axis { values: timeline.range_s, pixels: (left, WIDTH - MARGIN) };
+    let axis = Axis::new(timeline.range_s, (left, WIDTH - MARGIN));
     let marks = labels(timeline, &axis);
     let rows = marks.iter().map(|mark| mark.row + 1).max().unwrap_or(0);
     let windows = if timeline.windows_s.is_empty() { 0.0 } else { NOTE_LINE };
@@ -29,7 +29,7 @@ pub(crate) fn draw_svg(title: &str, notes: &[String], timeline: &Timeline) -> Re
     let bottom = top + timeline.lanes.len() as f64 * LANE;
     let lines: Vec<String> = notes.iter().flat_map(|note| wrapped(note, NOTE, WIDTH - 2.0 * MARGIN)).collect();
     let height = bottom + 84.0 + lines.len() as f64 * NOTE_LINE;
-    let panel = Panel { x: axis, y: Axis { values: (0.0, 1.0), pixels: (bottom, top - 4.0) } };
+    let panel = Panel { x: axis, y: Axis::new((0.0, 1.0), (bottom, top - 4.0)) };
     heading.draw(height, "", |canvas| {
         if !timeline.windows_s.is_empty() {
             panel.shade(canvas, &timeline.windows_s, 1.0)?;
@@ -65,7 +65,7 @@ fn seconds(canvas: &Canvas<'_>, axis: &Axis, (top, bottom): (f64, f64)) -> Resul
     }
     canvas.line(&[(axis.pixels.0, bottom), (axis.pixels.1, bottom)], INK, 1.0, 1.0)?;
     let middle = f64::midpoint(axis.pixels.0, axis.pixels.1);
-    canvas.text((middle, bottom + 34.0), Anchor::Middle, AXIS_TITLE, "time (s)")
+    canvas.x_label((middle, bottom + 34.0), "time (s)")
 }
 
 /// Colour and opacity; by lightness too, for those who print in grey.

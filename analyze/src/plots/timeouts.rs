@@ -37,7 +37,7 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture>
     let runs = rows.iter().map(|row| row.runs as usize).sum();
     let fault =
         shared(rows.iter().map(|row| row.fault.as_str())).map_or(String::new(), |fault| format!("; faults: {fault}"));
-    let mut heading = heading.context(&format!("{}{fault}", counted(runs, "run")));
+    let mut heading = heading.context(&format!("{}{fault}; {}", counted(runs, "run"), figure.workload));
     for line in &lines {
         heading = heading.key(Swatch::Symbol(if line.is_square { "■" } else { "●" }, line.colour), &line.name);
     }
@@ -65,7 +65,7 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture>
             (&above, "Needless elections", "% of terms with a fault", !has_failovers),
             (&below, "Wait for writes after the leader dies", "median (s)", true),
         ] {
-            canvas.text((panel.left(), panel.top() - 14.0), Anchor::Left, LABEL, title)?;
+            canvas.name((panel.left(), panel.top() - 14.0), Anchor::Left, LABEL, title)?;
             panel.y_title(canvas, y_title)?;
             panel.axes(
                 canvas,

@@ -2,26 +2,23 @@
 
 mod panel;
 
-use findings::text::{load, numbers};
+use findings::text::numbers;
 use findings::{Level, Quantity};
 use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 
 use self::panel::{TrendPanel, YScale, has_log_x};
-use super::canvas::{self, Anchor, Canvas, GREY, SERIES};
+use super::canvas::{Anchor, Canvas, GREY};
 use super::heading::{Heading, Swatch};
 use super::lines::legend::Pen;
 use super::panels::{AXIS_TITLE, MARGIN, WIDTH, join_notes};
-use super::{Figure, Picture, YLimits, counted, counted_repeats, distinct, shared};
+use super::{Figure, Picture, counted, counted_repeats, distinct};
 use crate::Result;
-use crate::conclusions::curves::strength_name;
-use crate::conclusions::trends::{Point, Trend, interval_over_repeats};
+use crate::conclusions::trends::{Point, STRENGTH_METRICS, Trend, interval_over_repeats};
 
 /// What is drawn against a setting.
-pub(crate) const BY_SETTING: [Quantity; 6] =
+const BY_SETTING: [Quantity; 6] =
     [Quantity::Throughput, Quantity::Median, Quantity::P99, Quantity::Cpu, Quantity::PeakMemory, Quantity::Failed];
-/// More curves than colours cannot be told apart.
-pub(crate) const CURVES_MAX: usize = SERIES.len();
 
 const REFERENCE: Pen = Pen { width: 2.0, ..Pen::BASELINE };
 /// Room above a panel for its title, and below it for the labels of its ticks.
@@ -32,7 +29,7 @@ const AREA_HEIGHT_MIN: f64 = 40.0;
 
 /// Returns the names of all curves.
 pub(crate) fn curves(trends: &[Trend]) -> Vec<&str> {
-    distinct(points(trends).map(|point| point.curve.as_str()))
+    distinct(points(trends).map(|point| point.legend.as_str()))
 }
 
 fn points(trends: &[Trend]) -> impl Iterator<Item = &Point> {
@@ -50,37 +47,41 @@ fn reference(point: &Point, quantity: Quantity) -> Option<f64> {
 
 /// Draws the plot of `--kind settings`.
 pub(crate) fn draw_by_setting(trend: &Trend, figure: &Figure) -> Result<Picture> {
-    let notes = "Lines join the means. CPU use is the sum over all members, and peak memory the largest member's.";
-    let grid = Grid::for_figure(std::slice::from_ref(trend), &BY_SETTING, figure)?;
-    let heading = Heading::for_figure(&format!("Performance by {}", trend.varied), grid.describe(), WIDTH, figure);
-    grid.draw_figure(heading.context(&format!("runs without a fault; {}", figure.subject)), notes)
+    let notes =
+        "Geometric means over repeats. CPU use is the sum over all members, and peak memory the largest member's.";
+    let grid = Grid::new(std::slice::from_ref(trend), &BY_SETTING, figure)?;
+    let heading = Heading::for_figure(&format!("Performance by {}", trend.axis_label), grid.describe(), WIDTH, figure);
+    grid.draw_figure(heading.context(&format!("runs without a fault; {}; {}", figure.subject, figure.workload)), notes)
 }
 
 /// Draws the plot of `--kind overview`.
 pub(crate) fn draw_by_strength(trends: &[Trend], quantities: &[Quantity], figure: &Figure) -> Result<Picture> {
     let figure = &figure.compact();
-    let grid = Grid::for_figure(trends, quantities, figure)?;
+    let grid = Grid::new(trends, quantities, figure)?;
     let workloads: Vec<_> = points(trends).map(|point| &point.experiment.manifest.spec.workload).collect();
     let repeats: Vec<usize> = points(trends).map(|point| point.experiment.runs.len()).collect();
     let has_fixed_rate = workloads.iter().any(|workload| workload.pacing != Pacing::Closed);
+    let mean = match quantities {
+        _ if repeats.iter().all(|&count| count == 1) => "each point is ",
+        [Quantity::Failed] => "each point pools ",
+        [.., Quantity::Failed] => "geometric mean (failures: pooled) of ",
+        _ => "geometric mean of ",
+    };
     let notes = join_notes([
-        Some(&format!("During the fault; {} per point.", counted_repeats(&repeats))),
+        Some(&format!("During the fault; {mean}{}.", counted_repeats(&repeats))),
         (has_fixed_rate && quantities.contains(&Quantity::Throughput))
             .then_some("At a fixed rate, throughput does not show capacity."),
     ]);
-    let load = shared(workloads.into_iter().map(load::describe)).unwrap_or_else(|| "loads differ".to_owned());
+    let load = &figure.workload;
     let heading = Heading::for_figure("Performance by fault strength", grid.describe(), WIDTH, figure);
     grid.draw_figure(heading.context(&format!("{}; {load}", counted(repeats.iter().sum(), "run"))), &notes)
 }
 
-/// Draws the plot that opens a report.
-pub(crate) fn draw_for_report(trends: &[Trend], quantities: &[Quantity], width: f64) -> Result<String> {
-    let grid = Grid::new(trends, quantities, width, YLimits::default())?;
-    let legend = grid.add_keys(Heading::legend_only(width));
-    canvas::draw((width, legend.bottom() + grid.height()), "Results by what was varied", &grid.describe(), |canvas| {
-        legend.draw_legend(canvas)?;
-        grid.draw(canvas, (0.0, legend.bottom()))
-    })
+/// Returns what is drawn against a strength by default. An empty panel of failures would only take room.
+pub(crate) fn default_quantities(trends: &[Trend]) -> Vec<Quantity> {
+    let has_failures = points(trends).filter_map(|point| level(point, Quantity::Failed)).any(|share| share.value > 0.0);
+    let all = STRENGTH_METRICS.into_iter().map(|(_, quantity)| quantity);
+    all.filter(|&quantity| quantity != Quantity::Failed || has_failures).collect()
 }
 
 /// A panel for each trend and quantity.
@@ -95,21 +96,16 @@ struct Grid<'a> {
 }
 
 impl<'a> Grid<'a> {
-    fn new(trends: &'a [Trend], quantities: &[Quantity], width: f64, limits: YLimits) -> Result<Self> {
-        let scales = quantities.iter().map(|&quantity| YScale::new(trends, quantity, limits)).collect::<Result<_>>()?;
+    fn new(trends: &'a [Trend], quantities: &[Quantity], figure: &Figure) -> Result<Self> {
+        let width = figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN;
+        let scales = quantities.iter().map(|&quantity| YScale::new(trends, quantity, figure)).collect::<Result<_>>()?;
         let columns = match quantities.len() {
             count if width < 600.0 => count.min(2),
             count @ ..=4 => count,
             _ => 3,
         };
-        Ok(Self { trends, scales, width, columns, area_height: 88.0 })
-    }
-
-    fn for_figure(trends: &'a [Trend], quantities: &[Quantity], figure: &Figure) -> Result<Self> {
-        let width = figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN;
-        let grid = Self::new(trends, quantities, width, figure.y_limits)?;
-        let columns = grid.columns.min(figure.columns_max);
-        Ok(Self { columns, area_height: (0.75 * width / columns as f64).min(380.0), ..grid })
+        let columns = columns.min(figure.columns_max);
+        Ok(Self { trends, scales, width, columns, area_height: (0.75 * width / columns as f64).min(380.0) })
     }
 
     fn rows_per_trend(&self) -> f64 {
@@ -156,35 +152,28 @@ impl<'a> Grid<'a> {
         let free = (heading.free_height(notes) - X_TITLE_HEIGHT) / self.rows_per_trend() - ABOVE - BELOW;
         self.area_height = self.area_height.min(free).max(AREA_HEIGHT_MIN);
         heading.draw(heading.content_top() + self.height(), notes, |canvas| {
-            self.draw(canvas, (MARGIN, heading.content_top()))
+            self.draw(canvas, (MARGIN, heading.content_top()), &heading.figure)
         })
     }
 
-    fn draw(&self, canvas: &Canvas<'_>, (left, mut top): (f64, f64)) -> Result<()> {
+    fn draw(&self, canvas: &Canvas<'_>, (left, mut top): (f64, f64), figure: &Figure) -> Result<()> {
         let curves = curves(self.trends);
         for trend in self.trends {
+            let has_log_x = has_log_x(trend, figure)?;
             // If the panels do not fill the rows, the first ones get wider.
             for row in self.scales.rchunks(self.columns).rev() {
                 let width = self.width / row.len() as f64;
                 for (column, scale) in row.iter().enumerate() {
                     let left = left + column as f64 * width;
-                    canvas.text((left, top + ABOVE / 2.0 - 1.5), Anchor::Left, AXIS_TITLE.bold(), &scale.title())?;
-                    TrendPanel::new(trend, scale, (left, top + ABOVE), (width, self.area_height))
+                    let title = canvas.wording.y_label(&scale.title());
+                    canvas.text((left, top + ABOVE / 2.0 - 1.5), Anchor::Left, AXIS_TITLE.bold(), &title)?;
+                    TrendPanel::new(trend, has_log_x, scale, (left, top + ABOVE), (width, self.area_height))
                         .draw(canvas, &curves)?;
                 }
                 top += ABOVE + self.area_height + BELOW;
             }
-            let mut title =
-                trend.unit.map_or(trend.varied.clone(), |unit| format!("{} ({unit})", strength_name(&trend.varied)));
-            if has_log_x(trend) {
-                title += ", log scale";
-            }
-            canvas.text(
-                (left + self.width / 2.0 + 16.0, top + X_TITLE_HEIGHT / 2.0),
-                Anchor::Middle,
-                AXIS_TITLE,
-                &title,
-            )?;
+            let title = trend.axis_label.clone() + if has_log_x { ", log scale" } else { "" };
+            canvas.x_label((left + self.width / 2.0 + 16.0, top + X_TITLE_HEIGHT / 2.0), &title)?;
             top += X_TITLE_HEIGHT;
         }
         Ok(())

@@ -7,6 +7,11 @@ use maud::{Markup, PreEscaped, html};
 use crate::output::html;
 use crate::output::text::TextTable;
 
+pub(super) struct CaptionedSvg {
+    pub(super) svg: String,
+    pub(super) caption: String,
+}
+
 /// Counters of figures and tables, in the order in which they are created.
 #[derive(Debug, Default)]
 pub(super) struct Numbers {
@@ -29,14 +34,18 @@ impl Numbers {
     }
 
     /// Returns a numbered figure that was drawn twice, for wide and for narrow screens.
-    pub(super) fn responsive_figure(&self, svgs: &[String], caption: &str) -> Markup {
+    pub(super) fn responsive_figure(&self, versions: &[CaptionedSvg; 2]) -> Markup {
         let number = next(&self.figures);
         html! {
             figure id={ "figure-" (number) } {
-                @for (svg, class) in svgs.iter().zip(["wide", "narrow"]) {
+                @for (CaptionedSvg { svg, .. }, class) in versions.iter().zip(["wide", "narrow"]) {
                     div class=(class) { (PreEscaped(with_ids(svg, &format!("f{number}-{class}-")))) }
                 }
-                figcaption { b { "Figure " (number) ". " } (caption) }
+                figcaption {
+                    @for (CaptionedSvg { caption, .. }, class) in versions.iter().zip(["wide", "narrow"]) {
+                        div class=(class) { b { "Figure " (number) ". " } (caption) }
+                    }
+                }
             }
         }
     }

@@ -51,8 +51,8 @@ impl Tables {
                 .flatten()
                 .map(ToString::to_string)
                 .collect(),
-            severity: severity::rows(analysis, &severity::USUAL)?,
-            crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT)?,
+            severity: severity::rows(analysis, &severity::USUAL),
+            crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT),
             verdicts_by_run: verdict::by_repeats(analysis, Pooling::Run),
             variants,
             verdict: verdict::by_sweep(&verdicts, analysis)?,

@@ -201,6 +201,48 @@ impl Factor {
         FACTORS.iter().find(|factor| factor.name == column || factor.plan_name == Some(name))
     }
 
+    /// Returns its name in plots, which has no unit in it.
+    pub(crate) fn title(&self) -> String {
+        let name = match self.name {
+            "fault_value" => "fault strength",
+            "at_ms" => "fault start",
+            "for_ms" => "fault duration",
+            "attachment" => "client placement",
+            "tasks" | "etcd" | "members" => self.name,
+            name => self.plan_name.unwrap_or(name),
+        };
+        name.replace('_', " ")
+    }
+
+    pub(crate) fn setting(&self, run: &Run) -> Setting {
+        let value = self.value(run);
+        // A run without leases has 0 of them.
+        let number = value.as_f64().or((self.unit == "count").then_some(0.0));
+        let text = match number {
+            Some(number) => number.to_string(),
+            None if value.is_null() => "none".to_owned(),
+            None => text(&value),
+        };
+        Setting { name: self.name, text, number, unit: self.unit }
+    }
+
+    /// Describes a run's value for a legend. Text stands for itself, and other values follow the title.
+    pub(crate) fn describe(&self, run: &Run) -> String {
+        match self.value(run) {
+            Value::Null if run.factors.fault.is_none() && self.is_about_faults() => "no fault".to_owned(),
+            Value::Null if run.factors.is_imported => format!("unknown {}", self.title()),
+            Value::Null => format!("no {}", self.title()),
+            Value::Number(_) | Value::Bool(_) => self.setting(run).describe(),
+            value => text(&value),
+        }
+    }
+
+    /// These stand together in [`FACTORS`].
+    fn is_about_faults(&self) -> bool {
+        let from_fault = FACTORS.iter().map(|factor| factor.name).skip_while(|&name| name != "fault");
+        from_fault.take_while(|&name| name != "app").any(|name| name == self.name)
+    }
+
     fn dtype(&self) -> DataType {
         match self.unit {
             "text" => DataType::String,
@@ -248,7 +290,20 @@ pub struct Setting {
 impl Setting {
     /// Returns the name for a legend, which has no unit in it.
     pub(crate) fn title(&self) -> String {
-        Factor::find(self.name).and_then(|factor| factor.plan_name).unwrap_or(self.name).replace('_', " ")
+        Factor::find(self.name).map_or(self.name.to_owned(), Factor::title)
+    }
+
+    /// Returns the label of an axis with its values.
+    pub(crate) fn axis_label(&self) -> String {
+        match self.unit {
+            "count" | "number" | "text" | "yes/no" => self.title(),
+            unit => format!("{} ({unit})", self.title()),
+        }
+    }
+
+    /// Returns the title and the value, as in `value size 1 kB`.
+    pub(crate) fn describe(&self) -> String {
+        format!("{} {}", self.title(), self.with_unit())
     }
 
     /// Formats the value for a legend, as in `1 kB`.
@@ -282,17 +337,19 @@ impl Setting {
 pub(crate) fn settings(run: &Run) -> Vec<Setting> {
     let factors =
         FACTORS.iter().filter(|factor| !["run", "label", "family", "repeat", "experiment"].contains(&factor.name));
-    let settings = factors.map(|factor| {
-        let value = factor.value(run);
-        // A run without leases has 0 of them.
-        let number = value.as_f64().or((factor.unit == "count").then_some(0.0));
-        let text = number.map_or_else(
-            || if value.is_null() { "none".to_owned() } else { text(&value) },
-            |number| number.to_string(),
-        );
-        Setting { name: factor.name, text, number, unit: factor.unit }
+    factors.map(|factor| factor.setting(run)).collect()
+}
+
+/// Separates the options and values in a label that a sweep generated, such as `baseline_attachleader`. The label itself
+/// must stay as it is, because patterns and resumed sweeps depend on it.
+pub(crate) fn spell_out_baseline(label: &str) -> String {
+    let Some(suffix) = label.strip_prefix("baseline_") else { return label.to_owned() };
+    let settings = suffix.split('_').map(|setting| {
+        let keys = FACTORS.iter().flat_map(|factor| factor.plan_name.into_iter().chain([factor.name]));
+        let key = keys.map(|key| key.replace('_', "-")).filter(|key| setting.starts_with(key)).max_by_key(String::len);
+        key.map_or(setting.to_owned(), |key| format!("{key} {}", &setting[key.len()..]))
     });
-    settings.collect()
+    format!("baseline, {}", settings.collect::<Vec<_>>().join(", "))
 }
 
 fn spec_value(run: &Run, pointer: &str) -> Value {

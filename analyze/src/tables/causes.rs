@@ -12,6 +12,7 @@
 //! make fewer fsyncs, and so their quantiles may change too.
 
 use polars::prelude::*;
+use run_folder::manifest;
 use run_folder::sample::etcd::*;
 use run_folder::sample::metric::*;
 use run_folder::sample::sign;
@@ -20,7 +21,7 @@ use super::disk_latency::{Calls, DiskHistogram};
 use super::leader_periods::{Leadership, Outcome};
 use super::replication::{self, Lag};
 use super::sample_series::{MEDIAN, Part, SampleSeries, Source, Statistic};
-use super::samples::MIB;
+use super::samples::{MIB, join_names};
 use super::seconds;
 use super::table_row::{named_enum, table_row};
 use crate::load::{Factors, RunInfo};
@@ -115,7 +116,7 @@ table_row! {
         member: Option<String>, "text", "the member's name; null for the cluster as a whole and for the host";
         member_role: Option<&'static str>, "text",
             "'target' if the fault hit the member, otherwise its role at injection: leader or follower";
-        seen_from: Option<String>, "text", "where a TCP connect time was measured from";
+        seen_from: Option<String>, "text", "the other end of a connect time, or the slowest peer of a round trip";
         is_faulted: Option<bool>, "yes/no", "whether the fault hit the member or link that this row measures";
         metric: &'static str, "text", "name of the sampled metric, ending in its unit, such as wal_fsync_p99_ms";
         before: Option<f64>, "number", "value before the fault, in the metric's unit; null without enough samples";
@@ -145,6 +146,8 @@ pub struct Scene<'a> {
     pub factors: &'a Factors,
     /// Changes of leader from time 0 to the end of the workload.
     pub leader_changes: usize,
+    /// The manifest's members.
+    pub members: &'a [manifest::Member],
     /// The members that the fault hit, as indices into the manifest's members.
     pub targets: &'a [usize],
     /// The member that led when the fault was injected, likewise.
@@ -259,18 +262,19 @@ fn row(
         (false, true) => "leader",
         (false, false) => "follower",
     };
-    let seen_from = member.filter(|_| metric.name.starts_with("probe_")).and_then(|member| {
-        let label = series.label(PROBE_CONNECT_US, i8::try_from(member).ok())?;
-        label.strip_prefix("from=").map(str::to_owned)
-    });
-    let is_from_target = members.iter().position(|name| Some(name) == seen_from.as_ref()).is_some_and(is_target);
+    let mut other_ends = Vec::new();
+    if let (Member(source), Some(member)) = (metric.of, member) {
+        let whole = Part { from_ns: 0, to_ns: scene.facts.phases.end_ns(), is_interpolated: false };
+        other_ends = series.other_ends(source, i8::try_from(member).ok(), whole, scene.members);
+    }
+    let is_from_target = (0..members.len()).any(|other| is_target(other) && other_ends.contains(&members[other]));
     CausesRow {
         run: scene.facts.run.clone(),
         label: scene.facts.label.clone(),
         member: member.map(|member| members[member].clone()),
         member_role: member.map(role),
         is_faulted: member.map(|member| is_target(member) || is_from_target),
-        seen_from,
+        seen_from: join_names(&other_ends),
         metric: metric.name,
         before,
         during,

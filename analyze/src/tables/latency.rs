@@ -9,7 +9,7 @@ use stats::sorted::{Sorted, Values};
 use super::factors::ExperimentColumns;
 use super::repeats::{self, Repeats};
 use super::table_row::table_row;
-use super::time_bins::Bins;
+use super::time_bins::RunBins;
 use super::{Counts, Operation, seconds};
 use crate::load::RunInfo;
 
@@ -44,6 +44,10 @@ table_row! {
 }
 
 impl LatencyRow {
+    pub(crate) fn span_s(&self) -> (f64, f64) {
+        (self.from_s, self.from_s + self.length_s)
+    }
+
     /// Returns the response times of all operations.
     pub fn response_due(&self) -> &Quantiles {
         &self.times[2]
@@ -76,9 +80,9 @@ struct Bin {
     service_ns: Values,
 }
 
-/// Returns quantiles of latency in each bin. An operation
-/// belongs to the bin of its intended start. `operations` has the columns [`COLUMNS_NEEDED`].
-pub fn rows(operations: &DataFrame, info: &RunInfo, bins: Bins) -> PolarsResult<Vec<LatencyRow>> {
+/// Returns quantiles of latency in each bin. An operation belongs to the bin of its intended start, unless a fault
+/// caught it in flight and the bins are cut there. `operations` has the columns [`COLUMNS_NEEDED`].
+pub fn rows(operations: &DataFrame, info: &RunInfo, bins: &RunBins) -> PolarsResult<Vec<LatencyRow>> {
     rows_where(operations, info, bins, |_| true)
 }
 
@@ -87,6 +91,8 @@ pub fn rows(operations: &DataFrame, info: &RunInfo, bins: Bins) -> PolarsResult<
 pub struct SplitLatency {
     /// What each side consists of.
     pub names: [String; 2],
+    /// Whether the sides differ only in their slowest requests.
+    pub is_in_tail: bool,
     /// Its bins.
     pub bins: [Vec<LatencyRow>; 2],
 }
@@ -96,32 +102,39 @@ impl SplitLatency {
     pub const COLUMNS_NEEDED: [&str; 6] = ["kind", "endpoint", "intended_ns", "start_ns", "end_ns", "outcome"];
 
     /// Bins the operations of the split's repeat with the index `repeat`.
-    pub fn new(operations: &DataFrame, info: &RunInfo, bins: Bins, split: &Split, repeat: usize) -> PolarsResult<Self> {
+    pub fn new(
+        operations: &DataFrame,
+        info: &RunInfo,
+        bins: &RunBins,
+        split: &Split,
+        repeat: usize,
+        has_leader_change: bool,
+    ) -> PolarsResult<Self> {
         let [hurt, others] = [true, false].map(|is_hurt| {
             rows_where(operations, info, bins, |operation| {
                 let member = operation.asked(info.members.len()).unwrap_or(usize::MAX);
                 Kind::named(operation.kind).is_some_and(|kind| split.is_hurt(repeat, member, kind)) == is_hurt
             })
         });
-        Ok(Self { names: split.names(), bins: [hurt?, others?] })
+        Ok(Self {
+            names: split.names_by_role(has_leader_change),
+            is_in_tail: split.is_in_tail(),
+            bins: [hurt?, others?],
+        })
     }
 }
 
 fn rows_where(
     operations: &DataFrame,
     facts: &RunInfo,
-    bins: Bins,
+    bins: &RunBins,
     is_wanted: impl Fn(&Operation<'_>) -> bool,
 ) -> PolarsResult<Vec<LatencyRow>> {
-    let end_ns = facts.phases.end_ns();
-    let bin_ns = bins.length_ns;
-    let span_ns = bins.span_ns(end_ns);
-    let mut bins = vec![Bin::default(); bins.starts_ns(end_ns).count()];
-    for operation in super::operations(operations)? {
-        if !span_ns.contains(&operation.intended_ns) || !is_wanted(&operation) {
-            continue;
-        }
-        let bin = &mut bins[((operation.intended_ns - span_ns.start) / bin_ns) as usize];
+    let slowest_ns = slowest_within_bins(operations, bins)?;
+    let mut contents = vec![Bin::default(); bins.spans_ns().len()];
+    for operation in super::operations(operations)?.filter(is_wanted) {
+        let Some(index) = find_bin(&operation, bins, &slowest_ns) else { continue };
+        let bin = &mut contents[index];
         bin.counts.add(operation.outcome);
         if operation.is_ok() {
             bin.response_ns.push(operation.response_ns());
@@ -130,22 +143,46 @@ fn rows_where(
             }
         }
     }
-    let row = |(at, Bin { counts, response_ns, service_ns }): (usize, Bin)| {
-        let from_ns = span_ns.start + at as i64 * bin_ns;
+    let rows = bins.spans_ns().zip(contents).map(|(span_ns, Bin { counts, response_ns, service_ns })| {
         let [response_ns, service_ns] = [response_ns, service_ns].map(Sorted::new);
         let times =
             [(&response_ns, response_ns.len()), (&service_ns, service_ns.len()), (&response_ns, counts.due() as usize)];
         LatencyRow {
             run: facts.run.clone(),
             label: facts.label.clone(),
-            from_s: seconds(from_ns),
-            length_s: seconds((end_ns - from_ns).min(bin_ns)),
+            from_s: seconds(span_ns.start),
+            length_s: seconds(span_ns.end - span_ns.start),
             ok: counts.ok,
             not_ok: counts.due() - counts.ok,
             times: times.map(|(ok_ns, count)| Quantiles::new(ok_ns, count, facts.deadline_ms)),
         }
-    };
-    Ok(bins.into_iter().enumerate().map(row).collect())
+    });
+    Ok(rows.collect())
+}
+
+/// Returns for each bin the longest response time of the requests that both began and ended in it.
+fn slowest_within_bins(operations: &DataFrame, bins: &RunBins) -> PolarsResult<Vec<i64>> {
+    let mut slowest_ns = vec![0; bins.spans_ns().len()];
+    if !bins.onsets_ns.is_empty() {
+        for operation in super::operations(operations)? {
+            if let Some(index) = bins.index(operation.intended_ns)
+                && operation.end_ns < bins.end_ns(index)
+            {
+                slowest_ns[index] = slowest_ns[index].max(operation.response_ns());
+            }
+        }
+    }
+    Ok(slowest_ns)
+}
+
+/// A request that a fault caught in flight counts from the fault's start, or else latency would rise before its cause.
+fn find_bin(operation: &Operation<'_>, bins: &RunBins, slowest_ns: &[i64]) -> Option<usize> {
+    let &Operation { intended_ns, end_ns, .. } = operation;
+    let own = bins.index(intended_ns)?;
+    // One that was already late has another cause.
+    let in_time_ns = intended_ns + 1..end_ns.min(intended_ns + 2 * slowest_ns[own]);
+    let onset_ns = bins.onsets_ns.iter().find(|onset_ns| in_time_ns.contains(onset_ns));
+    onset_ns.map_or(Some(own), |&onset_ns| bins.index(onset_ns))
 }
 
 table_row! {

@@ -1,6 +1,6 @@
 //! Combines the repeats of a label: their median and their range.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::table_row::table_row;
 
@@ -15,29 +15,63 @@ table_row! {
     }
 }
 
-/// Combines the rows of several runs that have the same key, a time in seconds. Returns each key in ascending order with
-/// the number of runs that have it and their values, column by column.
-pub(super) fn across<const N: usize>(
-    rows: impl Iterator<Item = (f64, [Option<f64>; N])>,
-) -> Vec<(f64, u64, [Repeats; N])> {
-    // Keys are converted to whole microseconds so that they can be compared.
-    let mut found: BTreeMap<i64, (usize, [Vec<f64>; N])> = BTreeMap::new();
-    for (key, values) in rows {
-        let at = found.entry((key * 1e6).round() as i64).or_insert_with(|| (0, std::array::from_fn(|_| Vec::new())));
-        at.0 += 1;
-        at.1.iter_mut().zip(values).for_each(|(column, value)| column.extend(value));
-    }
-    let combined = |runs: usize, mut values: Vec<f64>| {
+impl Repeats {
+    /// Combines `runs` runs, of which some may have no value.
+    pub(crate) fn new(runs: usize, mut values: Vec<f64>) -> Self {
         values.sort_by(f64::total_cmp);
-        Repeats {
+        Self {
             runs: values.len() as u64,
             min: values.first().copied(),
             median: stats::nearest_rank(runs, 0.5).and_then(|rank| values.get(rank).copied()),
             max: values.last().copied(),
         }
-    };
+    }
+}
+
+/// The values of several runs in a span of time.
+pub(crate) struct AlignedBin {
+    pub(crate) span_s: (f64, f64),
+    /// The runs that cover it, with or without a value.
+    pub(crate) runs: usize,
+    pub(crate) values: Vec<f64>,
+}
+
+/// Splits the bins of several runs at each other's bounds, which differ if a task or a run took longer.
+pub(crate) fn align(bins: impl Iterator<Item = ((f64, f64), Option<f64>)>) -> Vec<AlignedBin> {
+    let bins: Vec<_> = bins.map(|((from_s, to_s), value)| (to_us(from_s)..to_us(to_s), value)).collect();
+    let bounds_us: BTreeSet<i64> = bins.iter().flat_map(|(span_us, _)| [span_us.start, span_us.end]).collect();
+    let mut aligned = BTreeMap::new();
+    for (&from_us, &to_us) in bounds_us.iter().zip(bounds_us.iter().skip(1)) {
+        let span_s = (from_us as f64 / 1e6, to_us as f64 / 1e6);
+        aligned.insert(from_us, AlignedBin { span_s, runs: 0, values: Vec::new() });
+    }
+    for (span_us, value) in bins {
+        for (_, bin) in aligned.range_mut(span_us) {
+            bin.runs += 1;
+            bin.values.extend(value);
+        }
+    }
+    aligned.into_values().collect()
+}
+
+/// Whole microseconds can be compared.
+fn to_us(time_s: f64) -> i64 {
+    (time_s * 1e6).round() as i64
+}
+
+/// Combines the rows of several runs that have the same key, a time in seconds. Returns each key in ascending order with
+/// the number of runs that have it and their values, column by column.
+pub(super) fn across<const N: usize>(
+    rows: impl Iterator<Item = (f64, [Option<f64>; N])>,
+) -> Vec<(f64, u64, [Repeats; N])> {
+    let mut found: BTreeMap<i64, (usize, [Vec<f64>; N])> = BTreeMap::new();
+    for (key, values) in rows {
+        let at = found.entry(to_us(key)).or_insert_with(|| (0, std::array::from_fn(|_| Vec::new())));
+        at.0 += 1;
+        at.1.iter_mut().zip(values).for_each(|(column, value)| column.extend(value));
+    }
     let of_key = |(key, (runs, columns)): (i64, (usize, [Vec<f64>; N]))| {
-        (key as f64 / 1e6, runs as u64, columns.map(|values| combined(runs, values)))
+        (key as f64 / 1e6, runs as u64, columns.map(|values| Repeats::new(runs, values)))
     };
     found.into_iter().map(of_key).collect()
 }

@@ -3,11 +3,9 @@
 use chrono::{DateTime, SecondsFormat};
 use findings::text::fault::describe_faults;
 use findings::text::interference;
-use findings::text::load;
-use run_folder::in_words::beside_the_mix;
 use run_folder::interference::Interference;
 use run_folder::manifest::Role;
-use run_folder::spec::{Attachment, FaultSpec, Pacing, Peer, WorkloadSpec};
+use run_folder::spec::{FaultSpec, Pacing, Peer};
 use run_folder::{FaultEvent, Manifest, Status};
 
 use crate::load::Listed;
@@ -167,45 +165,6 @@ pub fn fault_in_words(run: &Listed) -> String {
         None if run.manifest.imported.is_some() => format!("{faults}, at an unknown time"),
         None => format!("{faults}, never injected"),
     }
-}
-
-/// Returns the workload of a run in words, as in `closed loop, 16 workers; puts only; clients connected to etcd0`.
-pub fn workload_in_words(workload: &WorkloadSpec) -> String {
-    // Recorded runs have at least one worker, imported ones may have an unknown number.
-    if workload.concurrency == 0 {
-        return "unknown workload".to_owned();
-    }
-    let load = load::describe(workload);
-    let load = match workload.connections {
-        0..=1 => load,
-        connections => format!("{load}, {connections} connections to each member"),
-    };
-    let mix = &workload.mix;
-    let kinds = [
-        ("put", mix.put),
-        ("get", mix.get),
-        ("serializable get", mix.get_serializable),
-        ("txn", mix.txn),
-        ("delete", mix.delete),
-        ("list", mix.list),
-    ];
-    let total: u64 = kinds.iter().map(|(_, weight)| u64::from(*weight)).sum();
-    let used: Vec<_> = kinds.into_iter().filter(|(_, weight)| *weight > 0).collect();
-    let shares = used.iter().map(|(kind, weight)| format!("{:.0} % {kind}", f64::from(*weight) * 100.0 / total as f64));
-    let used = match used[..] {
-        [(kind, _)] => format!("{kind}s only"),
-        _ => shares.collect::<Vec<_>>().join(", "),
-    };
-    let asked = match &workload.attachment {
-        Attachment::RoundRobin => "clients use all members in turn".to_owned(),
-        Attachment::Balanced => "clients balanced across connected members".to_owned(),
-        Attachment::Leader => "clients connected to the leader".to_owned(),
-        Attachment::Follower => "clients connected to a follower".to_owned(),
-        Attachment::Target => "clients connected to the fault target".to_owned(),
-        Attachment::HealthyFollower => "clients connected to a healthy follower".to_owned(),
-        Attachment::Member(name) => format!("clients connected to {name}"),
-    };
-    format!("{load}; {used}; {asked}{}", beside_the_mix(workload))
 }
 
 /// Returns the evidence that a run's load generator was saturated. The cluster may have been slow as well.

@@ -3,10 +3,12 @@
 //! A counter or a histogram counts from the start of etcd, so that its growth between two samples matters. There is no
 //! value across a restart, which resets it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use polars::prelude::*;
-use run_folder::sample::metric;
+use run_folder::manifest::Member;
+use run_folder::sample::etcd::PEER_RTT;
+use run_folder::sample::metric::{self, PROBE_CONNECT_US};
 
 use super::sampled::{Sampled, rows};
 use super::seconds;
@@ -41,6 +43,8 @@ pub(super) enum Source {
     CountRate(&'static str),
     /// The mean of a histogram.
     Mean(&'static str),
+    /// The highest mean among the peers for which a histogram has a series.
+    SlowestPeerMean(&'static str),
     /// The 99th percentile of a histogram, linear within a bucket, like Prometheus' function `histogram_quantile`; the
     /// lower edge of the last, open bucket. Nothing with fewer than [`OBSERVATIONS_MIN`] values.
     P99(&'static str),
@@ -105,10 +109,40 @@ impl SampleSeries {
         self.series.get(&(metric.to_owned(), member)).into_iter().flatten()
     }
 
-    /// Returns the label of a metric that has only one.
-    pub(super) fn label(&self, metric: &str, member: Option<i8>) -> Option<&str> {
-        let mut labels = self.labels(metric, member).map(|(label, _)| label.as_str());
-        labels.next().filter(|_| labels.next().is_none())
+    /// Names the other end of a measurement between members. A mean over peers names all, and a tail the slowest.
+    pub(super) fn other_ends(&self, source: Source, member: Option<i8>, part: Part, cluster: &[Member]) -> Vec<String> {
+        use Source::{Mean, P99, SlowestPeerMean, Unanswered, UnansweredPerS, Values};
+        match source {
+            Values(PROBE_CONNECT_US, ..) | Unanswered(PROBE_CONNECT_US, _) | UnansweredPerS(PROBE_CONNECT_US, _) => {
+                let labels = self.labels(PROBE_CONNECT_US, member).chain(self.labels(metric::PROBE_FAILED, member));
+                let probes = labels.filter(|(_, points)| !within(points, part.from_ns, part.to_ns).is_empty());
+                let names: BTreeSet<&str> = probes.filter_map(|(label, _)| label.strip_prefix("from=")).collect();
+                names.into_iter().map(str::to_owned).collect()
+            }
+            Mean(PEER_RTT) | P99(PEER_RTT) | SlowestPeerMean(PEER_RTT) => {
+                let names = self.means_by_peer(PEER_RTT, member, part).into_iter().rev().map(|(id, _)| {
+                    let peer =
+                        cluster.iter().find(|peer| peer.id.trim_start_matches('0') == id.trim_start_matches('0'));
+                    peer.map_or(id, |peer| &peer.name).to_owned()
+                });
+                names.take(if matches!(source, Mean(_)) { usize::MAX } else { 1 }).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the id of each peer with its mean in milliseconds, ascending.
+    fn means_by_peer(&self, histogram: &str, member: Option<i8>, part: Part) -> Vec<(&str, f64)> {
+        let [sums, counts] = ["sum", "count"].map(|suffix| self.series.get(&(format!("{histogram}_{suffix}"), member)));
+        let means = sums.into_iter().flatten().filter_map(|(label, points)| {
+            let id = label.split(',').find_map(|pair| pair.strip_prefix("To="))?;
+            let (sum, _) = growth(points, part)?;
+            let (count, _) = growth(counts?.get(label)?, part)?;
+            (count > LEAST_COUNT).then_some((id, sum / count * 1e3))
+        });
+        let mut means: Vec<_> = means.collect();
+        means.sort_by(|a, b| a.1.total_cmp(&b.1));
+        means
     }
 
     /// Returns the value of a member in a part of the run; without a member, that of the host.
@@ -142,6 +176,7 @@ impl SampleSeries {
                 let (count, _) = self.growth(&format!("{histogram}_count"), member, part)?;
                 (count > LEAST_COUNT).then(|| sum / count * 1e3)
             }
+            Source::SlowestPeerMean(histogram) => Some(self.means_by_peer(histogram, member, part).last()?.1),
             Source::P99(histogram) => Some(interpolated(&self.buckets(histogram, member, part), 0.99)? * 1e3),
             Source::P99AtMost(histogram) => {
                 let buckets = self.buckets(histogram, member, part);

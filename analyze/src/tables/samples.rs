@@ -20,6 +20,7 @@ use super::status_replies::StatusReply;
 use super::table_row::{Documented, documented, table_row};
 use super::{NS_PER_S, replication, seconds};
 use crate::load::RunInfo;
+use run_folder::manifest::Member;
 use run_folder::phases::Phase;
 
 /// Columns of `samples` that are read.
@@ -38,10 +39,17 @@ pub struct MemberSecond {
     pub member: String,
     /// The values in the order of [`METRICS`]; `None` where nothing was sampled.
     pub values: Vec<Option<f64>>,
+    /// The other end of each value that is measured between members.
+    pub seen_from: Vec<Option<String>>,
 }
 
 /// Returns the values of a run, second by second and member by member. `samples` has the columns [`COLUMNS_NEEDED`].
-pub fn rows(samples: &DataFrame, leadership: &Leadership, facts: &RunInfo) -> PolarsResult<Vec<MemberSecond>> {
+pub fn rows(
+    samples: &DataFrame,
+    leadership: &Leadership,
+    facts: &RunInfo,
+    cluster: &[Member],
+) -> PolarsResult<Vec<MemberSecond>> {
     let end_ns = facts.phases.end_ns();
     let mut series = SampleSeries::of(samples, end_ns)?;
     add_replies(&mut series, leadership, facts.members.len());
@@ -50,16 +58,24 @@ pub fn rows(samples: &DataFrame, leadership: &Leadership, facts: &RunInfo) -> Po
         let part = Part { from_ns: second * NS_PER_S, to_ns: (second + 1) * NS_PER_S, is_interpolated: true };
         for (index, member) in facts.members.iter().enumerate() {
             let value = |metric: &Metric| series.value(metric.source, Some(i8::try_from(index).ok()?), part);
+            let other_ends =
+                METRICS.iter().map(|metric| series.other_ends(metric.source, i8::try_from(index).ok(), part, cluster));
             rows.push(MemberSecond {
                 run: facts.run.clone(),
                 label: facts.label.clone(),
                 second,
                 member: member.clone(),
                 values: METRICS.iter().map(value).collect(),
+                seen_from: other_ends.map(|names| join_names(&names)).collect(),
             });
         }
     }
     Ok(rows)
+}
+
+/// Returns the cell of the column `seen_from`.
+pub(super) fn join_names(names: &[String]) -> Option<String> {
+    (!names.is_empty()).then(|| names.join(" "))
 }
 
 /// Adds what answers to status requests tell together.
@@ -87,6 +103,7 @@ pub(crate) const COLUMNS: &[Documented] = documented! {
         "metric name (see `analyze samples --help`); counters show their increase during the second";
     "unit", "text", "the metric's unit";
     "value", "number", "the metric's value; null if not sampled";
+    "seen_from", "text", "the other end of a connect time or a round trip; either end may be the slow one";
 };
 
 /// Returns the positions of metrics in [`METRICS`]; of all for an empty list.
@@ -112,6 +129,7 @@ pub fn frame(rows: &[MemberSecond], metrics: &[String]) -> PolarsResult<DataFram
             text("metric", |_, at| METRICS[at].name),
             text("unit", |_, at| METRICS[at].unit),
             Column::new("value".into(), cells().map(|(row, at)| row.values[at]).collect::<Vec<_>>()),
+            Column::new("seen_from".into(), cells().map(|(row, at)| row.seen_from[at].as_deref()).collect::<Vec<_>>()),
         ],
     )
 }
@@ -128,6 +146,7 @@ table_row! {
         seconds: u64, "count", "seconds in which the metric was sampled";
         median: Option<f64>, "number", "median of the per-second values";
         max: Option<f64>, "number", "highest per-second value";
+        seen_from: Option<String>, "text", "the other end of a connect time or a round trip, at its highest value";
     }
 }
 
@@ -151,6 +170,8 @@ pub fn by_phase(rows: &[MemberSecond], facts: &RunInfo) -> Vec<MemberPhaseRow> {
                     row.member == *member && from_ns <= second_ns && (second_ns + NS_PER_S).min(end_ns) <= to_ns
                 };
                 let values: Vec<f64> = rows.iter().filter(is_in).filter_map(|row| row.values[at]).collect();
+                let sampled = rows.iter().filter(is_in).filter_map(|row| Some((row.values[at]?, &row.seen_from[at])));
+                let highest = sampled.max_by(|a, b| a.0.total_cmp(&b.0));
                 summarised.push(MemberPhaseRow {
                     run: facts.run.clone(),
                     label: facts.label.clone(),
@@ -161,6 +182,7 @@ pub fn by_phase(rows: &[MemberSecond], facts: &RunInfo) -> Vec<MemberPhaseRow> {
                     seconds: values.len() as u64,
                     median: MEDIAN.of(values.clone()),
                     max: Statistic::Max.of(values),
+                    seen_from: highest.and_then(|(_, names)| names.clone()),
                 });
             }
         }

@@ -8,7 +8,7 @@ use super::factors::ExperimentColumns;
 use super::groups::measured_parts;
 use super::repeats::{self, Repeats};
 use super::table_row::{TableRow, table_row};
-use super::time_bins::{Bins, TimeRange};
+use super::time_bins::RunBins;
 use super::{Counts, NS_PER_S, integers, outcomes, seconds};
 use crate::load::RunInfo;
 use run_folder::phases::Phase;
@@ -33,7 +33,7 @@ table_row! {
             "share of the operations finishing in this second that were not acknowledged; null if none finished";
     }
     unprinted {
-        /// Differs from `second` in the shorter bins of a zoomed plot.
+        /// Differs from `second` in bins that are not whole seconds.
         from_s: f64,
         /// False for a last bin that the workload did not fill, which would look like a drop in a plot.
         is_whole: bool,
@@ -46,14 +46,14 @@ impl ThroughputRow {
     }
 }
 
-/// Returns plotted rows, with the column `from_s` if the plot is zoomed.
-pub(crate) fn plotted_frame(rows: &[ThroughputRow], range: TimeRange) -> PolarsResult<DataFrame> {
+/// Returns plotted rows, with the column `from_s` on request.
+pub(crate) fn plotted_frame(rows: &[ThroughputRow], has_from_s: bool) -> PolarsResult<DataFrame> {
     let from_s = Column::new("from_s".into(), Vec::from_iter(rows.iter().map(|row| row.from_s)));
-    ThroughputRow::frame(rows)?.hstack(range.is_zoomed().then_some(from_s).as_slice())
+    ThroughputRow::frame(rows)?.hstack(has_from_s.then_some(from_s).as_slice())
 }
 
 /// Counts the operations of one run, with the columns [`COLUMNS_NEEDED`], in each bin.
-pub fn rows(operations: &DataFrame, facts: &RunInfo, bins: Bins) -> PolarsResult<Vec<ThroughputRow>> {
+pub fn rows(operations: &DataFrame, facts: &RunInfo, bins: RunBins) -> PolarsResult<Vec<ThroughputRow>> {
     let mut parts = Parts::new(facts, bins);
     parts.add(operations)?;
     Ok(parts.rows())
@@ -62,25 +62,27 @@ pub fn rows(operations: &DataFrame, facts: &RunInfo, bins: Bins) -> PolarsResult
 /// Counts a run whose operations are read in parts.
 pub struct Parts<'a> {
     facts: &'a RunInfo,
-    bins: Bins,
+    bins: RunBins,
     counts: Vec<Counts>,
 }
 
 impl<'a> Parts<'a> {
     /// Starts without operations.
-    pub fn new(facts: &'a RunInfo, bins: Bins) -> Self {
-        Self { facts, bins, counts: vec![Counts::default(); bins.starts_ns(facts.phases.end_ns()).count()] }
+    pub fn new(facts: &'a RunInfo, bins: RunBins) -> Self {
+        let counts = vec![Counts::default(); bins.spans_ns().len()];
+        Self { facts, bins, counts }
     }
 
     /// Counts the next part.
     pub fn add(&mut self, operations: &DataFrame) -> PolarsResult<()> {
-        let span_ns = self.bins.span_ns(self.facts.phases.end_ns());
         for rows in operations.clone().split_chunks() {
             let due_ns = integers(&rows, "intended_ns")?.cont_slice()?;
             let ended_ns = integers(&rows, "end_ns")?.cont_slice()?;
             for ((&due_ns, &ended_ns), outcome) in due_ns.iter().zip(ended_ns).zip(outcomes(&rows)?) {
-                if due_ns >= 0 && span_ns.contains(&ended_ns) {
-                    self.counts[((ended_ns - span_ns.start) / self.bins.length_ns) as usize].add(outcome);
+                if due_ns >= 0
+                    && let Some(index) = self.bins.index(ended_ns)
+                {
+                    self.counts[index].add(outcome);
                 }
             }
         }
@@ -91,14 +93,15 @@ impl<'a> Parts<'a> {
     pub fn rows(self) -> Vec<ThroughputRow> {
         let Self { facts, bins, counts } = self;
         let end_ns = facts.phases.end_ns();
-        let rows = bins.starts_ns(end_ns).zip(counts).map(|(from_ns, counts)| {
-            let length_s = seconds((end_ns - from_ns).min(bins.length_ns));
+        let rows = bins.spans_ns().zip(counts).map(|(span_ns, counts)| {
+            let from_ns = span_ns.start;
+            let length_s = seconds(span_ns.end - from_ns);
             ThroughputRow {
                 run: facts.run.clone(),
                 label: facts.label.clone(),
                 second: from_ns / NS_PER_S,
                 from_s: seconds(from_ns),
-                is_whole: from_ns + bins.length_ns <= end_ns,
+                is_whole: span_ns.end < end_ns || from_ns + bins.length_ns <= end_ns,
                 length_s,
                 ok: counts.ok,
                 failed: counts.failed,

@@ -1,10 +1,16 @@
 //! The part of a run that a plot shows, and its division into bins of time.
 
+mod run_bins;
+
+pub use run_bins::RunBins;
+
 use std::ops::Range;
 
 use super::latency::bin_ns;
 use super::{NS_PER_S, seconds};
 use crate::load::Run;
+
+const DAY_S: i64 = 86_400;
 
 /// A range of time after the warm-up. The default is the whole run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -34,8 +40,44 @@ impl TimeRange {
         self.bins(whole_ns, 125, runs)
     }
 
+    /// Returns the bins of a plot's table of throughput: seconds, unless there would be too many to hold in memory.
     pub(crate) fn throughput_bins(self, runs: &[Run]) -> Bins {
-        self.bins(NS_PER_S, 25, runs)
+        if self.shown_ns(runs) > DAY_S * NS_PER_S {
+            self.throughput_line_bins(runs)
+        } else {
+            self.bins(NS_PER_S, 25, runs)
+        }
+    }
+
+    pub(crate) fn throughput_line_bins(self, runs: &[Run]) -> Bins {
+        self.bins(self.line_bin_ns(NS_PER_S, runs), 25, runs)
+    }
+
+    /// At 200 requests a second, a p99 needs half a second.
+    pub(crate) fn latency_line_bins(self, runs: &[Run]) -> Bins {
+        self.latency_bins(self.line_bin_ns(NS_PER_S / 2, runs), runs)
+    }
+
+    /// Returns `usual_ns`, or a round time that gives a long or sparse recording a readable line.
+    fn line_bin_ns(self, usual_ns: i64, runs: &[Run]) -> i64 {
+        const BINS: Range<i64> = 10..150;
+        const REQUESTS_MIN: i64 = 5;
+        const ROUND_S: [i64; 17] =
+            [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200];
+        let end_ns = longest_ns(runs.iter());
+        if end_ns < 2 * usual_ns {
+            return bin_ns(end_ns, BINS.start as usize);
+        }
+        let shown_ns = self.shown_ns(runs);
+        let filled_ns = REQUESTS_MIN.saturating_mul(request_intervals_ns(runs).min().unwrap_or(0));
+        let least_ns = filled_ns.clamp(shown_ns / BINS.end, shown_ns / BINS.start);
+        let round_ns = ROUND_S.into_iter().chain((1..).map(|days| days * DAY_S)).map(|round_s| round_s * NS_PER_S);
+        [usual_ns].into_iter().chain(round_ns).find(|&length_ns| length_ns >= least_ns).expect("days have no end")
+    }
+
+    fn shown_ns(self, runs: &[Run]) -> i64 {
+        let Range { start, end } = self.until(longest_ns(runs.iter()));
+        (end - start).max(0)
     }
 
     /// Zooming shortens the bins towards `count` of them, as long as they hold enough requests to form a line.
@@ -44,12 +86,15 @@ impl TimeRange {
         if !self.is_zoomed() {
             return Bins::new(whole_ns);
         }
-        let shown_ns = self.until(longest_ns(runs.iter()));
-        let manifests = runs.iter().map(|run| &run.listed.manifest);
-        let intervals_ns = manifests.map(|run| run.clock.workload_end_ns / (run.rows.operations as i64).max(1));
-        let shortest_ns = bin_ns(REQUESTS_MIN.saturating_mul(intervals_ns.max().unwrap_or(0)), 1);
-        Bins { length_ns: bin_ns(shown_ns.end - shown_ns.start, count).max(shortest_ns).min(whole_ns), range: self }
+        let shortest_ns = bin_ns(REQUESTS_MIN.saturating_mul(request_intervals_ns(runs).max().unwrap_or(0)), 1);
+        Bins { length_ns: bin_ns(self.shown_ns(runs), count).max(shortest_ns).min(whole_ns), range: self }
     }
+}
+
+/// Returns the mean time between two requests of each run.
+fn request_intervals_ns(runs: &[Run]) -> impl Iterator<Item = i64> {
+    let manifests = runs.iter().map(|run| &run.listed.manifest);
+    manifests.map(|run| run.clock.workload_end_ns / (run.rows.operations as i64).max(1))
 }
 
 /// Returns the duration of the longest workload.

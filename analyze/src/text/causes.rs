@@ -26,7 +26,7 @@ pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable>
         .text("metric", |row| row.metric.to_owned())
         .text("member", |row| or_missing(row.member.as_deref()))
         .text("role", |row| or_missing(row.member_role))
-        .text("from", |row| or_missing(row.seen_from.as_deref()))
+        .text("seen from", |row| or_missing(row.seen_from.as_deref()))
         .right("from", |row| value(row.reference))
         .under("value")
         // Metrics without a value under the fault are judged by the value after it.

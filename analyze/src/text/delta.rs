@@ -160,7 +160,7 @@ fn group(row: &DeltaRow, has_sweeps: bool) -> String {
     let group = match row.role {
         Role::Control => "controls (no effect expected)",
         Role::Baseline => "baselines (no fault; compared within and between runs)",
-        Role::Experiment | Role::Capacity => &row.family,
+        Role::Experiment | Role::Capacity => &row.section,
     };
     match row.sweep.as_ref().filter(|_| has_sweeps) {
         Some(sweep) => format!("{group} ({sweep})"),

@@ -14,11 +14,12 @@ pub(crate) fn tables(experiments: &[(Experiment, Harm)]) -> impl Iterator<Item =
     overview::tables(experiments).into_iter().map(|overview| {
         let mut text = table(&overview);
         text.lead(&format!("{}:", overview.caption));
+        overview.conclusions.iter().for_each(|sentence| text.legend(sentence));
         text
     })
 }
 
-/// Returns one table without its caption.
+/// Returns one table without its caption and conclusions.
 pub(crate) fn table(overview: &Table) -> TextTable {
     let rows = overview.sections.concat();
     let mut table = TextTable::of_rows(&rows).text(overview.headings[0][1], |row| row[0].clone());

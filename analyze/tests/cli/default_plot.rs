@@ -1,14 +1,14 @@
-//! `analyze plot` without `--kind`, on runs at a fixed rate.
+//! `analyze plot` without `--kind`.
 
 use std::path::Path;
 
-use run_folder::Operation;
 use run_folder::manifest::{Role, SweepPlace};
 use run_folder::operation::Outcome;
-use run_folder::spec::Pacing;
+use run_folder::spec::{Effect, FaultSpec, Pacing, Target};
+use run_folder::{FaultEvent, Operation, reader};
 
 use crate::Picture;
-use crate::planted::{MS, analyze_in, lost, plant, slow_middle};
+use crate::planted::{MS, S, analyze_in, lost, plant, plant_faults, put, slow_middle};
 
 fn at_fixed_rate(operations: &[Operation]) -> tempfile::TempDir {
     let results = tempfile::tempdir().unwrap();
@@ -26,9 +26,9 @@ fn plot(results: &Path, args: &[&str]) -> (Picture, usize) {
     let path = results.join("plots/throughput_all.svg");
     assert_eq!(Path::new(out.trim()), path);
     let svg = std::fs::read_to_string(&path).unwrap();
-    let dark_rectangles = svg.lines().filter(|line| line.starts_with("<rect") && line.contains("#222222"));
+    let bars = svg.lines().filter(|line| line.starts_with("<rect") && line.contains("#E03C4B"));
 
-    (Picture::read(&path), dark_rectangles.count())
+    (Picture::read(&path), bars.count())
 }
 
 #[test]
@@ -36,9 +36,9 @@ fn shows_latency_and_single_failures_under_flat_throughput() {
     let results = at_fixed_rate(&slow_middle());
     let (picture, bars) = plot(results.path(), &["plot"]);
     for hint in [
-        "5 to 5.5 s\nmedian 2.000 ms, p99 2.000 ms",
-        "15 to 15.5 s\nmedian 22.00 ms, p99 22.00 ms",
-        "15 to 16 s\n100 acknowledged",
+        "5 to 5.5 s\nmedian: 2.00 ms\np99: 2.00 ms",
+        "15 to 15.5 s\nmedian: 22.0 ms\np99: 22.0 ms",
+        "15 to 16 s\nthroughput: 100.0 ops/s",
     ] {
         assert!(picture.hints.contains(&hint.to_owned()), "no {hint:?} in {:?}", picture.hints);
     }
@@ -83,4 +83,51 @@ fn panels_of_several_sweeps_are_in_one_order() {
     let mut titles = Picture::read(Path::new(path.trim())).texts;
     titles.retain(|text| text.starts_with("loss"));
     assert_eq!(titles, ["loss5_mid", "loss10_mid", "loss20_mid"]);
+}
+
+#[test]
+fn each_fault_is_named_and_latency_rises_only_with_it() {
+    // Each fault also slows the requests that are in flight when it starts.
+    let pause_ns = 14_700 * MS..16 * S;
+    let operations = (0..3000).map(|index| {
+        let due_ns = index * 10 * MS;
+        let took_ns = if (10 * S..20 * S).contains(&(due_ns + 15 * MS)) { 55 * MS } else { 15 * MS };
+        put(due_ns, if pause_ns.contains(&(due_ns + took_ns)) { pause_ns.end - due_ns } else { took_ns })
+    });
+    let results = tempfile::tempdir().unwrap();
+    let folder = plant(results.path(), "both", &operations.collect::<Vec<_>>(), true, |manifest| {
+        manifest.spec.also.push(FaultSpec::new(Effect::Pause, Target::Leader));
+    });
+    let delay = reader::faults(&folder).unwrap().remove(0);
+    let pause = FaultEvent {
+        fault_id: 1,
+        number: Some(1),
+        asked_ns: pause_ns.start,
+        applied_ns: Some(pause_ns.start),
+        asked_clear_ns: Some(pause_ns.end),
+        cleared_ns: Some(pause_ns.end),
+        ..delay.clone()
+    };
+    plant_faults(&folder, &[delay, pause]);
+    let (picture, _) = plot(results.path(), &["plot"]);
+    assert!(picture.has("the leader paused"), "{:?}", picture.texts);
+    for (span, p99) in [("9.5 to 10 s", "15.0"), ("14 to 14.7 s", "55.0"), ("14.7 to 15 s", "1350")] {
+        let hint = picture.hints.iter().find(|hint| hint.starts_with(span)).unwrap();
+        assert!(hint.ends_with(&format!("p99: {p99} ms")), "{hint}");
+    }
+}
+
+#[test]
+fn stall_of_a_closed_loop_leaves_no_gap_in_latency() {
+    let mut operations = vec![put(5 * MS, 10 * MS)];
+    while let due_ns @ ..30_000_000_000 = operations.last().unwrap().end_ns {
+        let is_stalled = (10 * S..13 * S).contains(&(due_ns + 10 * MS));
+        operations.push(put(due_ns, if is_stalled { 3 * S } else { 10 * MS }));
+    }
+    let results = tempfile::tempdir().unwrap();
+    plant(results.path(), "stall", &operations, true, |_| {});
+    let (picture, _) = plot(results.path(), &["plot"]);
+    for hint in ["9.5 to 10 s\nmedian: 10.0 ms\np99: 10.0 ms", "11.5 to 12 s\nmedian: 3000 ms\np99: 3000 ms"] {
+        assert!(picture.hints.contains(&hint.to_owned()), "no {hint:?} in {:?}", picture.hints);
+    }
 }

@@ -163,11 +163,11 @@ impl Picture {
 }
 
 #[test]
-fn a_plot_with_nothing_but_a_pattern_draws_throughput_and_prints_its_path() {
+fn throughput_plot_has_the_fault_and_prints_its_path() {
     let results = results();
     let run = RunFolder::list(results.path()).expect("runs").remove(2);
     plant_leaders(&run, &[(0, 1), (12 * S, -1), (12 * S + 500 * MS, 2)]);
-    let (code, out, err) = analyze_in(results.path(), &["plot", "--pattern", "delay*_mid"]);
+    let (code, out, err) = analyze_in(results.path(), &["plot", "--kind", "throughput", "--pattern", "delay*_mid"]);
     assert_eq!((code, err.as_str()), (0, ""));
     let path = results.path().join("plots").join("throughput_delay_mid.svg");
     assert_eq!(out.trim_end(), path.to_str().expect("a path"));
@@ -200,7 +200,7 @@ fn one_run_has_its_leader_changes_written_out() {
     let run = RunFolder::list(results.path()).expect("runs").remove(1);
     plant_leaders(&run, &[(0, 1), (12 * S, 2), (15 * S, 0)]);
     let dir = run.dir().to_str().expect("a path");
-    let output = analyze(&["plot", "--dir", dir]);
+    let output = analyze(&["plot", "--kind", "throughput", "--dir", dir]);
     let printed = String::from_utf8(output.stdout).expect("text");
     let path = Path::new(printed.trim_end());
     assert!(path.ends_with("plots/throughput_20270115_080500_delay20_mid.svg"), "{printed}");
@@ -215,7 +215,7 @@ fn a_last_second_that_is_not_full_is_not_drawn() {
     plant(results.path(), "short", &operations, false, |manifest| manifest.clock.workload_end_ns = 10 * S + 50 * MS);
     let (code, data, _) = analyze_in(results.path(), &["plot", "--format", "csv"]);
     assert_eq!((code, data.lines().count()), (0, 12));
-    let (_, out, _) = analyze_in(results.path(), &["plot"]);
+    let (_, out, _) = analyze_in(results.path(), &["plot", "--kind", "throughput"]);
     let text = fs::read_to_string(out.trim_end()).expect("a picture");
     let svg = roxmltree::Document::parse(&text).expect("XML");
     let longest = svg
@@ -224,7 +224,7 @@ fn a_last_second_that_is_not_full_is_not_drawn() {
         .filter_map(|node| node.attribute("points"))
         .map(|points| points.split_whitespace().count())
         .max();
-    assert_eq!(longest, Some(20), "both ends of ten whole seconds");
+    assert_eq!(longest, Some(12), "the middles of ten whole seconds, and both ends");
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn more_labels_than_colours_get_a_panel_each() {
     for at in 0..9 {
         plant(results.path(), &format!("delay{at}_mid"), &operations, true, same);
     }
-    let (code, out, _) = analyze_in(results.path(), &["plot"]);
+    let (code, out, _) = analyze_in(results.path(), &["plot", "--kind", "throughput"]);
     assert_eq!(code, 0);
     let picture = Picture::read(Path::new(out.trim_end()));
     assert_eq!(picture.shaded.len(), 9);

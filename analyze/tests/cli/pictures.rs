@@ -117,16 +117,20 @@ fn samples_are_a_table_second_by_second() {
     );
     assert_eq!(code, 0);
     let mut lines = out.lines();
-    assert_eq!(lines.next(), Some("run,label,second,member,metric,unit,value"));
+    assert_eq!(lines.next(), Some("run,label,second,member,metric,unit,value,seen_from"));
     assert_eq!(lines.clone().count(), 30 * 3 * 2);
-    let has = |row: &str| out.lines().any(|line| line == format!("{run},delay20_mid,{row}"));
+    let has = |row: &str| out.lines().any(|line| line == format!("{run},delay20_mid,{row},"));
     // etcd0 was asked in second 10 and did not answer; in each second of this run a member was asked.
     for row in ["10,etcd0,status_unanswered,requests,1.0", "9,etcd0,status_unanswered,requests,0.0"] {
         assert!(has(row), "no {row} in {out}");
     }
     let value = |second: i64, member: &str| -> f64 {
         let start = format!("{run},delay20_mid,{second},{member},wal_fsync_mean_ms,ms,");
-        out.lines().find_map(|line| line.strip_prefix(&start)).expect("a row").parse().expect("a number")
+        out.lines()
+            .find_map(|line| line.strip_prefix(&start)?.strip_suffix(','))
+            .expect("a row")
+            .parse()
+            .expect("a number")
     };
     assert!((value(9, "etcd2") - 0.5).abs() < 1e-9 && (value(10, "etcd2") - 40.0).abs() < 1e-9, "{out}");
 
@@ -247,7 +251,8 @@ fn shares_are_nines_or_even_and_end_where_answers_do() {
 fn what_was_not_acknowledged_is_seen_in_the_throughput() {
     let results = results();
     let run = RunFolder::list(results.path()).expect("runs").remove(1);
-    let output = analyze(&["plot", "--dir", run.dir().to_str().expect("a path"), "--with-data"]);
+    let output =
+        analyze(&["plot", "--kind", "throughput", "--dir", run.dir().to_str().expect("a path"), "--with-data"]);
     let out = String::from_utf8(output.stdout).expect("text");
     let paths: Vec<&Path> = out.lines().map(Path::new).collect();
     let picture = Picture::read(paths[0]);

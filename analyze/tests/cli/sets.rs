@@ -91,8 +91,8 @@ fn a_picture_of_severity() {
         "response p50",
         "response p99",
         "delay (ms)",
-        "leader, full (3 runs)",
-        "leader, mid (3 runs)",
+        "leader, whole run (3 runs)",
+        "leader, part of the run (3 runs)",
         "danger zone",
         "10 % lost",
         "50 % lost",
@@ -108,7 +108,8 @@ fn a_picture_of_severity() {
     );
     let words = &picture.description;
     assert!(
-        words.contains("delay, leader, mid, throughput: 5 ms ") && words.contains("50 % of performance lost at "),
+        words.contains("delay, leader, part of the run, throughput: 5 ms ")
+            && words.contains("50 % of performance lost at "),
         "{words}"
     );
     let points = fs::read_to_string(paths[1]).expect("points");

@@ -43,6 +43,8 @@ pub(super) fn measured(experiment: usize, run: usize, label: &str, summary: Summ
     let name = format!("{cohort}_{run:02}_{label}");
     let factors = Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: !is_baseline,
         label: label.to_owned(),
         family: label.to_owned(),

@@ -79,6 +79,8 @@ fn measured_of(planted: Planted, rows: &[Row]) -> RunAnalysis {
     let digits: String = planted.label.chars().filter(char::is_ascii_digit).collect();
     let factors = Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: planted.fault.is_some_and(|fault| fault != "null fault"),
         label: planted.label.to_owned(),
         family: planted.label.replace(&digits, "#"),
@@ -278,7 +280,7 @@ fn baselines_are_compared_with_themselves_and_each_other() {
 #[test]
 fn labels_stand_by_role_family_and_value() {
     let of = |run, label| Planted { run, label, ..MID };
-    let runs = all(&[
+    let mut runs = all(&[
         BASELINE,
         of("1", "loss5_mid"),
         of("2", "delay100_mid"),
@@ -286,6 +288,7 @@ fn labels_stand_by_role_family_and_value() {
         of("4", "delay20_mid"),
         of("5", "delay20_full"),
     ]);
+    runs[1].listed.manifest.spec.fault.as_mut().unwrap().effect = run_folder::spec::Effect::Loss { loss_percent: 5.0 };
     let mut labels = texts(&by_label(&runs), "label");
     labels.dedup();
     assert_eq!(labels, ["delay20_full", "delay20_mid", "delay100_mid", "loss5_mid", "null_mid", "baseline"]);

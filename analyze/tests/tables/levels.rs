@@ -13,6 +13,8 @@ fn summarised(run: &str, label: &str, phases: &[(Phase, u64, f64)], leader_chang
     let fault = (label != "baseline").then(|| "delay 20ms".to_owned());
     let factors = Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: fault.is_some(),
         label: label.to_owned(),
         family: label.to_owned(),

@@ -53,7 +53,7 @@ fn sets_are_compared_by_effects_within_machines() {
 #[test]
 fn severity_is_that_within_machines() {
     let runs = runs();
-    let rows = severity::rows(&model(&runs), &[P50]).expect("rows");
+    let rows = severity::rows(&model(&runs), &[P50]);
     let [row] = &rows[..] else { panic!("{rows:?}") };
     assert_eq!((row.runs, row.interval), (4, Some(IntervalKind::BetweenRun)));
     check(row.ratio_interval(), 3.0);

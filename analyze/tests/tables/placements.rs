@@ -75,6 +75,8 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
         let facts = RunInfo { run: run.clone(), label: label.clone(), phases, ..facts(true) };
         let factors = Factors {
             is_failed: false,
+            is_imported: false,
+            section: String::new(),
             has_real_fault: planted.fault.is_some(),
             family: label.clone(),
             fault: planted.fault.as_ref().map(|fault| fault.effect.to_string()),

@@ -30,6 +30,8 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Run
     let digits: String = label.chars().filter(char::is_ascii_digit).collect();
     let factors = Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: true,
         label: label.to_owned(),
         family: label.replace(&digits, "#"),

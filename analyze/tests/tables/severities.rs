@@ -26,6 +26,8 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
     let facts = RunInfo { run: name.clone(), label: label.clone(), ..facts(true) };
     let factors = Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: true,
         condition: super::condition("a"),
         label,
@@ -51,11 +53,11 @@ fn all<R, T>(rows: &[R], cell: impl Fn(&R) -> T) -> Vec<T> {
 }
 
 fn points(runs: &[RunAnalysis], metrics: &[Metric]) -> Vec<SeverityRow> {
-    severity::rows(&model(runs), metrics).expect("rows")
+    severity::rows(&model(runs), metrics)
 }
 
 fn zone(runs: &[RunAnalysis], metrics: &[Metric], percent: (f64, f64)) -> Vec<CrossingRow> {
-    crossings::rows(&model(runs), metrics, percent).expect("rows")
+    crossings::rows(&model(runs), metrics, percent)
 }
 
 /// Two repeats of each value, with a latency of these times what it was before.
@@ -140,7 +142,7 @@ fn leader_and_follower_are_different_curves() {
     runs.push(run);
 
     let table = points(&runs, &P50);
-    assert_eq!(all(&table, |row| row.runs), [2, 1]);
+    assert_eq!(all(&table, |row| format!("{} {}", row.curve.target, row.runs)), ["follower 1", "leader 2"]);
     runs.iter_mut().for_each(|run| run.listed.manifest.spec.fault = None);
     assert_eq!(points(&runs, &P50), []);
 }

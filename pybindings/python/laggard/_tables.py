@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Iterable, Sized
+from collections.abc import Iterable, Mapping, Sized
 from typing import TYPE_CHECKING
 
 from laggard import _core
@@ -361,6 +361,11 @@ class Tables:
         y_min: float | None = None,
         y_max: float | None = None,
         notes: bool = True,
+        xscale: str | None = None,
+        yscale: str | None = None,
+        xlabel: str | Iterable[str] | None = None,
+        ylabel: str | Iterable[str] | None = None,
+        rename: Mapping[str, str] | None = None,
     ) -> Plot:
         """Draws a plot.
 
@@ -368,7 +373,7 @@ class Tables:
             kind: ``requests``, ``histogram``, ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``,
                 ``overview``, ``severity``, ``placement``, ``timeouts``, ``app-severity``, ``settings``,
                 or ``members`` or ``app``, which need a single run.
-                The default plot shows throughput. For fixed-rate runs, it also shows median and p99 latency.
+                The default plot shows median, p99, throughput and failures over time, or the CDF of a log without timestamps.
             scale: For a ``cdf``: ``"nines"`` (90 %, 99 % and 99.9 % evenly spaced) or ``"linear"``.
             by, where: As in :meth:`summary`, with a colour for each group; for the first six kinds.
                 ``by="value"`` or ``"label"`` draws all levels of a fault and their baseline on one axis.
@@ -379,6 +384,10 @@ class Tables:
             metric: The panels of ``overview``, ``severity``, ``delta`` or ``latency``, such as ``"response_due_p99_ms"``.
             y_min, y_max: The ends of the y axis, in the unit of its labels. All panels must have the same unit.
             notes: Whether notes and warnings are drawn. The plot's ``caption`` has them in either case.
+            xscale, yscale: ``"linear"`` or ``"log"``.
+            xlabel, ylabel: The label of the axis, or a list if the plot has different ones.
+            rename: New names of legend entries, panels and axes, by their text or by the label of their runs.
+                ``""`` removes a text.
 
         Raises:
             ArgumentError: The kind is unknown or needs a single run, an argument is invalid, or the plot does not fit.
@@ -388,8 +397,13 @@ class Tables:
             raise ArgumentError(
                 f"plot({kind!r}) draws one run, but {len(self)} are selected\nhint: select one, as in runs[0].plot({kind!r})"
             )
+        if rename is not None and not isinstance(rename, Mapping):
+            raise ArgumentError(f"rename={rename!r}: expected a dict, such as {{'baseline': 'no fault'}}")
         args: dict[str, object] = {"app": app, "title": title, "metric": words("metric", metric), "no_notes": not notes}
-        for name, value in (("from_s", from_s), ("to_s", to_s), ("width", width), ("y_min", y_min), ("y_max", y_max)):
+        args |= {"xlabel": words("xlabel", xlabel), "ylabel": words("ylabel", ylabel)}
+        args["rename"] = [(str(old), str(new)) for old, new in (rename or {}).items()]
+        scalars = {"from_s": from_s, "to_s": to_s, "width": width, "y_min": y_min, "y_max": y_max, "xscale": xscale, "yscale": yscale}
+        for name, value in scalars.items():
             args[name] = None if value is None else str(value)
         pictures, messages, caveats = _core.draw(self._selected(), kind, scale, _keys(by), where, args)
         for message in caveats:

@@ -34,7 +34,7 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
 
     let plot = run(&mut place.analyze("plot --pattern delay*_mid")).expect_code(0);
     let svg = std::fs::read_to_string(place.path().join(plot.stdout.trim())).expect("the printed path is a file");
-    assert!(svg.contains("delay200_mid") && svg.contains("ops/s"), "label and unit stand in the picture");
+    assert!(svg.contains("delay200_mid") && svg.contains("requests/s"), "label and unit stand in the picture");
 }
 
 #[test]

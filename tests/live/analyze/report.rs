@@ -54,6 +54,9 @@ fn on_screens(place: &Workplace, text: &str) {
         assert_eq!(seen["inner_width"], seen["width"], "{name}: the frame is as wide as asked");
         assert!(pixels(&seen["scroll_width"]) <= pixels(&seen["width"]), "{name}: the page overflows: {seen}");
         assert_eq!(seen["beyond"], json!([]), "{name}: beyond the edge");
+        if seen["width"] != PHONE {
+            assert_eq!(seen["cut_tables"], json!([]), "{name}");
+        }
         assert!(seen["smallest_letters"][0].as_f64().expect("a size") >= 10.5, "{name}: {}", seen["smallest_letters"]);
         let sizes = seen["pictures"].as_array().expect("pictures");
         assert_eq!(sizes.len(), pictures, "{name}");

@@ -22,7 +22,7 @@ impl SlowMember {
 }
 
 /// How much throughput a slow leader costs, compared with a slow follower.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum LeaderCost {
     More,
     Less,

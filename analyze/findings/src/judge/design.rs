@@ -13,6 +13,7 @@
 //!
 //! Both programs take these rules from here: [`Factors`] relates two runs, and [`Design`] many. Neither reads files.
 
+mod curves;
 mod factors;
 mod names;
 mod order;
@@ -24,11 +25,12 @@ use run_folder::phases::Phase;
 
 use crate::judge::NOISE_FLOOR_MIN;
 
+pub use curves::{CURVES_MAX, FEW_EXPERIMENTS, assign_sections, group_curves, is_clearest_by_strength};
 pub use factors::{BaselineKey, Condition, ExternalMember, Factors, Setup};
 pub use names::{
     ExperimentName, describe_differences, describe_unused_baseline, flatten_json, name_experiments, with_details,
 };
-pub use order::reading_order;
+pub use order::{effect_order, group_order, reading_order};
 
 /// The index of a run in the list given to [`Design::new`].
 pub type RunId = usize;

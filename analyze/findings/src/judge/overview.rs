@@ -34,7 +34,8 @@ impl RunLevels {
         self.phases[PHASES.iter().position(|known| *known == phase)?].as_ref()
     }
 
-    pub(crate) fn observe(&self, phase: Phase, quantity: Quantity) -> Option<Observation> {
+    /// Returns a quantity of a phase, if it was measured.
+    pub fn observe(&self, phase: Phase, quantity: Quantity) -> Option<Observation> {
         let observations = self.phase(phase)?;
         match quantity {
             Quantity::Cpu => self.resources.cpu_cores.map(Observation::new),

@@ -3,7 +3,6 @@
 //! Each [group](crate::observe::groups) is judged by [`assess`], like the total. The groups are then ordered by the time that was
 //! added to their requests, and cut where one step in that order is a large effect.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use run_folder::operation::Kind;
@@ -23,6 +22,8 @@ const FAILED_SHARE_FLOOR: f64 = 0.01;
 pub(crate) struct GroupFindings {
     /// The member's name or, if roles differ between repeats, its role.
     pub(crate) member: Option<String>,
+    /// The member's role, if the runs have a fault and the role is the same in all of them.
+    pub(crate) role: Option<&'static str>,
     /// The member's index in each repeat.
     pub(crate) indices: Vec<Option<usize>>,
     pub(crate) kind: Kind,
@@ -141,6 +142,11 @@ impl Split {
         self.hurt.iter().any(|group| group.kind == kind && group.indices[run].is_none_or(|member| member == endpoint))
     }
 
+    /// Whether the sides differ only in their slowest requests.
+    pub fn is_in_tail(&self) -> bool {
+        self.measure == Quantity::P99
+    }
+
     /// Returns the worst group whose median shows harm.
     pub(crate) fn slowest_group(&self) -> Option<&GroupFindings> {
         self.hurt.iter().find(|group| self.measure == Quantity::Median && group.is_slowed(Quantity::Median))
@@ -252,8 +258,10 @@ fn judge_groups(
                 }
             };
             let findings = assess(&during, source.reference(&references), noise);
+            let members = find_members(runs, &indices);
             judged.push(GroupFindings {
-                member: name_member(runs, &indices, has_fixed_roles),
+                member: name_member(&members, has_fixed_roles),
+                role: if first_run.has_fault { shared_role(&members) } else { None },
                 indices: indices.clone(),
                 kind,
                 findings,
@@ -277,17 +285,27 @@ fn counterpart<'a>(baseline: &'a RunGroups, run: &RunGroups, group: &Group) -> O
     })
 }
 
-fn name_member(runs: &[&RunGroups], indices: &[Option<usize>], has_fixed_roles: bool) -> Option<String> {
-    let members: Vec<&Member> =
-        runs.iter().zip(indices).map(|(run, index)| Some(&run.members[(*index)?])).collect::<Option<_>>()?;
-    if has_fixed_roles && BTreeSet::from_iter(members.iter().map(|member| &member.name)).len() == 1 {
-        return Some(members[0].name.clone());
-    }
-    let role = match members[0] {
+/// Returns the member of each repeat; none for requests that belong to no member.
+fn find_members<'a>(runs: &[&'a RunGroups], indices: &[Option<usize>]) -> Vec<&'a Member> {
+    runs.iter().zip(indices).filter_map(|(run, index)| Some(&run.members[(*index)?])).collect()
+}
+
+fn name_member(members: &[&Member], has_fixed_roles: bool) -> Option<String> {
+    let first = members.first()?;
+    let has_one_name = has_fixed_roles && members.iter().all(|member| member.name == first.name);
+    Some(if has_one_name { &first.name } else { describe_role(first) }.to_owned())
+}
+
+fn shared_role(members: &[&Member]) -> Option<&'static str> {
+    let role = describe_role(members.first()?);
+    members.iter().all(|member| describe_role(member) == role).then_some(role)
+}
+
+fn describe_role(member: &Member) -> &'static str {
+    match member {
         Member { is_leader: true, .. } => "the leader",
         Member { is_target: true, .. } => "the follower with the fault",
         Member { is_peer: true, .. } => "the follower at the other end of the link",
         _ => "a healthy follower",
-    };
-    Some(role.to_owned())
+    }
 }

@@ -9,7 +9,8 @@ use run_folder::manifest::Role;
 use super::Recording;
 use crate::claims::{Basis, Evidence, RunContext};
 use crate::judge::design::{
-    Design, Elections, ExperimentName, PhaseValues, Pooling, RatioTo, RunFacts, RunId, name_experiments, reading_order,
+    Design, Elections, ExperimentName, PhaseValues, Pooling, RatioTo, RunFacts, RunId, assign_sections,
+    is_clearest_by_strength, name_experiments,
 };
 use crate::judge::overview::Experiment;
 use crate::judge::variants::Variant;
@@ -38,7 +39,8 @@ pub struct Sweep {
 impl Sweep {
     /// Orders the runs by their labels.
     pub fn new(mut runs: Vec<Recording>) -> Self {
-        runs.sort_by(|a, b| reading_order(&a.factors.label, &b.factors.label));
+        assign_sections(runs.iter_mut().map(|run| &mut run.factors));
+        runs.sort_by(|a, b| a.factors.label_order(&b.factors));
         let facts = runs.iter().map(|run| RunFacts {
             factors: run.factors.clone(),
             elections: run.members.elections,
@@ -49,6 +51,11 @@ impl Sweep {
             names: name_experiments(runs.iter().map(|run| &run.factors)),
             runs,
         }
+    }
+
+    /// See [`is_clearest_by_strength`].
+    pub fn is_clearest_by_strength(&self) -> bool {
+        is_clearest_by_strength(self.runs.iter().map(|run| &run.factors))
     }
 
     /// Returns the rows of [`text::overview::tables`].

@@ -64,6 +64,8 @@ pub struct Table {
     pub sections: [Vec<Vec<String>>; 2],
     /// What its marks and headings mean.
     pub legends: Vec<String>,
+    /// Sentences that say whether a slow leader or a slow follower cost more, if the table compares them.
+    pub conclusions: Vec<String>,
     /// What a reader must know about the numbers.
     pub notes: Vec<String>,
 }
@@ -89,6 +91,7 @@ impl Table {
             headings,
             sections,
             legends: bounds.map(str::to_owned).into_iter().collect(),
+            conclusions: Vec::new(),
             notes: notes(experiments),
         }
     }
@@ -100,7 +103,10 @@ pub fn tables(experiments: &[(Experiment, Harm)]) -> Vec<Table> {
     let has_faults = experiments.iter().any(|(experiment, _)| experiment.has_fault());
     let mut sorted: Vec<_> = experiments.iter().collect();
     sorted.sort_by(|(a, _), (b, _)| {
-        reading_order(&a.label, &b.label).then(a.has_leader_change.cmp(&b.has_leader_change))
+        a.factors
+            .label_order(&b.factors)
+            .then_with(|| reading_order(&a.label, &b.label))
+            .then(a.has_leader_change.cmp(&b.has_leader_change))
     });
     let (mut with_fault, without_fault): (Vec<_>, Vec<_>) = sorted.into_iter().partition(|(experiment, _)| {
         has_faults && (experiment.has_fault() || experiment.factors.role != Role::Experiment)

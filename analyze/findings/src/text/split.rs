@@ -18,6 +18,22 @@ impl Split {
         [self.name_hurt(), self.name_others()]
     }
 
+    /// As [`Self::names`], but by the members' roles if these tell the sides apart, so that experiments share the names.
+    pub fn names_by_role(&self, has_leader_change: bool) -> [String; 2] {
+        let is_ambiguous = self
+            .hurt
+            .iter()
+            .any(|hurt| self.others.iter().any(|other| hurt.kind == other.kind && hurt.role == other.role));
+        let mut split = self.clone();
+        for group in split.hurt.iter_mut().chain(&mut split.others) {
+            if !is_ambiguous && let Some(role) = group.role {
+                group.member =
+                    Some(if has_leader_change { format!("what was {role} at first") } else { role.to_owned() });
+            }
+        }
+        split.names()
+    }
+
     /// Whether the hurt requests are easier to name by what they do not include.
     fn is_named_by_exception(&self) -> bool {
         self.parts(&self.hurt).len() > 1 && self.parts(&self.others).len() == 1

@@ -1,8 +1,8 @@
 //! The plots of applications, and the tables that they draw.
 
+use super::context::{References, annotate};
 use super::kinds::check_picture_count;
-use super::warnings::{References, select_warnings};
-use super::{Data, Drawn, PlotKind, render, render_run};
+use super::{Data, Drawn, PlotKind, render_run};
 use crate::commands::app::select_with_app;
 use crate::effects::app;
 use crate::effects::app::severity::{self, AppSeverityRow};
@@ -46,7 +46,7 @@ pub(super) fn draw_runs(selection: &Selection, figure: &Figure, messages: &mut M
 pub(super) fn draw_severity(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let runs = select_with_app(selection, messages)?;
     let analysis = Analysis::from_runs(&runs, &Needs::new(&[Need::References, Need::App]), messages)?;
-    let rows = severity::rows(&analysis)?;
+    let rows = severity::rows(&analysis);
     if rows.is_empty() {
         return Err(Error::nothing(
             OptionName::Kind
@@ -54,7 +54,7 @@ pub(super) fn draw_severity(selection: &Selection, figure: &Figure, messages: &m
                      hint: record a sweep with an application and several fault values",
         ));
     }
-    let warnings = select_warnings(&analysis, |_| true, References::All, messages);
-    let picture = render(figure, warnings, |figure| plots::app::severity::draw_svg(&rows, figure))?;
+    let figure = annotate(figure, &analysis, |_| true, References::All, messages);
+    let picture = figure.fit(|figure| plots::app::severity::draw_svg(&rows, figure))?;
     Ok(Drawn { picture, run: None, tables: vec![Data::new("points", AppSeverityRow::frame(&rows)?)] })
 }

@@ -31,7 +31,7 @@ pub(super) fn claim_default_path(selection: &Selection, options: &PlotOptions, d
     Ok(path)
 }
 
-/// Title, width, notes and the y axis are left out, so that adjusting them replaces the picture.
+/// Words, width, notes, limits and scales of axes are left out, so that adjusting them replaces the picture.
 fn selection_hash(selection: &Selection, options: &PlotOptions, run: Option<&str>) -> String {
     let bundle = selection.dir.file_name().filter(|_| selection.dir.is_file()).unwrap_or_default();
     let runs = run.map_or_else(|| selection.options(&bundle.to_string_lossy()), str::to_owned);

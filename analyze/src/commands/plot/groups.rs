@@ -3,10 +3,10 @@
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
-use super::warnings::select_warnings_for;
-use super::{Data, Drawn, PlotKind, PlotOptions, render};
+use super::context::annotate_runs;
+use super::{Data, Drawn, PlotKind, PlotOptions};
 use crate::commands::grouped::{notes, pool_tables, select_runs};
-use crate::grouped::{Grouping, Pool, PooledRun, cdf, cell_text, latency, throughput};
+use crate::grouped::{Grouping, Pool, PooledRun, cdf, latency, throughput};
 use crate::load::warnings::{about_references, distant_baselines};
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{OpenRuns, all};
@@ -69,8 +69,8 @@ pub(super) fn draw(
         return Err(Error::nothing(format!("nothing to plot: {}", explanations.join("; "))));
     }
     let figure = Figure { filter: condition_clause(requested), ..figure.clone() };
-    let warnings = select_warnings_for(analysis.listed().collect(), messages);
-    let picture = render(&figure, warnings, |figure| plot.draw_svg(figure))?;
+    let figure = annotate_runs(&figure, &analysis.listed().collect::<Vec<_>>(), messages);
+    let picture = figure.fit(|figure| plot.draw_svg(figure))?;
     if options.kind.is_none() && analysis.selected().any(|run| run.is_open_loop()) {
         let note = Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; use ");
         messages.note(note + OptionName::Kind + " latency");
@@ -165,9 +165,7 @@ impl Content {
                     metrics: options.choose_metrics(&PERCENTILES, default)?,
                 }
             }
-            Some(PlotKind::Cdf) => {
-                Self { chart: Chart::Cdf(options.scale.unwrap_or_default()), table_name: "runs", ..throughput }
-            }
+            Some(PlotKind::Cdf) => Self { chart: Chart::Cdf(options.cdf_scale()), table_name: "runs", ..throughput },
             _ => throughput,
         })
     }
@@ -233,17 +231,12 @@ impl Content {
 /// Joins the values of a pool's keys, with their units.
 fn name_pool(first: &Run, runs: &[&PlottedRun], grouping: &Grouping) -> String {
     let strength = shared(runs.iter().map(|run| run.strength.as_ref().map(ToString::to_string))).flatten();
-    let values =
-        grouping.pool_factors().into_iter().filter(|factor| grouping.pools_runs() || factor.name == "run").map(
-            |factor| {
-                let setting =
-                    runs[0].settings.iter().find(|setting| setting.name == factor.name && setting.number.is_some());
-                match (&strength, setting) {
-                    (Some(strength), _) if factor.name == "fault_value" => strength.clone(),
-                    (_, Some(setting)) => format!("{} {}", setting.title(), setting.with_unit()),
-                    _ => cell_text(&factor.column(first, 1), 0),
-                }
-            },
-        );
-    values.collect::<Vec<_>>().join(", ")
+    let factors = grouping.pool_factors().into_iter().filter(|factor| grouping.pools_runs() || factor.name == "run");
+    let values = factors.map(|factor| match &strength {
+        Some(strength) if factor.name == "fault_value" => strength.clone(),
+        _ => factor.describe(first),
+    });
+    let mut values: Vec<String> = values.collect();
+    values.dedup();
+    values.join(", ")
 }

@@ -5,12 +5,13 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::warnings::{References, select_warnings, select_warnings_for};
-use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render, render_run, requests, trends};
+use super::context::{References, annotate, annotate_runs};
+use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render_run, requests, trends};
 use crate::commands::acknowledged;
 use crate::effects::levels::{self, LevelRow, RunLevelRow};
 use crate::effects::reference_cdf;
 use crate::grouped::Grouping;
+use crate::load::imported::{Input, MissingInputs, warn_missing};
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{all, map, select};
 use crate::model::{Analysis, Need, Needs};
@@ -81,7 +82,6 @@ pub(super) fn draw(
     figure: &Figure,
     messages: &mut Messages,
 ) -> Result<Vec<Drawn>> {
-    let is_default = options.kind.is_none();
     let is_grouped = options.grouping != Grouping::default();
     let drawn = match options.kind.unwrap_or_default() {
         PlotKind::Requests | PlotKind::Histogram => requests::draw(selection, options, figure, messages),
@@ -102,9 +102,9 @@ pub(super) fn draw(
                 problem + "\nhint: use a kind that does: requests, histogram, throughput, latency, cdf or delta",
             ))
         }
-        PlotKind::Throughput => over_time::draw(selection, is_default, figure, messages),
+        PlotKind::Throughput => over_time::draw(selection, options, figure, messages),
         PlotKind::Latency => draw_latency(selection, figure, messages),
-        PlotKind::Cdf => draw_cdf(selection, options.scale.unwrap_or_default(), figure, messages),
+        PlotKind::Cdf => draw_cdf(selection, options.cdf_scale(), figure, messages),
         PlotKind::Phases => draw_phases(selection, figure, messages),
         PlotKind::Recovery => draw_recovery(selection, figure, messages),
         PlotKind::Severity => ratios::draw_severity(selection, options, figure, messages),
@@ -150,6 +150,10 @@ fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages
     let (drawn, runs): (Vec<_>, Vec<_>) = runs.into_iter().flatten().unzip();
     let rows = timeouts::rows(runs)?;
     if rows.is_empty() {
+        if let Some(missing) = MissingInputs::find(opened.iter().map(|run| &run.listed), &[Input::Samples]) {
+            return Err(missing.into_error("elections by timeout", "recorder tune"));
+        }
+
         return Err(Error::nothing(
             OptionName::Kind
                 + " timeouts needs runs with recorded member status and a fault such as a leader pause, but none \
@@ -157,8 +161,8 @@ fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages
                      hint: record them with `recorder tune`",
         ));
     }
-    let warnings = select_warnings_for(drawn.iter().collect(), messages);
-    let picture = render(figure, warnings, |figure| plots::timeouts::draw_svg(&rows, figure))?;
+    let figure = annotate_runs(figure, &drawn.iter().collect::<Vec<_>>(), messages);
+    let picture = figure.fit(|figure| plots::timeouts::draw_svg(&rows, figure))?;
     let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, text::timeouts::table(&rows));
     Ok(Drawn { picture, run: None, tables: vec![table] })
 }
@@ -174,8 +178,8 @@ fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages)
     let summaries: Vec<Vec<_>> =
         analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
     let across = plots::combine_repeats(&runs, latency::across);
-    let warnings = select_warnings(&analysis, |_| true, References::None, messages);
-    let picture = render(figure, warnings, |figure| plots::latency::draw_svg(&runs, &summaries, &across, figure))?;
+    let figure = annotate(figure, &analysis, |_| true, References::None, messages);
+    let picture = figure.fit(|figure| plots::latency::draw_svg(&runs, &summaries, &across, figure))?;
     let bins: Vec<LatencyRow> = runs.into_iter().flat_map(|run| run.table).collect();
     let phases: Vec<SummaryRow> = summaries.concat();
     let tables = vec![
@@ -192,11 +196,20 @@ fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages)
 
 fn draw_cdf(selection: &Selection, scale: Scale, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Rates, Need::Cdf]), messages)?;
-    let runs = PlottedRun::all(&analysis, |results| DataFrame::clone(&results.cdf));
+    draw_distributions(&analysis, scale, figure, messages)
+}
+
+pub(super) fn draw_distributions(
+    analysis: &Analysis,
+    scale: Scale,
+    figure: &Figure,
+    messages: &mut Messages,
+) -> Result<Drawn> {
+    let runs = PlottedRun::all(analysis, |results| DataFrame::clone(&results.cdf));
     let references: Vec<_> =
-        analysis.selected().map(|run| reference_cdf(&analysis, run)).collect::<PolarsResult<_>>()?;
-    let warnings = select_warnings(&analysis, |_| true, References::Baselines, messages);
-    let picture = render(figure, warnings, |figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
+        analysis.selected().map(|run| reference_cdf(analysis, run)).collect::<PolarsResult<_>>()?;
+    let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);
+    let picture = figure.fit(|figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
     let mut baselines = Vec::new();
     for (run, reference) in runs.iter().zip(references) {
         let Some(mut frame) = reference else { continue };
@@ -214,10 +227,11 @@ fn draw_cdf(selection: &Selection, scale: Scale, figure: &Figure, messages: &mut
 
 fn draw_phases(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
+    messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
     let labels = levels::by_label(&analysis);
     let runs = levels::by_run(&analysis);
-    let warnings = select_warnings(&analysis, |_| true, References::Baselines, messages);
-    let picture = render(figure, warnings, |figure| plots::phases::draw_svg(&labels, &runs, figure))?;
+    let figure = annotate(figure, &analysis, |_| true, References::Baselines, messages);
+    let picture = figure.fit(|figure| plots::phases::draw_svg(&labels, &runs, figure))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
@@ -240,6 +254,10 @@ fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages
     match count - runs.len() {
         0 => {}
         left_out if left_out == count => {
+            if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::Timestamps, Input::FaultTime]) {
+                return Err(missing.into_error("recovery", "recorder sweep quick"));
+            }
+
             return Err(Error::nothing(
                 OptionName::Kind
                     + " recovery needs a run with data before and after its fault, but none was found\n"
@@ -253,8 +271,8 @@ fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages
             )));
         }
     }
-    let warnings = select_warnings(&analysis, |run| !run.results.recovery_curve.is_empty(), References::None, messages);
-    let picture = render(figure, warnings, |figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
+    let figure = annotate(figure, &analysis, |run| !run.results.recovery_curve.is_empty(), References::None, messages);
+    let picture = figure.fit(|figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
     let (curves, recovery): (Vec<Vec<CurveRow>>, Vec<Vec<RecoveryRow>>) = runs.into_iter().map(|run| run.table).unzip();
     let (curves, recovery) = (CurveRow::frame(&curves.concat())?, RecoveryRow::frame(&recovery.concat())?);
     let tables = vec![Data::new("curves", curves), Data::new("recovery", recovery)];
@@ -271,6 +289,7 @@ fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages)
         ..Needs::new(&[Need::Rates, Need::Throughput, Need::Members])
     };
     let analysis = Analysis::from_runs(&runs, &needs, messages)?;
+    messages.warn_all(warn_missing(analysis.listed(), &[Input::Samples]));
     let mut runs: Vec<_> = analysis.selected().map(|run| (run, &*run.results.members)).collect();
     runs.sort_by_key(|(run, _)| run.name());
     let pictures = runs.iter().map(|(run, sampled)| {
@@ -281,7 +300,7 @@ fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages)
             Data::with_text("members", members::frame(&sampled.seconds, &[])?, text),
             Data::new("phases", MemberPhaseRow::frame(&sampled.phases)?),
             Data::new("standings", RoleRow::frame(&sampled.roles)?),
-            Data::new("throughput", throughput::plotted_frame(&plotted.table, figure.range)?),
+            Data::new("throughput", throughput::plotted_frame(&plotted.table, figure.range.is_zoomed())?),
             Data::new("latency", LatencyRow::frame(&sampled.latency)?),
         ];
         Ok(Drawn { picture, run: Some(run.name().to_owned()), tables })

@@ -6,7 +6,7 @@ use super::PlotKind;
 use crate::commands::find_metrics;
 use crate::grouped::Grouping;
 use crate::plots::cdf::Scale;
-use crate::plots::{Width, YLimits};
+use crate::plots::{AxisScale, Rename, Width, YLimits};
 use crate::tables::metric::Metric;
 use crate::tables::time_bins::TimeRange;
 use crate::{Error, Message, OptionName, Result};
@@ -18,7 +18,7 @@ pub(super) const DIFFERENT_UNITS: &str = "the panels have different units";
 pub struct PlotOptions {
     /// Kind of plot: throughput, latency, cdf, overview, requests, delta, ...
     ///
-    /// The default is throughput, plus median and p99 latency for runs at a fixed rate, or if only some requests were hurt.
+    /// By default, each experiment gets its median, p99, throughput and failures over time. Logs without timestamps get cdf.
     #[arg(long, value_enum)]
     pub kind: Option<PlotKind>,
     /// Percentile axis scale for --kind cdf [default: nines]
@@ -50,6 +50,23 @@ pub struct PlotOptions {
     /// Upper end of the y axis; data outside the axis is marked
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     pub y_max: Option<f64>,
+    /// Scale of the x axis of --kind cdf, overview, severity or settings
+    #[arg(long, value_enum, value_name = "SCALE")]
+    pub xscale: Option<AxisScale>,
+    /// Scale of all y axes
+    #[arg(long, value_enum, value_name = "SCALE")]
+    pub yscale: Option<AxisScale>,
+    /// Label of the x axis; repeat it if the plot has different ones
+    #[arg(long = "xlabel", value_name = "TEXT")]
+    pub xlabels: Vec<String>,
+    /// Label of the y axis; repeat it if the plot has different ones
+    #[arg(long = "ylabel", value_name = "TEXT")]
+    pub ylabels: Vec<String>,
+    /// Rename a legend entry, panel or axis (repeatable)
+    ///
+    /// OLD is its text, or the label of its runs. Write an equals sign in OLD as \=. An empty NEW removes the text.
+    #[arg(long = "rename", value_name = "OLD=NEW")]
+    pub renames: Vec<Rename>,
     /// Print notes and warnings for a caption, instead of drawing them
     ///
     /// The caption goes to standard error.
@@ -74,6 +91,11 @@ pub fn parse_time_ns(text: &str) -> Result<i64, String> {
 impl PlotOptions {
     pub(super) fn range(&self) -> TimeRange {
         TimeRange { from_ns: self.from_ns, to_ns: self.to_ns }
+    }
+
+    /// The logarithmic scale of percentiles is that of nines.
+    pub(super) fn cdf_scale(&self) -> Scale {
+        if self.yscale == Some(AxisScale::Linear) { Scale::Linear } else { self.scale.unwrap_or_default() }
     }
 
     pub(super) fn y_limits(&self) -> YLimits {
@@ -121,13 +143,20 @@ impl PlotOptions {
     /// Refuses options that the kind would ignore, and impossible times.
     pub(super) fn check(&self) -> Result<()> {
         use PlotKind::{
-            App, Cdf, Delta, Histogram, Latency, Members, Overview, Recovery, Requests, Severity, Throughput,
+            App, Cdf, Delta, Histogram, Latency, Members, Overview, Phases, Recovery, Requests, Settings, Severity,
+            Throughput,
         };
         const RANGE_MIN_NS: i64 = 1_000_000;
-        const TITLE_CHARS_MAX: usize = 300;
+
         let kind = self.kind.unwrap_or_default();
         let over_time = [Requests, Histogram, Throughput, Latency, Members, Recovery, App];
-        let restricted: [(bool, OptionName, &[PlotKind]); 5] = [
+        let restricted: [(bool, OptionName, &[PlotKind]); 7] = [
+            (self.xscale.is_some(), OptionName::XScale, &[Cdf, Overview, Severity, Settings]),
+            (
+                self.yscale.is_some(),
+                OptionName::YScale,
+                &[Throughput, Latency, Cdf, Phases, Overview, Severity, Settings],
+            ),
             (!self.metrics.is_empty(), OptionName::Metric, &[Overview, Severity, Delta, Latency]),
             (self.scale.is_some(), OptionName::Scale, &[Cdf]),
             (self.app, OptionName::App, &[Requests, Histogram]),
@@ -151,11 +180,27 @@ impl PlotOptions {
             let problem = OptionName::To + " must be at least 1 ms after " + OptionName::From;
             return Err(Error::usage(problem + "\nhint: both are positions on the time axis, such as 5 and 12"));
         }
-        if self.title.as_ref().is_some_and(|title| title.chars().count() > TITLE_CHARS_MAX) {
+        if self.scale.is_some() && self.yscale.is_some() {
             return Err(Error::usage(
-                OptionName::Title + format!(" has over {TITLE_CHARS_MAX} characters\nhint: shorten it"),
+                OptionName::Scale + " and " + OptionName::YScale + " set the same axis\nhint: remove one",
             ));
         }
+        self.check_lengths()?;
         self.check_y_limits()
+    }
+
+    fn check_lengths(&self) -> Result<()> {
+        let names: Vec<String> = self.renames.iter().map(|rename| rename.new.clone()).collect();
+        for (option, texts, chars_max) in [
+            (OptionName::Title, self.title.as_slice(), 300),
+            (OptionName::XLabel, &self.xlabels, 100),
+            (OptionName::YLabel, &self.ylabels, 100),
+            (OptionName::Rename, &names, 100),
+        ] {
+            if texts.iter().any(|text| text.chars().count() > chars_max) {
+                return Err(Error::usage(option + format!(" has over {chars_max} characters\nhint: shorten it")));
+            }
+        }
+        Ok(())
     }
 }

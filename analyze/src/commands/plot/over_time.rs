@@ -1,106 +1,160 @@
 //! The plot of throughput over time, and the default plot, which adds latency to it.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 
-use findings::Split;
+use findings::text::enumerate;
 use polars::prelude::{Column, DataFrame};
+use run_folder::interference::Interference;
 use run_folder::spec::Pacing;
 
+use super::context::{References, annotate};
+use super::kinds::draw_distributions;
 use super::options::DIFFERENT_UNITS;
-use super::warnings::{References, select_warnings};
-use super::{Data, Drawn, find_run, render};
+use super::{Data, Drawn, PlotOptions, find_run};
 use crate::conclusions::observed::find_split;
-use crate::load::CapacityRuns;
-use crate::load::{Run, Selection};
-use crate::model::select::{all, map, select};
-use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
-use crate::plots::Figure;
-use crate::plots::PlottedRun;
-use crate::plots::fixed_rate::{self, Series};
-use crate::tables::latency::{self, LatencyRow, SplitLatency};
+use crate::load::{CapacityRuns, Run, Selection};
+use crate::model::select::{all, select};
+use crate::model::{Analysis, Need, Needs, Pooling};
+use crate::plots::over_time::Series;
+use crate::plots::{Figure, PlottedRun};
+use crate::tables::latency::{LatencyRow, SplitLatency};
 use crate::tables::table_row::TableRow;
-use crate::tables::throughput::{self, ThroughputRow};
-use crate::tables::time_bins::{Bins, longest_ns};
-use crate::{Message, Messages, OptionName, Result, plots};
+use crate::tables::throughput;
+use crate::tables::time_bins::TimeRange;
+use crate::text::workload::describe_clients;
+use crate::{Message, Messages, OptionName, Result, load, plots};
 
-/// Draws throughput. If `is_default` and any run has a fixed rate, or hurt only some of its requests, it draws latency too.
-pub(super) fn draw(selection: &Selection, is_default: bool, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
-    let has_fixed_rate = is_default && opened.iter().any(has_fixed_rate);
-    let mut needs = Needs {
-        bin_ns: |_, runs| fixed_rate::bin_ns(longest_ns(runs.iter())),
-        range: figure.range,
-        ..Needs::new(&[Need::Rates, Need::Settings, Need::Throughput])
-    };
-    needs.parts.extend(has_fixed_rate.then_some(Need::Latency));
-    if is_default {
-        needs.parts.extend([Need::References, Need::RequestDetails, Need::Summary]);
-    }
-    let analysis = Analysis::from_runs(&opened, &needs, messages)?;
-    let runs = PlottedRun::all(&analysis, |results| results.throughput.to_vec());
-
-    let across = plots::combine_repeats(&runs, throughput::across);
-    let seconds: Vec<ThroughputRow> = runs.iter().flat_map(|run| run.table.clone()).collect();
-    let mut labels = throughput::RepeatsRow::frame(&across.concat())?;
-    if figure.range.is_zoomed() {
-        labels.rename("second", "from_s".into())?;
-    }
-    let mut tables =
-        vec![Data::new("seconds", throughput::plotted_frame(&seconds, figure.range)?), Data::new("labels", labels)];
-    let splits = if is_default { find_splits(&analysis) } else { HashMap::new() };
-    if !has_fixed_rate && splits.is_empty() {
-        let warnings = select_warnings(&analysis, |_| true, References::None, messages);
-        let picture = render(figure, warnings, |figure| plots::throughput::draw_svg(&runs, &across, figure))?;
-        return Ok(Drawn { picture, run: None, tables });
-    }
-    figure
-        .y_limits
-        .refuse(DIFFERENT_UNITS, Message::from("select one with ") + OptionName::Kind + " throughput or latency")?;
-    let bins = figure.range.latency_bins(fixed_rate::bin_ns(longest_ns(opened.iter())), &opened);
-    let series = map(&Vec::from_iter(analysis.selected()), messages, |run| {
-        Ok(PlottedRun::new(run, series(run, &opened, splits.get(run.name()), bins)?))
-    })?;
-    let bins: Vec<LatencyRow> = series.iter().flat_map(|run| run.table.latency.clone()).collect();
-    tables.push(Data::new("latency", LatencyRow::frame(&bins)?));
-    if !splits.is_empty() {
-        tables.push(Data::new("split", split_frame(series.iter().filter_map(|run| run.table.split.as_ref()))?));
-    }
-    let warnings = select_warnings(&analysis, |_| true, References::None, messages);
-    Ok(Drawn { picture: render(figure, warnings, |figure| fixed_rate::draw_svg(&series, figure))?, run: None, tables })
+#[derive(Clone, Copy)]
+enum View {
+    Throughput,
+    LatencyAndThroughput,
+    Distributions,
 }
 
-/// Returns the split of each run that has one, with the run's index among its repeats.
-fn find_splits(analysis: &Analysis) -> HashMap<&str, (Arc<Split>, usize)> {
-    let mut splits = HashMap::new();
-    for runs in analysis.repeats(Pooling::Repeats) {
-        if let Some(split) = find_split(analysis, &runs).map(Arc::new) {
-            splits.extend(runs.iter().enumerate().map(|(repeat, run)| (run.name(), (split.clone(), repeat))));
+impl View {
+    fn choose(options: &PlotOptions, runs: &[Run], messages: &mut Messages) -> Result<Self> {
+        if options.kind.is_some() {
+            return Ok(Self::Throughput);
+        }
+        // In a closed loop, limits are those of throughput, which reflects latency there.
+        if options.y_limits().is_set()
+            && runs.iter().all(|run| run.listed.manifest.spec.workload.pacing == Pacing::Closed)
+        {
+            return Ok(Self::Throughput);
+        }
+        let hint = Message::from("select one with ") + OptionName::Kind + " throughput or latency";
+        options.y_limits().refuse(DIFFERENT_UNITS, hint)?;
+        let untimed = runs.iter().filter(|run| !run.listed.manifest.knows("operations.end_ns"));
+        let untimed: Vec<&str> = untimed.map(|run| run.listed.run.as_str()).collect();
+        if untimed.is_empty() || options.range().is_zoomed() {
+            return Ok(Self::LatencyAndThroughput);
+        }
+        messages.note(format!(
+            "this plot shows distributions, because there are no timestamps in {}",
+            enumerate(&untimed, 2)
+        ));
+        Ok(Self::Distributions)
+    }
+
+    fn needs(self) -> &'static [Need] {
+        use Need::{Cdf, LatencyLine, References, RequestDetails, Settings, Summary, ThroughputLine};
+        match self {
+            Self::Throughput => &[Settings, ThroughputLine],
+            Self::LatencyAndThroughput => &[LatencyLine, ThroughputLine, References, RequestDetails, Summary],
+            Self::Distributions => &[References, Cdf],
         }
     }
-    splits
 }
 
-/// Reads the operations again for whatever the model lacks, because a split is known only once all repeats are loaded.
-fn series(run: &RunAnalysis, opened: &[Run], split: Option<&(Arc<Split>, usize)>, bins: Bins) -> Result<Series> {
-    let latency = match run.results.latency.if_requested() {
-        Some(bins) => bins.clone(),
-        None => latency::rows(&find_run(opened, run).operations(&latency::COLUMNS_NEEDED)?, &run.info, bins)?,
-    };
-    let split = split.map(|(split, repeat)| read_split(opened, run, split, *repeat, bins)).transpose()?;
-    Ok(Series { latency, split, throughput: run.results.throughput.to_vec() })
+pub(super) fn draw(
+    selection: &Selection,
+    options: &PlotOptions,
+    figure: &Figure,
+    messages: &mut Messages,
+) -> Result<Drawn> {
+    let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
+    let view = View::choose(options, &opened, messages)?;
+    let mut needs = Needs { range: figure.range, ..Needs::new(&[Need::Rates, Need::Throughput]) };
+    needs.parts.extend(view.needs());
+    let analysis = Analysis::from_runs(&opened, &needs, messages)?;
+    let mut drawn = match view {
+        View::Throughput => draw_throughput(&analysis, figure, messages),
+        View::LatencyAndThroughput => draw_default(&analysis, &opened, figure, messages),
+        View::Distributions => draw_distributions(&analysis, options.cdf_scale(), figure, messages),
+    }?;
+    // Programs get these first, whatever is drawn.
+    drawn.tables.splice(0..0, tables_by_second(&analysis, figure.range)?);
+    Ok(drawn)
 }
 
-/// Reads latency over time for both sides of a split. `run` is its repeat with the index `repeat`.
-pub(in crate::commands) fn read_split(
+fn tables_by_second(analysis: &Analysis, range: TimeRange) -> Result<[Data; 2]> {
+    let runs = PlottedRun::all(analysis, |results| results.throughput.to_vec());
+    let mut labels = throughput::RepeatsRow::frame(&plots::combine_repeats(&runs, throughput::across).concat())?;
+    if range.is_zoomed() {
+        labels.rename("second", "from_s".into())?;
+    }
+    let seconds: Vec<_> = runs.into_iter().flat_map(|run| run.table).collect();
+    Ok([Data::new("seconds", throughput::plotted_frame(&seconds, range.is_zoomed())?), Data::new("labels", labels)])
+}
+
+fn drawn_throughput(analysis: &Analysis) -> Result<Data> {
+    let bins: Vec<_> = analysis.selected().flat_map(|run| run.results.throughput_line.to_vec()).collect();
+    Ok(Data::new("throughput", throughput::plotted_frame(&bins, true)?))
+}
+
+fn draw_throughput(analysis: &Analysis, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
+    let runs = PlottedRun::all(analysis, |results| results.throughput_line.to_vec());
+    let figure = annotate(figure, analysis, |_| true, References::None, messages);
+    let picture = figure.fit(|figure| plots::throughput::draw_svg(&runs, figure))?;
+    Ok(Drawn { picture, run: None, tables: vec![drawn_throughput(analysis)?] })
+}
+
+fn draw_default(analysis: &Analysis, opened: &[Run], figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
+    let runs = read_series(analysis, opened, figure.range)?;
+    let bins: Vec<LatencyRow> = runs.iter().flat_map(|run| run.table.latency.clone()).collect();
+    let mut tables = vec![Data::new("latency", LatencyRow::frame(&bins)?)];
+    if runs.iter().any(|run| run.table.split.is_some()) {
+        tables.push(Data::new("split", split_frame(runs.iter().flat_map(|run| &run.table.split))?));
+    }
+    tables.push(drawn_throughput(analysis)?);
+    let figure = annotate(figure, analysis, |_| true, References::None, messages);
+    Ok(Drawn { picture: figure.fit(|figure| plots::over_time::draw_svg(&runs, figure))?, run: None, tables })
+}
+
+/// Returns what the default plot draws of each selected run.
+pub(in crate::commands) fn read_series(
+    analysis: &Analysis,
     opened: &[Run],
-    run: &RunAnalysis,
-    split: &Split,
-    repeat: usize,
-    bins: Bins,
-) -> Result<SplitLatency> {
-    let operations = find_run(opened, run).operations(&SplitLatency::COLUMNS_NEEDED)?;
-    Ok(SplitLatency::new(&operations, &run.info, bins, split, repeat)?)
+    range: TimeRange,
+) -> Result<Vec<PlottedRun<Series>>> {
+    let mut splits = read_splits(analysis, opened, range)?;
+    Ok(PlottedRun::all_with(analysis, |run| Series {
+        latency: run.results.latency_line.to_vec(),
+        split: splits.remove(run.name()),
+        throughput: run.results.throughput_line.to_vec(),
+        clients: describe_clients(&run.listed.manifest),
+        has_all_failures: run.listed.manifest.has_all_failures(),
+        is_disturbed: run.listed.manifest.interference.as_ref().is_some_and(Interference::is_disturbed),
+    }))
+}
+
+/// Reads the operations again, because a split is known only once all repeats are loaded.
+fn read_splits<'a>(analysis: &'a Analysis, opened: &[Run], range: TimeRange) -> Result<HashMap<&'a str, SplitLatency>> {
+    let bins = range.latency_line_bins(opened);
+    let mut splits = HashMap::new();
+    for runs in analysis.repeats(Pooling::Repeats) {
+        let Some(split) = find_split(analysis, &runs) else { continue };
+        let repeats: Vec<_> = runs.iter().enumerate().collect();
+        let sides = load::each(&repeats, |&(repeat, run)| {
+            let operations = find_run(opened, run).operations(&SplitLatency::COLUMNS_NEEDED)?;
+            let bins = bins.cut_at_faults(&run.listed, &run.info);
+            Ok(SplitLatency::new(&operations, &run.info, &bins, &split, repeat, run.has_leader_change())?)
+        });
+        for (run, sides) in runs.iter().zip(sides) {
+            splits.insert(run.name(), sides?);
+        }
+    }
+    Ok(splits)
 }
 
 /// Returns the bins of all sides, with their names in the column `requests`.
@@ -111,8 +165,4 @@ fn split_frame<'a>(splits: impl Iterator<Item = &'a SplitLatency>) -> Result<Dat
         Ok(frame)
     });
     all(frames.collect::<Result<_>>()?)
-}
-
-fn has_fixed_rate(run: &Run) -> bool {
-    run.listed.manifest.spec.workload.pacing != Pacing::Closed
 }

@@ -1,11 +1,10 @@
 //! The plots of effects relative to a reference: `delta`, `severity` and `placement`.
 
-use super::warnings::{References, select_warnings};
-use super::{Data, Drawn, PlotOptions, groups, render};
+use super::context::{References, annotate};
+use super::{Data, Drawn, PlotOptions, groups};
 use crate::commands::placement::no_placement;
 use crate::commands::severity::no_severity;
 use crate::commands::{acknowledged, grouped, load_ratios, metrics_of_data};
-use crate::conclusions::curves::has_strength;
 use crate::effects::placement::{self, Placement, PlacementRow};
 use crate::effects::severity::crossings::{self, CrossingRow};
 use crate::effects::{delta, severity};
@@ -39,8 +38,8 @@ pub(super) fn draw_delta(
     messages.note_all(grouping_notes);
     let filter = groups::condition_clause(grouping);
     let figure = &Figure { subject: filter.clone() + &figure.subject, filter, ..figure.clone() };
-    let warnings = select_warnings(&analysis, |_| true, References::All, messages);
-    let picture = render(figure, warnings, |figure| plots::delta::draw_svg(&labels, &runs, &metrics, figure))?;
+    let figure = annotate(figure, &analysis, |_| true, References::All, messages);
+    let picture = figure.fit(|figure| plots::delta::draw_svg(&labels, &runs, &metrics, figure))?;
     let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
@@ -56,19 +55,19 @@ pub(super) fn draw_severity(
     let shown = shown_metrics(options)?;
     let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
     let metrics = metrics_of_data(&shown, &severity::USUAL);
-    let mut points = severity::rows(&analysis, &metrics)?;
+    let mut points = severity::rows(&analysis, &metrics);
     if points.is_empty() {
-        return Err(no_severity(selection));
+        return Err(no_severity(selection, &analysis));
     }
     messages.warn_all(severity::describe_skipped(&analysis).map(Message::skipped));
-    let mut found = crossings::rows(&analysis, &metrics, crossings::USUAL_PERCENT)?;
+    let mut found = crossings::rows(&analysis, &metrics, crossings::USUAL_PERCENT);
     let all_points = severity::frame(&points)?;
     let all_crossings = CrossingRow::frame(&found)?;
     points.retain(|row| shown.contains(&row.curve.metric));
     found.retain(|row| shown.contains(&row.curve.metric));
     let runs = delta::by_run(&analysis);
-    let warnings = select_warnings(&analysis, has_strength, References::All, messages);
-    let picture = render(figure, warnings, |figure| plots::severity::draw_svg(&points, &found, &runs, figure))?;
+    let figure = annotate(figure, &analysis, |run| run.factors.has_strength(), References::All, messages);
+    let picture = figure.fit(|figure| plots::severity::draw_svg(&points, &found, &runs, figure))?;
     let mut points = Data::with_text("points", all_points, text::severity::table(&points, false)?);
     points.hides_failures = acknowledged::differs_in_runs(&analysis, &metrics);
     let found = Data::with_text("crossings", all_crossings, text::severity::crossings(&found, false)?);
@@ -81,10 +80,10 @@ pub(super) fn draw_placement(selection: &Selection, figure: &Figure, messages: &
     messages.warn_all(placement::warnings(&analysis).map(Message::skipped));
     let rows = placement::rows(&analysis)?;
     if rows.is_empty() {
-        return Err(no_placement(selection));
+        return Err(no_placement(selection, &analysis));
     }
-    let warnings = select_warnings(&analysis, |run| Placement::of(&run.listed).is_ok(), References::All, messages);
-    let picture = render(figure, warnings, |figure| plots::placement::draw_svg(&rows, figure))?;
+    let figure = annotate(figure, &analysis, |run| Placement::of(&run.listed).is_ok(), References::All, messages);
+    let picture = figure.fit(|figure| plots::placement::draw_svg(&rows, figure))?;
     let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&analysis))?);
     Ok(Drawn { picture, run: None, tables: vec![table, runs] })

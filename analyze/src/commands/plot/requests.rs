@@ -1,14 +1,15 @@
 //! The plots of single requests: `requests` and `histogram`.
 
+use findings::design::group_order;
 use polars::prelude::*;
 
-use super::warnings::{References, select_warnings};
-use super::{Data, Drawn, PlotKind, PlotOptions, find_run, render};
+use super::context::{References, annotate};
+use super::{Data, Drawn, PlotKind, PlotOptions, find_run};
 use crate::commands::app::select_with_app;
 use crate::commands::grouped::notes;
 use crate::grouped::requests::{self, APP_COLUMNS, Grid};
 use crate::grouped::{Grouping, Key, OperationKey, PooledRun};
-use crate::load::{CapacityRuns, Run, Selection, reading_order};
+use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{all, map, select};
 use crate::model::{Analysis, Needs, Pooling, RunAnalysis};
 use crate::plots::requests::{COLOURS, RequestCounts, RequestPanel, histogram, scatter};
@@ -68,8 +69,8 @@ pub(super) fn draw(
     counts.scope = (!scope.is_empty()).then(|| format!("Only requests {scope}."));
     messages.note_all(notes(&Grouping { condition: None, ..options.grouping.clone() }, &opened, false, pools_repeats));
     let draw_svg = if is_histogram { histogram::draw_svg } else { scatter::draw_svg };
-    let warnings = select_warnings(&analysis, |_| true, References::None, messages);
-    let picture = render(figure, warnings, |figure| draw_svg(&counts, figure))?;
+    let figure = annotate(figure, &analysis, |_| true, References::None, messages);
+    let picture = figure.fit(|figure| draw_svg(&counts, figure))?;
     Ok(Drawn { picture, run: None, tables: vec![Data::new("cells", frame(&counts)?)] })
 }
 
@@ -107,7 +108,7 @@ pub(in crate::commands) fn count(
     }
     panels.retain(|panel| !panel.runs.is_empty());
     let mut groups = Vec::from_iter(panels.iter().flat_map(|panel| &panel.layers).map(|layer| layer.name(&keys)));
-    groups.sort_by(|a, b| reading_order(a, b));
+    groups.sort_by(|a, b| group_order(a, b));
     groups.dedup();
     Ok(RequestCounts { panels, grid, keys, groups, scope: None, is_app: options.app })
 }

@@ -1,15 +1,12 @@
 //! Tabulates an application's outcome at each value of a fault.
 
 use findings::app::{AppSummary, AppTotals};
-use polars::prelude::PolarsResult;
-use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use stats::intervals::mean;
 
 use super::summaries;
-use crate::effects::severity::{Aim, is_falling};
+use crate::effects::curves::{FaultCurve, find_curves};
 use crate::model::{Analysis, RunAnalysis};
-use crate::tables::group_by::{group_items, keys};
 use crate::tables::seconds;
 use crate::tables::table_row::table_row;
 
@@ -47,34 +44,22 @@ table_row! {
 }
 
 /// Returns the rows of every fault that was recorded at several values, its baselines first and then from mild to severe.
-pub(crate) fn rows(analysis: &Analysis) -> PolarsResult<Vec<AppSeverityRow>> {
-    let experiments: Vec<(&RunAnalysis, Aim, f64)> = analysis
-        .selected()
-        .filter(|run| {
-            run.factors.role == Role::Experiment && run.results.app.is_some() && run.info.phases.window().is_some()
-        })
-        .filter_map(|run| Some((run, Aim::of(&run.listed)?, run.factors.value?)))
-        .collect();
-    let keys = keys!(&experiments, |(run, aim, _)| {
-        "cohort" => analysis.design().cohort_id(run.id),
-        "faults" => aim.faults.as_str(),
-    })?;
-    let mut curves = group_items(&experiments, &keys)?;
-    curves.retain(|curve| curve.iter().any(|(.., value)| *value != curve[0].2));
+pub(crate) fn rows(analysis: &Analysis) -> Vec<AppSeverityRow> {
+    let runs = analysis.selected().filter(|run| run.results.app.is_some() && run.info.phases.window().is_some());
+    let mut curves = find_curves(runs);
+    curves.retain(|curve| curve.runs.iter().any(|run| run.factors.value != curve.runs[0].factors.value));
     let mut rows = Vec::new();
-    for (mut curve, number) in curves.into_iter().zip(0..) {
-        let (first, aim, _) = &curve[0].clone();
-        curve.sort_by(|(.., a), (.., b)| if is_falling(aim.fault_kind) { b.total_cmp(a) } else { a.total_cmp(b) });
-        let baselines = analysis.all_baselines(&curve.iter().map(|(run, ..)| *run).collect::<Vec<_>>());
-        rows.extend(row(number, first, aim, &baselines));
-        for repeats in curve.chunk_by(|a, b| a.2 == b.2) {
-            rows.extend(row(number, first, aim, &repeats.iter().map(|(run, ..)| *run).collect::<Vec<_>>()));
+    for (curve, number) in curves.iter().zip(0..) {
+        rows.extend(row(number, curve, &analysis.all_baselines(&curve.runs)));
+        for repeats in curve.runs.chunk_by(|a, b| a.factors.value == b.factors.value) {
+            rows.extend(row(number, curve, repeats));
         }
     }
-    Ok(rows)
+    rows
 }
 
-fn row(curve: u64, first: &RunAnalysis, aim: &Aim, repeats: &[&RunAnalysis]) -> Option<AppSeverityRow> {
+fn row(number: u64, curve: &FaultCurve<'_>, repeats: &[&RunAnalysis]) -> Option<AppSeverityRow> {
+    let first = curve.namesake();
     let spec = &summaries(repeats).next()?.spec;
     let fault_value = repeats[0].factors.value;
     let phase = if fault_value.is_some() { Phase::During } else { Phase::All };
@@ -84,14 +69,14 @@ fn row(curve: u64, first: &RunAnalysis, aim: &Aim, repeats: &[&RunAnalysis]) -> 
     let failovers: Vec<f64> = totals.iter().filter_map(|totals| Some(totals.failovers? as f64)).collect();
     let inactive_s: Vec<f64> = totals.iter().filter_map(|totals| totals.inactive_ns.map(seconds)).collect();
     Some(AppSeverityRow {
-        curve,
+        curve: number,
         app: spec.name.clone(),
         role: spec.elected().map(|(_, election)| election.role.clone()),
         sweep: first.factors.sweep.clone(),
         family: first.factors.family.clone(),
         family_name: first.family_name.clone(),
-        fault_kind: aim.fault_kind,
-        target: aim.target.clone(),
+        fault_kind: curve.fault_kind,
+        target: curve.target.clone(),
         fault_value,
         runs: repeats.len() as u64,
         failed_share: mean_if_any(&failed),

@@ -52,6 +52,8 @@ table_row! {
         ..pool: PoolColumns;
     }
     unprinted {
+        /// The family that it is listed with.
+        section: String,
         /// Whether it covers all requests of its runs. Only such rows are tested, printed as text and plotted.
         is_total: bool,
         /// Whether its runs are open loops.
@@ -209,6 +211,7 @@ fn row(repeats: &Repeats<'_>, pooling: Pooling, analysis: &Analysis) -> DeltaRow
         run: (pooling == Pooling::Run).then(|| first.run.name().to_owned()),
         label: factors.label.clone(),
         family: factors.family.clone(),
+        section: factors.section.clone(),
         sweep: factors.sweep.clone(),
         repeat: factors.repeat.filter(|_| pooling == Pooling::Run).map(u64::from),
         role: factors.role,

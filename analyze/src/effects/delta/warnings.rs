@@ -38,12 +38,13 @@ pub fn warnings(analysis: &Analysis) -> Vec<Message> {
     }
     if let [first, others @ ..] = &without_baseline[..] {
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-        let text = format!(
-            "no baseline for {}{others}{}; record a run without a fault, with the same workload and cluster, in the \
-             same sweep (or the same results folder, if there is no sweep)",
-            first.name(),
-            first.describe_unused_baseline()
-        );
+        let remedy = if first.factors.is_imported {
+            "import a log of the same workload and cluster with --fault none"
+        } else {
+            "record a run without a fault, with the same workload and cluster, in the same sweep (or the same results \
+             folder, if there is no sweep)"
+        };
+        let text = format!("no baseline for {}{others}{}; {remedy}", first.name(), first.describe_unused_baseline());
         warnings.push(Message::warning(Topic::Result, "some runs have no baseline to be compared with", text));
     }
     for runs in group(without_phases, |a, b| why_without_phases(a) == why_without_phases(b)) {

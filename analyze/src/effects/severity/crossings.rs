@@ -17,7 +17,6 @@
 //! close to 95 %.)
 
 use findings::Contrast;
-use polars::prelude::*;
 
 use super::{Curve, CurveName, Point, curves, ratio};
 use crate::effects::delta::IntervalKind;
@@ -104,9 +103,9 @@ struct Crossing {
 }
 
 /// Returns the crossings, one row for each curve, metric and threshold; the two thresholds of a curve are neighbours.
-pub fn rows(analysis: &Analysis, metrics: &[Metric], thresholds: (f64, f64)) -> PolarsResult<Vec<CrossingRow>> {
-    let curves = curves(analysis, metrics)?;
-    Ok(curves.iter().flat_map(|curve| [thresholds.0, thresholds.1].map(|percent| row(curve, percent))).collect())
+pub fn rows(analysis: &Analysis, metrics: &[Metric], thresholds: (f64, f64)) -> Vec<CrossingRow> {
+    let curves = curves(analysis, metrics);
+    curves.iter().flat_map(|curve| [thresholds.0, thresholds.1].map(|percent| row(curve, percent))).collect()
 }
 
 /// Returns where a curve through `points` (position and loss, from mild to severe) first reaches a loss.
@@ -252,7 +251,7 @@ mod tests {
         let name = CurveName {
             load: String::new(),
             kept_rate: None,
-            target_has_clients: None,
+            legend: String::new(),
             title: String::new(),
             is_total: true,
             sweep: None,

@@ -30,8 +30,8 @@ table_row! {
         load: String,
         /// Whether all its runs kept their fixed rate; `None` without one.
         kept_rate: Option<bool>,
-        /// Whether clients use the slow member, if that is known.
-        target_has_clients: Option<bool>,
+        /// Its name in plots.
+        legend: String,
     }
 }
 
@@ -87,9 +87,9 @@ impl SeverityRow {
 
 /// Returns the loss at each value of a fault, one row for each curve, metric and value. `metrics` are some
 /// of [`super::metrics`].
-pub fn rows(analysis: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<SeverityRow>> {
-    let curves = curves(analysis, metrics)?;
-    Ok(curves.iter().flat_map(|curve| (0..curve.points.len()).map(|at| row(curve, at))).collect())
+pub fn rows(analysis: &Analysis, metrics: &[Metric]) -> Vec<SeverityRow> {
+    let curves = curves(analysis, metrics);
+    curves.iter().flat_map(|curve| (0..curve.points.len()).map(|at| row(curve, at))).collect()
 }
 
 fn row(curve: &Curve, at: usize) -> SeverityRow {

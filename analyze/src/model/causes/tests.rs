@@ -75,6 +75,8 @@ pub(crate) fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) 
     let leadership = Leadership::of(status_replies::replies(&samples, 3, 30 * S).expect("replies"), 3);
     let factors = Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: fault.is_some(),
         label: run.to_owned(),
         family: run.to_owned(),
@@ -89,6 +91,7 @@ pub(crate) fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) 
         condition: crate::load::test_condition(),
     };
     let scene = Scene {
+        members: &[],
         facts: &facts,
         factors: &factors,
         leader_changes: 0,

@@ -61,7 +61,7 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<Pictu
     let most = counted(repeats.last().copied().unwrap_or(0), "run");
     let heading =
         Heading::for_figure(&title, format!("Outcomes for {subject}. {}", description.join(" ")), WIDTH, figure);
-    let heading = heading.context(&format!("{least}{most} per fault value"));
+    let heading = heading.context(&format!("{least}{most} per fault value; {}", figure.workload));
     let is_censored = rows.iter().any(|row| row.inactive_censored == Some(true));
     let notes = join_notes([Some(NOTES), is_censored.then_some(CENSORED_NOTE)]);
 
@@ -75,7 +75,7 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<Pictu
             let left = MARGIN + (index % columns) as f64 * column_width + AXIS_WIDTH;
             let top = heading.bottom() + (index / columns) as f64 * block_height + TITLE_HEIGHT;
             let width = column_width - AXIS_WIDTH - 8.0;
-            let lines = wrapped(&curve_title(&curve[0], &curves), LABEL, width);
+            let lines = wrapped(&figure.wording.name(&curve_title(&curve[0], &curves)), LABEL, width);
             for (line, above) in lines.iter().take(2).rev().zip(0..) {
                 canvas.text((left, top - 2.0 - f64::from(above) * NOTE_LINE), Anchor::Left, LABEL, line)?;
             }

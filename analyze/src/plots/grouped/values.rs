@@ -9,6 +9,9 @@ use crate::plots::lines::legend::Entry;
 use crate::plots::lines::{Bin, Line, Trace};
 use crate::tables::metric::Metric;
 
+/// About one for each pixel.
+const BINS_MAX: usize = 900;
+
 /// What a panel shows of a table.
 #[derive(Clone, Copy)]
 pub(super) enum Measure {
@@ -50,10 +53,14 @@ impl Measure {
     }
 }
 
-/// A last bin that the workload did not fill would look like a drop.
+/// A last bin that the workload did not fill would look like a drop. The bins of a long run are joined.
 fn whole_bins(mut bins: Vec<Bin>, end_s: f64) -> Trace {
     bins.retain(|bin| bin.span_s.1 <= end_s + 1e-9);
-    Trace::OverTime(bins)
+    let joined = bins.chunks(bins.len().div_ceil(BINS_MAX).max(1)).map(|bins| Bin {
+        span_s: (bins[0].span_s.0, bins[bins.len() - 1].span_s.1),
+        value: bins.iter().map(|bin| bin.value).sum::<f64>() / bins.len() as f64,
+    });
+    Trace::OverTime(joined.collect())
 }
 
 fn bins(rows: &DataFrame, value: Expr, bin_s: f64) -> PolarsResult<Vec<Bin>> {

@@ -24,8 +24,8 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: He
     let (lowest, highest) = extent(curves.iter().flatten().flat_map(Curves::logs)).unwrap_or((0.0, 1.0));
     let room = 0.04 * (highest - lowest).max(0.5);
     let x = heading.figure.time_axis(end_s)?;
-    let y = heading.figure.y_limits.logarithmic((lowest - room, highest + room))?;
-    let y_ticks = log_ticks(y);
+    let y = heading.figure.latency_domain((lowest - room, highest + room))?;
+    let y_ticks = y.ticks(log_ticks);
     let baselines = backgrounds(&groups);
     for (name, style) in QUANTILES.into_iter().rev() {
         heading = heading.key(Swatch::Line(style, 1.8), name);
@@ -36,7 +36,7 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: He
         .key_if(baselines.iter().any(Option::is_some), Swatch::Line((FAULT_EDGE, Stroke::Solid), 1.2), "baseline")
         .key_if(has_failures, Swatch::Symbol("×", INK), "failed or timed out")
         .event_keys(runs)
-        .clip_keys(y, [lowest, highest].into_iter());
+        .clip_keys(y.range, [lowest, highest].into_iter());
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
     let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Flat, (x, y));
     let y_ticks = layout.readable(y_ticks);
@@ -44,6 +44,7 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: He
     layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption, |canvas, at, panel, labelled| {
         let (_, group) = &groups[at];
         panel.shade(canvas, first_windows(group), 1.0)?;
+        panel.mark_faults(canvas, &group[0].faults)?;
         panel.axes(canvas, &panel.time_ticks(6), &y_ticks, labelled)?;
         if let Some(baseline) = baselines[at] {
             let steady = curves[baseline].iter().filter(|curves| !curves.is_changed);

@@ -26,9 +26,13 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
     let phases = Phases::derive(&[], 0, OPERATIONS * 100_000);
     let (run, label) = ("20270115_080000_x".to_owned(), "x".to_owned());
     let facts = RunInfo { run, label, phases, deadline_ms: 5000.0, members: vec!["etcd0".to_owned()] };
-    let table = latency::rows(&operations, &facts, Bins::new(latency::bin_ns(phases.end_ns(), bins(1)))).expect("rows");
+    let table =
+        latency::rows(&operations, &facts, &Bins::new(latency::bin_ns(phases.end_ns(), bins(1))).divide(&facts))
+            .expect("rows");
     let factors = crate::load::Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: false,
         label: "x".to_owned(),
         family: "x".to_owned(),
@@ -49,6 +53,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         planned_fault: "no fault".to_owned(),
         workload: "puts".to_owned(),
         windows_s: Vec::new(),
+        faults: Vec::new(),
         end_s: 60.0,
         deadline_ms: 5000.0,
         leader_changes: Vec::new(),

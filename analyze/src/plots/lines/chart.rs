@@ -3,10 +3,11 @@
 use super::Line;
 use crate::Result;
 use crate::numbers::{grouped, number};
-use crate::plots::axis::{Tick, dense_log_ticks, extent, linear_ticks, milliseconds};
+use crate::plots::axis::{Axis, Tick, dense_log_ticks, extent, linear_ticks, milliseconds};
 use crate::plots::cdf::Scale;
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::Panel;
+use crate::plots::scale::Domain;
 use crate::plots::{Figure, YLimits};
 
 /// What the lines show. Response times are log10 of milliseconds.
@@ -26,11 +27,12 @@ impl Chart {
         }
     }
 
-    pub(in crate::plots) fn x_title(self) -> &'static str {
+    pub(in crate::plots) fn x_title(self, x: Domain) -> String {
+        let (unit, _) = time_unit(x.range);
         match self {
-            Self::Latency => "scheduled time (s)",
-            Self::Throughput => "time (s)",
-            Self::Cdf(_) => "response time (ms)",
+            Self::Latency => format!("scheduled time ({unit})"),
+            Self::Throughput => format!("time ({unit})"),
+            Self::Cdf(_) => "response time (ms)".to_owned(),
         }
     }
 
@@ -51,34 +53,42 @@ impl Chart {
         if self == Self::Latency { format!("{} ms", milliseconds(value)) } else { format!("{} ops/s", number(value)) }
     }
 
-    pub(in crate::plots) fn x_range(self, lines: &[&Line], figure: &Figure) -> Result<(f64, f64)> {
+    pub(in crate::plots) fn x_domain(self, lines: &[&Line], figure: &Figure) -> Result<Domain> {
         if self.is_over_time() {
-            return figure.time_axis(lines.iter().map(|line| line.end_s).fold(1e-3, f64::max));
+            return Ok(figure.time_axis(lines.iter().map(|line| line.end_s).fold(1e-3, f64::max))?.into());
         }
-        Ok(padded_extent(lines.iter().flat_map(|line| line.points()).map(|(x, _)| x)))
+        let default = padded_extent(lines.iter().flat_map(|line| line.points()).map(|(x, _)| x));
+        Domain::for_logarithms(default, YLimits::default(), figure.x_scale)
     }
 
-    pub(in crate::plots) fn y_range(self, lines: &[&Line], limits: YLimits) -> Result<(f64, f64)> {
+    pub(in crate::plots) fn y_domain(self, lines: &[&Line], figure: &Figure) -> Result<Domain> {
         match self {
-            Self::Latency => limits.logarithmic(padded_extent(values(lines))),
+            Self::Latency => figure.latency_domain(padded_extent(values(lines))),
             Self::Throughput => {
                 let tops = lines.iter().map(|line| (1.06 * values(&[line]).fold(0.0, f64::max)).min(line.burst_from));
-                limits.linear((0.0, tops.fold(1.0, f64::max)))
+                let top = tops.filter(|&top| top > 0.0).reduce(f64::max).unwrap_or(1.0);
+                Domain::for_values(values(lines), top, figure.y_limits, figure.y_scale)
             }
-            Self::Cdf(scale) => scale.range(values(lines), limits),
+            Self::Cdf(scale) => Ok(scale.range(values(lines), figure.y_limits)?.into()),
         }
     }
 
-    pub(super) fn x_ticks(self, panel: &Panel) -> Vec<Tick> {
-        if self.is_over_time() { panel.time_ticks(10) } else { panel.x.spaced(dense_log_ticks(panel.x.values)) }
+    pub(in crate::plots) fn x_ticks(self, panel: &Panel) -> Vec<Tick> {
+        if !self.is_over_time() {
+            return panel.x.spaced(panel.x.domain().ticks(dense_log_ticks));
+        }
+        let (from_s, to_s) = panel.x.values;
+        let (_, unit_s) = time_unit(panel.x.values);
+        let in_units = Panel { x: Axis::new((from_s / unit_s, to_s / unit_s), panel.x.pixels), ..*panel };
+        in_units.time_ticks(10).into_iter().map(|tick| Tick { value: tick.value * unit_s, ..tick }).collect()
     }
 
-    pub(super) fn y_ticks(self, range: (f64, f64)) -> Vec<Tick> {
-        match self {
+    pub(in crate::plots) fn y_ticks(self, y: Domain) -> Vec<Tick> {
+        y.ticks(|range| match self {
             Self::Latency => dense_log_ticks(range),
             Self::Throughput => linear_ticks(range, 6),
             Self::Cdf(scale) => scale.ticks(range),
-        }
+        })
     }
 
     /// Explains the marks of clipped values. The key of a burst gives its height.
@@ -99,4 +109,10 @@ fn padded_extent(values: impl Iterator<Item = f64>) -> (f64, f64) {
     let (from, to) = extent(values).unwrap_or((0.0, 1.0));
     let room = 0.04 * (to - from).max(1.0);
     (from - room, to + room)
+}
+
+/// Returns the unit of an axis of time, and its length in seconds.
+fn time_unit((from_s, to_s): (f64, f64)) -> (&'static str, f64) {
+    let units = [("days", 86_400.0), ("hours", 3600.0)];
+    units.into_iter().find(|(_, unit_s)| to_s - from_s >= 3.0 * unit_s).unwrap_or(("s", 1.0))
 }

@@ -4,12 +4,12 @@ use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 
 use crate::Result;
-use crate::conclusions::curves::strength_name;
+use crate::effects::curves::strength_name;
 use crate::effects::severity::is_falling;
 use crate::plots::canvas::{Canvas, GREEN, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, interpolate};
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::Panel;
-use crate::plots::{PlottedRun, distinct, shared};
+use crate::plots::{Figure, PlottedRun, Wording, distinct, shared};
 use crate::sql::factors::Setting;
 
 const LINE_WIDTH: f64 = 1.6;
@@ -146,19 +146,28 @@ pub(in crate::plots) struct Legend {
     /// The number of entries that are on an ordered scale, and the number of curves that they form.
     pub(in crate::plots) levels: usize,
     pub(in crate::plots) curves: usize,
-    keys: Vec<(Swatch, String)>,
+    keys: Vec<Key>,
+}
+
+struct Key {
+    swatch: Swatch,
+    text: String,
+    /// The name of its series; empty if it stands for several.
+    label: String,
 }
 
 impl Legend {
-    pub(in crate::plots) fn unordered(names: &[String]) -> Self {
+    pub(in crate::plots) fn unordered(names: &[String], wording: &Wording) -> Self {
         let mut legend = Self::default();
         for (index, name) in names.iter().enumerate() {
-            legend.push(index, name, Pen::categorical(index));
+            legend.push(index, name, name, Pen::categorical(index));
         }
+        legend.rename_entries(|index| &names[index], wording);
         legend
     }
 
-    pub(in crate::plots) fn new<T>(series: &[Series<'_, T>], key: LineKey, is_narrow: bool) -> Self {
+    pub(in crate::plots) fn new<T>(series: &[Series<'_, T>], key: LineKey, figure: &Figure) -> Self {
+        let is_narrow = figure.is_narrow();
         // Outside of sweeps, every run without a fault is a baseline. Among themselves, they need colours.
         let has_others = series.iter().any(|line| !line.has_role(Role::Baseline));
         let (baselines, mut others): (Vec<usize>, Vec<usize>) =
@@ -175,19 +184,29 @@ impl Legend {
             let pen = if levels.is_empty() { Pen::categorical(number) } else { Pen::unordered(number) };
             let Series { name, runs } = &series[index];
             let text = if names_faults { format!("{} ({name})", runs[0].planned_fault) } else { name.clone() };
-            legend.keys.push((pen.swatch(), text));
+            legend.keys.push(Key { swatch: pen.swatch(), text, label: name.clone() });
             legend.entries.push(Entry { index, name: name.clone(), pen });
         }
         for (number, &index) in baselines.iter().enumerate() {
-            legend.push(index, &series[index].name, Pen::baseline(number));
+            legend.push(index, &series[index].name, &series[index].name, Pen::baseline(number));
         }
         // Baselines are named last, but lie below the other lines.
         legend.entries.rotate_right(baselines.len());
+        legend.rename_entries(|index| &series[index].name, &figure.wording);
         legend
     }
 
-    fn push(&mut self, index: usize, name: &str, pen: Pen) {
-        self.keys.push((pen.swatch(), name.to_owned()));
+    /// Gives rows of bars and tooltips the names that the keys will have.
+    fn rename_entries<'a>(&mut self, label: impl Fn(usize) -> &'a str, wording: &Wording) {
+        for entry in &mut self.entries {
+            let key = self.keys.iter().find(|key| key.label == label(entry.index));
+            let name = key.and_then(|key| wording.find(&[&key.label, &key.text]));
+            entry.name = name.filter(|name| !name.is_empty()).unwrap_or_else(|| wording.readable(&entry.name));
+        }
+    }
+
+    fn push(&mut self, index: usize, name: &str, label: &str, pen: Pen) {
+        self.keys.push(Key { swatch: pen.swatch(), text: name.to_owned(), label: label.to_owned() });
         self.entries.push(Entry { index, name: name.to_owned(), pen });
     }
 
@@ -202,7 +221,7 @@ impl Legend {
                 [(_, curve)] if !curve.is_empty() => format!("{varied} on {curve}:"),
                 _ => format!("{varied}:"),
             };
-            self.keys.push((Swatch::None, title));
+            self.keys.push(Key { swatch: Swatch::None, text: title, label: String::new() });
         }
         // The labels of one family only repeat the levels.
         let is_family = shared(levels.iter().map(|(index, _)| &series[*index].runs[0].factors.family)).is_some();
@@ -221,25 +240,29 @@ impl Legend {
                 } else {
                     label
                 };
-                self.push(*index, name, pen);
+                self.push(*index, name, label, pen);
                 continue;
             }
             let name = if curves.len() == 1 { format!("at {}", level.text) } else { label.clone() };
             self.entries.push(Entry { index: *index, name, pen });
             let text = if shows_labels { format!("{} ({label})", level.text) } else { level.text.clone() };
-            let sample = if curves.len() == 1 { pen } else { colour };
-            self.keys.push((sample.swatch(), text));
+            self.keys.push(if curves.len() == 1 {
+                Key { swatch: pen.swatch(), text, label: label.clone() }
+            } else {
+                Key { swatch: colour.swatch(), text, label: String::new() }
+            });
         }
         if has_separate_keys && curves.len() > 1 {
-            self.keys.dedup_by(|a, b| a.1 == b.1);
+            self.keys.dedup_by(|a, b| a.text == b.text);
             for (index, (_, curve)) in curves.into_iter().enumerate() {
-                self.keys.push((Swatch::Line((INK, stroke(index)), LINE_WIDTH), curve.to_owned()));
+                let swatch = Swatch::Line((INK, stroke(index)), LINE_WIDTH);
+                self.keys.push(Key { swatch, text: curve.to_owned(), label: String::new() });
             }
         }
     }
 
     pub(in crate::plots) fn add_keys(&self, heading: Heading) -> Heading {
-        self.keys.iter().fold(heading, |heading, (swatch, text)| heading.key(*swatch, text))
+        self.keys.iter().fold(heading, |heading, key| heading.labelled_key(key.swatch, &key.text, &key.label))
     }
 }
 

@@ -7,9 +7,14 @@ use super::Chart;
 use super::legend::Pen;
 use crate::Result;
 use crate::plots::canvas::{Anchor, Canvas, Font};
-use crate::plots::fixed_rate::RATE_FACTOR_MAX;
 use crate::plots::panels::{Panel, TICK};
-use crate::plots::{DAGGER, LeaderChange, PlottedRun};
+use crate::plots::{DAGGER, FaultPeriod, LeaderChange, PlottedRun};
+use crate::tables::repeats::{AlignedBin, Repeats};
+
+/// The axis of throughput ends at this multiple of the offered rate, so that a burst does not flatten a fall.
+const RATE_FACTOR_MAX: f64 = 1.6;
+/// A fault is in force up to this long after the bound of a bin at which it was due.
+const EDGE_TOLERANCE_S: f64 = 0.05;
 
 /// A value in a span of time.
 #[derive(Clone, Copy)]
@@ -52,6 +57,8 @@ pub(in crate::plots) struct Line {
     pub(super) runs: usize,
     /// The fault periods of each run. One that lasts until the run ends has no end.
     pub(super) windows_s: Vec<Vec<(f64, f64)>>,
+    /// Of the first run.
+    pub(super) faults: Vec<FaultPeriod>,
     pub(super) leader_changes: Vec<LeaderChange>,
     pub(in crate::plots) end_s: f64,
     /// A higher throughput is a backlog that drains, and does not stretch the axis.
@@ -69,10 +76,26 @@ impl Line {
             failures: Vec::new(),
             runs: runs.len(),
             windows_s: runs.iter().map(|run| open_ended_windows(run)).collect(),
+            faults: runs.first().map_or(Vec::new(), |run| run.faults.clone()),
             leader_changes: runs.iter().flat_map(|run| run.leader_changes.clone()).collect(),
             end_s: runs.iter().map(|run| run.end_s).fold(0.0, f64::max),
             burst_from: runs.iter().map(|run| burst_from(run)).fold(0.0, f64::max),
         }
+    }
+
+    /// Adds the median of repeats, and their range if there are several.
+    pub(in crate::plots) fn with_repeats(mut self, bins: Vec<AlignedBin>) -> Self {
+        let mut medians = Vec::new();
+        for AlignedBin { span_s, runs, values } in bins {
+            let Repeats { min, median, max, .. } = Repeats::new(runs, values);
+            medians.extend(median.map(|value| Bin { span_s, value }));
+            if self.runs > 1 {
+                self.range[0].extend(min.map(|value| Bin { span_s, value }));
+                self.range[1].extend(max.map(|value| Bin { span_s, value }));
+            }
+        }
+        self.traces.push(Trace::OverTime(medians));
+        self
     }
 
     /// Returns all drawn values.
@@ -97,32 +120,40 @@ impl Line {
         self.traces.iter().any(|trace| matches!(trace, Trace::Distribution { has_failures: true, .. }))
     }
 
-    /// Returns the values to show under the pointer.
-    pub(in crate::plots) fn hints(&self, chart: Chart) -> impl Iterator<Item = ((f64, f64), String)> {
-        let bins = self.traces.iter().flat_map(|trace| match trace {
+    pub(in crate::plots) fn bins(&self) -> impl Iterator<Item = &Bin> {
+        self.traces.iter().flat_map(|trace| match trace {
             Trace::OverTime(bins) | Trace::Apart(bins) => &bins[..],
             Trace::Distribution { .. } => &[],
-        });
-        bins.map(move |bin| (bin.span_s, format!("{}: {}", self.name, chart.format(bin.value))))
+        })
     }
 
-    pub(in crate::plots) fn draw_range(&self, canvas: &Canvas<'_>, panel: &Panel, is_alone: bool) -> Result<()> {
-        let [lower, upper] = self.range.each_ref().map(|bins| self.path(bins, is_alone));
-        panel.band(canvas, &lower, &upper, self.pen.colour, if is_alone { 0.25 } else { 0.08 })?;
-        [lower, upper].iter().try_for_each(|edge| panel.mark_stretches_outside(canvas, edge, self.pen.colour))
+    /// Returns the values to show under the pointer.
+    pub(in crate::plots) fn hints(&self, chart: Chart) -> impl Iterator<Item = ((f64, f64), String)> {
+        self.bins().map(move |bin| (bin.span_s, format!("{}: {}", self.name, chart.format(bin.value))))
     }
 
-    pub(in crate::plots) fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, is_alone: bool) -> Result<()> {
+    pub(in crate::plots) fn draw_range(&self, canvas: &Canvas<'_>, panel: &Panel, alpha: f64) -> Result<()> {
+        let [lower, upper] =
+            self.range.each_ref().map(|bins| bins.chunk_by(Bin::is_followed_by).map(|piece| self.path(piece)));
+        for (lower, upper) in lower.zip(upper) {
+            panel.band(canvas, &lower, &upper, self.pen.colour, alpha)?;
+            panel.mark_stretches_outside(canvas, &lower, self.pen.colour)?;
+            panel.mark_stretches_outside(canvas, &upper, self.pen.colour)?;
+        }
+        Ok(())
+    }
+
+    pub(in crate::plots) fn draw(&self, canvas: &Canvas<'_>, panel: &Panel) -> Result<()> {
         let colour = self.pen.colour;
         for trace in &self.traces {
             match trace {
                 Trace::OverTime(bins) => {
                     for piece in bins.chunk_by(Bin::is_followed_by) {
-                        self.pen.draw(canvas, panel, &self.path(piece, is_alone))?;
+                        self.pen.draw(canvas, panel, &self.path(piece))?;
                     }
                 }
                 Trace::Apart(bins) => {
-                    let path = self.path(bins, is_alone);
+                    let path = self.path(bins);
                     Pen { width: 0.8, ..self.pen }.draw(canvas, panel, &path)?;
                     if let Some((x, y)) = path.last().map(|&end| panel.at(end)) {
                         canvas.text((x + 2.0, y), Anchor::Left, Font { colour, ..TICK }, DAGGER)?;
@@ -142,22 +173,23 @@ impl Line {
         Ok(())
     }
 
-    /// Joins adjacent bins. A single line has steps. Several are easier to follow through the middles of their bins, except
-    /// at the edges of a fault, where a slope would seem to begin before its cause.
-    fn path(&self, bins: &[Bin], is_alone: bool) -> Vec<(f64, f64)> {
-        if is_alone {
-            return bins.iter().flat_map(|bin| [(bin.span_s.0, bin.value), (bin.span_s.1, bin.value)]).collect();
-        }
-        let edges_s = self.windows_s.iter().take(1).flatten().flat_map(|&(from_s, to_s)| [from_s, to_s]);
-        let mut path = Vec::new();
-        path.extend(bins.first().map(|bin| (bin.span_s.0, bin.value)));
-        for (at_s, value) in bins.iter().map(Bin::middle) {
-            if let Some(&(previous_s, previous)) = path.last()
-                && let Some(edge_s) = edges_s.clone().find(|edge_s| (previous_s..at_s).contains(edge_s))
-            {
-                path.extend([(edge_s, previous), (edge_s, value)]);
+    /// Joins the middles of adjacent bins. It has a step at each edge of a fault, where a slope would begin before its cause.
+    fn path(&self, bins: &[Bin]) -> Vec<(f64, f64)> {
+        let windows_s = self.windows_s.iter().take(1).chain(self.faults.iter().map(|fault| &fault.windows_s)).flatten();
+        let mut edges_s: Vec<f64> = windows_s.flat_map(|&(from_s, to_s)| [from_s, to_s]).collect();
+        edges_s.sort_by(f64::total_cmp);
+        let mut path: Vec<(f64, f64)> = Vec::new();
+        for &Bin { span_s: (from_s, to_s), value } in bins {
+            let tolerance_s = EDGE_TOLERANCE_S.min((to_s - from_s) / 4.0);
+            let next = edges_s.partition_point(|&edge_s| edge_s < from_s - tolerance_s);
+            // A bin that an edge divides is drawn only from there on.
+            let edge_s = edges_s.get(next).copied().filter(|&edge_s| edge_s < to_s - tolerance_s);
+            match (path.last(), edge_s) {
+                (None, _) => path.push((edge_s.unwrap_or(from_s), value)),
+                (Some(&(_, previous)), Some(edge_s)) => path.extend([(edge_s, previous), (edge_s, value)]),
+                (Some(_), None) => {}
             }
-            path.push((at_s, value));
+            path.push((f64::midpoint(edge_s.unwrap_or(from_s), to_s), value));
         }
         path.extend(bins.last().map(|bin| (bin.span_s.1, bin.value)));
         path

@@ -165,7 +165,7 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
     let layout = Sections::new(&titles, &heading, left_of(&linear_ticks((0.0, 100.0), 1)), shape, (x, (0.0, 100.0)));
     layout.draw(&heading, ("response time (ms)", Some("requests (%)")), &caption, |canvas, index, area, labelled| {
         let height = (area.bottom() - area.top()) / scales.len() as f64;
-        let x = Axis { values: x, pixels: (area.left(), area.right() - if has_failures { FAILED_ROOM } else { 0.0 }) };
+        let x = Axis::new(x, (area.left(), area.right() - if has_failures { FAILED_ROOM } else { 0.0 }));
         let x_ticks = x.spaced(log_ticks(x.values));
         for (above, (&phase, &highest)) in scales.iter().rev().enumerate() {
             let y = figure.y_limits.linear((0.0, if highest > 0.0 { highest.max(3.0) } else { 100.0 }))?;
@@ -174,7 +174,7 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
                 y_ticks.drain(1..y_ticks.len().max(2) - 1);
             }
             let bottom = area.bottom() - above as f64 * height;
-            let panel = Panel { x, y: Axis { values: y, pixels: (bottom, bottom - height + NAME_HEIGHT) } };
+            let panel = Panel { x, y: Axis::new(y, (bottom, bottom - height + NAME_HEIGHT)) };
             let row = panels[index].iter().find(|row| row.row() == phase);
             if row.is_some() && phase == Phase::During {
                 canvas.rectangle((panel.left(), panel.top() - 16.0), (panel.right(), bottom), FAULT, 1.0)?;

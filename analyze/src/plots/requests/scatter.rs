@@ -143,8 +143,9 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture
         |canvas, index, area, labelled| {
             let requests = &counts.panels[index];
             let top = area.top() + if has_unsent { 2.0 * LANE } else { LANE };
-            let panel = Panel { y: Axis { values: y, pixels: (area.bottom(), top) }, ..*area };
+            let panel = Panel { y: Axis::new(y, (area.bottom(), top)), ..*area };
             requests.runs.iter().try_for_each(|run| area.shade(canvas, &run.windows_s, 1.0))?;
+            area.mark_faults(canvas, &requests.runs[0].faults)?;
             panel.axes(canvas, &panel.time_ticks(10), &y_ticks, labelled)?;
             for run in &requests.runs {
                 let changes = run.leader_changes.iter().map(|change| (change.at_s, INK));

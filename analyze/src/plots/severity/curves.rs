@@ -2,12 +2,12 @@
 
 use plotters::style::RGBColor;
 
-use crate::conclusions::curves::strength_unit;
+use crate::effects::curves::strength_unit;
 use crate::effects::delta::{Compared, DeltaRow};
 use crate::effects::severity::crossings::CrossingRow;
 use crate::effects::severity::{CurveName, SeverityRow};
 use crate::plots::canvas::SERIES;
-use crate::plots::counted;
+use crate::plots::{counted, distinct};
 
 /// All curves of one sort of fault and one metric.
 pub(super) struct Plotted<'a> {
@@ -65,12 +65,13 @@ pub(super) fn panels<'a>(
 ) -> Vec<Plotted<'a>> {
     let rows: Vec<&SeverityRow> = severity.iter().filter(|row| row.curve.is_total).collect();
     let groups: Vec<&[&SeverityRow]> = rows.chunk_by(|a, b| a.curve == b.curve).collect();
-    let names = names(&groups.iter().map(|group| &group[0].curve).collect::<Vec<_>>());
+    let names = distinct(groups.iter().map(|group| &group[0].curve.legend));
     let mut panels: Vec<Plotted<'_>> = Vec::new();
-    for (group, (name, shape)) in groups.into_iter().zip(names) {
+    for group in groups {
         let of = &group[0].curve;
+        let shape = names.iter().take_while(|name| ***name != of.legend).count();
         let line = Line {
-            name,
+            name: of.legend.clone(),
             times: times(group),
             colour: SERIES[shape % SERIES.len()],
             shape,
@@ -99,35 +100,6 @@ fn times(group: &[&SeverityRow]) -> String {
         Some((least, most)) if least == most => format!(" ({})", counted(most as usize, "run")),
         Some((least, most)) => format!(" ({least}–{most} runs)"),
     }
-}
-
-/// Returns what each curve is called, as short as it stays clear, and the number of its colour and shape: the same
-/// target looks the same in each sort of fault.
-fn names(curves: &[&CurveName]) -> Vec<(String, usize)> {
-    let mut bases: Vec<String> = Vec::new();
-    let name = |curve: &&CurveName| {
-        let place = |of: &CurveName| (of.target.clone(), of.fault_kind, of.compared, of.metric);
-        let rivals = || curves.iter().filter(|other| place(other) == place(curve) && *other != curve);
-        let mut base = curve.target.clone();
-        if let (Some(has_clients), [rival]) = (curve.target_has_clients, &rivals().collect::<Vec<_>>()[..])
-            && rival.target_has_clients == Some(!has_clients)
-        {
-            base += if has_clients { " with clients" } else { " without clients" };
-        } else if rivals().any(|other| other.title != curve.title) {
-            base = curve.title.clone();
-        }
-        if rivals().any(|other| other.title == curve.title) {
-            base += &format!(" {}", curve.sweep.as_deref().unwrap_or_default());
-        }
-        let window = if curve.compared == Compared::DuringBaseline { "full" } else { "mid" };
-        let name = if base.contains('#') { base.clone() } else { format!("{base}, {window}") };
-        let at = bases.iter().position(|known| *known == base).unwrap_or_else(|| {
-            bases.push(base);
-            bases.len() - 1
-        });
-        (name, at)
-    };
-    curves.iter().map(name).collect()
 }
 
 impl SeverityRow {

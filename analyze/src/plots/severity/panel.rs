@@ -3,13 +3,14 @@
 use plotters::style::{RGBColor, WHITE};
 
 use super::curves::{Line, Mark, Plotted};
+use super::strengths::StrengthAxis;
 use crate::Result;
-use crate::conclusions::curves::{strength_name, strength_unit};
+use crate::effects::severity::USUAL;
 use crate::effects::severity::crossings::{CrossingRow, Side};
-use crate::effects::severity::{USUAL, is_falling};
-use crate::plots::axis::{Axis, Tick, extent, factor_ticks, linear_ticks, log_ticks, percent_ticks};
+use crate::plots::axis::{Axis, Tick, factor_ticks, log_ticks, percent_ticks};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, Stroke, text_width};
 use crate::plots::panels::{AXIS_TITLE, Panel, TICK};
+use crate::plots::scale::{Domain, Transform};
 use crate::plots::shared;
 use crate::tables::metric::Metric;
 
@@ -20,8 +21,8 @@ pub(super) const NAMES: f64 = 104.0;
 pub(super) const STRIP: f64 = 15.0;
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
 pub(super) const NOISE_ALPHA: f64 = 0.18;
-/// Pixels between the points of neighbouring curves at one value.
-const DODGE: f64 = 4.0;
+/// The width of the normal variation of a single point.
+const NOISE_WIDTH: f64 = 4.0;
 
 type Segment = ((f64, f64), (f64, f64));
 
@@ -61,39 +62,33 @@ impl Plotted<'_> {
         canvas: &Canvas<'_>,
         (left, top): (f64, f64),
         size: (f64, f64),
-        y: (f64, f64),
+        x: &StrengthAxis,
+        y: Domain,
     ) -> Result<()> {
-        let is_falling = is_falling(self.of.fault_kind);
-        let place = |value: f64| if is_falling { -value } else { value };
-        let points = self.curves.iter().flat_map(|curve| &curve.points).map(|point| point.row.fault_value);
-        let values = points.chain(self.curves.iter().flat_map(Line::silent)).map(place);
-        let (least, most) = extent(values.chain([0.0])).unwrap_or_default();
-        let room = 0.05 * (most - least);
-        let x = (least - room, most + room);
-        let panel = Panel::new((left + Y_LABELS, top + 26.0), size, x, y);
+        let panel = Panel::new((left + Y_LABELS, top + 26.0), size, x.range(), y);
         let is_fixed_rate = self.curves.iter().all(|curve| curve.rows[0].curve.is_fixed_rate());
         let name = self.of.metric.title() + if is_fixed_rate { " at a fixed rate" } else { "" };
-        canvas.text((panel.left(), top + 10.0), Anchor::Left, PANEL_NAME, &name)?;
+        canvas.name((panel.left(), top + 10.0), Anchor::Left, PANEL_NAME, &name)?;
         let shared_noise = shared(self.curves.iter().flat_map(|curve| &curve.points).map(|point| point.row.noise));
         draw_noise(canvas, &panel, panel.x.pixels, shared_noise.flatten())?;
-        self.frame(canvas, &panel)?;
-        let count = self.curves.len();
+        self.frame(canvas, &panel, x)?;
+
         let mut covered = Vec::new();
         for (at, curve) in self.curves.iter().enumerate() {
-            let shift = (at as f64 - (count as f64 - 1.0) / 2.0) * DODGE;
-            let places = curve.places(&panel, place, is_falling, shift);
+            let places = curve.places(&panel, x);
             // One band would lend the widest variation to the curves of other sweeps and workloads.
             if shared_noise.is_none() {
                 for (point, (x, _)) in curve.points.iter().zip(&places.points) {
-                    draw_noise(canvas, &panel, (x - DODGE / 2.0, x + DODGE / 2.0), point.row.noise)?;
+                    draw_noise(canvas, &panel, (x - NOISE_WIDTH / 2.0, x + NOISE_WIDTH / 2.0), point.row.noise)?;
                 }
             }
             curve.draw(canvas, &panel, &places)?;
             // Where the worst ratios are.
-            let worst = if self.of.metric == USUAL[0] { panel.bottom() - 9.0 } else { panel.top() + 9.0 };
+            let inset = 9.0 + 12.0 * at as f64;
+            let worst = if self.of.metric == USUAL[0] { panel.bottom() - inset } else { panel.top() + inset };
             for value in curve.silent() {
                 let sign = Font::new(15.0, curve.colour).bold();
-                canvas.text((panel.x.at(place(value)) + 2.0 * shift, worst), Anchor::Middle, sign, "†")?;
+                canvas.text((panel.x.at(x.place(value)), worst), Anchor::Middle, sign, "†")?;
             }
             covered.extend(curve.covered(&panel, &places));
         }
@@ -101,19 +96,24 @@ impl Plotted<'_> {
 
         let strips = panel.bottom() + 46.0;
         for (at, curve) in self.curves.iter().enumerate() {
-            curve.zone(canvas, &panel, place, strips + (at as f64 + 0.5) * STRIP)?;
+            curve.zone(canvas, &panel, |value| x.place(value), strips + (at as f64 + 0.5) * STRIP)?;
         }
         canvas.text((panel.right() + 6.0, strips - 7.0), Anchor::Left, Font::new(10.5, GREY), "danger zone")?;
-        let title = format!("{} ({})", strength_name(self.of.fault_kind), strength_unit(self.of.fault_kind));
-        let middle =
-            f64::midpoint(panel.left(), panel.right()).min(panel.right() - text_width(&title, AXIS_TITLE) / 2.0);
-        canvas.text((middle, panel.bottom() + 31.0), Anchor::Middle, AXIS_TITLE, &title)
+        let title = x.label();
+        let width = text_width(&canvas.wording.x_label(&title), AXIS_TITLE);
+        let middle = f64::midpoint(panel.left(), panel.right()).min(panel.right() - width / 2.0);
+        canvas.x_label((middle, panel.bottom() + 31.0), &title)
     }
 
     /// Grid, ticks, the line of no effect, and the thresholds of the danger zone.
-    fn frame(&self, canvas: &Canvas<'_>, panel: &Panel) -> Result<()> {
-        let ticks =
-            if self.of.metric == Metric::Throughput { percent_ticks(&panel.y, 17.0) } else { ratio_ticks(&panel.y) };
+    fn frame(&self, canvas: &Canvas<'_>, panel: &Panel, x: &StrengthAxis) -> Result<()> {
+        let ticks = if panel.y.transform != Transform::Identity {
+            linear_ratio_ticks(&panel.y, self.of.metric)
+        } else if self.of.metric == Metric::Throughput {
+            percent_ticks(&panel.y, 17.0)
+        } else {
+            ratio_ticks(&panel.y)
+        };
         for tick in ticks {
             let at = panel.y.at(tick.value);
             let (colour, width) = if tick.value == 0.0 { (INK, 0.9) } else { (GRID, 0.8) };
@@ -126,10 +126,12 @@ impl Plotted<'_> {
             canvas.dashes(panel.x.pixels, panel.y.at(*ratio), (5.0, 4.0), GREY, 1.0, 0.8)?;
         }
         canvas.line(&[(panel.left(), panel.bottom()), (panel.right(), panel.bottom())], INK, 1.0, 1.0)?;
-        for Tick { value, .. } in linear_ticks(panel.x.values, 5) {
+        for Tick { value, label } in x.ticks(&panel.x) {
             let at = panel.x.at(value);
             canvas.line(&[(at, panel.bottom()), (at, panel.bottom() + 4.0)], INK, 1.0, 1.0)?;
-            canvas.text((at, panel.bottom() + 14.0), Anchor::Middle, TICK, &value.abs().to_string())?;
+            if let Some(label) = label {
+                canvas.text((at, panel.bottom() + 14.0), Anchor::Middle, TICK, &label)?;
+            }
         }
         Ok(())
     }
@@ -174,6 +176,16 @@ fn draw_noise(canvas: &Canvas<'_>, panel: &Panel, (left, right): (f64, f64), fac
     canvas.rectangle((left, panel.y.at(noise)), (right, panel.y.at(-noise)), GREY, NOISE_ALPHA)
 }
 
+fn linear_ratio_ticks(axis: &Axis, metric: Metric) -> Vec<Tick> {
+    let ticks = axis.domain().ticks(log_ticks).into_iter().map(|Tick { value, label }| {
+        let percent = (1e5 * 10_f64.powf(value)).round() / 1e3;
+        let label = label
+            .map(|factor| if metric == Metric::Throughput { format!("{percent} %") } else { format!("×{factor}") });
+        Tick { value, label }
+    });
+    ticks.collect()
+}
+
 /// Ticks as factors, the rounder ones first, as many as have room.
 fn ratio_ticks(axis: &Axis) -> Vec<Tick> {
     let factors: &[f64] = match axis.values.1 - axis.values.0 {
@@ -196,10 +208,10 @@ impl Line<'_> {
     }
 
     /// Where the points lie, and the line with its beginning.
-    fn places(&self, panel: &Panel, place: impl Fn(f64) -> f64, is_falling: bool, shift: f64) -> Places {
-        let at = |point: &Mark<'_>| (panel.x.at(place(point.row.fault_value)) + shift, panel.y.at(point.ratio));
+    fn places(&self, panel: &Panel, x: &StrengthAxis) -> Places {
+        let at = |point: &Mark<'_>| (panel.x.at(x.place(point.row.fault_value)), panel.y.at(point.ratio));
         let line: Vec<_> = self.points.iter().filter(|point| point.row.leader_changes == 0).map(at).collect();
-        let beginning = line.first().filter(|_| !is_falling).map(|&first| (panel.at((0.0, 0.0)), first));
+        let beginning = if x.has_origin() { line.first().map(|&first| (panel.at((0.0, 0.0)), first)) } else { None };
         Places { points: self.points.iter().map(at).collect(), line, beginning }
     }
 

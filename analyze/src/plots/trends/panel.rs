@@ -5,21 +5,21 @@ use findings::{Level, Quantity, Unit};
 use plotters::style::RGBColor;
 
 use super::{REFERENCE, level, points, reference};
-use crate::Result;
 use crate::conclusions::trends::{Point, Trend, interval_over_repeats};
-use crate::plots::axis::{Tick, dense_log_ticks, extent, linear_ticks, log_ms};
-use crate::plots::canvas::{Anchor, Canvas, elided, text_width};
+use crate::plots::axis::{Tick, dense_log_ticks, extent, linear_ticks};
+use crate::plots::canvas::{Anchor, Canvas, elided};
 use crate::plots::lines::legend::Pen;
 use crate::plots::panels::{Labelled, Panel, TICK};
-use crate::plots::{YLimits, distinct};
+use crate::plots::scale::Transform;
+use crate::plots::{AxisScale, Figure, distinct};
+use crate::{Error, OptionName, Result};
 
 /// Room to the left and to the right of a panel.
 const LEFT: f64 = 48.0;
 const RIGHT: f64 = 8.0;
 /// Throughput that spans a larger factor gets a logarithmic axis.
 const LINEAR_THROUGHPUT_SPAN_MAX: f64 = 100.0;
-/// Pixels between the curves' marks at one value, so that their intervals do not cover each other.
-const DODGE: f64 = 2.5;
+const MARK_RADIUS: f64 = 2.8;
 
 /// The y axis of a quantity.
 pub(super) struct YScale {
@@ -31,10 +31,12 @@ pub(super) struct YScale {
 }
 
 impl YScale {
-    pub(super) fn new(trends: &[Trend], quantity: Quantity, limits: YLimits) -> Result<Self> {
+    pub(super) fn new(trends: &[Trend], quantity: Quantity, figure: &Figure) -> Result<Self> {
+        let limits = figure.y_limits;
         let levels: Vec<Level> = points(trends).filter_map(|point| level(point, quantity)).collect();
         let references = points(trends).filter_map(|point| reference(point, quantity));
-        let (low, high) = extent(levels.iter().flat_map(Level::values).chain(references)).unwrap_or((0.0, 0.0));
+        let values: Vec<f64> = levels.iter().flat_map(Level::values).chain(references).collect();
+        let (low, high) = extent(values.iter().copied()).unwrap_or((0.0, 0.0));
         let intervals = levels.iter().filter_map(interval_over_repeats);
         let (lowest, highest) = intervals.fold((low, high), |all, ends| (all.0.min(ends.0), all.1.max(ends.1)));
 
@@ -45,13 +47,16 @@ impl YScale {
             extent(levels.iter().map(|level| level.value)).unwrap_or_default()
         };
         let is_wide = quantity == Quantity::Throughput && from > 0.0 && to > LINEAR_THROUGHPUT_SPAN_MAX * from;
-        let is_logarithmic = quantity.unit() == Unit::Ms || is_wide;
+        let is_logarithmic =
+            figure.y_scale.map_or(quantity.unit() == Unit::Ms || is_wide, |scale| scale == AxisScale::Log);
         let mut scale = Self { quantity, is_logarithmic, range: (0.0, 1.0), relative_extent: [0.0, 1.0] };
         // The interval of two repeats can be so wide that it would flatten the curves.
         scale.range = if is_logarithmic {
+            // Zeros have no place here, and are marked as outside.
+            let (low, high) = extent(values.into_iter().filter(|&value| value > 0.0)).unwrap_or((0.01, 1.0));
             limits.logarithmic((
                 scale.position(lowest.max(low / 3.0)) - 0.1,
-                scale.position(highest.min(3.0 * high)) + 0.1,
+                scale.position(highest.clamp(high, 3.0 * high)) + 0.1,
             ))?
         } else {
             limits.linear((0.0, if high > 0.0 { 1.08 * scale.position(highest.min(1.3 * high)) } else { 1.0 }))?
@@ -62,11 +67,8 @@ impl YScale {
     }
 
     fn position(&self, value: f64) -> f64 {
-        match self.quantity.unit() {
-            _ if self.is_logarithmic => log_ms(value),
-            Unit::Share => value * 100.0,
-            _ => value,
-        }
+        let shown = if self.quantity.unit() == Unit::Share { 100.0 * value } else { value };
+        if self.is_logarithmic { Transform::Log10.apply(shown) } else { shown }
     }
 
     pub(super) fn title(&self) -> String {
@@ -92,11 +94,12 @@ pub(super) struct TrendPanel<'a> {
 impl<'a> TrendPanel<'a> {
     pub(super) fn new(
         trend: &'a Trend,
+        has_log_x: bool,
         scale: &'a YScale,
         (left, top): (f64, f64),
         (width, height): (f64, f64),
     ) -> Self {
-        let positions = positions(trend);
+        let positions = positions(trend, has_log_x);
         let (low, high) = extent(positions.iter().copied()).unwrap_or_default();
         let is_numeric = trend.points.iter().all(|point| point.number.is_some());
         let room = if is_numeric && high > low { 0.06 * (high - low) } else { 0.5 };
@@ -127,31 +130,39 @@ impl<'a> TrendPanel<'a> {
             let pen = Pen { stroke: Pen::categorical(index).stroke, ..REFERENCE };
             pen.draw(canvas, panel, &references.collect::<Vec<_>>())?;
         }
-        let pixel = (panel.x.values.1 - panel.x.values.0) / (panel.right() - panel.left());
         for (index, curve) in curves.iter().enumerate() {
-            let shift = (index as f64 - (curves.len() - 1) as f64 / 2.0) * DODGE * pixel;
-            self.draw_curve(canvas, curve, Pen::categorical(index), shift)?;
+            // Earlier marks are larger, so that equal values do not hide each other.
+            let radius = MARK_RADIUS + 0.7 * (curves.len() - 1 - index).min(3) as f64;
+            self.draw_curve(canvas, curve, Pen::categorical(index), radius)?;
         }
         Ok(())
     }
 
     fn points(&self, curve: &str) -> impl Iterator<Item = (&Point, f64)> {
-        self.trend.points.iter().zip(self.positions.iter().copied()).filter(move |(point, _)| point.curve == curve)
+        self.trend.points.iter().zip(self.positions.iter().copied()).filter(move |(point, _)| point.legend == curve)
     }
 
-    fn draw_curve(&self, canvas: &Canvas<'_>, curve: &str, pen: Pen, shift: f64) -> Result<()> {
+    fn draw_curve(&self, canvas: &Canvas<'_>, curve: &str, pen: Pen, radius: f64) -> Result<()> {
         let mut line = Vec::new();
         for (point, x) in self.points(curve) {
             let Some(level) = level(point, self.scale.quantity) else { continue };
-            self.draw_mark(canvas, point, x + shift, &level, pen.colour)?;
+            self.draw_mark(canvas, point, x, &level, pen.colour, radius)?;
             if self.is_numeric && !point.experiment.has_leader_change {
-                line.push((x + shift, self.scale.position(level.value)));
+                line.push((x, self.scale.position(level.value)));
             }
         }
         pen.draw(canvas, &self.panel, &line)
     }
 
-    fn draw_mark(&self, canvas: &Canvas<'_>, point: &Point, x: f64, level: &Level, colour: RGBColor) -> Result<()> {
+    fn draw_mark(
+        &self,
+        canvas: &Canvas<'_>,
+        point: &Point,
+        x: f64,
+        level: &Level,
+        colour: RGBColor,
+        radius: f64,
+    ) -> Result<()> {
         let Self { panel, scale, .. } = self;
         let mut hint = format!("{}: {}", point.experiment.name(), numbers::level(scale.quantity, level));
         if let Some((low, high)) = interval_over_repeats(level) {
@@ -170,14 +181,15 @@ impl<'a> TrendPanel<'a> {
         if !panel.shows(mean) {
             return Ok(());
         }
+        if point.experiment.has_leader_change {
+            canvas.cross((x, y), 4.2, colour)?;
+        } else if !level.is_lower_bound() {
+            canvas.dot((x, y), radius, colour)?;
+        }
         if level.is_lower_bound() {
             canvas.polygon(&[(x, y - 5.0), (x - 4.2, y + 3.0), (x + 4.2, y + 3.0)], colour, 1.0)?;
         }
-        if point.experiment.has_leader_change {
-            canvas.cross((x, y), 4.2, colour)
-        } else {
-            canvas.dot((x, y), 2.8, colour)
-        }
+        Ok(())
     }
 
     /// Returns a tick for each value, with a label where there is room. The last one always has a label.
@@ -185,33 +197,23 @@ impl<'a> TrendPanel<'a> {
         let axis = self.panel.x;
         let slots = if self.is_numeric { 1.0 } else { axis.values.1 - axis.values.0 };
         let label_width = (axis.pixels.1 - axis.pixels.0) / slots - 5.0;
-        let mut free_until = f64::MAX;
-        let ticks = self.trend.points.iter().zip(&self.positions).rev().map(|(point, &value)| {
-            let label = elided(&point.value, TICK, label_width);
-            let half_width = text_width(&label, TICK) / 2.0;
-            let has_room = axis.at(value) + half_width <= free_until;
-            if has_room {
-                free_until = axis.at(value) - half_width - 4.0;
-            }
-            Tick { value, label: has_room.then_some(label) }
-        });
-        let mut ticks: Vec<Tick> = ticks.collect();
-        ticks.reverse();
-        ticks
+        let points = self.trend.points.iter().zip(&self.positions);
+        axis.thinned(points.map(|(point, &value)| Tick::new(value, elided(&point.value, TICK, label_width))).collect())
     }
 }
 
-/// Whether half of the values would crowd into the first tenth of a linear axis.
-pub(super) fn has_log_x(trend: &Trend) -> bool {
+pub(super) fn has_log_x(trend: &Trend, figure: &Figure) -> Result<bool> {
     let numbers: Option<Vec<f64>> = distinct(trend.points.iter().map(|point| point.number)).into_iter().collect();
-    match numbers.as_deref() {
-        Some(numbers @ [lowest, _, .., highest]) => *lowest > 0.0 && numbers[(numbers.len() - 1) / 2] <= highest / 10.0,
-        _ => false,
+    if numbers.is_none() && figure.x_scale.is_some() {
+        return Err(Error::usage(
+            OptionName::XScale + " cannot be used, because the x axis has names\nhint: remove it",
+        ));
     }
+    figure.has_log_x(&numbers.unwrap_or_default())
 }
 
 /// Returns the position of each point: by its number if all have one, and otherwise evenly spaced.
-fn positions(trend: &Trend) -> Vec<f64> {
+fn positions(trend: &Trend, is_logarithmic: bool) -> Vec<f64> {
     let Some(numbers) = trend.points.iter().map(|point| point.number).collect::<Option<Vec<f64>>>() else {
         let values = distinct(trend.points.iter().map(|point| &point.value));
         return trend
@@ -220,6 +222,6 @@ fn positions(trend: &Trend) -> Vec<f64> {
             .map(|point| values.iter().take_while(|value| ***value != point.value).count() as f64)
             .collect();
     };
-    let is_wide = has_log_x(trend);
-    numbers.into_iter().map(|number| if is_wide { number.log10() } else { number }).collect()
+
+    numbers.into_iter().map(|number| if is_logarithmic { number.log10() } else { number }).collect()
 }

@@ -14,7 +14,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     if rows.is_empty() {
         return Ok(None);
     }
-    let points = app::severity::rows(&part.analysis)?;
+    let points = app::severity::rows(&part.analysis);
     let severity = (!points.is_empty())
         .then(|| plots::app::severity::draw_svg(&points, &part.figure()))
         .transpose()?

@@ -15,6 +15,7 @@ use crate::numbers::{counted, grouped};
 use crate::report::Part;
 use crate::report::figures::Numbers;
 use crate::tables::runs;
+use crate::text::workload;
 
 pub(super) fn section(part: &Part, _: &Numbers) -> Result<Option<Markup>> {
     Ok(Some(html! {
@@ -24,7 +25,7 @@ pub(super) fn section(part: &Part, _: &Numbers) -> Result<Option<Markup>> {
             (cluster(part))
             (fact("Host", &values(part, |run| known(run, "host", || machine(run)))))
             (conditions(part))
-            (fact("Workload", &values(part, |run| runs::workload_in_words(&run.listed.manifest.spec.workload))))
+            (fact("Workload", &values(part, |run| workload::describe([&run.listed.manifest]))))
             (fact("Keys and values", &values(part, |run| known(run, "spec.workload.keys", || keys(&run.listed.manifest.spec.workload)))))
             (fact("Duration", &values(part, |run| known(run, "spec.workload.deadline_ms", || length(&run.listed.manifest.spec.workload)))))
             (fact("Faults", &faults(part)))

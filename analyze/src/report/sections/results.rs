@@ -17,8 +17,8 @@ use crate::plots::cdf::Scale;
 use crate::report::Part;
 use crate::report::figures::Numbers;
 use crate::tables::detection::DetectionRow;
+use crate::tables::latency;
 use crate::tables::recovery::Rule;
-use crate::tables::{latency, throughput};
 use crate::{Result, plots, text};
 
 pub(super) fn verdicts(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
@@ -215,9 +215,8 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
 }
 
 pub(super) fn throughput(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let runs = PlottedRun::all(&part.analysis, |run| run.throughput.to_vec());
-    let across = plots::combine_repeats(&runs, throughput::across);
-    let svg = plots::throughput::draw_svg(&runs, &across, &part.figure())?.svg;
+    let runs = PlottedRun::all(&part.analysis, |run| run.throughput_line.to_vec());
+    let svg = plots::throughput::draw_svg(&runs, &part.figure())?.svg;
     Ok(Some(numbers.figure(&svg, "Operations acknowledged per second; late responses cause a peak after a dip.")))
 }
 

@@ -16,6 +16,7 @@ use crate::tables::runs;
 use crate::tables::seconds;
 use crate::tables::summary::SummaryRow;
 use crate::tables::table_row::TableRow;
+use crate::text::workload;
 use crate::{Result, output, text};
 
 pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
@@ -69,7 +70,7 @@ fn evidence(run: &RunAnalysis) -> Markup {
             }
             (fact("End of warm-up", &time(manifest.clock.origin_unix_ns)))
             (fact("Measured", &measured(run)))
-            (fact("Workload", &runs::workload_in_words(&manifest.spec.workload)))
+            (fact("Workload", &workload::describe([manifest])))
             @if let Some(imported) = &manifest.imported {
                 (fact("Imported", &format!("from {}, files {}", imported.source, imported.files.join(", "))))
                 (fact("Unknown", &imported.unknown.join(", ")))

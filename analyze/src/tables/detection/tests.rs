@@ -30,6 +30,8 @@ fn facts(from_ns: i64) -> RunInfo {
 fn factors() -> Factors {
     Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: true,
         label: "planted".to_owned(),
         family: "planted".to_owned(),

@@ -62,6 +62,8 @@ fn facts(to_ns: Option<i64>) -> RunInfo {
 fn factors() -> Factors {
     Factors {
         is_failed: false,
+        is_imported: false,
+        section: String::new(),
         has_real_fault: true,
         label: "planted".to_owned(),
         family: "planted".to_owned(),

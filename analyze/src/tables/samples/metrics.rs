@@ -37,12 +37,12 @@ pub(super) const LAG_ENTRIES: &str = "lag_entries";
 pub(super) const BEHIND_US: &str = "behind_us";
 pub(super) const UNAPPLIED: &str = "unapplied";
 
-use Source::{CountRate, Growth, Mean, P99AtMost, Rate, Unanswered, Values};
+use Source::{CountRate, Growth, Mean, P99AtMost, Rate, SlowestPeerMean, Unanswered, Values};
 use Statistic::{Last, Max};
 
 /// Every metric, in the order of the table.
 #[rustfmt::skip]
-pub const METRICS: [Metric; 28] = [
+pub const METRICS: [Metric; 29] = [
     metric("leads_share", "share", "status responses in which the member was the leader",
         Values(LEADS, Statistic::Mean, 1.0))
         .printed("", "leads"),
@@ -51,10 +51,10 @@ pub const METRICS: [Metric; 28] = [
     metric("status_max_ms", "ms", "maximum status request latency", Values(STATUS_TIME_US, Max, 1e3)),
     metric("status_unanswered", "requests", "status requests without a response",
         Unanswered(STATUS_TIME_US, STATUS_FAILED)),
-    metric("connect_median_ms", "ms", "median TCP connect time to the member", Values(PROBE_CONNECT_US, MEDIAN, 1e3))
+    metric("connect_median_ms", "ms", "median TCP connect time over a link", Values(PROBE_CONNECT_US, MEDIAN, 1e3))
         .printed("connect", "median"),
-    metric("connect_max_ms", "ms", "maximum TCP connect time to the member", Values(PROBE_CONNECT_US, Max, 1e3)),
-    metric("connect_unanswered", "requests", "unanswered TCP connects to the member",
+    metric("connect_max_ms", "ms", "maximum TCP connect time over a link", Values(PROBE_CONNECT_US, Max, 1e3)),
+    metric("connect_unanswered", "requests", "unanswered TCP connects over a link",
         Unanswered(PROBE_CONNECT_US, PROBE_FAILED)),
     metric("raft_lag_median_entries", "entries", "median Raft log lag behind the leader",
         Values(LAG_ENTRIES, MEDIAN, 1.0)),
@@ -72,7 +72,9 @@ pub const METRICS: [Metric; 28] = [
     metric("backend_commit_mean_ms", "ms", "mean commit latency", Mean(BACKEND_COMMIT)).printed("commit", "mean"),
     metric("backend_commit_p99_at_most_ms", "ms", "p99 backend commit latency (upper bound)",
         P99AtMost(BACKEND_COMMIT)),
-    metric("peer_rtt_mean_ms", "ms", "mean round-trip time to peers", Mean(PEER_RTT)).printed("peer RTT", "mean"),
+    metric("peer_rtt_mean_ms", "ms", "mean round-trip time to all peers", Mean(PEER_RTT)),
+    metric("peer_rtt_slowest_ms", "ms", "mean round-trip time to the slowest peer", SlowestPeerMean(PEER_RTT))
+        .printed("peer RTT", "slowest"),
     metric("peer_sent_mib_per_s", "MiB/s", "data sent to peers", Rate(PEER_SENT, MIB)),
     metric("peer_received_mib_per_s", "MiB/s", "data received from peers", Rate(PEER_RECEIVED, MIB)),
     metric("proposals_committed_per_s", "1/s", "proposals committed", Rate(PROPOSALS_COMMITTED, 1.0)),

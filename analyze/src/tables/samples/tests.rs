@@ -39,7 +39,7 @@ fn samples(rows: &[Row<'_>]) -> DataFrame {
 
 pub(crate) fn table_of(rows: &[Row<'_>], replies: &[StatusReply], facts: &RunInfo) -> Vec<MemberSecond> {
     let leadership = Leadership::of(replies.to_vec(), facts.members.len());
-    super::rows(&samples(rows), &leadership, facts).expect("rows")
+    super::rows(&samples(rows), &leadership, facts, &[]).expect("rows")
 }
 
 /// Returns the values of a member's metric, second by second.
@@ -164,4 +164,26 @@ fn no_second_and_no_member_are_no_rows() {
     assert_eq!(table_of(&[], &[], &facts(0)), []);
     let facts = facts(0);
     assert!(by_phase(&[], &facts).iter().all(|row| row.median.is_none()));
+}
+
+#[test]
+fn round_trip_names_the_slowest_peer() {
+    let mut rows = Vec::new();
+    for (peer, rtt_s) in [("To=a", 0.001), ("To=b", 0.051)] {
+        for second in [0, 1] {
+            rows.push((second * S, 0, "etcd_network_peer_round_trip_time_seconds_count", Some(peer), second as f64));
+            rows.push((
+                second * S,
+                0,
+                "etcd_network_peer_round_trip_time_seconds_sum",
+                Some(peer),
+                second as f64 * rtt_s,
+            ));
+        }
+    }
+    let table = table_of(&rows, &[], &facts(1));
+    for (metric, value_ms, peers) in [("peer_rtt_mean_ms", 26.0, "b a"), ("peer_rtt_slowest_ms", 51.0, "b")] {
+        assert_eq!(series(&table, "etcd0", metric), [Some(value_ms)]);
+        assert_eq!(table[0].seen_from[position(metric).unwrap()].as_deref(), Some(peers));
+    }
 }

@@ -51,7 +51,7 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
     for table in overview::tables(&sweep.experiments()) {
         terminal::line(format_args!("\n{}:", table.caption));
         table_lines(&table).iter().for_each(terminal::line);
-        table.legends.iter().chain(&table.notes).for_each(terminal::line);
+        table.legends.iter().chain(&table.conclusions).chain(&table.notes).for_each(terminal::line);
     }
     let harmed = sweep.harmed_controls();
     if !harmed.is_empty() {
@@ -61,7 +61,8 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
         terminal::line(format_args!("warning: {warning}"));
     }
     caveats.iter().for_each(terminal::line);
-    terminal::line(format_args!("\nnext: {}", next_commands(manifest, results).join("\n      ")));
+    let commands = next_commands(manifest, sweep.is_clearest_by_strength(), results);
+    terminal::line(format_args!("\nnext: {}", commands.join("\n      ")));
 }
 
 fn table_lines(table: &Table) -> Vec<String> {
@@ -76,23 +77,25 @@ fn table_lines(table: &Table) -> Vec<String> {
     aligned(&lines, &Vec::from_iter(1..table.headings.len()))
 }
 
-fn next_commands(sweep: &SweepManifest, results: &Path) -> Vec<String> {
+/// The first one draws the clearest plot of the sweep.
+fn next_commands(sweep: &SweepManifest, is_clearest_by_strength: bool, results: &Path) -> Vec<String> {
     let has_recovery = sweep.runs.iter().any(|run| run.spec.faults().any(FaultSpec::has_end));
     let compares_etcds = has_recovery && !sweep.runs.iter().map(|run| &run.spec.cluster.etcd).all_equal();
     let is_benchmark = sweep.runs.iter().all(|run| run.spec.fault.is_none())
         && !sweep.runs.iter().filter(|run| run.role == Role::Experiment).map(|run| &run.spec.label).all_equal();
-    let experiments = sweep.runs.iter().filter(|run| run.role == Role::Experiment);
-    let faults = experiments.filter_map(|run| run.spec.fault.as_ref());
+    let has_app = sweep.runs.iter().all(|run| run.spec.workload.app.is_some());
     let commands: &[&str] = if compares_etcds {
-        &["etcd", "plot --kind recovery", "report"]
+        &["plot --kind recovery", "etcd", "report"]
     } else if is_benchmark {
-        &["verdict", "plot --kind settings", "report"]
-    } else if faults.clone().filter_map(|fault| fault.effect.severity()).all_equal() {
-        &["verdict", "plot", "report"]
-    } else if faults.map(|fault| &fault.target).all_equal() {
-        &["verdict", "severity", "plot", "report"]
+        &["plot --kind settings", "verdict", "report"]
+    } else if has_app && is_clearest_by_strength {
+        &["plot --kind app-severity", "verdict", "report"]
+    } else if has_app {
+        &["plot --kind app", "verdict", "report"]
+    } else if is_clearest_by_strength {
+        &["plot --kind overview", "plot", "verdict", "severity", "report"]
     } else {
-        &["plot --kind severity", "severity", "verdict", "report"]
+        &["plot", "verdict", "report"]
     };
     let selection = format!("--sweep {}{}", shell::quoted(&sweep.id), dir_option(results));
     commands.iter().map(|command| format!("analyze {command} {selection}")).collect()
@@ -111,6 +114,7 @@ mod tests {
             headings: vec![["", "experiment"], ["", "runs"]],
             sections,
             legends: Vec::new(),
+            conclusions: Vec::new(),
             notes: Vec::new(),
         };
         let lines = table_lines(&table);

@@ -104,7 +104,7 @@ fn group(count: u64, p90_ms: f64, p99_ms: f64) -> GroupFindings {
     run.set(Quantity::P99, Observation { count, ..Observation::new(p99_ms) });
     let runs = [run];
     let findings = assess(&runs, Reference::Paired(&runs), |_| None);
-    GroupFindings { member: None, indices: vec![None], kind: Kind::Put, findings }
+    GroupFindings { member: None, role: None, indices: vec![None], kind: Kind::Put, findings }
 }
 
 fn has_upper_limit(groups: Vec<GroupFindings>) -> bool {

@@ -101,6 +101,10 @@ pub struct Factors {
     /// The label with the fault's value replaced by `#`, as in `delay#_mid`: labels of one family differ only in the
     /// value.
     pub family: String,
+    /// The family that the run is listed with: the first one of its curve, after [`super::assign_sections`].
+    pub section: String,
+    /// Whether it was imported from a log.
+    pub is_imported: bool,
     /// The fault in words, as in `delay 20ms (ramp:5s) and pause`; absent without a fault.
     pub fault: Option<String>,
     /// Whether it has a fault other than a null fault, or an unknown one.
@@ -133,9 +137,12 @@ impl Factors {
         let label = spec.label.as_str();
         let place = manifest.sweep.as_ref();
         let is_known = manifest.knows("spec.fault");
+        let family = family(label, spec.fault.as_ref());
         Self {
             label: label.to_owned(),
-            family: family(label, spec.fault.as_ref()),
+            section: family.clone(),
+            family,
+            is_imported: manifest.imported.is_some(),
             // An unknown fault is not the same as none: such a run is no baseline.
             fault: if is_known { spec.faults_in_words() } else { Some("unknown fault".to_owned()) },
             has_real_fault: !is_known || role(spec) == Role::Experiment,
@@ -180,9 +187,16 @@ impl Factors {
         !self.is_failed && !self.has_real_fault && self.role != Role::Capacity
     }
 
-    /// Order for reading: experiments, controls, baselines; families by name, and within a family by the fault's value.
+    /// Order for reading: experiments, controls, baselines; each by [`Self::label_order`].
     pub fn reading_order(&self, other: &Self) -> Ordering {
         self.sweep.cmp(&other.sweep).then_with(|| self.order_across_sweeps(other))
+    }
+
+    /// Orders labels by their section, and within it by the fault's strength.
+    pub fn label_order(&self, other: &Self) -> Ordering {
+        reading_order(&self.section, &other.section)
+            .then_with(|| self.value.unwrap_or(0.0).total_cmp(&other.value.unwrap_or(0.0)))
+            .then_with(|| reading_order(&self.label, &other.label))
     }
 
     /// As [`Self::reading_order`], which keeps each sweep together, but regardless of the sweep.
@@ -190,9 +204,7 @@ impl Factors {
         const ROLES: [Role; 4] = [Role::Experiment, Role::Control, Role::Baseline, Role::Capacity];
         let [rank, other_rank] = [self, other].map(|run| ROLES.iter().position(|role| *role == run.role));
         rank.cmp(&other_rank)
-            .then_with(|| reading_order(&self.family, &other.family))
-            .then_with(|| self.value.unwrap_or(0.0).total_cmp(&other.value.unwrap_or(0.0)))
-            .then_with(|| reading_order(&self.label, &other.label))
+            .then_with(|| self.label_order(other))
             .then_with(|| self.sweep.cmp(&other.sweep))
             .then_with(|| self.extension.cmp(&other.extension))
             .then_with(|| self.condition.order(&other.condition))

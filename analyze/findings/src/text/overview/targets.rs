@@ -33,29 +33,33 @@ pub(super) fn table<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Op
         [row.fault().to_owned()].into_iter().chain(texts).collect()
     });
     let load = load::describe(rows[0].0[0].experiment.workload());
-    let mut legends = vec![format!("{load}; runs with a leader change or without any response are left out")];
-    legends.extend(columns[1..].iter().flat_map(|&follower| conclusions(&rows, follower)));
     Some(Table {
         caption: "Share of the throughput that remains during the fault, with its 95 % interval over repeats",
         headings,
         sections: [lines.collect(), Vec::new()],
-        legends,
+        legends: vec![format!("{load}; runs with a leader change or without any response are left out")],
+        conclusions: conclusions(&rows, &columns[1..]),
         notes: Vec::new(),
     })
 }
 
-/// Says under which faults the leader or the follower cost more.
-fn conclusions(rows: &[Row<'_>], follower: SlowMember) -> Vec<String> {
-    let name = name(follower);
-    let costs = rows.iter().filter_map(|row| Some((row.leader_cost(follower)?, row.fault())));
-    let sentences = group(costs, |a, b| a.0 == b.0).into_iter().map(|equal| {
-        let statement = match equal[0].0 {
+/// Says under which faults the leader or a follower cost more. What the runs show comes first.
+fn conclusions(rows: &[Row<'_>], followers: &[SlowMember]) -> Vec<String> {
+    let mut costs = Vec::new();
+    for &follower in followers {
+        costs.extend(rows.iter().filter_map(|row| Some((row.leader_cost(follower)?, follower, row.fault()))));
+    }
+    costs.sort_by_key(|(cost, ..)| *cost);
+    let sentences = group(costs, |a, b| a.0 == b.0 && a.1 == b.1).into_iter().map(|equal| {
+        let (cost, follower, _) = equal[0];
+        let name = name(follower);
+        let statement = match cost {
             LeaderCost::More => format!("A slow leader cost more throughput than a {name}"),
             LeaderCost::Less => format!("A slow leader cost less throughput than a {name}"),
             LeaderCost::Same => format!("A slow leader and a {name} left the same throughput, within x{MARGIN},"),
             LeaderCost::Unknown => format!("The runs do not show whether a slow leader or a {name} costs more"),
         };
-        let faults: Vec<&str> = equal.iter().map(|(_, fault)| *fault).collect();
+        let faults: Vec<&str> = equal.iter().map(|(.., fault)| *fault).collect();
         format!("{statement} at {}.", enumerate(&faults, faults.len()))
     });
     sentences.collect()

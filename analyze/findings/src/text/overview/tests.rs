@@ -97,11 +97,11 @@ fn leader_and_follower_are_ranked_only_where_repeats_show_it() {
     // The first interval is 50 % times or divided by 1.25 ^ (4.303 / sqrt 3).
     assert_eq!(lines(&table)[0], "delay 1ms 50 % (29 to 87 %) 60 % (29 to 123 %)");
     let expected = [
-        "The runs do not show whether a slow leader or a slow follower with clients costs more at delay 1ms and delay 100ms.",
         "A slow leader cost more throughput than a slow follower with clients at delay 5ms.",
         "A slow leader cost less throughput than a slow follower with clients at delay 20ms.",
+        "The runs do not show whether a slow leader or a slow follower with clients costs more at delay 1ms and delay 100ms.",
     ];
-    assert_eq!(table.legends[1..], expected);
+    assert_eq!(table.conclusions, expected);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Selects the warnings that a picture shows. Standard error has them all, as it does for a table.
+//! Tells a figure which runs it shows, and selects its warnings. Standard error has them all, as it does for a table.
 
 use std::collections::BTreeSet;
 
@@ -7,6 +7,7 @@ use findings::design::RatioTo;
 use crate::error::Topic;
 use crate::load::{Listed, warnings};
 use crate::model::{Analysis, RunAnalysis};
+use crate::plots::Figure;
 use crate::{Message, Messages, OptionName};
 
 /// Which other runs contribute to what is drawn of a run.
@@ -19,13 +20,14 @@ pub(super) enum References {
     All,
 }
 
-/// Returns the warnings about the selected runs that are drawn, and about their references.
-pub(super) fn select_warnings(
+/// Describes the selected runs that are drawn, and warns about them and their references.
+pub(super) fn annotate(
+    figure: &Figure,
     analysis: &Analysis,
     is_drawn: impl Fn(&RunAnalysis) -> bool,
     references: References,
     messages: &mut Messages,
-) -> Vec<Message> {
+) -> Figure {
     let drawn: Vec<&RunAnalysis> = analysis.selected().filter(|run| is_drawn(run)).collect();
     let whole_run: Vec<&RunAnalysis> =
         drawn.iter().copied().filter(|run| run.ratio_to() == RatioTo::Baselines).collect();
@@ -37,15 +39,21 @@ pub(super) fn select_warnings(
             candidates.filter(|other| drawn.iter().any(|run| run.factors.is_comparable(&other.factors))).collect()
         }
     };
-    let mut shown = select_warnings_for(drawn.into_iter().chain(others).map(|run| &run.listed).collect(), messages);
+    let mut shown = select_warnings(drawn.iter().copied().chain(others).map(|run| &run.listed).collect(), messages);
     if references == References::None || (references == References::Baselines && whole_run.is_empty()) {
         shown.retain(|warning| warning.topic != Topic::Baselines);
     }
-    shown
+    let drawn: Vec<_> = drawn.iter().map(|run| &run.listed).collect();
+    Figure { warnings: shown, ..figure.with_runs(&drawn) }
+}
+
+/// As [`annotate`], for runs without references.
+pub(super) fn annotate_runs(figure: &Figure, runs: &[&Listed], messages: &mut Messages) -> Figure {
+    Figure { warnings: select_warnings(runs.to_vec(), messages), ..figure.with_runs(runs) }
 }
 
 /// Returns the warnings for a picture of these runs. Also adds a note if they come from several sweeps.
-pub(super) fn select_warnings_for(mut runs: Vec<&Listed>, messages: &mut Messages) -> Vec<Message> {
+fn select_warnings(mut runs: Vec<&Listed>, messages: &mut Messages) -> Vec<Message> {
     runs.sort_by_key(|run| &run.run);
     runs.dedup_by_key(|run| &run.run);
     note_mixed_sweeps(&runs, messages);
