@@ -48,8 +48,7 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
     let whole = run.table.iter().filter(|row| row.is_whole);
     let throughput = Vec::from_iter(whole.map(|row| (row.span_s(), row.ops_per_s)));
     let bands = Bands::new(&sampled.latency, run.deadline_ms);
-    let lines =
-        SHOWN.into_iter().filter_map(|(name, failures)| MetricLines::new(sampled, &figure.wording, name, failures));
+    let lines = SHOWN.into_iter().filter_map(|(name, failures)| MetricLines::new(sampled, figure, name, failures));
     let (panels, missing): (Vec<MetricLines>, Vec<MetricLines>) = lines.partition(|lines| !lines.is_empty());
 
     let x = figure.time_axis(run.end_s.max(1e-3))?;

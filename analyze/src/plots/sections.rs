@@ -178,7 +178,9 @@ impl Sections {
     /// Returns the bold lines of a title, and the others.
     fn title_lines(&self, title: &PanelTitle<'_>, titles: &[PanelTitle<'_>], wording: &Wording) -> [Vec<String>; 2] {
         let mut names = vec![wording.readable(&title.label)];
-        names.extend(title.details.iter().flat_map(|details| details.split(", ")).map(|detail| wording.name(detail)));
+        names.extend(title.details.iter().flat_map(|details| details.split(", ")).flat_map(|detail| {
+            wrapped(&wording.name(detail), Font { bold: false, ..SMALLEST_TITLE }, self.title_width())
+        }));
         let repeat = title.label.strip_prefix(&title.factors.label).unwrap_or_default();
         let shared_name = wording.find(&[&title.factors.label, &title.fault]).map(|name| name + repeat);
         if let Some(name) = wording.find(&[&title.label]).or(shared_name) {

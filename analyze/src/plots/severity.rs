@@ -11,7 +11,7 @@ use super::canvas::{GREY, INK, Stroke};
 use super::heading::{Heading, Swatch};
 use super::panels::MARGIN;
 use super::scale::Domain;
-use super::{Figure, Picture};
+use super::{AxisScale, Figure, Picture};
 use super::{counted, distinct, shared};
 use crate::Result;
 use crate::effects::delta::DeltaRow;
@@ -119,7 +119,12 @@ fn y_domain(panels: &[Plotted<'_>], metric: Metric, figure: &Figure) -> Result<D
     let curves = || panels.iter().filter(|panel| panel.of.metric == metric).flat_map(|panel| &panel.curves);
     let points = || curves().flat_map(|curve| &curve.points);
     let ratios = points().flat_map(|point| std::iter::once(point.ratio).chain(point.runs.iter().copied()));
-    let (low, high) = ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.12);
+    let (low, high) = if figure.y_scale == Some(AxisScale::Linear) {
+        // One wide interval would flatten the curves.
+        ratio_range(ratios, std::iter::empty(), 1.1, 0.02)
+    } else {
+        ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.12)
+    };
     let decades = if metric == Metric::Throughput { 2.0 } else { 0.0 };
     let domain = Domain::for_logarithms((low + decades, high + decades), figure.y_limits, figure.y_scale)?;
     let (low, high) = domain.range;

@@ -7,7 +7,7 @@ use crate::numbers::number;
 use crate::plots::axis::{log_ms, spread};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, LineStyle, Stroke};
 use crate::plots::panels::Panel;
-use crate::plots::{Wording, group_by_key};
+use crate::plots::{Figure, group_by_key};
 use crate::tables::samples::{METRICS, Metric, position};
 
 struct SampledLine {
@@ -26,7 +26,7 @@ pub(super) struct MetricLines {
 
 impl MetricLines {
     /// `failures` names the metric that counts requests without a response. Returns `None` for an unknown metric.
-    pub(super) fn new(sampled: &MemberSeries, wording: &Wording, name: &str, failures: Option<&str>) -> Option<Self> {
+    pub(super) fn new(sampled: &MemberSeries, figure: &Figure, name: &str, failures: Option<&str>) -> Option<Self> {
         let column = position(name)?;
         let failures = failures.and_then(position);
         let mut lines = Vec::new();
@@ -36,7 +36,9 @@ impl MetricLines {
                 let ends = other_end.into_iter().chain([member]);
                 let names = ends.map(|end| {
                     let shown = shown_name(end, &sampled.targets);
-                    wording.find(&[end, &shown]).unwrap_or(shown)
+                    let name = figure.wording.find(&[end, &shown]);
+                    // Where room is scarce, a link's colour alone shows the fault.
+                    name.unwrap_or(if other_end.is_some() && figure.is_narrow() { end.clone() } else { shown })
                 });
                 let failed = rows.iter().filter(|row| failures.and_then(|column| row.values[column]) > Some(0.0));
                 lines.push(SampledLine {

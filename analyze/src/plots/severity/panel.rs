@@ -155,6 +155,10 @@ impl Plotted<'_> {
             let has_room = at == farthest || (farthest - at).abs() >= 2.0 * NAME_REACH;
             let y = if has_room { at + away * NAME_REACH } else { one - away * NAME_REACH };
             let y = y.clamp(panel.top(), panel.bottom() - NAME_REACH);
+            // On a linear axis, both thresholds can lie at the bottom.
+            if at != farthest && (y - farthest - away * NAME_REACH).abs() < font.size {
+                continue;
+            }
             let width = text_width(name, font);
             let is_free = |right: &f64| {
                 let rectangle = ((right - width - 2.0, y - NAME_REACH + 1.0), (right + 2.0, y + NAME_REACH - 1.0));
