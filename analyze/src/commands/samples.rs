@@ -19,9 +19,9 @@ pub(super) fn help() -> String {
 
 const HELP: &str = "\
 The data has one row per second, member and metric, with the columns run, label, second, member, metric, unit, \
-value and seen_from. Second s covers [s, s + 1) after the warm-up. Unsampled values are null (empty in CSV), never 0. etcd's \
-counters are shown as their increase during the second, interpolated at its boundaries; they are null across a \
-sampling gap or a restart.
+value and seen_from. Second s covers [s, s + 1) after the warm-up. Unsampled values are null (empty in CSV), \
+never 0. etcd's counters are shown as their increase during the second, interpolated at its boundaries; they are null \
+across a sampling gap or a restart.
 
 Status requests and TCP connects are sampled 10 times per second; etcd probes its peers about every 30 s. The upper \
 bound of a p99 is a bucket boundary in etcd's histogram. Raft lag is null for the leader.

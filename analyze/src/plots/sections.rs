@@ -134,7 +134,9 @@ impl Sections {
         let columns = columns.min((room / (width_min + COLUMN_GAP)) as usize).clamp(1, heading.figure.columns_max);
         let width = room / columns as f64 - COLUMN_GAP;
         let is_narrow = heading.figure.is_narrow();
-        let square = (width * if is_narrow { 0.65 } else { 0.95 }).clamp(HEIGHT_MIN, 300.0);
+        // The figure that opens a page must fit its first screen.
+        let height_max = if heading.figure.is_for_print { 300.0 } else { 240.0 };
+        let square = (width * if is_narrow { 0.65 } else { 0.95 }).clamp(HEIGHT_MIN, height_max);
         let height = match shape {
             Shape::Flat => (width * 0.6).clamp(HEIGHT_MIN, 190.0),
             Shape::Square => square,
@@ -178,19 +180,18 @@ impl Sections {
     /// Returns the bold lines of a title, and the others.
     fn title_lines(&self, title: &PanelTitle<'_>, titles: &[PanelTitle<'_>], wording: &Wording) -> [Vec<String>; 2] {
         let mut names = vec![wording.readable(&title.label)];
-        names.extend(title.details.iter().flat_map(|details| details.split(", ")).flat_map(|detail| {
-            wrapped(&wording.name(detail), Font { bold: false, ..SMALLEST_TITLE }, self.title_width())
-        }));
+        names.extend(title.details.iter().flat_map(|details| details.split(", ")).map(|detail| wording.name(detail)));
+        names.retain(|name| !name.is_empty());
         let repeat = title.label.strip_prefix(&title.factors.label).unwrap_or_default();
         let shared_name = wording.find(&[&title.factors.label, &title.fault]).map(|name| name + repeat);
         if let Some(name) = wording.find(&[&title.label]).or(shared_name) {
             // The details stay, and so does the line that the counts are in.
-            names.remove(0);
+            let mut names = self.wrap_names(&names[1..]);
             names.extend((self.counts_height == 0.0).then(String::new));
             return [wrapped_anywhere(&name, self.title_font, self.title_width()), names];
         }
         if faults_differ(titles) {
-            return [self.wrap_fault(&title.fault, self.title_font), names];
+            return [self.wrap_fault(&title.fault, self.title_font), self.wrap_names(&names)];
         }
         let mut rest = self.wrap_fault(&title.fault, NOTE);
         if names.len() > 1 && titles.iter().all(|other| other.label == title.label) {
@@ -198,6 +199,12 @@ impl Sections {
         }
         let bold = names.iter().flat_map(|name| wrapped_anywhere(name, SMALLEST_TITLE, self.title_width()));
         [bold.collect(), rest]
+    }
+
+    /// Breaks the names that would otherwise shrink too far.
+    fn wrap_names(&self, names: &[String]) -> Vec<String> {
+        let font = Font { bold: false, ..SMALLEST_TITLE };
+        names.iter().flat_map(|name| wrapped_anywhere(name, font, self.title_width())).collect()
     }
 
     pub(super) fn panel_size(&self) -> (f64, f64) {

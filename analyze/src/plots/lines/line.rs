@@ -173,7 +173,7 @@ impl Line {
         Ok(())
     }
 
-    /// Joins the middles of adjacent bins. It has a step at each edge of a fault, where a slope would begin before its cause.
+    /// Joins the middles of adjacent bins, with a step at each fault edge, where a slope would begin before its cause.
     fn path(&self, bins: &[Bin]) -> Vec<(f64, f64)> {
         let windows_s = self.windows_s.iter().take(1).chain(self.faults.iter().map(|fault| &fault.windows_s)).flatten();
         let mut edges_s: Vec<f64> = windows_s.flat_map(|&(from_s, to_s)| [from_s, to_s]).collect();
