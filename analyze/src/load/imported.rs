@@ -119,9 +119,8 @@ impl MissingInputs {
         let options: Option<Vec<&str>> = missing.iter().map(|input| input.import_options()).collect();
         Some(Self {
             problem: format!("the imported files of {} lack {}", enumerate(&names, 2), inputs.join(", and ")),
-            remedy: options.map(|options| {
-                format!("delete each such run, and repeat `analyze import` with {}", options.join(", "))
-            }),
+            remedy: options
+                .map(|options| format!("repeat `analyze import` into a new --dir, with {}", options.join(", "))),
         })
     }
 

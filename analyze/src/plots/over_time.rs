@@ -128,7 +128,7 @@ fn notes(runs: &[Run], experiments: &[ExperimentLines<'_>], figure: &Figure) -> 
         (experiments.len() < runs.len()).then_some(&repeats),
         Some("Throughput is plotted when responses arrived, the rest when requests were due."),
         has_failures.then_some(failures),
-        has_empty_bins.then_some("Where no request was due, latency is that of the slowest one in flight, if any."),
+        has_empty_bins.then_some("Where no request was due, latency lines show the slowest one in flight, if any."),
         describe_long_bins(runs).as_deref(),
         figure.zoom_note(),
     ])

@@ -119,10 +119,9 @@ fn samples_are_a_table_second_by_second() {
     let mut lines = out.lines();
     assert_eq!(lines.next(), Some("run,label,second,member,metric,unit,value,seen_from"));
     assert_eq!(lines.clone().count(), 30 * 3 * 2);
-    let has = |row: &str| out.lines().any(|line| line == format!("{run},delay20_mid,{row},"));
     // etcd0 was asked in second 10 and did not answer; in each second of this run a member was asked.
     for row in ["10,etcd0,status_unanswered,requests,1.0", "9,etcd0,status_unanswered,requests,0.0"] {
-        assert!(has(row), "no {row} in {out}");
+        assert!(out.lines().any(|line| line == format!("{run},delay20_mid,{row},")), "no {row} in {out}");
     }
     let value = |second: i64, member: &str| -> f64 {
         let start = format!("{run},delay20_mid,{second},{member},wal_fsync_mean_ms,ms,");

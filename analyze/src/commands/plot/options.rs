@@ -93,7 +93,7 @@ impl PlotOptions {
         TimeRange { from_ns: self.from_ns, to_ns: self.to_ns }
     }
 
-    /// The logarithmic scale of percentiles is that of nines.
+    /// A logarithmic axis of percentiles counts nines.
     pub(super) fn cdf_scale(&self) -> Scale {
         if self.yscale == Some(AxisScale::Linear) { Scale::Linear } else { self.scale.unwrap_or_default() }
     }

@@ -36,7 +36,7 @@ impl View {
         if options.kind.is_some() {
             return Ok(Self::Throughput);
         }
-        // In a closed loop, limits are those of throughput, which reflects latency there.
+        // In a closed loop, limits apply to throughput, which reflects latency there.
         if options.y_limits().is_set()
             && runs.iter().all(|run| run.listed.manifest.spec.workload.pacing == Pacing::Closed)
         {

@@ -207,7 +207,7 @@ fn circumstances(group: &[&RunAnalysis], basis: Basis<'_>) -> Vec<(&'static str,
     } else if basis == Basis::Untimed {
         lines.push((
             "time of the fault",
-            "unknown; to set it, delete the imported run and repeat `analyze import` with --inject-at".to_owned(),
+            "unknown; to set it, repeat `analyze import` into a new --dir, with --inject-at".to_owned(),
         ));
     }
     lines.extend(clients(group).map(|clients| ("setup", clients)));

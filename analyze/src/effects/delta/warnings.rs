@@ -58,7 +58,7 @@ fn why_without_phases(run: &RunAnalysis) -> &'static str {
     if run.info.phases.window().is_some() {
         "no operation was due during the fault"
     } else if run.listed.manifest.imported.is_some() && run.factors.fault.is_some() {
-        "the time of the fault is unknown; to set it, delete the imported run and repeat `analyze import` with --inject-at"
+        "the time of the fault is unknown; to set it, repeat `analyze import` into a new --dir, with --inject-at"
     } else {
         "no fault was injected"
     }

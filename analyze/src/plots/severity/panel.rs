@@ -2,7 +2,7 @@
 
 use plotters::style::{RGBColor, WHITE};
 
-use super::curves::{Line, Mark, Plotted};
+use super::curves::{Line, Plotted};
 use super::strengths::StrengthAxis;
 use crate::Result;
 use crate::effects::severity::USUAL;
@@ -213,10 +213,17 @@ impl Line<'_> {
 
     /// Where the points lie, and the line with its beginning.
     fn places(&self, panel: &Panel, x: &StrengthAxis) -> Places {
-        let at = |point: &Mark<'_>| (panel.x.at(x.place(point.row.fault_value)), panel.y.at(point.ratio));
-        let line: Vec<_> = self.points.iter().filter(|point| point.row.leader_changes == 0).map(at).collect();
+        let points: Vec<_> =
+            self.points.iter().map(|point| panel.at((x.place(point.row.fault_value), point.ratio))).collect();
+        let line: Vec<_> = self
+            .points
+            .iter()
+            .zip(&points)
+            .filter(|(point, _)| point.row.leader_changes == 0)
+            .map(|(_, &position)| position)
+            .collect();
         let beginning = if x.has_origin() { line.first().map(|&first| (panel.at((0.0, 0.0)), first)) } else { None };
-        Places { points: self.points.iter().map(at).collect(), line, beginning }
+        Places { points, line, beginning }
     }
 
     /// What lies under no name: the line, the bars and the marks.
