@@ -68,7 +68,7 @@ demo: needs-demo ## Record a follower with a delay and with packet loss, and plo
 
 install: needs-install ## Build optimised programs, and put them into ~/.local/bin (PREFIX=/usr/local: into its bin)
 	cargo build --release --workspace --bins
-	install -D --strip --target-directory "$(BIN)" $(TARGET)/release/recorder $(TARGET)/release/analyze
+	install --strip --target-directory "$(BIN)" $(TARGET)/release/recorder $(TARGET)/release/analyze
 	@[ "$$(command -v analyze)" -ef "$(BIN)/analyze" ] || echo 'To use them: export PATH="$(BIN):$$PATH"'
 
 notebook: needs-python ## Open the quick start in Jupyter, with the demo's build (JUPYTER_FLAGS=--no-browser: only print its address)
@@ -243,7 +243,7 @@ needs-build: needs-rust
 needs-install: needs-build
 	@mkdir -p "$(BIN)" 2>/dev/null && [ -w "$(BIN)" ] || { \
 		echo 'error: PREFIX: cannot write to $(BIN)'; \
-		echo 'hint: run: make install && sudo install -D -t "$(BIN)" ~/.local/bin/{recorder,analyze}'; exit 1; } >&2
+		echo 'hint: run: make install && sudo mkdir -p "$(BIN)" && sudo install -t "$(BIN)" ~/.local/bin/{recorder,analyze}'; exit 1; } >&2
 	@.ci/need-namespaces || echo 'Installing anyway, since only the sandbox needs them.' >&2
 
 needs-demo: needs-sandbox
@@ -251,7 +251,7 @@ needs-demo: needs-sandbox
 	@PATH="$(USER_PATH)" .ci/need-etcd $(CURRENT_ETCD) >/dev/null
 
 needs-images: needs-etcd
-	@.ci/need docker=docker.io
+	@.ci/need docker=docker.io $(RUN_NEEDS)
 
 needs-python: needs-rust
 	@.ci/need $(BUILD_NEEDS) $(PYTHON_NEEDS)

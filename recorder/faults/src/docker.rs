@@ -12,6 +12,7 @@ mod cpu;
 mod down;
 mod engine;
 mod find;
+mod helper_image;
 pub mod image;
 mod labels;
 pub mod logs;

@@ -9,7 +9,8 @@ use clap::Args;
 pub struct EtcdOptions {
     /// Path of an etcd binary, or an installed version such as 3.7
     ///
-    /// Use etcd1:3.6 to set it for one member. [default: $ETCD, or etcd on PATH]
+    /// Use etcd1:3.6 to set it for one member. For new containers, a full version such as 3.7.4 chooses the image.
+    /// [default: $ETCD, or etcd on PATH]
     #[arg(id = "etcd", long = "etcd", value_name = "PROGRAM", help_heading = "Cluster")]
     pub program: Option<PathBuf>,
     /// Fail unless etcd has exactly this version [default: $ETCD_VERSION, or any version]
@@ -34,7 +35,7 @@ pub struct EtcdOptions {
     /// Enable authentication, with user root and password laggard; short for --etcd-flag auth-token=simple
     #[arg(long = "users", help_heading = "Cluster")]
     pub has_users: bool,
-    /// Image for new etcd containers [default: $ETCD_IMAGE, or the public image, or the one built by `make images`]
+    /// Image for new etcd containers [default: $ETCD_IMAGE, or the public image of $ETCD_VERSION or of a current etcd]
     #[arg(long, value_name = "IMAGE", help_heading = "Cluster")]
     pub image: Option<String>,
 }

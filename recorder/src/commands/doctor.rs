@@ -10,7 +10,7 @@ use recorder_cluster::etcd;
 use recorder_cluster::etcd::installed;
 use recorder_engine::app::definition;
 use recorder_faults::docker::Engine;
-use recorder_faults::docker::image::TOOLS_IMAGE;
+use recorder_faults::docker::sidecar::recorder_path;
 use recorder_faults::faults::{self, Mechanism, seccomp};
 use recorder_faults::sandbox;
 use recorder_system::data_dir;
@@ -94,6 +94,8 @@ pub(crate) fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
     }
     terminal::data(if ready {
         "runs can be recorded here"
+    } else if matches!(docker, Finding::Yes(_)) {
+        "runs cannot be recorded in a sandbox yet; fix the items marked NO, or use containers with --cluster docker"
     } else {
         "runs cannot be recorded here yet; fix the items marked NO"
     })?;
@@ -133,15 +135,12 @@ fn tried<T: Serialize + DeserializeOwned>(what: impl FnOnce() -> Result<T>) -> R
     subprocess::find_out(|| Ok(what().map_err(|error| error.one_line())))
 }
 
-/// Returns the Docker engine's properties, and whether it has the images for runs in containers.
+/// Returns the Docker engine's version and the name of the helper image, which it builds if necessary.
 fn engine() -> Result<String> {
     super::block_on(async {
         let engine = Engine::connect().await?;
-        let tools = match engine.image_id(TOOLS_IMAGE).await? {
-            Some(_) => "",
-            None => "; run `make images` before recording in containers",
-        };
-        Ok(format!("engine {}{tools}", engine.version()))
+        let image = engine.ensure_helper_image(&recorder_path()?).await?;
+        Ok(format!("engine {}, helper image {image}", engine.version()))
     })
 }
 

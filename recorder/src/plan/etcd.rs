@@ -65,6 +65,21 @@ pub(crate) fn spec(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
     Ok(etcd)
 }
 
+/// As [`spec`], for a cluster of containers that stays up. A version stands for its image there.
+pub(crate) fn spec_for_containers(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
+    let mut etcd = spec(options)?;
+    let Some(text) = &options.program else { return Ok(etcd) };
+    for (member, program) in by_member(&text.to_string_lossy()) {
+        if !is_version(&program) {
+            return Err(OptionError::invalid("--etcd", "containers run the etcd in their image")
+                .value(program)
+                .hint("use a version such as 3.7.4, or --image"));
+        }
+        etcd.set_program(member, &program);
+    }
+    Ok(etcd)
+}
+
 /// Maps those values of `etcd` that contain a binary's path to their text in labels, which has its version instead. If
 /// a version is already taken by another path or by a literal version, a number is added: `3.7.4+2`.
 pub(crate) fn label_texts(values: &[&str]) -> BTreeMap<String, String> {

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use futures_util::future::BoxFuture;
 use itertools::Itertools;
 use recorder_faults::docker::{
-    ClusterLock, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Role, Selection, SessionLabel, Sidecar,
-    SidecarNetwork, Status, UpSpec,
+    ClusterLock, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Selection, SessionLabel, Sidecar, Status,
+    UpSpec,
 };
 use recorder_faults::faults::fault_process::FaultProcess;
 use recorder_faults::faults::placement::Site;
@@ -26,7 +26,7 @@ use run_folder::RunSpec;
 use run_folder::spec::{ClientPlace, CongestionControl};
 use tracing::debug;
 
-use self::agents::{CLIENT, expect, listen, spec, start_agents};
+use self::agents::{CLIENT, PROBE, expect, listen, probe_spec, start_agents};
 use self::faults::{at_each_member, clear_stale_faults};
 use self::members::access_to;
 use super::network_location::{NetworkLocation, client_threads};
@@ -37,12 +37,19 @@ use crate::agent::Agent;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::transport::sockets::Sockets;
 
-/// Name of the location where mechanisms are tested.
-const PROBE: &str = "probe";
 /// Time limit for a container to accept a connection from the host.
 const REACH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval between two requests to the engine for the containers' states.
 const STATE_INTERVAL: Duration = Duration::from_millis(500);
+
+/// What the options say about the image of new containers.
+#[derive(Debug, Clone, Copy)]
+pub struct ImageRequest<'a> {
+    /// The image's name.
+    pub name: Option<&'a str>,
+    /// The version of etcd that it must have.
+    pub version: Option<&'a str>,
+}
 
 /// The containers that a run uses. Call [`Platform::end`] at the end; otherwise, what was created for the run stays
 /// until the next recorder removes it.
@@ -95,7 +102,7 @@ impl Containers {
     pub async fn take(
         selection: &Selection,
         spec: &RunSpec,
-        image: Option<&str>,
+        image: ImageRequest<'_>,
         folder: &Path,
         credentials: &Credentials,
     ) -> Result<Self> {
@@ -113,7 +120,7 @@ impl Containers {
         engine: &Engine,
         selection: &Selection,
         spec: &RunSpec,
-        image: Option<&str>,
+        image: ImageRequest<'_>,
         folder: &Path,
         credentials: &Credentials,
     ) -> Result<Self> {
@@ -312,13 +319,14 @@ impl Containers {
 async fn create_cluster(
     engine: &Engine,
     spec: &RunSpec,
-    image: Option<&str>,
+    image: ImageRequest<'_>,
     session: &SessionLabel,
 ) -> Result<FoundCluster> {
     let spec = UpSpec {
         naming: Naming::etcd(),
         nodes: spec.cluster.nodes,
-        image: image.map(str::to_owned),
+        image: image.name.map(str::to_owned),
+        version: image.version.map(str::to_owned),
         etcd: spec.cluster.etcd.clone(),
         publish: PublishPorts::Free,
         session: session.clone(),
@@ -418,7 +426,11 @@ impl Platform for Containers {
     }
 
     fn version_hint(&self) -> &'static str {
-        "use --image to choose an image of that version"
+        if self.adopted {
+            "start the containers from an image of that version, or omit --etcd-version and unset ETCD_VERSION"
+        } else {
+            "use --image to choose an image of that version"
+        }
     }
 }
 
@@ -458,7 +470,7 @@ pub async fn mechanisms(engine: &Engine, folder: &Path) -> Result<Vec<Mechanism>
     let folder = DataDir::create(folder)?;
     let tried = async {
         let listener = listen(folder.path())?;
-        let spec = spec(&Naming::etcd(), &session, Role::Probe, SidecarNetwork::Alone, folder.path(), PROBE, true)?;
+        let spec = probe_spec(engine, &Naming::etcd(), &session, folder.path()).await?;
         let sidecars = vec![engine.start_sidecar(&spec).await?];
         let agents = expect(engine, listener, &[PROBE.to_owned()], sidecars).await?.0;
         let works = |mechanism: &Mechanism| agents[0].try_mechanism(*mechanism).is_ok();

@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use recorder_cluster::cluster::Cluster;
-use recorder_cluster::cluster::containers::{self, Containers};
+use recorder_cluster::cluster::containers::{self, Containers, ImageRequest};
 use recorder_cluster::cluster::quota::QuotaWatch;
 use recorder_cluster::etcd::filled_data::FilledData;
 use recorder_cluster::etcd::{Program, member_name};
@@ -144,9 +144,8 @@ async fn new_cluster(planned: &PlannedRun, setting: &Setting<'_>, folder: &RunFo
             cluster
         }
         ClusterSource::Containers(selection) => {
-            let containers =
-                Containers::take(selection, &planned.spec, options.image.as_deref(), &data, &options.credentials)
-                    .await?;
+            let image = ImageRequest { name: options.image.as_deref(), version: options.etcd_version.as_deref() };
+            let containers = Containers::take(selection, &planned.spec, image, &data, &options.credentials).await?;
             Cluster::from_containers(containers).await?
         }
     };

@@ -104,6 +104,11 @@ impl Engine {
         self.info.architecture.as_deref().unwrap_or_default()
     }
 
+    /// Returns its architecture as images name it, as in `amd64`.
+    pub(super) fn image_architecture(&self) -> &str {
+        self.version.arch.as_deref().unwrap_or_default()
+    }
+
     fn has_security_option(&self, name: &str) -> bool {
         let wanted = format!("name={name}");
         let options = self.info.security_options.as_deref().unwrap_or_default();

@@ -10,15 +10,13 @@ use recorder_system::error::{Error, Result};
 use recorder_system::reporter;
 use tonic::codegen::tokio_stream::StreamExt;
 
-use super::Engine;
 use super::calls::Failure;
+use super::{Engine, UpSpec};
 
 /// The public etcd image, used by default.
 pub(crate) const PUBLIC_IMAGE: &str = "quay.io/coreos/etcd:v3.7.4";
 /// Built by `make images`, for machines without access to the public image's registry.
 pub const OWN_IMAGE: &str = "laggard/etcd:latest";
-/// Built by `make images` for sidecars, with the programs that faults need.
-pub const TOOLS_IMAGE: &str = "laggard/tools:latest";
 
 /// Time limit for pulling an image.
 const PULL_TIMEOUT: Duration = Duration::from_secs(15 * 60);
@@ -28,44 +26,52 @@ const PULL_SILENCE_MAX: Duration = Duration::from_secs(60);
 const PULL_PROGRESS: Duration = Duration::from_secs(5);
 
 impl Engine {
-    /// Chooses the members' image: `asked`, else `$ETCD_IMAGE`, else the public one or that of `make images`, whichever
-    /// the engine has. If it has neither, the public one is pulled. Also returns why an image was chosen that was not
-    /// requested. A version stands for its image.
-    pub async fn choose_image(&self, asked: Option<&str>) -> Result<(String, Option<String>)> {
-        let of_version = asked.filter(|image| is_version(image)).map(|version| version.trim_start_matches('v'));
-        let of_version = match of_version {
-            Some(version) if version_numbers(version).is_none() => {
-                return Err(Error::usage(format!(
-                    "cannot choose a Docker image for etcd {version} without a full version number"
-                ))
-                .hint("use a version such as 3.7.4, or --image"));
-            }
-            Some(version) => {
-                let own = format!("{}:{version}", name_and_tag(OWN_IMAGE).0);
-                let public = || format!("{}:v{version}", name_and_tag(PUBLIC_IMAGE).0);
-                Some(if self.image_id(&own).await?.is_some() { own } else { public() })
-            }
-            None => None,
-        };
-        let asked = of_version.as_deref().or(asked);
+    /// Chooses a member's image, and pulls it if necessary: the image or version of `--etcd`, else `--image`, else
+    /// `$ETCD_IMAGE`, else the image of the required version, else the default. Also returns why a default was chosen.
+    pub(super) async fn choose_image(&self, spec: &UpSpec, member: &str) -> Result<(String, Option<String>)> {
         let variable = std::env::var("ETCD_IMAGE").ok().filter(|image| !image.is_empty());
-        let option = if of_version.is_some() { "--etcd" } else { "--image" };
-        let asked = asked.map(|image| (image.to_owned(), option));
-        let of_variable = variable.map(|image| (image, "$ETCD_IMAGE"));
-        if let Some((image, origin)) = asked.or(of_variable) {
-            if self.image_id(&image).await?.is_none() {
-                self.pull(&image).await.map_err(|reason| {
-                    Error::environment(format!(
-                        "{origin} {image}: the image is not available locally and cannot be pulled: {reason}"
-                    ))
-                    .hint(format!(
-                        "pull or build it, or omit {origin} to use the default image (`make images` builds \
-                         {OWN_IMAGE})"
-                    ))
-                })?;
-            }
-            return Ok((image, None));
+        let requests = [
+            ("--etcd", spec.etcd.program(member)),
+            ("--image", spec.image.as_deref()),
+            ("$ETCD_IMAGE", variable.as_deref()),
+            ("--etcd-version or $ETCD_VERSION", spec.version.as_deref().filter(|version| is_version(version))),
+        ];
+        let Some((origin, requested)) = requests.into_iter().find_map(|(origin, value)| Some((origin, value?))) else {
+            return self.choose_default_image().await;
+        };
+        let image = if is_version(requested) {
+            self.image_for_version(requested.trim_start_matches('v')).await.map_err(|error| error.context(origin))?
+        } else {
+            requested.to_owned()
+        };
+        if self.image_id(&image).await?.is_none() {
+            self.pull(&image).await.map_err(|reason| {
+                Error::environment(format!(
+                    "{origin}: image {image} is not available locally and cannot be pulled: {reason}"
+                ))
+                .hint("pull or build it, or use --image with one that `docker images` lists")
+            })?;
         }
+        Ok((image, None))
+    }
+
+    /// Returns an image of this version of etcd that the engine has, or else the public one.
+    async fn image_for_version(&self, version: &str) -> Result<String> {
+        if version_numbers(version).is_none() {
+            return Err(Error::usage(format!(
+                "cannot choose a Docker image for etcd {version} without a full version number"
+            ))
+            .hint("use a version such as 3.7.4, or --image"));
+        }
+        let own = format!("{}:{version}", name_and_tag(OWN_IMAGE).0);
+        if self.image_id(&own).await?.is_some() {
+            return Ok(own);
+        }
+        Ok(format!("{}:v{version}", name_and_tag(PUBLIC_IMAGE).0))
+    }
+
+    /// Returns the public image or the one of `make images`, whichever the engine has. Otherwise pulls the public one.
+    async fn choose_default_image(&self) -> Result<(String, Option<String>)> {
         if self.image_id(PUBLIC_IMAGE).await?.is_none() {
             if self.image_id(OWN_IMAGE).await?.is_some() {
                 let note = format!(
@@ -77,10 +83,7 @@ impl Engine {
                 Error::environment(format!(
                     "image {PUBLIC_IMAGE} is not available locally and cannot be pulled: {reason}"
                 ))
-                .hint(format!(
-                    "run `make images` to build {OWN_IMAGE} as a fallback, or choose an image with --image or \
-                     $ETCD_IMAGE"
-                ))
+                .hint("use --image or $ETCD_IMAGE with one that `docker images` lists, or use --cluster sandbox")
             })?;
         }
         Ok((PUBLIC_IMAGE.to_owned(), Some(format!("using the default image {PUBLIC_IMAGE}"))))

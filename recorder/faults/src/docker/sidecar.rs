@@ -1,7 +1,6 @@
 //! Starts the recorder's own containers beside a cluster's: agents in members' network namespaces, clients, probes.
 //!
-//! They run this recorder's executable, mounted from the host over the one in the tools image, so that both ends are
-//! the same build.
+//! They run this recorder's executable, mounted from the host, so that both ends are the same build.
 
 use std::collections::{HashMap, VecDeque};
 use std::os::unix::fs::MetadataExt;
@@ -12,6 +11,7 @@ use std::time::Duration;
 use bollard::container::AttachContainerResults;
 use bollard::models::{ContainerCreateBody, HostConfig, Mount, MountType, RestartPolicy, RestartPolicyNameEnum};
 use bollard::query_parameters::{AttachContainerOptionsBuilder, CreateContainerOptionsBuilder};
+use run_folder::shell::quoted;
 use tracing::debug;
 // bollard returns tonic's streams; this trait reads them.
 use recorder_system::error::{Error, Result};
@@ -34,6 +34,14 @@ const OUTPUT_BYTES_MAX: usize = 16 * 1024;
 
 /// Time limit for the end of a sidecar's output.
 const LAST_WORDS_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Returns the path of the running recorder, which sidecars get mounted.
+pub fn recorder_path() -> Result<PathBuf> {
+    std::env::current_exe().ok().filter(|path| path.is_file()).ok_or_else(|| {
+        Error::environment("the recorder's executable was deleted or replaced while it was running")
+            .hint("run the command again")
+    })
+}
 
 /// The purpose of a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::AsRefStr)]
@@ -88,7 +96,7 @@ pub struct SidecarSpec {
     pub socket_dir: Option<PathBuf>,
     /// The program and its arguments.
     pub command: Vec<String>,
-    /// Its image: [`super::image::TOOLS_IMAGE`].
+    /// Its image, from [`Engine::ensure_helper_image`].
     pub image: String,
 }
 
@@ -130,10 +138,6 @@ impl Engine {
     pub async fn start_sidecar(&self, spec: &SidecarSpec) -> Result<Sidecar> {
         let made_in = unique();
         let name = format!("laggard-{}-{}-{made_in}", spec.role.as_ref(), spec.cluster.cluster());
-        if self.image_id(&spec.image).await?.is_none() {
-            return Err(Error::environment(format!("Docker image {} is not available locally", spec.image))
-                .hint("build it with `make images`"));
-        }
         debug!(name, network = ?spec.network, "starting a sidecar");
         let body = self.sidecar_body(spec, &made_in)?;
         let options = CreateContainerOptionsBuilder::new().name(&name).build();
@@ -214,6 +218,13 @@ impl Engine {
                 self.socket()
             ))
             .hint("run Docker directly on this machine, not in a VM or another container");
+        }
+        if message.contains(RECORDER_INSIDE) && message.contains("permission denied") {
+            let path = quoted(&spec.executable.to_string_lossy());
+            return Error::environment(format!(
+                "the helper containers run as another user, who may not execute {path}"
+            ))
+            .hint(format!("run `chmod a+rx {path}`"));
         }
         if let SidecarNetwork::Of(member) = &spec.network
             && (failure.is_not_found() || failure.is_conflict() || message.contains("non running container"))

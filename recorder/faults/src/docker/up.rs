@@ -35,6 +35,8 @@ pub struct UpSpec {
     pub nodes: u8,
     /// The members' image; `None` uses `$ETCD_IMAGE` or the default.
     pub image: Option<String>,
+    /// The required version of etcd, which chooses the image if nothing else does.
+    pub version: Option<String>,
     /// Images and flags that are asked for by member.
     pub etcd: EtcdSpec,
     /// Where client ports are published.
@@ -79,8 +81,7 @@ impl Engine {
         }
         let (mut images, mut image_note) = (Vec::new(), None);
         for index in 0..spec.nodes {
-            let asked = spec.etcd.program(&Naming::etcd().member(index)).or(spec.image.as_deref());
-            let (image, note) = self.choose_image(asked).await?;
+            let (image, note) = self.choose_image(spec, &Naming::etcd().member(index)).await?;
             images.push(image);
             image_note = image_note.or(note);
         }

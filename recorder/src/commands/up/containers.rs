@@ -32,10 +32,12 @@ const READY_POLL: Duration = Duration::from_millis(100);
 
 /// Starts containers that stay up. If that fails, they are removed.
 pub(super) fn bring_up(typed: &UpCommand, session: &str, credentials: &Credentials) -> Result<()> {
-    if typed.etcd.program.is_some() || typed.data_dir.is_some() {
-        return Err(Error::usage("--etcd and --data-dir cannot be used with --cluster docker")
-            .hint("use --image to choose the etcd version; containers store their data in Docker volumes"));
+    if typed.data_dir.is_some() {
+        return Err(Error::usage("--data-dir cannot be used with --cluster docker")
+            .hint("omit it; containers store their data in Docker volumes"));
     }
+    let etcd = plan::etcd::spec_for_containers(&typed.etcd)?;
+
     if typed.etcd.is_tls || typed.etcd.has_users {
         return Err(Error::usage(
             "this command does not support --tls or --users with --cluster docker, because existing volumes may \
@@ -57,7 +59,8 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str, credentials: &Credentia
             naming,
             nodes: typed.nodes,
             image: typed.etcd.image.clone(),
-            etcd: plan::etcd::spec(&typed.etcd)?,
+            version: typed.etcd.clone().with_environment().version,
+            etcd,
             publish: PublishPorts::From(CLIENT_PORT),
             session: SessionLabel::of_this_process(session),
             kept: true,
@@ -141,7 +144,12 @@ async fn wait_until_ready(
         let rows = rows(cluster, credentials).await?;
         if rows.iter().all(|row| row.problem.is_none()) {
             let version = rows.iter().find_map(|row| row.version.clone()).unwrap_or_default();
-            let asked = typed.etcd.clone().with_environment().version;
+            // --etcd takes precedence over the environment.
+            let asked = if typed.etcd.program.is_some() {
+                typed.etcd.version.clone()
+            } else {
+                typed.etcd.clone().with_environment().version
+            };
             return match asked {
                 Some(asked) if asked.trim_start_matches('v') != version => Err(Error::environment(format!(
                     "image {} contains etcd {version}, but --etcd-version or $ETCD_VERSION requires {asked}",

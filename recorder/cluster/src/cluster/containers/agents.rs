@@ -6,8 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recorder_faults::docker::image::TOOLS_IMAGE;
-use recorder_faults::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE};
+use recorder_faults::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE, recorder_path};
 use recorder_faults::docker::{
     Capability, Engine, FoundCluster, Naming, Role, SessionLabel, Sidecar, SidecarNetwork, SidecarSpec,
 };
@@ -19,6 +18,8 @@ use crate::agent::{Agent, KEEP_OFFLOADS, Listener};
 
 /// Name of the clients' own location.
 pub(super) const CLIENT: &str = "client";
+/// Name of the location where mechanisms are tested.
+pub(super) const PROBE: &str = "probe";
 /// Time limit for containers to start and their agents to connect.
 const AGENTS_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -31,22 +32,21 @@ pub(super) async fn start_agents(
     folder: &Path,
     clients: Option<&ClientPlace>,
 ) -> Result<(Vec<Arc<Agent>>, Option<Arc<Agent>>, Vec<Sidecar>)> {
+    let template = probe_spec(engine, &cluster.naming, session, folder).await?;
     let listener = listen(folder)?;
-    let mut names = Vec::new();
-    let mut starting = Vec::new();
-    let mut start = |name: &str, role, network| -> Result<()> {
-        let spec = spec(&cluster.naming, session, role, network, folder, name, clients.is_none())?;
-        names.push(name.to_owned());
-        starting.push(async move { engine.start_sidecar(&spec).await });
-        Ok(())
-    };
+    let mut locations = Vec::new();
     for member in &cluster.members {
-        start(&member.name, Role::Sidecar, SidecarNetwork::Of(member.id.clone()))?;
+        locations.push((member.name.as_str(), Role::Sidecar, SidecarNetwork::Of(member.id.clone())));
     }
     let has_client = clients == Some(&ClientPlace::Own);
     if has_client {
-        start(CLIENT, Role::Client, SidecarNetwork::On(cluster.network_id.clone()))?;
+        locations.push((CLIENT, Role::Client, SidecarNetwork::On(cluster.network_id.clone())));
     }
+    let names: Vec<_> = locations.iter().map(|(name, ..)| name.to_string()).collect();
+    let starting = locations.into_iter().map(|(name, role, network)| {
+        let spec = SidecarSpec { role, network, command: agent_command(name, clients.is_none()), ..template.clone() };
+        async move { engine.start_sidecar(&spec).await }
+    });
     // All at once, because most of the time is spent waiting for the engine; and all to their end, so that a failure
     // leaves none half made.
     let sidecars = join_all(starting).await.into_iter().collect::<Result<_>>()?;
@@ -101,31 +101,28 @@ pub(super) async fn expect(
     Ok((agents, sidecars))
 }
 
-pub(super) fn spec(
+/// Returns the container of an agent without a network, and builds its image if necessary.
+pub(super) async fn probe_spec(
+    engine: &Engine,
     naming: &Naming,
     session: &SessionLabel,
-    role: Role,
-    network: SidecarNetwork,
     folder: &Path,
-    name: &str,
-    keep_offloads: bool,
 ) -> Result<SidecarSpec> {
-    let executable = std::env::current_exe().ok().filter(|path| path.is_file()).ok_or_else(|| {
-        Error::environment("the recorder's executable was deleted or replaced while it was running")
-            .hint("run the command again")
-    })?;
-    let folder = folder.canonicalize().map_err(|error| Error::run(format!("{}: {error}", folder.display())))?;
-    let command = [RECORDER_INSIDE, "agent", SOCKET_DIR_INSIDE, name].into_iter();
-    let command = command.chain(keep_offloads.then_some(KEEP_OFFLOADS));
+    let executable = recorder_path()?;
     Ok(SidecarSpec {
         session: session.clone(),
         cluster: naming.clone(),
-        role,
-        network,
+        role: Role::Probe,
+        network: SidecarNetwork::Alone,
         capabilities: vec![Capability::NetAdmin, Capability::NetRaw],
+        image: engine.ensure_helper_image(&executable).await?,
         executable,
-        socket_dir: Some(folder),
-        command: command.map(str::to_owned).collect(),
-        image: TOOLS_IMAGE.to_owned(),
+        socket_dir: Some(folder.to_owned()),
+        command: agent_command(PROBE, true),
     })
+}
+
+fn agent_command(name: &str, keep_offloads: bool) -> Vec<String> {
+    let command = [RECORDER_INSIDE, "agent", SOCKET_DIR_INSIDE, name].into_iter();
+    command.chain(keep_offloads.then_some(KEEP_OFFLOADS)).map(str::to_owned).collect()
 }

@@ -1,0 +1,95 @@
+//! Builds the image of the recorder's helper containers from this machine's programs.
+//!
+//! The image has no recorder: each container gets the running one mounted. Its tag is a digest of its content, so an image
+//! with other programs or libraries is never used, and concurrent recorders load the very same image. The engine loads an
+//! archive completely or not at all.
+
+mod host_files;
+
+use std::io;
+use std::path::Path;
+
+use bollard::query_parameters::ImportImageOptionsBuilder;
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
+use serde_json::json;
+use sha2::{Digest, Sha256};
+use tar::{Builder, EntryType, Header};
+use tonic::codegen::tokio_stream::StreamExt;
+
+use self::host_files::{Entry, HostFiles};
+use super::Engine;
+
+const REPOSITORY: &str = "laggard/tools";
+const TAG_DIGITS: usize = 12;
+/// Lets users remove the images that upgrades of their system have outdated.
+const LABEL: &str = "laggard.helper";
+
+impl Engine {
+    /// Returns the name of the image in which `recorder` can inject faults. Builds the image if the engine lacks it.
+    pub async fn ensure_helper_image(&self, recorder: &Path) -> Result<String> {
+        let files = HostFiles::collect(recorder)?;
+        let layer = pack(files.entries.iter().map(|(path, entry)| (path.as_path(), entry)))?;
+        let config = json!({
+            "os": "linux",
+            "architecture": self.image_architecture(),
+            "config": {"Env": files.environment(), "Labels": {LABEL: "yes"}},
+            "rootfs": {"type": "layers", "diff_ids": [format!("sha256:{}", sha256(&layer))]},
+            "history": [{"created_by": "recorder"}],
+        });
+        let config = config.to_string().into_bytes();
+        let name = format!("{REPOSITORY}:{}", &sha256(&config)[..TAG_DIGITS]);
+        if self.image_id(&name).await?.is_none() {
+            reporter::status(format_args!("building the helper image {name} from this machine's tc, ip and iptables"));
+            self.load_image(&name, config, layer).await?;
+        }
+        Ok(name)
+    }
+
+    async fn load_image(&self, name: &str, config: Vec<u8>, layer: Vec<u8>) -> Result<()> {
+        let manifest = json!([{"Config": "config.json", "Layers": ["layer.tar"], "RepoTags": [name]}]);
+        let archive = pack([
+            (Path::new("layer.tar"), &Entry::File(layer)),
+            (Path::new("config.json"), &Entry::File(config)),
+            (Path::new("manifest.json"), &Entry::File(manifest.to_string().into_bytes())),
+        ])?;
+        let options = ImportImageOptionsBuilder::new().quiet(true).build();
+        let progress = self.docker.import_image(options, bollard::body_full(archive.into()), None);
+        self.call_to(&format!("to load image {name}"), progress.collect::<Result<Vec<_>, _>>()).await.map(drop)
+    }
+}
+
+fn pack<'a>(entries: impl IntoIterator<Item = (&'a Path, &'a Entry)>) -> Result<Vec<u8>> {
+    let mut archive = Builder::new(Vec::new());
+    let appended = entries.into_iter().try_for_each(|(path, entry)| append(&mut archive, path, entry));
+    appended
+        .and_then(|()| archive.into_inner())
+        .map_err(|error| Error::environment(format!("cannot pack the helper image: {error}")))
+}
+
+/// Appends an entry without its owner and time, so that only its content changes the digest.
+fn append(archive: &mut Builder<Vec<u8>>, path: &Path, entry: &Entry) -> io::Result<()> {
+    let path = path.strip_prefix("/").unwrap_or(path);
+    let mut header = Header::new_gnu();
+    header.set_mode(0o755);
+    header.set_size(0);
+    match entry {
+        Entry::Folder { mode } => {
+            header.set_entry_type(EntryType::Directory);
+            header.set_mode(*mode);
+            archive.append_data(&mut header, path, io::empty())
+        }
+        Entry::File(content) => {
+            header.set_size(content.len() as u64);
+            archive.append_data(&mut header, path, content.as_slice())
+        }
+        Entry::Link(target) => {
+            header.set_entry_type(EntryType::Symlink);
+            archive.append_link(&mut header, path, target)
+        }
+    }
+}
+
+fn sha256(bytes: &[u8]) -> String {
+    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+}
