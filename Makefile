@@ -195,6 +195,7 @@ dist: needs-python ## Build what people download into target/dist: a tarball, a 
 test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a fresh place, record a run there and plot it (PROFILE=release: what people get)
 	$(MAKE) dist PROFILE=$(PROFILE)
 	tests/support/dist $(DIST)
+	tests/support/dist-compose $(DIST)
 
 # Not through nextest, because these tests share one virtual machine, which has its own timeout.
 # .ci/rerun reads the message of a failure from the captured output.

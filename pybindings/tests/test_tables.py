@@ -139,7 +139,9 @@ def test_percentiles_are_those_of_plain_pandas(runs: laggard.Runs) -> None:
             assert row[f"{time}_{name}_ms"] == pytest.approx(took_ms[rank], abs=1e-9), (time, name)
     assert row["ok"] == len(ok)
     with open(run.path / "throughput.csv", newline="") as file:
-        assert sum(int(line["ops"]) for line in csv.DictReader(file)) == len(ok)
+        written = sum(int(line["ops"]) for line in csv.DictReader(file))
+    whole_seconds = run.manifest["clock"]["workload_end_ns"] // 10**9
+    assert written == (ok["end_ns"] < whole_seconds * 10**9).sum()
 
 
 def test_missing_is_null(runs: laggard.Runs) -> None:

@@ -129,7 +129,18 @@ fn held(
     let effect = Effect::Fsync { delay_us, jitter_us: 0, distribution: Distribution::Uniform };
     let (mechanism, shape, subjects) = (Mechanism::Seccomp, Shape::Step, Subjects::Members(Vec::new()));
     let (at_ns, until_ns) = (monotonic_ns(), None);
-    ask(Request::Inject(Injection { id: 0, number: 0, mechanism, effect, shape, subjects, at_ns, until_ns, seed: 1 }))?;
+    ask(Request::Inject(Injection {
+        id: 0,
+        number: 0,
+        mechanism,
+        effect,
+        loss: None,
+        shape,
+        subjects,
+        at_ns,
+        until_ns,
+        seed: 1,
+    }))?;
     let mut times = Vec::new();
     // In parts, so that the supervisor is polled in time.
     for _ in 0..turn.calls {

@@ -13,6 +13,7 @@ mod in_use;
 mod keys;
 mod policy;
 pub(crate) mod requirements;
+mod roles;
 
 use std::path::Path;
 
@@ -22,8 +23,8 @@ use recorder_cluster::etcd::installed;
 use recorder_cluster::transport::addresses;
 use recorder_system::error::{Error, Result};
 use recorder_system::runtime;
-use run_folder::RunSpec;
 use run_folder::spec::{Backend, EtcdSpec, is_version};
+use run_folder::{RunSpec, manifest};
 
 pub(crate) use self::containers::select_containers_behind;
 use self::containers::{ContainerCluster, Search};
@@ -69,6 +70,23 @@ pub(crate) struct ResolvedCluster {
 }
 
 impl ResolvedCluster {
+    /// Returns the places with which every run finds this cluster, and never another one that took its place.
+    pub(crate) fn pin(&self, places: &Places) -> Places {
+        Places { containers: self.containers().map(|cluster| cluster.pinned.clone()), ..places.clone() }
+    }
+
+    /// Says how this cluster differs from the containers of an earlier run, if that run had any.
+    pub(crate) fn describe_change(&self, earlier: &manifest::Cluster) -> Option<String> {
+        containers::describe_change(earlier, self.containers().and_then(|cluster| cluster.setup.as_ref()))
+    }
+
+    fn containers(&self) -> Option<&ContainerCluster> {
+        match &self.location {
+            Location::Containers(cluster) => Some(cluster),
+            _ => None,
+        }
+    }
+
     /// Returns the kind of cluster.
     pub(crate) fn backend(&self) -> Backend {
         match self.location {

@@ -100,6 +100,7 @@ fn spec(names: &Naming, nodes: u8) -> UpSpec {
         naming: names.clone(),
         nodes,
         image: Some(image::OWN_IMAGE.into()),
+        version: None,
         etcd: EtcdSpec::default(),
         publish: PublishPorts::Free,
         session: SessionLabel::of_this_process("a test"),
@@ -328,7 +329,7 @@ fn injection(member: &MemberContainer, effect: Effect) -> Injection {
     let form = ProcessKind::Container(member.id.clone());
     let subjects = Subjects::Members(vec![MemberProcess { member: 0, name: member.name.clone(), form }]);
     let (mechanism, shape) = (Mechanism::Engine, Shape::Step);
-    Injection { id: 3, number: 0, mechanism, effect, shape, subjects, at_ns: 0, until_ns: None, seed: 0 }
+    Injection { id: 3, number: 0, mechanism, effect, loss: None, shape, subjects, at_ns: 0, until_ns: None, seed: 0 }
 }
 
 /// Injects a fault for a while, calls `look` meanwhile, and returns the fault's counters.
@@ -469,7 +470,8 @@ fn what_a_killed_recorder_left_is_removed_and_what_is_to_stay_stays() {
         let stay = UpSpec { kept: true, session: dead.clone(), ..spec(&names, 3) };
         let cluster = engine.up(&stay).await.unwrap();
         let place = tempfile::tempdir().unwrap();
-        let sidecar = SidecarSpec { session: dead.clone(), ..sidecar_spec(&names, &cluster, place.path()) };
+        let sidecar =
+            SidecarSpec { session: dead.clone(), ..sidecar_spec(&engine, &names, &cluster, place.path()).await };
         let sidecar = engine.start_sidecar(&sidecar).await.unwrap();
         let removed = engine.remove_stale().await.unwrap();
         assert_eq!(removed.containers, vec![sidecar.name.clone()]);
@@ -498,7 +500,7 @@ fn what_a_killed_recorder_left_is_removed_and_what_is_to_stay_stays() {
     });
 }
 
-fn sidecar_spec(names: &Naming, cluster: &FoundCluster, place: &Path) -> SidecarSpec {
+async fn sidecar_spec(engine: &Engine, names: &Naming, cluster: &FoundCluster, place: &Path) -> SidecarSpec {
     SidecarSpec {
         session: SessionLabel::of_this_process("a test"),
         cluster: names.clone(),
@@ -509,7 +511,7 @@ fn sidecar_spec(names: &Naming, cluster: &FoundCluster, place: &Path) -> Sidecar
         executable: PathBuf::from("/bin/sleep"),
         socket_dir: Some(place.to_path_buf()),
         command: vec!["/usr/local/bin/recorder".into(), "600".into()],
-        image: image::TOOLS_IMAGE.into(),
+        image: engine.ensure_helper_image(Path::new("/bin/sleep")).await.unwrap(),
     }
 }
 
@@ -529,14 +531,11 @@ fn process_facts(container: &str) -> (u64, String, String) {
 #[test]
 fn a_sidecar_has_exactly_the_rights_asked_for() {
     on_engine("laggardtest-sidecar-", |engine, names| async move {
-        if engine.image_id(image::TOOLS_IMAGE).await.unwrap().is_none() {
-            return skip(&format!("image {} is missing: make images", image::TOOLS_IMAGE));
-        }
         const NET_ADMIN: u64 = 1 << 12;
         const NET_RAW: u64 = 1 << 13;
         let cluster = engine.up(&spec(&names, 3)).await.unwrap();
         let place = tempfile::tempdir().unwrap();
-        let base = sidecar_spec(&names, &cluster, place.path());
+        let base = sidecar_spec(&engine, &names, &cluster, place.path()).await;
 
         for (asked, expected) in [
             (vec![], 0),
@@ -577,7 +576,7 @@ fn a_sidecar_has_exactly_the_rights_asked_for() {
         assert!(engine.find_cluster(&names).await.unwrap().is_some(), "members are no sidecars");
 
         let missing = SidecarSpec { image: "laggardtest/none:latest".into(), ..base.clone() };
-        message(engine.start_sidecar(&missing).await, &["laggardtest/none:latest", "make images"]);
+        message(engine.start_sidecar(&missing).await, &["laggardtest/none:latest"]);
         let missing = SidecarSpec { executable: "/nonexistent/recorder".into(), ..base.clone() };
         message(engine.start_sidecar(&missing).await, &["/nonexistent/recorder"]);
         engine.kill(&cluster.members[1].id, "SIGKILL").await.unwrap();
@@ -608,9 +607,9 @@ fn assert_no_more_than_needed(sidecar: &Sidecar) {
 fn a_missing_image_is_told_with_what_to_do() {
     on_engine("laggardtest-image-", |engine, names| async move {
         let spec = UpSpec { image: Some("laggardtest/none:v1".into()), ..spec(&names, 3) };
-        message(engine.up(&spec).await, &["--image laggardtest/none:v1", "make images"]);
+        message(engine.up(&spec).await, &["--image: image laggardtest/none:v1", "docker images"]);
         assert_eq!(left(&names), "");
-        let (chosen, note) = engine.choose_image(None).await.unwrap();
+        let (chosen, note) = engine.choose_image(&UpSpec { image: None, ..spec.clone() }, "etcd0").await.unwrap();
         assert!(note.is_some_and(|note| note.contains(&chosen)));
         let few = UpSpec { nodes: 0, ..spec };
         message(engine.up(&few).await, &["--nodes 0", "1 to 7"]);
@@ -694,9 +693,6 @@ fn a_member_of_the_group_docker_needs_no_root() {
         return;
     }
     on_engine("laggardtest-group-", |engine, names| async move {
-        if engine.image_id(image::TOOLS_IMAGE).await.unwrap().is_none() {
-            return skip(&format!("image {} is missing: make images", image::TOOLS_IMAGE));
-        }
         use std::os::unix::fs::{MetadataExt, PermissionsExt};
         let socket = std::fs::metadata(engine.socket().strip_prefix("unix://").unwrap()).unwrap();
         assert_eq!(socket.mode() & 0o060, 0o060, "the engine's socket is its group's");
@@ -724,7 +720,7 @@ fn a_member_of_the_group_docker_needs_no_root() {
                 let spec = SidecarSpec {
                     executable: PathBuf::from("/usr/bin/touch"),
                     command: touch,
-                    ..sidecar_spec(&names, &cluster, &place_path)
+                    ..sidecar_spec(&engine, &names, &cluster, &place_path).await
                 };
                 let mut sidecar = engine.start_sidecar(&spec).await.unwrap();
                 assert_eq!(sidecar.last_words().await, "");

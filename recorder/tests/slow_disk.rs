@@ -122,7 +122,8 @@ async fn held(
     let effect = Effect::Fsync { delay_us, jitter_us: 0, distribution: Distribution::Uniform };
     let (mechanism, shape, subjects) = (Mechanism::Seccomp, Shape::Step, Subjects::Members(Vec::new()));
     let (at_ns, until_ns) = (monotonic_ns(), None);
-    let injection = Injection { id: 0, number: 0, mechanism, effect, shape, subjects, at_ns, until_ns, seed: 1 };
+    let injection =
+        Injection { id: 0, number: 0, mechanism, effect, loss: None, shape, subjects, at_ns, until_ns, seed: 1 };
     assert!(disk.send(&Request::Inject(injection)), "the supervisor is gone");
     assert!(matches!(reports.recv().await, Some(Report::Applied { .. })));
     put(cluster, member).await;

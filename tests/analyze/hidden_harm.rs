@@ -8,7 +8,7 @@
 
 use std::fs;
 
-use end_to_end::recorded::Recorded;
+use end_to_end::recorded::{FORMAT_13, Recorded};
 use end_to_end::{Workplace, run};
 use findings::Quantity;
 use findings::recording::judge_run;
@@ -63,4 +63,30 @@ fn late_events_at_one_member_are_harm() {
     assert!(headline.contains("The median watch event reached the watchers on etcd1 after 10"), "{headline}");
     let at_end_of_run = judge_run(&Recorded::only_one_in(&place.results()).folder, u64::MAX).unwrap().unwrap().findings;
     assert!(at_end_of_run.iter().any(|finding| finding.quantity == Quantity::WatchMedian && finding.is_harm()));
+}
+
+#[test]
+fn stalled_pinned_clients_are_harm_although_the_median_is_not() {
+    for label in ["delayed", "paused", "whole"] {
+        let place = Workplace::with_runs(FORMAT_13, &["baseline", label]);
+        let recorded = Recorded::labelled(&place.results(), label);
+        let fault = &recorded.faults[0];
+        let window_ns =
+            fault.applied_ns.unwrap()..fault.asked_clear_ns.unwrap().min(recorded.manifest.clock.workload_end_ns);
+        let rows = recorded.rows().into_iter().filter(|row| row.endpoint as i8 == fault.target && row.intended_ns >= 0);
+        let responses = rows.filter(|row| window_ns.contains(&row.end_ns)).count();
+        let seconds = (window_ns.end - window_ns.start) as f64 / 1e9;
+
+        let findings = place.table(&format!("verdict --findings --pattern {label}"));
+        let [pinned, median] = ["pinned_throughput", "response_p50"]
+            .map(|name| findings.iter().find(|row| row["quantity"] == name).unwrap());
+        assert_eq!(pinned["answer"], "worse", "{label}");
+        assert_ne!(median["answer"], "worse", "{label}");
+        // Each of the member's two clients can have a response within an edge.
+        assert!((pinned["value"].as_f64().unwrap() * seconds - responses as f64).abs() <= 2.0, "{pinned}: {responses}");
+        let headline = place.table(&format!("verdict --pattern {label}"))[0]["headline"].to_string();
+        assert!(headline.contains(&format!("The clients of etcd{} fared worst", fault.target)), "{headline}");
+        let gate = run(&mut place.analyze("gate --rule p50<1s"));
+        assert!((gate.stdout + &gate.stderr).contains("pinned clients of a slow member"));
+    }
 }

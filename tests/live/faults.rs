@@ -1,6 +1,7 @@
 //! Faults and maintenance: their effects, their evidence and their removal.
 
 mod bursts;
+mod combined;
 mod fault_evidence;
 mod fault_kinds;
 mod ipv6;

@@ -9,5 +9,6 @@ mod filled_keys;
 mod imitations;
 mod leases;
 mod locks;
+mod pinned;
 mod requested_load;
 mod watches;

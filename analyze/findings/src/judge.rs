@@ -9,6 +9,7 @@ pub mod design;
 mod finding;
 mod harm;
 pub mod overview;
+mod pinned;
 mod rules;
 pub(crate) mod split;
 mod standing_failures;

@@ -45,7 +45,7 @@ impl<'a> Subject<'a> {
     /// Creates the subject of a run's findings.
     pub fn new(kind: &'a str, fault: &'a str, spec: &RunSpec) -> Self {
         let responder = match (&spec.workload.attachment, spec.fault.as_ref().map(|fault| &fault.target)) {
-            (Attachment::RoundRobin | Attachment::Balanced, _) => "the cluster",
+            (Attachment::RoundRobin | Attachment::Balanced | Attachment::Pinned, _) => "the cluster",
             _ if spec.workload.on_timeout.is_some() => "the cluster",
             (Attachment::Target, Some(Target::Follower)) | (Attachment::Follower, _) => "the follower",
             _ => "the member that the clients use",

@@ -143,7 +143,7 @@ impl Intake {
     }
 
     fn older_finding(&self, older: &OlderFiles) -> Finding {
-        let OlderFiles { latency, anomalies, throughput } = older;
+        let OlderFiles { latency, anomalies, throughput, whole_seconds } = older;
         let mut violations = Violations::default();
         let mut compare = |file: &str, found: &Option<u64>, expected: u64| {
             if let Some(found) = found.filter(|found| *found != expected) {
@@ -153,7 +153,7 @@ impl Intake {
         compare("latency.log", latency, self.acknowledged);
         compare("anomaly.log", anomalies, self.others);
         if let Some(throughput) = throughput {
-            for second in 0..throughput.len().max(self.seconds.len()) {
+            for second in 0..throughput.len().max(self.seconds.len().min(*whole_seconds)) {
                 let at = |seconds: &[u64]| seconds.get(second).copied().unwrap_or(0);
                 let (found, expected) = (at(throughput), at(&self.seconds));
                 if found != expected {

@@ -491,7 +491,7 @@ fn older_files_that_count_differently_are_found() {
         let (_, findings) = intake.finish(false, older);
         verdict_in(&findings, Check::OlderFiles)
     };
-    let good = OlderFiles { latency: Some(2), anomalies: Some(1), throughput: Some(vec![1, 1, 0]) };
+    let good = OlderFiles { latency: Some(2), anomalies: Some(1), throughput: Some(vec![1, 1, 0]), whole_seconds: 2 };
     assert_eq!(judged(&good), Verdict::Held);
     assert_eq!(judged(&OlderFiles { latency: Some(3), ..good.clone() }), Verdict::Violated);
     assert_eq!(judged(&OlderFiles { anomalies: Some(0), ..good.clone() }), Verdict::Violated);

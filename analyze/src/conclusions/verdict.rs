@@ -39,6 +39,7 @@ pub fn clients_in_words(manifest: &Manifest) -> String {
         Attachment::RoundRobin if targets.len() >= members => "clients on all members, all slow".to_owned(),
         Attachment::RoundRobin => "clients on all members, including the slow one".to_owned(),
         Attachment::Balanced => "clients balanced across the connected members".to_owned(),
+        Attachment::Pinned => "each client pinned to one member".to_owned(),
         Attachment::Leader => beside(leader, "the leader"),
         Attachment::Follower => beside(manifest.follower_at_start(), "a follower"),
         Attachment::Target if spares_targets => "clients on the fault's target".to_owned(),

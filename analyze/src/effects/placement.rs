@@ -82,13 +82,17 @@ impl Placement {
             Attachment::Leader => manifest.leaders.start.filter(|leader| *leader < manifest.cluster.members.len()),
             Attachment::Follower => manifest.follower_at_start(),
             Attachment::Member(name) => manifest.cluster.members.iter().position(|member| member.name == *name),
-            Attachment::RoundRobin | Attachment::Balanced | Attachment::Target | Attachment::HealthyFollower => None,
+            Attachment::RoundRobin
+            | Attachment::Balanced
+            | Attachment::Pinned
+            | Attachment::Target
+            | Attachment::HealthyFollower => None,
         };
         let is_hit = member.is_some_and(|member| manifest.fault_targets.contains(&member));
         let clients = match typed {
             _ if is_hit || fault.target == Target::All => Clients::Slow,
             Attachment::Target => Clients::Slow,
-            Attachment::RoundRobin | Attachment::Balanced => Clients::All,
+            Attachment::RoundRobin | Attachment::Balanced | Attachment::Pinned => Clients::All,
             Attachment::Leader | Attachment::Follower | Attachment::Member(_) | Attachment::HealthyFollower => {
                 Clients::Healthy
             }
@@ -103,7 +107,7 @@ impl Placement {
         let FaultSpec { target, scope, peer, direction, .. } = &self.fault;
         let of_target = match target {
             Target::Leader => 0,
-            Target::Follower => 1,
+            Target::Follower | Target::OtherFollower => 1,
             Target::Member(_) | Target::Used | Target::Zone { .. } => 2,
             Target::AllButLeader => 3,
             Target::All => 4,
@@ -115,6 +119,7 @@ impl Placement {
             Attachment::Member(_) => 3,
             Attachment::RoundRobin => 4,
             Attachment::Balanced => 5,
+            Attachment::Pinned => 6,
         };
         let peer = peer.as_ref().map_or(String::new(), ToString::to_string);
         let names = [target.to_string(), peer, self.client_at.to_string()];

@@ -33,6 +33,8 @@ pub(super) fn cross_check(source: &Source, requests: &[Request], texts: &Texts, 
         match logs::throughput(&path)? {
             // The scripts count once a second, and never after the last put.
             Some((sum, most)) if sum <= lines && lines - sum <= 2 * most => {}
+            // The recorder leaves out all responses that arrived after the workload.
+            Some((sum, _)) if sum <= lines && texts.metadata.is_recorded() => {}
             Some((sum, _)) => notes.push(format!("throughput.csv: has {sum} operations, but latency.log has {lines}")),
             None => {
                 notes.push("throughput.csv: ignored, because some lines are not in the format second,ops".to_owned())

@@ -115,7 +115,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
         format_version: BASE_FORMAT_VERSION,
         tool_version: run_folder::version::NUMBER.to_owned(),
         tool_commit: run_folder::version::commit(),
-        command: metadata.get("mode").filter(|_| !metadata.is_of_script()).unwrap_or("import").to_owned(),
+        command: metadata.command().filter(|_| !metadata.is_of_script()).unwrap_or("import").to_owned(),
         sweep: None,
         reproduces: None,
         imported: Some(manifest::Imported {

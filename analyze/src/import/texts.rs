@@ -14,7 +14,7 @@ use crate::{Error, Result};
 const LINES_MAX: usize = 10_000;
 
 /// Names of the values that are used.
-const NAMES: &str = "bench_node concurrency duration elapsed_ms ended_unix_ns endpoints etcd_version failed_ops fault \
+const NAMES: &str = "bench_node command concurrency duration elapsed_ms ended_unix_ns endpoints etcd_version failed_ops fault \
                      fault_value follower inject_at inject_for label leader max_ms mode nodes p50_ms p95_ms p99_ms run seed \
                      started_unix_ns status target throughput_ops_per_s timestamp total_ops warm_up";
 /// Other names in the scripts for the same values.
@@ -96,6 +96,11 @@ impl Pairs {
         self.get("started_unix_ns").is_some()
     }
 
+    /// Before version 0.3.0, the recorder called it `mode`.
+    pub(super) fn command(&self) -> Option<&str> {
+        self.get("command").or_else(|| self.get("mode"))
+    }
+
     /// Whether one of the two public scripts wrote it; their faults last until the last put.
     pub(super) fn is_of_script(&self) -> bool {
         !self.is_recorded() && self.get("fault_value").is_some()
@@ -142,7 +147,7 @@ impl Pairs {
         {
             return Some(Target::Member(name.to_owned()));
         }
-        match self.get("mode")?.to_ascii_lowercase().trim_start_matches("slow").trim_start_matches(['-', '_', ' ']) {
+        match self.command()?.to_ascii_lowercase().trim_start_matches("slow").trim_start_matches(['-', '_', ' ']) {
             "leader" => Some(Target::Leader),
             "follower" => Some(Target::Follower),
             _ => None,

@@ -19,6 +19,8 @@ pub(crate) struct OlderFiles {
     pub(crate) anomalies: Option<u64>,
     /// Operations in each second of `throughput.csv`.
     pub(crate) throughput: Option<Vec<u64>>,
+    /// The seconds that it must have. Earlier releases also wrote the rest.
+    pub(crate) whole_seconds: usize,
 }
 
 impl Run {
@@ -71,6 +73,7 @@ impl Run {
             throughput: throughput
                 .map(|lines| lines.enumerate().filter(|line| !is_header(line)).map(ops).collect())
                 .transpose()?,
+            whole_seconds: run_folder::older_files::whole_seconds(&self.listed.manifest),
             anomalies: count(folder.anomaly_log())?,
         })
     }

@@ -67,6 +67,7 @@ fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<Message
             describe_unmeasured(&runs, "the times of requests", |manifest| manifest.knows("operations.end_ns")),
         ),
         ("elections were not measured in some runs", describe_unsampled(&runs)),
+        ("totals can hide the pinned clients of a slow member; see the verdict", describe_pinned(&runs)),
     ];
     let warnings = warnings.into_iter().filter_map(|(summary, text)| Some(warning(summary, text?)));
     let idle_faults = runs.iter().filter_map(|run| {
@@ -101,6 +102,13 @@ fn describe_unsampled(runs: &[&Listed]) -> Option<String> {
     let count = runs.iter().filter(|run| run.manifest.spec.workload.sample_interval().is_none()).count();
     let consequence = "elections, disks and logs were not measured, even if a column shows 0";
     (count > 0).then(|| format!("metrics collection was off in {}: {consequence}", counted(count, "run")))
+}
+
+fn describe_pinned(runs: &[&Listed]) -> Option<String> {
+    let mut specs = runs.iter().map(|run| &run.manifest.spec);
+    specs
+        .any(|spec| spec.workload.is_pinned_closed_loop() && spec.fault.is_some())
+        .then(|| load::PINNED_NOTE.to_owned())
 }
 
 fn different_machines(runs: &[&Listed]) -> Option<Message> {

@@ -164,6 +164,7 @@ impl PlacementRow {
         }
         let target = match &placed.target {
             role @ (Target::Leader | Target::Follower) => format!("the {role}"),
+            Target::OtherFollower => "another follower".to_owned(),
             Target::All => "all members".to_owned(),
             Target::AllButLeader => "all members but the leader".to_owned(),
             Target::Used => "the application's member".to_owned(),

@@ -64,6 +64,7 @@ pub(crate) fn describe_clients(run: &Manifest) -> String {
         _ if !run.knows("spec.workload.attachment") => "unknown members",
         Attachment::RoundRobin => return "clients use all members in turn".to_owned(),
         Attachment::Balanced => return "clients balanced across connected members".to_owned(),
+        Attachment::Pinned => return "each client pinned to one member".to_owned(),
         Attachment::Leader => "the leader",
         Attachment::Follower => "a follower",
         Attachment::Target => "the fault target",

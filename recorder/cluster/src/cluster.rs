@@ -1,5 +1,6 @@
 //! A running etcd cluster: its members, their locations in the network, and the [`Platform`] that they run on.
 
+mod backlog;
 mod conditions;
 mod congestion_control;
 pub mod containers;

@@ -85,7 +85,7 @@ impl Program {
         let usable = on_path.filter(|program| !program.is_too_old());
         usable.or_else(|| installed::all().first().cloned()).ok_or_else(|| {
             Error::environment("cannot find a supported etcd on PATH").hint(format!(
-                "install it (Debian 12, Ubuntu 24.04 or later: `apt install etcd-server`), {}, or set --etcd or \
+                "install it (Debian 12, Ubuntu 24.04 or later: `sudo apt install etcd-server`), {}, or set --etcd or \
                  $ETCD to its path",
                 installed::how_to()
             ))

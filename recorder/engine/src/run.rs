@@ -64,6 +64,7 @@ async fn execute(
     faults: Option<Ready>,
     manifest: &mut Manifest,
 ) -> Result<()> {
+    manifest.warnings.extend(scenario.wait_for_backlog().await?);
     let Some(app) = scenario.prepare_app(planned).await? else {
         return measure(scenario, None, faults, manifest).await;
     };

@@ -21,7 +21,7 @@ mod known_revisions;
 mod leases;
 mod locks;
 mod open;
-pub(crate) mod operation_generator;
+pub mod operation_generator;
 mod outcome;
 mod pacer;
 mod patroni;

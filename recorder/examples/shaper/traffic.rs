@@ -104,6 +104,7 @@ impl Ground {
             number: 0,
             mechanism: Mechanism::Queue,
             effect,
+            loss: None,
             shape: Shape::Step,
             subjects: Subjects::Packets(vec![selector]),
             at_ns: 0,

@@ -116,7 +116,7 @@ fn delays_replication(fault: &FaultSpec) -> bool {
 
 fn may_stall_leader(fault: &FaultSpec) -> bool {
     matches!(fault.effect, Effect::Fsync { .. } | Effect::Cpu { .. } | Effect::Pause)
-        && !matches!(fault.target, Target::Follower | Target::AllButLeader)
+        && !matches!(fault.target, Target::Follower | Target::OtherFollower | Target::AllButLeader)
 }
 
 /// Whether clients renew leases of etcd; the leases of Kubernetes are plain keys.

@@ -1,7 +1,7 @@
 //! Writes the five files that the older shell scripts wrote, derived from `operations.parquet` and the manifest.
 //!
 //! They contain response times of acknowledged operations, without the warm-up. Existing programs for the scripts' files
-//! reject numbers with decimals in some places. So in `latency.log`, and wherever the scripts wrote the same key or
+//! reject numbers with decimals in some places. So in both logs, and wherever the scripts wrote the same key or
 //! line, milliseconds are whole numbers. Memory holds only a count per second and a histogram, so it does not grow with
 //! the number of rows.
 
@@ -29,6 +29,12 @@ pub fn write(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
         Ok(())
     })?;
     texts::write(folder, manifest, &quantiles, &seconds)
+}
+
+/// Returns the number of seconds in `throughput.csv`, at least one. The end of the workload would look like a collapse, so
+/// only its whole seconds count, as in the scripts.
+pub fn whole_seconds(manifest: &Manifest) -> usize {
+    (manifest.clock.workload_end_ns / NS_PER_S).max(1) as usize
 }
 
 /// Calls `take` with the kind, the end and, if it was acknowledged, the response time of each operation after the warm-up.

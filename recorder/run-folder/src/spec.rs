@@ -2,6 +2,7 @@
 //! `analyze` groups runs by its fields. Units are at the end of names.
 
 mod app;
+mod attachment;
 mod conditions;
 mod effect;
 mod etcd;
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr};
 
 pub use self::app::{AppSpec, Copies, Election, ProbeSpec, ProgramSpec, Time};
+pub use self::attachment::Attachment;
 pub use self::conditions::{CLIENTS, Conditions, CongestionControl, DiskLatency, RoundTrip, Zone};
 pub use self::effect::{BurstKind, Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
 pub use self::etcd::{EtcdSpec, Version, is_version};
@@ -57,7 +59,10 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if workload.attachment == Attachment::Follower {
+        if workload.attachment == Attachment::Pinned || self.faults().any(|fault| fault.target == Target::OtherFollower)
+        {
+            13
+        } else if workload.attachment == Attachment::Follower {
             12
         } else if matches!(self.cluster.congestion_control, Some(CongestionControl::Bbr | CongestionControl::Reno)) {
             11
@@ -138,7 +143,7 @@ impl RunSpec {
     /// Whether clients send requests to the target of the main fault; `None` unless the roles alone tell.
     pub fn target_has_clients(&self) -> Option<bool> {
         match (&self.workload.attachment, &self.fault.as_ref()?.target) {
-            (Attachment::RoundRobin | Attachment::Balanced | Attachment::Target, _)
+            (Attachment::RoundRobin | Attachment::Balanced | Attachment::Pinned | Attachment::Target, _)
             | (Attachment::Leader, Target::Leader)
             | (Attachment::Follower, Target::Follower) => Some(true),
             (Attachment::HealthyFollower, _)
@@ -366,6 +371,11 @@ impl WorkloadSpec {
         u64::from(self.key_bytes) + u64::from(self.value_bytes) + 64
     }
 
+    /// Whether each client waits only for its own member, so that a slow member's clients send hardly any requests.
+    pub fn is_pinned_closed_loop(&self) -> bool {
+        self.attachment == Attachment::Pinned && self.pacing == Pacing::Closed
+    }
+
     /// Whether older programs would fail to read it, or would repeat it with other clients.
     fn needs_format_7(&self) -> bool {
         self.app.is_some()
@@ -491,28 +501,4 @@ impl Default for Mix {
     fn default() -> Self {
         Self { put: 0, ..Self::PUTS }
     }
-}
-
-/// The members that the clients send requests to. Results differ up to seven-fold by it, so it is always recorded.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Display)]
-#[serde(rename_all = "snake_case")]
-#[strum(serialize_all = "kebab-case")]
-pub enum Attachment {
-    /// Each operation goes to the next member.
-    RoundRobin,
-    /// Each operation goes to the next member whose connection is ready, as in etcd's Go client. Leases, candidates and
-    /// watchers choose their members in the same way.
-    Balanced,
-    /// The member that leads just before the warm-up.
-    Leader,
-    /// The member that [`Target::Follower`] selects just before the warm-up, whether or not it has a fault.
-    Follower,
-    /// The fault's target: chosen just before the warm-up, and again when the fault is injected; without a fault, the
-    /// follower that would be hit by default.
-    Target,
-    /// The first follower that is not the fault's target.
-    HealthyFollower,
-    /// A member by name.
-    #[strum(transparent)]
-    Member(String),
 }

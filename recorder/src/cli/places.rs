@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_faults::docker::PinnedContainers;
 use recorder_system::data_dir;
 use recorder_system::error::{self, Error, OptionError, Result};
 use recorder_system::units::Size;
@@ -52,6 +53,9 @@ pub struct Places {
     /// The global options for TLS and authentication, once they are resolved.
     #[arg(skip)]
     pub credentials: Credentials,
+    /// The containers that the other options selected, once they are resolved.
+    #[arg(skip)]
+    pub containers: Option<PinnedContainers>,
 }
 
 /// Options for members whose metrics are not at their client port.
@@ -105,6 +109,7 @@ impl Default for Places {
             allow_remote: false,
             external: ExternalOptions::default(),
             credentials: Credentials::default(),
+            containers: None,
         }
     }
 }

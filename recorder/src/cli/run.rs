@@ -86,6 +86,8 @@ options! {
         ///
         /// The format is KIND [VALUE], followed by NAME=VALUE settings: target, at, for, scope, peer, direction,
         /// mechanism, jitter, distribution, shape and follow-leader. Repeat the option or separate values with ';'.
+        /// target=other-follower is a follower that the first fault does not hit. A delay and a loss with the same settings
+        /// make a link that is both slow and lossy.
         #[arg(long, value_name = "FAULT", value_delimiter = ';', help_heading = "Fault")]
         pub also: Vec<ExtraFault>,
         /// Run a maintenance task or a burst of load, as in 'defrag target=leader at=10s'
@@ -258,7 +260,8 @@ options! {
         /// Where requests go: round-robin, leader, follower, target, ...
         ///
         /// 'target' is the member with the fault, and 'follower' the one that --target follower selects. Also accepts a
-        /// member's name, 'healthy-follower', and 'balanced' (all connected members, as in etcd's Go client).
+        /// member's name, 'healthy-follower', 'balanced' (all connected members, as in etcd's Go client), and 'pinned'
+        /// (clients are spread over the members, and each stays with its own).
         /// [default: round-robin; for slow-follower: target]
         #[arg(long, value_name = "MEMBERS", value_parser = Attachment::from_text, help_heading = "Workload")]
         pub attach: Option<Attachment>,

@@ -74,13 +74,16 @@ impl FromText for PathBuf {
     }
 }
 
+/// The names of [`Target::OtherFollower`], which only a run's further faults can have.
+pub(crate) const OTHER_FOLLOWER: [&str; 2] = ["other-follower", "healthy-follower"];
+
 /// Returns a hint that lists the members, and the roles that an option accepts instead of a name.
 pub(crate) fn members_hint(option: &str, members: &[String]) -> String {
     let names = format!("the members are {}", members.join(", "));
     let roles = match option.trim_start_matches('-') {
         "target" => "leader, follower, all, all-but-leader or used",
         "peer" => "leader or other-follower",
-        "attach" => "leader, follower, target, healthy-follower, round-robin or balanced",
+        "attach" => "leader, follower, target, healthy-follower, round-robin, balanced or pinned",
         "client-at" => "own, host or target",
         _ => return names,
     };
@@ -116,6 +119,7 @@ impl FromText for Attachment {
         Ok(match text {
             "round-robin" => Self::RoundRobin,
             "balanced" => Self::Balanced,
+            "pinned" => Self::Pinned,
             "leader" => Self::Leader,
             "target" => Self::Target,
             "follower" => Self::Follower,

@@ -39,6 +39,7 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
     // Checked first, because the search for an engine may create the folder.
     let was_there = typed.dir.exists();
     let mut places = Places {
+        containers: None,
         dir: typed.dir.clone(),
         keep_raw: false,
         etcd: typed.etcd.clone(),

@@ -29,6 +29,7 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
     let places = &Places { cluster: choose_kind(&mut spec, &manifest, places)?, ..places.clone() };
     let request = Request { sets_nodes: true, ..Request::new(places, Purpose::Reproduce) };
     let cluster = resolve::cluster(&request, &[&spec])?;
+    let places = &cluster.pin(places);
     if spec.cluster.backend == Backend::Docker && cluster.backend() == Backend::Sandbox {
         move_from_containers_to_sandbox(&mut spec);
     }

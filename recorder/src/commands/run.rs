@@ -14,11 +14,13 @@ use crate::ui::terminal;
 /// Chooses a cluster, records the run on it `repeats` times, and returns the exit code.
 pub(crate) fn record(mut planned: PlannedRun, options: &SharedOptions, repeats: u32) -> Result<u8> {
     let request = Request { sets_nodes: options.nodes.is_some(), ..Request::new(&options.places, Purpose::Record) };
-    resolve::cluster(&request, &[&planned.spec])?.fit([&mut planned.spec])?;
+    let cluster = resolve::cluster(&request, &[&planned.spec])?;
+    cluster.fit([&mut planned.spec])?;
+    let places = &cluster.pin(&options.places);
     if repeats > 1 {
-        return record_repeats(planned, &options.places, repeats);
+        return record_repeats(planned, places, repeats);
     }
-    Ok(record_fitted(planned, &options.places)?.code)
+    Ok(record_fitted(planned, places)?.code)
 }
 
 /// Records repeats until one fails. They share one measurement of capacity, because repeats must have the same rate.

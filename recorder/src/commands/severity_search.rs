@@ -49,7 +49,7 @@ pub(crate) fn record(label: &Label, aim: SearchTarget, options: &RunOptions) -> 
     cluster.fit([&mut first, &mut severe])?;
     let etcd_version = requirements::check_all([&first, &severe], places)?;
     requirements::create_folders(places)?;
-    let series = Series::start(places, || SweepManifest {
+    let series = Series::start(&cluster.pin(places), || SweepManifest {
         plan: as_typed(),
         seed: plan.seed,
         repeat: plan.repeat,

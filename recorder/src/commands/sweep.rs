@@ -72,7 +72,8 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
         (None, Some(lock)) => lock,
         (None, None) => SweepLock::take(results)?,
     };
-    RunningSweep::new(args, &source.file, Series::open(&args.places, manifest, lock)?, until).record()
+    let series = Series::open(&cluster.pin(&args.places), manifest, lock)?;
+    RunningSweep::new(args, &source.file, series, until).record()
 }
 
 fn print_job_file(source: &PlanSource, args: &SweepCommand, scheduler: Scheduler, parts: u32) -> Result<()> {

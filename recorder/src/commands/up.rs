@@ -92,6 +92,16 @@ pub(super) fn access(cluster: &ClusterKind, status: &ClusterStatus, credentials:
     }
 }
 
+/// Returns a hint that says how to get a new cluster instead of the running one.
+pub(super) fn new_cluster_hint(status: &ClusterStatus) -> &'static str {
+    // `recorder down` refuses containers that the user started.
+    if status.backend == Backend::Docker {
+        "for a new cluster, use --cluster sandbox"
+    } else {
+        "for a new cluster, first stop this one with `recorder down`"
+    }
+}
+
 /// Handles a congestion control that cannot be set: an error if the user chose it, and a warning for the default.
 fn report_congestion_control(problem: &str, chosen: Option<CongestionControl>) -> Result<()> {
     if let Some(algorithm) = chosen.and_then(CongestionControl::algorithm) {

@@ -16,6 +16,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const PLAIN_INTERVALS: u32 = 10;
 
 const WARM_UP: &str = "warm-up";
+const BEFORE: &str = "before";
 
 /// An estimated duration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -146,6 +147,10 @@ impl Display {
     }
 
     fn show(&self, phase: &str) {
+        // A fault from the start takes a moment to come into force.
+        if phase == BEFORE && self.spec.faults().any(|fault| fault.at_ms == 0) {
+            return;
+        }
         let line = self.line(phase);
         if self.on_terminal {
             show_line(&line);
@@ -157,7 +162,7 @@ impl Display {
     fn phase_text(&self) -> &'static str {
         match *self.run.phase.borrow() {
             _ if self.run.clock.now_ns() < 0 => WARM_UP,
-            FaultPhase::Before if self.spec.fault.is_some() => "before",
+            FaultPhase::Before if self.spec.fault.is_some() => BEFORE,
             FaultPhase::Before => "no fault",
             FaultPhase::FaultOn => "fault on",
             FaultPhase::Healed => "after",

@@ -206,6 +206,7 @@ pub(crate) fn in_words(spec: &RunSpec, version: &str) -> String {
         Attachment::RoundRobin if spec.cluster.backend == Backend::Endpoints => "round-robin".to_owned(),
         Attachment::RoundRobin => "round-robin over all members".to_owned(),
         Attachment::Balanced => "balanced across the reachable members".to_owned(),
+        Attachment::Pinned => "each pinned to one member".to_owned(),
         Attachment::Leader => "connected to the leader".to_owned(),
         Attachment::Follower => "connected to a follower".to_owned(),
         Attachment::Target => "connected to the fault target".to_owned(),

@@ -2,6 +2,7 @@
 
 use recorder_cluster::etcd::quota;
 use recorder_engine::workload::initial_keys::KEY_BYTES_MAX;
+use recorder_engine::workload::operation_generator::key_digits_min;
 use recorder_system::error::{OptionError, Result};
 use recorder_system::units::TIME_MS_MAX;
 use run_folder::Label;
@@ -63,7 +64,7 @@ pub(crate) fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
     let concurrency = parts::concurrency(typed.concurrency, length.pacing, typed.value_size.0)?;
     in_range("--connections", typed.connections, 1, CONNECTIONS_MAX)?;
     let keys = length.keys();
-    let digits = (keys - 1).max(1).ilog10() + 1;
+    let digits = key_digits_min(keys);
     let key_bytes_min = KEY_PREFIX.len() as u32 + digits;
     if typed.key_size.0 < key_bytes_min {
         let hint = format!(
@@ -303,7 +304,7 @@ mod tests {
             "--rate 1 --duration 1 --operations 1",
             "--rate 0.01 --operations 100000",
             "--key-size 0",
-            "--key-size 16",
+            "--key-size 15",
             "--key-size 5000",
             "--value-size 0",
             "--value-size 65MiB",
@@ -313,6 +314,6 @@ mod tests {
         ];
         insta::assert_snapshot!(cases.map(|text| format!("{text}: {}", planned(text).expect_err(text))).join("\n"));
         assert!(planned("--value-size 1500000 --operations 600").is_ok());
-        assert!(planned("--key-size 17").is_ok(), "the prefix and three digits");
+        assert!(planned("--key-size 16").is_ok(), "the prefix and two digits");
     }
 }

@@ -59,7 +59,7 @@ impl Names<'_> {
         for (index, zone) in self.zones.iter().enumerate() {
             let name = &zone.name;
             let is_reserved = !matches!(Target::from_text(name), Ok(Target::Member(_)))
-                || !matches!(Attachment::from_text(name), Ok(Attachment::Member(_)));
+                || !matches!(Attachment::from_text(name), Ok(Attachment::Member(_) | Attachment::Pinned));
             if is_reserved
                 || self.hosts().contains(name.as_str())
                 || self.zones[..index].iter().any(|z| z.name == *name)
@@ -273,7 +273,10 @@ fn needs_one_member(option: &str, zone: &str, purpose: &str, members: &[String])
 
 /// Returns the attachment with the first member of a zone in place of the zone.
 pub(super) fn attachment(attachment: Attachment, zones: &[Zone]) -> Attachment {
-    let Attachment::Member(name) = &attachment else { return attachment };
+    if !matches!(attachment, Attachment::Member(_) | Attachment::Pinned) {
+        return attachment;
+    }
+    let name = &attachment.to_string();
     let first = zones.iter().find(|zone| zone.name == *name).and_then(|zone| zone.members().next());
     first.map_or(attachment.clone(), |first| Attachment::Member(first.clone()))
 }

@@ -9,6 +9,7 @@ use run_folder::spec::{Effect, FaultSpec, Peer, Target, us_as_typed};
 
 use super::conditions;
 use super::parts::{check_member, named_members};
+use crate::cli::values::OTHER_FOLLOWER;
 use crate::cli::{RunOptions, SharedOptions};
 
 /// The options that place the faults in a run, for messages.
@@ -29,10 +30,11 @@ pub(super) fn additional(options: &RunOptions) -> Result<Vec<FaultSpec>, OptionE
     let tasks = options.tasks.iter().map(|task| ("--do", &task.0));
     let mut faults = Vec::new();
     for (option, fault) in also.chain(tasks) {
-        faults.push(
-            resolve_names(fault.clone(), ["target", "peer"], &options.shared)
-                .map_err(|error| OptionError::invalid(option, error))?,
-        );
+        let is_role = matches!(&fault.target, Target::Member(name) if OTHER_FOLLOWER.contains(&name.as_str())
+            && options.shared.conditions.zones.iter().all(|zone| zone.name != *name));
+        let target = if is_role { Target::OtherFollower } else { fault.target.clone() };
+        let fault = resolve_names(FaultSpec { target, ..fault.clone() }, ["target", "peer"], &options.shared);
+        faults.push(fault.map_err(|error| OptionError::invalid(option, error))?);
     }
     Ok(faults)
 }

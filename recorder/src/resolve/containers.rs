@@ -1,13 +1,17 @@
 //! Asks the Docker engine which containers run, and which mechanisms its kernel supports.
 
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::containers;
 use recorder_cluster::transport::addresses::{self, Endpoint};
-use recorder_faults::docker::{Engine, FoundCluster, Selection};
+use recorder_faults::docker::{Engine, FoundCluster, PinnedContainers, Selection};
 use recorder_faults::faults::Mechanism;
 use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::{runtime, signals, subprocess};
+use run_folder::manifest;
 use serde::{Deserialize, Serialize};
 
 use super::in_use;
@@ -19,12 +23,38 @@ use crate::ui::terminal;
 pub(super) struct ContainerCluster {
     /// Names of the running containers; `None` if each run creates its own.
     pub(super) members: Option<Vec<String>>,
+    pub(super) pinned: PinnedContainers,
+    /// `None` if each run creates its own containers.
+    pub(super) setup: Option<ContainerSetup>,
     /// Whether the recorder starts the members, or has started them.
     pub(super) is_own: bool,
     /// Mechanisms on packets that work with the engine's kernel.
     pub(super) mechanisms: Vec<Mechanism>,
     /// Whether the containers cannot be reached through this machine's network.
     pub(super) is_rootless: bool,
+}
+
+/// What containers must have in common to count as the same cluster after they were created again.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct ContainerSetup {
+    image: String,
+    flags: Vec<String>,
+    settings: BTreeMap<String, String>,
+}
+
+/// Says how the running containers, if there are any, differ from the cluster of an earlier run.
+pub(super) fn describe_change(earlier: &manifest::Cluster, running: Option<&ContainerSetup>) -> Option<String> {
+    let image = earlier.image.as_ref()?;
+    let names = earlier.members.iter().map(|member| &member.name).join(", ");
+    let change = match running {
+        None if earlier.adopted => "are not running or not selected".to_owned(),
+        Some(_) if !earlier.adopted => "were created for each run, but now other containers are running".to_owned(),
+        Some(now) if now.image != *image => format!("had the image {image}, but now have {}", now.image),
+        Some(now) if now.flags != earlier.flags => "now have other etcd flags".to_owned(),
+        Some(now) if now.settings != earlier.container_settings => "now have other limits or variables".to_owned(),
+        _ => return None,
+    };
+    Some(format!("the containers {names} {change}"))
 }
 
 /// How to search for containers.
@@ -53,6 +83,9 @@ pub(super) fn find(places: &Places, search: Search) -> Result<Option<ContainerCl
 
 /// Returns the containers that the options select.
 pub(super) fn selection(places: &Places) -> Result<Selection> {
+    if let Some(pinned) = &places.containers {
+        return Ok(Selection::Pinned(pinned.clone()));
+    }
     let Some(endpoints) = &places.endpoints else { return Ok(places.cluster.selection()) };
     let addresses = addresses::tcp_addresses(&addresses::parse(endpoints)?);
     addresses.map(Selection::behind).ok_or_else(|| Error::usage("--endpoints: a Unix socket cannot select containers"))
@@ -88,7 +121,7 @@ async fn query_engine(places: &Places, search: Search) -> Result<Option<Containe
     };
     // First, because leftovers of a killed recorder are not a cluster.
     containers::faults::clear_left_behind(&engine).await?;
-    let running = find_running(&engine, &selection(places)?).await.map_err(|error| {
+    let running = engine.find_selected(&selection(places)?).await.map_err(|error| {
         if search.is_optional {
             Error::environment(error).hint("use --cluster sandbox to run without the containers")
         } else {
@@ -107,14 +140,16 @@ async fn query_engine(places: &Places, search: Search) -> Result<Option<Containe
     }
     Ok(Some(ContainerCluster {
         mechanisms: containers::mechanisms(&engine, &places.data_folder().join(data_dir::unique_name("probe"))).await?,
+        pinned: running.as_ref().map(PinnedContainers::new).unwrap_or_default(),
+        setup: running.as_ref().map(|cluster| ContainerSetup {
+            image: cluster.describe_image(),
+            flags: cluster.flags.clone(),
+            settings: cluster.settings.clone(),
+        }),
         is_own: running.as_ref().is_none_or(|cluster| cluster.made_by_us),
         members: running.map(|cluster| cluster.members.into_iter().map(|member| member.name).collect()),
         is_rootless: engine.is_rootless(),
     }))
-}
-
-async fn find_running(engine: &Engine, selection: &Selection) -> Result<Option<FoundCluster>> {
-    engine.find_cluster(&engine.names(selection).await?).await
 }
 
 fn announce(cluster: &FoundCluster, places: &Places) {

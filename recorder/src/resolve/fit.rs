@@ -13,7 +13,7 @@ use run_folder::spec::{
     Target, WorkloadSpec,
 };
 
-use super::{Location, ResolvedCluster, capabilities, keys, resolve_versions};
+use super::{Location, ResolvedCluster, capabilities, keys, resolve_versions, roles};
 use crate::cli::values::{Nodes, members_hint};
 use crate::plan::small_clusters::{self, check_partners};
 use crate::plan::{self, value_size};
@@ -55,7 +55,7 @@ impl ResolvedCluster {
                 spec.fault.iter_mut().chain(&mut spec.also).try_for_each(resolve_upgrade)?;
             }
             spec.workload.client_at = self.place_clients(&spec.workload.client_at, needs)?;
-            self.fit_attachment(spec)?;
+            roles::fit(spec, &self.location.running_members().unwrap_or_default())?;
             self.check_faults(spec)?;
         }
         notes.iter().unique().for_each(terminal::line);
@@ -74,23 +74,6 @@ impl ResolvedCluster {
             Location::Containers(containers) => containers.is_own,
             Location::Endpoints(_) => false,
         }
-    }
-
-    /// Checks `--attach follower`. A member with that name takes precedence over the role.
-    fn fit_attachment(&self, spec: &mut RunSpec) -> Result<()> {
-        let attachment = &mut spec.workload.attachment;
-        if *attachment != Attachment::Follower {
-            return Ok(());
-        }
-        let name = attachment.to_string();
-        if self.location.running_members().is_some_and(|members| members.contains(&name)) {
-            *attachment = Attachment::Member(name);
-        } else if spec.cluster.nodes == 1 {
-            return Err(
-                Error::usage("--attach follower: there is only one member to connect to").hint("remove --attach")
-            );
-        }
-        Ok(())
     }
 
     /// Raises an open loop's default limit, so that requests to a slow member do not hold back the others.

@@ -28,6 +28,7 @@ pub(super) fn fit(spec: &mut RunSpec, defaults: PendingDefaults, is_exclusive: b
     }
     let free_bytes = free_quota_bytes(&spec.cluster);
     let needed_bytes = u64::from(workload.keys) * workload.stored_key_bytes();
+    let database_bytes = u64::from(workload.keys) * bytes_in_pages(workload.stored_key_bytes());
     let cause = format!("filling {} keys would write {}", workload.keys, bytes_in_words(needed_bytes));
     let limit = if defaults.keys { DEFAULT_KEYS_BYTES_MAX } else { UNASKED_BYTES_MAX };
     let limit = limit.min(free_bytes / QUOTA_PARTS);
@@ -39,16 +40,26 @@ pub(super) fn fit(spec: &mut RunSpec, defaults: PendingDefaults, is_exclusive: b
         Ok(Some(format!("note: using --keys {fitting}, because {cause}")))
     } else if defaults.filled {
         workload.filled = false;
-        let next_step = if needed_bytes <= free_bytes { "add --fill-keys" } else { RAISE_QUOTA };
+        let next_step = if database_bytes <= free_bytes { "add --fill-keys" } else { RAISE_QUOTA };
         Ok(Some(format!(
             "warning: the keys start empty, so reads may find no data: {cause}; lower --keys or --value-size, or {next_step}"
         )))
-    } else if is_exclusive && needed_bytes > free_bytes {
-        Err(Error::usage(format!("--fill-keys: {cause}, but etcd's quota leaves {}", bytes_in_words(free_bytes)))
+    } else if is_exclusive && database_bytes > free_bytes {
+        let [size, free] = [database_bytes, free_bytes].map(bytes_in_words);
+        Err(Error::usage(format!("--fill-keys: {cause} into {size} of pages, but etcd's quota leaves {free}"))
             .hint("lower --keys or --value-size, or raise --etcd-flag quota-backend-bytes"))
     } else {
         Ok(None)
     }
+}
+
+/// Returns the space that a key takes in etcd's database. Its nodes hold at least two keys and take whole pages, so values of
+/// just over 2 kB leave them half empty.
+fn bytes_in_pages(key_bytes: u64) -> u64 {
+    const PAGE_BYTES: u64 = 4096;
+    const FILLED_BYTES: u64 = PAGE_BYTES * 9 / 10;
+    let keys_per_node = (FILLED_BYTES / key_bytes).max(2);
+    (keys_per_node * key_bytes).next_multiple_of(PAGE_BYTES) / keys_per_node
 }
 
 /// Rounds down to one significant digit.
@@ -68,4 +79,16 @@ fn free_quota_bytes(cluster: &ClusterSpec) -> u64 {
     });
     usable(quotas.min().unwrap_or(OWN_QUOTA_BYTES))
         .saturating_sub(cluster.database.map_or(0, |database| database.bytes))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn predicts_the_database_sizes_that_etcd_reported() {
+        for (value_bytes, measured) in [(1300, 2069), (1900, 2070), (2100, 4118), (5000, 6174), (20_000, 20_681)] {
+            assert!(bytes_in_pages(value_bytes + 80).abs_diff(measured) < measured / 50, "{value_bytes}");
+        }
+    }
 }

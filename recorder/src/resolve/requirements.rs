@@ -154,7 +154,7 @@ pub(crate) fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> 
 fn check_ip_command() -> Result<()> {
     if recorder_system::programs::find("ip").is_none() {
         return Err(Error::environment("the sandbox requires the `ip` command, which was not found on PATH")
-            .hint("install iproute2 (Debian, Ubuntu: `apt install iproute2`)"));
+            .hint("install iproute2 (Debian, Ubuntu: `sudo apt install iproute2`)"));
     }
     Ok(())
 }

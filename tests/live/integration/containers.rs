@@ -5,3 +5,4 @@ mod compose;
 mod consent;
 mod docker;
 mod docker_kinds;
+mod independent_runs;

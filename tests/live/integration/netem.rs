@@ -350,3 +350,11 @@ fn achieved_delay_ms(fault: &FaultEvent) -> f64 {
 fn achieved_loss(fault: &FaultEvent) -> f64 {
     100.0 * fault.packets_dropped.unwrap_or(0) as f64 / fault.packets_matched.unwrap_or(1) as f64
 }
+
+#[test]
+#[ignore = "boots virtual machines: make test-netem"]
+fn faults_show_names_only_the_slowed_container() {
+    let Some(outcome) = outcome().filter(|outcome| outcome.docker) else { return };
+    let shown = outcome.seen("killed_docker", "shown");
+    assert!(shown.contains("qdisc netem") && shown.matches(": no fault").count() == 2, "{shown}");
+}

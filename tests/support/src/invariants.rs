@@ -88,7 +88,13 @@ impl Recorded {
                 ops.parse().expect("a count")
             })
             .collect();
-        assert_eq!(counts.iter().sum::<usize>(), acknowledged, "sum of throughput.csv");
+        let whole_seconds = (self.manifest.clock.workload_end_ns / 1_000_000_000).max(1);
+        assert_eq!(counts.len() as i64, whole_seconds, "lines of throughput.csv");
+        let end_ns = self.longs("end_ns");
+        let in_time = rows.iter().filter(|row| {
+            outcome[**row].as_deref() == Some("ok") && end_ns[**row].expect("an end") < whole_seconds * 1_000_000_000
+        });
+        assert_eq!(counts.iter().sum::<usize>(), in_time.count(), "sum of throughput.csv");
         for key in ["label=", "mode=", "leader=", "endpoints=", "inject_at=", "target="] {
             let metadata = lines(self.folder.metadata_txt());
             assert!(metadata.lines().any(|line| line.starts_with(key)), "{key} in metadata.txt:\n{metadata}");

@@ -47,6 +47,8 @@ pub const FORMAT_10: &str = "tests/fixtures/format10.tar.zst";
 pub const FORMAT_11: &str = "tests/fixtures/format11.tar.zst";
 /// A sweep with `--attach follower`, to which `delay20ms` was added with `--resume`, in format 12.
 pub const FORMAT_12: &str = "tests/fixtures/format12.tar.zst";
+/// Six pinned clients while a follower is `delayed` or `paused`, or delayed for the `whole` run, in format 13.
+pub const FORMAT_13: &str = "tests/fixtures/format13.tar.zst";
 
 impl Workplace {
     /// A new one whose results are the runs with these labels in a bundle of this repository, and its sweeps.

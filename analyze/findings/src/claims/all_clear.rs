@@ -22,8 +22,9 @@ pub(super) fn is_compared<'a>(findings: impl IntoIterator<Item = &'a Finding>) -
 pub(super) fn points_to_harm(finding: &Finding) -> bool {
     let has_failures = matches!(finding.quantity, Quantity::Failed | Quantity::FailedAfter) && finding.severity() > 0.0;
     // Without an interval, nothing shows that this is chance. Healthy tails differ more, and are suspect from x2 on.
-    let is_unexplained = matches!(finding.quantity, Quantity::Median | Quantity::Throughput)
-        && finding.ratio.is_some_and(|ratio| ratio.interval.is_none())
-        && finding.severity() > MARGIN;
+    let is_unexplained =
+        matches!(finding.quantity, Quantity::Median | Quantity::Throughput | Quantity::PinnedThroughput)
+            && finding.ratio.is_some_and(|ratio| ratio.interval.is_none())
+            && finding.severity() > MARGIN;
     finding.may_be_harm() || has_failures || is_unexplained
 }

@@ -14,8 +14,8 @@ use super::variants::{self, Comparison};
 use super::{Basis, Evidence, all_clear};
 use crate::judge::design::group;
 use crate::judge::{Answer, Finding, Harm, StretchFindings};
-use crate::observe::Quantity;
 use crate::observe::flow::Backlog;
+use crate::observe::{MARGIN, Quantity};
 
 /// The most sentences of a headline.
 pub(crate) const SENTENCES_MAX: usize = 4;
@@ -37,6 +37,8 @@ pub(crate) enum Statement<'a> {
     },
     /// The measured numbers that may be harm.
     Doubt(Vec<&'a Finding>),
+    /// The pinned clients of one member fared worse than the total shows.
+    PinnedClients(&'a Finding),
     WhoWasHurt(WhoWasHurt<'a>),
     Action(ActionEffect<'a>),
     Outage(&'a Finding),
@@ -89,6 +91,7 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     let (mut statements, later_incidents) = incidents(&findings, &harms);
     let marks_doubts = all_clear.is_none() && doubtful.is_empty();
     statements.push(Statement::Measurement { measurement: measurement.clone(), marks_doubts });
+    statements.extend(pinned_clients(&findings).map(Statement::PinnedClients));
     statements.extend((!doubtful.is_empty()).then_some(Statement::Doubt(doubtful)));
     statements.extend(WhoWasHurt::find(&findings).map(Statement::WhoWasHurt));
     statements.extend(remarks(&findings, &[Quantity::Alerts]));
@@ -113,7 +116,8 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     statements.extend(variants::comparisons(evidence.variants).into_iter().map(Statement::Comparison));
     statements.extend(remarks(&findings, &[Quantity::StaleReads, Quantity::Snapshots]));
     let has_slow_group = find(&harms, Quantity::GroupMedian).is_some();
-    if has_slow_group && find(&findings, Quantity::Throughput).is_some_and(Finding::is_harm) {
+    let is_pinned = find(&findings, Quantity::PinnedThroughput).is_some();
+    if has_slow_group && !is_pinned && find(&findings, Quantity::Throughput).is_some_and(Finding::is_harm) {
         statements.push(Statement::ClosedLoopWaits);
     }
     statements
@@ -121,6 +125,14 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
 
 fn find<'a>(findings: &[&'a Finding], quantity: Quantity) -> Option<&'a Finding> {
     findings.iter().copied().find(|finding| finding.quantity == quantity)
+}
+
+fn pinned_clients<'a>(findings: &[&'a Finding]) -> Option<&'a Finding> {
+    let pinned = find(findings, Quantity::PinnedThroughput)?;
+    let is_like_total = find(findings, Quantity::Throughput)
+        .is_some_and(|total| total.is_harm() && pinned.severity() <= MARGIN * total.severity());
+    let may_be_hurt = all_clear::points_to_harm(pinned) || pinned.reference.is_none();
+    (pinned.level.is_some() && may_be_hurt && !is_like_total).then_some(pinned)
 }
 
 /// Returns what precedes the measurement, which is at most two sentences, and the incidents for which these have no room.
@@ -137,13 +149,13 @@ fn incidents<'a>(findings: &[&'a Finding], harms: &[&'a Finding]) -> (Vec<Statem
 
 /// Returns the harms that no other statement has. Elections come early, because they often explain the rest.
 fn further_harms<'a>(incidents: Vec<&'a Finding>, harms: &[&'a Finding]) -> Vec<Statement<'a>> {
-    use Quantity::{FellBehind, GroupMedian, LeaderChanges, LongestGap, Reelections};
+    use Quantity::{FellBehind, GroupMedian, LeaderChanges, LongestGap, PinnedThroughput, Reelections};
     let mut others = harms.to_vec();
     others.retain(|harm| {
         let quantity = harm.quantity;
         !quantity.is_incident()
             && !Measurement::covers(quantity)
-            && !matches!(quantity, GroupMedian | LongestGap | FellBehind)
+            && !matches!(quantity, GroupMedian | PinnedThroughput | LongestGap | FellBehind)
     });
     others.sort_by_key(|harm| !matches!(harm.quantity, LeaderChanges | Reelections));
     [incidents, others].concat().chunks(HARMS_MAX).map(|harms| Statement::Findings(harms.to_vec())).collect()
@@ -163,6 +175,7 @@ fn suspect<'a>(findings: &[&'a Finding], harms: &[&Finding]) -> Option<&'a Findi
     let suspect = findings.iter().find(|finding| {
         finding.is_suspect()
             && !Measurement::covers(finding.quantity)
+            && finding.quantity != Quantity::PinnedThroughput
             && !is_implied(finding, harms)
             && !is_part_of_recovery(finding, findings)
     })?;

@@ -30,6 +30,7 @@ pub(crate) fn is_listed(finding: &Finding) -> bool {
             | Median
             | Throughput
             | GroupMedian
+            | PinnedThroughput
             | MemberAway
             | WatchLate
             | WatchDelay

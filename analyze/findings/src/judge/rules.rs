@@ -106,8 +106,8 @@ pub fn assess(
 }
 
 /// Withdraws better latencies of a closed loop whose throughput fell.
-fn doubt_gains_at_lower_load(findings: &mut [Finding]) {
-    for throughput in [Quantity::Throughput, Quantity::AppThroughput] {
+pub(super) fn doubt_gains_at_lower_load(findings: &mut [Finding]) {
+    for throughput in [Quantity::Throughput, Quantity::PinnedThroughput, Quantity::AppThroughput] {
         let has_fallen = findings
             .iter()
             .any(|found| found.quantity == throughput && found.ratio.is_some() && found.severity() > MARGIN);

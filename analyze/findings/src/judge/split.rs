@@ -228,7 +228,7 @@ pub(crate) fn judge_by_role(runs: &[&RunGroups], source: ReferenceSource<'_>) ->
     judge_groups(runs, &orders, source, |_| None)
 }
 
-fn order_by_role(members: &[Member]) -> Vec<usize> {
+pub(super) fn order_by_role(members: &[Member]) -> Vec<usize> {
     let mut order = Vec::from_iter(0..members.len());
     order.sort_by_key(|&index| (!members[index].is_target, !members[index].is_peer, !members[index].is_leader));
     order
@@ -286,11 +286,11 @@ fn counterpart<'a>(baseline: &'a RunGroups, run: &RunGroups, group: &Group) -> O
 }
 
 /// Returns the member of each repeat; none for requests that belong to no member.
-fn find_members<'a>(runs: &[&'a RunGroups], indices: &[Option<usize>]) -> Vec<&'a Member> {
+pub(super) fn find_members<'a>(runs: &[&'a RunGroups], indices: &[Option<usize>]) -> Vec<&'a Member> {
     runs.iter().zip(indices).filter_map(|(run, index)| Some(&run.members[(*index)?])).collect()
 }
 
-fn name_member(members: &[&Member], has_fixed_roles: bool) -> Option<String> {
+pub(super) fn name_member(members: &[&Member], has_fixed_roles: bool) -> Option<String> {
     let first = members.first()?;
     let has_one_name = has_fixed_roles && members.iter().all(|member| member.name == first.name);
     Some(if has_one_name { &first.name } else { describe_role(first) }.to_owned())

@@ -2,6 +2,7 @@
 
 use run_folder::operation::{Kind, Outcome};
 use run_folder::phases::{Phase, Phases};
+use run_folder::spec::Attachment;
 use run_folder::{FaultEvent, Manifest};
 use stats::sorted::{Sorted, Values};
 
@@ -54,6 +55,23 @@ impl Group {
     }
 }
 
+/// The throughput of one member's clients, in operations per second.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct PinnedThroughput {
+    pub(crate) clients: usize,
+    pub(crate) before: Option<f64>,
+    pub(crate) during: Option<f64>,
+}
+
+impl PinnedThroughput {
+    fn new(clients: usize, responses: &[u64; Phase::ALL.len()], phases: &Phases) -> Self {
+        let during = if phases.window().is_some() { Phase::During } else { Phase::All };
+        let [before, during] =
+            [Phase::Before, during].map(|phase| Some(responses[phase as usize] as f64 / phases.length_s(phase)?));
+        Self { clients, before, during }
+    }
+}
+
 /// The groups of a run; none if all its requests are of one kind and went to one member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct RunGroups {
@@ -61,6 +79,8 @@ pub struct RunGroups {
     pub(crate) groups: Vec<Group>,
     pub(crate) has_fault: bool,
     pub(crate) watchers: Option<Box<RunGroups>>,
+    /// By member; empty unless the run is a closed loop with pinned clients.
+    pub(crate) pinned: Vec<PinnedThroughput>,
 }
 
 impl RunGroups {
@@ -108,13 +128,22 @@ pub struct GroupCollector {
     members: Vec<Member>,
     /// By member, with one more for an unknown member, and then by kind.
     times: Vec<[Times; PHASES.len()]>,
+    clients: usize,
+    /// For pinned clients: the acknowledgements by member and by the phase in which they arrived.
+    responses: Vec<[u64; Phase::ALL.len()]>,
 }
 
 impl GroupCollector {
     /// Starts without requests.
     pub fn new(manifest: &Manifest, faults: &[FaultEvent], phases: Phases) -> Self {
-        // A retried request names the member of its last attempt, which is not the one that it waited for.
-        Self::with_attribution(manifest, faults, phases, manifest.spec.workload.on_timeout.is_none())
+        // A retried request names the member of its last attempt, which may not be the one that it waited for.
+        let workload = &manifest.spec.workload;
+        let is_attributable = workload.on_timeout.is_none() || workload.attachment == Attachment::Pinned;
+        let mut collector = Self::with_attribution(manifest, faults, phases, is_attributable);
+        if workload.is_pinned_closed_loop() {
+            collector.responses = vec![Default::default(); collector.members.len()];
+        }
+        collector
     }
 
     pub(crate) fn with_attribution(
@@ -133,12 +162,25 @@ impl GroupCollector {
         });
         let members = Vec::from_iter(members.filter(|_| has_members));
         let deadline_ms = manifest.spec.workload.deadline_ms as f64;
-        Self { phases, deadline_ms, times: vec![Default::default(); (members.len() + 1) * Kind::ALL.len()], members }
+        Self {
+            phases,
+            deadline_ms,
+            times: vec![Default::default(); (members.len() + 1) * Kind::ALL.len()],
+            members,
+            clients: manifest.spec.workload.concurrency as usize,
+            responses: Vec::new(),
+        }
     }
 
     /// Adds a request that was sent to the member with the index `endpoint`.
     #[inline]
     pub fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
+        if let Some(responses) = self.responses.get_mut(endpoint)
+            && request.outcome == Outcome::Ok
+            && let Some(phase) = self.phases.response_phase(request.intended_ns, request.end_ns)
+        {
+            responses[phase as usize] += 1;
+        }
         let phase =
             match self.phases.operation_phase(request.intended_ns, request.end_ns, request.outcome == Outcome::Ok) {
                 Phase::Before => 0,
@@ -155,7 +197,7 @@ impl GroupCollector {
     }
 
     pub(crate) fn finish_with_at_least(self, groups_min: usize) -> RunGroups {
-        let Self { phases, deadline_ms, members, times } = self;
+        let Self { phases, deadline_ms, members, times, clients, responses } = self;
         let mut used = Vec::from_iter(times.into_iter().enumerate());
         used.retain(|(_, phases)| phases.iter().any(|times| !times.ok_ns.is_empty() || !times.failed_ns.is_empty()));
         if used.len() < groups_min {
@@ -166,6 +208,13 @@ impl GroupCollector {
             kind: Kind::ALL[index % Kind::ALL.len()],
             levels: times.map(|times| times.summarise(deadline_ms)),
         });
-        RunGroups { groups: groups.collect(), members, has_fault: phases.window().is_some(), watchers: None }
+        let pinned = responses
+            .iter()
+            .enumerate()
+            .map(|(member, responses)| {
+                PinnedThroughput::new((member..clients).step_by(members.len()).len(), responses, &phases)
+            })
+            .collect();
+        RunGroups { groups: groups.collect(), pinned, members, has_fault: phases.window().is_some(), watchers: None }
     }
 }

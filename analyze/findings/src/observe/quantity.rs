@@ -58,6 +58,8 @@ pub enum Quantity {
     LongestGap,
     /// Median response time of the worst group of requests. It applies only if groups fared differently.
     GroupMedian,
+    /// Throughput of the member's clients that fared worst, in a closed loop whose clients are pinned to their members.
+    PinnedThroughput,
     /// 99th percentile of the response time.
     P99,
     /// 90th percentile of the response time; reported only where too few operations support the 99th.
@@ -247,6 +249,7 @@ impl Quantity {
             Self::FailedAfter => ("not_ok_share_after", "failed afterwards", Unit::Share),
             Self::LongestGap => ("longest_gap", "time without a write", Unit::Ms),
             Self::GroupMedian => ("group_response_p50", "worst group", Unit::Ms),
+            Self::PinnedThroughput => ("pinned_throughput", "pinned throughput", Unit::PerS),
             Self::P99 => ("response_p99", "p99", Unit::Ms),
             Self::P90 => ("response_p90", "p90", Unit::Ms),
             Self::Median => ("response_p50", "median", Unit::Ms),
@@ -300,6 +303,7 @@ impl Quantity {
             }
             Self::Median
             | Self::GroupMedian
+            | Self::PinnedThroughput
             | Self::WatchMedian
             | Self::Cpu
             | Self::CpuPerRequest
@@ -375,7 +379,11 @@ impl Quantity {
 
     /// Returns what is measured, regardless of whose requests and when.
     pub(crate) fn measure(self) -> Self {
-        let during = if self == Self::GroupMedian { Self::Median } else { self.during() };
+        let during = match self {
+            Self::GroupMedian => Self::Median,
+            Self::PinnedThroughput => Self::Throughput,
+            _ => self.during(),
+        };
         let mut measures = APP_MEASURES.iter().chain(&STRETCH_MEASURES);
         measures.find(|(special, _)| *special == during).map_or(during, |(_, own)| *own)
     }

@@ -21,6 +21,10 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
     let longest = longest(finding, level);
     let when = when(level, subject.noun);
     Some(match quantity {
+        Quantity::PinnedThroughput => {
+            let member = level.observations[0].member.as_deref()?;
+            format!("the clients of {member} fared worst, with a throughput of {}", change(finding, level))
+        }
         _ if quantity.is_about_requests() => about_requests(finding, level, subject),
         Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
         Quantity::AppOverlap => {

@@ -167,6 +167,7 @@ fn target(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEvent>) ->
         (Target::Used, Some("leader")) => "the leader that the application used",
         (Target::Used, Some("follower")) => "the follower that the application used",
         (Target::Used, _) => "the member that the application used",
+        (Target::OtherFollower, _) => "another follower",
         (Target::Leader, _) | (_, Some("leader")) => "the leader",
         (Target::Follower, _) | (_, Some("follower")) if voters == Some(2) => "the only follower",
         (Target::Follower, _) | (_, Some("follower")) => "a follower",

@@ -118,6 +118,13 @@ impl Narrator<'_> {
                     None => numbers.describe(measurement),
                 }
             }
+            Statement::PinnedClients(finding) => {
+                let doubt = if finding.is_harm() || finding.reference.is_none() { "" } else { " (possibly by chance)" };
+                format!(
+                    "{}{doubt}; slow clients send fewer requests, so the totals understate their waits",
+                    self.findings([*finding])
+                )
+            }
             Statement::Doubt(findings) => doubtful_change(findings),
             Statement::WhoWasHurt(groups) if self.evidence.assessment.stretches.len() > 1 => {
                 format!("over the whole time, {}", split::clause(groups))

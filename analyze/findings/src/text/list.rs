@@ -65,6 +65,11 @@ fn sizes(finding: &Finding) -> String {
     {
         text = format!("median of {}: {text}", split.name(std::slice::from_ref(group)));
     }
+    if quantity == Quantity::PinnedThroughput
+        && let Some(member) = &level.observations[0].member
+    {
+        text = format!("worst at {member}: {text}");
+    }
     if quantity.is_of_stretch()
         && let Some(span_ns) = &level.observations[0].span_ns
     {

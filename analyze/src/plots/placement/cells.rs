@@ -129,6 +129,7 @@ fn grid<'a>(heading: String, cells: &[&'a Placed]) -> Grid<'a> {
         Attachment::Member(_) => 3,
         Attachment::RoundRobin => 4,
         Attachment::Balanced => 5,
+        Attachment::Pinned => 6,
     };
     let mut attachments = distinct(cells.iter().map(|cell| &cell.attachment));
     attachments.sort_by_key(|attachment| order(attachment));
@@ -154,6 +155,7 @@ fn clients_at(attachment: &Attachment) -> String {
     match attachment {
         Attachment::Target => "slow member".to_owned(),
         Attachment::HealthyFollower => "healthy follower".to_owned(),
+        Attachment::Pinned => "one member each".to_owned(),
         Attachment::RoundRobin => "all members in turn".to_owned(),
         member => member.to_string(),
     }

@@ -26,7 +26,8 @@ use run_folder::RunSpec;
 use run_folder::spec::{ClientPlace, CongestionControl};
 use tracing::debug;
 
-use self::agents::{CLIENT, PROBE, expect, listen, probe_spec, start_agents};
+pub use self::agents::mechanisms;
+use self::agents::{CLIENT, start_agents};
 use self::faults::{at_each_member, clear_stale_faults};
 use self::members::access_to;
 use super::network_location::{NetworkLocation, client_threads};
@@ -81,7 +82,7 @@ impl Cluster {
             flags: found.flags.clone(),
             data_file_system: containers.data_file_system(),
             adopted: containers.adopted,
-            image: Some(format!("{} ({})", found.image, found.image_id)),
+            image: Some(found.describe_image()),
             engine: Some(containers.engine.version().to_owned()),
             ports: containers.ports(),
             congestion_control_problem: containers.set_congestion_control().err().map(|error| error.one_line()),
@@ -125,7 +126,7 @@ impl Containers {
         credentials: &Credentials,
     ) -> Result<Self> {
         let (session, nodes, clients) = (this_session(), spec.cluster.nodes, &spec.workload.client_at);
-        let found = engine.find_cluster(&engine.names(selection).await?).await?;
+        let found = engine.find_selected(selection).await?;
         let adopted = found.is_some();
         let cluster = match found {
             Some(found) => found,
@@ -246,6 +247,9 @@ impl Containers {
                 continue;
             }
             if let Some(what) = state.not_the_same_as(&member.state) {
+                if self.adopted && !state.is_up() {
+                    self.leave_network().await;
+                }
                 let lines = self.engine.last_log_lines(&member.name).await;
                 return Err(Error::run(format!(
                     "container {} {what}, so any network fault on it may no longer be in effect{lines}",
@@ -254,6 +258,14 @@ impl Containers {
             }
         }
         Ok(())
+    }
+
+    /// Kills the clients' container, which would keep `docker compose down` from removing the cluster's network.
+    async fn leave_network(&self) {
+        if let Some(client) = self.sidecars.get(self.members.len()) {
+            // It may have exited already, and is removed at the end of the run in any case.
+            let _ = self.engine.kill(&client.id, "SIGKILL").await;
+        }
     }
 
     /// Ends what was created for the run, and checks that no fault remains. Returns what failed, in sentences.
@@ -307,7 +319,7 @@ impl Containers {
                 vec![
                     error
                         .context("cannot check for leftover faults")
-                        .hint("list them with `recorder faults show`")
+                        .hint("list them with `recorder faults show --cluster docker`")
                         .one_line(),
                 ]
             }
@@ -462,23 +474,6 @@ pub fn check_size(members: usize, nodes: u8) -> Result<()> {
 /// The label of everything that is created for this process's run.
 fn this_session() -> SessionLabel {
     SessionLabel::of_this_process("run")
-}
-
-/// Returns the mechanisms that the engine's kernel supports, tested in a container without a network.
-pub async fn mechanisms(engine: &Engine, folder: &Path) -> Result<Vec<Mechanism>> {
-    let session = this_session();
-    let folder = DataDir::create(folder)?;
-    let tried = async {
-        let listener = listen(folder.path())?;
-        let spec = probe_spec(engine, &Naming::etcd(), &session, folder.path()).await?;
-        let sidecars = vec![engine.start_sidecar(&spec).await?];
-        let agents = expect(engine, listener, &[PROBE.to_owned()], sidecars).await?.0;
-        let works = |mechanism: &Mechanism| agents[0].try_mechanism(*mechanism).is_ok();
-        Ok([Mechanism::Netem, Mechanism::Queue].into_iter().filter(works).collect())
-    };
-    let tried = tried.await;
-    engine.remove_session(&session).await?;
-    tried
 }
 
 /// Returns a member's address as seen from the host: its own address, else its published port.

@@ -327,7 +327,7 @@ fn cannot_connect(host: &str, error: &openssh::Error) -> Error {
         "password login is not supported; add a key to your ssh-agent, or install one on the host with ssh-copy-id"
             .to_owned()
     } else if matches!(error, openssh::Error::Connect(error) if error.raw_os_error() == Some(libc::ENOENT)) {
-        "install the OpenSSH client with `apt install openssh-client`".to_owned()
+        "install the OpenSSH client with `sudo apt install openssh-client`".to_owned()
     } else {
         format!("check that `ssh {} true` works without prompting", quoted(host))
     };

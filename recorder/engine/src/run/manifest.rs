@@ -1,5 +1,6 @@
 //! Fills in the manifest of a run: cluster, faults, machine, and how well the recorder itself kept up.
 
+use itertools::Itertools;
 use recorder_cluster::cluster::Cluster;
 use recorder_cluster::discovery::member_status::hexadecimal;
 use recorder_system::etcd_flags::{PEER_TLS, scheme};
@@ -128,6 +129,8 @@ pub(super) fn faults(manifest: &mut Manifest, injected: Vec<Injected>) {
     for (number, injected) in injected.into_iter().enumerate() {
         fault(manifest, number, injected);
     }
+    // Several faults, or several links of one fault, can have the same warning.
+    manifest.warnings = manifest.warnings.drain(..).unique().collect();
 }
 
 fn fault(manifest: &mut Manifest, number: usize, injected: Injected) {

@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures_util::future::OptionFuture;
 use recorder_cluster::cluster::Cluster;
 use recorder_cluster::cluster::quota::QuotaWatch;
-use recorder_faults::faults::placement;
+use recorder_faults::faults::{placement, target};
 use recorder_system::clock::RunClock;
 use recorder_system::error::{Error, Result};
 use recorder_system::signals::{Signals, first_signal};
 use recorder_system::stall_detector::StallDetector;
-use run_folder::spec::{RunSpec, Scope};
+use run_folder::spec::{FaultSpec, RunSpec, Scope};
 use tokio::sync::watch;
 
 use super::manifest::Usage;
@@ -105,7 +105,7 @@ impl Observers {
     }
 }
 
-async fn member_failure(cluster: &Cluster) -> Error {
+pub(super) async fn member_failure(cluster: &Cluster) -> Error {
     loop {
         tokio::time::sleep(PROCESS_POLL).await;
         if let Err(error) = cluster.platform.check().await {
@@ -143,6 +143,9 @@ fn probed_scopes(spec: &RunSpec) -> Vec<Scope> {
 fn single_links(spec: &RunSpec, cluster: &Cluster, leader: Option<usize>) -> Vec<(usize, usize)> {
     let names = cluster.names();
     // A link between a member and itself is refused at the injection.
-    let ends = spec.faults().filter_map(|fault| placement::resolve(fault, &names, leader).ok().flatten());
+    let ends = spec.faults().filter_map(|fault| {
+        let target = target::name_other_follower(&fault.target, spec, None, &names, leader).ok()?;
+        placement::resolve(&FaultSpec { target, ..fault.clone() }, &names, leader).ok().flatten()
+    });
     ends.flat_map(|(targets, peers)| itertools::iproduct!(targets, peers)).collect()
 }

@@ -5,10 +5,12 @@ use recorder_system::error::{Error, ErrorKind, Result};
 use recorder_system::reporter;
 use recorder_system::signals::{Signals, first_signal};
 use run_folder::manifest::{Manifest, Status};
+use run_folder::spec::Backend;
 use run_folder::{RunFolder, RunSpec, older_files};
 use tracing::debug;
 
 use super::manifest;
+use super::observers::member_failure;
 use crate::recording::{Finished, Recording};
 use crate::run::PlannedRun;
 use crate::workload::final_state;
@@ -70,14 +72,14 @@ pub(super) async fn record_final_state(
     signals: Signals,
 ) {
     let Some(store) = &mut manifest.store else { return };
-    let interrupted = tokio::select! {
+    let is_users_cluster = cluster.adopted && spec.cluster.backend == Backend::Docker;
+    let problem = tokio::select! {
         biased;
-        signal = first_signal(signals) => Some(signal),
-        () = final_state::record(spec, cluster, folder, store) => None,
+        signal = first_signal(signals) => format!("interrupted by {signal}"),
+        () = final_state::record(spec, cluster, folder, store) => return,
+        _ = member_failure(cluster), if is_users_cluster => "a container was stopped or restarted".to_owned(),
     };
-    if let Some(signal) = interrupted {
-        store.problem = Some(format!("interrupted by {signal}"));
-    }
+    store.problem = Some(problem);
 }
 
 /// Writes the older scripts' files, and warns if the load was not the one that was requested.

@@ -14,12 +14,13 @@ use tokio::sync::watch;
 use tracing::debug;
 
 use super::manifest;
-use super::observers::Observers;
+use super::observers::{Observers, member_failure};
 use super::start::{self, Setting};
 use super::timeline::{self, EndSignals, Injected, PREPARE_AHEAD_NS, Ready};
 use crate::app::App;
 use crate::recording::Recording;
 use crate::recording::samplers::raw::MemberFiles;
+use crate::workload::operation_generator::OperationGenerator;
 use crate::workload::route::Route;
 use crate::workload::{Workloads, final_state};
 
@@ -53,6 +54,21 @@ pub(super) struct Outcome {
 }
 
 impl Scenario<'_> {
+    /// Waits until a cluster that was used before has applied all earlier writes. Returns a warning if it has not.
+    pub(super) async fn wait_for_backlog(&self) -> Result<Option<String>> {
+        let Self { spec, cluster, setting, .. } = *self;
+        let is_new = !cluster.adopted && cluster.served_runs == 0;
+        // A member of an external cluster may be down for good.
+        if is_new || cluster.platform.may_be_degraded() {
+            return Ok(None);
+        }
+        let key = OperationGenerator::new(spec.seed, &spec.workload).key(0);
+        tokio::select! {
+            warning = unless_interrupted(&setting.signals, cluster.wait_for_backlog(&key)) => warning,
+            error = member_failure(cluster) => Err(error),
+        }
+    }
+
     /// Returns the leader, which may be unknown in a degraded cluster.
     pub(super) async fn find_leader(&self) -> Result<Option<usize>> {
         let leader = self.cluster.leader().await;
@@ -70,8 +86,8 @@ impl Scenario<'_> {
         let Self { spec, cluster, recording, setting, .. } = *self;
         debug!(?leader, "preparing the workload");
         let reachable_leader = leader.filter(|leader| *leader < cluster.members.len());
-        let is_by_role =
-            !matches!(spec.workload.attachment, Attachment::RoundRobin | Attachment::Balanced | Attachment::Member(_));
+        let attachment = &spec.workload.attachment;
+        let is_by_role = !attachment.uses_all_members() && !matches!(attachment, Attachment::Member(_));
         let first = manifest.member_name(0).to_owned();
         if leader.is_none() && is_by_role {
             manifest.warnings.push(format!(

@@ -251,8 +251,13 @@ fn first_targets(spec: &RunSpec, names: &[String], leader: usize) -> Vec<usize> 
 /// Returns the route to the members that clients use from the warm-up on.
 pub(super) fn route(spec: &RunSpec, cluster: &Cluster, leader: usize) -> Route {
     let names = cluster.names();
-    let resolved = |target: &Target| target::resolve(target, &names, Some(leader)).unwrap_or_default();
     let targets = first_targets(spec, &names, leader);
-    let hit = [targets.clone(), spec.also.iter().flat_map(|fault| resolved(&fault.target)).collect()].concat();
+    let mut hit = targets.clone();
+    // A target that cannot be selected is reported when its fault begins.
+    for target in
+        spec.also.iter().flat_map(|fault| target::name_other_follower(&fault.target, spec, None, &names, Some(leader)))
+    {
+        hit.extend(target::resolve(&target, &names, Some(leader)).unwrap_or_default());
+    }
     Route::resolve(&spec.workload.attachment, &names, leader, &targets, &hit)
 }

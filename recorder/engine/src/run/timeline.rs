@@ -47,6 +47,8 @@ const CLAIM_POLL: Duration = Duration::from_millis(10);
 pub(super) struct Ready {
     /// Mechanism of each fault, in the order of the spec.
     mechanisms: Vec<Mechanism>,
+    /// For each fault, the one that is injected together with it. The task of the first one runs both.
+    partners: Vec<Option<usize>>,
     fault_processes: FaultProcesses,
 }
 
@@ -59,9 +61,10 @@ impl Ready {
             conflicts::check(&faults, &cluster.names(), leader).map_err(Error::run)?;
         }
         let (mut mechanisms, mut sites) = (Vec::new(), Vec::<Site>::new());
-        for fault in spec.faults() {
-            let mechanism =
-                choose_mechanism(fault.mechanism, fault.effect, |tried| cluster.platform.try_mechanism(tried))?;
+        let partners: Vec<_> = (0..faults.len()).map(|number| conflicts::partner(&faults, number)).collect();
+        for (fault, partner) in faults.iter().zip(&partners) {
+            let requested = fault.mechanism.or_else(|| faults[(*partner)?].mechanism);
+            let mechanism = choose_mechanism(requested, fault.effect, |tried| cluster.platform.try_mechanism(tried))?;
             let is_on_loopback = cluster.platform.packet_path() == PacketPath::Loopback;
             if mechanism == Mechanism::Queue && is_on_loopback && cluster.members.iter().any(has_ipv6_address) {
                 queue::try_ipv6_here()?;
@@ -73,7 +76,7 @@ impl Ready {
         sites.dedup();
         debug!(?mechanisms, ?sites, "starting fault processes");
         let fault_processes = FaultProcesses::start(&sites, &mechanisms, cluster).await?;
-        Ok(Self { mechanisms, fault_processes })
+        Ok(Self { mechanisms, partners, fault_processes })
     }
 }
 
@@ -169,6 +172,16 @@ impl Run<'_> {
         self.next_event.fetch_add(1, Ordering::Relaxed)
     }
 
+    /// Returns the fault that is injected together with this one, and its number.
+    fn partner(&self, number: usize) -> Option<(usize, &FaultSpec)> {
+        self.context.spec.faults().enumerate().nth(self.ready.partners[number]?)
+    }
+
+    /// Returns the members that the first fault has hit last; `None` if it has not begun.
+    fn first_fault_targets(&self) -> Option<Vec<usize>> {
+        lock(&self.claims).iter().rfind(|claim| claim.number == 0).map(|claim| claim.window.targets.clone())
+    }
+
     /// Reserves members for a fault, whose peer is given by name, until [`Run::release`]. Fails when one of the members
     /// has a fault that excludes this one. If the previous fault's window should be over but its fault process has not
     /// confirmed that, this waits, because held packets may still be leaving.
@@ -198,7 +211,7 @@ impl Run<'_> {
                     other.number + 1,
                     other.window.fault.effect
                 ))
-                .hint("schedule them one after the other, or use a different target, scope or direction"));
+                .hint(conflicts::hint(fault, &other.window.fault)));
             }
         }
         let window = Other {
@@ -208,6 +221,10 @@ impl Run<'_> {
             from_ns: self.context.clock.now_ns(),
             until_ns: i64::MAX,
         };
+        if let Some((_, partner)) = self.partner(number) {
+            let fault = FaultSpec { effect: partner.effect, ..fault.clone() };
+            claims.push(Claim { number, window: Other { fault, ..window.clone() } });
+        }
         claims.push(Claim { number, window });
         Ok(true)
     }

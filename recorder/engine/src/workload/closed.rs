@@ -30,7 +30,10 @@ async fn work(workload: Arc<RunningRequests>, worker: i32, claimed: Arc<AtomicU6
     let operations = workload.spec().operations.unwrap_or(u64::MAX);
     // Reused: creating it for each operation would cost time in each.
     let mut stopping = std::pin::pin!(workload.context.stopping());
-    let clients = workload.requests.clients.of_worker(worker);
+    let clients = &workload.requests.clients;
+    // The pinned workers of each member use all of its connections.
+    let rank = if workload.spec().is_pinned_closed_loop() { worker / clients.members() as i32 } else { worker };
+    let clients = clients.of_worker(rank);
     workload.context.clock.sleep_until(-ms_to_ns(workload.spec().warm_up_ms)).await;
     loop {
         let now_ns = workload.context.clock.now_ns();

@@ -42,7 +42,7 @@ pub(super) enum ClientKind {
 pub(super) struct ConnectionPool {
     /// Each set has a client for every member. Sets are reused only if the limit of open files is too low.
     sets: Cycle<vec::IntoIter<Vec<UnaryClient>>>,
-    is_balanced: bool,
+    attachment: Attachment,
     seed: u64,
     /// Says that clients share connections, if they do.
     pub(super) warning: Option<String>,
@@ -72,8 +72,8 @@ impl ConnectionPool {
         for _ in 0..set_count {
             sets.push(unary_clients_of(cluster, keepalive(spec)).await?);
         }
-        let is_balanced = spec.attachment == Attachment::Balanced;
-        Ok(Self { sets: sets.into_iter().cycle(), is_balanced, seed: run.seed, warning })
+
+        Ok(Self { sets: sets.into_iter().cycle(), attachment: spec.attachment.clone(), seed: run.seed, warning })
     }
 
     /// Returns the connections of `count` clients, which start at different members.
@@ -84,7 +84,8 @@ impl ConnectionPool {
         for (number, members) in (0..count).zip(&mut self.sets) {
             let policy = match kind {
                 ClientKind::Patroni => Policy::Sticky,
-                _ if self.is_balanced => {
+                _ if self.attachment == Attachment::Pinned => Policy::Pinned,
+                _ if self.attachment == Attachment::Balanced => {
                     let balancer = Arc::new(Balancer::new(&members, self.seed.wrapping_add(number.into())));
                     balancers.push(balancer.clone());
                     Policy::Balanced(balancer)

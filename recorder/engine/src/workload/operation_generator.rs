@@ -10,6 +10,18 @@ use run_folder::spec::{KeyDistribution, Mix, WorkloadSpec};
 /// Size of the pool of random bytes beyond one value, so that consecutive values differ.
 const POOL_SLACK_BYTES: usize = 64 * 1024;
 
+/// The digits of a key's number, in ascending order. Letters are used only if a key is too short for a decimal number.
+const DIGITS: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+
+/// Returns the fewest bytes after the prefix that can tell this many keys apart.
+pub fn key_digits_min(keys: u32) -> u32 {
+    count_digits(keys, DIGITS.len())
+}
+
+fn count_digits(keys: u32, radix: usize) -> u32 {
+    keys.saturating_sub(1).max(1).ilog(radix as u32) + 1
+}
+
 /// The content of one operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OperationContent {
@@ -30,6 +42,7 @@ pub(crate) struct OperationGenerator {
     key_choice: KeyChoice,
     key_prefix: Vec<u8>,
     key_bytes: usize,
+    radix: usize,
     value_bytes: usize,
     pool: Vec<u8>,
 }
@@ -51,7 +64,9 @@ impl OperationGenerator {
             .collect();
         let (key_prefix, key_bytes) = (spec.key_prefix.clone().into_bytes(), spec.key_bytes as usize);
         let key_choice = KeyChoice::new(spec);
-        Self { seed, kinds, total_weight, keys: spec.keys, key_choice, key_prefix, key_bytes, value_bytes, pool }
+        let is_decimal = key_prefix.len() + count_digits(spec.keys, 10) as usize <= key_bytes;
+        let radix = if is_decimal { 10 } else { DIGITS.len() };
+        Self { seed, kinds, total_weight, keys: spec.keys, key_choice, key_prefix, key_bytes, radix, value_bytes, pool }
     }
 
     /// Returns the content of operation `op_id`.
@@ -82,10 +97,10 @@ impl OperationGenerator {
     /// numbers.
     pub(crate) fn key(&self, number: i32) -> Vec<u8> {
         let mut key = vec![b'0'; self.key_bytes];
-        let mut rest = number;
+        let mut rest = number as usize;
         for digit in key.iter_mut().rev() {
-            *digit = b'0' + (rest % 10) as u8;
-            rest /= 10;
+            *digit = DIGITS[rest % self.radix];
+            rest /= self.radix;
             if rest == 0 {
                 break;
             }
@@ -104,8 +119,9 @@ impl OperationGenerator {
 
     /// Returns the number of a key; `None` for a key that is not this workload's.
     pub(crate) fn number(&self, key: &[u8]) -> Option<i32> {
-        let digits = std::str::from_utf8(key.strip_prefix(&self.key_prefix[..])?).ok()?;
-        let number: u32 = digits.parse().ok()?;
+        let number = key.strip_prefix(&self.key_prefix[..])?.iter().try_fold(0_u32, |number, digit| {
+            number.checked_mul(self.radix as u32)?.checked_add(DIGITS.binary_search(digit).ok()? as u32)
+        })?;
         // Only the exact spelling: keys of other lengths may exist in between.
         (number < self.keys && self.key(number as i32) == key).then_some(number as i32)
     }
@@ -186,6 +202,19 @@ mod tests {
             on_timeout: None,
             app: None,
         }
+    }
+
+    #[test]
+    fn short_keys_are_distinct_and_sorted() {
+        let spec = WorkloadSpec { key_prefix: "a/".into(), key_bytes: 4, keys: 62 * 62, ..spec(Mix::PUTS) };
+        let generator = OperationGenerator::new(1, &spec);
+        let keys: Vec<_> = (0..62 * 62).map(|number| generator.key(number)).collect();
+        assert!(keys.is_sorted_by(|a, b| a < b));
+        for (number, key) in (0..).zip(&keys) {
+            assert!(key.len() == 4 && key.starts_with(b"a/"));
+            assert_eq!(generator.number(key), Some(number));
+        }
+        assert_eq!([62 * 62, 62 * 62 + 1].map(key_digits_min), [2, 3]);
     }
 
     #[test]

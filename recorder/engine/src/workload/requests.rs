@@ -83,6 +83,7 @@ impl RunningRequests {
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
         let endpoint = match self.requests.clients.balancer(number) {
             Some(balancer) => balancer.next_member(),
+            None if self.spec().is_pinned_closed_loop() => self.requests.route.endpoint(worker.into()),
             None => self.requests.route.endpoint(number),
         };
         Due { op_id, number, worker, intended_ns, endpoint }

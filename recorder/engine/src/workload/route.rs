@@ -10,7 +10,7 @@ use run_folder::spec::Attachment;
 /// The members that operations are sent to.
 #[derive(Debug)]
 pub enum Route {
-    /// Operations go to this many members in turn.
+    /// Operations, or pinned clients, go to this many members in turn.
     RoundRobin(usize),
     /// All operations go to one member, which may change during the run.
     Sticky(AtomicUsize),
@@ -23,7 +23,7 @@ impl Route {
         let mut members = 0..names.len();
         let follower = target::follower(names.len(), leader);
         let member = match attachment {
-            Attachment::RoundRobin | Attachment::Balanced => return Self::RoundRobin(names.len()),
+            Attachment::RoundRobin | Attachment::Balanced | Attachment::Pinned => return Self::RoundRobin(names.len()),
             Attachment::Leader => Some(leader),
             Attachment::Follower => Some(follower),
             Attachment::Target if targets.contains(&follower) => Some(follower),

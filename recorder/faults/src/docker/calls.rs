@@ -111,8 +111,8 @@ impl Engine {
                 self.socket()
             ))
             .hint(
-                "check that it is running (`docker info`, `systemctl status docker`) and try again; `recorder down` \
-                 removes any leftovers",
+                "check that it is running (`docker info`, `systemctl status docker`) and try again; \
+                 `recorder down --cluster docker` removes any leftovers",
             ),
         })
     }

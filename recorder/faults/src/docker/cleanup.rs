@@ -179,7 +179,7 @@ impl Engine {
                 return Err(Error::environment(format!(
                     "network {name} is still used by container {users}, which the recorder did not create"
                 ))
-                .hint("remove that container, then run `recorder down` again"));
+                .hint("remove that container, then run `recorder down --cluster docker` again"));
             }
             tokio::time::sleep(SETTLE_POLL).await;
         }

@@ -10,7 +10,7 @@ use recorder_system::is_own_address;
 
 use super::find::{COMPOSE_PROJECT, labels_of, setting};
 use super::state::ContainerState;
-use super::{Engine, Naming, labels};
+use super::{Engine, Naming, PinnedContainers, labels};
 
 /// Which of the clusters in containers a command means.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,6 +21,8 @@ pub enum Selection {
     Any,
     /// `--cluster docker:NAME`.
     Named(String),
+    /// The one that the command began with.
+    Pinned(PinnedContainers),
     /// The one with these addresses.
     Behind {
         /// The addresses of `--endpoints`.
@@ -207,7 +209,7 @@ fn choose(clusters: Vec<Vec<Member>>, selection: &Selection) -> Result<Naming> {
 }
 
 /// Uses the recorder's naming pattern where the names follow it, so that missing members are detected.
-fn naming(names: Vec<String>) -> Naming {
+pub(super) fn naming(names: Vec<String>) -> Naming {
     let own = Naming::etcd();
     let is_own = names.first() == Some(&own.member(0)) && names.iter().all(|name| own.index_of(name).is_some());
     if is_own { own } else { Naming::Listed(names) }
@@ -217,6 +219,9 @@ impl Engine {
     /// Returns the names of the cluster's containers, or the default names if there is no cluster. Fails when the
     /// choice is ambiguous.
     pub async fn names(&self, selection: &Selection) -> Result<Naming> {
+        if let Selection::Pinned(pinned) = selection {
+            return Ok(pinned.naming());
+        }
         if let Selection::Behind { names, .. } = selection
             && let Some(names) = names.get()
         {

@@ -5,6 +5,7 @@ use std::fmt;
 
 use recorder_system::error::{Error, Result};
 
+use super::find::removal_command;
 use super::session::{Liveness, SessionLabel};
 use super::{Engine, Naming, labels};
 
@@ -50,15 +51,13 @@ impl Engine {
     /// else is removed. Fails when the recorder did not create the cluster, or when another recorder uses it.
     pub async fn down(&self, names: &Naming, volumes: bool) -> Result<Removed> {
         let listed = self.list(names).await?;
-        if let Some(first) = listed.first()
-            && listed.iter().all(|member| !member.made_by_us)
-        {
+        if !listed.is_empty() && listed.iter().all(|member| !member.made_by_us) {
             let all: Vec<_> = listed.iter().map(|member| member.name.as_str()).collect();
             return Err(Error::environment(format!(
                 "refusing to remove containers that the recorder did not create: {}",
                 all.join(", ")
             ))
-            .hint(format!("to remove them yourself, run {}", first.remover())));
+            .hint(format!("to remove them yourself, run {}", removal_command(&listed))));
         }
         let cluster = [labels::is(labels::MADE_BY, labels::RECORDER), labels::is(labels::CLUSTER, &names.cluster())];
         for container in self.containers_with(&cluster).await? {

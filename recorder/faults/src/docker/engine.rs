@@ -184,7 +184,7 @@ async fn try_socket(path: &Path, named: bool) -> Result<()> {
             "no Docker engine is running at {place}: {error}"
         ))
         .hint(format!(
-            "start it (`sudo systemctl start docker`), install it (Debian, Ubuntu: `apt install docker.io`), {other}"
+            "start it (`sudo systemctl start docker`), install it (Debian, Ubuntu: `sudo apt install docker.io`), {other}"
         )),
         _ => Error::new(format!("cannot connect to the Docker engine at {place}: {error}"))
             .hint(format!("set DOCKER_HOST to its socket, {other}")),

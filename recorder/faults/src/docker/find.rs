@@ -12,9 +12,8 @@ use super::naming::MEMBERS_USUAL;
 use super::state::ContainerState;
 use super::{Engine, Naming, labels};
 
-/// Labels with which docker-compose marks its containers.
+/// The label with which docker-compose marks its containers.
 pub(super) const COMPOSE_PROJECT: &str = "com.docker.compose.project";
-const COMPOSE_FOLDER: &str = "com.docker.compose.project.working_dir";
 /// The `--initial-cluster-token` of the files in `compose/`.
 const COMPOSE_FILE_TOKEN: &str = "laggard";
 
@@ -48,6 +47,13 @@ pub struct FoundCluster {
     pub flags: Vec<String>,
     /// The first member's limits and variables that can change a result.
     pub settings: BTreeMap<String, String>,
+}
+
+impl FoundCluster {
+    /// Returns its image with the image's id, as manifests have it.
+    pub fn describe_image(&self) -> String {
+        format!("{} ({})", self.image, self.image_id)
+    }
 }
 
 /// A member's container.
@@ -118,18 +124,15 @@ impl Listed {
         self.label(COMPOSE_PROJECT).is_some()
             && setting(&self.inspected, "initial-cluster-token").is_some_and(|token| token == COMPOSE_FILE_TOKEN)
     }
+}
 
-    /// Returns the command that removes it.
-    pub(super) fn remover(&self) -> String {
-        match (self.made_by_us, self.label(COMPOSE_PROJECT), self.label(COMPOSE_FOLDER)) {
-            (true, ..) => "`recorder down`".into(),
-            (false, Some(project), Some(folder)) => {
-                format!("`docker-compose --project-name {project} down` in {folder}")
-            }
-            (false, Some(project), None) => format!("`docker-compose --project-name {project} down`"),
-            (false, None, _) => format!("`docker rm --force {}`", self.name),
-        }
+/// Says how to remove these containers. Compose's own command would need the user's files and variables.
+pub(super) fn removal_command(listed: &[Listed]) -> String {
+    if listed.iter().all(|member| member.made_by_us) {
+        return "`recorder down --cluster docker`".into();
     }
+    let names = listed.iter().map(|member| &member.name).join(" ");
+    format!("`docker rm --force {names}`, which deletes any data outside their volumes")
 }
 
 impl Engine {
@@ -155,9 +158,7 @@ impl Engine {
         if listed.is_empty() {
             return Ok(None);
         }
-        check_complete(names, &listed)?;
-        check_running(&listed)?;
-        cluster_of(names, &listed).map(Some)
+        running_cluster(names, &listed).map(Some)
     }
 
     /// Returns the requested cluster's running containers, if there are any, and those that do not run. Fails when the
@@ -189,6 +190,13 @@ impl Engine {
             Err(failure) => Err(self.explain(&format!("to inspect container {container}"), &failure)),
         }
     }
+}
+
+/// As [`cluster_of`], but fails if a member is missing or does not run.
+pub(super) fn running_cluster(names: &Naming, listed: &[Listed]) -> Result<FoundCluster> {
+    check_complete(names, listed)?;
+    check_running(listed)?;
+    cluster_of(names, listed)
 }
 
 /// Returns the cluster of these containers, at least one.
@@ -265,7 +273,7 @@ fn check_complete(names: &Naming, listed: &[Listed]) -> Result<()> {
         there.join(", "),
         missing.join(", ")
     ))
-    .hint(format!("remove the remaining containers (run {}), or use --cluster sandbox", listed[0].remover())))
+    .hint(format!("use --cluster sandbox, or remove the remaining containers with {}", removal_command(listed))))
 }
 
 /// Returns the cluster's size according to a member: from the recorder's label, or from etcd's configuration.
@@ -316,14 +324,16 @@ fn listens_on(container: &ContainerInspectResponse, flag: &str, usual: u16) -> u
 
 fn check_running(listed: &[Listed]) -> Result<()> {
     let idle: Vec<_> = listed.iter().filter(|member| !member.state.is_running()).collect();
-    let Some(one) = idle.first() else { return Ok(()) };
+    if idle.is_empty() {
+        return Ok(());
+    }
     let what: Vec<_> = idle.iter().map(|member| format!("{} {}", member.name, member.state)).collect();
     let names: Vec<_> = idle.iter().map(|member| member.name.as_str()).collect();
     let verb = if idle.iter().all(|member| member.state.status == super::Status::Paused) { "unpause" } else { "start" };
     Err(Error::environment(format!("container {}", what.join(", "))).hint(format!(
-        "run `docker {verb} {}`, or remove the whole cluster (run {})",
+        "run `docker {verb} {}`, or remove the whole cluster with {}",
         names.join(" "),
-        one.remover()
+        removal_command(listed)
     )))
 }
 
@@ -349,9 +359,7 @@ fn common_network(listed: &[Listed]) -> Result<(String, String)> {
             "containers {} do not share an IPv4 Docker network, so a fault cannot be limited to one of them",
             listed.iter().map(|member| member.name.as_str()).join(", ")
         ))
-        .hint(
-            "attach them to one network, as in compose/docker-compose-etcd.yml; `network_mode: host` is not supported",
-        )
+        .hint("attach them to one bridge network; `network_mode: host` is not supported")
     })
 }
 

@@ -28,7 +28,7 @@ const PULL_PROGRESS: Duration = Duration::from_secs(5);
 impl Engine {
     /// Chooses a member's image, and pulls it if necessary: the image or version of `--etcd`, else `--image`, else
     /// `$ETCD_IMAGE`, else the image of the required version, else the default. Also returns why a default was chosen.
-    pub(super) async fn choose_image(&self, spec: &UpSpec, member: &str) -> Result<(String, Option<String>)> {
+    pub async fn choose_image(&self, spec: &UpSpec, member: &str) -> Result<(String, Option<String>)> {
         let variable = std::env::var("ETCD_IMAGE").ok().filter(|image| !image.is_empty());
         let requests = [
             ("--etcd", spec.etcd.program(member)),

@@ -89,7 +89,7 @@ impl ContainerState {
     }
 
     /// Whether its program exists, paused or not.
-    pub(super) fn is_up(&self) -> bool {
+    pub fn is_up(&self) -> bool {
         matches!(self.status, Status::Running | Status::Paused | Status::Restarting)
     }
 

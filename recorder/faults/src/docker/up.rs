@@ -110,10 +110,10 @@ impl Engine {
             _ if ours => Error::new(format!(
                 "a container named {name} already exists in a cluster that the recorder created earlier"
             ))
-            .hint("remove that cluster with `recorder down`"),
+            .hint("remove that cluster with `recorder down --cluster docker`"),
             _ => Error::new(format!("a container named {name} already exists and was not created by the recorder"))
                 .hint(format!(
-                    "remove it with `docker rm --force {name}`, or rename it with `docker rename {name} NAME`"
+                    "rename it with `docker rename {name} {name}-old`, or remove it with `docker rm --force {name}`"
                 )),
         })))
     }
@@ -208,7 +208,9 @@ impl Creation<'_> {
             let nodes = volume.labels.get(labels::NODES).cloned().unwrap_or_default();
             if nodes != self.spec.nodes.to_string() {
                 return Err(Error::environment(format!("volume {name} holds data from a {nodes}-member cluster"))
-                    .hint(format!("use --nodes {nodes}, or delete the data with `recorder down --volumes`")));
+                    .hint(format!(
+                        "use --nodes {nodes}, or delete the data with `recorder down --cluster docker --volumes`"
+                    )));
             }
             there.push(name);
         }
@@ -216,7 +218,7 @@ impl Creation<'_> {
             0 => Ok(()),
             count if count == members.len() => {
                 reporter::note(format_args!(
-                    "reusing the previous cluster's data (volumes {}); `recorder down --volumes` deletes it",
+                    "reusing the previous cluster's data (volumes {}); `recorder down --cluster docker --volumes` deletes it",
                     there.join(", ")
                 ));
                 Ok(())
@@ -225,7 +227,7 @@ impl Creation<'_> {
                 "cannot reuse the previous cluster's data: only some of its volumes remain ({})",
                 there.join(", ")
             ))
-            .hint("delete them with `recorder down --volumes`")),
+            .hint("delete them with `recorder down --cluster docker --volumes`")),
         }
     }
 

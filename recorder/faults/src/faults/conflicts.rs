@@ -1,7 +1,7 @@
 //! Finds faults that cannot work, whichever member leads when they start.
 
 use recorder_system::error::OptionError;
-use run_folder::spec::FaultSpec;
+use run_folder::spec::{Effect, FaultSpec};
 
 use super::{placement, target};
 
@@ -22,7 +22,8 @@ pub fn check(faults: &[FaultSpec], names: &[String], first_leader: Option<usize>
                 OptionError::invalid(if index == 0 { "--peer" } else { option }, cause).hint("choose another peer")
             );
         }
-        if let Some(earlier) = faults[..index].iter().position(|other| cluster.excludes(fault, other)) {
+        let mut others = (0..index).filter(|other| Some(*other) != partner(faults, index));
+        if let Some(earlier) = others.find(|other| cluster.excludes(fault, &faults[*other])) {
             let cause = format!(
                 "fault {} ({}) and fault {} ({}) overlap on the same member, so only one would take effect",
                 earlier + 1,
@@ -30,11 +31,40 @@ pub fn check(faults: &[FaultSpec], names: &[String], first_leader: Option<usize>
                 index + 1,
                 fault.effect
             );
-            return Err(OptionError::invalid(option, cause)
-                .hint("schedule them one after the other, or use a different target, scope or direction"));
+            return Err(OptionError::invalid(option, cause).hint(hint(fault, &faults[earlier])));
         }
     }
     Ok(())
+}
+
+/// Returns the index of the fault that is injected together with this one: a delay and a loss that differ in nothing else
+/// make one slow and lossy link.
+pub fn partner(faults: &[FaultSpec], index: usize) -> Option<usize> {
+    let fault = &faults[index];
+    faults.iter().position(|other| {
+        let mechanism = fault.mechanism.or(other.mechanism);
+        is_delay_and_loss(fault, other)
+            && other.mechanism.is_none_or(|requested| Some(requested) == mechanism)
+            && *fault == FaultSpec { effect: fault.effect, mechanism: fault.mechanism, ..other.clone() }
+    })
+}
+
+/// Says what to do about two faults that exclude each other.
+pub fn hint(one: &FaultSpec, other: &FaultSpec) -> &'static str {
+    if is_delay_and_loss(one, other) {
+        "for a slow and lossy link, give both the same target, at, for and other settings; for a delay throughout the run, \
+         use --rtt in a sandbox"
+    } else {
+        "schedule them one after the other, or use a different target, scope or direction"
+    }
+}
+
+fn is_delay_and_loss(one: &FaultSpec, other: &FaultSpec) -> bool {
+    use Effect::{Delay, Gemodel, Loss};
+    matches!(
+        (one.effect, other.effect),
+        (Delay { .. }, Loss { .. } | Gemodel { .. }) | (Loss { .. } | Gemodel { .. }, Delay { .. })
+    )
 }
 
 struct KnownCluster<'a> {
@@ -95,7 +125,7 @@ fn end_ms(fault: &FaultSpec) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use run_folder::spec::{Effect, Peer, Target};
+    use run_folder::spec::{Peer, Target};
 
     use super::*;
 
@@ -105,6 +135,17 @@ mod tests {
 
     fn etcd0() -> Target {
         Target::Member("etcd0".to_owned())
+    }
+
+    #[test]
+    fn one_delay_and_one_loss_share_a_link_if_their_windows_agree() {
+        let slow = delay(etcd0(), 0);
+        let lossy = FaultSpec { effect: Effect::Loss { loss_percent: 10.0 }, ..slow.clone() };
+        let later = FaultSpec { at_ms: 5, ..lossy.clone() };
+        assert!(check(&[slow.clone(), lossy.clone()], &[], None).is_ok());
+        assert!(check(&[lossy.clone(), slow.clone()], &[], None).is_ok());
+        assert!(check(&[slow.clone(), lossy.clone(), lossy], &[], None).is_err());
+        assert!(check(&[slow, later], &[], None).unwrap_err().to_string().contains("--rtt"));
     }
 
     #[test]

@@ -102,13 +102,16 @@ pub fn judge(
     own: Option<Own<'_>>,
     counters: &Counters,
 ) {
-    let links = Links::new(window, probes);
+    let mut links = Links::new(window, probes);
+    event.probe_count = Some(links.during_count);
+    event.probe_timeouts = Some(links.during_count - links.during.len() as i64);
+    if window.is_slow_and_lossy && matches!(asked.effect, Effect::Delay { .. }) {
+        links.remove_retransmitted();
+    }
     event.probe_before_us = median(&links.before);
     event.probe_during_us = median(&links.during);
     event.probe_after_us = median(&links.after);
     event.probe_untouched_us = median(&links.untouched);
-    event.probe_count = Some(links.during_count);
-    event.probe_timeouts = Some(links.during_count - links.during.len() as i64);
     let seen = Measurements { asked, window, links: &links, counters };
     let verdict = if asked.effect.is_on_packets() {
         count_packets(event, counters);

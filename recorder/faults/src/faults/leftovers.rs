@@ -1,11 +1,14 @@
 //! Shows and removes faults left behind by killed recorders: qdiscs and packet filter rules in the calling thread's
 //! network namespace, and pauses and limits of members whose fault process was killed.
 
+mod attribution;
+
 use std::time::Duration;
 
 use recorder_system::error::{Result, all_done};
 use recorder_system::reporter;
 
+pub use self::attribution::{Slowed, attribute};
 use super::netem;
 use super::process::cgroup::Groups;
 use super::process::engine;

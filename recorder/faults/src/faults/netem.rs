@@ -15,11 +15,12 @@ mod tcp;
 
 use std::time::{Duration, Instant};
 
+use itertools::Itertools;
 use recorder_system::clock::monotonic_ns;
 use recorder_system::error::{Error, Result};
 use run_folder::spec::Effect;
 
-pub use self::links::{FAULTS_MAX, Tree, check_programs, clear, show, try_here};
+pub use self::links::{FAULTS_MAX, Tree, check_programs, clear, is_only_prepared, show, try_here};
 use self::links::{INGRESS, Qdisc, ROOT, link_of, qdiscs, tool};
 use super::LINK_HEADER_BYTES;
 use super::protocol::{Counters, IPV4_HEADER_BYTES, Injection, Selector, Way};
@@ -105,6 +106,7 @@ pub(super) struct NetemFault {
     /// Programs for the next changes.
     started: Vec<StartedTool>,
     effect: Effect,
+    loss: Option<Effect>,
     places: Vec<Place>,
     /// The affected packets, each with the index of its place.
     selectors: Vec<(Selector, usize)>,
@@ -133,6 +135,7 @@ impl NetemFault {
             tc: tool("tc")?,
             started: Vec::new(),
             effect: injection.effect,
+            loss: injection.loss,
             places,
             selectors,
             commands: Vec::new(),
@@ -147,7 +150,7 @@ impl NetemFault {
             tool("ip")?.run(&added.join("\n"))?;
             fault.commands.extend(added.map(|line| format!("ip {line}")));
         }
-        let qdisc = qdisc(injection.effect, injection.shape.strength(0.0));
+        let qdisc = qdisc(injection.effect, injection.loss, injection.shape.strength(0.0));
         let added: Vec<_> = fault.places.iter().map(|place| format!("qdisc add {} {qdisc}", place.qdisc())).collect();
         fault.tc.run(&added.join("\n"))?;
         fault.commands.extend(added.iter().map(|line| format!("tc {line}")));
@@ -194,9 +197,9 @@ impl NetemFault {
 
     fn counters(&self, qdisc: &Qdisc) -> Counters {
         let all = qdisc.packets + qdisc.drops;
-        let (dropped, overflowed) = match self.effect {
-            // netem has one counter for lost packets and for those that found its queue full. With these effects it should
-            // hold no packets. If it held many, the two cannot be told apart.
+        let (dropped, overflowed) = match self.loss.unwrap_or(self.effect) {
+            // netem has one counter for lost packets and for those that found its queue full. If it held very many
+            // packets, the two cannot be told apart.
             Effect::Loss { .. } | Effect::Gemodel { .. } | Effect::Partition => {
                 (qdisc.drops, Some(0).filter(|_| self.backlog_max < u64::from(PACKETS_MAX) / 2))
             }
@@ -241,7 +244,7 @@ impl super::Fault for NetemFault {
 
     /// Changes the netem qdiscs. Packets that they already hold keep their scheduled times.
     fn set_strength(&mut self, strength: f64) -> Result<()> {
-        let qdisc = qdisc(self.effect, strength);
+        let qdisc = qdisc(self.effect, self.loss, strength);
         let changed: Vec<_> =
             self.places.iter().map(|place| format!("qdisc change {} {qdisc}", place.qdisc())).collect();
         self.change(&changed)?;
@@ -316,13 +319,13 @@ fn waiting(qdiscs: &[Qdisc]) -> u64 {
 }
 
 /// Returns the arguments of the qdisc for an effect at this strength, as `tc` takes them.
-fn qdisc(effect: Effect, strength: f64) -> String {
-    match effect {
-        Effect::Null => format!("pfifo limit {PACKETS_MAX}"),
-        _ => {
-            format!("netem limit {PACKETS_MAX} {}", arguments::netem_arguments(effect, strength)).trim_end().to_owned()
-        }
+fn qdisc(effect: Effect, loss: Option<Effect>, strength: f64) -> String {
+    if effect == Effect::Null {
+        return format!("pfifo limit {PACKETS_MAX}");
     }
+    let arguments =
+        [effect].into_iter().chain(loss).map(|effect| arguments::netem_arguments(effect, strength)).join(" ");
+    format!("netem limit {PACKETS_MAX} {arguments}").trim_end().to_owned()
 }
 
 #[cfg(test)]
@@ -354,7 +357,9 @@ mod tests {
         let second = Place { number: 1, ..received };
         assert_eq!(second.qdisc(), "dev laggard-in1 root handle 1a68:");
         assert_eq!(Place { at: 1, ..second }.ifb(), "laggard-in1-1", "each link has one of its own");
-        assert_eq!(qdisc(Effect::delay(20_000), 1.0), "netem limit 1000000 delay 20000us");
-        assert_eq!(qdisc(Effect::delay(20_000), 0.0), "netem limit 1000000");
+        assert_eq!(qdisc(Effect::delay(20_000), None, 1.0), "netem limit 1000000 delay 20000us");
+        let loss = Some(Effect::Loss { loss_percent: 10.0 });
+        assert_eq!(qdisc(Effect::delay(20_000), loss, 1.0), "netem limit 1000000 delay 20000us loss random 10%");
+        assert_eq!(qdisc(Effect::delay(20_000), loss, 0.0), "netem limit 1000000");
     }
 }

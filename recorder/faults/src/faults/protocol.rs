@@ -66,6 +66,8 @@ pub struct Injection {
     pub mechanism: Mechanism,
     /// The effect.
     pub effect: Effect,
+    /// A loss on the same packets, if `effect` is a delay.
+    pub loss: Option<Effect>,
     /// How its strength changes over the window.
     pub shape: Shape,
     /// What it acts on.

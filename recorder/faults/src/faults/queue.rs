@@ -40,7 +40,7 @@ pub fn try_ipv6_here() -> Result<()> {
     chains.map_or(Ok(()), |chains| Rules::create(chains)?.remove()).map_err(|error| {
         Error::environment(error)
             .context("the members have IPv6 addresses, but this machine cannot intercept IPv6 packets")
-            .hint("run `modprobe ip6table_mangle`, or use --fault pause")
+            .hint("run `sudo modprobe ip6table_mangle`, or use --fault pause")
     })
 }
 
@@ -52,6 +52,7 @@ fn trial(hook: Hook) -> Injection {
         number: 0,
         mechanism: super::Mechanism::Queue,
         effect: Effect::delay(1000),
+        loss: None,
         shape: Shape::Step,
         subjects: Subjects::Packets(vec![selector]),
         at_ns: 0,
@@ -172,7 +173,7 @@ impl QueueFault {
         for number in 0..chains.len() {
             let queue = chains.queue(number);
             let seed = injection.seed.wrapping_add(number as u64);
-            let shaper = Shaper::start(queue, injection.effect, fault.strength.clone(), seed);
+            let shaper = Shaper::start(queue, injection.effect, injection.loss, fault.strength.clone(), seed);
             fault
                 .shapers
                 .push(shaper.map_err(|error| Error::run(format!("cannot open netfilter queue {queue}: {error}")))?);

@@ -1,7 +1,8 @@
 //! Resolves a fault's target to members at injection time.
 
+use recorder_system::error::{Error, Result};
 pub use run_folder::leaders::follower;
-use run_folder::spec::{Peer, Target};
+use run_folder::spec::{Peer, RunSpec, Target};
 
 /// Returns the indices of the members that `target` selects while `leader` leads; `None` when that depends on the
 /// leader and there is none, or selects a leader that is not among `names`.
@@ -15,8 +16,30 @@ pub fn resolve(target: &Target, names: &[String], leader: Option<usize>) -> Opti
         }
         // Only the running application shows it.
         Target::Used => None,
+        // It depends on another fault: see `name_other_follower`.
+        Target::OtherFollower => None,
         Target::All => Some((0..names.len()).collect()),
         Target::AllButLeader => leader.map(|leader| (0..names.len()).filter(|index| *index != leader).collect()),
+    }
+}
+
+/// Replaces [`Target::OtherFollower`] by a member's name, if the leader is known. `first_targets` are the members that the
+/// first fault has hit; until it has, those that it would hit now are avoided.
+pub fn name_other_follower(
+    target: &Target,
+    spec: &RunSpec,
+    first_targets: Option<Vec<usize>>,
+    names: &[String],
+    leader: Option<usize>,
+) -> Result<Target> {
+    if *target != Target::OtherFollower || leader.is_none() {
+        return Ok(target.clone());
+    }
+    let avoided = first_targets.or_else(|| resolve(&spec.fault.as_ref()?.target, names, leader)).unwrap_or_default();
+    match (0..names.len()).find(|index| Some(*index) != leader && !avoided.contains(index)) {
+        Some(index) => Ok(Target::Member(names[index].clone())),
+        None => Err(Error::run("cannot select other-follower, because the first fault hits every follower")
+            .hint("select the member by name")),
     }
 }
 

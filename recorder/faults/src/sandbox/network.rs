@@ -130,7 +130,8 @@ fn router_address(net: u8) -> Ipv4Addr {
 
 /// Runs `ip -batch` on `commands`, inside `host` or in the calling thread's namespace.
 fn ip_batch(commands: &str, host: Option<&Host>) -> Result<()> {
-    let not_there = || network_error(Error::new("`ip` is not on PATH").hint("install it with `apt install iproute2`"));
+    let not_there =
+        || network_error(Error::new("`ip` is not on PATH").hint("install it with `sudo apt install iproute2`"));
     let mut ip = Command::new(recorder_system::programs::find("ip").ok_or_else(not_there)?);
     ip.args(["-batch", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     if let Some(host) = host {

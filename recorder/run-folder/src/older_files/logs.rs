@@ -6,7 +6,7 @@ use std::io::{BufWriter, Write};
 use std::path::PathBuf;
 
 use super::quantiles::Quantiles;
-use super::{NS_PER_MS, NS_PER_S, each_measured_operation, millis, whole_millis};
+use super::{NS_PER_MS, NS_PER_S, each_measured_operation, whole_millis, whole_seconds};
 use crate::{Error, Manifest, Result, RunFolder};
 
 /// Longest accepted run. A later time means a damaged file, and would produce an endless file of zeros.
@@ -50,7 +50,7 @@ pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &mut Qua
         let end_unix_ns = u64::try_from(manifest.clock.origin_unix_ns.saturating_add(end_ns)).unwrap_or(0);
         let Some(response_ns) = response_ns else {
             seconds.failed += 1;
-            return anomaly.line(format_args!("{},{}_FAILED", millis(end_unix_ns), kind.to_ascii_uppercase()));
+            return anomaly.line(format_args!("{},{}_FAILED", end_unix_ns / NS_PER_MS, kind.to_ascii_uppercase()));
         };
         *slot += 1;
         seconds.last_end_ns = seconds.last_end_ns.max(end_ns);
@@ -60,18 +60,17 @@ pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &mut Qua
     latency.finish()?;
     anomaly.finish()?;
 
-    // A workload that ends exactly at the start of a second has no operations in that second.
-    let last = manifest.clock.workload_end_ns.saturating_sub(1).div_euclid(NS_PER_S).max(0);
+    let lines = whole_seconds(manifest);
     let impossible = || {
         Error::corrupt(
             folder.manifest_json(),
             "the file is damaged: the run's end time (clock.workload_end_ns) is out of range",
         )
     };
-    seconds.slot(last).ok_or_else(impossible)?;
+    seconds.slot(lines as i64 - 1).ok_or_else(impossible)?;
     let mut throughput = TextFile::create(folder.throughput_csv())?;
     throughput.line(format_args!("second,ops"))?;
-    for (second, ops) in seconds.ops.iter().enumerate() {
+    for (second, ops) in seconds.ops[..lines].iter().enumerate() {
         throughput.line(format_args!("{second},{ops}"))?;
     }
     throughput.finish()?;

@@ -86,16 +86,26 @@ fn metadata(folder: &RunFolder, manifest: &Manifest, totals: &Totals) -> String 
     // Plain seconds, as the older scripts took them.
     let seconds = |ms: Option<u64>| ms.map_or("none".to_owned(), |ms| (ms as f64 / 1000.0).to_string());
     let fault = spec.fault.as_ref();
-    let inject_at = seconds(fault.map(|fault| fault.at_ms));
+    let mode = match fault {
+        _ if !manifest.knows("spec.fault") => "unknown",
+        Some(fault) => fault.effect.kind(),
+        None => "none",
+    };
+    // The scripts record a baseline as a delay of 0ms at second 0.
+    let inject_at = seconds(Some(fault.map_or(0, |fault| fault.at_ms)));
     let duration = seconds(spec.workload.duration_ms);
     let concurrency = spec.workload.concurrency.to_string();
-    let value = fault.and_then(|fault| fault.effect.describe_strength()).unwrap_or_else(|| "none".to_owned());
+    let value = match fault {
+        Some(fault) => fault.effect.describe_strength().unwrap_or_else(|| "none".to_owned()),
+        None => "0ms".to_owned(),
+    };
     let client_at = spec.workload.client_at.to_string();
     let ended = chrono::DateTime::from_timestamp_nanos(manifest.clock.ended_unix_ns);
     let lines = [
         ("run", "", folder.name()),
         ("label", "", spec.label.to_string()),
-        ("mode", "", manifest.command.clone()),
+        ("mode", "", mode.to_owned()),
+        ("command", "", manifest.command.clone()),
         ("status", "", manifest.status.to_string().replace(['\n', '\r'], " ")),
         ("endpoints", "cluster.members", endpoints.join(",")),
         ("leader", "leaders", name(leader)),

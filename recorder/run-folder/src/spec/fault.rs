@@ -155,6 +155,8 @@ pub enum Target {
     Leader,
     /// The second member unless it leads, then the next one.
     Follower,
+    /// The first follower that is not a target of the run's first fault.
+    OtherFollower,
     /// A member by name.
     #[strum(transparent)]
     Member(String),

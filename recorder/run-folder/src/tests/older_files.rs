@@ -55,12 +55,12 @@ fn they_agree_with_the_parquet() {
 
     let anomaly = failed.iter().map(|operation| {
         let kind = operation.kind.as_str().to_uppercase();
-        format!("{},{kind}_FAILED", millis(origin_ns + i128::from(operation.end_ns)))
+        format!("{},{kind}_FAILED", (origin_ns + i128::from(operation.end_ns)) / 1_000_000)
     });
     assert_eq!(lines(folder.anomaly_log()), anomaly.collect::<Vec<_>>());
 
     let last_second = due.iter().map(|operation| operation.end_ns / 1_000_000_000).max().unwrap();
-    let per_second = (0..=last_second).map(|second| {
+    let per_second = (0..last_second).map(|second| {
         let ops = ok.iter().filter(|operation| operation.end_ns / 1_000_000_000 == second).count();
         format!("{second},{ops}")
     });
@@ -101,7 +101,8 @@ fn metadata_has_the_older_keys() {
     let metadata = lines(folder.metadata_txt());
     for (key, value) in [
         ("endpoints", "http://10.0.0.2:2379,http://10.0.1.2:2379,http://10.0.2.2:2379"),
-        ("mode", "slow-leader"),
+        ("mode", "loss"),
+        ("command", "slow-leader"),
         ("inject_at", "0.3"),
         ("fault_value", "50%"),
         ("inject_at_s", "0.3"),
@@ -119,8 +120,8 @@ fn a_run_without_rows_has_all_five() {
     let (_results, folder, manifest) = write(&[]);
     assert_eq!(lines(folder.latency_log()), ["end_ms,latency_ms"]);
     assert_eq!(lines(folder.anomaly_log()), [""; 0]);
-    let seconds = (manifest.clock.workload_end_ns - 1) / 1_000_000_000;
-    assert_eq!(lines(folder.throughput_csv()).len() as i64, 2 + seconds);
+    let seconds = manifest.clock.workload_end_ns / 1_000_000_000;
+    assert_eq!(lines(folder.throughput_csv()).len() as i64, 1 + seconds.max(1));
     let summary = lines(folder.summary_txt());
     assert_eq!(value_of(&summary, "p50_ms"), "none");
     assert_eq!(value_of(&summary, "total_ops"), "0");

@@ -85,12 +85,14 @@ fn check_options(typed: &BenchCommand, status: &ClusterStatus) -> Result<()> {
     let members = status.members.len();
     if let Some(nodes) = typed.nodes.filter(|nodes| usize::from(*nodes) != members) {
         return Err(Error::usage(format!("--nodes {nodes} does not match the running {members}-member cluster"))
-            .hint("omit --nodes, or stop the cluster with `recorder down`"));
+            .hint("omit --nodes")
+            .hint(up::new_cluster_hint(status)));
     }
     let data_dir = typed.data_dir.as_ref().map(|_| "--data-dir");
     if let Some(option) = typed.etcd.typed().chain(data_dir).next() {
         return Err(Error::usage(format!("{option} only applies to a new cluster, but a cluster is already running"))
-            .hint(format!("omit {option} to benchmark the running cluster, or stop it with `recorder down`")));
+            .hint(format!("omit {option} to benchmark the running cluster"))
+            .hint(up::new_cluster_hint(status)));
     }
     let asked = typed.etcd.clone().with_environment().version;
     let found = status.members.iter().find_map(|row| row.version.as_deref());
@@ -98,7 +100,8 @@ fn check_options(typed: &BenchCommand, status: &ClusterStatus) -> Result<()> {
         (Some(asked), Some(found)) if asked.trim_start_matches('v') != found => Err(Error::environment(format!(
             "the running cluster uses etcd {found}, but --etcd-version or $ETCD_VERSION requires {asked}"
         ))
-        .hint("stop the cluster with `recorder down`, or omit the version")),
+        .hint("omit the version")
+        .hint(up::new_cluster_hint(status))),
         _ => Ok(()),
     }
 }
@@ -110,7 +113,8 @@ fn running_members(kind: &ClusterKind, status: &ClusterStatus, credentials: &Cre
     let endpoints: Vec<_> = status.members.iter().filter_map(endpoint).collect();
     if endpoints.is_empty() {
         return Err(Error::environment("a cluster exists, but none of its members is running")
-            .hint("inspect it with `recorder status`, or remove it with `recorder down`"));
+            .hint("inspect it with `recorder status`")
+            .hint(up::new_cluster_hint(status)));
     }
     let version = status.members.iter().find_map(|row| row.version.clone()).unwrap_or_default();
     let enter = (status.backend == Backend::Sandbox).then_some(enter_running_sandbox as fn() -> Result<()>);

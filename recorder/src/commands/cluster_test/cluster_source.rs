@@ -115,11 +115,13 @@ impl TestedCluster {
                 "--once needs a new cluster, but one is already running: {}",
                 status.about
             ))
-            .hint("omit --once to test the running cluster, or stop it with `recorder down`"));
+            .hint("omit --once to test the running cluster")
+            .hint(up::new_cluster_hint(&status)));
         }
         let count = status.members.len();
         let problem = Error::new(format!("the size of the running cluster is {count}"))
-            .hint("omit the member count, or stop the cluster with `recorder down`");
+            .hint("omit the member count")
+            .hint(up::new_cluster_hint(&status));
         check_count(count, problem)?;
         terminal::line(format_args!("testing the running cluster (it will be left running): {}", status.about));
         for option in typed.etcd.typed().chain(typed.dir.as_ref().map(|_| "--dir")) {

@@ -73,6 +73,7 @@ impl Draft {
             self.plan.runs.iter_mut().for_each(|run| run.spec.cluster.congestion_control = None);
         }
         if let Some(earlier) = &mut self.earlier {
+            resume::check_cluster(earlier, cluster, args)?;
             resume::hide_passwords(earlier);
             self.plan.assign_extensions(&earlier.runs);
         }

@@ -7,7 +7,7 @@ use recorder_system::error::{Error, OptionError, Result};
 use run_folder::manifest::Role;
 use run_folder::spec::RunSpec;
 use run_folder::sweep::{Asked, SweepRun};
-use run_folder::{Label, SweepManifest};
+use run_folder::{Label, RunFolder, SweepManifest};
 use serde_json::Value;
 
 use super::parts;
@@ -15,6 +15,7 @@ use crate::cli::{Preset, SweepCommand};
 use crate::plan::OPEN_CONCURRENCY;
 use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
+use crate::resolve::ResolvedCluster;
 use crate::ui::terminal;
 
 /// Maximum number of differences that are listed.
@@ -41,6 +42,22 @@ pub(super) fn find_earlier(args: &SweepCommand, name: &Label) -> Result<Option<S
         }
         _ => Ok(None),
     }
+}
+
+/// Refuses other containers than the finished runs had, whose baselines would not fit. With `--force`, only warns.
+pub(super) fn check_cluster(earlier: &SweepManifest, cluster: &ResolvedCluster, args: &SweepCommand) -> Result<()> {
+    let mut finished = earlier.runs.iter().rev().filter_map(SweepRun::finished);
+    // Runs that cannot be read are reported later, and recorded again.
+    let run = finished.find_map(|run| RunFolder::open(&args.places.dir.join(run)).ok()?.manifest().ok());
+    let Some(change) = run.and_then(|run| cluster.describe_change(&run.cluster)) else { return Ok(()) };
+    let problem = format!("sweep {} began on another cluster: {change}", earlier.id);
+    if args.force {
+        terminal::line(format_args!("warning: {problem}"));
+        return Ok(());
+    }
+    Err(OptionError::invalid("--resume", problem)
+        .hint("restore the cluster as it was, or replace --resume with --force to start a new sweep")
+        .into())
 }
 
 /// Returns the options that replace values of the plan, completed by the earlier sweep's options.

@@ -52,7 +52,8 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str, credentials: &Credentia
         if let Some(found) = engine.find_cluster(&naming).await? {
             let names = found.naming.members(found.members.len() as u8);
             return Err(Error::usage(format!("containers {names} are already running"))
-                .hint("if the recorder created them, remove them with `recorder down`"));
+                .hint("other commands can use them as they are")
+                .hints(found.made_by_us.then_some("remove them with `recorder down --cluster docker`")));
         }
         let mut signals = signals::install()?;
         let spec = UpSpec {
@@ -91,7 +92,7 @@ pub(super) fn print_addresses() -> Result<()> {
     let cluster = cluster.map_err(|error| {
         Error::run(error)
             .context("cannot get the addresses of the new containers")
-            .hint("they were left running; remove them with `recorder down`")
+            .hint("they were left running; remove them with `recorder down --cluster docker`")
     })?;
     let cluster = cluster.ok_or_else(|| {
         Error::run("the containers started, but then disappeared")
@@ -110,7 +111,7 @@ pub(super) fn print_addresses() -> Result<()> {
             return Err(error);
         }
     }
-    terminal::line("stop the cluster with `recorder down`; add --volumes to delete its data too");
+    terminal::line("stop the cluster with `recorder down --cluster docker`; add --volumes to delete its data too");
     Ok(())
 }
 
@@ -269,7 +270,7 @@ pub(super) fn faults(selection: &Selection, action: &FaultsAction) -> Result<Opt
         };
         for member in idle.iter().filter(|member| left.iter().all(|(name, _)| *name != member.name)) {
             let why = match member.state.status {
-                Status::Paused => "cannot inspect its network; unpause it with `recorder resume MEMBER`",
+                Status::Paused => &format!("cannot inspect its network; run `docker unpause {}`", member.name),
                 _ => "it has no network, so there are no network faults",
             };
             terminal::line(format_args!("container {} {}: {why}", member.name, member.state));
@@ -288,7 +289,8 @@ pub(super) fn faults(selection: &Selection, action: &FaultsAction) -> Result<Opt
             if let Some(lock) = lock {
                 engine.unlock(lock).await?;
             }
-            for (member, lines) in done?.iter().filter(|(member, lines)| !lines.is_empty() || !is_reported(member)) {
+            let done = if is_clearing { done? } else { super::faults::by_slowed_member(&cluster, &done?) };
+            for (member, lines) in done.iter().filter(|(member, lines)| !lines.is_empty() || !is_reported(member)) {
                 printed = printed.and_then(|()| terminal::data_lines(super::faults::describe(action, member, lines)));
             }
         }

@@ -1,10 +1,14 @@
 //! `recorder faults show` and `clear`: lists or removes the faults at each member, as `tc qdisc show` and `tc qdisc
 //! del` do.
 
-use recorder_faults::faults::leftovers;
+use itertools::Itertools;
+use recorder_cluster::cluster::containers::faults::FaultsAt;
+use recorder_faults::docker::FoundCluster;
+use recorder_faults::faults::leftovers::{self, Slowed};
 use recorder_system::error::Result;
 
 use crate::cli::up::{FaultsAction, FaultsCommand};
+use crate::ui::terminal;
 
 /// Lists or clears the faults in the running cluster, and returns the exit code.
 pub(crate) fn execute(typed: &FaultsCommand) -> Result<u8> {
@@ -18,6 +22,31 @@ pub(crate) fn execute(typed: &FaultsCommand) -> Result<u8> {
         || super::containers::faults(&cluster.selection(), &typed.action),
     )?;
     found.map(|()| 0).ok_or_else(super::nothing_up)
+}
+
+/// Moves each line from the container in which it was found to the member that it slows. Prints a note about the rest.
+pub(super) fn by_slowed_member(cluster: &FoundCluster, found: &[FaultsAt]) -> Vec<FaultsAt> {
+    let mut faults: Vec<FaultsAt> = found.iter().map(|(name, _)| (name.clone(), Vec::new())).collect();
+    let mut prepared = Vec::new();
+    for (index, (container, lines)) in found.iter().enumerate() {
+        for (slowed, line) in leftovers::attribute(lines) {
+            match slowed {
+                Slowed::Local => faults[index].1.push(line.to_owned()),
+                Slowed::Sender(address) => {
+                    let sender = cluster.members.iter().position(|member| member.addresses.values().contains(&address));
+                    faults[sender.unwrap_or(index)].1.push(format!("packets to {container}: {line}"));
+                }
+                Slowed::Nobody => prepared.push(container),
+            }
+        }
+    }
+    if !prepared.is_empty() {
+        let names = prepared.iter().dedup().join(", ");
+        terminal::line(format_args!(
+            "note: a recorder has also added qdiscs or rules to {names} that affect no packets"
+        ));
+    }
+    faults
 }
 
 /// Formats the faults that were found or removed at a location, line by line.

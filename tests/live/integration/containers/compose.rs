@@ -50,7 +50,7 @@ impl Project {
     }
 
     /// Lists the project's objects on the engine.
-    fn remains(&self) -> Vec<String> {
+    pub(super) fn remains(&self) -> Vec<String> {
         let filter = format!("--filter label=com.docker.compose.project={}", self.name);
         ["ps --all", "network ls", "volume ls"]
             .iter()
@@ -95,7 +95,7 @@ fn names_are_free() -> bool {
 }
 
 /// The kinds of docker-compose that run here; skips the test when there is none.
-fn kinds() -> Vec<&'static str> {
+pub(super) fn kinds() -> Vec<&'static str> {
     let runs = |kind: &&str| command(kind).arg("version").output().is_ok_and(|output| output.status.success());
     let kinds: Vec<_> = KINDS.into_iter().filter(runs).collect();
     if kinds.is_empty() {
@@ -169,7 +169,11 @@ fn test_on(members: usize) {
     assert_eq!((&tested["passed"], &tested["cluster"]["backend"]), (&true.into(), &"docker".into()));
     assert_eq!(tested["cluster"]["nodes"].as_array().map(Vec::len), Some(members));
     let kept = run(&mut place.recorder_beside_engine("test --cleanup")).expect_code(3);
-    assert!(kept.stderr.contains("did not create") && kept.stderr.contains("docker-compose"), "{}", kept.stderr);
+    assert!(
+        kept.stderr.contains("did not create") && kept.stderr.contains("`docker rm --force etcd0 etcd1 etcd2"),
+        "{}",
+        kept.stderr
+    );
 }
 
 #[test]
@@ -220,6 +224,31 @@ fn the_tools_image_has_what_faults_need() {
         let known = netem.code == Some(0) || netem.stderr.contains("qdisc kind is unknown");
         assert!(known, "{}", netem.stderr);
     }
+}
+
+#[test]
+fn concurrent_recorders_build_one_helper_image_for_their_programs() {
+    if !answers() {
+        return;
+    }
+    let place = Workplace::new();
+    // Other tables of netem stand for another version of any program or library.
+    std::fs::write(place.path().join("own.dist"), place.path().as_os_str().as_encoded_bytes()).unwrap();
+    let before = lines_of("images --all --quiet");
+    let doctors = [(); 2].map(|()| {
+        let mut doctor = place.recorder_beside_engine("doctor");
+        doctor.env("TC_LIB_DIR", place.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+    });
+    let doctors = doctors.map(|doctor| Finished::from(doctor.wait_with_output().unwrap()));
+    let images = doctors.each_ref().map(|doctor| {
+        doctor.stdout.split_whitespace().find(|word| word.starts_with("laggard/tools:")).expect(&doctor.stdout)
+    });
+    assert!(doctors.iter().any(|doctor| doctor.stderr.contains("building the helper image")), "{doctors:?}");
+    let tc = tool(&format!("tc {} -V", images[0]));
+    lines_of(&format!("rmi {}", images[0]));
+    tc.expect_code(0);
+    assert_eq!(images[0], images[1]);
+    assert!(lines_of("images --all --quiet").iter().all(|image| before.contains(image)));
 }
 
 #[test]

@@ -181,12 +181,14 @@ fn a_killed_recorder_leaves_members_healed_and_nothing_else() {
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let options = "run killed --fault delay --value 200ms --scope peers --duration 60 --warm-up 1 --rate 50 \
-                   --mechanism queue --client-at host";
+                   --mechanism queue --client-at host --target etcd1";
     let mut under_way = started(&place, options);
     wait_until("the fault is in force", Duration::from_secs(30), || {
         faults(&place).iter().any(|line| line.contains("NFQUEUE"))
     });
+    let shown = faults(&place);
     signal(under_way.id() as i32, Signal::SIGKILL);
+    assert!(!shown.is_empty() && shown.iter().all(|line| line.starts_with("etcd1: packets to ")), "{shown:?}");
     under_way.wait().expect("it ends");
     wait_until("the agents heal and end", Duration::from_secs(10), || {
         lines_of("ps --filter label=laggard.role=sidecar --quiet").is_empty()
@@ -213,7 +215,7 @@ fn faults_that_people_left_are_shown_refused_and_cleared() {
     assert!(faults(&place)[0].starts_with("etcd1: qdisc tbf"), "{:?}", faults(&place));
 
     let refused = recorder(&place, "run refused --duration 2").expect_code(3);
-    assert!(refused.stderr.contains("`recorder faults clear --all`"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("`recorder faults clear --all --cluster docker:etcd1`"), "{}", refused.stderr);
     let cleared = recorder(&place, "faults clear").expect_code(0);
     assert!(cleared.stdout.contains("etcd1: nothing to clear"), "it is not ours: {}", cleared.stdout);
     let cleared = recorder(&place, "faults clear --all").expect_code(0);
@@ -233,7 +235,7 @@ fn what_cannot_be_is_said_and_nothing_is_recorded() {
     std::fs::remove_dir_all(place.results()).expect("the results can be removed");
 
     let missing = recorder(&place, "run x --cluster docker --image laggard/none:1 --duration 2").expect_code(3);
-    assert!(missing.stderr.contains("--image laggard/none:1"), "{}", missing.stderr);
+    assert!(missing.stderr.contains("--image: image laggard/none:1"), "{}", missing.stderr);
     let asked = "run x --cluster docker --fault delay --value 9ms --mechanism queue --client-at host --duration 2";
     let host = recorder(&place, asked).expect_code(2);
     assert!(host.stderr.contains("--client-at own"), "{}", host.stderr);
@@ -281,4 +283,18 @@ mod last {
         assert!(recorded.manifest.status.to_string().contains("may no longer be in effect"));
         assert_eq!((faults(&place), helpers_left()), (vec![], vec![]));
     }
+}
+
+#[test]
+fn version_chooses_the_image() {
+    let Some(place) = ready() else { return };
+    // Under another version's name, the image is chosen, and then refused for what it contains.
+    lines_of("tag laggard/etcd:latest laggard/etcd:3.5.999");
+    let by_variable =
+        run(place.recorder_beside_engine("up --cluster docker --nodes 1").env("ETCD_VERSION", "v3.5.999"));
+    let by_option = recorder(&place, "up --cluster docker --etcd 3.5.999 --nodes 1");
+    recorder(&place, "down --cluster docker --volumes");
+    lines_of("rmi laggard/etcd:3.5.999");
+    assert!(by_variable.error().contains("image laggard/etcd:3.5.999 contains etcd"), "{by_variable:?}");
+    assert!(by_option.expect_code(0).stderr.contains("from image laggard/etcd:3.5.999"));
 }

@@ -10,7 +10,11 @@ use super::Outcome;
 use end_to_end::recorded::Recorded;
 
 /// Their labels and arguments; all are in the sandbox, with clients in a place of their own.
-pub(super) const RUNS: [(&str, &str); 7] = [
+pub(super) const RUNS: [(&str, &str); 8] = [
+    (
+        "slow_and_lossy",
+        "--fault delay --value 60ms --at 2 --for 8 --also 'loss 50% at=2 for=8' --duration 11 --rate 20",
+    ),
     (
         "noticed_by_tcp",
         "--fault duplicate --value 10% --target leader --at 3 --for 6 \
@@ -336,4 +340,14 @@ fn a_run_whose_fault_process_is_killed_fails_and_leaves_nothing() {
     for what in ["qdiscs_left", "processes_left", "namespaces_left"] {
         assert_eq!(outcome.seen(name, what), "", "{what} of {name}");
     }
+}
+
+#[test]
+#[ignore = "boots virtual machines: make test-netem"]
+fn delay_and_loss_share_one_qdisc() {
+    let Some(outcome) = super::outcome() else { return };
+    let recorded = confirmed(outcome, "slow_and_lossy");
+    assert_eq!(kinds(&recorded), ["delay", "loss"]);
+    assert!(recorded.faults[1].commands.contains("delay 60000us loss random 50%"));
+    assert!(recorded.faults[0].probe_during_us.unwrap() >= 60_000.0);
 }

@@ -10,16 +10,19 @@ use recorder_faults::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE, recor
 use recorder_faults::docker::{
     Capability, Engine, FoundCluster, Naming, Role, SessionLabel, Sidecar, SidecarNetwork, SidecarSpec,
 };
+use recorder_faults::faults::Mechanism;
+use recorder_system::data_dir::DataDir;
 use recorder_system::error::{Error, ErrorKind, Result};
 use run_folder::spec::ClientPlace;
 
+use super::this_session;
 use crate::agent::protocol::SOCKET;
 use crate::agent::{Agent, KEEP_OFFLOADS, Listener};
 
 /// Name of the clients' own location.
 pub(super) const CLIENT: &str = "client";
 /// Name of the location where mechanisms are tested.
-pub(super) const PROBE: &str = "probe";
+const PROBE: &str = "probe";
 /// Time limit for containers to start and their agents to connect.
 const AGENTS_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -56,7 +59,24 @@ pub(super) async fn start_agents(
     Ok((agents, client, sidecars))
 }
 
-pub(super) fn listen(folder: &Path) -> Result<Listener> {
+/// Returns the mechanisms that the engine's kernel supports, tested in a container without a network.
+pub async fn mechanisms(engine: &Engine, folder: &Path) -> Result<Vec<Mechanism>> {
+    let session = this_session();
+    let folder = DataDir::create(folder)?;
+    let tried = async {
+        let listener = listen(folder.path())?;
+        let spec = probe_spec(engine, &Naming::etcd(), &session, folder.path()).await?;
+        let sidecars = vec![engine.start_sidecar(&spec).await?];
+        let agents = expect(engine, listener, &[PROBE.to_owned()], sidecars).await?.0;
+        let works = |mechanism: &Mechanism| agents[0].try_mechanism(*mechanism).is_ok();
+        Ok([Mechanism::Netem, Mechanism::Queue].into_iter().filter(works).collect())
+    };
+    let tried = tried.await;
+    engine.remove_session(&session).await?;
+    tried
+}
+
+fn listen(folder: &Path) -> Result<Listener> {
     let listener = Listener::open(folder)?;
     // A sidecar's root is an ordinary user here, but in this folder's group.
     let modes = [(folder.to_path_buf(), 0o770), (folder.join(SOCKET), 0o660)];
@@ -68,7 +88,7 @@ pub(super) fn listen(folder: &Path) -> Result<Listener> {
 }
 
 /// Waits for agents on a blocking thread, so that the sidecars' output is still read, and checks their process ids.
-pub(super) async fn expect(
+async fn expect(
     engine: &Engine,
     listener: Listener,
     names: &[String],
@@ -102,12 +122,7 @@ pub(super) async fn expect(
 }
 
 /// Returns the container of an agent without a network, and builds its image if necessary.
-pub(super) async fn probe_spec(
-    engine: &Engine,
-    naming: &Naming,
-    session: &SessionLabel,
-    folder: &Path,
-) -> Result<SidecarSpec> {
+async fn probe_spec(engine: &Engine, naming: &Naming, session: &SessionLabel, folder: &Path) -> Result<SidecarSpec> {
     let executable = recorder_path()?;
     Ok(SidecarSpec {
         session: session.clone(),

@@ -70,5 +70,5 @@ pub(super) fn clear_stale_faults(name: &str, agent: &Agent) -> Result<()> {
     Err(Error::environment(format!(
         "{name} has a network fault that Laggard did not inject and that would distort the results:\n  {shown}"
     ))
-    .hint("remove it with `recorder faults clear --all`"))
+    .hint(format!("remove it with `recorder faults clear --all --cluster docker:{name}`")))
 }

@@ -7,7 +7,7 @@ use recorder_cluster::cluster::Cluster;
 use recorder_cluster::etcd::action::MemberAction;
 use recorder_faults::faults::placement::{Site, resolve};
 use recorder_faults::faults::protocol::{HealReason, Injection, Request};
-use recorder_faults::faults::{Mechanism, process};
+use recorder_faults::faults::{Mechanism, process, target};
 use recorder_system::clock::ms_to_ns;
 use recorder_system::error::{Error, Result};
 use recorder_system::reporter;
@@ -41,6 +41,9 @@ pub(super) async fn execute(
 ) -> Result<()> {
     if let Effect::Maintain { task } = fault.effect {
         return maintenance::execute(number, fault, task, run, over, injected).await;
+    }
+    if run.partner(number).is_some_and(|(partner, _)| partner < number) {
+        return Ok(());
     }
     let context = run.context;
     let at_ns = ms_to_ns(fault.at_ms);
@@ -168,7 +171,14 @@ pub(super) async fn choose_targets<'a>(
         let leader = tokio::time::timeout(patience, context.cluster.leader()).await;
         stretch.leader = leader.ok().and_then(Result::ok).flatten();
         injected.leader = injected.leader.or(stretch.leader);
-        match resolve(fault, &names, stretch.leader)? {
+        let target = target::name_other_follower(
+            &fault.target,
+            context.spec,
+            run.first_fault_targets(),
+            &names,
+            stretch.leader,
+        )?;
+        match resolve(&FaultSpec { target, ..fault.clone() }, &names, stretch.leader)? {
             Some(found) => break found,
             None if context.clock.now_ns() > deadline_ns || over.is_stopped() => {
                 return Err(Error::run(match stretch.leader {
@@ -235,7 +245,7 @@ fn attach_clients(
     // The clients are attached to the first fault's target.
     let attachment = &context.spec.workload.attachment;
     let follows = *attachment == Attachment::Target;
-    let is_intended = follows || (*attachment == Attachment::Follower && fault.target == Target::Follower);
+    let is_intended = follows || attachment.to_string() == fault.target.to_string();
     if follows && stretch.number == 0 && !is_hit {
         context.route.move_to(targets[0]);
         let name = &names[targets[0]];
@@ -268,6 +278,14 @@ async fn keep_in_force(
     let mechanism = run.ready.mechanisms[number];
     let placed = sites::place(stretch, mechanism, &run.ready.fault_processes.sites(), context.cluster)?;
     let mut events = window::asked_events(stretch, mechanism, || run.event());
+    let partner = run.partner(number);
+    if let Some((number, fault)) = partner {
+        events.extend(window::asked_events(&Stretch { number, fault, ..stretch.clone() }, mechanism, || run.event()));
+    }
+    let (effect, loss) = match partner.map(|(_, partner)| partner.effect) {
+        Some(delay @ Effect::Delay { .. }) => (delay, Some(fault.effect)),
+        loss => (fault.effect, loss),
+    };
     run.record(&events);
     let channel = run.ready.fault_processes.channel(run.injection());
     let mut injections = Vec::new();
@@ -277,7 +295,8 @@ async fn keep_in_force(
             // Only faults that netem makes need a band, and their number is limited.
             number: run.ready.mechanisms[..number].iter().filter(|other| **other == Mechanism::Netem).count() as u16,
             mechanism,
-            effect: fault.effect,
+            effect,
+            loss,
             shape: fault.shape,
             subjects: subjects.clone(),
             at_ns: context.clock.to_monotonic_ns(stretch.at_ns),
@@ -370,6 +389,4 @@ pub(super) fn conclude(events: &[FaultEvent], is_last: bool, run: &Run<'_>, inje
             }
         }
     }
-    // A member has a row for each of its links.
-    injected.warnings.dedup();
 }

@@ -27,7 +27,12 @@ pub(super) fn possible_sites(
     let is_possible = |member: &usize| match &fault.target {
         Target::Member(name) => cluster.members[*member].name == *name,
         Target::Zone { members, .. } => members.contains(&cluster.members[*member].name),
-        Target::Leader | Target::Follower | Target::All | Target::AllButLeader | Target::Used => true,
+        Target::Leader
+        | Target::Follower
+        | Target::OtherFollower
+        | Target::All
+        | Target::AllButLeader
+        | Target::Used => true,
     };
     let targets = members.clone().filter(is_possible);
     match mechanism {

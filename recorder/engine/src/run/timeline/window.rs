@@ -36,7 +36,7 @@ const POLL: Duration = Duration::from_millis(50);
 const LEADER_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A fault at the same members from one time to another.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Stretch<'a> {
     pub(super) number: usize,
     pub(super) fault: &'a FaultSpec,
@@ -383,6 +383,7 @@ async fn shown_healed_ns(
 fn window_of<'a>(event: &FaultEvent, stretch: &'a Stretch<'_>, held: &WindowResult, others: &'a [Other]) -> Window<'a> {
     Window {
         no_fsync_reason: None,
+        is_slow_and_lossy: false,
         member: event.target as usize,
         targets: &stretch.targets,
         peers: &stretch.peers,
@@ -396,9 +397,16 @@ fn window_of<'a>(event: &FaultEvent, stretch: &'a Stretch<'_>, held: &WindowResu
 
 /// Judges a row of a stretch by the measurements of its member.
 pub(super) fn judge(event: &mut FaultEvent, stretch: &Stretch<'_>, held: &WindowResult, run: &Run<'_>) {
-    let (fault, context, others) = (stretch.fault, run.context, run.others(stretch.number));
+    let context = run.context;
+    let others = run.others(stretch.number);
+    let partner = run.partner(stretch.number);
+    let fault = match partner {
+        Some((number, fault)) if event.number == Some(number as i64) => fault,
+        _ => stretch.fault,
+    };
     let no_fsync_reason = no_fsync_reason(context.spec, &context.cluster.members[event.target as usize].name);
-    let window = Window { no_fsync_reason, ..window_of(event, stretch, held, &others) };
+    let window =
+        Window { no_fsync_reason, is_slow_and_lossy: partner.is_some(), ..window_of(event, stretch, held, &others) };
     let counters = held.of_member(window.member);
     let first_seen_ns = counters.first_drop_ns.or(counters.process.and_then(|process| process.first_seen_ns));
     event.confirmed_ns = first_seen_ns.map(|seen_ns| context.clock.from_monotonic_ns(seen_ns));

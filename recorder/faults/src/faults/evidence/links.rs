@@ -4,6 +4,7 @@
 use run_folder::spec::Direction;
 
 use super::overlap::{Other, added_delay};
+use super::verdict::UNTOUCHED_CONNECT_US;
 use super::{Probe, Standing};
 
 /// Fewer probes in the window are no evidence.
@@ -16,6 +17,8 @@ const BEFORE_NS: i64 = 10_000_000_000;
 pub struct Window<'a> {
     /// Why the member is expected to make no fsync calls, if it is.
     pub no_fsync_reason: Option<&'static str>,
+    /// Whether a delay and a loss act on the same packets.
+    pub is_slow_and_lossy: bool,
     /// The faulted member.
     pub member: usize,
     /// All faulted members.
@@ -175,6 +178,13 @@ impl Links {
             }
         }
         links
+    }
+
+    /// Leaves out the connects that lost a packet, which took a second longer than their delay.
+    pub(super) fn remove_retransmitted(&mut self) {
+        let limit_us = self.during.iter().copied().fold(f64::INFINITY, f64::min) + UNTOUCHED_CONNECT_US;
+        self.during.retain(|connect_us| *connect_us < limit_us);
+        self.during_ends.retain(|(connect_us, _)| *connect_us < limit_us);
     }
 
     /// Returns how many times a connect attempt is delayed: once for each direction at each faulted end.

@@ -6,6 +6,7 @@ use super::*;
 use crate::faults::connections::{Connection, ConnectionFilter, Reading};
 
 const WINDOW: Window<'_> = Window {
+    is_slow_and_lossy: false,
     no_fsync_reason: None,
     member: 1,
     targets: &[1],

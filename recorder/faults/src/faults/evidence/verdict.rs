@@ -36,7 +36,7 @@ const RATE_FELT_SHARE: f64 = 0.8;
 /// The longest hold time of a changing delay must reach at least this share of its peak.
 pub(super) const PEAK_SHARE_MIN: f64 = 0.9;
 /// A connect attempt that took less time needed no retransmission.
-const UNTOUCHED_CONNECT_US: f64 = 900_000.0;
+pub(super) const UNTOUCHED_CONNECT_US: f64 = 900_000.0;
 /// TCP detects at least this share of the affected packets.
 const NOTICED_SHARE_MIN: f64 = 0.1;
 const LOSS_DIFFERS: &str = "the measured packet loss differs from the requested rate";

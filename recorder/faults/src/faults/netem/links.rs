@@ -25,7 +25,7 @@ const TRIAL: &str = "laggard-try";
 pub(super) fn tool(name: &str) -> Result<Tool> {
     Tool::find(name, &["-batch", "-"]).ok_or_else(|| {
         Error::environment(format!("netem faults need `{name}`, which is not on PATH"))
-            .hint("install it with `apt install iproute2`")
+            .hint("install it with `sudo apt install iproute2`")
     })
 }
 
@@ -189,6 +189,12 @@ pub fn show() -> Result<Vec<String>> {
         is_added
     });
     Ok(lines.map(str::to_owned).collect())
+}
+
+/// Whether the only qdiscs among these lines of [`show`] are a [`Tree`], which every possible target has throughout a run.
+pub fn is_only_prepared(lines: &[String]) -> bool {
+    let mut handles = lines.iter().filter_map(|line| line.strip_prefix("qdisc ")?.split(' ').nth(1));
+    handles.clone().any(|handle| handle == ROOT) && handles.all(|handle| handle == ROOT || handle == INGRESS)
 }
 
 /// Removes the recorder's qdiscs from all links of this namespace and, with `all`, every other added qdisc. Returns

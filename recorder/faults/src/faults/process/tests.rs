@@ -42,6 +42,7 @@ impl Busy {
             number: 0,
             mechanism,
             effect,
+            loss: None,
             shape: Shape::Step,
             subjects,
             at_ns: 0,
@@ -137,7 +138,8 @@ fn what_cannot_be_done_is_refused_by_name() {
     let refused = |process: MemberProcess, mechanism, effect| {
         let subjects = Subjects::Members(vec![process]);
         let (shape, id, number) = (Shape::Step, 0, 0);
-        let injection = Injection { id, number, mechanism, effect, shape, subjects, at_ns: 0, until_ns: None, seed: 0 };
+        let injection =
+            Injection { id, number, mechanism, effect, loss: None, shape, subjects, at_ns: 0, until_ns: None, seed: 0 };
         prepare(&injection).err().unwrap().to_string()
     };
     let container = MemberProcess { member: 0, name: "n1".into(), form: ProcessKind::Container("abc".into()) };

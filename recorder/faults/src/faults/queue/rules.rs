@@ -76,7 +76,7 @@ impl Filter {
             none if none.is_empty() => Err(Error::environment(
                 "intercepting packets for network faults needs iptables or nft, but neither is on PATH",
             )
-            .hint("install one, for example with `apt install iptables`")),
+            .hint("install one, for example with `sudo apt install iptables`")),
             found => Ok(found),
         }
     }
@@ -96,7 +96,7 @@ impl Filter {
         if refused.is_empty() {
             let program = iptables::program(chains.family);
             return Err(Error::environment(format!("neither {program} nor nft is on PATH"))
-                .hint("install one, for example with `apt install iptables`"));
+                .hint("install one, for example with `sudo apt install iptables`"));
         }
         Err(Error::run(Error::join(refused)))
     }

@@ -45,7 +45,13 @@ pub(super) struct Shaper {
 impl Shaper {
     /// Binds queue `number` and starts shaping. `strength` has the bits of the fault's current strength, a
     /// floating-point number.
-    pub(super) fn start(number: u16, effect: Effect, strength: Arc<AtomicU64>, seed: u64) -> io::Result<Self> {
+    pub(super) fn start(
+        number: u16,
+        effect: Effect,
+        loss: Option<Effect>,
+        strength: Arc<AtomicU64>,
+        seed: u64,
+    ) -> io::Result<Self> {
         let link = Link::new(effect);
         let queue = Queue::bind(number, PACKETS_MAX, link.needs_lengths())?;
         let stage = Arc::new(AtomicU8::new(SHAPE));
@@ -54,6 +60,7 @@ impl Shaper {
         let state = Work {
             queue,
             link,
+            lossy_link: loss.map(Link::new),
             strength,
             random: Xoshiro256PlusPlus::seed_from_u64(seed),
             arrived: Vec::new(),
@@ -98,6 +105,8 @@ impl Shaper {
 struct Work {
     queue: Queue,
     link: Link,
+    /// Drops packets before `link` delays the others, as netem does.
+    lossy_link: Option<Link>,
     strength: Arc<AtomicU64>,
     random: Xoshiro256PlusPlus,
     /// The packets of one batch; kept to reuse its memory.
@@ -208,9 +217,13 @@ impl Work {
                 self.began_ns = arrived_ns;
             }
             self.counters.received += 1;
-            let fate = match self.passing && self.link.holds() {
-                true => Fate::Pass,
-                false => self.link.fate(arrived_ns, packet.ip_bytes, strength, &mut self.random),
+            let loss = self.lossy_link.as_mut().map(|link| link.fate(arrived_ns, 0, strength, &mut self.random));
+            let fate = if loss == Some(Fate::Drop) {
+                Fate::Drop
+            } else if self.passing && self.link.holds() {
+                Fate::Pass
+            } else {
+                self.link.fate(arrived_ns, packet.ip_bytes, strength, &mut self.random)
             };
             match fate {
                 Fate::Drop => {

@@ -28,7 +28,7 @@ impl StandingDelays {
         for (number, (_, effect)) in senders.iter().enumerate() {
             let queue = chains.queue(number);
             let strength = Arc::new(1.0_f64.to_bits().into());
-            let shaper = Shaper::start(queue, *effect, strength, seed.wrapping_add(number as u64))
+            let shaper = Shaper::start(queue, *effect, None, strength, seed.wrapping_add(number as u64))
                 .map_err(|error| Error::run(format!("cannot open netfilter queue {queue}: {error}")))?;
             delays.shapers.push(shaper);
         }

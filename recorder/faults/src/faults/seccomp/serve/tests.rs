@@ -114,7 +114,7 @@ fn connect(members: &Connection) -> Connection {
 fn injection(delay_us: u64, at_ns: i64, until_ns: Option<i64>) -> Injection {
     let effect = Effect::Fsync { delay_us, jitter_us: 0, distribution: Distribution::Uniform };
     let (mechanism, shape, subjects) = (Mechanism::Seccomp, Shape::Step, Subjects::Members(Vec::new()));
-    Injection { id: ID, number: 0, mechanism, effect, shape, subjects, at_ns, until_ns, seed: 7 }
+    Injection { id: ID, number: 0, mechanism, effect, loss: None, shape, subjects, at_ns, until_ns, seed: 7 }
 }
 
 /// How long the file's data take to the disk.
