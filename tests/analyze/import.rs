@@ -172,8 +172,8 @@ fn what_cannot_be_used_is_refused_by_file_and_line() {
     assert_eq!((all.stdout.lines().count(), all.stderr.matches("error: ").count()), (2, 2), "{}", all.stderr);
     let nothing = run(&mut place.analyze("import .")).expect_code(3);
     assert_snapshot!(nothing.stderr, @"
-    error: .: nothing to import in this folder or its direct subfolders
-    hint: specify a latency log, or a folder that contains any of anomaly.log, latency.log, metadata.txt, summary.txt, throughput.csv
+    error: .: nothing to import in this folder or its subfolders
+    hint: specify a latency log, or an unpacked folder that contains any of anomaly.log, latency.log, metadata.txt, summary.txt, throughput.csv
     ");
     run(&mut place.analyze("import nowhere")).expect_code(3);
 }

@@ -80,12 +80,90 @@ fn each_question_names_the_option_that_answers_it() {
 }
 
 #[test]
+fn one_error_has_all_questions_and_a_command_that_answers_them() {
+    for (text, questions, max_ms) in [
+        (probe("when,user,took,status", |row| format!("user_{row},1.5,0")), 3, 1500.0),
+        (probe("at,latency,bytes", |_| "1.5,512".into()), 2, 1500.0),
+        (probe("", |_| "20,ok".into()), 1, 20.0),
+        (probe("", |_| "200,20,0,512".into()), 1, 20.0),
+        (probe("", |_| "20,0".into()), 2, 20.0),
+        (log(",t,rtt_ms", |row| format!("{row},{row}.5,20")), 3, 20.0),
+    ] {
+        let place = place_with("own.csv", &text);
+        let error = import(&place, "own.csv --fault none", 1);
+        assert_eq!(error.matches("\nalso: ").count() + 1, questions, "{error}");
+        let (_, args) = error.split_once("\n  analyze import ").expect(&error);
+        import(&place, args.trim(), 0);
+        assert_minute_of_successes(&place, max_ms);
+    }
+    let words = log("user,latency_ms,region", |row| format!("user_{row},20,west"));
+    import(&place_with("own.csv", &words), "own.csv", 0);
+}
+
+#[test]
+fn only_evidence_rules_out_seconds() {
+    for header in ["timestamp,latency", ""] {
+        let overload = log(header, |row| format!("{},1.{}", EPOCH_MS + 10 * row, row % 7));
+        assert!(import(&place_with("own.csv", &overload), "own.csv", 1).contains("=latency_s"));
+    }
+    // One client alternates between 4.5 and 9.5 ms.
+    let paced = log("end,latency", |row| format!("{},{}.5", EPOCH_MS + row / 2 * 15 + row % 2 * 10, 4 + row % 2 * 5));
+    assert!(import(&place_with("own.csv", &paced), "own.csv", 0).contains("latencies are in milliseconds"));
+}
+
+#[test]
+fn marked_warm_up_is_not_the_reference() {
+    let phases = ["300,warmup", "5,before", "200,during"];
+    let text = probe("start_ms,latency_ms,phase", |second| phases[second as usize / 20].to_owned());
+    // The option counts from the first row, like the log's own clock.
+    for options in ["", "--inject-at 40"] {
+        let place = place_with("own.csv", &text);
+        import(&place, &format!("own.csv {options}"), 0);
+        assert_eq!(fault(&place, "own"), json!(["unknown", 20, 39]));
+        let rows = place.table("summary");
+        let maxima = Value::from_iter(rows[..3].iter().map(|row| json!([row["phase"], row["service_max_ms"]])));
+        assert_eq!(maxima, json!([["warm_up", 300.0], ["before", 5.0], ["during", 200.0]]));
+    }
+    let twice = probe("start_ms,latency_ms,phase", |second| phases[second as usize / 20 % 2].to_owned());
+    assert!(import(&place_with("own.csv", &twice), "own.csv", 1).contains("line 61 is marked as warm-up"));
+}
+
+#[test]
+fn downloaded_study_is_imported_and_what_is_skipped_is_named() {
+    let place = Workplace::new();
+    for (latency_ms, file) in (5..).zip([
+        "study/study/baseline/latency (1).log",
+        "study/study/loss5_full/latency.log",
+        "study/study/loss5_full/latency - Copy.log",
+        "study/study/more/loss9_full/latency.log",
+        "study/__MACOSX/study/baseline/._latency.log",
+        "etcd_bench_results/__MACOSX/20240818_153000_baseline/._manifest.json",
+    ]) {
+        let path = place.path().join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, plain_log(latency_ms)).unwrap();
+    }
+    let messages = import(&place, "study", 0);
+    assert_eq!(messages.matches("warning: skipped").count(), 2, "{messages}");
+    assert!(messages.contains("latency - Copy.log") && messages.contains("loss9_full"), "{messages}");
+
+    let manifest = place.results().join("20240818_153000_baseline/manifest.json");
+    fs::write(&manifest, format!("\u{feff}{}", fs::read_to_string(&manifest).unwrap())).unwrap();
+    // As cmd.exe passes it.
+    let listed = run(place.analyze("list --format csv").args(["--pattern", "'*'"])).expect_code(0);
+    assert!(listed.stdout.lines().count() == 3 && !listed.stderr.contains("left out"), "{}", listed.stderr);
+    assert!(import(&place_with("own.zip", "PK\x03\x04"), "own.zip", 1).contains("unpack it"));
+}
+
+#[test]
 fn reads_iso_times_and_units_in_cells() {
     for time in [
         "2024-08-18T15:30:SSZ",
         "2024-08-18T17:30:SS.000+02:00",
         "\"2024-08-18T10:30:SS,000000000-0500\"",
         "2024-08-18 15:30:SS",
+        "2024-08-18 15:30:SS +0000 UTC",
+        "2024-08-18 17:30:SS.000 +0200 CEST m=+0.012",
         "20240818T1530SSZ",
     ] {
         let text = log("start,latency", |second| {
@@ -104,6 +182,7 @@ fn reads_iso_times_and_units_in_cells() {
 fn options_overrule_names() {
     for (name, options, expected, note) in [
         ("unhealthy_leader", "", json!(["unknown", null, null]), "name it with --fault"),
+        ("delay100_full_2", "", json!(["delay 100ms", 0, 59]), "assuming that the name means"),
         ("healthy", "--fault none", json!([null, null, null]), ""),
         ("disk_full", "--inject-at 10 --inject-for 10", json!(["unknown", 10, 20]), ""),
         ("loss20_mid", "--inject-at 10", json!(["loss 20%", 10, 59]), ""),

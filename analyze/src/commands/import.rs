@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use run_folder::shell::quoted;
 
 use crate::import::{self, Imported, Known, Options};
 use crate::output::{self, Destination};
@@ -24,7 +25,7 @@ A header or --column gives the meanings of the columns. Other columns are named 
   exit_code  0 for a success
   error      empty for a success
   operation  put, get, txn, delete, list, or YCSB's names such as READ and UPDATE-FAILED
-  phase      during or fault; before, baseline or after
+  phase      during or fault; before, baseline or after; warmup
   unused     ignored
 A latency of NaN is a failure. Without such a column or anomaly.log, failed requests count as not measured.
 
@@ -38,8 +39,9 @@ before sending (coordinated omission). Results for imported runs carry a note ab
 unknown, because they may have been applied.
 
 The fault and its times come from the options, else from the column of phases, else from metadata.txt, else from the \
-name. Conflicts are reported. A name counts only in the forms of the older scripts: baseline, delay100, loss20_mid, \
-loss20_full, slowleader_mid20ms, slowfollower_full, 20ms, fs-delay-100ms and etcd_fsdelay_delay_etcd2_300us. If you import \
+name. Conflicts are reported. The older scripts' names have the forms baseline, delay100, loss20_mid, \
+loss20_full, slowleader_mid20ms, slowfollower_full, 20ms, fs-delay-100ms and etcd_fsdelay_delay_etcd2_300us. \
+Other names, such as baseline_2 or delay_100ms, are read by their words, with a note. If you import \
 several recordings at once, --inject-at and --inject-for skip baselines and _full runs. Because the times were not \
 measured, half a second on each side of the fault's start and end is excluded from the phases.
 
@@ -76,8 +78,15 @@ impl Import {
         let mut known = Known::of(dir)?;
         let mut made = String::new();
         let mut earlier = 0;
-        let sources = folders.iter().map(|folder| import::sources(folder)).collect::<Result<Vec<_>>>()?.concat();
+        let mut sources = Vec::new();
+        for folder in folders {
+            let found = import::find(folder)?;
+            sources.extend(found.sources);
+            messages.warn_all(found.skipped);
+        }
         let mut options = options.clone();
+        let args: Vec<String> = std::env::args_os().skip(1).map(|arg| quoted(&arg.to_string_lossy())).collect();
+        options.command = format!("analyze {}", args.join(" "));
         options.is_batch = sources.len() > 1;
         for source in sources {
             if source.dir.join("manifest.json").exists() {

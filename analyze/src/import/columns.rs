@@ -1,8 +1,12 @@
 //! Finds out what the columns of a latency log mean: by `--column`, or else by the header.
 
-use run_folder::shell::quoted;
+use std::sync::LazyLock;
 
+use regex::Regex;
+
+use super::cells::Row;
 use super::number::{DecimalMark, Time, Unit};
+use super::questions::{Answer, Question};
 use super::words::{self, StatusColumn, is_among};
 
 /// Names without their unit.
@@ -13,12 +17,15 @@ const TIME: &str = "timestamp ts time";
 const KIND: &str = "kind op op_type operation";
 const VAGUE_KIND: &str = "method type";
 const ROW_NUMBER: &str = "i id index n op op_id operation seq unused";
+/// A time of day, also in a format that cannot be read.
+static CLOCK_TIME: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new("[0-9]:[0-9]{2}[:.][0-9]").expect("the pattern is valid"));
 
 /// A value of `--column`.
 #[derive(Debug, Clone)]
 pub(super) struct ColumnMeaning {
     /// A name, or a position from 1.
-    column: String,
+    pub(super) column: String,
     meaning: String,
 }
 
@@ -36,6 +43,12 @@ impl std::str::FromStr for ColumnMeaning {
             );
         }
         Ok(Self { column: column.to_owned(), meaning: meaning.to_owned() })
+    }
+}
+
+impl std::fmt::Display for ColumnMeaning {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}={}", self.column, self.meaning)
     }
 }
 
@@ -73,12 +86,12 @@ impl Column {
     }
 
     /// Returns the option that gives the column a meaning.
-    pub(super) fn option(&self, meaning: &str) -> String {
-        format!("--column {}", quoted(&format!("{}={meaning}", self.name)))
+    pub(super) fn option(&self, meaning: &str) -> Answer {
+        Answer::Column(ColumnMeaning { column: self.name.clone(), meaning: meaning.to_owned() })
     }
 
     /// Returns the option that gives a column of times or latencies a unit.
-    pub(super) fn unit_option(&self, unit: Unit) -> String {
+    pub(super) fn unit_option(&self, unit: Unit) -> Answer {
         let meanings = [(LATENCY, "latency"), (END, "end"), (START, "start")];
         let meaning =
             meanings.iter().find(|(names, _)| is_among(&self.stem, names)).map_or("time", |(_, meaning)| meaning);
@@ -162,7 +175,7 @@ impl Header {
     }
 
     /// Returns the column for a role: a stated one, or else the only one with a name of the first group that occurs.
-    fn choose(&self, role: &str, groups: &[&str], fits: impl Fn(&Column) -> bool) -> Result<Option<Column>, String> {
+    fn choose(&self, role: &str, groups: &[&str], fits: impl Fn(&Column) -> bool) -> Result<Option<Column>, Question> {
         let has_stated = groups.iter().flat_map(|names| self.find(names)).any(|column| column.is_stated);
         for names in groups {
             let candidates: Vec<&Column> =
@@ -177,18 +190,76 @@ impl Header {
     }
 }
 
-fn ask_which(role: &str, first: &Column, second: &Column) -> String {
-    let options = if first.name.eq_ignore_ascii_case(&second.name) {
-        [first, second].map(|column| format!("--column {}={role}", column.index + 1))
+fn ask_which(role: &str, first: &Column, second: &Column) -> Question {
+    let choices = if first.name.eq_ignore_ascii_case(&second.name) {
+        [first, second].map(|column| Column::new(column.index, "", "").option(role))
     } else {
         [first, second].map(|column| column.option(role))
     };
-    format!(
-        "both {:?} and {:?} could be the {role}\nhint: use either {}",
-        first.name,
-        second.name,
-        options.join(" or ")
-    )
+    Question::with_choices(&format!("both {:?} and {:?} could be the {role}", first.name, second.name), &choices)
+}
+
+/// Asks about a column that may have times. Words such as `user_7` cannot be any.
+fn ask_if_time(column: &Column, rows: &[Row]) -> Option<Question> {
+    let cells: Vec<&str> = rows.iter().map(|row| column.cell(&row.cells)).collect();
+    let time_like = cells.iter().filter(|cell| is_number(cell) || CLOCK_TIME.is_match(cell)).count();
+    // pandas saves its index without a name.
+    let is_index = column.name == "1" && cells.starts_with(&["0", "1", "2"]);
+    if is_index || is_among(&column.stem, ROW_NUMBER) || 2 * time_like < cells.len() {
+        return None;
+    }
+    let values: Vec<f64> = cells.iter().filter_map(|cell| value(cell)).collect();
+    // Concurrent requests are logged a little out of order.
+    let later = &values[values.len().div_ceil(2)..];
+    let rises = !later.is_empty() && values.iter().zip(later).all(|(earlier, later)| earlier < later);
+    let meanings = if rises || is_epoch(cells[0]) { ["time", "unused"] } else { ["unused", "time"] };
+    let problem = format!("cannot tell whether the column {:?} has the times of the requests", column.name);
+    Some(Question::with_choices(&problem, &meanings.map(|meaning| column.option(meaning))))
+}
+
+/// Proposes a latency, and a status and a time if the cells show them. `names` is empty without a header.
+pub(super) fn propose(names: &[String], cells: &[String]) -> Vec<Answer> {
+    let mut proposal = Vec::new();
+    let mut numbers = Vec::new();
+    for (index, cell) in cells.iter().enumerate() {
+        let name = names.get(index).map_or("", String::as_str);
+        let column = Column::new(index, name, name);
+        if column.status().is_some() || [END, START, TIME, ROW_NUMBER].iter().any(|names| is_among(&column.stem, names))
+        {
+            continue;
+        }
+        if is_epoch(cell) {
+            proposal.extend(cells[..index].iter().all(|cell| !is_epoch(cell)).then(|| column.option("time")));
+        } else if StatusColumn::Status.is_failure(cell).is_ok() && (!is_number(cell) || cell == "200") {
+            proposal.push(column.option("status"));
+        } else if is_number(cell) {
+            numbers.push(column);
+        }
+    }
+    // Without a timestamp, the first number may be the run's clock.
+    if !cells.iter().any(|cell| is_epoch(cell)) {
+        numbers.reverse();
+    }
+    let Some(latency) = numbers.iter().find(|column| column.unit.is_some()).or(numbers.first()) else {
+        return Vec::new();
+    };
+    proposal.push(latency.option("latency"));
+    // Without a header, only the options say how many columns there are.
+    let last = numbers.iter().find(|column| names.is_empty() && column.index + 1 == cells.len());
+    if let Some(last) = last.filter(|last| last.index != latency.index) {
+        proposal.push(last.option(if is_among(last.cell(cells), "0 1") { "status" } else { "unused" }));
+    }
+    proposal
+}
+
+fn value(cell: &str) -> Option<f64> {
+    let time =
+        Time::parse_timestamp(cell, DecimalMark::Point).or_else(|| Time::parse_timestamp(cell, DecimalMark::Comma));
+    time.map(|time| time.number.value())
+}
+
+fn is_epoch(cell: &str) -> bool {
+    value(cell).and_then(Unit::of_epoch).is_some()
 }
 
 /// Returns the meanings of a row's cells in a log without a header; none unless all are numbers.
@@ -219,10 +290,10 @@ impl Columns {
     /// Assigns the roles, or returns what is ambiguous.
     pub(super) fn new(
         header: &Header,
-        first_row: &[String],
+        rows: &[Row],
         meanings: &[ColumnMeaning],
         notes: &mut Vec<String>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Question> {
         if let Some(absent) =
             meanings.iter().find(|meaning| !header.columns.iter().any(|column| meaning.matches(column)))
         {
@@ -230,12 +301,13 @@ impl Columns {
                 "has no column {:?}\nhint: give --column one of {}",
                 absent.column,
                 list(&header.columns)
-            ));
+            )
+            .into());
         }
         notes.extend_from_slice(&header.conflicts);
         let latency = header.choose("latency", &[LATENCY], |_| true)?.expect("a header has a latency");
         let time = header.choose("time", &[END, START, TIME], |_| true)?;
-        let kind = header.choose("operation", &[KIND, VAGUE_KIND], |column| may_be_kind(column, first_row))?;
+        let kind = header.choose("operation", &[KIND, VAGUE_KIND], |column| may_be_kind(column, &rows[0].cells))?;
         let phase = header.choose("phase", &["phase"], |_| true)?;
         let statuses: Vec<_> =
             header.columns.iter().filter_map(|column| Some((column.clone(), column.status()?))).collect();
@@ -246,23 +318,19 @@ impl Columns {
         ignored.retain(|column| !used.contains(&column.index) && column.status().is_none() && column.stem != "unused");
         let has_other_time = header.find("time").next().is_some() || ignored.iter().any(|column| column.unit.is_some());
         if latency.stem == "elapsed" && has_other_time {
-            return Err(format!(
+            let text = format!(
                 "cannot tell whether {:?} is a request's latency or the run's clock\n\
                  hint: use {}, or else {} and --column COLUMN=latency",
                 latency.name,
                 latency.option("latency"),
                 latency.option("time")
-            ));
+            );
+            return Err(Question::new(text, [latency.option("latency")]));
         }
         if time.is_none()
-            && let Some(column) = ignored.iter().find(|column| !is_among(&column.stem, ROW_NUMBER))
+            && let Some(question) = ignored.iter().find_map(|column| ask_if_time(column, rows))
         {
-            return Err(format!(
-                "cannot tell whether the column {:?} has the times of the requests\nhint: use either {} or {}",
-                column.name,
-                column.option("time"),
-                column.option("unused")
-            ));
+            return Err(question);
         }
         if !ignored.is_empty() {
             notes.push(format!("ignored columns: {}", list(&ignored)));

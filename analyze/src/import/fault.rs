@@ -6,14 +6,15 @@ use std::fmt::Display;
 use run_folder::spec::Target;
 
 use super::Options;
-use super::fault_names::{Fault, RunName};
+use super::fault_names::Fault;
 use super::logs::in_seconds;
 use super::operations::{LoggedPhase, Request};
+use super::run_name::RunName;
 use super::texts::Pairs;
 
 const NS_PER_S: i64 = 1_000_000_000;
 /// Concurrent clients notice a new phase at slightly different times.
-const PHASE_OVERLAP_NS: i64 = 500_000_000;
+pub(super) const PHASE_OVERLAP_NS: i64 = 500_000_000;
 
 /// The extent of a run.
 pub(super) struct RunSpan {
@@ -45,6 +46,19 @@ pub(super) struct ImportedFault {
     pub(super) ends_with_run: bool,
 }
 
+impl ImportedFault {
+    /// Counts its times from the end of a warm-up.
+    pub(super) fn after_warm_up(self, warm_up_ns: i64) -> Result<Self, String> {
+        if warm_up_ns > 0 && self.end_ns.is_some_and(|end_ns| end_ns <= warm_up_ns) {
+            return Err(
+                "the fault ends within the warm-up\nhint: count --inject-at from the log's first request".to_owned()
+            );
+        }
+        let [start_ns, end_ns] = [self.start_ns, self.end_ns].map(|time| time.map(|ns| (ns - warm_up_ns).max(0)));
+        Ok(Self { start_ns, end_ns, ..self })
+    }
+}
+
 /// What one origin says about the fault.
 #[derive(Debug, Default)]
 struct Statement {
@@ -65,8 +79,14 @@ pub(super) fn decide(
 ) -> Result<ImportedFault, String> {
     let phases = Statement::from_phases(requests, span, notes)?;
     let metadata = Statement::from_metadata(metadata, span, notes);
-    let name = Statement::from_name(name);
-    let is_baseline = options.fault.or(metadata.fault).or(name.fault) == Some(Fault::None);
+    let stated = options.fault.or(metadata.fault);
+    if options.fault.is_none() && stated == Some(Fault::Unknown) {
+        notes.push(
+            "metadata.txt: the fault is not a plain delay, loss or fsync with a unit; name it with --fault".to_owned(),
+        );
+    }
+    let name = Statement::from_name(name, stated.is_some(), notes);
+    let is_baseline = stated.or(name.fault) == Some(Fault::None);
     let options = Statement::from_options(options, is_baseline || name.start_ns.is_some(), span, notes)?;
     let mut statements = [options, phases, metadata, name];
     if is_baseline {
@@ -203,16 +223,13 @@ impl Statement {
 
     fn from_phases(requests: &[Request], span: &RunSpan, notes: &mut Vec<String>) -> Result<Self, String> {
         let mut statement = Self { origin: "the column of phases", ..Self::default() };
-        if requests.iter().any(|request| request.phase == Some(LoggedPhase::WarmUp)) {
-            notes.push("the rows of the warm-up count like all others; delete them to leave them out".to_owned());
-        }
         let during = requests.iter().filter(|request| request.phase == Some(LoggedPhase::Fault));
         let mut others =
             requests.iter().filter(|request| request.phase.is_some_and(|phase| phase != LoggedPhase::Fault));
         let starts_ns = during.map(|request| request.start_ns);
         let Some((first_ns, last_ns)) = starts_ns.clone().min().zip(starts_ns.max()) else {
             if others.next().is_some() {
-                notes.push("ignored the column of phases, because no row has `during` or `fault`".to_owned());
+                notes.push("the column of phases marks no fault, because no row has `during` or `fault`".to_owned());
             }
             return Ok(statement);
         };
@@ -262,8 +279,18 @@ impl Statement {
         statement
     }
 
-    fn from_name(name: &str) -> Self {
-        let RunName { fault, target, is_full } = RunName::parse(name);
+    fn from_name(name: &str, is_overruled: bool, notes: &mut Vec<String>) -> Self {
+        let RunName { fault, target, is_full, is_exact } = RunName::parse(name);
+        let fault = fault.filter(|fault| *fault != Fault::Unknown);
+        if !is_exact && !is_overruled && (fault.is_some() || is_full) {
+            let extent = if is_full { " for the whole run" } else { "" };
+            let meaning = match fault {
+                Some(Fault::None) => "a baseline".to_owned(),
+                Some(fault) => fault.to_string(),
+                None => "a fault".to_owned(),
+            };
+            notes.push(format!("assuming that the name means {meaning}{extent}; --fault and --inject-at overrule it"));
+        }
         Self {
             origin: "the name",
             fault,

@@ -1,27 +1,9 @@
-//! Parses faults in options, in metadata, and in the names that the older scripts give their runs.
+//! Parses faults in options and in metadata.
 
-use std::sync::LazyLock;
-
-use regex::Regex;
 use run_folder::spec::{Distribution, Effect, Target};
 
 use super::number::Unit;
 use super::texts::number_and_rest;
-
-/// The forms of the older scripts' names. Any other name says nothing, since `unhealthy` or `disk_full` would mislead.
-static NAMES: LazyLock<[Regex; 7]> = LazyLock::new(|| {
-    [
-        "(?<kind>baseline)",
-        "(?<kind>delay|loss)VALUE(?:_mid|(?<full>_full))?",
-        "slow(?<target>leader|follower)(?:(?:_mid|(?<full>_full))(?:2end|(?<value>[0-9.]+[mu]?s))?)?",
-        "x?(?<value>[0-9.]+ms)",
-        "(?<kind>fs-delay)-VALUE",
-        "etcd_(?<kind>fsdelay)(?<full>_delay)_[a-z0-9]+_VALUE",
-        "etcd_fsdelay_(?<kind>baseline)_[a-z0-9]+_VALUE",
-    ]
-    .map(|form| form.replace("VALUE", "(?<value>[0-9.]+(?:[mu]?s)?)"))
-    .map(|form| Regex::new(&format!("^{form}$")).expect("the pattern is valid"))
-});
 
 /// The fault of an older recording.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -34,13 +16,14 @@ pub(super) enum Fault {
 impl Fault {
     /// Parses a kind and a value, such as `loss` and `10%`. The default units are percent and milliseconds.
     pub(super) fn new(kind: &str, value: &str) -> Self {
-        let Some((number, unit)) = number_and_rest(value) else { return Self::Unknown };
+        let value = value.to_ascii_lowercase();
+        let Some((number, unit)) = number_and_rest(&value) else { return Self::Unknown };
         let time_unit = if unit.is_empty() { Some(Unit::Milliseconds) } else { Unit::of_symbol(unit) };
         if number == 0.0 && (unit == "%" || time_unit.is_some()) {
             return Self::None;
         }
         let delay_us = time_unit.map(|unit| (number * unit.seconds() * 1e6).round() as u64);
-        match (kind, delay_us) {
+        match (kind.to_ascii_lowercase().as_str(), delay_us) {
             ("loss", _) if ["", "%"].contains(&unit) && number <= 100.0 => {
                 Self::Known(Effect::Loss { loss_percent: number })
             }
@@ -54,6 +37,7 @@ impl Fault {
 
     /// Parses words that end in one value, such as `packet loss 5%`. A fault with jitter or a shape is unknown.
     pub(super) fn from_words(text: &str) -> Self {
+        let text = text.to_ascii_lowercase();
         if let Some(control) = [Effect::Null, Effect::Pass].into_iter().find(|control| control.to_string() == text) {
             return Self::Known(control);
         }
@@ -76,32 +60,12 @@ impl std::fmt::Display for Fault {
     }
 }
 
-/// What the name of a run says.
-#[derive(Debug, Default)]
-pub(super) struct RunName {
-    pub(super) fault: Option<Fault>,
-    pub(super) target: Option<Target>,
-    /// Whether the fault lasted for the whole run.
-    pub(super) is_full: bool,
-}
-
-impl RunName {
-    pub(super) fn parse(name: &str) -> Self {
-        let name = name.to_ascii_lowercase();
-        let Some(parts) = NAMES.iter().find_map(|form| form.captures(&name)) else { return Self::default() };
-        let fault = match parts.name("kind").map_or("delay", |kind| kind.as_str()) {
-            "baseline" => Some(Fault::None),
-            kind => parts.name("value").map(|value| Fault::new(kind, value.as_str())),
-        };
-        let target = parts.name("target").and_then(|target| parse_target(target.as_str()).ok());
-        Self { fault, target, is_full: parts.name("full").is_some() }
-    }
-}
-
 pub(super) fn parse_option(text: &str) -> Result<Fault, &'static str> {
     match Fault::from_words(text) {
         _ if text == "none" => Ok(Fault::None),
-        Fault::Unknown if text != "unknown" => Err("expected 'delay 20ms', 'loss 5%', 'fsync 100ms', none or unknown"),
+        Fault::Unknown if text != "unknown" => {
+            Err(r#"expected "delay 20ms", "loss 5%", "fsync 100ms", none or unknown"#)
+        }
         fault => Ok(fault),
     }
 }

@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use super::cells::{DELIMITERS, Rows, Splitter, is_separator};
-use super::columns::{ColumnMeaning, Header, is_number};
+use super::columns::{ColumnMeaning, Header, is_number, propose};
 use super::lines::{Line, Lines};
-use crate::{Error, Result};
+use super::questions::{Answer, Question};
+use crate::Result;
 
 /// Limit on the lines above the header.
 const TITLE_LINES_MAX: usize = 20;
@@ -24,7 +25,11 @@ pub(super) struct Layout {
 
 impl Layout {
     /// Returns `None` for a file without lines.
-    pub(super) fn detect(path: &Path, meanings: &[ColumnMeaning], notes: &mut Vec<String>) -> Result<Option<Self>> {
+    pub(super) fn detect(
+        path: &Path,
+        meanings: &[ColumnMeaning],
+        notes: &mut Vec<String>,
+    ) -> Result<Option<Self>, Question> {
         let mut lines = Lines::open(path)?;
         let mut head = Vec::new();
         while head.len() < TITLE_LINES_MAX
@@ -37,7 +42,8 @@ impl Layout {
         }
         Self::from_head(&head, meanings, notes).map(Some).map_err(|line| {
             let problem = format!("line {} is not a recognized header: {:?}", line.number, shortened(&line.text));
-            Error::import(path, format!("{problem}\n{COLUMNS_HINT}"))
+            let proposal = head.last().and_then(|row| propose_meanings(line, row)).unwrap_or_default();
+            Question::new(format!("{problem}\n{COLUMNS_HINT}"), proposal)
         })
     }
 
@@ -91,6 +97,16 @@ impl Layout {
     pub(super) fn count(&self) -> usize {
         self.header.columns.len()
     }
+}
+
+/// Proposes meanings for the columns, split at the delimiter that gives the most numbers.
+fn propose_meanings(first: &Line, row: &Line) -> Option<Vec<Answer>> {
+    let splits = DELIMITERS
+        .map(|delimiter| [first, row].map(|line| Splitter::new(delimiter).split(&line.text).unwrap_or_default()));
+    let fitting = splits.into_iter().filter(|[names, cells]| names.len() >= cells.len());
+    let [names, cells] = fitting.max_by_key(|[_, cells]| cells.iter().filter(|cell| is_number(cell)).count())?;
+    let is_header = !names.iter().any(|name| is_number(name));
+    Some(propose(if is_header { &names } else { &[] }, &cells))
 }
 
 pub(super) fn shortened(text: &str) -> String {

@@ -111,6 +111,18 @@ fn encoding(file: &mut File) -> io::Result<Option<&'static encoding_rs::Encoding
     file.take(4).read_to_end(&mut start)?;
     file.rewind()?;
     Ok(match start[..] {
+        [b'P', b'K', 3, 4] => {
+            return Err(io::Error::other(
+                "it is a zip archive or a spreadsheet\nhint: unpack it, or save it as CSV, and import the result",
+            ));
+        }
+        [0x1f, 0x8b, ..]
+        | [0x28, 0xb5, 0x2f, 0xfd]
+        | [0xfd, b'7', b'z', b'X']
+        | [b'7', b'z', 0xbc, 0xaf]
+        | [b'B', b'Z', b'h', _] => {
+            return Err(io::Error::other("it is compressed\nhint: unpack it, and import the result"));
+        }
         [first, 0, second, 0] if first != 0 && second != 0 => Some(encoding_rs::UTF_16LE),
         [0, first, 0, second] if first != 0 && second != 0 => Some(encoding_rs::UTF_16BE),
         _ => None,

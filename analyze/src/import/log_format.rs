@@ -8,13 +8,13 @@ use run_folder::operation::Kind;
 
 use super::Options;
 use super::cells::Row;
-use super::columns::{Column, Columns, is_number};
+use super::columns::{Column, Columns, is_number, propose};
 use super::layout::{COLUMNS_HINT, Layout, shortened};
 use super::number::{DecimalMark, Time, Unit, parse_iso};
 use super::operations::{Request, Status};
+use super::questions::{Answer, Question};
 use super::units::{ROWS_MIN, Sample};
 use super::words::{self, StatusColumn};
-use crate::{Error, Result};
 
 /// Number of rows that the detection reads.
 const SAMPLE_ROWS: usize = 1000;
@@ -26,6 +26,7 @@ pub(super) struct Conventions {
     /// Whether times are ends.
     pub(super) is_end: Option<bool>,
     pub(super) latency_unit: Option<Unit>,
+    pub(super) has_script_name: bool,
 }
 
 /// Why a row cannot be read. The text follows `line N`.
@@ -34,7 +35,7 @@ pub(super) enum RowError {
     /// `--lenient` may skip it.
     Malformed(String),
     /// Skipping it could hide all failures, or the slowest requests.
-    Ambiguous(String),
+    Ambiguous(Question),
 }
 
 #[derive(Debug)]
@@ -61,7 +62,7 @@ impl LogFormat {
         conventions: Conventions,
         options: &Options,
         notes: &mut Vec<String>,
-    ) -> Result<Option<Self>> {
+    ) -> Result<Option<Self>, Question> {
         let Some(layout) = Layout::detect(path, &options.columns, notes)? else { return Ok(None) };
         let mut rows = layout.rows(path)?;
         let mut sample = Vec::new();
@@ -73,9 +74,7 @@ impl LogFormat {
         if sample.is_empty() {
             return Ok(None);
         }
-        Self::new(layout, &sample, conventions, options, notes)
-            .map(Some)
-            .map_err(|problem| Error::import(path, problem))
+        Self::new(layout, &sample, conventions, options, notes).map(Some)
     }
 
     fn new(
@@ -84,8 +83,8 @@ impl LogFormat {
         conventions: Conventions,
         options: &Options,
         notes: &mut Vec<String>,
-    ) -> Result<Self, String> {
-        let mut columns = Columns::new(&layout.header, &rows[0].cells, &options.columns, notes)?;
+    ) -> Result<Self, Question> {
+        let mut columns = Columns::new(&layout.header, rows, &options.columns, notes)?;
         columns.latency.unit = columns.latency.unit.or(conventions.latency_unit);
         let mut format = Self {
             layout,
@@ -101,12 +100,12 @@ impl LogFormat {
         format.split_numbers = format.count_split_numbers(rows)?;
         format.check_error_codes(rows)?;
         format.find_decimal_marks(rows, notes);
-        format.find_units(rows, notes)?;
+        format.find_units(rows, conventions, notes)?;
         format.find_is_end(rows, conventions, notes);
         Ok(format)
     }
 
-    fn count_split_numbers(&self, rows: &[Row]) -> Result<usize, String> {
+    fn count_split_numbers(&self, rows: &[Row]) -> Result<usize, Question> {
         let count = self.layout.count();
         let longer: Vec<usize> = rows.iter().map(|row| row.cells.len()).filter(|cells| *cells > count).collect();
         let has_commas = self.layout.delimiter == ',';
@@ -118,7 +117,8 @@ impl LogFormat {
             let values: BTreeSet<_> = rows.iter().filter_map(|row| row.cells.last()).collect();
             if !may_be_decimal || (100 * longer.len() > 95 * rows.len() && values.len() < 10) {
                 let decimals = if may_be_decimal { ", or use --decimal comma" } else { "" };
-                return Err(format!("has {} columns, but no header\n{COLUMNS_HINT}{decimals}", longer[0]));
+                let text = format!("has {} columns, but no header\n{COLUMNS_HINT}{decimals}", longer[0]);
+                return Err(Question::new(text, propose(&[], &rows[0].cells)));
             }
         }
         let usual = [1, 2].into_iter().find(|extra| {
@@ -128,7 +128,7 @@ impl LogFormat {
     }
 
     /// Refuses a column of errors that seems to have the decimals of the latency before it, in rows of the right width.
-    fn check_error_codes(&self, rows: &[Row]) -> Result<(), String> {
+    fn check_error_codes(&self, rows: &[Row]) -> Result<(), Question> {
         let next = self.columns.statuses.iter().find(|(column, _)| column.index == self.columns.latency.index + 1);
         let Some((column, StatusColumn::Error | StatusColumn::ExitCode)) = next else { return Ok(()) };
         let whole = rows.iter().filter(|row| {
@@ -141,7 +141,8 @@ impl LogFormat {
                 "the column {:?} seems to have the decimals of the latencies\n\
                  hint: save the file with decimal points, or use --decimal point if these are error codes",
                 column.name
-            ));
+            )
+            .into());
         }
         Ok(())
     }
@@ -164,15 +165,19 @@ impl LogFormat {
         }
     }
 
-    fn find_units(&mut self, rows: &[Row], notes: &mut Vec<String>) -> Result<(), String> {
-        let mut sample = Sample { has_header: self.layout.has_header(), ..Sample::default() };
+    fn find_units(&mut self, rows: &[Row], conventions: Conventions, notes: &mut Vec<String>) -> Result<(), Question> {
+        let mut sample = Sample {
+            has_header: self.layout.has_header(),
+            has_script_name: conventions.has_script_name,
+            ..Sample::default()
+        };
         for row in rows {
             match self.align(row).and_then(|cells| Ok((self.time(&cells)?, self.latency(&cells)?))) {
                 Ok((time, latency)) => {
                     sample.times.extend(time);
                     sample.latencies.extend(latency);
                 }
-                Err(RowError::Ambiguous(problem)) => return Err(format!("line {} {problem}", row.line.number)),
+                Err(RowError::Ambiguous(question)) => return Err(question.at_line(row.line.number)),
                 Err(RowError::Malformed(_)) => {}
             }
         }
@@ -180,7 +185,7 @@ impl LogFormat {
             && rows.iter().all(|row| self.parse(row).is_err())
             && let Err(RowError::Malformed(problem)) = self.parse(&rows[0])
         {
-            return Err(format!("line {} {problem}, and no other line is valid", rows[0].line.number));
+            return Err(format!("line {} {problem}, and no other line is valid", rows[0].line.number).into());
         }
         if let Some(column) = &self.columns.time {
             self.time_unit = sample.time_unit(column, notes)?;
@@ -252,7 +257,7 @@ impl LogFormat {
         if may_be_shifted && self.split_numbers == 1 {
             if cells[latency].len() > 1 && cells[latency].starts_with('0') {
                 let problem = "seems to have a decimal comma in its timestamp\nhint: save the file with decimal points";
-                return Err(RowError::Ambiguous(problem.to_owned()));
+                return Err(RowError::Ambiguous(problem.to_owned().into()));
             }
             let decimals = cells.to_mut().remove(latency + 1);
             cells.to_mut()[latency] += &format!(",{decimals}");
@@ -266,7 +271,7 @@ impl LogFormat {
             return Err(RowError::Ambiguous(String::from(
                 "has more cells than the header, so a comma may have shifted them\n\
                  hint: quote cells with commas, or use --decimal comma; if the lines only end in a comma, use --decimal point",
-            )));
+            ).into()));
         }
         Ok(cells)
     }
@@ -293,14 +298,15 @@ impl LogFormat {
         // Spreadsheets that separate thousands with points separate cells with semicolons.
         let has_doubtful_mark = cell.contains(',') || (cell.contains('.') && self.layout.delimiter == ';');
         if self.latency_mark.is_none() && has_doubtful_mark && DecimalMark::proven_by(cell).is_none() {
-            return Err(RowError::Ambiguous(format!(
-                "has the latency {cell}, which may have decimals or thousands\n{DECIMAL_HINT}"
-            )));
+            let text = format!("has the latency {cell}, which may have decimals or thousands\n{DECIMAL_HINT}");
+            let mark = if cell.contains(',') { DecimalMark::Point } else { DecimalMark::Comma };
+            return Err(RowError::Ambiguous(Question::new(text, [Answer::Decimal(mark)])));
         }
         if latency.unit.or(self.latency_unit).is_none() && latency.number.value() > 0.0 {
-            let option = column.unit_option(Unit::Milliseconds);
-            return Err(RowError::Ambiguous(format!(
-                "has a latency without a unit, unlike others\nhint: give its unit, as in {option}"
+            let choices = [Unit::Seconds, Unit::Milliseconds].map(|unit| column.unit_option(unit));
+            return Err(RowError::Ambiguous(Question::with_choices(
+                "has a latency without a unit, unlike others",
+                &choices,
             )));
         }
         Ok(Some(latency))
@@ -357,12 +363,20 @@ fn count_overlaps(requests: &[Request]) -> usize {
 
 fn word<T>(cells: &[String], column: &Column, parse: impl Fn(&str) -> Result<T, &'static str>) -> Result<T, RowError> {
     parse(column.cell(cells)).map_err(|advice| {
-        RowError::Ambiguous(format!(
+        let meaning = match column.cell(cells) {
+            // The first request has probably succeeded.
+            "0" if column.status().is_some() => "exit_code",
+            "1" if column.status().is_some() => "success",
+            cell if column.status().is_none() && words::check_ignored(cell).is_err() => "status",
+            _ => "unused",
+        };
+        let text = format!(
             "has {:?} in the column {:?}, whose meaning is unknown\nhint: {advice}, or ignore it with {}",
             shortened(column.cell(cells)),
             column.name,
             column.option("unused")
-        ))
+        );
+        RowError::Ambiguous(Question::new(text, [column.option(meaning)]))
     })
 }
 

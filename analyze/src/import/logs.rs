@@ -11,6 +11,7 @@ use super::lines::name;
 use super::log_format::{Conventions, LogFormat, RowError};
 use super::number::{DecimalMark, Time, Unit};
 use super::operations::{Request, Status};
+use super::questions::{self, Question};
 use crate::numbers::counted;
 use crate::{Error, Result};
 
@@ -39,7 +40,7 @@ pub(super) struct Log {
 
 impl Log {
     /// Adds a row, or returns why the file is refused.
-    fn add(&mut self, row: &Row, request: Result<Request, RowError>) -> Result<(), String> {
+    fn add(&mut self, row: &Row, request: Result<Request, RowError>) -> Result<(), Question> {
         let number = row.line.number;
         match request {
             Ok(request) => self.requests.push(request),
@@ -48,7 +49,7 @@ impl Log {
                 self.notes.push(format!("skipped line {number}, which is truncated"));
                 self.may_lack_failures = self.has_statuses;
             }
-            Err(RowError::Ambiguous(problem)) => return Err(format!("line {number} {problem}")),
+            Err(RowError::Ambiguous(question)) => return Err(question.at_line(number)),
             Err(RowError::Malformed(problem)) => {
                 self.may_lack_failures = true;
                 self.invalid_lines += 1;
@@ -86,6 +87,10 @@ impl Log {
 
 /// Reads `latency.log`.
 pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) -> Result<Log> {
+    questions::ask_all(path, options, |options| read_latency(path, conventions, options))
+}
+
+fn read_latency(path: &Path, conventions: Conventions, options: &Options) -> Result<Log, Question> {
     let mut log = Log::default();
     let Some(format) = LogFormat::detect(path, conventions, options, &mut log.notes)? else { return Ok(log) };
     let columns = &format.columns;
@@ -105,7 +110,7 @@ pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) 
         if request.is_ok() && !row.line.is_ended {
             log.notes.push(format!("line {} has no trailing newline and may be truncated", row.line.number));
         }
-        log.add(&row, request).map_err(|problem| Error::import(path, problem))?;
+        log.add(&row, request)?;
     }
     if let Some(line) = first_ragged {
         log.notes.push(format!(
@@ -123,7 +128,7 @@ pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) 
             log.notes.push(format!("found duplicate lines ({doubled}); each is imported as a separate operation"));
         }
     }
-    log.finish(path, options.is_lenient)
+    Ok(log.finish(path, options.is_lenient)?)
 }
 
 /// Reads `anomaly.log`, whose times have the unit of `latency.log`, and must lie in `run_ns`.
@@ -140,7 +145,7 @@ pub(super) fn anomalies(path: &Path, unit: Unit, run_ns: &RangeInclusive<i64>, i
             None => Err("is malformed (expected a line such as 1700000000000.5,PUT_FAILED)"),
         };
         let failure = failure.map_err(|problem| RowError::Malformed(problem.to_owned()));
-        log.add(&row, failure).map_err(|problem| Error::import(path, problem))?;
+        log.add(&row, failure).map_err(|question| question.into_error(path))?;
     }
     log.finish(path, is_lenient)
 }
@@ -187,8 +192,12 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("latency.log");
         fs::write(&path, text).expect("a file");
-        latency(&path, Conventions::default(), &Options { is_lenient, ..Options::default() })
-            .map_err(|error| error.to_string().replace(&*path.to_string_lossy(), "latency.log"))
+        latency(
+            &path,
+            Conventions { has_script_name: true, ..Conventions::default() },
+            &Options { is_lenient, command: "analyze import .".to_owned(), ..Options::default() },
+        )
+        .map_err(|error| error.to_string().replace(&*path.to_string_lossy(), "latency.log"))
     }
 
     #[test]
@@ -225,14 +234,7 @@ mod tests {
             );
         }
         let texts = ["time,took\n1,2\n", "GET /index.html 200\nGET /a 200\n", "2024-08-17 14:15:03 12\n"];
-        insta::assert_snapshot!(texts.map(|text| latency_of(text, false).unwrap_err()).join("\n"), @r#"
-        latency.log: line 1 is not a recognized header: "time,took"
-        hint: say what the columns hold, as in --column 1=end_ms --column 2=latency_ms --column 3=status
-        latency.log: line 1 is not a recognized header: "GET /index.html 200"
-        hint: say what the columns hold, as in --column 1=end_ms --column 2=latency_ms --column 3=status
-        latency.log: line 1 is not a recognized header: "2024-08-17 14:15:03 12"
-        hint: say what the columns hold, as in --column 1=end_ms --column 2=latency_ms --column 3=status
-        "#);
+        insta::assert_snapshot!(texts.map(|text| latency_of(text, false).unwrap_err()).join("\n"));
     }
 
     /// A log of puts, some 25 a second, that take 8.5 ms and more.
@@ -257,7 +259,6 @@ mod tests {
             log(|end, took| format!("{};{}", grouped(end), comma(took))),
             log(|end, took| format!("{:e},{took:e}", end as f64)),
             log(|end, took| format!("{},{}", end as f64 / 1e3, took / 1e3)),
-            log(|end, took| format!("{},{took}", end as f64 / 1e3)),
             log(|end, took| format!("{},{}", end * 1000, took * 1e3)),
             "end_ms,latency_ms\n".to_owned() + &log(|end, took| format!("{end},{}", took / 1e3)),
         ] {
@@ -268,6 +269,8 @@ mod tests {
             notes.push(found.notes.join("\n"));
         }
         insta::assert_snapshot!(notes.join("\n\n"));
+        let maybe_seconds = log(|end, took| format!("{},{took}", end as f64 / 1e3));
+        assert!(latency_of(&maybe_seconds, false).unwrap_err().contains("--column 2=latency_s"));
     }
 
     #[test]

@@ -71,7 +71,13 @@ impl Time {
 
 /// Parses a time in ISO 8601 that has a zone, or that lacks one.
 pub(super) fn parse_iso(cell: &str, has_zone: bool) -> Option<NaiveDateTime> {
-    let text = cell.replace(',', ".");
+    let mut text = cell.replace(',', ".");
+    // Go adds the zone's name, and perhaps its monotonic clock: `2025-09-01 10:00:00 +0000 UTC m=+0.01`.
+    if let Some((end, _)) = text.match_indices(' ').nth(2).filter(|_| has_zone)
+        && is_go_suffix(&text[end + 1..])
+    {
+        text.truncate(end);
+    }
     ["%FT%T%.f", "%F %T%.f", "%Y%m%dT%H%M%S%.f"].into_iter().find_map(|format| {
         if has_zone {
             Some(DateTime::parse_from_str(&text, &format!("{format} %#z")).ok()?.naive_utc())
@@ -79,6 +85,13 @@ pub(super) fn parse_iso(cell: &str, has_zone: bool) -> Option<NaiveDateTime> {
             NaiveDateTime::parse_from_str(&text, format).ok()
         }
     })
+}
+
+fn is_go_suffix(text: &str) -> bool {
+    let (zone, clock) = text.split_once(" m=").unwrap_or((text, "0"));
+    let is_zone = zone.bytes().all(|byte| byte.is_ascii_uppercase())
+        || (zone.starts_with(['+', '-']) && zone.parse::<i16>().is_ok());
+    is_zone && clock.parse::<f64>().is_ok()
 }
 
 /// Removes the separators of thousands; `None` if they are misplaced.

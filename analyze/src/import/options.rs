@@ -22,9 +22,9 @@ pub(crate) struct Options {
     /// Decimal mark of the log's numbers
     #[arg(long, value_name = "MARK")]
     pub(super) decimal: Option<DecimalMark>,
-    /// The fault, as in 'delay 20ms'; none for a baseline
+    /// The fault, as in "delay 20ms"; none for a baseline
     ///
-    /// Also 'loss 5%', 'fsync 100ms', or `unknown` for any other fault.
+    /// Also "loss 5%", "fsync 100ms", or `unknown` for any other fault.
     #[arg(long, value_parser = fault_names::parse_option)]
     pub(super) fault: Option<Fault>,
     /// Target of the fault: leader, follower, all, or a member's name
@@ -41,6 +41,9 @@ pub(crate) struct Options {
     /// Whether the options are for several recordings.
     #[arg(skip)]
     pub(crate) is_batch: bool,
+    /// The command line, to which a hint adds its answers.
+    #[arg(skip)]
+    pub(crate) command: String,
 }
 
 impl Options {

@@ -40,6 +40,7 @@ pub(super) fn read(
     let conventions = Conventions {
         is_end: metadata.is_of_script().then_some(!is_slow_leader_script),
         latency_unit: is_in_ms.then_some(Unit::Milliseconds),
+        has_script_name: name(path).to_ascii_lowercase().starts_with("latency"),
     };
     let mut log = logs::latency(path, conventions, options)?;
     let are_timed = log.time_unit.is_some();

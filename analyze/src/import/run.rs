@@ -20,7 +20,7 @@ use super::logs::in_seconds;
 use super::operations::{Operations, Request};
 use super::source::Source;
 use super::texts::{self, Pairs};
-use super::{gaps, requests};
+use super::{gaps, requests, warm_up};
 use crate::{Error, Result};
 
 const NS_PER_MS: i64 = 1_000_000;
@@ -83,8 +83,13 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
         unknown.extend("clock", "workload_end_ns");
     }
     let span = RunSpan { zero_ns, end_ns, is_timed: requests.are_timed };
+    let warm_up_end_ns = warm_up::end_ns(&requests.all, &mut notes).map_err(|problem| Error::import(&log, problem))?;
+    let warm_up_ns = warm_up_end_ns.map_or(0, |ns| (ns - zero_ns).max(0));
     let fault = fault::decide(options, &requests.all, metadata, label.as_str(), &span, &mut notes)
+        .and_then(|fault| fault.after_warm_up(warm_up_ns))
         .map_err(|problem| Error::import(&log, problem))?;
+    let (zero_ns, end_ns) = (zero_ns + warm_up_ns, end_ns - warm_up_ns);
+    let warm_up_ms = warm_up_end_ns.map(|_| (warm_up_ns as u64).div_ceil(NS_PER_MS as u64));
     let (fault, faults) = faults(&fault, &mut unknown);
     let spec = RunSpec {
         label,
@@ -94,7 +99,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
             backend: Backend::Endpoints,
             ..ClusterSpec::sandbox(unknown.unless(metadata.whole("nodes"), "spec.cluster.nodes"))
         },
-        workload: workload(duration_ms, mix(&requests.all), metadata, &mut unknown),
+        workload: workload(duration_ms, warm_up_ms, mix(&requests.all), metadata, &mut unknown),
         fault,
         also: Vec::new(),
     };
@@ -225,9 +230,15 @@ fn mix(requests: &[Request]) -> Mix {
     Mix { put, get, get_serializable, txn, delete, list }
 }
 
-fn workload(duration_ms: Option<u64>, mix: Mix, metadata: &Pairs, unknown: &mut Unknown) -> WorkloadSpec {
+fn workload(
+    duration_ms: Option<u64>,
+    warm_up_ms: Option<u64>,
+    mix: Mix,
+    metadata: &Pairs,
+    unknown: &mut Unknown,
+) -> WorkloadSpec {
     let others = "pacing operations mix rate_per_s connections keys key_distribution key_bytes value_bytes deadline_ms \
-                  warm_up_ms attachment";
+                  attachment";
     unknown.extend("spec.workload", others);
     unknown.note(&duration_ms, "spec.workload.duration_ms");
     // The scripts' clients ran in a member's container.
@@ -249,7 +260,7 @@ fn workload(duration_ms: Option<u64>, mix: Mix, metadata: &Pairs, unknown: &mut 
         filled: false,
         value_bytes: 0,
         deadline_ms: 0,
-        warm_up_ms: 0,
+        warm_up_ms: unknown.unless(warm_up_ms, "spec.workload.warm_up_ms"),
         attachment: Attachment::RoundRobin,
         client_at: client_at.map_or(ClientPlace::Own, |name| ClientPlace::Member(name.to_owned())),
         keepalive_ms: None,

@@ -2,7 +2,9 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
+use regex::Regex;
 use run_folder::RunFolder;
 use sha2::{Digest, Sha256};
 
@@ -18,6 +20,9 @@ const IO_LOG: &str = "latency_data";
 const AVERAGES: &str = "per_sec";
 /// Limit on the size of a log: that of 50 million operations. Two tables of a run take as much memory as its log.
 const LOG_BYTES_MAX: u64 = 1 << 30;
+/// What browsers, Windows and macOS add to the name of a copy, in lower case.
+static COPY_MARK: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r" ?\([0-9]+\)|(?: -)? copy(?: [0-9]+)?").expect("the pattern is valid"));
 
 /// A recording of the older scripts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +45,7 @@ impl Source {
                 names.extend(entry.file_name().into_string());
             }
         }
-        names.sort();
+        names.sort_by_cached_key(|name| (COPY_MARK.is_match(&name.to_ascii_lowercase()), name.clone()));
         // Resolving gives `.` a name.
         let resolved = dir.canonicalize().unwrap_or_else(|_| dir.to_path_buf());
         let name = resolved.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -69,7 +74,11 @@ impl Source {
     /// Returns the recording that a file belongs to by its name, if any.
     pub(super) fn containing(file: &Path) -> io::Result<Option<Self>> {
         let sources = Self::of(&Self::from_log(file).dir)?;
-        Ok(sources.into_iter().find(|source| source.files.iter().any(|(_, name)| file.ends_with(name))))
+        Ok(sources.into_iter().find(|source| source.has_file(file)))
+    }
+
+    pub(super) fn has_file(&self, file: &Path) -> bool {
+        self.files.iter().any(|(_, name)| file.ends_with(name))
     }
 
     /// Takes a file with any name for a latency log.
@@ -135,6 +144,13 @@ impl std::fmt::Display for Source {
     }
 }
 
+/// Whether a file is named like a log of requests or failures, perhaps a compressed one.
+pub(super) fn is_named_like_log(name: &str) -> bool {
+    let unpacked = [".gz", ".zip", ".xz", ".zst", ".xlsx"].iter().find_map(|ending| name.strip_suffix(ending));
+    let stem = unpacked.map(str::to_ascii_lowercase).or_else(|| stem(name)).unwrap_or_default();
+    !name.starts_with('.') && !stem.contains(AVERAGES) && (stem.contains("latenc") || stem.starts_with("anomaly"))
+}
+
 /// Returns the name that a file had before a browser, an editor or a spreadsheet saved it: `Latency.log.txt` was
 /// `latency.log`.
 fn original(name: &str) -> Option<&'static str> {
@@ -146,9 +162,9 @@ fn original(name: &str) -> Option<&'static str> {
     known.into_iter().find(|known| known.split_once('.').is_some_and(|(known, _)| known == stem))
 }
 
-/// Returns a name in lower case without its extensions, if these are extensions of text files.
+/// Returns a name in lower case without a copy's mark and its extensions, if these are extensions of text files.
 fn stem(name: &str) -> Option<String> {
-    let name = name.to_ascii_lowercase();
+    let name = COPY_MARK.replace_all(&name.to_ascii_lowercase(), "").into_owned();
     let (stem, endings) = name.split_once('.')?;
     let is_text = |ending: &str| ["log", "txt", "csv", "tsv"].contains(&ending);
     // `latency_2.5ms.log` has a dot of its own.
@@ -168,6 +184,8 @@ mod tests {
             ("latency.log", Some("latency.log")),
             ("Latency.log.txt", Some("latency.log")),
             ("latency.csv", Some("latency.log")),
+            ("latency (1).log", Some("latency.log")),
+            ("anomaly - Copy.log", Some("anomaly.log")),
             ("latencies_ms.log", Some("latencies_ms.log")),
             ("latency_2.5ms.log", None),
             ("summary.md", None),

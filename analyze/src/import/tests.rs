@@ -1,16 +1,19 @@
 //! Property tests of whole imports.
 
 use std::fs;
+use std::path::Path;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
+use run_folder::RunFolder;
 use run_folder::operation::{self, Kind, Outcome};
 use run_folder::reader;
 
 use super::number::NS_MAX;
 use super::*;
+use crate::Error;
 
 const NS_PER_US: i64 = 1000;
 const NS_PER_MS: i64 = 1_000_000;
@@ -97,7 +100,9 @@ fn metadata() -> impl Strategy<Value = String> {
 
 /// Imports a folder into `results` in it, and returns the run folder.
 fn import_folder(dir: &Path) -> RunFolder {
-    match import(&sources(dir).unwrap()[0], &dir.join("results"), &Options::default(), &mut Known::default()).unwrap() {
+    match import(&find(dir).unwrap().sources[0], &dir.join("results"), &Options::default(), &mut Known::default())
+        .unwrap()
+    {
         Imported::Made { folder, .. } => folder,
         Imported::Known { run } => panic!("{run} was imported before"),
     }
@@ -109,7 +114,7 @@ fn read_or_refuse(files: &[(&str, &[u8])], is_lenient: bool) {
     for (name, content) in files {
         fs::write(dir.path().join(name), content).unwrap();
     }
-    match run::read(&sources(dir.path()).unwrap()[0], "", &Options { is_lenient, ..Options::default() }) {
+    match run::read(&find(dir.path()).unwrap().sources[0], "", &Options { is_lenient, ..Options::default() }) {
         Ok(older) => {
             let end_ns = older.manifest.clock.workload_end_ns;
             for row in older.operations.in_order() {
@@ -187,7 +192,7 @@ proptest! {
         }
         writer.flush().unwrap();
 
-        let older = run::read(&sources(dir.path()).unwrap()[0], "", &Options::default()).unwrap();
+        let older = run::read(&find(dir.path()).unwrap().sources[0], "", &Options::default()).unwrap();
 
         let rows = older.operations.in_order();
         let imported = rows.map(|row| (row.start_ns.map(|ns| (row.end_ns - ns) / NS_PER_US), row.outcome, row.kind));

@@ -183,7 +183,7 @@ pub(super) fn label(text: &str) -> Option<Label> {
 mod tests {
     use run_folder::spec::{Distribution, Effect};
 
-    use super::super::fault_names::RunName;
+    use super::super::run_name::RunName;
     use super::*;
 
     fn disk_delay(delay_us: u64) -> Effect {
@@ -235,7 +235,7 @@ mod tests {
         // As the scripts have it.
         for (text, expected) in [
             ("mode=delay\nfault_value=100ms", Fault::Known(Effect::delay(100_000))),
-            ("mode=delay\ndelay=1.5s", Fault::Known(Effect::delay(1_500_000))),
+            ("mode=DELAY\ndelay=1.5s", Fault::Known(Effect::delay(1_500_000))),
             ("mode: loss\nfault_value: 10%", Fault::Known(Effect::Loss { loss_percent: 10.0 })),
             ("mode=delay\nfault_value=0ms", Fault::None),
             ("mode=delay\nfault_value=100ms 10ms", Fault::Unknown),

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use super::columns::Column;
 use super::number::{Time, Unit};
+use super::questions::Question;
 
 /// Limit on the rate of a script: a loop in a shell starts a program for each operation, and reaches some hundred per
 /// second.
@@ -24,6 +25,8 @@ pub(super) struct Sample {
     pub(super) times: Vec<Time>,
     pub(super) latencies: Vec<Time>,
     pub(super) has_header: bool,
+    /// Whether the file is named as the older scripts name their logs.
+    pub(super) has_script_name: bool,
 }
 
 impl Sample {
@@ -37,7 +40,7 @@ impl Sample {
     }
 
     /// Returns the unit of the times, or a question.
-    pub(super) fn time_unit(&self, column: &Column, notes: &mut Vec<String>) -> Result<Unit, String> {
+    pub(super) fn time_unit(&self, column: &Column, notes: &mut Vec<String>) -> Result<Unit, Question> {
         if let Some(unit) = explicit_unit(column, &self.times, notes) {
             return Ok(unit);
         }
@@ -46,14 +49,16 @@ impl Sample {
             return Err(format!(
                 "every line has the same timestamp ({}), probably because of an overflow in the program that wrote the file",
                 values[0]
-            ));
+            ).into());
         }
         let counts_rows =
             values.len() > 2 && values[0] <= 1.0 && values.windows(2).all(|pair| pair[1] == pair[0] + 1.0);
         if counts_rows && !self.has_header {
-            return Err("cannot tell whether the first column has times or row numbers\n\
-                        hint: use either --column 1=time_s or --column 1=unused"
-                .to_owned());
+            let choices = ["time_s", "unused"].map(|meaning| column.option(meaning));
+            return Err(Question::with_choices(
+                "cannot tell whether the first column has times or row numbers",
+                &choices,
+            ));
         }
         let epoch_unit = Unit::of_epoch(median(values));
         let candidates = match (column.unit, epoch_unit) {
@@ -86,13 +91,33 @@ impl Sample {
         self.ops_per_s(unit).is_some_and(|rate| rate > SHELL_OPS_PER_S_MAX)
     }
 
+    /// Whether the timestamps prove milliseconds: each step between them varies as a latency in that unit does, because
+    /// one client waited for each response.
+    fn paces_in_milliseconds(&self, time_unit: Unit) -> bool {
+        if self.times.len() != self.latencies.len() || self.times.len() < ROWS_MIN {
+            return false;
+        }
+        let times_ms: Vec<f64> = self
+            .times
+            .iter()
+            .map(|time| time.number.value() * time.unit.unwrap_or(time_unit).seconds() * 1e3)
+            .collect();
+        let latencies: Vec<f64> = self.latencies.iter().map(|latency| latency.number.value()).collect();
+        // The times may be starts or ends.
+        [&latencies[..], &latencies[1..]].into_iter().any(|latencies| {
+            let pauses: Vec<f64> =
+                times_ms.windows(2).zip(latencies).map(|(pair, ms)| pair[1] - pair[0] - ms).collect();
+            2.0 * spread(&pauses) < spread(latencies)
+        })
+    }
+
     /// Returns the unit of the latencies, or a question. The header's unit counts unless it is impossible.
     pub(super) fn latency_unit(
         &self,
         column: &Column,
         time_unit: Unit,
         notes: &mut Vec<String>,
-    ) -> Result<Unit, String> {
+    ) -> Result<Unit, Question> {
         if let Some(unit) = explicit_unit(column, &self.latencies, notes) {
             return Ok(unit);
         }
@@ -106,11 +131,12 @@ impl Sample {
         let mut candidates = units_where(|unit| PLAUSIBLE_LATENCY_S.contains(&(median * unit.seconds())));
         // A program with a finer clock does not round its latencies to whole seconds.
         let is_rounded = time_unit != Unit::Seconds && are_whole(&self.latencies);
-        if is_rounded || is_overload(rate, median) {
+        let is_script_log = self.has_script_name && self.is_like_script() && time_unit == Unit::Milliseconds;
+        if is_rounded || self.paces_in_milliseconds(time_unit) || (is_script_log && is_overload(rate, median)) {
             candidates.retain(|unit| *unit != Unit::Seconds);
         }
-        // A fault can cause an overload, so that rules out other units only in favour of the timestamps' unit.
-        if candidates.contains(&time_unit) {
+        // A fault can cause an overload, so that only favours the timestamps' unit, and never rules out seconds.
+        if candidates.contains(&time_unit) && !candidates.contains(&Unit::Seconds) {
             candidates.retain(|unit| *unit == time_unit || !is_overload(rate, median * unit.seconds()));
         }
         let fits_script =
@@ -136,7 +162,12 @@ fn explicit_unit(column: &Column, values: &[Time], notes: &mut Vec<String>) -> O
     Some(column.unit.unwrap_or(Unit::Milliseconds))
 }
 
-fn assume_or_ask(subject: &str, column: &Column, candidates: &[Unit], notes: &mut Vec<String>) -> Result<Unit, String> {
+fn assume_or_ask(
+    subject: &str,
+    column: &Column,
+    candidates: &[Unit],
+    notes: &mut Vec<String>,
+) -> Result<Unit, Question> {
     if let [unit] = *candidates {
         let conflict = column
             .unit
@@ -144,9 +175,16 @@ fn assume_or_ask(subject: &str, column: &Column, candidates: &[Unit], notes: &mu
         notes.push(format!("assuming {subject} are in {unit}, based on their magnitude{conflict}"));
         return Ok(unit);
     }
-    let candidates = if candidates.is_empty() { &Unit::ALL } else { candidates };
-    let options: Vec<String> = candidates.iter().map(|unit| column.unit_option(*unit)).collect();
-    Err(format!("cannot tell the unit of the {subject}\nhint: use either {}", options.join(" or ")))
+    let mut units = if candidates.is_empty() { Unit::ALL.to_vec() } else { candidates.to_vec() };
+    units.sort_by(|one, other| other.seconds().total_cmp(&one.seconds()));
+    let choices: Vec<_> = units.into_iter().map(|unit| column.unit_option(unit)).collect();
+    Err(Question::with_choices(&format!("cannot tell the unit of the {subject}"), &choices))
+}
+
+/// Returns the mean distance from the median.
+fn spread(values: &[f64]) -> f64 {
+    let median = median(values.to_vec());
+    values.iter().map(|value| (value - median).abs()).sum::<f64>() / values.len() as f64
 }
 
 /// Whether many requests at once would each have taken a second or more.

@@ -39,6 +39,8 @@ impl FromStr for Pattern {
 
     /// Refuses characters that no label can contain, because such a pattern would silently match nothing.
     fn from_str(text: &str) -> std::result::Result<Self, String> {
+        // cmd.exe passes single quotes on to the program.
+        let text = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(text);
         let never = text.chars().find(|c| !(c.is_ascii_alphanumeric() || "_-+=,.*?".contains(*c)));
         match never {
             Some(c) => Err(format!(

@@ -72,7 +72,7 @@ impl RunFolder {
     /// Opens an existing run folder, which may have been renamed.
     pub fn open(dir: &Path) -> Result<Self> {
         // Resolving the path makes `recover .` work inside a run folder.
-        let dir = fs::canonicalize(dir).map_err(Error::io(dir, "cannot open the run folder"))?;
+        let dir = dunce::canonicalize(dir).map_err(Error::io(dir, "cannot open the run folder"))?;
         let path = dir.join(MANIFEST);
         match (Manifest::read(&path), Self::from_name(&dir)) {
             (Ok(manifest), _) => Ok(Self::from_manifest(&dir, &manifest)),
@@ -174,10 +174,13 @@ impl RunFolder {
 
 /// Lists the folders that may hold runs. Omits hidden ones, in which the recorder and other programs keep temporary files.
 pub fn subfolders(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
+    /// macOS and Windows hide these by other means than a dot.
+    const HIDDEN: [&str; 3] = ["__MACOSX", "$RECYCLE.BIN", "System Volume Information"];
     let mut folders = Vec::new();
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
-        let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+        let name = entry.file_name();
+        let is_hidden = name.as_encoded_bytes().starts_with(b".") || HIDDEN.iter().any(|hidden| name == *hidden);
         // A link whose target is gone may have been a run.
         if !is_hidden && !entry.file_type()?.is_file() && !entry.path().is_file() {
             folders.push(entry.path());
