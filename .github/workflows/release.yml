@@ -29,8 +29,46 @@ jobs:
           path: target/dist/*
           if-no-files-found: error
 
+  # Without the recorder, which needs Linux.
+  build-analyze:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { runner: windows-2025, platform: x86_64-windows, program: analyze.exe }
+          - { runner: macos-15, platform: aarch64-macos, program: analyze }
+    runs-on: ${{ matrix.runner }}
+    defaults:
+      run:
+        shell: bash
+    env:
+      PLATFORM: ${{ matrix.platform }}
+      PROGRAM: ${{ matrix.program }}
+      PYTHONUTF8: "1"
+    steps:
+      - run: git config --global core.autocrlf false && git config --global core.longpaths true
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install stable --profile minimal
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: python -m pip install 'maturin>=1.9,<2' wheel
+      - run: cargo build --locked --release --package analyze --package pybindings --bins
+      - run: maturin build --locked --release --manifest-path pybindings/Cargo.toml --out target/wheels
+      - run: packaging/pack-analyze "target/release/$PROGRAM" target/wheels/*.whl "$PLATFORM" target/dist
+      - name: Try the wheel
+        run: |
+          python -m pip install target/dist/*.whl
+          analyze plot --dir docs/pictures/start.tar.zst --output target/plot.png
+          python -c "import laggard; laggard.open('docs/pictures/start.tar.zst').plot().save('target/plot.pdf')"
+      - uses: actions/upload-artifact@v5
+        with:
+          name: ${{ matrix.runner }}
+          path: target/dist/*
+          if-no-files-found: error
+
   release:
-    needs: build
+    needs: [build, build-analyze]
     runs-on: ubuntu-latest
     permissions:
       contents: write

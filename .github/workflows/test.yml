@@ -62,5 +62,4 @@ jobs:
         run: brew install coreutils
       - run: cargo test --locked --package analyze --no-fail-fast
       - run: python -m pip install --config-settings 'build-args=--profile dev' './pybindings[pandas]' pytest
-      # The example saves a PNG, for which these machines have no rsvg-convert.
-      - run: python -m pytest pybindings/tests/test_dataframes.py -k 'not example'
+      - run: python -m pytest pybindings/tests/test_dataframes.py

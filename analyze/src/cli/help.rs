@@ -121,10 +121,10 @@ const MEASUREMENTS: &[Page] = &[
         name: "query",
         examples: &[
             "# Export all operations, then load them with pandas.read_parquet(\"ops.parquet\")",
-            "analyze query 'SELECT * FROM operations' --format parquet --output ops.parquet",
+            "analyze query \"SELECT * FROM operations\" --format parquet --output ops.parquet",
             "# List the columns of a table, then query it",
             "analyze columns operations",
-            "analyze query 'SELECT run, phase, MAX(response_ms) FROM operations GROUP BY run, phase'",
+            "analyze query \"SELECT run, phase, MAX(response_ms) FROM operations GROUP BY run, phase\"",
         ],
         common: &["pattern", "sweep", "dir", "format", "output"],
         hidden: &[],
@@ -216,9 +216,9 @@ const CHECKS: &[Page] = &[
         examples: &[
             "# Limit the p99 of a benchmark; exits with 4 if a rule fails, or 5 if it cannot be decided",
             "recorder bench --record",
-            "analyze gate --pattern bench_put --rule 'put.p99 <= 50ms' --rule 'error_rate <= 0.1%'",
+            "analyze gate --pattern bench_put --rule \"put.p99 <= 50ms\" --rule \"error_rate <= 0.1%\"",
             "# Fail if a fault more than triples the p99",
-            "analyze gate --pattern disk --rule 'during.put.p99 <= 3 * before' --junit gate.xml",
+            "analyze gate --pattern disk --rule \"during.put.p99 <= 3 * before\" --junit gate.xml",
         ],
         common: &["rule", "pattern", "sweep", "dir", "markdown", "junit"],
         hidden: &[],
@@ -256,7 +256,7 @@ const SHARING: &[Page] = &[
         name: "import",
         examples: &[
             "analyze import old_results",
-            "analyze import probe.csv --fault 'delay 20ms' --inject-at 60",
+            "analyze import probe.csv --fault \"delay 20ms\" --inject-at 60",
             "analyze import probe.csv --column took=latency_ms",
         ],
         common: &["dir", "column", "fault", "inject-at", "inject-for", "lenient"],

@@ -81,7 +81,7 @@ pub struct Gate {
     /// A file with rules.
     #[arg(skip)]
     pub file: Option<PathBuf>,
-    /// Rule to check, such as 'put.p99 <= 50ms' (repeatable)
+    /// Rule to check, such as "put.p99 <= 50ms" (repeatable)
     ///
     /// Can be used with or without a rules file.
     #[arg(long = "rule", value_name = "RULE")]
@@ -220,7 +220,7 @@ impl Gate {
             return Err(Error::usage(
                 Message::from("no rules to check\nhint: pass a rules file (RULES.toml), or use ")
                     + OptionName::Rule
-                    + " with a rule such as 'p99 <= 50ms'",
+                    + " with a rule such as \"p99 <= 50ms\"",
             ));
         }
         if rules.len() > RULES_MAX {

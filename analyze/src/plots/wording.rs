@@ -28,7 +28,7 @@ impl FromStr for Rename {
             Some((index @ 1.., _)) => {
                 Ok(Self { old: text[..index].replace("\\=", "="), new: text[index + 1..].to_owned() })
             }
-            _ => Err("expected OLD=NEW, such as 'baseline=no fault'".to_owned()),
+            _ => Err("expected OLD=NEW, such as \"baseline=no fault\"".to_owned()),
         }
     }
 }

@@ -130,9 +130,10 @@ impl Query {
         let other_dirs = selection.other_dirs.iter().map(|dir| quoted(&dir.to_string_lossy()));
         options.extend(other_dirs.chain(selection.names.iter().cloned()).map(|arg| format!(" {arg}")));
         let exports = tables.iter().map(|table| {
-            format!("  analyze query 'SELECT * FROM {table}' {options} --format parquet --output {table}.parquet\n")
+            let query = quoted(&format!("SELECT * FROM {table}"));
+            format!("  analyze query {query} {options} --format parquet --output {table}.parquet\n")
         });
-        let views = tables.iter().map(|table| format!("CREATE VIEW {table} AS FROM \"{table}.parquet\"; "));
+        let views = tables.iter().map(|table| format!("CREATE VIEW {table} AS FROM {table}.parquet; "));
         format!("{}  duckdb -c {}", exports.collect::<String>(), quoted(&(views.collect::<String>() + &self.sql)))
     }
 }

@@ -12,7 +12,7 @@ pub mod lines;
 pub mod operations;
 
 use std::fs::{File, OpenOptions};
-use std::io::Write;
+use std::io::{Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use crate::{Error, Result};
@@ -37,8 +37,9 @@ struct Appender {
 impl Appender {
     /// Creates the file. It must not exist: an existing journal may be all that is left of a run.
     fn create(path: PathBuf) -> Result<Self> {
+        // Windows cannot truncate a file that was opened for appending.
         let file = OpenOptions::new()
-            .append(true)
+            .write(true)
             .create_new(true)
             .open(&path)
             .map_err(Error::io(&path, "cannot create the recovery journal"))?;
@@ -50,7 +51,7 @@ impl Appender {
         if let Err(error) = self.file.write_all(entries) {
             // A full disk may take half an entry, and anything after it would be unreadable. An error of truncating is
             // not reported: the reader stops at the incomplete entry.
-            let _ = self.file.set_len(self.len_bytes);
+            let _ = self.truncate(self.len_bytes);
             return Err(Error::io(&self.path, "cannot write to the recovery journal")(error));
         }
         self.len_bytes += entries.len() as u64;
@@ -59,8 +60,12 @@ impl Appender {
 
     /// Empties the file in place, which keeps its lock.
     fn clear(&mut self) -> Result<()> {
-        self.file.set_len(0).map_err(Error::io(&self.path, "cannot truncate the recovery journal"))?;
-        self.len_bytes = 0;
+        self.truncate(0).map_err(Error::io(&self.path, "cannot truncate the recovery journal"))
+    }
+
+    fn truncate(&mut self, len_bytes: u64) -> std::io::Result<()> {
+        self.file.set_len(len_bytes)?;
+        self.len_bytes = self.file.seek(SeekFrom::Start(len_bytes))?;
         Ok(())
     }
 }

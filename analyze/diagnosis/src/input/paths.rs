@@ -46,7 +46,9 @@ pub(super) fn pod(path: &Path) -> Option<String> {
 }
 
 /// Returns the path without what differs between the files of one member: `cp1.log`, `cp1.log.2.gz`, `cp1.metrics`.
+/// Its separator is `/` on every system, as in archives.
 pub(super) fn stem(path: &str) -> String {
+    let path = path.replace(std::path::MAIN_SEPARATOR, "/");
     let name_start = path.rfind('/').map_or(0, |slash| slash + 1);
     let extensions = [".log", ".metrics", ".txt", ".prom", ".json", ".gz"];
     let end = extensions.iter().filter_map(|extension| path[name_start..].find(extension)).min();
