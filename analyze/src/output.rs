@@ -4,9 +4,10 @@
 
 pub mod arrow;
 mod csv;
+mod fonts;
 pub mod html;
 pub mod image;
-mod json;
+pub mod json;
 pub mod markdown;
 mod parquet;
 pub mod text;

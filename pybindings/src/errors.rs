@@ -10,6 +10,8 @@ use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
 use run_folder::message::one_line;
 
+use crate::given_paths;
+
 /// A failure: the name of its class in `laggard.errors`, and its message.
 #[derive(Debug)]
 pub(crate) struct Failure {
@@ -126,7 +128,7 @@ fn argument(option: OptionName) -> &'static str {
 
 /// Renders a message with the names of Python's arguments.
 pub(crate) fn message_text(message: &Message) -> String {
-    message.render(argument)
+    given_paths::restore(message.render(argument))
 }
 
 /// Returns the errors of single runs and the warnings, each of which becomes a `LaggardWarning`.
@@ -142,6 +144,6 @@ pub(crate) fn error_text(error: &Error) -> String {
             let quote = if value.parse::<f64>().is_ok() { "" } else { "\"" };
             format!("{}={quote}{value}{quote}: {problem}", argument(*option))
         }
-        other => other.to_string(),
+        other => given_paths::restore(other.to_string()),
     }
 }

@@ -10,6 +10,7 @@
 mod arguments;
 mod diagnosis;
 mod errors;
+mod given_paths;
 mod pictures;
 mod queries;
 mod recorded;
@@ -42,6 +43,12 @@ mod _core {
     #[pyo3::pyfunction]
     fn suggest(word: &str, known: Vec<String>) -> Option<String> {
         cli_help::suggest(word, &Vec::from_iter(known.iter().map(String::as_str))).map(str::to_owned)
+    }
+
+    /// Returns the column of `factors` that has this name, here or in sweep plans.
+    #[pyo3::pyfunction]
+    fn find_factor(name: &str) -> Option<&'static str> {
+        analyze::sql::factors::Factor::find(&name.replace('_', "-")).map(|factor| factor.name)
     }
 
     #[pymodule_init]

@@ -134,12 +134,17 @@ pub(crate) fn report(py: Python<'_>, runs: &Selection) -> PyResult<(String, Vec<
     })
 }
 
-/// Saves a plot in the format that the path's suffix names.
+/// Saves a plot in the format that the path's suffix names, and returns any warnings.
 #[pyfunction]
-pub(crate) fn write_image(py: Python<'_>, path: PathBuf, svg: String) -> PyResult<()> {
+pub(crate) fn write_image(py: Python<'_>, path: PathBuf, svg: String) -> PyResult<Vec<String>> {
     let image = path.clone();
-    let content = apart(py, move || ImageFile::new(&image)?.encode(&svg))?;
-    Ok(py.detach(|| run_folder::output::write(&path, &content))?)
+    let (content, warnings) = apart(py, move || {
+        let mut messages = Messages::default();
+        let content = ImageFile::new(&image)?.encode(&svg, &mut messages)?;
+        Ok::<_, Failure>((content, warning_texts(&messages)))
+    })?;
+    py.detach(|| run_folder::output::write(&path, &content))?;
+    Ok(warnings)
 }
 
 /// Saves a report in the same way as `analyze`.

@@ -11,6 +11,7 @@ use pyo3::prelude::*;
 use run_folder::Status;
 
 use crate::errors::{self, Failure};
+use crate::given_paths;
 use crate::work::apart;
 
 /// A results folder, a run folder, or a bundle, which stays unpacked as long as this object exists.
@@ -33,6 +34,7 @@ impl Place {
         apart(py, move || {
             load::check_file(&path)?;
             let unpacked = Unpacked::new(&path)?;
+            given_paths::remember(&unpacked.results(), &path);
             Ok::<_, analyze::Error>(Self { path: unpacked.results(), unpacked: Some(Arc::new(unpacked)) })
         })
     }

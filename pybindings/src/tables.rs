@@ -102,6 +102,13 @@ impl Answer {
         html::standalone(&self.text)
     }
 
+    /// The rows as JSON, which Python can read without a library.
+    fn to_json(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
+        let mut json = Vec::new();
+        analyze::output::json::write(&self.frame, &mut json).map_err(|error| raised(py, error.into()))?;
+        Ok(json)
+    }
+
     /// Names of the columns.
     #[getter]
     fn columns(&self) -> Vec<String> {

@@ -62,7 +62,7 @@ MISTAKES = [
     (">>> runs.summary()['response_p99_ms']", ">>> runs.summary().to_pandas()['response_p99_ms']"),
     (">>> runs.summary().to_csv('a.csv')", ">>> runs.summary().to_pandas().to_csv('a.csv')"),
     (">>> runs.operations(['latency_ms'])", ">>> runs.operations(['response_ms'])"),
-    (">>> runs.filter(fault='loss')", ">>> runs.filter(spec__fault__effect__kind='loss')"),
+    (">>> runs.filter(fault='loss')", ">>> runs.filter(fault_kind='loss')"),
     (">>> runs.delta(pattern='loss*')", f">>> laggard.open('{RESULTS}', pattern='loss*').delta()"),
     (">>> runs.plot('latency.png')", ">>> runs.plot('latency').save('latency.png')"),
 ]

@@ -61,13 +61,21 @@ def test_reports_need_nothing_else(runs: laggard.Runs, tmp_path: Path) -> None:
 
 
 def test_plots_are_saved_in_the_format_of_their_suffix(runs, tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(tmp_path))
     plot = runs[:1].plot("cdf")
     width = int(ElementTree.fromstring(plot.svg).get("width"))
     assert matplotlib.image.imread(plot.save(tmp_path / "plot.png")).shape[1] == 2 * width
     assert plot.save(tmp_path / "plot.PDF").read_bytes().startswith(b"%PDF-")
     with pytest.raises(errors.ArgumentError, match=r"\.svg, \.png or \.pdf"):
         plot.save(tmp_path / "plot.jpg")
-    monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(errors.OutputError, match="apt install librsvg2-bin"):
-        plot.save(tmp_path / "other.png")
     assert sorted(path.name for path in tmp_path.iterdir()) == ["plot.PDF", "plot.png"]
+
+
+def test_pdf_has_its_width_and_font_and_reports_missing_glyphs(runs, tmp_path):
+    unassigned = "\U00050000"
+    plot = runs[:1].plot("cdf", width="85mm", title=f"Latency {unassigned}")
+    with pytest.warns(laggard.LaggardWarning, match="missing glyphs.*50000"):
+        pdf = plot.save(tmp_path / "plot.pdf").read_bytes()
+    points = float(pdf.split(b"/MediaBox [")[1].split()[2])
+    assert points == pytest.approx(85 / 25.4 * 72, abs=0.01)
+    assert b"/FontFile2" in pdf and b"/ToUnicode" in pdf and b"DejaVuSans" in pdf

@@ -67,7 +67,7 @@ def test_filters(runs: laggard.Runs) -> None:
     with pytest.raises(errors.UnknownFieldError, match=r"use spec__fault__target='leader'") as wrong:
         runs.filter(spec__fault__targt="leader")
     assert isinstance(wrong.value, KeyError)
-    with pytest.raises(errors.NoRunsError, match="available labels are"):
+    with pytest.raises(errors.NoRunsError, match="the values of spec.fault.target are .*'leader'"):
         runs.filter(spec__fault__target="etcd9")
     assert set(runs.filter(label=["delay5*_mid", "null_mid"]).labels) == {"delay5_mid", "delay50_mid", "null_mid"}
     with pytest.raises(errors.PatternError, match="labels cannot contain"):

@@ -42,7 +42,7 @@ def caught(make):
 
 def test_overview_is_small_and_counts_timeouts(loss):
     frame = loss.filter(label="loss*").overview().to_pandas()
-    assert frame.fault_value.tolist() == [5, 10, 20, 30, 40, 50] and len(frame.columns) <= 30
+    assert frame.fault_value.tolist() == [5, 10, 20, 30, 40, 50] and list(frame.columns[30:]) == ["target_asked", "window"]
     assert set(frame.attrs["units"]) == set(frame.columns)
     assert frame.during_response_due_p50_ms.is_monotonic_increasing
     assert frame.iloc[-1].during_not_ok_share == pytest.approx(2807 / 3000)

@@ -31,7 +31,7 @@ fn images_have_the_format_of_their_suffix_or_are_not_written() {
     let place = Workplace::with_runs(FORMAT_7, &["stacked"]);
     let name = Recorded::only_one_in(&place.results()).folder.name();
     fs::write(place.path().join("metrics.txt"), "etcd_server_has_leader 1\n").unwrap();
-    // Makes the folder a PATH with which the tests can start programs, but without the converter.
+    // Makes the folder a PATH with which the tests can start programs, but which has no converter.
     std::os::unix::fs::symlink("/usr/bin/nice", place.path().join("nice")).unwrap();
     let commands = [
         "plot --output".to_owned(),
@@ -42,11 +42,10 @@ fn images_have_the_format_of_their_suffix_or_are_not_written() {
     for command in commands {
         let refused = run(&mut place.analyze(&format!("{command} x.jpg"))).expect_code(2).stderr;
         assert!(refused.contains("x.jpg") && refused.contains(".svg, .png or .pdf"), "{refused}");
-        let missing = run(place.analyze(&format!("{command} x.png")).env("PATH", place.path())).expect_code(1).stderr;
-        assert!(missing.contains("x.png") && missing.contains("apt install librsvg2-bin"), "{missing}");
-        assert!(!place.path().join("x.jpg").exists() && !place.path().join("x.png").exists());
+        assert!(!place.path().join("x.jpg").exists());
         for (file, signature) in [("y.png", &b"\x89PNG"[..]), ("y.pdf", b"%PDF-")] {
-            run(&mut place.analyze(&format!("{command} {file}"))).expect_code(0);
+            let saved = run(place.analyze(&format!("{command} {file}")).env("PATH", place.path())).expect_code(0);
+            assert!(!saved.stderr.contains("glyph"), "{}", saved.stderr);
             assert!(fs::read(place.path().join(file)).unwrap().starts_with(signature), "{command} {file}");
             fs::remove_file(place.path().join(file)).unwrap();
         }

@@ -131,7 +131,7 @@ mod tests {
             ("final_state", final_state::schema()),
         ] {
             let documented = TABLES.iter().find(|known| known.name == table).expect(table).names();
-            let recorded = documented.into_iter().filter(|(_, column)| !column.meaning.starts_with("in SQL only"));
+            let recorded = documented.into_iter().filter(|(_, column)| !column.meaning.starts_with("not in the file"));
             let documented: Vec<String> = recorded.map(|(name, _)| name).collect();
             let found: Vec<&str> = schema.fields().iter().map(|field| field.name().as_str()).collect();
             assert_eq!(documented, found, "{table}");

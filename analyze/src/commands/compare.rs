@@ -284,14 +284,14 @@ fn write_plot(
     names: (&str, &str),
     pairing: &Pairing<'_>,
     path: &Path,
-    messages: &Messages,
+    messages: &mut Messages,
 ) -> Result<()> {
     let [a, b]: &[Vec<DataFrame>; 2] = &pairing.runs().map(|runs| {
         runs.iter().filter(|_| pairing.pairs.len() == 1).map(|run| DataFrame::clone(&run.results.cdf)).collect()
     });
     let figure = plots::Figure { warnings: messages.plot_warnings(), ..plots::Figure::new("") };
     let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b), &figure)?.svg;
-    output::write_extra_file(&ImageFile::new(path)?.encode(&svg)?, "--plot", path)
+    output::write_extra_file(&ImageFile::new(path)?.encode(&svg, messages)?, "--plot", path)
 }
 
 /// Returns why two sets cannot be compared, with the experiments of each.

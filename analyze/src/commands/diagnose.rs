@@ -110,7 +110,7 @@ impl Diagnose {
         }
         let rendered = diagnose(&self.paths)?;
         if let Some((path, timeline)) = self.svg.as_ref().zip(timeline) {
-            output::write_extra_file(&timeline.encode(&rendered.svg)?, "--svg", path)?;
+            output::write_extra_file(&timeline.encode(&rendered.svg, messages)?, "--svg", path)?;
         }
         if let Some(path) = &self.html {
             output::write_extra_file(rendered.html.as_bytes(), "--html", path)?;

@@ -127,7 +127,7 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
         ));
     }
     let bytes = match picture {
-        Some(path) => ImageFile::new(path)?.encode(&text)?,
+        Some(path) => ImageFile::new(path)?.encode(&text, messages)?,
         None => text.into_bytes(),
     };
     output::write_bytes(&bytes, &Destination::new(asked.output.clone()))

@@ -55,7 +55,7 @@ pub(crate) struct Plot {
     with_data: bool,
     /// File to write: .svg, .png or .pdf
     ///
-    /// PNG and PDF need rsvg-convert. By default, a plot goes to DIR/plots/ and data goes to standard output.
+    /// By default, a plot goes to DIR/plots/ and data goes to standard output.
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
 }
@@ -212,7 +212,7 @@ impl Plot {
                 Some(path) => path.clone(),
                 None => files::claim_default_path(selection, &self.options, &mut drawn)?,
             };
-            write_file(&ImageFile::new(&path)?.encode(&drawn.picture.svg)?, &path)?;
+            write_file(&ImageFile::new(&path)?.encode(&drawn.picture.svg, messages)?, &path)?;
             for (at, data) in drawn.tables.into_iter().enumerate().filter(|_| self.with_data) {
                 let path = files::data_path(&path, (at > 0).then_some(data.name));
                 TableOutput::new(Some(Format::Csv), Some(path.clone()))

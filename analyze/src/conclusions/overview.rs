@@ -11,6 +11,7 @@ use super::observed::levels;
 use super::verdict::Verdict;
 use crate::effects::curves::describe_target;
 use crate::model::{Analysis, Pooling, RunAnalysis};
+use crate::tables::runs::{target_asked, window};
 use crate::tables::table_row::table_row;
 
 /// The names of [`PHASES`] in columns.
@@ -67,6 +68,15 @@ table_row! {
         cpu_cores: Option<f64>, "cores", "CPU time per second of all members together, over the whole run";
         memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member";
         ..phases: [PhaseColumns; "{phase}" in PHASE_NAMES];
+        ..settings: SettingColumns;
+    }
+}
+
+table_row! {
+    /// Settings that `list` and `factors` have under the same names.
+    pub struct SettingColumns {
+        target_asked: Option<String>, "text", "requested target of the first fault, such as leader";
+        window: Option<&'static str>, "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"";
     }
 }
 
@@ -109,6 +119,7 @@ impl OverviewRow {
             cpu_cores: value(experiment, Phase::During, Quantity::Cpu),
             memory_peak_mib: value(experiment, Phase::During, Quantity::PeakMemory),
             phases: PHASES.map(|phase| PhaseColumns::new(experiment, phase)),
+            settings: SettingColumns { target_asked: target_asked(manifest), window: window(manifest) },
         }
     }
 }

@@ -1,15 +1,18 @@
-//! Turns a plot into the image format that a file's name asks for. `rsvg-convert` makes PNG and PDF.
+//! Turns a plot into the image format that a file's name asks for.
 
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
-use std::thread;
 
-use crate::{Error, Result};
+use resvg::tiny_skia::{Color, Pixmap, Transform};
+use resvg::usvg::Tree;
+use svg2pdf::{ConversionOptions, PageOptions};
 
-const CONVERTER: &str = "rsvg-convert";
-const INSTALL_HINT: &str =
-    "install it (Debian, Ubuntu: apt install librsvg2-bin; macOS: brew install librsvg), or save the plot as .svg";
+use super::fonts;
+use crate::{Error, Messages, Result};
+
+/// Twice the size, so that text stays sharp on slides.
+const PNG_ZOOM: f32 = 2.0;
+/// As defined by SVG.
+const PIXELS_PER_INCH: f32 = 96.0;
 /// Suffixes that name another image format. Any other name, such as `/dev/stdout`, gets SVG.
 const UNSUPPORTED: [&str; 15] =
     ["avif", "bmp", "emf", "eps", "gif", "heic", "ico", "jpeg", "jpg", "ps", "svgz", "tif", "tiff", "webp", "wmf"];
@@ -19,17 +22,18 @@ const UNSUPPORTED: [&str; 15] =
 pub struct ImageFile {
     path: PathBuf,
     /// `None` for SVG.
-    converter_args: Option<&'static [&'static str]>,
+    convert: Option<Converter>,
 }
 
+type Converter = fn(&Tree) -> Result<Vec<u8>>;
+
 impl ImageFile {
-    /// Chooses the format by the suffix, and checks that it can be produced here.
+    /// Chooses the format by the suffix.
     pub fn new(path: &Path) -> Result<Self> {
         let suffix = lowercase_suffix(path);
-        let converter_args: Option<&[&str]> = match suffix.as_str() {
-            // Twice the size, so that text stays sharp on slides.
-            "png" => Some(&["--format=png", "--zoom=2", "--background-color=white"]),
-            "pdf" => Some(&["--format=pdf"]),
+        let convert: Option<Converter> = match suffix.as_str() {
+            "png" => Some(to_png),
+            "pdf" => Some(to_pdf),
             other if UNSUPPORTED.contains(&other) => {
                 return Err(Error::usage(format!(
                     "{}: cannot save a plot as .{suffix}\nhint: use a name that ends in .svg, .png or .pdf",
@@ -38,11 +42,7 @@ impl ImageFile {
             }
             _ => None,
         };
-        let file = Self { path: path.to_owned(), converter_args };
-        if converter_args.is_some() {
-            file.check_output(Command::new(CONVERTER).arg("--version").output())?;
-        }
-        Ok(file)
+        Ok(Self { path: path.to_owned(), convert })
     }
 
     /// Whether the suffix names an image format, supported or not.
@@ -50,28 +50,19 @@ impl ImageFile {
         ["svg", "png", "pdf"].iter().chain(&UNSUPPORTED).any(|suffix| *suffix == lowercase_suffix(path))
     }
 
-    /// Returns the file's content for a plot.
-    pub fn encode(&self, svg: &str) -> Result<Vec<u8>> {
-        match self.converter_args {
-            Some(args) => self.check_output(convert(svg, args)),
-            None => Ok(svg.as_bytes().to_vec()),
+    /// Returns the file's content for a plot, and warns of characters that it cannot show.
+    pub fn encode(&self, svg: &str, messages: &mut Messages) -> Result<Vec<u8>> {
+        let Some(convert) = self.convert else { return Ok(svg.as_bytes().to_vec()) };
+        let tree = Tree::from_str(svg, &fonts::options()).map_err(failed)?;
+        let missing = fonts::missing_glyphs(tree.root());
+        if !missing.is_empty() {
+            messages.warn(format!(
+                "{}: missing glyphs for {:?} appear as boxes; install a font that has them, or save the plot as .svg",
+                self.path.display(),
+                String::from_iter(missing)
+            ));
         }
-    }
-
-    fn check_output(&self, output: io::Result<Output>) -> Result<Vec<u8>> {
-        let fallback = "save the plot as .svg";
-        let (problem, hint) = match output {
-            Ok(output) if output.status.success() => return Ok(output.stdout),
-            Ok(output) => {
-                let reason = String::from_utf8_lossy(&output.stderr);
-                (format!("{CONVERTER} failed ({}): {}", output.status, reason.trim()), fallback)
-            }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                (format!("PNG and PDF need the program {CONVERTER}, which is not on PATH"), INSTALL_HINT)
-            }
-            Err(error) => (format!("cannot run {CONVERTER}: {error}"), fallback),
-        };
-        Err(Error::output_with_hint(&self.path, hint.to_owned())(problem))
+        convert(&tree)
     }
 }
 
@@ -79,18 +70,18 @@ fn lowercase_suffix(path: &Path) -> String {
     path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase()
 }
 
-fn convert(svg: &str, args: &[&str]) -> io::Result<Output> {
-    let mut child = Command::new(CONVERTER)
-        .args(args)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()?;
-    let mut stdin = child.stdin.take().expect("it is piped");
-    // On a second thread, because the converter may fill a pipe before it has read everything.
-    thread::scope(|scope| {
-        // A failed write shows in the converter's exit status.
-        scope.spawn(move || stdin.write_all(svg.as_bytes()));
-        child.wait_with_output()
-    })
+fn to_png(tree: &Tree) -> Result<Vec<u8>> {
+    let [width, height] = [tree.size().width(), tree.size().height()].map(|pixels| (pixels * PNG_ZOOM).ceil() as u32);
+    let mut pixmap = Pixmap::new(width, height).ok_or_else(|| failed("it is too large for a PNG"))?;
+    pixmap.fill(Color::WHITE);
+    resvg::render(tree, Transform::from_scale(PNG_ZOOM, PNG_ZOOM), &mut pixmap.as_mut());
+    pixmap.encode_png().map_err(failed)
+}
+
+fn to_pdf(tree: &Tree) -> Result<Vec<u8>> {
+    svg2pdf::to_pdf(tree, ConversionOptions::default(), PageOptions { dpi: PIXELS_PER_INCH }).map_err(failed)
+}
+
+fn failed(cause: impl ToString) -> Error {
+    Error::Plot(cause.to_string())
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::{Error, Result};
 
 /// Writes the frame, one row a line. Numbers that are not finite become null, because JSON has none.
-pub(super) fn write(frame: &DataFrame, out: &mut Vec<u8>) -> Result<()> {
+pub fn write(frame: &DataFrame, out: &mut Vec<u8>) -> Result<()> {
     let keys: Vec<String> =
         frame.columns().iter().map(|column| Value::from(column.name().as_str()).to_string()).collect();
     let failed = Error::output("standard output");

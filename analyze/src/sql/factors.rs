@@ -5,6 +5,7 @@ use run_folder::spec::{FaultSpec, KEEPALIVE_TIMEOUT_MS, SAMPLE_INTERVAL_MS, Work
 use serde_json::Value;
 
 use crate::load::Run;
+use crate::tables::runs::{target_asked, window};
 use crate::tables::table_row::Documented;
 
 /// A property of a run.
@@ -61,14 +62,14 @@ factors! {
         Computed(|run| fault(run).map(|fault| fault.effect.kind()).into());
     "fault_value" ("value"), "number", "strength of the first fault: ms for delay and fsync, Mbit/s for rate, otherwise percent",
         Computed(|run| run.factors.value.into());
-    "window", "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"", Computed(window);
+    "window", "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"", Computed(|run| window(&run.listed.manifest).into());
     "at_ms" ("at"), "ms",
         "planned start of the first fault, measured from the end of the warm-up", Spec("/fault/at_ms");
     "for_ms" ("for"), "ms", "duration of the first fault", Spec("/fault/for_ms");
     "target_asked" ("target"), "text",
         "target of the first fault: leader, follower, all, all-but-leader, used (the member that the application is \
          connected to), a member or a zone",
-        Computed(|run| known(run, "spec.fault.target", fault(run).map(|fault| fault.target.to_string())));
+        Computed(|run| target_asked(&run.listed.manifest).into());
     "also", "text", "the run's faults other than the first", Computed(|run| further_faults(run, false));
     "tasks" ("do"), "text",
         "maintenance tasks performed during the run, such as a defragmentation",
@@ -169,15 +170,6 @@ fn workload(run: &Run) -> &WorkloadSpec {
 /// Returns the value of a field of the manifest, unless the run was imported from files that lack it.
 fn known(run: &Run, field: &str, value: impl Into<Value>) -> Value {
     if run.listed.manifest.knows(field) { value.into() } else { Value::Null }
-}
-
-fn window(run: &Run) -> Value {
-    let duration_ms = workload(run).duration_ms;
-    let name = fault(run).map(|fault| {
-        let lasts = fault.for_ms.is_none_or(|for_ms| duration_ms.is_some_and(|duration_ms| for_ms >= duration_ms));
-        if fault.at_ms == 0 && lasts { "full" } else { "mid" }
-    });
-    name.into()
 }
 
 /// Describes the maintenance tasks, or the faults after the first one.

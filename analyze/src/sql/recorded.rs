@@ -18,48 +18,48 @@ use crate::{Result, interruption};
 
 /// The derived columns of `operations`.
 pub const OPERATIONS: &[Documented] = documented! {
-    "run", "text", "in SQL only: name of the run folder";
-    "label", "text", "in SQL only: the run's label";
+    "run", "text", "not in the file: name of the run folder";
+    "label", "text", "not in the file: the run's label";
     "phase", "text",
-        "in SQL only: warm_up, before, during, after or edge, as in the summary. Runs without a fault use \"all\"";
+        "not in the file: warm_up, before, during, after or edge, as in the summary. Runs without a fault use \"all\"";
     "second", "s",
-        "in SQL only: second in which the operation finished, counted from the end of the warm-up; null if it was \
+        "not in the file: second in which the operation finished, counted from the end of the warm-up; null if it was \
          scheduled in the warm-up or finished after the workload";
     "response_ms", "ms",
-        "in SQL only: response time (from scheduled start to end) for any outcome; a request that failed immediately \
+        "not in the file: response time (from scheduled start to end) for any outcome; a request that failed immediately \
          has a short one";
-    "service_ms", "ms", "in SQL only: service time (from sending the request to its end); null for unsent operations";
-    "member_name", "text", "in SQL only: name of the member that the request was sent to (endpoint); null if unknown";
+    "service_ms", "ms", "not in the file: service time (from sending the request to its end); null for unsent operations";
+    "member_name", "text", "not in the file: name of the member that the request was sent to (endpoint); null if unknown";
     "role", "text",
-        "in SQL only: the member's role when the operation was scheduled, such as \"slow leader\" or \"healthy \
+        "not in the file: the member's role when the operation was scheduled, such as \"slow leader\" or \"healthy \
          follower\". \"slow\" means that a fault hit the member at some point in the run";
 };
 
 /// The derived columns of `samples`.
 pub const SAMPLES: &[Documented] = documented! {
-    "run", "text", "in SQL only: name of the run folder";
+    "run", "text", "not in the file: name of the run folder";
     "phase", "text",
-        "in SQL only: phase of the run when the sample was taken, such as before, during or after the fault";
-    "second", "s", "in SQL only: time_ns rounded down to seconds";
-    "member_name", "text", "in SQL only: name of the member";
+        "not in the file: phase of the run when the sample was taken, such as before, during or after the fault";
+    "second", "s", "not in the file: time_ns rounded down to seconds";
+    "member_name", "text", "not in the file: name of the member";
 };
 
 /// The derived columns of `faults`.
 pub const FAULTS: &[Documented] = documented! {
-    "run", "text", "in SQL only: name of the run folder";
-    "label", "text", "in SQL only: the run's label";
-    "member_name", "text", "in SQL only: name of the affected member (target)";
+    "run", "text", "not in the file: name of the run folder";
+    "label", "text", "not in the file: the run's label";
+    "member_name", "text", "not in the file: name of the affected member (target)";
 };
 
 /// The derived columns of `app`.
 pub const APP: &[Documented] = documented! {
-    "run", "text", "in SQL only: name of the run folder";
-    "label", "text", "in SQL only: the run's label";
+    "run", "text", "not in the file: name of the run folder";
+    "label", "text", "not in the file: the run's label";
     "phase", "text",
-        "in SQL only: phase of the run: before, during or after the fault; \"all\" in a run without a fault; \
+        "not in the file: phase of the run: before, during or after the fault; \"all\" in a run without a fault; \
          \"warm_up\" for requests in the warm-up";
     "response_ms", "ms",
-        "in SQL only: response time (from scheduled start to end) for any outcome; 0 for rows that are not requests";
+        "not in the file: response time (from scheduled start to end) for any outcome; 0 for rows that are not requests";
 };
 
 /// The first and the last sample of the leader also stand for this much time outside of them.

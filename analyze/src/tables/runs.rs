@@ -72,6 +72,10 @@ table_row! {
         imported: Option<String>, "text", "source of an imported run; null for recorded runs";
         disturbed: Option<bool>, "yes/no", "whether other programs loaded the machine during the run; null if not measured";
         interference: Option<String>, "text", "the load that disturbed the run; null if it was not disturbed or not measured";
+        fault_value: Option<f64>, "number",
+            "strength of the first fault: ms for delay and fsync, Mbit/s for rate, otherwise percent";
+        target_asked: Option<String>, "text", "requested target of the first fault, such as leader";
+        window: Option<&'static str>, "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"";
     }
 }
 
@@ -133,7 +137,21 @@ fn row(run: &Listed) -> RunRow {
         role: place.map(|place| place.role),
         reproduces: manifest.reproduces.clone(),
         imported: manifest.imported.as_ref().map(|imported| imported.source.clone()),
+        fault_value: fault.and_then(|fault| fault.effect.severity()),
+        target_asked: target_asked(manifest),
+        window: window(manifest),
     }
+}
+
+pub(crate) fn target_asked(manifest: &Manifest) -> Option<String> {
+    manifest.spec.fault.as_ref().filter(|_| manifest.knows("spec.fault.target")).map(|fault| fault.target.to_string())
+}
+
+pub(crate) fn window(manifest: &Manifest) -> Option<&'static str> {
+    let fault = manifest.spec.fault.as_ref().filter(|_| manifest.knows("spec.fault.at_ms"))?;
+    let duration_ms = manifest.spec.workload.duration_ms;
+    let lasts = fault.for_ms.is_none_or(|for_ms| duration_ms.is_some_and(|duration_ms| for_ms >= duration_ms));
+    Some(if fault.at_ms == 0 && lasts { "full" } else { "mid" })
 }
 
 /// Returns a value if the manifest marks its field as known.

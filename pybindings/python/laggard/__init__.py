@@ -12,8 +12,8 @@ in the middle of a run; without it, all runs are opened, and `runs.labels` lists
 
 For your own analysis, join the operations with the settings of their runs. This is p99 by packet loss and member:
 
-    >>> operations = runs.operations(["run", "phase", "outcome", "role", "response_ms"]).to_pandas()
-    >>> rows = operations.merge(runs.factors().to_pandas(), on="run").query("phase == 'during'")
+    >>> operations = runs.operations(["run", "label", "phase", "outcome", "role", "response_ms"]).to_pandas()
+    >>> rows = operations.merge(runs.factors().to_pandas(), on=["run", "label"]).query("phase == 'during'")
     >>> rows = rows.assign(due_ms=rows.response_ms.where(rows.outcome == "ok", float("inf")))
     >>> rows.groupby(["fault_value", "role"])["due_ms"].quantile(0.99, interpolation="higher").unstack()
 
@@ -38,7 +38,7 @@ from laggard._hints import unknown_attribute
 from laggard._plot import Plot
 from laggard._runs import Run, Runs, write_report
 from laggard._runs import open as open
-from laggard._table import Table
+from laggard._table import DOCUMENTED_AS, Table
 from laggard.errors import LaggardError, LaggardWarning
 
 # Not `open`: `from laggard import *` is not to take the place of the builtin.
@@ -54,6 +54,9 @@ def columns(table: str | None = None) -> Table:
     Raises:
         ArgumentError: The table is unknown; the message lists the valid names.
     """
+    # `app` and `samples` keep the meaning that they have in `analyze columns`.
+    if table in DOCUMENTED_AS and table not in DOCUMENTED_AS.values():
+        table = DOCUMENTED_AS[table]
     return Table("columns", _core.columns(table))
 
 

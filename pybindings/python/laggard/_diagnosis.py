@@ -42,5 +42,5 @@ def diagnose(paths: str | os.PathLike[str] | Iterable[str | os.PathLike[str]]) -
         ArgumentError: A path cannot be read, or the input has no etcd logs or metrics, or mixes several clusters.
     """
     named = [paths] if isinstance(paths, (str, os.PathLike)) else list(paths)
-    text, findings, svg, html, notes = _core.diagnose([os.fspath(path) for path in named])
+    text, findings, svg, html, notes = _core.diagnose([os.path.expanduser(path) for path in named])
     return Diagnosis(json.loads(findings), notes, text, svg, html)

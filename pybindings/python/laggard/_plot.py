@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import warnings
 from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING
 from laggard import _core
 from laggard._hints import unknown_attribute
 from laggard._table import Table
-from laggard.errors import LaggardError, OutputError
+from laggard.errors import LaggardError, LaggardWarning, OutputError
 
 __all__ = ["Plot"]
 
@@ -35,11 +36,9 @@ class Plot:
     def save(self, path: str | os.PathLike[str]) -> Path:
         """Writes the plot to a ``.svg``, ``.png`` or ``.pdf`` file and returns its path.
 
-        PNG and PDF need the program ``rsvg-convert`` (Debian, Ubuntu: ``apt install librsvg2-bin``).
-
         Raises:
             ArgumentError: The suffix names another image format.
-            OutputError: The file cannot be written, or ``rsvg-convert`` is missing.
+            OutputError: The file cannot be written.
         """
         return _write(_core.write_image, path, self.svg)
 
@@ -62,12 +61,14 @@ def write_text(path: str | os.PathLike[str], text: str) -> Path:
     return _write(_core.write_file, path, text)
 
 
-def _write(write: Callable[[Path, str], None], path: str | os.PathLike[str], text: str) -> Path:
-    place = Path(path)
+def _write(write: Callable[[Path, str], list[str] | None], path: str | os.PathLike[str], text: str) -> Path:
+    place = Path(os.path.expanduser(path))
     try:
-        write(place, text)
+        caveats = write(place, text)
     except LaggardError:
         raise
     except (OSError, ValueError) as problem:
         raise OutputError(f"cannot write {place}: {problem}\nhint: use a path in an existing, writable folder") from problem
+    for message in caveats or ():
+        warnings.warn(message, LaggardWarning, stacklevel=3)
     return place

@@ -8,6 +8,7 @@ import errno
 import json
 import operator
 import os
+import re
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from fnmatch import fnmatch
@@ -16,11 +17,12 @@ from pathlib import Path
 from typing import Any, overload
 
 from laggard import _core, errors
+from laggard._filter import matching_names
 from laggard._hints import explain_arguments
 from laggard._plot import write_text
 from laggard._table import Table
 from laggard._tables import Tables, computed_table, words
-from laggard.errors import AmbiguousLabelError, ArgumentError, FolderNotFoundError, LaggardWarning, NoRunsError, UnknownFieldError
+from laggard.errors import AmbiguousLabelError, ArgumentError, FolderNotFoundError, LaggardWarning, NoRunsError
 
 __all__ = ["Run", "Runs", "open"]
 
@@ -80,8 +82,9 @@ def _check_paths(paths: Sequence[_StrPath]) -> None:
     if not paths:
         raise ArgumentError("path=[]: the list is empty\nhint: pass at least one results folder")
     for path in paths:
-        if not Path(path).exists():
-            missing = FolderNotFoundError(f"{path} does not exist\nhint: {_path_hint(Path(path))}")
+        expanded = Path(os.path.expanduser(path))
+        if not expanded.exists():
+            missing = FolderNotFoundError(f"{path} does not exist\nhint: {_path_hint(expanded)}")
             missing.errno, missing.filename = errno.ENOENT, str(path)
             raise missing
 
@@ -103,7 +106,9 @@ class _Source:
         self.paths = [paths] if isinstance(paths, (str, os.PathLike)) else paths
         self.include_failed = include_failed
         self.of = of
-        self.places = [_core.Place(Path(path).resolve()) for path in self.paths]
+        expanded = [Path(os.path.expanduser(path)) for path in self.paths]
+        # A folder is read later, perhaps from another working directory.
+        self.places = [_core.Place(path.resolve() if path.is_dir() else path) for path in expanded]
         self.folders = [Path(place.path) for place in self.places]
 
     def select(self, names: set[str], patterns: Iterable[str] = (), sweep: str | None = None) -> _core.Selection:
@@ -118,7 +123,7 @@ class _Source:
         return ", ".join(os.fspath(path) for path in self.paths)
 
     def __reduce__(self) -> tuple[Callable[..., object], tuple[object, ...]]:
-        return _Source, ([os.path.abspath(path) for path in self.paths], self.include_failed, self.of)
+        return _Source, ([os.path.abspath(os.path.expanduser(path)) for path in self.paths], self.include_failed, self.of)
 
 
 class Run(Tables):
@@ -134,7 +139,7 @@ class Run(Tables):
 
     def __init__(self, found: _core.FoundRun, source: _Source) -> None:
         self._source = source
-        self._text: str = found.manifest
+        self._text: str = found.manifest.removeprefix("\N{BYTE ORDER MARK}")
         self._fields: dict[str, Any] = {}
         self.name: str = found.name
         self.label: str = found.label
@@ -149,8 +154,9 @@ class Run(Tables):
             return self._source.select({self.name})
         return _core.Selection(self.path, set(), [], None, self._source.include_failed, self._source.of)
 
-    def _name(self) -> str:
-        return f"run {self.name}"
+    def _names(self) -> tuple[str, str, str]:
+        exact = f"run {self.name} in {self._source}"
+        return f"run {self.name}", exact, exact
 
     @property
     def manifest(self) -> dict[str, Any]:
@@ -288,10 +294,9 @@ class Runs(Tables, Sequence["Run"]):
             raise NoRunsError("this selection contains no runs")
         return self._source.select({run.name for run in self}, self._patterns)
 
-    def _name(self) -> str:
-        if self._patterns:
-            return f"labels {', '.join(self._patterns)}"
-        return f"{len(self)} runs in {self._source}"
+    def _names(self) -> tuple[str, str, str]:
+        labels = f"labels {_some(self._patterns or self.labels)}"
+        return labels, f"{labels} in {self._source}", f"runs {_some([run.name for run in self])}"
 
     def _of(self, runs: Sequence[Run]) -> Runs:
         """Some of these runs."""
@@ -304,8 +309,8 @@ class Runs(Tables, Sequence["Run"]):
 
     @property
     def labels(self) -> builtins.list[str]:
-        """The distinct labels in alphabetical order."""
-        return sorted({run.label for run in self._runs})
+        """The distinct labels in alphabetical order, with numbers by their value."""
+        return sorted({run.label for run in self._runs}, key=lambda label: (_split_numbers(label), label))
 
     def __len__(self) -> int:
         return len(self._runs)
@@ -352,13 +357,12 @@ class Runs(Tables, Sequence["Run"]):
         /,
         **fields: object,
     ) -> Runs:
-        """Returns the runs that match all conditions.
+        """Returns the runs that match all conditions, as in ``filter(fault_kind="loss", fault_value=[5, 20])``.
 
         Args:
-            condition: A predicate that takes a run, or a mapping from manifest fields to required values, such as
-                ``{"spec.fault.target": "leader"}``. Instead of a value, you can pass a list, tuple or set of alternatives, or a
-                predicate.
-            fields: Manifest fields with ``__`` for dots, such as ``spec__fault__target="leader"``; ``label`` takes globs, as :func:`open` does.
+            condition: A predicate that takes a run, or a mapping like ``fields``, such as ``{"spec.fault.target": "leader"}``.
+            fields: Columns of :meth:`factors` or :meth:`list`, or manifest fields with ``__`` for dots. Each takes a value, a
+                sequence or column of alternatives, or a predicate. ``label`` takes globs, as :func:`open` does.
 
         Raises:
             UnknownFieldError: No run has such a field; the message suggests similar ones.
@@ -369,40 +373,16 @@ class Runs(Tables, Sequence["Run"]):
         chosen: Sequence[Run] = self._runs
         if isinstance(condition, Mapping):
             wanted.update(condition)
-        elif condition is not None:
+        elif callable(condition):
             chosen = [run for run in chosen if condition(run)]
-        known = {field for run in self._runs for field in run._by_field()}
-        for field in wanted:
-            if field not in known:
-                raise UnknownFieldError(f"unknown manifest field {field}\nhint: {self._field_hint(field, wanted[field])}")
-        conditions = {field: self._condition(field, value) for field, value in wanted.items()}
-        found = [run for run in chosen if all(holds(run._by_field().get(field)) for field, holds in conditions.items())]
-        if not found:
+        elif condition is not None:
+            raise ArgumentError("filter() needs the name of a setting\nhint: name it, as in filter(label='loss*') or filter(run=frame.run)")
+        for field, value in wanted.items():
+            names = matching_names(self, chosen, field, value)
+            chosen = [run for run in chosen if run.name in names]
+        if not chosen:
             raise NoRunsError(f"no run matches the filter\nhint: the available labels are {', '.join(self.labels)}")
-        return self._of(found)
-
-    def _field_hint(self, field: str, wanted: object) -> str:
-        """Names a field that has the wanted value, or else the fields with such a name."""
-        if field == "pattern":
-            return f"use label={wanted!r}"
-        values = [item for run in self._runs for item in run._by_field().items()]
-        near = sorted({name for name, _ in values if field in name or _core.suggest(field, [name, name.rpartition(".")[2]])})
-        matching = [name for name, value in values if isinstance(wanted, (str, int, float)) and value == wanted and name in near]
-        if matching:
-            return f"use {matching[0].replace('.', '__')}={wanted!r}"
-        return f"the closest fields are {', '.join(near[:4])}" if near else "runs[0].manifest shows the fields"
-
-    def _condition(self, field: str, wanted: object) -> Callable[[object], bool]:
-        """What a field must be, as a function of it."""
-        if callable(wanted):
-            return lambda value: bool(wanted(value))
-        if isinstance(wanted, (list, tuple, set, frozenset)):
-            any_of = [self._condition(field, one) for one in wanted]
-            return lambda value: any(holds(value) for holds in any_of)
-        if field == "label" and isinstance(wanted, str):
-            matching = set(_core.matching(wanted, self.labels))
-            return lambda value: value in matching
-        return lambda value: bool(value == wanted)
+        return self._of(chosen)
 
     @explain_arguments
     def operations(self, columns: str | Iterable[str] | None = None) -> Table:
@@ -410,7 +390,7 @@ class Runs(Tables, Sequence["Run"]):
 
         It has the recorded columns, such as ``kind`` (``put``, ``get``, ...) and ``outcome`` (``ok`` if acknowledged), and:
 
-        - ``run`` and ``label``, on which :meth:`factors` joins;
+        - ``run`` and ``label``, for ``merge(runs.factors().to_pandas(), on=["run", "label"])``;
         - ``phase``: ``warm_up``, ``before``, ``during``, ``after`` or ``edge``; ``all`` in a run without a fault;
         - ``second``: the second in which the operation finished;
         - ``response_ms`` (from the scheduled start) and ``service_ms`` (from sending the request), for any outcome;
@@ -450,6 +430,14 @@ class Runs(Tables, Sequence["Run"]):
     def _repr_html_(self) -> str:
         left_out = "".join(f"<li>{escape(message)}</li>" for message in self.left_out)
         return _core.list_runs(self._selected()).html + (f"<p>Skipped:</p><ul>{left_out}</ul>" if left_out else "")
+
+
+def _some(names: Sequence[str], shown: int = 3) -> str:
+    return ", ".join(names[:shown]) + (f" and {len(names) - shown} more" if len(names) > shown else "")
+
+
+def _split_numbers(label: str) -> list[str | float]:
+    return [float(part) if index % 2 else part for index, part in enumerate(re.split(r"(\d+(?:\.\d+)?)", label))]
 
 
 def _flattened(fields: Mapping[str, Any], before: str = "") -> Iterator[tuple[str, Any]]:

@@ -26,7 +26,7 @@ __all__ = ["Table"]
 _SHOWN_ROWS_MAX = 60
 _PREVIEW_ROWS = 5
 # The tables that `analyze columns` lists under another name.
-_DOCUMENTED_AS = {
+DOCUMENTED_AS = {
     "app": "app.parquet",
     "app_summary": "app",
     "delta_by_run": "delta",
@@ -94,7 +94,7 @@ class Table:
         """The unit of each column, as in :func:`laggard.columns`. Empty for a query, which may rescale a column and keep its name."""
         if self.name == "query":
             return {}
-        table = _DOCUMENTED_AS.get(self.name, self.name)
+        table = DOCUMENTED_AS.get(self.name, self.name)
         units = {}
         for column in self.columns:
             by_table = _units_by_column().get(column, {})

@@ -66,7 +66,8 @@ class Tables:
     def _selected(self) -> _core.Selection:
         raise NotImplementedError
 
-    def _name(self) -> str:
+    def _names(self) -> tuple[str, str, str]:
+        """Descriptions of these runs, from the shortest to the most exact."""
         raise NotImplementedError
 
     def overview(self) -> Table:
@@ -321,6 +322,7 @@ class Tables:
             ArgumentError: A rule is invalid, or no rule was given.
             NoRunsError: No run can be evaluated.
         """
+        file = None if file is None else os.path.expanduser(file)
         return computed_table("gate", _core.gate(self._selected(), [rules] if isinstance(rules, str) else list(rules), file))
 
     def compare(
@@ -342,7 +344,11 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        a, b = (self._name(), self._selected()), (other._name(), other._selected())
+        if not isinstance(other, Tables):
+            raise ArgumentError(f"other={other!r}: expected runs\nhint: pass laggard.open(path) or runs.filter(label=pattern)")
+        pairs = list(zip(self._names(), other._names(), strict=True))
+        name, other_name = next((pair for pair in pairs if pair[0] != pair[1]), pairs[0])
+        a, b = (name, self._selected()), (other_name, other._selected())
         return computed_table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
 
     def plot(
