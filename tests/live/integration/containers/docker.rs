@@ -94,7 +94,8 @@ fn a_kept_cluster_is_shown_used_and_ended() {
 
     // Its data outlive it, and an attempt to go on with them that failed.
     recorder(&place, "down").expect_code(0);
-    let failed = run(place.recorder_beside_engine("up --cluster docker").env("ETCD_VERSION", "9.9.9")).expect_code(3);
+    let mut up = place.recorder_beside_engine("up --cluster docker --image laggard/etcd:latest");
+    let failed = run(up.env("ETCD_VERSION", "9.9.9")).expect_code(3);
     assert!(failed.stderr.contains("requires 9.9.9"), "{}", failed.stderr);
     recorder(&place, "up --cluster docker").expect_code(0);
     let get = recorder(&place, "exec -- etcdctl get slow --print-value-only").expect_code(0);
