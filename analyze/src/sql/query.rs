@@ -133,7 +133,9 @@ impl Query {
             let query = quoted(&format!("SELECT * FROM {table}"));
             format!("  analyze query {query} {options} --format parquet --output {table}.parquet\n")
         });
-        let views = tables.iter().map(|table| format!("CREATE VIEW {table} AS FROM {table}.parquet; "));
+        // DuckDB takes both kinds of quotes, and the shell's own would need escaping.
+        let quote = if cfg!(windows) { '\'' } else { '"' };
+        let views = tables.iter().map(|table| format!("CREATE VIEW {table} AS FROM {quote}{table}.parquet{quote}; "));
         format!("{}  duckdb -c {}", exports.collect::<String>(), quoted(&(views.collect::<String>() + &self.sql)))
     }
 }
