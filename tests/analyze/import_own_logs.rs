@@ -106,6 +106,8 @@ fn only_evidence_rules_out_seconds() {
         let overload = log(header, |row| format!("{},1.{}", EPOCH_MS + 10 * row, row % 7));
         assert!(import(&place_with("own.csv", &overload), "own.csv", 1).contains("=latency_s"));
     }
+    let slow_end = probe("timestamp,latency", |row| if row == 59 { "9.5" } else { "1.5" }.into());
+    assert!(import(&place_with("own.csv", &slow_end), "own.csv", 1).contains("=latency_s"));
     // One client alternates between 4.5 and 9.5 ms.
     let paced = log("end,latency", |row| format!("{},{}.5", EPOCH_MS + row / 2 * 15 + row % 2 * 10, 4 + row % 2 * 5));
     assert!(import(&place_with("own.csv", &paced), "own.csv", 0).contains("latencies are in milliseconds"));
@@ -135,7 +137,7 @@ fn downloaded_study_is_imported_and_what_is_skipped_is_named() {
         "study/study/baseline/latency (1).log",
         "study/study/loss5_full/latency.log",
         "study/study/loss5_full/latency - Copy.log",
-        "study/study/more/loss9_full/latency.log",
+        "study/study/sweeps/loss9_full/latency.log",
         "study/__MACOSX/study/baseline/._latency.log",
         "etcd_bench_results/__MACOSX/20240818_153000_baseline/._manifest.json",
     ]) {

@@ -100,7 +100,7 @@ impl Lines {
     }
 }
 
-fn cannot_read(path: &Path) -> impl Fn(io::Error) -> Error {
+pub(super) fn cannot_read(path: &Path) -> impl Fn(io::Error) -> Error {
     move |error| Error::import(path, format!("cannot be read: {error}"))
 }
 

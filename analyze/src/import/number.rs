@@ -73,7 +73,8 @@ impl Time {
 pub(super) fn parse_iso(cell: &str, has_zone: bool) -> Option<NaiveDateTime> {
     let mut text = cell.replace(',', ".");
     // Go adds the zone's name, and perhaps its monotonic clock: `2025-09-01 10:00:00 +0000 UTC m=+0.01`.
-    if let Some((end, _)) = text.match_indices(' ').nth(2).filter(|_| has_zone)
+    if has_zone
+        && let Some((end, _)) = text.match_indices(' ').nth(2)
         && is_go_suffix(&text[end + 1..])
     {
         text.truncate(end);

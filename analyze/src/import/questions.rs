@@ -39,7 +39,7 @@ pub(super) struct Question {
 
 impl Question {
     pub(super) fn new(text: String, proposal: impl IntoIterator<Item = Answer>) -> Self {
-        Self { text, proposal: Vec::from_iter(proposal) }
+        Self { text, proposal: proposal.into_iter().collect() }
     }
 
     /// Lists the choices, and proposes the first one.
@@ -108,6 +108,6 @@ fn added_options(given: &Options, trial: &Options) -> String {
         meanings.retain(|earlier| earlier.column != meaning.column);
         meanings.push(meaning.clone());
     }
-    let decimal = trial.decimal.filter(|_| given.decimal.is_none()).map(Answer::Decimal);
+    let decimal = if given.decimal.is_none() { trial.decimal.map(Answer::Decimal) } else { None };
     meanings.into_iter().map(Answer::Column).chain(decimal).map(|answer| format!(" {answer}")).collect()
 }

@@ -88,7 +88,8 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
     let fault = fault::decide(options, &requests.all, metadata, label.as_str(), &span, &mut notes)
         .and_then(|fault| fault.after_warm_up(warm_up_ns))
         .map_err(|problem| Error::import(&log, problem))?;
-    let (zero_ns, end_ns) = (zero_ns + warm_up_ns, end_ns - warm_up_ns);
+    let zero_ns = zero_ns + warm_up_ns;
+    let end_ns = end_ns - warm_up_ns;
     let warm_up_ms = warm_up_end_ns.map(|_| (warm_up_ns as u64).div_ceil(NS_PER_MS as u64));
     let (fault, faults) = faults(&fault, &mut unknown);
     let spec = RunSpec {

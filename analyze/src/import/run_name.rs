@@ -66,7 +66,7 @@ impl RunName {
         if has_any(&words, "non not vs") {
             return Self::default();
         }
-        let mut faults = Vec::from_iter(find_delay(&name, &words));
+        let mut faults: Vec<Fault> = find_delay(&name, &words).into_iter().collect();
         faults.extend(value_after(&words, "loss").map(|value| Fault::new("loss", &value)));
         let names_fault = !faults.is_empty() || FAULT_WORDS.iter().any(|word| name.contains(word));
         // `delay0_loss5` has one fault.

@@ -7,7 +7,7 @@ use run_folder::RunFolder;
 use run_folder::folder::{MANIFEST, split_stamp, subfolders};
 use run_folder::shell::quoted;
 
-use super::lines::name;
+use super::lines::{cannot_read, name};
 use super::source::{Source, is_named_like_log};
 use crate::{Error, Result};
 
@@ -54,10 +54,6 @@ pub(crate) fn find(path: &Path) -> Result<Found> {
     Ok(found)
 }
 
-fn cannot_read(path: &Path) -> impl Fn(io::Error) -> Error {
-    move |error| Error::import(path, format!("cannot be read: {error}"))
-}
-
 fn is_importable(source: &Source) -> bool {
     source.latency_log().is_some() && RunFolder::RECORDED.iter().all(|file| !source.dir.join(file).exists())
 }
@@ -96,7 +92,8 @@ fn read_folder(dir: &Path, next_level: &mut Vec<PathBuf>, warnings: &mut Vec<Str
         return Ok(sources);
     }
     let mut below = subfolders(dir)?;
-    below.retain(|path| path.is_dir() && !path.ends_with("plots") && !path.ends_with("sweeps"));
+    // The data of our own plots have names such as `latency_latest.csv`.
+    below.retain(|path| path.is_dir() && !path.ends_with("plots"));
     below.sort();
     if sources.is_empty() && below.is_empty() && split_stamp(&name(dir)).is_some() {
         warnings.push(format!("skipped {}: it has no latency.log; pass its log to `analyze import`", dir.display()));

@@ -104,7 +104,7 @@ impl Sample {
             .collect();
         let latencies: Vec<f64> = self.latencies.iter().map(|latency| latency.number.value()).collect();
         // The times may be starts or ends.
-        [&latencies[..], &latencies[1..]].into_iter().any(|latencies| {
+        latencies.windows(times_ms.len() - 1).any(|latencies| {
             let pauses: Vec<f64> =
                 times_ms.windows(2).zip(latencies).map(|(pair, ms)| pair[1] - pair[0] - ms).collect();
             2.0 * spread(&pauses) < spread(latencies)

@@ -59,7 +59,7 @@ impl ImageFile {
             messages.warn(format!(
                 "{}: missing glyphs for {:?} appear as boxes; install a font that has them, or save the plot as .svg",
                 self.path.display(),
-                String::from_iter(missing)
+                missing.iter().collect::<String>()
             ));
         }
         convert(&tree)

@@ -7,9 +7,9 @@ use crate::faults::netem;
 /// Whose packets a qdisc or a rule affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Slowed {
-    /// Those of the member in whose namespace it is.
+    /// The member in whose namespace it is.
     Local,
-    /// Those of the member with this address, because the queue shaper holds packets where they arrive.
+    /// The member with this address, because the queue shaper holds packets where they arrive.
     Sender(Ipv4Addr),
     /// None: it only prepares a fault.
     Nobody,
