@@ -23,6 +23,19 @@ fn a_preset_can_be_printed_changed_and_run_as_a_plan() {
 }
 
 #[test]
+fn preset_omits_its_round_trip_outside_a_sandbox_and_says_so() {
+    let place = Workplace::new();
+    for (cluster, has_round_trip) in
+        [("--cluster sandbox", true), ("--cluster docker", false), ("--endpoints 127.0.0.1:1", false)]
+    {
+        let plan = run(&mut place.recorder(&format!("sweep leader-or-follower --print-plan {cluster}"))).expect_code(0);
+        assert_eq!(plan.stdout.contains("rtt = "), has_round_trip, "{}", plan.stdout);
+        assert_eq!(plan.stderr.contains("`recorder sweep leader-or-follower --cluster sandbox`"), !has_round_trip);
+        assert!(dry_run(&place, &plan.stdout, "").expect_code(0).stdout.contains("pinned-follower_100ms"));
+    }
+}
+
+#[test]
 fn repeats_and_levels_are_added_without_force() {
     let place = study(str::to_owned);
     assert_eq!(pending(&place, ""), "");

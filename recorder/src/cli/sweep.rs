@@ -138,8 +138,8 @@ pub enum Preset {
     SlowFollowerStudy,
     /// Like slow-follower-study, with a slow leader and clients that do not share its link
     SlowLeaderStudy,
-    /// The same delays on the leader, on a follower with clients and on one without, with ten closed-loop clients and
-    /// three repeats: under 15 minutes
+    /// The same delays on the leader and on a follower, with closed-loop clients that use all members, avoid the slow one,
+    /// or each stay with one: four repeats in under 8 minutes
     LeaderOrFollower,
     /// A fixed delay, varying the target, affected traffic and client location: 18 runs, plus baselines and controls
     Placement,

@@ -10,6 +10,7 @@ mod parts;
 mod plan_table;
 mod preview;
 mod resume;
+mod round_trip;
 mod running;
 mod source;
 mod summary;

@@ -208,15 +208,19 @@ pub(crate) fn places<'a>(
 
 /// Returns the places with a sandbox, which `option` needs. Fails if they name another kind of cluster.
 pub(crate) fn in_sandbox(option: &str, places: &Places) -> Result<Places, OptionError> {
-    let other = super::first_given([
-        ("--cluster docker", places.cluster.is_docker()),
-        ("--endpoints", places.endpoints.is_some()),
-        ("--hosts", !places.hosts.is_empty()),
-    ]);
-    match other {
+    match other_cluster(places) {
         Some(other) => Err(needs_sandbox(option, other)),
         None => Ok(Places { cluster: ClusterKind::Sandbox, ..places.clone() }),
     }
+}
+
+/// Returns the option that asks for a cluster other than a sandbox.
+pub(crate) fn other_cluster(places: &Places) -> Option<&'static str> {
+    super::first_given([
+        ("--cluster docker", places.cluster.is_docker()),
+        ("--endpoints", places.endpoints.is_some()),
+        ("--hosts", !places.hosts.is_empty()),
+    ])
 }
 
 /// Returns the error for an option that does not go with `other`.

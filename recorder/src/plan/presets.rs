@@ -24,15 +24,27 @@ impl Preset {
         }
     }
 
+    /// Returns the plan without its standing round trip, if it has one.
+    pub(crate) fn without_round_trip(self) -> Option<String> {
+        let (before, rest) = self.text().split_once("\nrtt = ")?;
+        let (_, after) = rest.split_once('\n')?;
+        Some(format!("{before}\n{after}"))
+    }
+
     /// Whether this or an earlier release has had `plan` as this preset, apart from comments.
     pub(crate) fn has_had(self, plan: &str) -> bool {
-        let earlier = matches!(self, Self::SlowFollowerShort)
-            .then(|| Self::SlowFollower.text().replace("duration = \"120s\"", "duration = \"15s\"\nwarm-up = \"1s\""));
-        earlier
-            .as_deref()
-            .into_iter()
-            .chain([self.text()])
-            .any(|text| without_comments(text).eq(without_comments(plan)))
+        let texts = [Some(self.text().to_owned()), self.without_round_trip(), self.earlier_text()];
+        texts.iter().flatten().any(|text| without_comments(text).eq(without_comments(plan)))
+    }
+
+    fn earlier_text(self) -> Option<String> {
+        match self {
+            Self::SlowFollowerShort => {
+                Some(Self::SlowFollower.text().replace("duration = \"120s\"", "duration = \"15s\"\nwarm-up = \"1s\""))
+            }
+            Self::LeaderOrFollower => Some(include_str!("presets/earlier/leader-or-follower.toml").to_owned()),
+            _ => None,
+        }
     }
 }
 

@@ -98,8 +98,7 @@ impl Row<'_> {
         let [leader, follower] = [self.cell(SlowMember::Leader)?, self.cell(follower)?];
         // A member with all clients costs more than one with a third of them, whatever its role.
         let [at_leader, at_follower] = [leader, follower].map(|cell| cell.experiment.workload());
-        let has_same_clients = at_leader.attachment.uses_all_members() == at_follower.attachment.uses_all_members()
-            && at_leader.is_pinned_closed_loop() == at_follower.is_pinned_closed_loop();
+        let has_same_clients = at_leader.attachment.uses_all_members() == at_follower.attachment.uses_all_members();
         let is_fair = has_same_clients || follower.slow_member == SlowMember::FollowerWithoutClients;
         is_fair.then(|| leader.effect.minus(&follower.effect))
     }

@@ -136,7 +136,7 @@ pub fn tables(experiments: &[(Experiment, Harm)]) -> Vec<Table> {
             .push("CPU is the time of all members together, and memory the peak of the largest one".to_owned());
         tables.push(table);
     }
-    tables.extend(targets::table(experiments.iter().map(|(experiment, _)| experiment)));
+    tables.extend(targets::tables(experiments.iter().map(|(experiment, _)| experiment)));
     tables
 }
 

@@ -7,7 +7,7 @@ use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::units::Millis;
 use run_folder::Label;
 
-use super::{default_plan, resume};
+use super::{default_plan, resume, round_trip};
 use crate::cli::values::parse_option;
 use crate::cli::{SweepCommand, name_of};
 use crate::plan::file::{CLIENT_AT, PlanFile};
@@ -37,7 +37,10 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
         None => {
             let preset = args.preset.unwrap_or(default_plan::PRESET);
             let name = Label::new(name_of(&preset))?;
-            let text = resume::preset_as_recorded(args, preset, &name)?.unwrap_or_else(|| preset.text().to_owned());
+            let text = match resume::preset_as_recorded(args, preset, &name)? {
+                Some(text) => text,
+                None => round_trip::fit_preset(preset, args)?,
+            };
             PlanSource { file: PlanFile::parse(&format!("preset {name}"), &text)?, name, text }
         }
     };

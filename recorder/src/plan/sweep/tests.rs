@@ -35,14 +35,14 @@ fn planned_ms(plan: &SweepPlan) -> u64 {
 }
 
 #[test]
-fn leader_or_follower_takes_under_fifteen_minutes_with_second_attempts() {
+fn leader_or_follower_takes_under_eight_minutes() {
     let plan = plan(Preset::LeaderOrFollower.text());
-    assert_eq!(sorted(&plan, Role::Experiment).len(), 3 * 4 * 3);
+    assert_eq!(sorted(&plan, Role::Experiment).len(), (3 * 3 + 2 * 2) * 4);
     assert!(
-        plan.runs.iter().all(|run| run.spec.workload.pacing == Pacing::Closed && run.spec.workload.concurrency == 10)
+        plan.runs.iter().all(|run| run.spec.workload.pacing == Pacing::Closed && run.spec.workload.concurrency == 6)
     );
-    let between_runs_ms = 4_000;
-    assert!((planned_ms(&plan) + between_runs_ms * plan.runs.len() as u64) * 5 / 4 < 15 * 60_000);
+    let between_runs_ms = 2_500;
+    assert!(planned_ms(&plan) + between_runs_ms * (plan.runs.len() as u64) < 8 * 60_000);
 }
 
 #[test]

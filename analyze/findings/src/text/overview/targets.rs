@@ -21,8 +21,19 @@ fn cell_text(cell: &Cell<'_>) -> String {
     with_details(&numbers::value(Unit::Share, cell.effect.difference.exp()), interval.as_slice())
 }
 
-/// Returns the table, if the experiments allow the comparison.
-pub(super) fn table<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Option<Table> {
+/// Returns the tables that the experiments allow. Pinned clients get a second one, because their total means something else.
+pub(super) fn tables<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Vec<Table> {
+    let (pinned, others): (Vec<_>, Vec<_>) =
+        experiments.partition(|experiment| experiment.workload().is_pinned_closed_loop());
+    let pinned_table = table(pinned.into_iter()).map(|table| Table {
+        caption: "Share of the total throughput of pinned clients that remains, with its 95 % interval over repeats",
+        conclusions: table.conclusions.iter().map(|sentence| format!("Pinned clients in total: {sentence}")).collect(),
+        ..table
+    });
+    table(others.into_iter()).into_iter().chain(pinned_table).collect()
+}
+
+fn table<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Option<Table> {
     let rows = targets::rows(experiments)?;
     let mut columns = SlowMember::ALL.to_vec();
     columns.retain(|&column| rows.iter().any(|row| row.cell(column).is_some()));

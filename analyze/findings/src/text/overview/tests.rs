@@ -93,7 +93,7 @@ fn leader_and_follower_are_ranked_only_where_repeats_show_it() {
         experiments.push(with_throughput(manifest(Target::Leader, Attachment::RoundRobin, delay_ms), leader));
         experiments.push(with_throughput(manifest(Target::Follower, Attachment::RoundRobin, delay_ms), follower));
     }
-    let table = targets::table(experiments.iter()).unwrap();
+    let table = targets::tables(experiments.iter()).remove(0);
     // The first interval is 50 % times or divided by 1.25 ^ (4.303 / sqrt 3).
     assert_eq!(lines(&table)[0], "delay 1ms 50 % (29 to 87 %) 60 % (29 to 123 %)");
     let expected = [
@@ -115,6 +115,20 @@ fn leader_and_follower_are_compared_only_in_the_same_closed_loop() {
             manifest.spec.workload.concurrency = clients;
             with_throughput(manifest, &[100.0])
         });
-        assert_eq!(targets::table(experiments.iter()).is_some(), is_compared);
+        assert_eq!(targets::tables(experiments.iter()).len(), usize::from(is_compared));
     }
+}
+
+#[test]
+fn pinned_clients_are_compared_only_with_each_other() {
+    let experiments = [
+        (Target::Leader, Attachment::RoundRobin, 100.0),
+        (Target::Follower, Attachment::RoundRobin, 300.0),
+        (Target::Leader, Attachment::Pinned, 200.0),
+        (Target::Follower, Attachment::Pinned, 800.0),
+    ]
+    .map(|(target, attachment, rate)| with_throughput(manifest(target, attachment, 20), &[rate]));
+    let tables = targets::tables(experiments.iter());
+    assert_eq!(tables.iter().flat_map(lines).collect::<Vec<_>>(), ["delay 20ms 10 % 30 %", "delay 20ms 20 % 80 %"]);
+    assert!(targets::tables(experiments[1..3].iter()).is_empty());
 }
