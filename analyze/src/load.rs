@@ -24,7 +24,8 @@ use std::sync::mpsc;
 use findings::design::{ExperimentName, name_experiments};
 use findings::failures::Failures;
 use findings::groups::RunGroups;
-use findings::{HeldBack, NoOps, watches};
+use findings::resources::Resources;
+use findings::{HeldBack, NoOps, RunContext, SetupLimit, watches};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
@@ -264,6 +265,12 @@ impl Run {
     /// Returns the acknowledged requests that did nothing.
     pub(crate) fn no_ops(&self) -> Result<NoOps> {
         undamaged(&self.folder.operations_parquet(), || Ok(NoOps::read(&self.folder, &self.listed.manifest)?))
+    }
+
+    /// Returns what in the setup limited the run.
+    pub(crate) fn setup_limit(&self, resources: Resources) -> Result<Option<SetupLimit>> {
+        let run = RunContext { manifest: &self.listed.manifest, faults: &self.listed.faults, resources };
+        undamaged(&self.folder.operations_parquet(), || Ok(SetupLimit::find(&self.folder, &run)?))
     }
 
     /// Returns the watch events by member, unless one kind of operation is selected.

@@ -25,7 +25,7 @@ use findings::design::{
     Condition, Design, RatioTo, assign_sections, describe_differences, describe_unused_baseline, group,
     name_experiments, with_details,
 };
-use findings::text::enumerate;
+use findings::text::{enumerate, limits};
 use run_folder::manifest::Role;
 
 use self::select::OpenRuns;
@@ -102,6 +102,7 @@ impl Analysis {
         }
         let analysis = Self::new(runs, missing);
         messages.warn_all(analysis.reference_warnings());
+        messages.note_all(analysis.limit_notes());
         Ok(analysis)
     }
 
@@ -121,6 +122,14 @@ impl Analysis {
     /// Returns the relations between the runs, by their [`RunAnalysis::id`].
     pub fn design(&self) -> &Design {
         &self.design
+    }
+
+    /// Says what in the setup limited the selected runs; nothing without [`Need::SetupLimit`].
+    pub(crate) fn limit_notes(&self) -> Vec<String> {
+        limits::notes(self.selected().filter_map(|run| {
+            let limit = run.results.setup_limit.if_requested().copied().flatten()?;
+            Some((run.factors.label.as_str(), limit))
+        }))
     }
 
     /// Returns the warnings about references that are not selected, and about baselines that are not used.

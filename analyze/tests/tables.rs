@@ -14,6 +14,7 @@ use run_folder::FaultEvent;
 use run_folder::Manifest;
 use run_folder::leaders::LeaderChange;
 use run_folder::phases::Phases;
+use run_folder::spec::Pacing;
 use run_folder::spec::{Effect, FaultSpec, Target};
 use run_folder::synthetic::{Shape, write_run};
 
@@ -112,7 +113,7 @@ fn analysed(name: &str, factors: Factors, leader_changes: usize, summary: Summar
 
 fn summarise(operations: &DataFrame, info: &RunInfo, is_baseline: bool) -> Summary {
     let mut summary = Summary::new(operations, info).expect("a summary");
-    summary.add_intervals(operations, info, is_baseline, Default::default()).expect("intervals");
+    summary.add_intervals(operations, info, is_baseline, Pacing::Constant, Default::default()).expect("intervals");
     summary
 }
 

@@ -13,6 +13,7 @@
 //! | etcd applied writes that timed out | `observe::revisions` |
 //! | other programs may be the cause | [`interference::Disturbance::find`] |
 //! | busy CPUs explain a gain; there is no baseline | [`caveats`] |
+//! | the setup limited a run | [`SetupLimit::find`] |
 //! | worst | `judge::Harm` |
 
 pub(crate) mod action;
@@ -22,6 +23,7 @@ mod evidence;
 pub(crate) mod groups;
 pub(crate) mod headline;
 pub(crate) mod interference;
+mod limits;
 pub(crate) mod measurement;
 pub(crate) mod relevance;
 pub(crate) mod survival;
@@ -30,3 +32,4 @@ pub(crate) mod variants;
 
 pub use all_clear::is_all_clear;
 pub use evidence::{Basis, Evidence, RunContext};
+pub use limits::SetupLimit;

@@ -14,7 +14,7 @@ mod observe;
 pub mod recording;
 pub mod text;
 
-pub use claims::{Basis, Evidence, RunContext, is_all_clear};
+pub use claims::{Basis, Evidence, RunContext, SetupLimit, is_all_clear};
 pub use judge::{
     Against, Answer, Assessment, Certainty, Contrast, Doubt, Finding, Harm, Level, NOISE_FLOOR_MIN, REPEATS_MAX,
     Reference, Scale, Split, assess, compare, design, mark_incomplete, overview, pool_baselines, variants,

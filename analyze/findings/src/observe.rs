@@ -9,6 +9,7 @@ pub mod bootstrap;
 mod estimate;
 pub mod failures;
 pub mod flow;
+pub(crate) mod flow_control;
 pub mod groups;
 mod held_back;
 mod no_ops;

@@ -12,6 +12,7 @@ use run_folder::sample::metric;
 use run_folder::spec::Pacing;
 use run_folder::{FaultEvent, Manifest, Operation, Result, RunFolder, leaders, reader};
 
+use crate::claims::{RunContext, SetupLimit};
 use crate::judge::design::{Elections, Factors, RunFacts};
 use crate::judge::overview::RunLevels;
 use crate::observe::absence::{self, Status};
@@ -192,6 +193,7 @@ pub struct Recording {
     groups: RunGroups,
     levels: RunLevels,
     members: MemberFacts,
+    limit: Option<SetupLimit>,
     /// [`NOISY`] in each phase, without lower bounds. Without a fault, the phases are the thirds of the run.
     values: BTreeMap<Phase, [Option<f64>; NOISY.len()]>,
 }
@@ -207,7 +209,8 @@ impl Recording {
         let has_fault = phases.window().is_some();
         let compared =
             if has_fault { phases } else { Phases::middle_third(manifest.spec.workload.warm_up_ms, phases.end_ns()) };
-        let bootstrap = Bootstrap::new(compared, !has_fault);
+        let is_closed_loop = manifest.spec.workload.pacing == Pacing::Closed;
+        let bootstrap = Bootstrap::new(compared, !has_fault, manifest.spec.workload.pacing);
         let mut tally = bootstrap.tally();
         let faults = reader::faults(folder)?;
         let mut groups = GroupCollector::new(&manifest, &faults, phases);
@@ -222,7 +225,6 @@ impl Recording {
             groups.add(operation.endpoint.into(), operation.kind, timing);
         })?;
         let intervals = bootstrap.intervals(&tally, summary.deadline_ms);
-        let is_closed_loop = manifest.spec.workload.pacing == Pacing::Closed;
         let failures = Failures::read(folder, &manifest, &phases, Kind::is_of_mix)?;
 
         let whole = summary.levels(Phase::All, &intervals, &failures).unwrap_or_default();
@@ -254,7 +256,9 @@ impl Recording {
             });
             (phase, values)
         });
+        let context = RunContext { manifest: &manifest, faults: &faults, resources: members.resources };
         Ok(Self {
+            limit: SetupLimit::find(folder, &context)?,
             values: values.collect(),
             levels: RunLevels::new(&manifest, |phase| summary.levels(phase, &intervals, &failures), members.resources),
             kind: summary.kind,

@@ -7,6 +7,7 @@ mod doubts;
 pub mod fault;
 mod headline;
 pub mod interference;
+pub mod limits;
 mod list;
 pub mod load;
 mod measurement;

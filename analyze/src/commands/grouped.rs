@@ -72,7 +72,7 @@ pub(super) fn load_effects(
     let needs = if grouped::delta::is_default(&grouping) {
         Needs::new(Need::EFFECTS)
     } else {
-        Needs { grouping: Some(grouping), ..Needs::new(&[Need::References]) }
+        Needs { grouping: Some(grouping), ..Needs::new(&[Need::References, Need::SetupLimit]) }
     };
     let analysis = Analysis::from_runs(&runs, &needs, messages)?;
     messages.warn_all(crate::effects::delta::warnings(&analysis));

@@ -39,7 +39,8 @@ pub fn summarise(run: &PooledRun<'_>, grouping: &Grouping) -> Result<Vec<Summary
             operations.column("kind")?.str()?.iter().map(|kind| kind.is_none_or(is_of_mix)).collect();
         let mix = operations.filter(&is_in_mix)?;
         let mut summary = if mix.height() > 0 { Summary::new(&mix, &run.info)? } else { Summary::default() };
-        summary.add_intervals(&mix, &run.info, run.run.factors.fault.is_none(), KindDetail::Each)?;
+        let pacing = run.run.listed.manifest.spec.workload.pacing;
+        summary.add_intervals(&mix, &run.info, run.run.factors.fault.is_none(), pacing, KindDetail::Each)?;
         let others = summary::rows_without_total(&operations.filter(&!is_in_mix)?, &run.info)?;
         // Only totals are tested and printed, so the only kind of a group is also its total.
         if keys.contains(&"kind") {

@@ -56,14 +56,15 @@ pub enum Need {
     RequestDetails,
     Resources,
     Settings,
+    SetupLimit,
     Throughput,
     /// Throughput in bins that are cut at the faults.
     ThroughputLine,
 }
 
 impl Need {
-    /// What ratios and their noise floors are computed from.
-    pub const EFFECTS: &[Self] = &[Self::References, Self::Summary, Self::Intervals];
+    /// What ratios, their noise floors and their notes are computed from.
+    pub const EFFECTS: &[Self] = &[Self::References, Self::Summary, Self::Intervals, Self::SetupLimit];
 
     /// Returns the columns of `operations` that it reads.
     fn columns(self) -> &'static [&'static str] {
@@ -198,7 +199,14 @@ impl Recording<'_> {
             Need::Summary => {
                 results.summary = Summary::new(operations, compared)?.into();
                 if needs.has(Need::Intervals) {
-                    results.summary.add_intervals(operations, compared, factors.fault.is_none(), needs.kinds)?;
+                    let pacing = run.listed.manifest.spec.workload.pacing;
+                    results.summary.add_intervals(
+                        operations,
+                        compared,
+                        factors.fault.is_none(),
+                        pacing,
+                        needs.kinds,
+                    )?;
                 }
                 if let Some(others) = run.not_of_mix(&summary::COLUMNS_NEEDED)? {
                     results.summary.rows.extend(summary::rows_without_total(&others, compared)?);
@@ -248,6 +256,7 @@ impl Recording<'_> {
             Need::Settings => {
                 results.settings = if factors.fault.is_none() { settings(run) } else { Vec::new() }.into()
             }
+            Need::SetupLimit => results.setup_limit = run.setup_limit(collected::resources(samples, info)?)?.into(),
             Need::Latency => {
                 let bins = needs.range.latency_bins((needs.bin_ns)(run, selected), selected);
                 results.latency = latency::rows(operations, info, &bins.divide(info))?.into();

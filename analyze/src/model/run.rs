@@ -1,5 +1,6 @@
 //! What the model keeps of one run.
 
+use findings::SetupLimit;
 use findings::app::AppSummary;
 use findings::design::{Elections, ExperimentName, PhaseValues, RatioTo, RunFacts, RunId};
 use findings::failures::Failures;
@@ -102,6 +103,7 @@ pub struct Results {
     pub(crate) resources: Requested<Resources>,
     /// Empty for a run with a fault.
     pub(crate) settings: Requested<Vec<Setting>>,
+    pub(crate) setup_limit: Requested<Option<SetupLimit>>,
     pub(crate) throughput: Requested<Vec<ThroughputRow>>,
     pub(crate) throughput_line: Requested<Vec<ThroughputRow>>,
 }

@@ -6,6 +6,7 @@ use findings::summary::PhaseSummary;
 use findings::{Estimate, ResponseTimes};
 use polars::prelude::*;
 use run_folder::operation::Kind;
+use run_folder::spec::Pacing;
 
 use super::groups::{self, KindKey};
 use super::table_row::{Cells, enum_cells, table_row};
@@ -178,9 +179,10 @@ impl Summary {
         operations: &DataFrame,
         info: &RunInfo,
         is_baseline: bool,
+        pacing: Pacing,
         detail: KindDetail,
     ) -> PolarsResult<()> {
-        let bootstrap = Bootstrap::new(info.phases, is_baseline);
+        let bootstrap = Bootstrap::new(info.phases, is_baseline, pacing);
         let tallies = fold_by_kind(operations, detail, &bootstrap.tally(), |tally, operation| {
             bootstrap.add(tally, operation.timing())
         })?;

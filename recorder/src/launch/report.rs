@@ -77,7 +77,7 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     let dir = folder.dir().parent().map(dir_option).unwrap_or_default();
     let hint = format!("`analyze verdict --pattern {}{dir}`", manifest.spec.label);
     let load = interference::describe(manifest).map(|load| format!("note: {load}"));
-    let Some(RunVerdict { mut findings, headline }) = judge_run(folder, OPERATIONS_MAX)? else {
+    let Some(RunVerdict { mut findings, headline, notes }) = judge_run(folder, OPERATIONS_MAX)? else {
         load.into_iter().for_each(terminal::line);
         terminal::line(format_args!(
             "note: the run is too large to summarize automatically; run {hint} to see the results"
@@ -99,6 +99,9 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     }
     if has_latency {
         terminal::line(format_args!("  run {hint} to also check consistency, elections, recovery and disks"));
+    }
+    for note in notes {
+        terminal::line(format_args!("note: {note}"));
     }
     Ok(())
 }

@@ -106,7 +106,7 @@ fn is_gain(finding: &Finding) -> bool {
 }
 
 /// Whether the members and the recorder shared a machine, and kept its CPUs busy.
-fn has_busy_cpus(run: &RunContext<'_>) -> bool {
+pub(super) fn has_busy_cpus(run: &RunContext<'_>) -> bool {
     let manifest = run.manifest;
     let is_shared = matches!(manifest.spec.cluster.backend, Backend::Sandbox | Backend::Docker);
     let recorder_cores =

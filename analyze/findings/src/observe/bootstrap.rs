@@ -2,6 +2,7 @@
 
 use run_folder::operation::Outcome;
 use run_folder::phases::{Phase, Phases};
+use run_folder::spec::Pacing;
 use stats::QUANTILES;
 use stats::bootstrap::Random;
 use stats::bootstrap::phase::{Draws, Interval, Values};
@@ -10,6 +11,9 @@ use crate::observe::summary::Timing;
 
 /// Constant, so that the same run always gives the same intervals.
 const SEED: u64 = 1;
+/// A closed loop follows the machine's speed, which drifts more slowly than the blocks of a phase show. docs/results/accuracy.md
+/// has a trial of this factor.
+const CLOSED_LOOP_DRIFT: f64 = 1.15;
 
 /// The intervals of a time, in milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -45,15 +49,16 @@ pub struct Bootstrap {
 
 impl Bootstrap {
     /// Draws every part of a run but its warm-up, and also [`Phase::All`] if `has_all` is set.
-    pub fn new(phases: Phases, has_all: bool) -> Self {
+    pub fn new(phases: Phases, has_all: bool, pacing: Pacing) -> Self {
         let mut parts: Vec<Phase> = phases.parts().into_iter().filter(|&phase| phase != Phase::WarmUp).collect();
         if has_all && !parts.contains(&Phase::All) {
             parts.push(Phase::All);
         }
+        let drift = if pacing == Pacing::Closed { CLOSED_LOOP_DRIFT } else { 1.0 };
         let mut random = Random::new(SEED);
         let draws = parts.into_iter().filter_map(|phase| {
             let from_ns = phases.start_of(phase)?;
-            Some((phase, from_ns, Draws::new(phases.end_of(phase)? - from_ns, &mut random)?))
+            Some((phase, from_ns, Draws::new(phases.end_of(phase)? - from_ns, &mut random)?.with_drift(drift)))
         });
         Self { draws: draws.collect(), phases }
     }

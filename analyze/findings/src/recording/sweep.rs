@@ -26,6 +26,8 @@ pub struct RunVerdict {
     pub findings: Vec<Finding>,
     /// The sentences, and the lines that follow the findings.
     pub headline: Headline,
+    /// What in the setup limited the runs.
+    pub notes: Vec<String>,
 }
 
 /// The finished runs of a sweep, without those that measure its capacity.
@@ -96,7 +98,11 @@ impl Sweep {
         let evidence = Evidence { runs, baselines, unused_baseline, ..Evidence::new(&assessment, basis) };
         let fault = describe_faults(manifest, if repeats.len() == 1 { faults } else { &[] });
         let headline = Headline::new(&evidence, Subject::new(kind, &fault, &manifest.spec));
-        RunVerdict { headline, findings: assessment.findings }
+        RunVerdict {
+            headline,
+            findings: assessment.findings,
+            notes: limit_notes(repeats.iter().map(|&run| &self.runs[run])),
+        }
     }
 
     /// Compares the experiments without a fault, if there are several.
@@ -115,6 +121,11 @@ impl Sweep {
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         let different_loads = text::load::describe_differences(self.runs.iter().map(|run| &run.manifest));
         different_loads.into_iter().chain(self.distant_baselines())
+    }
+
+    /// Says what in the setup limited the runs.
+    pub fn notes(&self) -> Vec<String> {
+        limit_notes(self.runs.iter())
     }
 
     /// Warns of the first whole-run fault whose baselines are from another time.
@@ -186,4 +197,8 @@ impl Sweep {
             baselines: self.map(&self.used_baselines(repeats), |run| run.levels.clone()),
         }
     }
+}
+
+fn limit_notes<'a>(runs: impl Iterator<Item = &'a Recording>) -> Vec<String> {
+    text::limits::notes(runs.filter_map(|run| Some((run.factors.label.as_str(), run.limit?))))
 }

@@ -37,6 +37,8 @@ pub struct Draws {
     blocks: Vec<Vec<(u32, u32)>>,
     /// The factor by which intervals are widened.
     stretch: f64,
+    /// The logarithm of the factor by which a whole phase may be off.
+    drift: f64,
 }
 
 impl Draws {
@@ -48,7 +50,12 @@ impl Draws {
         let blocks = (0..DRAWS).map(|_| super::blocks(cells, random).map(narrow).collect()).collect();
         let count = cells as f64 / BLOCK_CELLS as f64;
         let stretch = t_quantile(count - 1.0) / 1.96 * (count / (count - 1.0) / VARIANCE_SHOWN).sqrt();
-        Some(Self { cells, length_ns, blocks, stretch })
+        Some(Self { cells, length_ns, blocks, stretch, drift: 0.0 })
+    }
+
+    /// Makes the intervals allow for an independent error of this factor, which all blocks share and so cannot show.
+    pub fn with_drift(self, factor: f64) -> Self {
+        Self { drift: factor.ln(), ..self }
     }
 
     /// Number of slices.
@@ -96,7 +103,8 @@ impl Draws {
             if value.is_finite() {
                 high.is_finite().then(|| self.widen(value, (low, high)))
             } else {
-                Some(self.widen(bound, (low.min(bound), bound)))
+                let (low, _) = self.widen(bound, (low.min(bound), bound));
+                Some((low, bound))
             }
         })
     }
@@ -105,7 +113,9 @@ impl Draws {
     fn widen(&self, value: f64, (low, high): (f64, f64)) -> (f64, f64) {
         let ends = [low.min(value), high.max(value)];
         if ends[0] > 0.0 {
-            ends.map(|end| value * (end / value).powf(self.stretch)).into()
+            let reaches = ends.map(|end| self.stretch * (end / value).ln());
+            let [below, above] = reaches.map(|reach| (reach.powi(2) + self.drift.powi(2)).sqrt().exp());
+            (value / below, value * above)
         } else {
             ends.map(|end| (value + (end - value) * self.stretch).max(0.0)).into()
         }
@@ -291,6 +301,13 @@ mod tests {
         let (low, high) = draws.of_sums([&added], |[ok]| Some(ok / 40.0)).expect("an interval");
         assert!((20.0..45.0).contains(&(high - low)) && low < rate && rate < high, "{low} {rate} {high}");
         assert_eq!(draws.of_sums([&added], |[_]| None), None);
+    }
+
+    #[test]
+    fn drift_widens_even_a_steady_phase() {
+        let draws = Draws::new(3 * S, &mut Random::new(1)).unwrap().with_drift(1.25);
+        let (low, high) = draws.of_sums([&[10.0; 30]], |[ok]| Some(ok / 3.0)).unwrap();
+        assert_eq!((low.round(), high.round()), (80.0, 125.0));
     }
 
     #[test]

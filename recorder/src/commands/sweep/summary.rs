@@ -57,6 +57,9 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
     if !harmed.is_empty() {
         terminal::line(text::harmed_controls(&harmed));
     }
+    for note in sweep.notes() {
+        terminal::line(format_args!("note: {note}"));
+    }
     for warning in sweep.warnings() {
         terminal::line(format_args!("warning: {warning}"));
     }
