@@ -328,14 +328,14 @@ pictures: needs-build build ## Redraw the manual's example plots; docs/results/ 
 	$(STUDY) --pattern 'loss*' --kind cdf --by value --scale linear --width 85mm --title '' --output docs/pictures/start-cdf.svg
 	$(PLOT) --kind latency --pattern 'slowleader_mid5*' --output docs/pictures/latency.svg
 	$(PLOT) --kind cdf --pattern 'delay*_full' --pattern loss5_full --output docs/pictures/cdf.svg
-	$(PLOT) --kind delta --sweep 20261229_103126_follower --output docs/pictures/delta.svg
+	$(PLOT) --kind delta --sweep 20270102_092515_follower --output docs/pictures/delta.svg
 	$(PLOT) --kind latency --by label,role --pattern delay50_follower_clients_round-robin --output docs/pictures/by-member.svg
 	tar -xf tests/fixtures/incidents/recorded.tar.zst -C $(TARGET) --exclude label.json fsync3-leader
 	$(ANALYZE) diagnose $(TARGET)/fsync3-leader --svg docs/pictures/diagnosis.svg
 	$(ANALYZE) plot docs/pictures/loss.tar.zst 'loss*_mid' --output docs/pictures/loss.svg
 	$(ANALYZE) plot docs/pictures/loss.tar.zst --kind requests --output docs/pictures/requests.svg
 
-notebooks: needs-etcd needs-demo build python-env ## Record the data of the notebooks anew (20 minutes) and run them
+notebooks: needs-etcd needs-demo build python-env ## Record the data of the notebooks anew (13 minutes) and run them
 	notebooks/data/record $(RECORDER) $(ANALYZE)
 	cd notebooks && $(abspath $(TESTED))/bin/python run *.ipynb
 
@@ -343,12 +343,13 @@ bench-pacing: needs-demo ## How exactly the open loop starts operations against 
 	cargo build --release --workspace --example pacing
 	$(TARGET)/release/examples/pacing
 
-bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measured from outside, as the Markdown of docs/results/accuracy.md (5 minutes; PARTS='--only delay': a part of it)
+bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measured from outside (5 minutes; PARTS='--only delay': a part of it)
 	@cargo run --quiet --release --package recorder --example shaper -- $(PARTS)
 
 bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, beside etcd's own load generator (10 minutes)
 	cargo build --release --workspace --bins --example bare-client
-	tests/benches/client --recorder $(TARGET)/release/recorder --bare $(TARGET)/release/examples/bare-client --benchmark "$$(tests/support/etcd/build 3.7.3 benchmark)"
+	tests/benches/client --recorder $(TARGET)/release/recorder --bare $(TARGET)/release/examples/bare-client \
+		--benchmark "$$(tests/support/etcd/build 3.7.3 benchmark)" --output $(TARGET)/client.csv
 
 bench-calibration: needs-etcd needs-demo $(TESTED)/made ## Compare the recorder with etcd's Go client, and the queue shaper with netem (at most 90 minutes, resumable; PARTS='--only clients')
 	@.ci/need $(VM_NEEDS)

@@ -18,6 +18,7 @@ mod import;
 mod import_own_logs;
 mod interference;
 mod known_bugs;
+mod limits;
 mod older_scripts;
 mod overload;
 mod plots;

@@ -1,6 +1,6 @@
 WITH writes AS (
     SELECT run, label,
-        FLOOR((intended_ns / 1000000000.0 - 1) / CASE WHEN label LIKE '%long' THEN 30 ELSE 10 END) AS third,
+        FLOOR((intended_ns / 1000000000.0 - 1) / 10) AS third,
         CASE WHEN outcome = 'ok' THEN 0 ELSE 100 END AS failed,
         CASE WHEN outcome = 'ok' THEN response_ms ELSE 5000 END AS capped_ms
     FROM operations WHERE phase = 'during'

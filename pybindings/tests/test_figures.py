@@ -128,7 +128,7 @@ def test_overview_has_t_intervals_over_repeats(folder):
 
 
 def test_burst_is_clipped_in_an_overlay():
-    runs = laggard.open(WORKSPACE / "docs/pictures/loss.tar.zst")
+    runs = laggard.open(WORKSPACE / "tests/fixtures/studies/loss.tar.zst")
     svg = draw(runs, "throughput", by="value")
     assert max(ticks(svg, "y")) < 400 and f"clipped, peak {runs.throughput().to_pandas().ok.max():,}" in texts(svg)
 
@@ -237,7 +237,7 @@ def test_recovery_has_a_tick_after_the_fault(runs):
 
 def test_comparison_gives_the_reason_of_a_verdict(analyze, tmp_path):
     path = tmp_path / "compare.svg"
-    table = analyze("compare", "delay50_mid", "slowleader_mid50ms", "--dir", WORKSPACE / "notebooks/data/recorded.tar.zst", "--plot", path)
+    table = analyze("compare", "delay50_mid", "slowleader_mid50ms", "--dir", WORKSPACE / "tests/fixtures/studies/three-sweeps.tar.zst", "--plot", path)
     assert re.search(r"agree: fault added .*", table)[0] in texts(ElementTree.parse(path))
 
 

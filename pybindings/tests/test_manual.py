@@ -20,6 +20,7 @@ QUERY_INPUTS = {
     "congestion-control.sql": (DOCS / "pictures/loss.tar.zst", "loss30_mid", "operations"),
     "leader-or-follower.sql": (DOCS / "pictures/loss.tar.zst", "loss30_mid", "summary"),
     "placement.sql": (DOCS / "pictures/loss.tar.zst", "loss30_mid", "summary"),
+    "study.sql": (DOCS / "pictures/loss.tar.zst", "loss30_mid", "summary"),
     "runs.sql": (FIXTURES / "cases.tar.zst", "gateway", "app"),
 }
 

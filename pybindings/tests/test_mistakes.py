@@ -71,7 +71,7 @@ MISTAKES = [
 @pytest.fixture
 def home(tmp_path, monkeypatch, analyzer):
     """A working folder with a sweep of six runs."""
-    recorded = unpack(WORKSPACE / "notebooks/data/recorded.tar.zst", tmp_path / "all")
+    recorded = unpack(WORKSPACE / "tests/fixtures/studies/three-sweeps.tar.zst", tmp_path / "all")
     results = tmp_path / "home" / RESULTS
     (results / "sweeps").mkdir(parents=True)
     for run in recorded.glob("*_loss*_mid"):

@@ -65,7 +65,7 @@ def test_example_data_keeps_its_rate_while_the_median_grows(example):
     delays = example.filter(label=["delay*_full", "delay*_mid", "slowleader_*"])
     severity = delays.severity("response_due_p50_ms").to_pandas()
     assert severity.kept_rate.all()
-    assert severity.groupby("family").value.is_monotonic_increasing.tolist() == [True] * 4
+    assert severity.groupby("family").value.is_monotonic_increasing.tolist() == [True] * 3
     assert (severity.ratio > 2).all()
 
 

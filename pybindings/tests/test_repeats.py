@@ -15,7 +15,7 @@ from used_folder import Builder, edit
 
 @pytest.fixture(scope="module")
 def study(tmp_path_factory):
-    return unpack(WORKSPACE / "notebooks/data/recorded.tar.zst", tmp_path_factory.mktemp("study"))
+    return unpack(WORKSPACE / "tests/fixtures/studies/three-sweeps.tar.zst", tmp_path_factory.mktemp("study"))
 
 
 @pytest.fixture(scope="module")

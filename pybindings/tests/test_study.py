@@ -16,7 +16,7 @@ from used_folder import SWEEP, Builder, edit, manifest
 
 import laggard
 
-LOSS = WORKSPACE / "docs/pictures/loss.tar.zst"
+LOSS = WORKSPACE / "tests/fixtures/studies/loss.tar.zst"
 
 
 @pytest.fixture(scope="module")

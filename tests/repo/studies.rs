@@ -1,8 +1,12 @@
-//! Checks the main tables of the studies against their data.
+//! Checks the tables of the studies against their data.
 
+use std::collections::HashMap;
 use std::fs;
 
 use end_to_end::workspace;
+use findings::design::group;
+
+use super::docs::pages;
 
 fn read(file: &str) -> String {
     fs::read_to_string(workspace().join("docs/results").join(file)).unwrap()
@@ -12,6 +16,29 @@ fn read(file: &str) -> String {
 fn first_table(page: &str) -> Vec<Vec<&str>> {
     let rows = page.lines().skip_while(|line| !line.starts_with('|')).take_while(|line| line.starts_with('|'));
     rows.skip(2).map(|row| row.split_terminator('|').skip(2).map(str::trim).collect()).collect()
+}
+
+/// Returns the first table below a heading, like [`first_table`].
+fn table_below<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
+    first_table(page.split_once(&format!("# {heading}\n")).unwrap().1)
+}
+
+type Row = HashMap<String, String>;
+
+fn read_rows(file: &str) -> Vec<Row> {
+    csv::Reader::from_reader(read(file).as_bytes()).deserialize().map(Result::unwrap).collect()
+}
+
+fn number(row: &Row, column: &str) -> f64 {
+    row[column].parse().unwrap()
+}
+
+/// Returns the mean of the logarithms, and its standard error.
+fn log_mean(values: &[f64]) -> (f64, f64) {
+    let count = values.len() as f64;
+    let mean = values.iter().map(|value| value.ln()).sum::<f64>() / count;
+    let variance = values.iter().map(|value| (value.ln() - mean).powi(2)).sum::<f64>() / (count - 1.0);
+    (mean, (variance / count).sqrt())
 }
 
 /// Returns a column's values in the repeats of one experiment, in ascending order.
@@ -40,14 +67,10 @@ fn remedies_table_matches_its_data() {
 #[test]
 fn congestion_control_table_matches_its_data() {
     let csv = read("congestion-control.csv");
-    let expected = ["cubic_rate20", "cubic_rate200", "cubic_rate500", "bbr_rate200"].map(|clients| {
-        [10, 20, 30, 40].map(|loss| {
-            let label = format!("{clients}_loss{loss}");
-            let (suffix, note) = if csv.contains(&format!("{label}_long")) { ("_long", " (90 s)") } else { ("", "") };
-            match repeats(&csv, &format!("{label}{suffix}"), "last_third_failed_percent") {
-                [_, _, 0.0] => format!("none{note}"),
-                [low, middle, high] => format!("{low:.0}, {middle:.0}, {high:.0}{note}"),
-            }
+    let expected = ["cubic_rate200", "cubic_rate500", "bbr_rate200"].map(|clients| {
+        [10, 20, 30].map(|loss| match repeats(&csv, &format!("{clients}_loss{loss}"), "last_third_failed_percent") {
+            [_, _, 0.0] => "none".to_owned(),
+            [low, middle, high] => format!("{low:.0}, {middle:.0}, {high:.0}"),
         })
     });
     assert_eq!(first_table(&read("congestion-control.md")), expected);
@@ -67,21 +90,44 @@ fn placement_table_matches_its_data() {
     assert_eq!(first_table(&read("placement.md")), expected);
 }
 
+/// Formats the percentage of the throughput that remained in four runs, with its 95 % interval.
+fn remaining_throughput(file: &str, family: &str, delay_ms: u32) -> String {
+    // Student's t for three degrees of freedom.
+    const T: f64 = 3.1824;
+    let (mean, error) = log_mean(&repeats::<4>(&read(file), &format!("{family}_{delay_ms}ms"), "share"));
+    let [share, low, high] = [mean, mean - T * error, mean + T * error].map(|log| 100.0 * log.exp());
+    format!("{share:.1} ({low:.1} to {high:.1})")
+}
+
+/// Returns the writes per millisecond of three clients, by the formulas of leader-or-follower.md.
+fn predicted_throughput(family: &str, delay_ms: u32) -> f64 {
+    let added_ms = 2.0 * f64::from(delay_ms);
+    let times_ms = match family {
+        "leader" | "pinned-leader" => [12.0, 22.0, 22.0].map(|healthy_ms| healthy_ms + added_ms),
+        "follower" | "pinned-follower" => [12.0, 22.0, 22.0 + added_ms],
+        _ => [22.0; 3],
+    };
+    if family.starts_with("pinned") {
+        times_ms.iter().map(|ms| 1.0 / ms).sum()
+    } else {
+        9.0 / times_ms.iter().sum::<f64>()
+    }
+}
+
 #[test]
-fn leader_or_follower_table_matches_its_data() {
-    // Student's t for a 95 % interval with two degrees of freedom.
-    const T: f64 = 4.3027;
-    let csv = read("leader-or-follower.csv");
-    let expected = [1, 5, 20, 100].map(|delay_ms| {
-        ["leader", "follower", "unused-follower"].map(|slow| {
-            let logs = repeats::<3>(&csv, &format!("{slow}_{delay_ms}ms"), "share").map(f64::ln);
-            let mean = logs.iter().sum::<f64>() / 3.0;
-            let variance = logs.iter().map(|log| (log - mean).powi(2)).sum::<f64>() / 2.0;
-            let error = T * (variance / 3.0).sqrt();
-            let [share, low, high] = [mean, mean - error, mean + error].map(|log| 100.0 * log.exp());
-            format!("{share:.0} ({low:.0} to {high:.0})")
-        })
-    });
+fn leader_or_follower_table_matches_its_formulas_and_data() {
+    let mut expected = Vec::new();
+    for family in ["leader", "follower", "pinned-leader", "pinned-follower", "unused-follower"] {
+        let delays_ms: &[u32] = if family.starts_with("pinned") { &[20, 100] } else { &[5, 20, 100] };
+        expected.extend(delays_ms.iter().map(|&delay_ms| {
+            [
+                format!("{delay_ms} ms"),
+                format!("{:.1}", 100.0 * predicted_throughput(family, delay_ms) / predicted_throughput(family, 0)),
+                remaining_throughput("leader-or-follower.csv", family, delay_ms),
+                remaining_throughput("leader-or-follower-one-cpu.csv", family, delay_ms),
+            ]
+        }));
+    }
     assert_eq!(first_table(&read("leader-or-follower.md")), expected);
 }
 
@@ -113,5 +159,93 @@ fn applications_table_matches_its_data() {
 #[test]
 fn readme_repeats_the_study_of_leader_and_follower() {
     let readme = read("../../README.md").replace(" %", "");
-    assert_eq!(first_table(&readme), first_table(&read("leader-or-follower.md"))[2..]);
+    let expected = ["leader", "follower", "pinned-follower", "unused-follower"]
+        .map(|family| [20, 100].map(|delay_ms| remaining_throughput("leader-or-follower.csv", family, delay_ms)));
+    let section = readme.split_once("## Which is worse").unwrap().1;
+    assert_eq!(first_table(section), expected);
+}
+
+#[test]
+fn comparison_with_etcdctl_matches_its_data() {
+    let csv = read("study.csv");
+    let expected =
+        ["baseline", "delay10_full", "delay100_full", "loss5_full", "loss10_full", "loss20_full"].map(|label| {
+            ["ops_per_s", "median_ms", "p99_ms"].map(|column| {
+                let [low, _, high] = repeats(&csv, label, column).map(f64::round);
+                if low == high { low.to_string() } else { format!("{low} to {high}") }
+            })
+        });
+    let page = read("study.md");
+    // The first column of numbers is the earlier study's.
+    assert_eq!(first_table(&page).iter().map(|row| &row[1..]).collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn intervals_table_matches_its_data() {
+    let rows = read_rows("intervals.csv");
+    let expected = ["ops_per_s", "response_due_p50_ms", "response_due_p99_ms"].map(|quantity| {
+        let [low, high] = ["low", "high"].map(|end| format!("{quantity}_ratio_{end}"));
+        let intervals = rows.iter().filter(|row| !row[&low].is_empty());
+        let misses = intervals.clone().filter(|row| number(row, &low) > 1.0 || number(row, &high) < 1.0);
+        [format!("{} of {}", misses.count(), intervals.count())]
+    });
+    assert_eq!(table_below(&read("accuracy.md"), "Statistics"), expected);
+}
+
+/// Formats the ratio of two geometric means as tests/benches/calibration does.
+fn calibration_ratio([ours, reference]: [Vec<f64>; 2]) -> String {
+    let t = match ours.len() {
+        1 => return "unknown".to_owned(),
+        2 => 4.30,
+        3 => 2.78,
+        5 => 2.31,
+        8 | 9 => 2.14,
+        runs => panic!("add Student's t for {runs} runs"),
+    };
+    let (our_mean, our_error) = log_mean(&ours);
+    let (reference_mean, reference_error) = log_mean(&reference);
+    let ratio = (our_mean - reference_mean).exp();
+    let factor = (t * our_error.hypot(reference_error)).exp();
+    format!("{ratio:.2} ({:.2} to {:.2})", ratio / factor, ratio * factor)
+}
+
+/// Returns the numbers of a case, as the tables of the calibration show them.
+fn calibration_cells(case: &[&Row], variants: [&str; 2]) -> [String; 4] {
+    let [means_ms, rates] = ["mean_ms", "per_s"].map(|column| {
+        variants.map(|variant| {
+            case.iter().filter(|row| row["variant"] == variant).map(|row| number(row, column)).collect::<Vec<_>>()
+        })
+    });
+    let reference_ms = log_mean(&means_ms[1]).0.exp();
+    [
+        means_ms[0].len().to_string(),
+        format!("{reference_ms:.0} ms"),
+        calibration_ratio(means_ms),
+        calibration_ratio(rates),
+    ]
+}
+
+#[test]
+fn calibration_tables_match_their_data() {
+    let page = read("accuracy.md");
+    let rows = read_rows("calibration.csv");
+    for (heading, variants) in
+        [("The recorder and etcd's Go client", ["recorder", "go"]), ("The queue shaper and netem", ["queue", "netem"])]
+    {
+        let runs = rows.iter().filter(|row| variants.contains(&row["variant"].as_str()));
+        let cases = group(runs, |a, b| ["fault", "kind", "value_bytes"].iter().all(|&key| a[key] == b[key]));
+        let expected: Vec<_> = cases.iter().map(|case| calibration_cells(case, variants)).collect();
+        assert_eq!(table_below(&page, heading).iter().map(|row| &row[1..5]).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn every_study_names_its_version_build_and_machine() {
+    for page in pages().iter().filter(|page| page.parent().unwrap().ends_with("results")) {
+        let text = fs::read_to_string(page).unwrap();
+        let mut paragraphs = text.split("\n\n").map(|paragraph| paragraph.replace('\n', " "));
+        let is_named =
+            paragraphs.any(|text| ["with Laggard 0.", "build", "cores"].iter().all(|part| text.contains(part)));
+        assert!(is_named, "{}", page.display());
+    }
 }

@@ -16,6 +16,7 @@ use run_folder::FaultEvent;
 use run_folder::operation::Outcome;
 use run_folder::other_clients::{Leases, OtherClients};
 use run_folder::phases::{Phase, Phases};
+use run_folder::spec::Pacing;
 use run_folder::synthetic::{Shape, write_run};
 use std::sync::LazyLock;
 
@@ -96,7 +97,7 @@ struct Run {
 fn simulate(effect: Effect, is_noisy: bool, random: &mut Random) -> Run {
     let fault = FaultEvent { asked_ns: PHASE_S * S, applied_ns: Some(PHASE_S * S), ..FaultEvent::default() };
     let phases = Phases::derive(&[fault], 0, 2 * PHASE_S * S);
-    let bootstrap = Bootstrap::new(phases, false);
+    let bootstrap = Bootstrap::new(phases, false, Pacing::Constant);
     let mut tally = bootstrap.tally();
     let mut summarizer = Summarizer::default();
     let (run_drift, phase_drift, stall_chance) = if is_noisy { (0.15, 0.06, 0.2) } else { (0.03, 0.01, 0.0) };

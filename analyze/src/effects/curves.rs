@@ -5,7 +5,7 @@ use std::fmt;
 
 use findings::design::{Condition, describe_differences, group, group_curves};
 use run_folder::phases::Phase;
-use run_folder::spec::{Direction, FaultSpec, Scope, SeverityScale};
+use run_folder::spec::{Attachment, Direction, FaultSpec, Scope, SeverityScale};
 
 use super::severity::place;
 use crate::model::RunAnalysis;
@@ -132,6 +132,7 @@ pub(crate) fn describe_target(fault: &FaultSpec) -> String {
 
 fn name_curves(curves: &mut [FaultCurve<'_>]) {
     extend_equal_names(curves, |runs| runs.iter().map(|run| describe_clients(run).to_owned()).collect());
+    extend_equal_names(curves, |runs| runs.iter().map(|run| describe_pinning(run).to_owned()).collect());
     // Otherwise a legend would blame the first fault for everything.
     for curve in curves.iter_mut().filter(|curve| curve.runs.iter().any(|run| run.factors.condition.faults.len() > 1)) {
         curve.name += ", plus other faults";
@@ -167,6 +168,10 @@ fn describe_clients(run: &RunAnalysis) -> &'static str {
         Some(false) if manifest.imported.is_none() => " without clients",
         _ => "",
     }
+}
+
+fn describe_pinning(run: &RunAnalysis) -> &'static str {
+    if run.listed.manifest.spec.workload.attachment == Attachment::Pinned { " (clients pinned)" } else { "" }
 }
 
 fn describe_window(run: &RunAnalysis) -> &'static str {

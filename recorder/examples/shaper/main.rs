@@ -4,7 +4,7 @@
 //!
 //!     cargo run --release --package recorder --example shaper -- --only delay,edges
 //!
-//! Prints the Markdown tables of `docs/results/accuracy.md`. Measure on an idle machine. Exit code 1 means that a packet was
+//! Prints Markdown tables. Measure on an idle machine. Exit code 1 means that a packet was
 //! wrongly lost, early, or overtaken, which a busy machine does not explain.
 
 mod cost;

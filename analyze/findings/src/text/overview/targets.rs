@@ -27,7 +27,7 @@ pub(super) fn tables<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> V
         experiments.partition(|experiment| experiment.workload().is_pinned_closed_loop());
     let pinned_table = table(pinned.into_iter()).map(|table| Table {
         caption: "Share of the total throughput of pinned clients that remains, with its 95 % interval over repeats",
-        conclusions: table.conclusions.iter().map(|sentence| format!("Pinned clients in total: {sentence}")).collect(),
+
         ..table
     });
     table(others.into_iter()).into_iter().chain(pinned_table).collect()
@@ -71,7 +71,9 @@ fn conclusions(rows: &[Row<'_>], followers: &[SlowMember]) -> Vec<String> {
             LeaderCost::Unknown => format!("The runs do not show whether a slow leader or a {name} costs more"),
         };
         let faults: Vec<&str> = equal.iter().map(|(.., fault)| *fault).collect();
-        format!("{statement} at {}.", enumerate(&faults, faults.len()))
+        let is_pinned = rows[0].0[0].experiment.workload().is_pinned_closed_loop();
+        let clients = if is_pinned { ", in the total of pinned clients" } else { "" };
+        format!("{statement} at {}{clients}.", enumerate(&faults, faults.len()))
     });
     sentences.collect()
 }
