@@ -106,7 +106,7 @@ fn the_picture_has_a_cell_for_each_place_and_says_which_are_empty() {
     // at the leader that is slow.
     assert_eq!((count("not recorded"), count("= slow member")), (2 * 3, 2 * 2), "{:?}", picture.texts);
     assert_eq!(count("×11.0"), 2 * 2);
-    let described = "slow leader, all traffic, clients at slow member: p50 11.0 (11.0..11.0), p99 11.0 (11.0..11.0).";
+    let described = "slow leader, all traffic, clients at slow member: p50 11.0 (9.02..13.4), p99 11.0 (9.02..13.4).";
     assert!(picture.description.contains(described), "{}", picture.description);
     assert!(picture.description.contains("response p50 grew 11.0 times as much"), "{}", picture.description);
 }

@@ -125,6 +125,6 @@ fn metrics_page(random: &mut Random, second: i64, add: &mut impl FnMut(&str, Opt
     add("etcd_disk_wal_fsync_duration_seconds_sum", None, cumulative * 0.0012);
     add("etcd_server_proposals_committed_total", None, 10_000.0 * second as f64);
     add("etcd_server_leader_changes_seen_total", None, 1.0);
-    add("process_cpu_seconds_total", None, 0.4 * second as f64);
+    add("process_cpu_seconds_total", None, 0.2 * second as f64);
     add("process_resident_memory_bytes", None, 60e6 + random.below(1_000_000) as f64);
 }
