@@ -125,7 +125,7 @@ impl Analysis {
     }
 
     /// Says what in the setup limited the selected runs; nothing without [`Need::SetupLimit`].
-    fn limit_notes(&self) -> Vec<String> {
+    pub(crate) fn limit_notes(&self) -> Vec<String> {
         limits::notes(self.selected().filter_map(|run| {
             let limit = run.results.setup_limit.if_requested().copied().flatten()?;
             Some((run.factors.label.as_str(), limit))

@@ -39,7 +39,8 @@ fn report_and_delta_have_the_note() {
     assert!(run(&mut place.analyze("delta")).expect_code(0).stderr.contains("CPUs busy"));
     run(&mut place.analyze("report --output report.html")).expect_code(0);
     let page = std::fs::read_to_string(place.path().join("report.html")).unwrap();
-    assert_eq!(page.matches("CPUs busy").count(), 1);
+    let (opening, _) = page.split_once("<table").unwrap();
+    assert_eq!(opening.matches("CPUs busy").count(), 1);
 }
 
 #[test]

@@ -317,7 +317,9 @@ fn a_run_and_the_one_that_it_repeats() {
     let mut lines = out.lines().skip_while(|line| !line.starts_with("A: "));
     assert_eq!(lines.next(), Some(format!("A: {}", repeats[0].name()).as_str()));
     assert_eq!(lines.next(), Some(format!("B: {}", repeats[1].name()).as_str()));
-    assert!(lines.next().is_some_and(|line| line.starts_with("agree: all 3 effects")), "{out}");
+    // Single closed loops may drift, which leaves the p99 open.
+    assert!(lines.next().is_some_and(|line| line.starts_with("cannot tell: 1 of 3 comparisons")), "{out}");
+    assert_eq!(out.lines().filter(|line| line.starts_with("all ") && line.ends_with(" agree")).count(), 2, "{out}");
     assert!(out.contains("kernel") && out.contains("6.1.0-synthetic") && out.contains("6.2.0"), "{out}");
     let flag = out.lines().find(|line| line.starts_with("flags.--heartbeat-interval")).expect("a flag");
     assert_eq!(flag.split_whitespace().skip(1).collect::<Vec<_>>(), ["100", "200"]);

@@ -26,5 +26,31 @@ pub(super) fn points_to_harm(finding: &Finding) -> bool {
         matches!(finding.quantity, Quantity::Median | Quantity::Throughput | Quantity::PinnedThroughput)
             && finding.ratio.is_some_and(|ratio| ratio.interval.is_none())
             && finding.severity() > MARGIN;
-    finding.may_be_harm() || has_failures || is_unexplained
+    // The interval of a single closed loop assumes a drift, which must not excuse a loss.
+    let is_single_loss = finding.quantity == Quantity::Throughput
+        && finding.runs == 1
+        && finding.ratio.is_some()
+        && finding.severity() > MARGIN;
+    finding.may_be_harm() || has_failures || is_unexplained || is_single_loss
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::{Reference, assess};
+    use crate::observe::{Observations, PhaseLevels};
+
+    fn closed_loop(ops_per_s: f64) -> [Observations; 1] {
+        let ops_per_s_interval = Some((ops_per_s / 1.3, ops_per_s * 1.3));
+        let levels = PhaseLevels { ops_per_s: Some(ops_per_s), ops_per_s_interval, ..PhaseLevels::default() };
+        [Observations::from_phase(&levels, true)]
+    }
+
+    #[test]
+    fn wide_interval_of_a_single_run_does_not_excuse_lost_throughput() {
+        for (ops_per_s, is_possible_harm) in [(750.0, true), (900.0, false), (1400.0, false)] {
+            let findings = assess(&closed_loop(ops_per_s), Reference::Paired(&closed_loop(1000.0)), |_| None);
+            assert_eq!(findings.iter().any(points_to_harm), is_possible_harm, "{ops_per_s}");
+        }
+    }
 }

@@ -40,6 +40,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
             p .answer { (headline) }
         }
         @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
+        @for note in part.analysis.limit_notes() { p .aside { "Note: " (note) "." } }
         @if let Some(figure) = figure { (numbers.responsive_figure(&figure)) }
         @for overview in &overviews { (numbers.table(&text::overview::table(overview), &format!("{}.", overview.caption))) }
         @for sweep in &tables.verdict { p { (sweep.sentence.strip_prefix(&sweep.headline).unwrap_or(&sweep.sentence)) } }
