@@ -22,7 +22,7 @@ pub(super) fn fit_preset(preset: Preset, args: &SweepCommand) -> Result<String> 
     };
     terminal::line(format_args!(
         "warning: the preset's round trip between members is left out, because {obstacle}; if the members share CPUs, \
-         small effects may come from the machine\nhint: for results that do not depend on the CPUs, run `recorder sweep \
+         small effects may come from the machine\nhint: for results that depend less on the CPUs, run `recorder sweep \
          {alternative}`"
     ));
     Ok(plain_plan)

@@ -27,7 +27,6 @@ pub(super) fn tables<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> V
         experiments.partition(|experiment| experiment.workload().is_pinned_closed_loop());
     let pinned_table = table(pinned.into_iter()).map(|table| Table {
         caption: "Share of the total throughput of pinned clients that remains, with its 95 % interval over repeats",
-
         ..table
     });
     table(others.into_iter()).into_iter().chain(pinned_table).collect()
