@@ -26,7 +26,7 @@ pub(super) fn points_to_harm(finding: &Finding) -> bool {
         matches!(finding.quantity, Quantity::Median | Quantity::Throughput | Quantity::PinnedThroughput)
             && finding.ratio.is_some_and(|ratio| ratio.interval.is_none())
             && finding.severity() > MARGIN;
-    // The interval of a single closed loop assumes a drift, which must not excuse a loss.
+    // Stalls cost throughput, and also widen the interval of a single run.
     let is_single_loss = finding.quantity == Quantity::Throughput
         && finding.runs == 1
         && finding.ratio.is_some()
@@ -38,7 +38,7 @@ pub(super) fn points_to_harm(finding: &Finding) -> bool {
 mod tests {
     use super::*;
     use crate::judge::{Reference, assess};
-    use crate::observe::{Observations, PhaseLevels};
+    use crate::observe::{Observation, Observations, PhaseLevels};
 
     fn closed_loop(ops_per_s: f64) -> [Observations; 1] {
         let ops_per_s_interval = Some((ops_per_s / 1.3, ops_per_s * 1.3));
@@ -51,6 +51,24 @@ mod tests {
         for (ops_per_s, is_possible_harm) in [(750.0, true), (900.0, false), (1400.0, false)] {
             let findings = assess(&closed_loop(ops_per_s), Reference::Paired(&closed_loop(1000.0)), |_| None);
             assert_eq!(findings.iter().any(points_to_harm), is_possible_harm, "{ops_per_s}");
+        }
+    }
+
+    /// Returns a run whose p99 has an interval that reaches by `factor` to each side.
+    fn with_p99(p99_ms: f64, factor: f64, is_closed_loop: bool) -> [Observations; 1] {
+        let mut run = Observations::from_phase(&PhaseLevels::default(), is_closed_loop);
+        let interval = Some((p99_ms / factor, p99_ms * factor));
+        run.set(Quantity::P99, Observation { interval, count: 10_000, ..Observation::new(p99_ms) });
+        [run]
+    }
+
+    #[test]
+    fn assumed_drift_does_not_excuse_a_slower_tail() {
+        // Intervals of x1.25 give the ratio x1.37 to each side, or x1.28 without the drift.
+        for (factor, is_closed_loop, is_possible_harm) in [(1.25, true, true), (1.25, false, false), (1.4, true, false)] {
+            let before = with_p99(10.0, factor, is_closed_loop);
+            let findings = assess(&with_p99(13.3, factor, is_closed_loop), Reference::Paired(&before), |_| None);
+            assert_eq!(findings.iter().any(points_to_harm), is_possible_harm, "{factor} {is_closed_loop}");
         }
     }
 }

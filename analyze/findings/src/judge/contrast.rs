@@ -2,6 +2,8 @@
 
 use stats::intervals::{Bounded, Spread, Tested, half_width, mean};
 
+use crate::observe::bootstrap::CLOSED_LOOP_DRIFT;
+
 /// The largest number of repeats that is estimated.
 pub const REPEATS_MAX: u32 = 1_000;
 
@@ -87,6 +89,15 @@ impl Contrast {
     /// Returns the 95 % interval between runs or, with too few of them, the interval within the runs.
     pub fn interval(&self) -> Option<(f64, f64)> {
         self.test().map(|test| (test.low, test.high)).or(self.within)
+    }
+
+    /// Whether the interval of a ratio's logarithm excludes 0, once the drift that a single closed loop allows for in
+    /// both phases is taken out. That drift is only assumed, so it must not excuse harm.
+    pub(crate) fn exceeds_measured_variation(&self, is_closed_loop: bool) -> bool {
+        let Some((low, high)) = self.interval() else { return false };
+        let reach = if self.difference > 0.0 { self.difference - low } else { high - self.difference };
+        let drift = if is_closed_loop && self.test().is_none() { CLOSED_LOOP_DRIFT.ln() } else { 0.0 };
+        self.difference.powi(2) > reach.powi(2) - 2.0 * drift.powi(2)
     }
 
     /// Returns half the width of the 95 % interval between runs; infinite with too few runs.

@@ -207,6 +207,7 @@ struct Sides {
     level: Option<Level>,
     reference: Option<Level>,
     is_paired: bool,
+    is_closed_loop: bool,
     /// Runs of the changed side to which the quantity applies.
     runs: usize,
     /// Whether every run of both sides measured it.
@@ -232,7 +233,8 @@ impl Sides {
         let reference = Level::new(quantity, references);
         let reasons = runs.iter().map(|run| run.why_unmeasured(quantity));
         let why_unmeasured = reasons.chain(others.iter().map(|run| run.why_unmeasured(compared))).flatten().next();
-        Self { quantity, level, reference, is_paired, runs: applicable, is_complete, why_unmeasured }
+        let is_closed_loop = runs.iter().any(|run| run.applies(Quantity::Throughput));
+        Self { quantity, level, reference, is_paired, is_closed_loop, runs: applicable, is_complete, why_unmeasured }
     }
 
     fn finding(self, answer: Answer, ratio: Option<Bounded>) -> Finding {
@@ -288,6 +290,7 @@ impl Sides {
         let large = large[runs.min(RUNS_MIN) - 1].max(rule.margin);
         let is_shown_by_every_run = self.smallest_effect(&logs, &reference_logs) >= large.ln();
         let is_within_margin = interval.is_some_and(|(low, high)| low >= -margin && high <= margin);
+        let stands_out = contrast.as_ref().is_some_and(|pooled| pooled.exceeds_measured_variation(self.is_closed_loop));
 
         let is_worse = (ratio > 1.0) != (self.quantity.measure() == Quantity::Throughput);
         let is_shifted = !is_after && self.is_shifted(level, reference);
@@ -307,7 +310,7 @@ impl Sides {
         };
         let is_exact = !level.is_lower_bound() && !reference.is_lower_bound();
         let interval = interval.filter(|_| is_exact).map(|(low, high)| (low.exp(), high.exp()));
-        let is_probable = ratio.ln().abs() > margin && interval.is_some_and(|(low, high)| low > 1.0 || high < 1.0);
+        let is_probable = ratio.ln().abs() > margin && interval.is_some() && stands_out;
         // One stall in a baseline can raise the noise floor above an effect that every run shows.
         let has_sign_of_harm = is_shifted || (is_worse && (is_probable || is_shown_by_every_run));
         self.finding(answer, Some(Bounded { value: ratio, interval })).with_sign_of_harm(has_sign_of_harm)

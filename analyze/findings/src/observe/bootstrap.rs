@@ -13,7 +13,7 @@ use crate::observe::summary::Timing;
 const SEED: u64 = 1;
 /// A closed loop follows the machine's speed, which drifts more slowly than the blocks of a phase show. docs/results/accuracy.md
 /// has a trial of this factor.
-const CLOSED_LOOP_DRIFT: f64 = 1.15;
+pub(crate) const CLOSED_LOOP_DRIFT: f64 = 1.15;
 
 /// The intervals of a time, in milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
