@@ -346,7 +346,7 @@ bench-pacing: needs-demo ## How exactly the open loop starts operations against 
 bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measured from outside (5 minutes; PARTS='--only delay': a part of it)
 	@cargo run --quiet --release --package recorder --example shaper -- $(PARTS)
 
-bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, beside etcd's own load generator (10 minutes)
+bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, beside etcd's own load generator (13 minutes)
 	cargo build --release --workspace --bins --example bare-client
 	tests/benches/client --recorder $(TARGET)/release/recorder --bare $(TARGET)/release/examples/bare-client \
 		--benchmark "$$(tests/support/etcd/build 3.7.3 benchmark)" --output $(TARGET)/client.csv

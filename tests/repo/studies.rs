@@ -192,6 +192,23 @@ fn intervals_table_matches_its_data() {
     assert_eq!(table_below(&read("accuracy.md"), "Statistics"), expected);
 }
 
+#[test]
+fn comparison_with_benchmark_matches_its_data() {
+    let rows = read_rows("client.csv");
+    let expected = ["rate4000", "clients16", "clients128", "clients1000"].map(|label| {
+        let cells = ["cpu_us", "puts_per_s"].map(|column| {
+            let [_, _, median, _, _] = repeats(&read("client.csv"), label, column);
+            let turns = rows.iter().filter(|row| row["label"] == label);
+            let other = format!("other_{column}");
+            let mut ratios: Vec<_> = turns.map(|row| number(row, column) / number(row, &other)).collect();
+            ratios.sort_by(f64::total_cmp);
+            [format!("{median:.0}"), format!("{:.2} ({:.2} to {:.2})", ratios[2], ratios[0], ratios[4])]
+        });
+        cells.concat()
+    });
+    assert_eq!(table_below(&read("accuracy.md"), "Recording"), expected);
+}
+
 /// Formats the ratio of two geometric means as tests/benches/calibration does.
 fn calibration_ratio([ours, reference]: [Vec<f64>; 2]) -> String {
     let t = match ours.len() {
