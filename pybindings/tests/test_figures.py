@@ -26,7 +26,7 @@ WARNING_BROWN = "#9A3F00"
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     """Ten levels of loss with three repeats, in a closed loop."""
-    return unpack(WORKSPACE / "docs/pictures/levels.tar.zst", tmp_path_factory.mktemp("levels"))
+    return unpack(WORKSPACE / "tests/fixtures/studies/levels.tar.zst", tmp_path_factory.mktemp("levels"))
 
 
 @pytest.fixture(scope="module")
@@ -69,7 +69,7 @@ def fault_window_ns(run):
 
 @pytest.mark.parametrize(("kind", "by"), FIGURES)
 def test_ten_levels_fit_a_column_even_with_a_warning(tmp_path, kind, by):
-    folder = unpack(WORKSPACE / "docs/pictures/levels.tar.zst", tmp_path)
+    folder = unpack(WORKSPACE / "tests/fixtures/studies/levels.tar.zst", tmp_path)
     edit(next(folder.glob("*_loss5_mid")), {"generator.client_saturated": "it was busy " * 20})
     svg = draw(laggard.open(folder), kind, by=by, **COLUMN)
     assert_legible(svg, 85)
