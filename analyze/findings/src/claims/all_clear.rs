@@ -65,7 +65,8 @@ mod tests {
     #[test]
     fn assumed_drift_does_not_excuse_a_slower_tail() {
         // Intervals of x1.25 give the ratio x1.37 to each side, or x1.28 without the drift.
-        for (factor, is_closed_loop, is_possible_harm) in [(1.25, true, true), (1.25, false, false), (1.4, true, false)] {
+        for (factor, is_closed_loop, is_possible_harm) in [(1.25, true, true), (1.25, false, false), (1.4, true, false)]
+        {
             let before = with_p99(10.0, factor, is_closed_loop);
             let findings = assess(&with_p99(13.3, factor, is_closed_loop), Reference::Paired(&before), |_| None);
             assert_eq!(findings.iter().any(points_to_harm), is_possible_harm, "{factor} {is_closed_loop}");
