@@ -453,7 +453,8 @@ fn a_cluster_of_others_is_found_and_not_removed() {
         let published = found.members[2].published_client.unwrap();
         assert!(published.ip().is_loopback() && is_healthy(published));
 
-        message(engine.down(&names, true).await, &[&names.member(0), "docker-compose --project-name theirs down"]);
+        let removal = format!("`docker rm --force {} {} {}`", names.member(0), names.member(1), names.member(2));
+        message(engine.down(&names, true).await, &[&removal, "deletes any data"]);
         assert!(engine.find_cluster(&names).await.unwrap().is_some());
         message(engine.up(&spec(&names, 3)).await, &["docker rename"]);
         for index in 0..3 {

@@ -299,19 +299,6 @@ fn a_fault_on_the_leader_follows_the_leadership() {
 }
 
 #[test]
-#[ignore = "make test-all"]
-fn a_member_that_stands_still_makes_no_other_fault_late() {
-    let arguments = "run still --warm-up 1 --duration 11 --target etcd2 --fault pause --at 1 --for 8";
-    let also = ["delay 40ms target=etcd1 at=3s for=3s shape=pulse:500ms/500ms", "pass target=leader at=7s for=1s"];
-    let (_place, run) = record(as_caller, arguments, &also);
-    assert_all_confirmed(&run);
-    for fault in &run.faults {
-        let late_ms = (fault.applied_ns.unwrap_or(i64::MAX) - fault.asked_ns) / 1_000_000;
-        assert!(late_ms < 200, "{} was {late_ms} ms late", fault.kind);
-    }
-}
-
-#[test]
 fn faults_on_two_members_at_once() {
     let arguments =
         "run both --warm-up 0 --duration 8 --deadline 2s --target etcd1 --fault delay --value 100ms --at 2 --for 3";
@@ -373,5 +360,18 @@ mod alone {
         assert_eq!(mechanisms, ["signals", "seccomp"], "control groups are not theirs to limit");
         assert_starved(&run, &cpu_time, 2.0);
         assert_slow_disk(&run, 1, 9.0);
+    }
+
+    #[test]
+    #[ignore = "make test-all"]
+    fn a_member_that_stands_still_makes_no_other_fault_late() {
+        let arguments = "run still --warm-up 1 --duration 11 --target etcd2 --fault pause --at 1 --for 8";
+        let also = ["delay 40ms target=etcd1 at=3s for=3s shape=pulse:500ms/500ms", "pass target=leader at=7s for=1s"];
+        let (_place, run) = record(as_caller, arguments, &also);
+        assert_all_confirmed(&run);
+        for fault in &run.faults {
+            let late_ms = (fault.applied_ns.unwrap_or(i64::MAX) - fault.asked_ns) / 1_000_000;
+            assert!(late_ms < 200, "{} was {late_ms} ms late", fault.kind);
+        }
     }
 }
