@@ -133,14 +133,16 @@ test-alone: needs-integration build-tests images ## Run the tests with upper bou
 	$(NEXTEST) $(LIVE_TARGETS) --filterset '$(ALONE)'
 	$(NEXTEST) --lib --run-ignored only --filterset 'test(::timed::)'
 
+# Begins with netem, since CI runs only a few of its cases.
 test-all: export REPORT_DIR = $(abspath $(TARGET))/reports
 test-all: needs-all build-tests images ## Run all tests, also the variants with other faults, backends and versions of etcd
 	rm -rf $(REPORT_DIR) && mkdir $(REPORT_DIR)
+	$(MAKE) test-netem
 	$(CARGO_TEST) --tests -- --quiet --include-ignored --skip ::timed::
 	$(CARGO_TEST) --test slow_disk
 	$(NEXTEST) $(LIVE_TARGETS) --run-ignored all --filterset 'not test(::netem::)'
 	$(NEXTEST) --lib --run-ignored only --filterset 'test(::timed::)'
-	$(MAKE) test-python test-python-older test-netem test-dist
+	$(MAKE) test-python test-python-older test-dist
 	.ci/rerun finish
 
 # Created again only when its requirements change. Without byte code, since most of it is never imported.
