@@ -7,8 +7,11 @@ fn json_keys_are_still_there() {
     check(&["json"]);
 }
 
-#[test]
-#[ignore = "make test-all"]
-fn json_keys_of_tune_are_still_there() {
-    check(&["tune"]);
+// On busy CPUs, a member takes too long to stop for a pause of 100 ms to be confirmed.
+mod alone {
+    #[test]
+    #[ignore = "make test-all"]
+    fn json_keys_of_tune_are_still_there() {
+        super::check(&["tune"]);
+    }
 }
