@@ -445,22 +445,29 @@ fn a_cluster_of_others_is_found_and_not_removed() {
                 peers.join(",")
             ));
         }
-        let found = engine.find_cluster(&names).await.unwrap().expect("they all run");
-        assert!(!found.made_by_us);
-        assert_eq!(found.network, network);
-        wait_for_leader(&found).await;
-        // A port that is published on all addresses is published on the loopback too.
-        let published = found.members[2].published_client.unwrap();
-        assert!(published.ip().is_loopback() && is_healthy(published));
+        let outcome = guarded(async {
+            let found = engine.find_cluster(&names).await.unwrap().expect("they all run");
+            assert!(!found.made_by_us);
+            assert_eq!(found.network, network);
+            wait_for_leader(&found).await;
+            // A port that is published on all addresses is published on the loopback too.
+            let published = found.members[2].published_client.unwrap();
+            assert!(published.ip().is_loopback() && is_healthy(published));
 
-        let removal = format!("`docker rm --force {} {} {}`", names.member(0), names.member(1), names.member(2));
-        message(engine.down(&names, true).await, &[&removal, "deletes any data"]);
-        assert!(engine.find_cluster(&names).await.unwrap().is_some());
-        message(engine.up(&spec(&names, 3)).await, &["docker rename"]);
+            let removal = format!("`docker rm --force {} {} {}`", names.member(0), names.member(1), names.member(2));
+            message(engine.down(&names, true).await, &[&removal, "deletes any data"]);
+            assert!(engine.find_cluster(&names).await.unwrap().is_some());
+            message(engine.up(&spec(&names, 3)).await, &["docker rename"]);
+        })
+        .await;
+        // `on_engine` cannot remove these containers, since Laggard did not create them.
         for index in 0..3 {
             docker(&format!("rm --force --volumes {}", names.member(index)));
         }
         docker(&format!("network rm {network}"));
+        if let Err(panic) = outcome {
+            std::panic::resume_unwind(panic);
+        }
     });
 }
 
