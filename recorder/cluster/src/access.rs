@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use recorder_system::address::Address;
 use recorder_system::error::Result;
@@ -27,6 +28,8 @@ pub type Stream = Either<Socket, tls::Stream>;
 pub const OWN_USER: &str = "root";
 /// Its password, which protects nothing: the members exist for a run only.
 pub const OWN_PASSWORD: &str = "laggard";
+
+const LOGIN_ALLOWANCE: Duration = Duration::from_secs(8);
 
 /// How the members of a cluster are spoken to; by default in plain text, without a user.
 #[derive(Debug, Clone, Default)]
@@ -105,6 +108,13 @@ impl Access {
     /// Whether requests carry the token of a user.
     pub(crate) fn has_user(&self) -> bool {
         self.user.is_some()
+    }
+
+    /// Returns the extra time for a request to this address if it must log in first. A login hashes the password, which
+    /// takes seconds on a busy machine.
+    pub fn login_allowance(&self, address: Address) -> Duration {
+        let must_log_in = self.user.as_ref().is_some_and(|user| !user.is_logged_in(address));
+        if must_log_in { LOGIN_ALLOWANCE } else { Duration::ZERO }
     }
 
     /// Whether TLS is spoken at an address.

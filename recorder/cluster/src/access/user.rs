@@ -63,6 +63,11 @@ impl User {
         lock(&self.tokens).entry(address).or_default().clone()
     }
 
+    /// Whether the last login at this address succeeded, and no other is in progress.
+    pub(super) fn is_logged_in(&self, address: Address) -> bool {
+        self.tokens(address).unary.try_lock().is_ok_and(|last| last.as_ref().is_some_and(|login| login.token.is_ok()))
+    }
+
     /// Makes the next request to each member log in again.
     pub(super) async fn forget_tokens(&self) {
         let tokens: Vec<_> = lock(&self.tokens).values().cloned().collect();

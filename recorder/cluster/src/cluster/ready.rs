@@ -110,7 +110,7 @@ impl Cluster {
     }
 
     /// Makes the members of a new cluster ask for users, if its flags say so.
-    pub(super) async fn switch_users_on(&self) -> Result<()> {
+    pub(super) async fn switch_users_on(&mut self) -> Result<()> {
         let Some(first) = self.members.first().filter(|first| first.location.sockets().access().has_user()) else {
             return Ok(());
         };
@@ -118,7 +118,8 @@ impl Cluster {
         for member in &self.members {
             member.location.sockets().access().forget_tokens().await;
         }
-        Ok(())
+        // Logs in, for which the time limits of later requests are too short on a busy machine.
+        self.wait_until_ready().await
     }
 
     /// Checks that the members form one cluster, and adds the ports that they advertise.

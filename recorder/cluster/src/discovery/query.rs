@@ -46,10 +46,11 @@ impl Answer {
 pub async fn ask(sockets: &Sockets, address: Address) -> Result<Answer, String> {
     let mut client = client(sockets, address).await.map_err(|error| error.one_line())?;
     let asked = Instant::now();
-    let status = match status(&mut client, ANSWER_TIMEOUT).await {
+    let timeout = ANSWER_TIMEOUT + sockets.access().login_allowance(address);
+    let status = match status(&mut client, timeout).await {
         Ok(status) => status,
         // A silent member would be silent again.
-        Err(problem) if asked.elapsed() >= ANSWER_TIMEOUT => return Err(problem),
+        Err(problem) if asked.elapsed() >= timeout => return Err(problem),
         Err(problem) => {
             return Err(match refusal::user_problem(&problem) {
                 Some(advice) => advice.one_line(),

@@ -75,6 +75,7 @@ async fn try_key(sockets: &Sockets, address: Address, key: &[u8]) -> Result<(), 
     // No key has this version, so the put is only checked.
     let never = Compare::version(key, CompareOp::Less, 0);
     let txn = Txn::new().when([never]).and_then([TxnOp::put(key, "", None)]).or_else([TxnOp::get(key, None)]);
-    let answer = tokio::time::timeout(PROTOCOL_TIMEOUT, client.txn(txn)).await.map_err(|error| error.to_string())?;
+    let timeout = PROTOCOL_TIMEOUT + sockets.access().login_allowance(address);
+    let answer = tokio::time::timeout(timeout, client.txn(txn)).await.map_err(|error| error.to_string())?;
     answer.map(drop).map_err(|error| reason(&error))
 }

@@ -7,6 +7,7 @@ use etcd_client::{
     LeaseKeeper, LeaseTimeToLiveOptions, LeaseTimeToLiveResponse, PutOptions, ResponseHeader, StatusResponse, Txn,
     TxnResponse, WatchOptions, WatchResponse, WatchStream,
 };
+use recorder_cluster::access::Access;
 use recorder_cluster::access::rights::Request;
 use recorder_cluster::transport;
 use recorder_cluster::transport::client::{self, reason};
@@ -27,6 +28,8 @@ const KEEP_ALIVE: &str = "a lease keep-alive";
 pub(super) struct Member {
     pub(super) name: String,
     client: Client,
+    access: Access,
+    address: Address,
 }
 
 /// The consistency of a read.
@@ -51,7 +54,12 @@ pub(super) fn revision_of(header: Option<&ResponseHeader>) -> i64 {
 impl Member {
     /// Returns the member at this address. It connects at the first call, and again after a break.
     pub(super) async fn at(name: &str, sockets: &Sockets, address: Address) -> Result<Self> {
-        Ok(Self { name: name.to_owned(), client: transport::client(sockets, address).await? })
+        Ok(Self {
+            name: name.to_owned(),
+            client: transport::client(sockets, address).await?,
+            access: sockets.access().clone(),
+            address,
+        })
     }
 
     /// Waits for a call within the time limit; `what` names the call in errors.
@@ -72,7 +80,8 @@ impl Member {
 
     /// Requests its status. The error is the reason why it does not answer.
     pub(super) async fn status(&self) -> std::result::Result<StatusResponse, String> {
-        client::status(&mut self.client.clone(), STATUS_TIMEOUT).await.map_err(|reason| Request::Status.explain(reason))
+        let timeout = STATUS_TIMEOUT + self.access.login_allowance(self.address);
+        client::status(&mut self.client.clone(), timeout).await.map_err(|reason| Request::Status.explain(reason))
     }
 
     /// Returns the names in its member list.
