@@ -37,7 +37,8 @@ x-member: &member
   networks: [etcd]
   # Root, as in the public images, because new volumes belong to root; but without root's capabilities.
   cap_drop: [ALL]
-  security_opt: ["no-new-privileges:true"]
+  # Docker's snap needs NO_NEW_PRIVILEGES=false.
+  security_opt: ["no-new-privileges:${NO_NEW_PRIVILEGES:-true}"]
   read_only: true
 
 services:

@@ -99,6 +99,14 @@ impl Engine {
         self.has_security_option("selinux")
     }
 
+    /// Returns the security options of every container. Docker's snap cannot start one with `no-new-privileges`, which
+    /// forbids its change of AppArmor profile.
+    pub(super) fn security_options(&self) -> Vec<String> {
+        let is_snap = self.info.docker_root_dir.as_ref().is_some_and(|folder| folder.starts_with("/var/snap/"))
+            || self.info.operating_system.as_ref().is_some_and(|system| system.starts_with("Ubuntu Core"));
+        if is_snap { Vec::new() } else { vec!["no-new-privileges".to_owned()] }
+    }
+
     /// Returns its architecture, as in `x86_64`.
     pub(super) fn architecture(&self) -> &str {
         self.info.architecture.as_deref().unwrap_or_default()

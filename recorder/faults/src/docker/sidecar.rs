@@ -3,7 +3,9 @@
 //! They run this recorder's executable, mounted from the host, so that both ends are the same build.
 
 use std::collections::{HashMap, VecDeque};
-use std::os::unix::fs::MetadataExt;
+use std::fs::{File, Permissions};
+use std::io;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -11,6 +13,7 @@ use std::time::Duration;
 use bollard::container::AttachContainerResults;
 use bollard::models::{ContainerCreateBody, HostConfig, Mount, MountType, RestartPolicy, RestartPolicyNameEnum};
 use bollard::query_parameters::{AttachContainerOptionsBuilder, CreateContainerOptionsBuilder};
+use nix::unistd::geteuid;
 use run_folder::shell::quoted;
 use tracing::debug;
 // bollard returns tonic's streams; this trait reads them.
@@ -139,9 +142,20 @@ impl Engine {
         let made_in = unique();
         let name = format!("laggard-{}-{}-{made_in}", spec.role.as_ref(), spec.cluster.cluster());
         debug!(name, network = ?spec.network, "starting a sidecar");
+        let options = Some(CreateContainerOptionsBuilder::new().name(&name).build());
         let body = self.sidecar_body(spec, &made_in)?;
-        let options = CreateContainerOptionsBuilder::new().name(&name).build();
-        let created = self.call(self.docker.create_container(Some(options), body)).await;
+        let mut created = self.call(self.docker.create_container(options.clone(), body)).await;
+        // The engine may be unable to read the program where it is installed, as on NFS, or if it is a snap.
+        if let (Err(failure), Some(folder)) = (&created, &spec.socket_dir)
+            && failure.message().contains(&*spec.executable.to_string_lossy())
+        {
+            let executable = copy_program(&spec.executable, folder).map_err(|error| {
+                Error::environment(format!("cannot copy the recorder to {} for Docker: {error}", folder.display()))
+                    .hint("choose another --data-dir, or use --cluster sandbox")
+            })?;
+            let body = self.sidecar_body(&SidecarSpec { executable, ..spec.clone() }, &made_in)?;
+            created = self.call(self.docker.create_container(options, body)).await;
+        }
         let id = created.map_err(|failure| self.explain_sidecar(spec, "to create", &name, &failure))?.id;
         let starting = async {
             // Attached before the start, so that no output is lost.
@@ -171,7 +185,7 @@ impl Engine {
             let group = std::fs::metadata(folder).map_err(|error| unreadable(folder, &error))?.gid();
             groups = Some(vec![group.to_string()]);
         }
-        let mut security = vec!["no-new-privileges".to_owned()];
+        let mut security = self.security_options();
         if self.has_selinux() {
             // Otherwise the mounted files would have to be relabelled on the host.
             security.push("label=disable".into());
@@ -217,7 +231,8 @@ impl Engine {
                 "the Docker engine at {} cannot access this machine's files ({message})",
                 self.socket()
             ))
-            .hint("run Docker directly on this machine, not in a VM or another container");
+            .hint("run Docker directly on this machine, not in a VM or another container, or use --cluster sandbox")
+            .hint("with Docker's snap, set --dir to a folder in your home");
         }
         if message.contains(RECORDER_INSIDE) && message.contains("permission denied") {
             let path = quoted(&spec.executable.to_string_lossy());
@@ -236,6 +251,20 @@ impl Engine {
         }
         self.explain(&format!("{what} container {name}"), failure)
     }
+}
+
+/// Copies a program into the folder for sockets, once for all sidecars, and returns the copy's path.
+fn copy_program(program: &Path, folder: &Path) -> io::Result<PathBuf> {
+    let path = folder.join("recorder");
+    // The folder's group may add files to it.
+    if !path.symlink_metadata().is_ok_and(|copy| copy.is_file() && copy.uid() == geteuid().as_raw()) {
+        let mut copy = File::options().write(true).create_new(true).mode(0o700).open(&path)?;
+        io::copy(&mut File::open(program)?, &mut copy)?;
+        copy.set_permissions(Permissions::from_mode(0o755))?;
+        // Written now, so that it does not slow etcd's disk during the run.
+        copy.sync_all()?;
+    }
+    Ok(path)
 }
 
 /// Stores the end of a container's output, until the container ends.

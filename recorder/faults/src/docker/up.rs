@@ -258,7 +258,7 @@ impl Creation<'_> {
             port_bindings: Some(HashMap::from([(exposed.clone(), Some(vec![binding]))])),
             mounts: Some(vec![data]),
             cap_drop: Some(vec!["ALL".into()]),
-            security_opt: Some(vec!["no-new-privileges".into()]),
+            security_opt: Some(engine.security_options()),
             readonly_rootfs: Some(true),
             // The engine's limit of open files is kept: an engine without full privileges (rootless, in a container)
             // cannot raise it, and fails to start a container that requests it.

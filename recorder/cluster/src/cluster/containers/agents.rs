@@ -78,8 +78,8 @@ pub async fn mechanisms(engine: &Engine, folder: &Path) -> Result<Vec<Mechanism>
 
 fn listen(folder: &Path) -> Result<Listener> {
     let listener = Listener::open(folder)?;
-    // A sidecar's root is an ordinary user here, but in this folder's group.
-    let modes = [(folder.to_path_buf(), 0o770), (folder.join(SOCKET), 0o660)];
+    // A sidecar's root is an ordinary user here, but in this folder's group. The sticky bit protects a copied recorder.
+    let modes = [(folder.to_path_buf(), 0o1770), (folder.join(SOCKET), 0o660)];
     for (path, mode) in modes {
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))
             .map_err(|error| Error::run(format!("{}: {error}", path.display())))?;
@@ -109,6 +109,13 @@ async fn expect(
     };
     let mut agents = Vec::new();
     for (((agent, process), sidecar), name) in come.into_iter().zip(&mut sidecars).zip(names) {
+        // The kernel's id for a process that this one cannot see.
+        if process == 0 {
+            return Err(Error::environment(
+                "the Docker engine runs in another PID namespace, so the recorder cannot see the containers' processes",
+            )
+            .hint("use --cluster sandbox, or run the recorder next to the engine (in a container: with --pid=host)"));
+        }
         // The socket's folder is writable for a group, so another process could have connected.
         if engine.state(&sidecar.id).await?.pid != Some(process) {
             return Err(Error::run(format!(
