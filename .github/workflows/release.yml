@@ -29,6 +29,21 @@ jobs:
           path: target/dist/*
           if-no-files-found: error
 
+  # The container above has no Docker engine, so the wheel is tried with Compose on the runner itself.
+  compose:
+    needs: build
+    runs-on: ubuntu-24.04
+    env:
+      LAGGARD_REQUIRE_ALL: "1"
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v5
+        with:
+          name: ubuntu-24.04
+          path: target/dist
+      - run: .ci/need etcd=etcd-server etcdctl=etcd-client ip=iproute2 iptables-restore=iptables python:ensurepip=python3-venv
+      - run: tests/support/dist-compose target/dist
+
   # Without the recorder, which needs Linux.
   build-analyze:
     strategy:
@@ -68,7 +83,7 @@ jobs:
           if-no-files-found: error
 
   release:
-    needs: [build, build-analyze]
+    needs: [build, compose, build-analyze]
     runs-on: ubuntu-latest
     permissions:
       contents: write
