@@ -147,8 +147,10 @@ fn fork_recorder(members: &ClusterSource, batch: &Batch, places: &Places, log: &
         }
         ClusterSource::Programs(_) | ClusterSource::Containers(_) | ClusterSource::Hosts(..) => (None, None),
     };
-    let code = match members {
-        ClusterSource::Programs(_) => sandbox::run_inside(|| to_exit_code(batch.record(members, places, log))),
+    let code = match (members, batch.runs.first()) {
+        (ClusterSource::Programs(_), Some((run, _))) => {
+            sandbox::run_for(&run.spec.cluster, || to_exit_code(batch.record(members, places, log)))
+        }
         _ => subprocess::run_here(|| to_exit_code(batch.record(members, places, log))),
     };
     // A killed sandbox has not cleaned up; none of its processes uses the data any more.

@@ -25,7 +25,9 @@ use recorder_system::error::{OptionError, Result};
 use recorder_system::units::{Millis, Percent};
 use run_folder::Label;
 
-use run_folder::spec::{Attachment, ClientPlace, ClusterSpec, FaultSpec, Load, Pacing, RunSpec, Target, WorkloadSpec};
+use run_folder::spec::{
+    Attachment, ClientPlace, ClusterSpec, FaultSpec, Load, Loopback, Mechanism, Pacing, RunSpec, Target, WorkloadSpec,
+};
 
 use crate::cli::fault::FaultArgs;
 use crate::cli::{FaultKind, LoadArgs, Places, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
@@ -282,6 +284,8 @@ fn planned(
     {
         workload.attachment = Attachment::Member(members[0].clone());
     }
+    let mut mechanisms = faults.iter().map(|fault| fault.mechanism).chain([shared.mechanism]);
+    let loopback = mechanisms.any(|mechanism| mechanism == Some(Mechanism::Relay)).then_some(Loopback::Relay);
     let also = faults.split_off(faults.len().min(1));
     let spec = RunSpec {
         label: label.clone(),
@@ -291,6 +295,7 @@ fn planned(
             database: parts::database(shared)?,
             conditions,
             congestion_control: shared.conditions.congestion_control,
+            loopback,
             ..ClusterSpec::sandbox(nodes)
         },
         workload,

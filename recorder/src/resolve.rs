@@ -11,9 +11,11 @@ mod external;
 mod fit;
 mod in_use;
 mod keys;
+pub(crate) mod machine;
 mod policy;
 pub(crate) mod requirements;
 mod roles;
+pub(crate) mod sandbox;
 
 use std::path::Path;
 

@@ -37,7 +37,7 @@ fn a_socket_without_permission_is_told_with_what_to_do() {
     let host = format!("unix://{}", socket.display());
     // Root may use any socket, so the test uses a thread that switches to the user `nobody`.
     let trying = std::thread::spawn(move || {
-        if nix::unistd::geteuid().is_root() {
+        if std::os::unix::net::UnixStream::connect(&socket).is_ok() {
             // SAFETY: the raw call changes this thread alone, and needs no memory.
             assert_eq!(unsafe { libc::syscall(libc::SYS_setresuid, 65_534, 65_534, 65_534) }, 0);
         }

@@ -19,7 +19,7 @@ use recorder_faults::faults::protocol::{Counters, HealReason, Injection, Report,
 use recorder_faults::faults::seccomp::serve;
 use recorder_faults::sandbox;
 use recorder_system::clock::monotonic_ns;
-use run_folder::spec::{Distribution, Effect, Shape};
+use run_folder::spec::{ClusterSpec, Distribution, Effect, Loopback, Shape};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 const NOBODY: u32 = 65_534;
@@ -34,7 +34,12 @@ fn main() -> ExitCode {
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         // The recorder's own program starts the supervisor with the same arguments.
         ["supervise", latency_us] => ExitCode::from(serve::serve(latency_us.parse().expect("a number"))),
-        ["inside", place] => ExitCode::from(sandbox::run_inside(|| in_sandbox(Path::new(place))).expect("a sandbox")),
+        ["inside", place] => {
+            let lacks_namespaces = sandbox::try_inside(sandbox::network::try_here).expect("a trial").is_err();
+            let spec =
+                ClusterSpec { loopback: lacks_namespaces.then_some(Loopback::Direct), ..ClusterSpec::sandbox(3) };
+            ExitCode::from(sandbox::run_for(&spec, || in_sandbox(&spec, Path::new(place))).expect("a sandbox"))
+        }
         // A filter that excludes this test.
         [first, ..] if !(first.starts_with('-') || "slow_disk".contains(first)) => ExitCode::SUCCESS,
         _ => outside(),
@@ -56,8 +61,8 @@ fn outside() -> ExitCode {
         status.success()
     };
     let mut passed = run("this user", Command::new(&program).arg("inside").arg(place.path().join("own")));
-    if nix::unistd::geteuid().is_root() {
-        std::os::unix::fs::chown(place.path(), Some(NOBODY), Some(NOBODY)).expect("root may give a folder away");
+    // Root without capabilities cannot give a folder away, and is an ordinary user already.
+    if nix::unistd::geteuid().is_root() && std::os::unix::fs::chown(place.path(), Some(NOBODY), Some(NOBODY)).is_ok() {
         let mut command = Command::new("setpriv");
         command.args([&format!("--reuid={NOBODY}"), &format!("--regid={NOBODY}"), "--clear-groups"]);
         command.args(["--bounding-set=-all", "--inh-caps=-all", "--no-new-privs"]);
@@ -66,13 +71,11 @@ fn outside() -> ExitCode {
     if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn in_sandbox(place: &Path) -> u8 {
+fn in_sandbox(spec: &ClusterSpec, place: &Path) -> u8 {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
         let program = etcd::Program::find(None, None).expect("etcd is there").with_supervised_disk();
-        let mut cluster = Cluster::up(&vec![program; 3], &run_folder::spec::ClusterSpec::sandbox(3), place, None)
-            .await
-            .expect("supervised members come up");
+        let mut cluster = Cluster::up(&vec![program; 3], spec, place, None).await.expect("supervised members come up");
         let leader = cluster.leader().await.expect("members answer").expect("there is a leader");
 
         let mut disk = cluster.platform.fault_process(Site::Disk(leader)).expect("it is supervised");

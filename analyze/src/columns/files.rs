@@ -47,7 +47,7 @@ pub(super) const FAULTS: &[Documented] = documented! {
     "peer", "number",
         "index of the peer, if the fault affected only the target's traffic with that peer; otherwise null";
     "direction", "text", "egress, ingress or both, seen from the target; empty for non-network faults";
-    "mechanism", "text", "injection method: queue, netem, signals, cgroup, seccomp or engine";
+    "mechanism", "text", "injection method: queue, netem, relay, signals, cgroup, seccomp or engine";
     "commands", "text", "the rules or commands that injected the fault, one per line";
     "asked_ns", "ns", "requested start of the fault, from the end of the warm-up";
     "asked_clear_ns", "ns", "requested end of the fault; null while the end time is not yet known";

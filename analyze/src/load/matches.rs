@@ -113,6 +113,7 @@ impl Matches {
                 Message::from(format!("it matches in sweep {sweep}; select that with ")) + OptionName::Sweep
             }
             (Some(None), _) => Message::from("it matches runs outside of sweeps; omit ") + OptionName::Sweep,
+            (None, _) if let Some(reason) = self.explain_left_out(pattern)? => reason.into(),
             (None, _) => {
                 let labels = entries.iter().filter(|entry| self.is_in_sweep(entry)).map(Entry::label).collect();
                 return Err(no_match(OptionName::Pattern.into(), pattern, labels, &self.selection.dir));
@@ -122,6 +123,18 @@ impl Matches {
         Err(Error::nothing(
             OptionName::Pattern + format!(" {:?} matches no label in {scope}\nhint: ", pattern.as_str()) + hint,
         ))
+    }
+
+    /// Says why the selected sweeps have no runs with this pattern, if one of them left such experiments out.
+    fn explain_left_out(&self, pattern: &Pattern) -> Result<Option<String>> {
+        let plans = self.catalog.plans()?;
+        let mut selected = plans.iter().rev().filter(|(id, _)| self.sweep.as_ref().is_none_or(|sweep| sweep == *id));
+        Ok(selected.find_map(|(id, dir)| {
+            let left_out = SweepManifest::read(dir, id).ok()?.left_out?;
+            let labels: Vec<_> = left_out.labels.iter().map(ToString::to_string).collect();
+            let reason = left_out.describe(id, "these experiments");
+            pattern.matches_any(&labels).then(|| format!("{reason}; `recorder doctor` says how to get what is missing"))
+        }))
     }
 
     /// Returns the skipped folders that may have a selected sweep and label.

@@ -4,8 +4,10 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 
 use findings::design::Factors;
+use findings::text::enumerate;
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
+use run_folder::sweep::LeftOut;
 use run_folder::{Part, Status, SweepManifest};
 
 use super::catalog::{Entry, SkipReason};
@@ -247,6 +249,23 @@ impl<'a> Inventory<'a> {
         if missing.iter().any(|run| run.name.is_none()) {
             let problem = format!("sweep {id} is missing {}; ", counted(missing.len(), "run"));
             messages.warn(Message::left_out(problem) + self.next_step(&plan, dir));
+        }
+        if let Some(left_out) = &plan.left_out {
+            self.add_left_out(id, left_out, messages);
+        }
+    }
+
+    /// Adds the experiments that the recording machine could not do, which `--resume` would not add.
+    fn add_left_out(&mut self, id: &str, left_out: &LeftOut, messages: &mut Messages) {
+        let known = self.missing.len();
+        for label in &left_out.labels {
+            let absent = MissingRun::new(Some(id), left_out.describe(id, "it"));
+            self.add(MissingRun { labels: vec![label.to_string()], ..absent });
+        }
+        let selected = self.missing[known..].iter().filter(|run| run.is_selected);
+        let labels: Vec<_> = selected.flat_map(|run| run.labels.clone()).collect();
+        if !labels.is_empty() {
+            messages.warn(Message::left_out(left_out.describe(id, &enumerate(&labels, 3))));
         }
     }
 

@@ -37,7 +37,7 @@ table_row! {
         target: Option<String>, "text",
             "names of the members that the fault hit; the requested target if it was never injected";
         target_role: Option<String>, "text", "the target's role at injection: leader or follower; null if unknown";
-        mechanism: Option<String>, "text", "injection method: queue, netem, signals, cgroup, seccomp or engine";
+        mechanism: Option<String>, "text", "injection method: queue, netem, relay, signals, cgroup, seccomp or engine";
         from_s: Option<f64>, "s", "measured start of the fault, from the end of the warm-up";
         to_s: Option<f64>, "s", "measured end of the fault, from the end of the warm-up";
         confirmed: Option<bool>, "yes/no", "whether measurements confirm the fault; null if not checked, or if it had nothing to act on";

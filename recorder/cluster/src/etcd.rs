@@ -10,7 +10,7 @@ pub mod problem;
 pub mod process;
 pub mod quota;
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -30,6 +30,37 @@ const OLDEST_VERSION: [u32; 3] = [3, 4, 0];
 /// Name of a member by index.
 pub fn member_name(index: impl std::fmt::Display) -> String {
     format!("etcd{index}")
+}
+
+/// The ports of a member.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MemberPorts {
+    pub(crate) client: u16,
+    pub(crate) peer: u16,
+}
+
+/// The addresses and ports of a cluster's members.
+#[derive(Debug, Clone)]
+pub(crate) struct Layout {
+    pub(crate) addresses: Vec<Ipv4Addr>,
+    pub(crate) advertised: MemberPorts,
+    /// Other than the advertised ports if a relay has those.
+    pub(crate) listening: MemberPorts,
+}
+
+impl Layout {
+    /// Returns the layout of members that each have a host or a network namespace.
+    pub(crate) fn with_default_ports(addresses: Vec<Ipv4Addr>) -> Self {
+        let ports = MemberPorts { client: CLIENT_PORT, peer: PEER_PORT };
+        Self { addresses, advertised: ports, listening: ports }
+    }
+
+    /// Returns the address for a member's samplers, which no fault slows down.
+    pub(crate) fn own_address(&self, member: usize) -> SocketAddr {
+        let address = self.addresses[member];
+        let address = if address.is_loopback() { address } else { Ipv4Addr::LOCALHOST };
+        (address, self.listening.client).into()
+    }
 }
 
 /// An etcd program and its version.
@@ -149,20 +180,22 @@ impl Program {
         Self { supervised: self.supervised || disk_latency_us > 0, disk_latency_us, ..self }
     }
 
-    /// Returns the flags of member `index` of a cluster at these addresses; they are recorded in the manifest.
-    pub(crate) fn flags_of(&self, addresses: &[Ipv4Addr], index: usize, data_dir: &Path) -> Vec<String> {
+    /// Returns the flags of member `index` of a cluster with this layout; they are recorded in the manifest.
+    pub(crate) fn flags_of(&self, layout: &Layout, index: usize, data_dir: &Path) -> Vec<String> {
+        let Layout { addresses, advertised, listening } = layout;
         let host = addresses[index];
         let (clients, peers) = (scheme(&self.flags, TLS), scheme(&self.flags, PEER_TLS));
-        let peer = |(index, host)| format!("{}={peers}://{host}:{PEER_PORT}", member_name(index));
+        let peer = |(index, host)| format!("{}={peers}://{host}:{}", member_name(index), advertised.peer);
         let initial_cluster: Vec<_> = addresses.iter().enumerate().map(peer).collect();
+        let client_addresses = [(host, listening.client).into(), layout.own_address(index)];
+        let client_urls = client_addresses.iter().dedup().map(|address| format!("{clients}://{address}")).join(",");
         let own = vec![
             format!("--name={}", member_name(index)),
             format!("--data-dir={}", data_dir.display()),
-            // The samplers use the loopback, which no fault slows down.
-            format!("--listen-client-urls={clients}://{host}:{CLIENT_PORT},{clients}://127.0.0.1:{CLIENT_PORT}"),
-            format!("--advertise-client-urls={clients}://{host}:{CLIENT_PORT}"),
-            format!("--listen-peer-urls={peers}://{host}:{PEER_PORT}"),
-            format!("--initial-advertise-peer-urls={peers}://{host}:{PEER_PORT}"),
+            format!("--listen-client-urls={client_urls}"),
+            format!("--advertise-client-urls={clients}://{host}:{}", advertised.client),
+            format!("--listen-peer-urls={peers}://{host}:{}", listening.peer),
+            format!("--initial-advertise-peer-urls={peers}://{host}:{}", advertised.peer),
             format!("--initial-cluster={}", initial_cluster.join(",")),
             "--initial-cluster-token=laggard".into(),
         ];

@@ -5,8 +5,9 @@
 //! recorder is silent for too long.
 //!
 //! [`kinds`] parses each kind of fault and names its mechanisms. The mechanisms are [`netem`] and [`queue`] for packets,
-//! [`process`] for members' processes and containers, and [`seccomp`] for slow disks. [`evidence`] judges whether a
-//! fault had the requested effect; [`leftovers`] removes faults left behind by killed recorders.
+//! [`relay`] for delays without namespaces, [`process`] for members' processes and containers, and [`seccomp`] for slow
+//! disks. [`evidence`] judges whether a fault had the requested effect; [`leftovers`] removes faults left behind by
+//! killed recorders.
 
 pub mod conflicts;
 pub mod congestion_control;
@@ -22,6 +23,7 @@ pub mod placement;
 pub mod process;
 pub mod protocol;
 pub mod queue;
+pub mod relay;
 pub mod seccomp;
 mod shape;
 pub mod target;
@@ -52,9 +54,9 @@ pub fn choose_mechanism(
         return works(requested).map(|()| requested);
     }
     let mut refused = Vec::new();
-    for mechanism in kinds::mechanisms(effect) {
-        match works(*mechanism) {
-            Ok(()) => return Ok(*mechanism),
+    for mechanism in kinds::automatic_mechanisms(effect) {
+        match works(mechanism) {
+            Ok(()) => return Ok(mechanism),
             Err(error) => {
                 tracing::debug!(?mechanism, %error, "mechanism is not available");
                 refused.push(error);
@@ -64,18 +66,16 @@ pub fn choose_mechanism(
     Err(Error::environment(Error::join(refused)))
 }
 
-/// Checks that the programs which a fault may need are installed, without running them.
+/// Checks that the programs which a mechanism needs are installed, without running them.
 ///
 /// # Errors
 /// An environment error that says what to install.
-pub fn check_programs(requested: Option<Mechanism>, effect: Effect) -> Result<()> {
-    let candidates = requested.as_ref().map_or(kinds::mechanisms(effect), std::slice::from_ref);
-    let check = |mechanism: &Mechanism| match mechanism {
+pub fn check_programs(mechanism: Mechanism) -> Result<()> {
+    match mechanism {
         Mechanism::Netem => netem::check_programs(),
         Mechanism::Queue => queue::rules::Filter::find().map(drop),
-        Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp | Mechanism::Engine | Mechanism::Request => Ok(()),
-    };
-    candidates.iter().map(check).reduce(Result::or).unwrap_or(Ok(()))
+        _ => Ok(()),
+    }
 }
 
 /// Tries a mechanism in the calling thread's network namespace, without affecting any packet or member.
@@ -84,7 +84,7 @@ pub fn try_here(mechanism: Mechanism) -> Result<()> {
         Mechanism::Netem => netem::try_here(),
         Mechanism::Queue => queue::try_here(),
         Mechanism::Cgroup => process::cgroup::try_here(),
-        Mechanism::Signals | Mechanism::Request => Ok(()),
+        Mechanism::Relay | Mechanism::Signals | Mechanism::Request => Ok(()),
         Mechanism::Seccomp => seccomp::try_here(),
         Mechanism::Engine => Err(Error::environment(
             "--mechanism engine only works on containers, but these members are plain processes",
@@ -121,8 +121,8 @@ pub fn prepare(injection: &Injection) -> Result<Box<dyn Fault>> {
         Mechanism::Queue => Box::new(queue::QueueFault::prepare(injection)?),
         Mechanism::Netem => Box::new(netem::NetemFault::prepare(injection)?),
         Mechanism::Signals | Mechanism::Cgroup | Mechanism::Engine => Box::new(process::prepare(injection)?),
-        Mechanism::Seccomp => {
-            return Err(Error::run("internal error: an fsync fault was sent to the wrong helper process"));
+        Mechanism::Seccomp | Mechanism::Relay => {
+            return Err(Error::run("internal error: a fault was sent to the wrong helper process"));
         }
         Mechanism::Request => {
             return Err(Error::run("internal error: a maintenance task was sent to the fault injector"));

@@ -10,6 +10,7 @@ mod restriction;
 
 use std::collections::BTreeSet;
 use std::fs::File;
+use std::io;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::path::{Path, PathBuf};
 
@@ -21,15 +22,49 @@ use nix::sys::prctl;
 use nix::sys::signal::Signal;
 use nix::unistd::{ForkResult, Pid, fork, getegid, geteuid, getppid, setpgid};
 use recorder_system::error::{Error, Result};
-use recorder_system::subprocess::Supervisor;
+use recorder_system::messages::Connection;
+use recorder_system::subprocess::{self, Supervisor};
+use run_folder::spec::ClusterSpec;
 
 use self::restriction::namespaces_refused;
+
+/// Runs `inside` in a child process that can start this cluster, and returns its exit code. See [`run_inside`].
+pub fn run_for(cluster: &ClusterSpec, inside: impl FnOnce() -> u8) -> Result<u8> {
+    if cluster.loopback.is_some() { subprocess::run_here(inside) } else { run_inside(inside) }
+}
+
+/// Runs `trial` in new namespaces, and prints nothing. The inner result is the trial's, or says why there are no
+/// namespaces. Must be called while the process has a single thread.
+pub fn try_inside(trial: impl FnOnce() -> Result<()>) -> Result<Result<()>> {
+    subprocess::find_out(|| {
+        let (receiver, sender) = Connection::pair().map_err(trial_failed)?;
+        if let Err(error) = fork_init(move |setup| u8::from(sender.send(&setup.and_then(|()| trial())).is_err())) {
+            return Ok(Err(error));
+        }
+        receiver.receive().map_err(trial_failed)?.ok_or_else(|| trial_failed(io::ErrorKind::UnexpectedEof.into()))
+    })
+}
+
+fn trial_failed(error: io::Error) -> Error {
+    Error::environment(format!("cannot test this machine's namespaces: {error}"))
+}
 
 /// Runs `inside` as pid 1 of new namespaces and returns its exit code.
 ///
 /// Must be called while the process has a single thread. `inside` starts with signals blocked, so that none is lost before
 /// it has handlers. The second signal kills the sandbox.
 pub fn run_inside(inside: impl FnOnce() -> u8) -> Result<u8> {
+    fork_init(|setup| match setup {
+        Ok(()) => inside(),
+        Err(error) => {
+            recorder_system::reporter::error(&error);
+            recorder_system::error::exit_code::ENVIRONMENT
+        }
+    })
+}
+
+/// Forks pid 1 of new namespaces, which calls `inside` with the result of its setup.
+fn fork_init(inside: impl FnOnce(Result<()>) -> u8) -> Result<u8> {
     let mut supervisor = Supervisor::killing_at_second_signal()?;
     let death_signal = ParentDeathSignal::of_this_process();
     enter_namespaces()?;
@@ -39,14 +74,7 @@ pub fn run_inside(inside: impl FnOnce() -> u8) -> Result<u8> {
     match unsafe { fork() }.map_err(|errno| refused("forking into the PID namespace", errno))? {
         ForkResult::Child => {
             drop(parent_end);
-            let code = match become_init(parent_alive) {
-                Ok(()) => inside(),
-                Err(error) => {
-                    recorder_system::reporter::error(&error);
-                    recorder_system::error::exit_code::ENVIRONMENT
-                }
-            };
-            std::process::exit(i32::from(code));
+            std::process::exit(i32::from(inside(become_init(parent_alive))));
         }
         ForkResult::Parent { child } => {
             drop(parent_alive);
@@ -90,7 +118,11 @@ fn enter_namespaces() -> Result<()> {
     if uid.is_root() && unshare(needed).is_ok() {
         return Ok(());
     }
-    unshare(CloneFlags::CLONE_NEWUSER | needed).map_err(|errno| namespaces_refused(&errno.to_string()))?;
+    unshare(CloneFlags::CLONE_NEWUSER | needed).map_err(|errno| match errno {
+        // Its usual text would be "No space left on device".
+        Errno::ENOSPC => namespaces_refused("their limit is reached"),
+        errno => namespaces_refused(errno.desc()),
+    })?;
     // AppArmor may allow an ordinary user to create a namespace, and then forbid every action in it.
     let write = |file: &str, text: String| {
         std::fs::write(file, text).map_err(|error| namespaces_refused(&format!("{file}: {error}")))
@@ -114,15 +146,11 @@ fn become_init(parent_alive: OwnedFd) -> Result<()> {
     setpgid(Pid::from_raw(0), Pid::from_raw(0)).map_err(|errno| refused("creating a process group", errno))?;
     let none: Option<&Path> = None;
     mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none)
-        .map_err(|errno| refused("making mounts private", errno))?;
+        .map_err(|errno| namespaces_refused(&format!("cannot mount: {errno}")))?;
     let safe = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     // Without its own /proc, pids in here would name processes of the host.
     mount(Some("proc"), "/proc", Some("proc"), safe, none).map_err(|errno| match errno {
-        Errno::EPERM => Error::environment(
-            "cannot set up the sandbox: mounting /proc is not permitted, because parts of /proc are masked, as is \
-             usual in containers",
-        )
-        .hint("start the container with `--security-opt systempaths=unconfined --security-opt seccomp=unconfined`"),
+        Errno::EPERM => namespaces_refused("parts of /proc are masked"),
         errno => refused("mounting /proc", errno),
     })?;
     // iptables keeps its lock in `/run`; the host's is not writable without root, and must not be locked from here.

@@ -73,7 +73,7 @@ pub use writer::{AppWriter, FaultsWriter, OperationsWriter, SamplesWriter};
 /// Version of everything in a run folder. It is raised when a reader of the older version would misread the newer one;
 /// added columns and manifest fields do not raise it. docs/formats.md lists the versions. Each run is written in the lowest
 /// version that can hold it, so that older programs go on reading the others.
-pub const FORMAT_VERSION: u32 = 13;
+pub const FORMAT_VERSION: u32 = 14;
 /// The lowest version that is written.
 pub const BASE_FORMAT_VERSION: u32 = 2;
 

@@ -59,7 +59,10 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if workload.attachment == Attachment::Pinned || self.faults().any(|fault| fault.target == Target::OtherFollower)
+        if self.cluster.loopback.is_some() {
+            14
+        } else if workload.attachment == Attachment::Pinned
+            || self.faults().any(|fault| fault.target == Target::OtherFollower)
         {
             13
         } else if workload.attachment == Attachment::Follower {
@@ -180,6 +183,19 @@ pub struct ClusterSpec {
     /// TCP's congestion control. Absent in the runs of older recorders, which used the host's and did not measure it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub congestion_control: Option<CongestionControl>,
+    /// Present if a sandbox's members run on this machine's loopback ports, instead of in namespaces.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loopback: Option<Loopback>,
+}
+
+/// How members on loopback ports are connected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Loopback {
+    /// Directly, so that nothing can be delayed.
+    Direct,
+    /// Through the recorder's TCP relay.
+    Relay,
 }
 
 impl ClusterSpec {
@@ -192,6 +208,7 @@ impl ClusterSpec {
             database: None,
             conditions: Conditions::default(),
             congestion_control: None,
+            loopback: None,
         }
     }
 }
@@ -225,7 +242,7 @@ impl DatabaseSpec {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Backend {
-    /// etcd processes in namespaces created by the recorder; needs neither Docker nor root.
+    /// etcd processes that the recorder starts, in namespaces or on loopback ports; needs neither Docker nor root.
     Sandbox,
     /// Containers of a Docker engine on this machine.
     Docker,

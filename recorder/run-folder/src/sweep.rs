@@ -73,6 +73,25 @@ pub struct SweepManifest {
     pub ended_unix_ns: Option<i64>,
     /// The runs, in the order in which they are made.
     pub runs: Vec<SweepRun>,
+    /// The experiments of a built-in plan that the machine could not record. They are not among the runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<LeftOut>,
+}
+
+/// Experiments that a sweep left out.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeftOut {
+    /// Their labels.
+    pub labels: Vec<Label>,
+    /// What they need, and the machine lacked.
+    pub reason: String,
+}
+
+impl LeftOut {
+    /// Says why the sweep with this id lacks `what`.
+    pub fn describe(&self, id: &str, what: &str) -> String {
+        format!("sweep {id} could not record {what}: {}", crate::message::one_line(&self.reason))
+    }
 }
 
 /// Options of the command line that replaced values of the plan.
@@ -170,6 +189,7 @@ impl SweepManifest {
             started_unix_ns: now.timestamp_nanos_opt().unwrap_or(0),
             ended_unix_ns: None,
             runs: Vec::new(),
+            left_out: None,
         }
     }
 

@@ -11,7 +11,7 @@ use run_folder::spec::Backend;
 pub enum ClusterKind {
     /// The command chooses, and may have to ask for consent.
     Auto,
-    /// Linux namespaces.
+    /// Processes that the recorder starts on this machine.
     Sandbox,
     /// Containers, which are used without asking.
     Docker(Selection),
@@ -41,7 +41,8 @@ impl ClusterKind {
 #[derive(Debug, Clone, Copy)]
 pub struct ClusterParser(&'static [(&'static str, &'static str)]);
 
-const NEW_SANDBOX: (&str, &str) = ("sandbox", "Processes in dedicated Linux namespaces; needs neither Docker nor root");
+const NEW_SANDBOX: (&str, &str) =
+    ("sandbox", "Processes in namespaces or on loopback ports; needs neither Docker nor root");
 
 impl ClusterParser {
     pub(super) const FOR_RUNS: Self = Self(&[

@@ -207,8 +207,8 @@ pub(super) const AUTO: &str = "auto";
 
 fn mechanism_parser() -> impl TypedValueParser<Value = Option<Mechanism>> {
     let auto = PossibleValue::new(AUTO).help(
-        "Use the first available: netem or queue for packets, cgroup or signals for CPU, seccomp for disks; in \
-         containers, engine for pause and cpu",
+        "Use the first available: netem, queue or relay for the network, cgroup or signals for CPU, seccomp for disks; \
+         in containers, engine for pause and cpu",
     );
     let mechanisms = Mechanism::value_variants().iter().filter_map(ValueEnum::to_possible_value);
     PossibleValuesParser::new(std::iter::once(auto).chain(mechanisms))
@@ -254,6 +254,8 @@ options! {
         #[arg(long, num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_possible_values = true, help_heading = "Fault")]
         pub follow_leader: bool,
         /// Mechanism used to inject the fault
+        ///
+        /// Without a fault, `relay` records a baseline for runs with that mechanism.
         #[arg(long, value_parser = mechanism_parser(), default_value = AUTO, help_heading = "Fault")]
         // Not `Option`, which clap takes for an argument that may be missing.
         pub mechanism: std::option::Option<Mechanism>,

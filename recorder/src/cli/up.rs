@@ -64,7 +64,7 @@ pub struct UpCommand {
 /// What a cluster that stays up runs in, as typed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum UpKind {
-    /// Processes in dedicated Linux namespaces; needs neither Docker nor root
+    /// Processes in namespaces or on loopback ports; needs neither Docker nor root
     Sandbox,
     /// Docker containers on this machine
     Docker,

@@ -6,22 +6,26 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use recorder_cluster::cluster::containers;
 use recorder_cluster::etcd;
 use recorder_cluster::etcd::installed;
 use recorder_engine::app::definition;
 use recorder_faults::docker::Engine;
 use recorder_faults::docker::sidecar::recorder_path;
-use recorder_faults::faults::{self, Mechanism, seccomp};
-use recorder_faults::sandbox;
+use recorder_faults::faults::Mechanism;
 use recorder_system::data_dir;
 use recorder_system::error::{Error, Result, exit_code};
-use recorder_system::{file_system, programs, subprocess};
+use recorder_system::units::bytes_in_words;
+use recorder_system::{file_system, subprocess};
 use run_folder::known_faults::{self, version_numbers};
+use run_folder::spec::ClusterSpec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::cli::values::Nodes;
 use crate::cli::{EtcdOptions, Places};
 use crate::plan;
+use crate::resolve::machine::{self, Requirement};
 use crate::ui::terminal;
 
 /// The newest minor release of etcd that the recorder is tested with.
@@ -30,6 +34,15 @@ const CURRENT: [u32; 2] = [3, 7];
 const FSYNC_WRITES: usize = 50;
 /// etcd's entries are small, but at least a page is written to the disk.
 const FSYNC_BYTES: usize = 4096;
+
+/// What only some runs need, with what it makes possible.
+const OPTIONAL: [(&str, Requirement, &str); 5] = [
+    ("seccomp", Requirement::Mechanism(Mechanism::Seccomp), "available, so disk delays can be injected"),
+    ("namespaces", Requirement::Namespaces, "user, mount, pid and network"),
+    ("ip", Requirement::Ip, "installed"),
+    ("netem", Requirement::Mechanism(Mechanism::Netem), "the kernel can delay and drop packets"),
+    ("NFQUEUE", Requirement::Mechanism(Mechanism::Queue), "the recorder can delay and drop packets in user space"),
+];
 
 /// The result of a test.
 enum Finding {
@@ -52,11 +65,7 @@ pub(crate) fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
     };
     let mut ready = print("CPUs", &cpus)?;
     ready &= print("etcd", &etcd(options))?;
-    let ip = match programs::find("ip") {
-        Some(path) => Finding::Yes(path.display().to_string()),
-        None => Finding::Needed("not found; install iproute2".into()),
-    };
-    ready &= print("ip", &ip)?;
+    ready &= print("space", &space(place))?;
     ready &= print("fsync", &fsync(place))?;
     let cgroups = match Path::new("/sys/fs/cgroup/cgroup.controllers").exists() {
         true => Finding::Yes("version 2".into()),
@@ -64,12 +73,10 @@ pub(crate) fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
         false => Finding::Missing("none".into()),
     };
     print("cgroups", &cgroups)?;
-    let seccomp = match tried(seccomp::try_here)? {
-        Ok(()) => Finding::Yes("available, so disk delays can be injected".into()),
-        Err(error) => Finding::Missing(error),
-    };
-    print("seccomp", &seccomp)?;
-    let docker = match tried(engine)? {
+    for (name, requirement, benefit) in OPTIONAL {
+        print(name, &optional(requirement, benefit)?)?;
+    }
+    let docker = match tried(|| engine(place))? {
         Ok(engine) => Finding::Yes(engine),
         Err(error) => Finding::Missing(format!("{error}; Docker is optional, because the sandbox does not need it")),
     };
@@ -80,20 +87,11 @@ pub(crate) fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
             Err(error) => print("application", &Finding::Missing(error.one_line()))?,
         };
     }
-    // The other tests run in the sandbox; its exit code shows whether everything required works there.
-    let inside = || {
-        examine_inside().unwrap_or_else(|error| {
-            terminal::error(&error);
-            error.code()
-        })
-    };
-    match sandbox::run_inside(inside) {
-        Ok(exit_code::RUN_FAILED) => return Err(Error::already_reported(exit_code::RUN_FAILED)),
-        Ok(code) => ready &= code == 0,
-        Err(error) => ready &= print("namespaces", &Finding::Needed(error.one_line()))?,
-    }
-    terminal::data(if ready {
+    print("faults", &Finding::Yes(machine::working_faults()?))?;
+    terminal::data(if ready && machine::supports_packets()? {
         "runs can be recorded here"
+    } else if ready {
+        "runs can be recorded here, but packet loss and partitions need namespaces, ip, and netem or NFQUEUE"
     } else if matches!(docker, Finding::Yes(_)) {
         "runs cannot be recorded in a sandbox yet; fix the items marked NO, or use containers with --cluster docker"
     } else {
@@ -135,30 +133,34 @@ fn tried<T: Serialize + DeserializeOwned>(what: impl FnOnce() -> Result<T>) -> R
     subprocess::find_out(|| Ok(what().map_err(|error| error.one_line())))
 }
 
-/// Returns the Docker engine's version and the name of the helper image, which it builds if necessary.
-fn engine() -> Result<String> {
+/// Returns the Docker engine's version and the name of the helper image, once a helper has run as it does for a run.
+fn engine(results: &Path) -> Result<String> {
     super::block_on(async {
         let engine = Engine::connect().await?;
         let image = engine.ensure_helper_image(&recorder_path()?).await?;
+        let data = data_dir::default_for(&existing(results));
+        containers::mechanisms(&engine, &data.join(data_dir::unique_name("probe"))).await?;
         Ok(format!("engine {}, helper image {image}", engine.version()))
     })
 }
 
-fn examine_inside() -> Result<u8> {
-    let mut ready = print("namespaces", &Finding::Yes("user, mount, pid and network".into()))?;
-    let (netem, queue) = (faults::try_here(Mechanism::Netem), faults::try_here(Mechanism::Queue));
-    let finding = |own: &Result<()>, works: &str, other: &Result<()>, instead: &str| match (own, other) {
-        (Ok(()), _) => Finding::Yes(works.to_owned()),
-        (Err(error), Ok(())) => {
-            Finding::Missing(format!("unavailable, so {instead} will be used instead: {}", error.one_line()))
+fn optional(requirement: Requirement, benefit: &str) -> Result<Finding> {
+    Ok(match (requirement.problem()?, requirement) {
+        (Some(problem), _) => Finding::Missing(problem.one_line()),
+        (None, Requirement::Mechanism(mechanism)) if !machine::supports(mechanism)? => {
+            Finding::Missing("cannot be tried without namespaces and ip".to_owned())
         }
-        (Err(error), Err(_)) => Finding::Needed(error.one_line()),
-    };
-    let works = "the kernel can delay and drop packets";
-    ready &= print("netem", &finding(&netem, works, &queue, "NFQUEUE"))?;
-    ready &=
-        print("NFQUEUE", &finding(&queue, "the recorder can delay and drop packets in user space", &netem, "netem"))?;
-    Ok(if ready { 0 } else { exit_code::ENVIRONMENT })
+        (None, _) => Finding::Yes(benefit.to_owned()),
+    })
+}
+
+fn space(results: &Path) -> Finding {
+    let data = data_dir::default_for(results);
+    match (machine::check_space(&ClusterSpec::sandbox(Nodes::default().0), &data), file_system::free_bytes(&data)) {
+        (Err(error), _) => Finding::Needed(error.one_line()),
+        (Ok(()), Some(bytes)) => Finding::Yes(format!("{} free", bytes_in_words(bytes))),
+        (Ok(()), None) => Finding::Missing("unknown, because the file system reports no size".to_owned()),
+    }
 }
 
 /// Prints a finding; false when it prevents recording.

@@ -5,7 +5,6 @@
 //! that each can be verified, [`available_mechanisms`] tests what works on this machine, and [`outcome`] judges each
 //! run and its cluster.
 
-mod available_mechanisms;
 mod command_line;
 mod constraints;
 mod outcome;
@@ -13,6 +12,7 @@ pub(crate) mod random_timeline;
 mod report;
 
 use recorder_engine::run::PlannedRun;
+use recorder_faults::faults::Mechanism;
 use recorder_system::error::{OptionError, Result, exit_code};
 use recorder_system::units;
 use run_folder::manifest::Role;
@@ -24,7 +24,7 @@ use crate::commands::sweep::BETWEEN_RUNS_MS;
 use crate::launch::Stop;
 use crate::launch::progress::{Estimate, SweepProgress};
 use crate::plan::drawn_seed;
-use crate::resolve::{self, Purpose, Request, requirements};
+use crate::resolve::{self, Purpose, Request, machine, requirements};
 use crate::series::Series;
 use crate::ui::terminal;
 use outcome::Outcome;
@@ -33,6 +33,20 @@ use random_timeline::Timeline;
 /// Shorter runs have no time for faults and for the cluster's recovery.
 const LENGTH_MIN_MS: u64 = 10_000;
 const LENGTH_MAX_MS: u64 = 600_000;
+
+/// Returns the mechanisms that work in a sandbox. The relay is one only where no timeline can have a fault on packets.
+fn available_mechanisms() -> Result<Vec<Mechanism>> {
+    let mut available = Vec::new();
+    for mechanism in [Mechanism::Netem, Mechanism::Queue, Mechanism::Signals, Mechanism::Cgroup, Mechanism::Seccomp] {
+        if machine::supports(mechanism)? {
+            available.push(mechanism);
+        }
+    }
+    if !machine::supports_packets()? {
+        available.push(Mechanism::Relay);
+    }
+    Ok(available)
+}
 
 /// Records the generated timelines, or prints them, and returns the exit code. Must be called while the process has a
 /// single thread.
@@ -43,7 +57,7 @@ pub(crate) fn record(typed: &TortureCommand) -> Result<u8> {
     check_options(typed)?;
     let places = Places { cluster: ClusterKind::Sandbox, ..typed.places.clone() };
     let seed = typed.seed.unwrap_or_else(drawn_seed);
-    let available = available_mechanisms::find()?;
+    let available = available_mechanisms()?;
     let timelines = random_timeline::timelines(seed, typed.timelines, typed.length.0, &available);
     let name = Label::new(format!("torture{seed}"))?;
     let mut planned =

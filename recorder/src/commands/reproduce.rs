@@ -14,7 +14,7 @@ use super::run;
 use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};
 use crate::plan;
-use crate::resolve::{self, Purpose, Request, requirements};
+use crate::resolve::{self, Purpose, Request, machine, requirements};
 use crate::ui::terminal;
 
 /// Records the run again and returns the exit code.
@@ -32,6 +32,10 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
     let places = &cluster.pin(places);
     if spec.cluster.backend == Backend::Docker && cluster.backend() == Backend::Sandbox {
         move_from_containers_to_sandbox(&mut spec);
+    }
+    if cluster.backend() == Backend::Sandbox && spec.cluster.loopback.is_none() && !machine::has_namespaces()? {
+        terminal::line("warning: unlike the original, this run can only use loopback ports, so its results may differ");
+        forget_network(&mut spec);
     }
     let was_external = manifest.spec.cluster.backend == Backend::Endpoints;
     if spec.workload.filled && !cluster.is_exclusive() && !was_external && manifest.command != plan::bench::COMMAND {
@@ -104,6 +108,12 @@ fn spec_to_repeat(original: &RunFolder, manifest: &Manifest, places: &Places) ->
         }
     } else {
         spec = spec.with_used_mechanisms(&reader::faults(original)?);
+    }
+    if spec.cluster.loopback.is_some()
+        && let Some(option) = plan::conditions::other_cluster(places)
+    {
+        terminal::line(format_args!("warning: the original run used loopback ports; this run uses {option}"));
+        forget_network(&mut spec);
     }
     if (spec.cluster.backend == Backend::Hosts) == places.hosts.is_empty() {
         spec.workload.client_at = ClientPlace::Auto;
@@ -178,6 +188,15 @@ fn move_to_own_cluster(spec: &mut RunSpec, cluster: &ClusterKind) {
     ));
     spec.cluster = ClusterSpec { backend, nodes, etcd: EtcdSpec::default(), ..spec.cluster.clone() };
     spec.workload.client_at = ClientPlace::Auto;
+}
+
+/// Leaves the network, and the mechanisms of its faults, to be chosen again.
+fn forget_network(spec: &mut RunSpec) {
+    spec.cluster.loopback = None;
+    spec.cluster.congestion_control = None;
+    for fault in spec.fault.iter_mut().chain(&mut spec.also).filter(|fault| fault.effect.is_on_packets()) {
+        fault.mechanism = None;
+    }
 }
 
 /// Removes what only containers have from the spec.

@@ -26,6 +26,7 @@ pub(crate) fn record(mut planned: PlannedRun, options: &SharedOptions, repeats: 
 /// Records repeats until one fails. They share one measurement of capacity, because repeats must have the same rate.
 fn record_repeats(mut planned: PlannedRun, places: &Places, repeats: u32) -> Result<u8> {
     apply_load(&mut planned, places)?;
+    requirements::check_all([&planned.spec], places)?;
     let mut launcher = Launcher::new(places)?;
     let mut finished = 0;
     for repeat in 1..=repeats {

@@ -6,6 +6,7 @@ mod draft;
 mod estimate;
 mod gaps;
 mod job_file;
+mod left_out;
 mod parts;
 mod plan_table;
 mod preview;
@@ -61,6 +62,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
         terminal::line(format_args!("warning: {run} cannot be read, so it does not count as finished: {cause}"));
     }
 
+    left_out::print(&manifest);
     if args.dry_run {
         return preview::print_dry_run(&manifest, until.as_mut(), results).map(|()| 0);
     }

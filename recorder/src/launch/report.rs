@@ -7,7 +7,7 @@ use findings::text::{self, interference};
 use recorder_system::error::Result;
 use run_folder::in_words::{beside_the_mix, imitation_caveat};
 use run_folder::shell::dir_option;
-use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
+use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Loopback, Mechanism, Pacing};
 use run_folder::{Manifest, RunFolder, RunSpec};
 
 use crate::launch::progress::SweepProgress;
@@ -222,7 +222,12 @@ pub(crate) fn in_words(spec: &RunSpec, version: &str) -> String {
     let members = counted(spec.cluster.nodes.into(), noun);
     let members = match spec.cluster.backend {
         Backend::Sandbox | Backend::Hosts => {
-            let place = if spec.cluster.backend == Backend::Hosts { "on separate hosts" } else { "in a sandbox" };
+            let place = match spec.cluster.loopback {
+                Some(Loopback::Relay) => "in a sandbox on loopback ports, through a relay",
+                Some(Loopback::Direct) => "in a sandbox on loopback ports",
+                None if spec.cluster.backend == Backend::Hosts => "on separate hosts",
+                None => "in a sandbox",
+            };
             match spec.cluster.etcd.settings() {
                 settings if settings.is_empty() => format!("{members} running etcd {version} {place}"),
                 settings => format!("{members} running etcd {version} ({settings}) {place}"),

@@ -198,12 +198,17 @@ pub(crate) fn check_election_timeout(cluster: &ClusterSpec) -> Result<(), Option
 /// Returns the places for runs on these clusters: with a sandbox if any has conditions.
 pub(crate) fn places<'a>(
     places: &Places,
-    mut clusters: impl Iterator<Item = &'a ClusterSpec>,
+    clusters: impl Iterator<Item = &'a ClusterSpec>,
 ) -> Result<Places, OptionError> {
-    match clusters.find_map(|cluster| cluster.conditions.options().into_iter().next()) {
-        Some((option, _)) => in_sandbox(&format!("--{option}"), places),
-        None => Ok(places.clone()),
+    for cluster in clusters {
+        if let Some((option, _)) = cluster.conditions.options().first() {
+            return in_sandbox(&format!("--{option}"), places);
+        }
+        if cluster.loopback.is_some() {
+            return in_sandbox("--mechanism relay", places);
+        }
     }
+    Ok(places.clone())
 }
 
 /// Returns the places with a sandbox, which `option` needs. Fails if they name another kind of cluster.

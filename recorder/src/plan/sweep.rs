@@ -78,11 +78,11 @@ impl SweepPlan {
             let experiment = combination.experiment(&expansion.etcd_keys)?;
             // The baseline of an experiment without a fault would be that experiment again, so it is only added on request.
             let needs_baseline = experiment.fault.is_some() || file.baselines.is_some() || file.has_baselines_for_all;
+            let base = combination.without_fault(&experiment);
             kinds.push((experiment, combination.block));
             if !needs_baseline {
                 continue;
             }
-            let base = combination.without_fault();
             let base_spec = RunSpec { seed: 0, ..base.plan(&baseline_label, &base.options()?)? };
             // Specs contain floats, so they are compared as they are stored.
             if workloads.insert(serde_json::to_string(&base_spec).expect("a spec can be stored")) {

@@ -19,6 +19,7 @@ fn supports(backend: Backend, mechanism: Mechanism) -> bool {
         // A cgroup would take a service out of the one that limits it, and seccomp needs a process that we start.
         Mechanism::Cgroup | Mechanism::Seccomp => &[Sandbox, Hosts],
         Mechanism::Engine => &[Docker],
+        Mechanism::Relay => &[Sandbox],
     };
     backends.contains(&backend)
 }
@@ -170,7 +171,7 @@ mod tests {
         let (_, table) =
             include_str!("../../../docs/faults.md").split_once("| mechanism | faults | clusters |").unwrap();
         let rows: Vec<_> = table.lines().skip(2).take_while(|line| line.starts_with('|')).collect();
-        assert_eq!(rows.len(), 6, "all mechanisms but `request`, which is for maintenance");
+        assert_eq!(rows.len(), 7, "all mechanisms but `request`, which is for maintenance");
         let backends = [
             (Backend::Sandbox, "sandbox"),
             (Backend::Hosts, "--hosts"),

@@ -13,7 +13,7 @@ use run_folder::spec::{
     Target, WorkloadSpec,
 };
 
-use super::{Location, ResolvedCluster, capabilities, keys, resolve_versions, roles};
+use super::{Location, ResolvedCluster, capabilities, keys, resolve_versions, roles, sandbox};
 use crate::cli::values::{Nodes, members_hint};
 use crate::plan::small_clusters::{self, check_partners};
 use crate::plan::{self, value_size};
@@ -26,7 +26,15 @@ const KEY_PREFIX: &str = "laggard/run/";
 impl ResolvedCluster {
     /// Adapts the specs to this cluster. All get the same location of the clients, so that they can be compared.
     pub(crate) fn fit<'a>(&self, specs: impl IntoIterator<Item = &'a mut RunSpec>) -> Result<()> {
-        let specs: Vec<_> = specs.into_iter().collect();
+        let mut specs: Vec<_> = specs.into_iter().collect();
+        if matches!(self.location, Location::Sandbox) {
+            sandbox::fit_runs(&mut specs)?;
+        }
+        self.fit_keeping_network(specs)
+    }
+
+    /// As [`Self::fit`], but never moves a sandbox to loopback ports.
+    pub(crate) fn fit_keeping_network(&self, specs: Vec<&mut RunSpec>) -> Result<()> {
         let size = self.location.size().filter(|_| asks_for_default_size(specs.iter().map(|spec| &**spec)));
         let needs = ClientNeeds {
             queue: specs.iter().flat_map(|spec| spec.faults()).any(|fault| fault.mechanism == Some(Mechanism::Queue)),

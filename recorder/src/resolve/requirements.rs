@@ -7,25 +7,20 @@ use itertools::Itertools;
 use recorder_cluster::etcd::{self, member_name};
 use recorder_engine::app::definition;
 use recorder_engine::run::source::{ClusterSource, RunningMembers};
-use recorder_faults::faults::{self, Mechanism};
-use recorder_faults::sandbox;
 use recorder_system::data_dir;
 use recorder_system::error::{Error, ErrorKind, Result};
-use recorder_system::{etcd_flags, subprocess};
-use run_folder::spec::{Backend, ClusterSpec, RunSpec};
+use recorder_system::etcd_flags;
+use run_folder::spec::{Backend, ClusterSpec, FaultSpec, RunSpec};
 
 use crate::cli::{EtcdOptions, Places};
 use crate::plan;
-use crate::resolve::{containers, external};
+use crate::resolve::{containers, external, machine, sandbox};
 use crate::ui::terminal;
 
 /// Checks that a planned run can be made here, and creates the folders that it writes to.
 pub(crate) fn check(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
-    let members = programs(spec, places)?;
+    let members = check_runs(&[spec], places)?.pop().expect("each run has its members");
     create_folders(places)?;
-    if spec.cluster.backend == Backend::Sandbox {
-        data_dir::announce(&places.data_folder());
-    }
     Ok(members)
 }
 
@@ -33,18 +28,75 @@ pub(crate) fn check(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
 /// process has a single thread.
 pub(crate) fn check_all<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Places) -> Result<String> {
     // Only repeats are skipped, so that no field of a spec can be overlooked. Specs contain floats, so their text is compared.
-    let mut specs = specs.into_iter().unique_by(|spec| format!("{:?}", spec.as_planned())).collect_vec();
+    let specs = specs.into_iter().unique_by(|spec| format!("{:?}", spec.as_planned())).collect_vec();
+    Ok(check_runs(&specs, places)?.iter().map(ClusterSource::version).unique().join(", "))
+}
+
+/// Returns the members of each run, or one error with everything that the machine lacks.
+fn check_runs(specs: &[&RunSpec], places: &Places) -> Result<Vec<ClusterSource>> {
     let mut cache = Cache::default();
-    let mut versions = Vec::new();
-    for spec in &specs {
-        versions.push(find_programs(spec, places, &mut cache)?.version());
+    let mut shortfall = Shortfall::default();
+    let mut members = Vec::new();
+    for spec in specs {
+        shortfall.collect(check_workload(spec, places))?;
+        let found = find_programs(spec, places, &mut cache);
+        if spec.cluster.backend == Backend::Sandbox {
+            members.extend(shortfall.collect(found)?);
+            shortfall.check_sandbox(&spec.cluster, &spec.faults().collect_vec(), &places.data_folder())?;
+        } else {
+            members.push(found?);
+        }
     }
-    specs.retain(|spec| spec.cluster.backend == Backend::Sandbox);
-    check_mechanisms(&specs)?;
-    if !specs.is_empty() {
-        data_dir::announce(&places.data_folder());
+    shortfall.into_result().map(|()| members)
+}
+
+/// What a command lacks on this machine.
+#[derive(Default)]
+struct Shortfall {
+    /// Programs and space.
+    essentials: Vec<Error>,
+    /// What only some faults and conditions need.
+    features: Vec<Error>,
+    has_sandbox: bool,
+}
+
+impl Shortfall {
+    /// Keeps an error about the machine for later, and returns any other.
+    fn collect<T>(&mut self, result: Result<T>) -> Result<Option<T>> {
+        match result {
+            Err(error) if error.kind() == ErrorKind::Environment => {
+                self.essentials.push(error);
+                Ok(None)
+            }
+            result => result.map(Some),
+        }
     }
-    Ok(versions.iter().unique().join(", "))
+
+    fn check_sandbox(&mut self, cluster: &ClusterSpec, faults: &[&FaultSpec], data: &Path) -> Result<()> {
+        self.has_sandbox = true;
+        sandbox::announce(cluster)?;
+        data_dir::announce(data);
+        if machine::check_space(cluster, data).is_err() {
+            // The data of killed runs may be what fills the disk.
+            data_dir::remove_stale(data);
+            self.essentials.extend(machine::check_space(cluster, data).err());
+        }
+        self.features.extend(sandbox::problems(cluster, faults)?);
+        Ok(())
+    }
+
+    fn into_result(self) -> Result<()> {
+        let alternative = if !self.features.is_empty() {
+            let condition = if self.essentials.is_empty() { "work here anyway" } else { "need only etcd and space" };
+            Some(format!("these faults {condition}: {}", machine::working_faults()?))
+        } else {
+            self.has_sandbox.then(|| "`recorder doctor` lists what works on this machine".to_owned())
+        };
+        match Error::list("several requirements are not met", [self.essentials, self.features].concat()) {
+            Some(error) => Err(Error::environment(error).hints(alternative)),
+            None => Ok(()),
+        }
+    }
 }
 
 /// Results of the checks that start a process or contact a cluster, for runs with the same [`Places`].
@@ -55,47 +107,12 @@ struct Cache {
     running_members: Option<RunningMembers>,
 }
 
-/// Tries, in an empty sandbox, the mechanisms that the faults and the standing conditions of these runs need.
-fn check_mechanisms(specs: &[&RunSpec]) -> Result<()> {
-    if specs.iter().all(|spec| spec.fault.is_none() && spec.cluster.conditions.is_empty()) {
-        return Ok(());
-    }
-    let code = subprocess::find_out(|| {
-        sandbox::run_inside(|| {
-            try_mechanisms(specs).inspect_err(terminal::error).map_or_else(|error| error.code(), |()| 0)
-        })
-    })?;
-    if code == 0 { Ok(()) } else { Err(Error::already_reported(code)) }
-}
-
-fn try_mechanisms(specs: &[&RunSpec]) -> Result<()> {
-    let mut trials = BTreeMap::new();
-    let mut try_once = |mechanism: Mechanism| {
-        let trial =
-            trials.entry(mechanism.as_str()).or_insert_with(|| faults::try_here(mechanism).map_err(Error::environment));
-        trial.clone()
-    };
-    for spec in specs {
-        let conditions = &spec.cluster.conditions;
-        if conditions.round_trips.iter().any(|round_trip| round_trip.time_us > 0) {
-            try_once(Mechanism::Queue).map_err(|error| error.context("--rtt"))?;
-        }
-        if !conditions.disk_latencies.is_empty() {
-            try_once(Mechanism::Seccomp)?;
-        }
-        for fault in spec.faults() {
-            faults::choose_mechanism(fault.mechanism, fault.effect, &mut try_once)?;
-        }
-    }
-    Ok(())
-}
-
 /// Checks that the programs for a planned run are installed.
 pub(crate) fn programs(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
     find_programs(spec, places, &mut Cache::default())
 }
 
-fn find_programs(spec: &RunSpec, places: &Places, cache: &mut Cache) -> Result<ClusterSource> {
+fn check_workload(spec: &RunSpec, places: &Places) -> Result<()> {
     plan::value_size::check_request_limit(spec)?;
     if places.keep_raw && spec.workload.sample_interval().is_none() {
         return Err(Error::usage(
@@ -108,6 +125,10 @@ fn find_programs(spec: &RunSpec, places: &Places, cache: &mut Cache) -> Result<C
         definition::check_placeholders(app, spec.cluster.nodes.into())?;
         check_app_can_verify(&spec.cluster)?;
     }
+    Ok(())
+}
+
+fn find_programs(spec: &RunSpec, places: &Places, cache: &mut Cache) -> Result<ClusterSource> {
     match spec.cluster.backend {
         Backend::Docker => return containers::selection(places).map(ClusterSource::Containers),
         Backend::Endpoints => {
@@ -124,10 +145,6 @@ fn find_programs(spec: &RunSpec, places: &Places, cache: &mut Cache) -> Result<C
         Backend::Sandbox => {}
     }
     let programs = etcd_programs(&spec.cluster, &places.etcd.clone().with_environment(), cache)?;
-    check_ip_command()?;
-    for fault in spec.faults() {
-        faults::check_programs(fault.mechanism, fault.effect)?;
-    }
     Ok(ClusterSource::Programs(programs))
 }
 
@@ -144,19 +161,12 @@ fn check_app_can_verify(cluster: &ClusterSpec) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the programs for a cluster in a sandbox are installed, and returns the etcd of each member.
-pub(crate) fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<Vec<etcd::Program>> {
-    let programs = etcd_programs(cluster, options, &mut Cache::default())?;
-    check_ip_command()?;
-    Ok(programs)
-}
-
-fn check_ip_command() -> Result<()> {
-    if recorder_system::programs::find("ip").is_none() {
-        return Err(Error::environment("the sandbox requires the `ip` command, which was not found on PATH")
-            .hint("install iproute2 (Debian, Ubuntu: `sudo apt install iproute2`)"));
-    }
-    Ok(())
+/// Checks that a sandbox without faults can start with its data in `data`, and returns the etcd of each member.
+pub(crate) fn check_cluster(cluster: &ClusterSpec, options: &EtcdOptions, data: &Path) -> Result<Vec<etcd::Program>> {
+    let mut shortfall = Shortfall::default();
+    let programs = shortfall.collect(etcd_programs(cluster, options, &mut Cache::default()))?;
+    shortfall.check_sandbox(cluster, &[], data)?;
+    shortfall.into_result().map(|()| programs.expect("nothing is missing"))
 }
 
 /// Has etcd check the flags of all runs, for a dry run, which also works on a machine that lacks their versions. Containers

@@ -93,6 +93,16 @@ impl Error {
         last.map_message(|message| errors.iter().map(Self::one_line).chain([message]).join("; "))
     }
 
+    /// Combines problems that must all be solved, with a line for each and with all their hints.
+    pub fn list(heading: &str, errors: Vec<Self>) -> Option<Self> {
+        let mut errors: Vec<_> = errors.into_iter().unique_by(Self::message).collect();
+        if errors.len() < 2 {
+            return errors.pop();
+        }
+        let message = format!("{heading}:\n  {}", errors.iter().map(Self::message).join("\n  "));
+        Some(Self::new(message).hints(errors.into_iter().flat_map(|error| error.hints).unique()))
+    }
+
     /// Adds a next step for the user.
     #[must_use]
     pub fn hint(self, hint: impl Into<String>) -> Self {

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use nix::sys::statfs::statfs;
+use nix::sys::statvfs::statvfs;
 
 /// Names by the magic numbers of `statfs`.
 const LOCAL: [(u32, &str); 5] =
@@ -34,6 +35,13 @@ pub fn name(path: &Path) -> String {
 pub fn is_on_network(path: &Path) -> bool {
     let path = std::path::absolute(path).unwrap_or_default();
     path.ancestors().find(|folder| folder.exists()).is_some_and(|folder| is_network(&name(folder)))
+}
+
+/// Returns the space that is available at a path, which need not exist yet; `None` if it is unknown.
+pub fn free_bytes(path: &Path) -> Option<u64> {
+    let disk = std::path::absolute(path).ok()?.ancestors().find_map(|folder| statvfs(folder).ok())?;
+    // Some file systems report no size at all.
+    (disk.blocks() > 0).then(|| disk.blocks_available() * disk.fragment_size())
 }
 
 fn is_network(name: &str) -> bool {

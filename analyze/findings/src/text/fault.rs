@@ -3,7 +3,9 @@
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
 use run_folder::phases::{Phases, Window};
-use run_folder::spec::{Backend, BurstKind, Direction, Effect, FaultSpec, Maintenance, Peer, Scope, Shape, Target};
+use run_folder::spec::{
+    Backend, BurstKind, Direction, Effect, FaultSpec, Loopback, Maintenance, Peer, Scope, Shape, Target,
+};
 use run_folder::{FaultEvent, Manifest};
 
 use super::capitalized;
@@ -34,7 +36,17 @@ pub fn describe_faults(manifest: &Manifest, events: &[FaultEvent]) -> String {
         let others = faults.split_off(FAULTS_MAX - 1);
         faults.push(counted(others.len() as u64, "more fault"));
     }
-    faults.join(", plus ") + suffix + &time_in_force(manifest, events).unwrap_or_default()
+    let relay = if manifest.spec.cluster.loopback == Some(Loopback::Relay) { relay_suffix(manifest) } else { "" };
+    faults.join(", plus ") + relay + suffix + &time_in_force(manifest, events).unwrap_or_default()
+}
+
+/// Names the relay as the mechanism, or else as a part of the cluster.
+fn relay_suffix(manifest: &Manifest) -> &'static str {
+    match manifest.spec.faults().last() {
+        Some(fault) if fault.effect.is_on_packets() => " through a relay",
+        Some(_) => " in a cluster behind a relay",
+        None => "",
+    }
 }
 
 /// Says how much of the phase `during` had a fault, if pulses or separate faults leave gaps in it.

@@ -6,7 +6,7 @@ use chrono::{DateTime, SecondsFormat};
 use findings::text::fault;
 use findings::text::interference;
 use maud::{Markup, html};
-use run_folder::spec::{Backend, FaultSpec, KeyDistribution, WorkloadSpec};
+use run_folder::spec::{Backend, FaultSpec, KeyDistribution, Loopback, WorkloadSpec};
 use run_folder::{Manifest, SweepManifest};
 
 use crate::Result;
@@ -106,8 +106,13 @@ fn cluster(part: &Part) -> Markup {
     let words = |run: &RunAnalysis| {
         let cluster = &run.listed.manifest.cluster;
         let members: Vec<&str> = cluster.members.iter().map(|member| member.name.as_str()).collect();
-        let how = match run.listed.manifest.spec.cluster.backend {
-            Backend::Sandbox => "processes in separate network namespaces (sandbox)",
+        let spec = &run.listed.manifest.spec.cluster;
+        let how = match spec.backend {
+            Backend::Sandbox => match spec.loopback {
+                None => "processes in separate network namespaces (sandbox)",
+                Some(Loopback::Direct) => "processes on loopback ports (sandbox)",
+                Some(Loopback::Relay) => "processes on loopback ports, connected through a TCP relay (sandbox)",
+            },
             Backend::Docker => "containers",
             Backend::Endpoints => "an external cluster",
             Backend::Hosts => "processes on remote hosts",
@@ -251,6 +256,9 @@ fn mechanisms(part: &Part) -> Vec<String> {
         part.runs().flat_map(|run| &run.listed.faults).map(|fault| fault.mechanism.as_str()).collect();
     let words = |mechanism: &str| match mechanism {
         "queue" => "packets are delayed or dropped in user space (iptables NFQUEUE)".to_owned(),
+        "relay" => {
+            "a TCP relay delays the streams; TCP itself sees no delay, so large transfers are too fast".to_owned()
+        }
         "netem" => "the kernel's netem".to_owned(),
         other => other.to_owned(),
     };

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use itertools::Itertools;
 use nix::sys::socket::{getsockopt, sockopt};
+use recorder_faults::faults::relay;
 use run_folder::manifest::MeasuredCongestionControl;
 use tokio::net::TcpStream;
 
@@ -21,14 +22,16 @@ impl Cluster {
         // It stays open, because a single member has no other connection.
         let client = self.connect_client().await?;
         let clients = getsockopt(&client, sockopt::TcpCongestion).ok()?;
+        let clients = clients.to_string_lossy().trim_end_matches('\0').to_owned();
+        // On loopback ports, all connections take the same route, and so have the same algorithm.
+        if relay::host_at(self.members[0].peer_address).is_some() {
+            return Some(MeasuredCongestionControl { members: clients.clone(), clients });
+        }
         let mut members = BTreeSet::new();
         for member in &self.members {
             members.extend(self.member_algorithms(member).await?);
         }
-        (!members.is_empty()).then(|| MeasuredCongestionControl {
-            members: members.iter().join(", "),
-            clients: clients.to_string_lossy().trim_end_matches('\0').to_owned(),
-        })
+        (!members.is_empty()).then(|| MeasuredCongestionControl { members: members.iter().join(", "), clients })
     }
 
     async fn connect_client(&self) -> Option<TcpStream> {

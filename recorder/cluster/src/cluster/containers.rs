@@ -361,7 +361,7 @@ impl Platform for Containers {
             Site::Client => self.client.as_ref().ok_or_else(|| {
                 Error::run("cannot inject a fault into the clients' network, because they do not run in a container")
             })?,
-            Site::Router => {
+            Site::Router | Site::Relay => {
                 return Err(
                     Error::run("this network fault is not supported for containers").hint("use --cluster sandbox")
                 );
@@ -377,7 +377,7 @@ impl Platform for Containers {
         match mechanism {
             // The connection to the engine exists, so it works.
             Mechanism::Engine | Mechanism::Request => Ok(()),
-            Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp => {
+            Mechanism::Relay | Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp => {
                 Err(Error::environment(format!("--mechanism {} is not supported for containers", mechanism.as_str()))
                     .hint("use --mechanism engine, or --cluster sandbox"))
             }

@@ -23,6 +23,7 @@ use run_folder::spec::CongestionControl;
 use super::network_location::{NetworkLocation, client_threads};
 use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform, Ports};
 use crate::access::Access;
+use crate::etcd::Layout;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::{self, member_name};
 use crate::hosts::serve::LOG_INTERVAL;
@@ -69,7 +70,7 @@ impl Cluster {
         let (mut members, mut first_flags) = (Vec::new(), Vec::new());
         for (index, (host, program)) in hosts.iter().zip(programs).enumerate() {
             let name = member_name(index);
-            let flags = program.flags_of(&addresses, index, &host.data.join(&name));
+            let flags = program.flags_of(&Layout::with_default_ports(addresses.clone()), index, &host.data.join(&name));
             if index == 0 {
                 first_flags.clone_from(&flags);
             }
@@ -159,7 +160,7 @@ impl Platform for Hosts {
         match site {
             Site::Member(member) => self.hosts[member].fault_process(),
             Site::Disk(member) => self.hosts[member].disk(),
-            Site::Router | Site::Client | Site::Host => {
+            Site::Router | Site::Relay | Site::Client | Site::Host => {
                 Err(Error::run("with --hosts, faults can only be injected on the members' hosts"))
             }
         }

@@ -1,33 +1,38 @@
-//! Runs members as processes in the sandbox.
+//! Runs members as processes in the sandbox: in namespaces, or on loopback ports.
 
-use std::net::Ipv4Addr;
+mod loopback;
+mod namespaces;
+mod socket_owner;
+
+use std::fmt::Debug;
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use itertools::Itertools;
 use recorder_faults::faults::fault_process::FaultProcess;
 use recorder_faults::faults::placement::Site;
 use recorder_faults::faults::protocol::ProcessKind;
-use recorder_faults::faults::queue::standing::StandingDelays;
-use recorder_faults::faults::{self, Mechanism, congestion_control};
-use recorder_faults::sandbox::network::{Host, Network};
+use recorder_faults::faults::{self, Mechanism};
 use recorder_system::address::Address;
 use recorder_system::data_dir::DataDir;
-use recorder_system::error::{Error, Result};
-use recorder_system::{CLIENT_PORT, PEER_PORT, etcd_flags, file_system, reporter};
-use run_folder::spec::{CLIENTS, ClusterSpec, Conditions, CongestionControl, Distribution, Effect};
+use recorder_system::error::Result;
+use recorder_system::{etcd_flags, file_system, reporter};
+use run_folder::spec::{ClusterSpec, Conditions, CongestionControl, Distribution, Effect};
 
-use super::network_location::{NetworkLocation, client_threads};
-use super::{Cluster, Footprint, LogSource, Member, MemberId, PacketPath, Platform};
+use self::loopback::LoopbackNetwork;
+use self::namespaces::NamespaceNetwork;
+use super::network_location::NetworkLocation;
+use super::{Cluster, Footprint, LogSource, Member, MemberId, PacketPath, Platform, Ports};
 use crate::access::Access;
-use crate::etcd;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::authority::Authority;
 use crate::etcd::filled_data::FilledData;
 use crate::etcd::member_name;
 use crate::etcd::member_processes::MemberProcesses;
-use crate::etcd::process::Process;
+use crate::etcd::process::{Confinement, Process};
+use crate::etcd::{self, Layout};
 use crate::transport::http;
 
 /// Time limit for a started member to answer its peers before the next one is started anyway.
@@ -35,14 +40,41 @@ const PEER_PORT_WAIT: Duration = Duration::from_secs(1);
 const PEER_PORT_TIMEOUT: Duration = Duration::from_millis(100);
 const PEER_PORT_POLL: Duration = Duration::from_millis(5);
 
+/// The network between the members and their clients. Its standing delays are in force before the members start, so that
+/// all their own measurements include them.
+trait LocalNetwork: Debug + Send + Sync {
+    fn layout(&self) -> Layout;
+
+    fn set_congestion_control(&self, algorithm: &str) -> Result<()>;
+
+    fn confinement(&self, member: usize) -> Confinement;
+
+    /// Returns a location for a member's samplers and probes.
+    fn member_location(&self, member: usize, access: &Access) -> Result<NetworkLocation>;
+
+    /// Puts the clients on a member's host, or on a separate one.
+    fn place_clients(&self, member: Option<usize>, access: &Access) -> Result<NetworkLocation>;
+
+    /// Starts a fault process at a site of the network.
+    fn fault_process(&self, site: Site) -> Result<FaultProcess>;
+
+    /// Fails if faults would miss some traffic of the members, which must all be ready.
+    fn check_members(&self) -> Result<()> {
+        Ok(())
+    }
+
+    /// Fails if the network has lost traffic.
+    fn check(&self) -> Result<()> {
+        Ok(())
+    }
+}
+
 /// Running members. Dropping the value ends them and removes their data.
 #[derive(Debug)]
 struct Local {
-    network: Network,
     access: Access,
     processes: MemberProcesses,
-    /// Only dropped. The lock makes them `Sync`.
-    _delays: Mutex<Vec<StandingDelays>>,
+    network: Arc<dyn LocalNetwork>,
     data: DataDir,
 }
 
@@ -55,22 +87,31 @@ impl Cluster {
         data: &Path,
         filled: Option<&FilledData>,
     ) -> Result<Self> {
-        let network = Network::build(programs.len() as u8)?;
+        let nodes = programs.len() as u8;
+        let network: Arc<dyn LocalNetwork> = match spec.loopback {
+            Some(kind) => Arc::new(LoopbackNetwork::build(nodes, kind, &spec.conditions)?),
+            None => Arc::new(NamespaceNetwork::build(nodes, &spec.conditions)?),
+        };
+        let algorithm = spec.congestion_control.and_then(CongestionControl::algorithm);
         let congestion_control_problem =
-            spec.congestion_control.and_then(CongestionControl::algorithm).and_then(|name| {
-                let mut hosts = network.members.iter().chain([&network.client]);
-                Some(hosts.try_for_each(|host| host.namespace.run(|| congestion_control::set(name))).err()?.one_line())
-            });
-        let (local, members) = Local::start(network, programs, &spec.conditions, data, filled).await?;
-        let client = local.client_at(&local.network.client)?;
+            algorithm.and_then(|name| Some(network.set_congestion_control(name).err()?.one_line()));
+        let (local, members) = Local::start(network.clone(), programs, &spec.conditions, data, filled).await?;
+        let client = network.place_clients(None, &local.access)?;
+        let Layout { advertised, listening, .. } = network.layout();
         let mut cluster = Self {
             flags: local.processes.flags(),
             data_file_system: file_system::name(data),
             conditions: spec.conditions.clone(),
             congestion_control_problem,
+            ports: Ports {
+                peers: [advertised.peer, listening.peer].into_iter().dedup().collect(),
+                clients: [advertised.client, listening.client].into_iter().dedup().collect(),
+                all: Vec::new(),
+            },
             ..Self::new(members, client, local)
         };
         cluster.wait_until_ready().await?;
+        network.check_members()?;
         cluster.switch_users_on().await?;
         Ok(cluster)
     }
@@ -82,7 +123,7 @@ impl Local {
     /// They are started one after the other: a starting member asks its peers whether it is new, and two that ask each
     /// other before either answers wait for two seconds.
     async fn start(
-        network: Network,
+        network: Arc<dyn LocalNetwork>,
         programs: &[etcd::Program],
         conditions: &Conditions,
         data: &Path,
@@ -92,44 +133,34 @@ impl Local {
         if let Some(filled) = filled {
             filled.restore(data.path(), &(0..programs.len()).map(member_name).collect::<Vec<_>>())?;
         }
-        // Before the members start, so that all their own measurements include the delays.
-        let delays = delay_links(&network, conditions)?;
-
-        let access = access(programs, &network)?;
+        let layout = network.layout();
+        let access = access(programs, &layout)?;
         let has_tls = programs.iter().any(|program| etcd_flags::is_set(program.flags(), etcd_flags::TLS));
         let authority = has_tls.then(|| Authority::generate(data.path())).transpose()?;
-        let addresses: Vec<_> = network.members.iter().map(|host| host.address).collect();
         let mut processes = Vec::new();
         let mut members = Vec::new();
-        for (index, (host, program)) in network.members.iter().zip(programs).enumerate() {
+        for (index, (&address, program)) in layout.addresses.iter().zip(programs).enumerate() {
             let name = member_name(index);
             let program = &program.clone().with_disk_latency(conditions.disk_latency_us(&name));
-            let flags = program.flags_of(&addresses, index, &data.path().join(&name));
+            let flags = program.flags_of(&layout, index, &data.path().join(&name));
             let log = data.path().join(format!("{name}.log"));
-            let certificate = authority.as_ref().map(|authority| authority.issue(&name, host.address)).transpose()?;
-            processes.push(Process::start(program, Some(&host.namespace), &name, flags, log, certificate)?);
+            let certificate = authority.as_ref().map(|authority| authority.issue(&name, address)).transpose()?;
+            processes.push(Process::start(program, network.confinement(index), &name, flags, log, certificate)?);
             let member = Member {
-                location: NetworkLocation::at(host, &name, &access.with_own_tokens(), 1)?,
+                location: network.member_location(index, &access.with_own_tokens())?,
                 name,
                 id: MemberId::default(),
-                client_address: Address::Tcp((host.address, CLIENT_PORT).into()),
-                peer_address: (host.address, PEER_PORT).into(),
-                addresses: [(String::new(), host.address)].into(),
-                own_address: Address::Tcp((Ipv4Addr::LOCALHOST, CLIENT_PORT).into()),
+                client_address: Address::Tcp((address, layout.advertised.client).into()),
+                peer_address: (address, layout.advertised.peer).into(),
+                addresses: [(String::new(), address)].into(),
+                own_address: Address::Tcp(layout.own_address(index)),
             };
-            if index + 1 < network.members.len() {
+            if index + 1 < programs.len() {
                 wait_for_peer_port(&member).await?;
             }
             members.push(member);
         }
-        Ok((
-            Self { network, access, processes: MemberProcesses::new(processes), _delays: delays.into(), data },
-            members,
-        ))
-    }
-
-    fn client_at(&self, host: &Host) -> Result<NetworkLocation> {
-        NetworkLocation::at(host, "client", &self.access, client_threads())
+        Ok((Self { network, access, processes: MemberProcesses::new(processes), data }, members))
     }
 }
 
@@ -144,12 +175,8 @@ impl Platform for Local {
 
     fn fault_process(&self, site: Site) -> Result<FaultProcess> {
         match site {
-            // The recorder's namespace is the router's, and the members' processes can be reached from it.
-            Site::Router | Site::Host => FaultProcess::start(|_| {}),
-            Site::Member(member) => {
-                FaultProcess::start(|command| self.network.members[member].namespace.enter_on_exec(command))
-            }
-            Site::Client => FaultProcess::start(|command| self.network.client.namespace.enter_on_exec(command)),
+            Site::Host => FaultProcess::start(|_| {}),
+            Site::Router | Site::Relay | Site::Member(_) | Site::Client => self.network.fault_process(site),
             Site::Disk(member) => self.processes.disk(member),
         }
     }
@@ -163,7 +190,7 @@ impl Platform for Local {
     }
 
     fn check(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async { self.processes.check() })
+        Box::pin(async { self.processes.check().and_then(|()| self.network.check()) })
     }
 
     fn logs(&self) -> Vec<LogSource> {
@@ -179,7 +206,7 @@ impl Platform for Local {
     }
 
     fn client_location(&self, member: usize) -> Result<Option<NetworkLocation>> {
-        self.client_at(&self.network.members[member]).map(Some)
+        self.network.place_clients(Some(member), &self.access).map(Some)
     }
 
     fn authority(&self) -> Option<PathBuf> {
@@ -196,7 +223,7 @@ impl Platform for Local {
 
     fn restart_all<'a>(&'a self, copy: Option<&'a FilledData>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let names: Vec<_> = (0..self.network.members.len()).map(member_name).collect();
+            let names: Vec<_> = (0..self.network.layout().addresses.len()).map(member_name).collect();
             let copied = self.processes.while_ended(|| copy.map(|copy| copy.keep(self.data.path(), &names))).await?;
             if let Some(Err(error)) = copied {
                 reporter::warning(format_args!(
@@ -208,36 +235,18 @@ impl Platform for Local {
     }
 }
 
-/// Delays the packets that arrive at each host by half of their link's round-trip time.
-fn delay_links(network: &Network, conditions: &Conditions) -> Result<Vec<StandingDelays>> {
-    let members = network.members.iter().enumerate().map(|(index, host)| (member_name(index), host));
-    let hosts: Vec<_> = members.chain([(CLIENTS.to_owned(), &network.client)]).collect();
-    let mut delays = Vec::new();
-    for (index, (receiver, host)) in hosts.iter().enumerate() {
-        let mut senders = Vec::new();
-        for (name, sender) in &hosts {
-            let delay_us = conditions.round_trip_us(name, receiver).div_ceil(2);
-            let jitter_us = conditions.rtt_jitter_us / 2;
-            if delay_us > 0 {
-                senders
-                    .push((sender.address, Effect::Delay { delay_us, jitter_us, distribution: Distribution::Uniform }));
-            }
-        }
-        if !senders.is_empty() {
-            // A fixed seed, because the cluster may serve several runs.
-            let started = host.namespace.run(|| StandingDelays::start(&senders, (index * hosts.len()) as u64));
-            delays.push(started.map_err(|error| {
-                Error::environment(error).context("--rtt: cannot delay packets with NFQUEUE on this machine")
-            })?);
-        }
-    }
-    Ok(delays)
+/// Returns the standing delay of each direction between two hosts, if they have one.
+fn one_way_delay(conditions: &Conditions, one: &str, other: &str) -> Option<Effect> {
+    let delay_us = conditions.round_trip_us(one, other).div_ceil(2);
+    let jitter_us = conditions.rtt_jitter_us / 2;
+    (delay_us > 0).then_some(Effect::Delay { delay_us, jitter_us, distribution: Distribution::Uniform })
 }
 
 /// Returns how the members of these programs are spoken to.
-fn access(programs: &[etcd::Program], network: &Network) -> Result<Access> {
-    let hosts = || network.members.iter().map(|host| host.address).chain([Ipv4Addr::LOCALHOST]);
-    let [clients, peers] = [CLIENT_PORT, PEER_PORT].map(|port| hosts().map(move |host| (host, port).into()));
+fn access(programs: &[etcd::Program], layout: &Layout) -> Result<Access> {
+    let [clients, peers] = [layout.advertised.client, layout.advertised.peer]
+        .map(|port| layout.addresses.iter().map(move |address| (*address, port).into()));
+    let clients = clients.chain((0..programs.len()).map(|member| layout.own_address(member)));
     Access::to_own(programs.first().map_or(&[], etcd::Program::flags), clients, peers)
 }
 

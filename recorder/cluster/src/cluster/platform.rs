@@ -153,7 +153,7 @@ pub struct Footprint {
 /// How packets travel between members and clients, which decides where a fault can hold them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PacketPath {
-    /// Through the recorder's router.
+    /// Through the recorder's router or relay.
     Router,
     /// Directly from one network namespace or host to another.
     Direct,

@@ -5,11 +5,11 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
+use nix::errno::Errno;
 use nix::sys::prctl;
 use nix::sys::signal::{Signal, killpg};
-use nix::sys::statvfs::statvfs;
 use nix::unistd::Pid;
 use recorder_faults::docker::logs;
 use recorder_faults::faults::fault_process::FaultProcess;
@@ -19,6 +19,7 @@ use recorder_faults::sandbox::network::NetNamespace;
 use recorder_system::error::{Error, Result};
 use recorder_system::process_stat::ProcessStat;
 use recorder_system::units::bytes_in_words;
+use recorder_system::{file_system, lock};
 use tracing::debug;
 
 use super::action::Condition;
@@ -29,18 +30,28 @@ use super::{Program, installed};
 /// Number of bytes that are read from the end of a log for an error message.
 const LOG_BYTES_READ: u64 = 64 * 1024;
 /// etcd reserves two segments of 64 MB for its write-ahead log, and exits if it cannot.
-const FREE_BYTES_MIN: u64 = 128_000_000;
+pub const FREE_BYTES_MIN: u64 = 128_000_000;
 
 /// Says whether a member without data belongs to a new cluster or to one that is there.
 const CLUSTER_STATE: &str = "--initial-cluster-state=";
+
+/// Where a member's process runs, which decides how it ends with the recorder.
+#[derive(Debug)]
+pub(crate) enum Confinement {
+    /// In a network namespace of the sandbox, whose end kills it.
+    Namespace(Arc<NetNamespace>),
+    /// On loopback ports. Each start stores the process's id here, by which the relay recognizes its connections.
+    Loopback(Arc<Mutex<Option<i32>>>),
+    /// On a host of `--hosts`, as the user who logged in.
+    Host,
+}
 
 /// A member's process. Dropping the value kills it.
 #[derive(Debug)]
 pub(crate) struct Process {
     pub(super) name: String,
     program: Program,
-    /// Its network namespace, if it is not that of this process.
-    namespace: Option<Arc<NetNamespace>>,
+    confinement: Confinement,
     pub(super) flags: Vec<String>,
     /// The file with its standard output and standard error, appended to by every restart.
     pub(super) log: PathBuf,
@@ -53,10 +64,10 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// Starts a member in a network namespace, by default in that of this process.
+    /// Starts a member.
     pub(crate) fn start(
         program: &Program,
-        namespace: Option<&Arc<NetNamespace>>,
+        confinement: Confinement,
         name: &str,
         flags: Vec<String>,
         log: PathBuf,
@@ -64,14 +75,24 @@ impl Process {
     ) -> Result<Self> {
         install(certificate.as_ref(), &flags)
             .map_err(|error| Error::run(format!("cannot write the certificate for {name}: {error}")))?;
-        let (program, namespace) = (program.clone(), namespace.cloned());
+        let program = program.clone();
         if program.supervised {
             // Otherwise only the member's start would fail, without a reason.
             seccomp::try_here()?;
         }
         let supervisor = program.supervised.then(|| Supervisor::start(name, program.disk_latency_us)).transpose()?;
-        let child = spawn(&program, namespace.as_ref(), name, &flags, &log, supervisor.as_ref())?;
-        Ok(Self { name: name.to_owned(), program, namespace, flags, log, log_start: 0, certificate, child, supervisor })
+        let child = spawn(&program, &confinement, name, &flags, &log, supervisor.as_ref())?;
+        Ok(Self {
+            name: name.to_owned(),
+            program,
+            confinement,
+            flags,
+            log,
+            log_start: 0,
+            certificate,
+            child,
+            supervisor,
+        })
     }
 
     /// Its process id, and that of the group it leads.
@@ -109,8 +130,7 @@ impl Process {
 
     /// The log is on the same disk, and so may lack the line that says that it is full.
     fn free_bytes_if_disk_full(&self) -> Option<u64> {
-        let disk = statvfs(data_dir(&self.flags)?.parent()?).ok()?;
-        let free_bytes = disk.blocks_available() * disk.fragment_size();
+        let free_bytes = file_system::free_bytes(data_dir(&self.flags)?)?;
         (free_bytes < FREE_BYTES_MIN).then_some(free_bytes)
     }
 
@@ -166,8 +186,8 @@ impl Process {
         if self.supervisor.as_mut().is_some_and(|supervisor| supervisor.ended().is_some()) {
             self.supervisor = Some(Supervisor::start(&self.name, self.program.disk_latency_us)?);
         }
-        let namespace = self.namespace.as_ref();
-        self.child = spawn(&self.program, namespace, &self.name, &self.flags, &self.log, self.supervisor.as_ref())?;
+        self.child =
+            spawn(&self.program, &self.confinement, &self.name, &self.flags, &self.log, self.supervisor.as_ref())?;
         Ok(())
     }
 
@@ -224,7 +244,7 @@ fn install(certificate: Option<&MemberCertificate>, flags: &[String]) -> io::Res
 
 fn spawn(
     program: &Program,
-    namespace: Option<&Arc<NetNamespace>>,
+    confinement: &Confinement,
     name: &str,
     flags: &[String],
     log: &Path,
@@ -238,23 +258,52 @@ fn spawn(
         open().map_err(|error| Error::run(format!("{}: cannot write the member's log: {error}", log.display())))?;
     let mut command = program.command();
     command.args(flags).stdin(Stdio::null()).stdout(out).stderr(err).process_group(0);
-    match namespace {
-        Some(namespace) => namespace.enter_on_exec(&mut command),
-        None => end_with_this_thread(&mut command),
+    let mut stored_id = None;
+    match confinement {
+        Confinement::Namespace(namespace) => namespace.enter_on_exec(&mut command),
+        Confinement::Loopback(id) => {
+            // Locked before the start, so that the relay cannot see a connection before the id.
+            stored_id = Some(lock(id));
+            end_with_this_thread(&mut command);
+            end_group_with_input(&mut command);
+        }
+        Confinement::Host => {
+            if let Some((user, group)) = login_user() {
+                command.uid(user).gid(group);
+            }
+            end_with_this_thread(&mut command);
+        }
     }
     if let Some(supervisor) = supervisor {
         supervisor.supervise(&mut command);
     }
     let child = command.spawn().map_err(|error| Error::run(format!("{name}: cannot start {program}: {error}")))?;
+    if let Some(mut stored_id) = stored_id {
+        *stored_id = Some(child.id() as i32);
+    }
     debug!(member = name, pid = child.id(), %program, log = %log.display(), "member started");
     Ok(child)
 }
 
-/// Makes a program that no sandbox ends end with the thread that starts it, and run as the user who logged in.
+/// Makes the kernel kill a program's process group when the pipe to its input closes. Unlike the parent-death signal,
+/// this also reaches an etcd that a wrapper script has started.
+fn end_group_with_input(command: &mut Command) {
+    /// From the kernel's `include/uapi/asm-generic/fcntl.h`.
+    const F_SETSIG: libc::c_int = 10;
+    command.stdin(Stdio::piped());
+    // SAFETY: bare system calls with integer arguments; they neither allocate nor lock.
+    unsafe {
+        command.pre_exec(|| {
+            Errno::result(libc::fcntl(libc::STDIN_FILENO, libc::F_SETOWN, -libc::getpid()))?;
+            Errno::result(libc::fcntl(libc::STDIN_FILENO, F_SETSIG, libc::SIGKILL))?;
+            Errno::result(libc::fcntl(libc::STDIN_FILENO, libc::F_SETFL, libc::O_ASYNC))?;
+            Ok(())
+        })
+    };
+}
+
+/// Makes the kernel kill a program when the thread that starts it exits.
 fn end_with_this_thread(command: &mut Command) {
-    if let Some((user, group)) = login_user() {
-        command.uid(user).gid(group);
-    }
     // SAFETY: a bare system call; it neither allocates nor locks.
     unsafe { command.pre_exec(|| Ok(prctl::set_pdeathsig(Signal::SIGKILL)?)) };
 }

@@ -30,7 +30,7 @@ use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Requ
 use crate::etcd;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::member_processes::MemberProcesses;
-use crate::etcd::process::{Process, login_user};
+use crate::etcd::process::{Confinement, Process, login_user};
 
 /// Time limit for an earlier process of a recorder to end.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -217,7 +217,7 @@ fn act(member: &OnceLock<MemberProcesses>, tasks: &Receiver<(u32, Request)>, log
 fn start_member(start: Start, log: PathBuf) -> Result<MemberProcesses> {
     let program = etcd::Program::find(Some(&start.program), None)?;
     let program = if start.is_supervised { program.with_supervised_disk() } else { program };
-    Ok(MemberProcesses::new(vec![Process::start(&program, None, &start.name, start.flags, log, None)?]))
+    Ok(MemberProcesses::new(vec![Process::start(&program, Confinement::Host, &start.name, start.flags, log, None)?]))
 }
 
 fn act_on(member: Option<&MemberProcesses>, action: MemberAction) -> Result<(i32, Option<ForcedKill>)> {

@@ -3,7 +3,7 @@
 //! there.
 
 use std::fmt::Debug;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +28,8 @@ pub trait SocketLender: Debug + Send + Sync {
     fn lister(&self) -> io::Result<OwnedFd>;
 }
 
-/// A process on another host that measures there. Times are by this machine's monotonic clock.
+/// Measures where plain sockets cannot: on another host, or behind a relay.
+/// Times are by this machine's monotonic clock.
 pub trait RemoteObserver: Debug + Send + Sync {
     /// As [`Sockets::connections`].
     fn connections(&self) -> BoxFuture<'_, io::Result<(i64, Vec<Connection>)>>;
@@ -41,9 +42,11 @@ pub trait RemoteObserver: Debug + Send + Sync {
 pub struct Sockets {
     /// The agent whose namespace they are created in.
     agent: Option<Arc<dyn SocketLender>>,
-    /// The host of a member elsewhere. Requests to that member go through SSH.
+    /// The host of a member elsewhere, whose requests go through SSH, or a host behind a relay.
     host: Option<Arc<dyn RemoteObserver>>,
     access: Access,
+    /// The local address of connections.
+    source: Option<Ipv4Addr>,
     /// `TCP_USER_TIMEOUT` of connections.
     user_timeout: Option<Duration>,
     /// `TCP_CONGESTION` of connections.
@@ -64,6 +67,11 @@ impl Sockets {
     /// Sockets for requests to the member on this host, with what is measured there.
     pub(crate) fn at_host(host: Arc<dyn RemoteObserver>, access: Access) -> Self {
         Self { host: Some(host), access, ..Self::default() }
+    }
+
+    /// Makes connections come from this address.
+    pub(crate) fn with_source(self, source: Ipv4Addr) -> Self {
+        Self { source: Some(source), ..self }
     }
 
     /// Makes the kernel close a connection when sent data, or the SYN, stay unacknowledged for `user_timeout`.
@@ -129,6 +137,10 @@ impl Sockets {
     /// Connects to `address` by TCP alone.
     pub async fn connect(&self, address: SocketAddr) -> io::Result<TcpStream> {
         let socket = self.tcp(address)?;
+        if let Some(source) = self.source {
+            setsockopt(&socket, sockopt::IpBindAddressNoPort, &true)?;
+            socket.bind((source, 0).into())?;
+        }
         if let Some(timeout) = self.user_timeout {
             setsockopt(&socket, sockopt::TcpUserTimeout, &(timeout.as_millis() as u32))?;
         }

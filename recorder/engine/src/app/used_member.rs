@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::net::SocketAddr;
 
-use procfs::process::{FDTarget, Process, all_processes};
+use procfs::process::all_processes;
 use recorder_faults::faults::connections;
 
 /// A member counts as the only one in use if it has this share of the bytes.
@@ -47,11 +47,7 @@ fn socket_inodes(root: i32) -> HashSet<u64> {
     let mut pending = vec![root];
     while let Some(id) = pending.pop() {
         pending.extend(stats.iter().filter(|stat| stat.ppid == id).map(|stat| stat.pid));
-        for descriptor in Process::new(id).and_then(|process| process.fd()).into_iter().flatten().flatten() {
-            if let FDTarget::Socket(inode) = descriptor.target {
-                inodes.insert(inode);
-            }
-        }
+        inodes.extend(connections::socket_inodes(id));
     }
     inodes
 }

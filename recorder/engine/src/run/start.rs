@@ -185,6 +185,10 @@ pub(super) fn is_quota_watched(spec: &RunSpec, cluster: &Cluster) -> bool {
 
 /// Returns where the run's filled database is kept for others, if it is.
 fn filled_data(planned: &PlannedRun, programs: &[Program]) -> Option<FilledData> {
+    // The data contain the members' ports, which differ from run to run on the loopback.
+    if planned.spec.cluster.loopback.is_some() {
+        return None;
+    }
     FilledData::of(planned.filled_databases.as_deref()?, programs, planned.spec.cluster.database?)
 }
 

@@ -11,10 +11,12 @@ use nix::sys::socket::{
     AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType, recv, setsockopt, socket, sockopt::ReceiveTimeout,
 };
 use nix::sys::time::TimeVal;
-
+use procfs::process::{FDTarget, Process};
 use serde::{Deserialize, Serialize};
 
 use super::netlink::{MSG_ERROR, Messages, REQUEST, attribute, send};
+use super::relay;
+
 /// Constants from the kernel's `include/uapi/linux/netlink.h`, `sock_diag.h`, `inet_diag.h` and `tcp.h`.
 const DUMP: u16 = 0x300;
 const MSG_DONE: u16 = 3;
@@ -87,6 +89,15 @@ pub fn list(lister: &OwnedFd) -> io::Result<Vec<Connection>> {
         }
     }
     Ok(connections)
+}
+
+/// Returns the inodes of a process's sockets; none if it has exited, or may not be inspected.
+pub fn socket_inodes(pid: i32) -> impl Iterator<Item = u64> {
+    let descriptors = Process::new(pid).and_then(|process| process.fd()).into_iter().flatten().flatten();
+    descriptors.filter_map(|descriptor| match descriptor.target {
+        FDTarget::Socket(inode) => Some(inode),
+        _ => None,
+    })
 }
 
 /// Aborts a connection in the socket's network namespace, unless it is gone already.
@@ -191,7 +202,8 @@ impl ConnectionFilter {
             return self.ports.contains(&local.port());
         }
         // A member's connections to itself cross no link.
-        let leaves = !remote.ip().is_loopback() && remote.ip() != local.ip();
+        let is_host = !remote.ip().is_loopback() || relay::host_at(remote).is_some();
+        let leaves = is_host && remote.ip() != local.ip();
         let has_port = self.ports.is_empty() || [local, remote].iter().any(|end| self.ports.contains(&end.port()));
         leaves && has_port && (self.others.is_empty() || self.others.iter().any(|other| remote.ip() == *other))
     }

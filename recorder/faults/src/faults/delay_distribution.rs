@@ -7,7 +7,7 @@ use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::spec::Distribution;
 
 /// Largest deviation, as in the tables that come with netem.
-const DEVIATION_MAX: f64 = 4.0;
+pub(crate) const DEVIATION_MAX: f64 = 4.0;
 
 /// Returns a random delay in nanoseconds for a mean and a jitter in microseconds; never less than 0.
 pub(crate) fn hold_ns(

@@ -7,6 +7,7 @@
 mod links;
 mod overlap;
 mod processes;
+mod responses;
 #[cfg(test)]
 mod tests;
 mod traffic;
@@ -15,12 +16,13 @@ pub(super) mod verdict;
 use std::time::Duration;
 
 use run_folder::FaultEvent;
-use run_folder::spec::{Effect, FaultSpec, Shape};
+use run_folder::spec::{Effect, FaultSpec, Mechanism, Shape};
 
 pub use self::links::Window;
 use self::links::{Links, end_ns, median};
 pub use self::overlap::Other;
 pub use self::processes::{StatusAnswer, check_silence};
+pub use self::responses::check_response_times;
 pub use self::traffic::Own;
 use super::protocol::Counters;
 
@@ -85,6 +87,16 @@ impl Measurements<'_> {
     /// Returns the mean strength over the window, from 0 to 1.
     pub(super) fn mean_strength(&self) -> f64 {
         self.asked.shape.mean_strength(self.window_ms())
+    }
+
+    /// Whether the counters are the relay's, which sees chunks of a stream without any headers.
+    pub(super) fn is_relayed(&self) -> bool {
+        self.asked.mechanism == Some(Mechanism::Relay)
+    }
+
+    /// Returns what the counters count.
+    pub(super) fn counted(&self) -> &'static str {
+        if self.is_relayed() { "relayed chunks" } else { "packets" }
     }
 
     /// Returns how many times the fault delays one connect attempt.

@@ -20,14 +20,12 @@ use super::Mechanism;
 /// Returns the mechanisms that support an effect, the best one first.
 pub fn mechanisms(effect: Effect) -> &'static [Mechanism] {
     match effect {
-        Effect::Delay { .. }
-        | Effect::Loss { .. }
+        Effect::Delay { .. } | Effect::Pass | Effect::Null => &[Mechanism::Netem, Mechanism::Queue, Mechanism::Relay],
+        Effect::Loss { .. }
         | Effect::Gemodel { .. }
         | Effect::Rate { .. }
         | Effect::Partition
-        | Effect::Reorder { .. }
-        | Effect::Pass
-        | Effect::Null => &[Mechanism::Netem, Mechanism::Queue],
+        | Effect::Reorder { .. } => &[Mechanism::Netem, Mechanism::Queue],
         Effect::Duplicate { .. } | Effect::Corrupt { .. } => &[Mechanism::Netem],
         Effect::Pause => &[Mechanism::Signals, Mechanism::Engine],
         Effect::Kill => &[Mechanism::Signals],
@@ -35,6 +33,11 @@ pub fn mechanisms(effect: Effect) -> &'static [Mechanism] {
         Effect::Fsync { .. } => &[Mechanism::Seccomp],
         Effect::Maintain { .. } => &[Mechanism::Request],
     }
+}
+
+/// Returns the mechanisms that are tried on a running cluster. The relay must be chosen before the members start.
+pub fn automatic_mechanisms(effect: Effect) -> impl Iterator<Item = Mechanism> {
+    mechanisms(effect).iter().copied().filter(|mechanism| *mechanism != Mechanism::Relay)
 }
 
 /// Refuses a mechanism that does not support an effect, and names those that do.

@@ -11,6 +11,8 @@ use super::target;
 pub enum Site {
     /// In the sandbox's router.
     Router,
+    /// In the relay between members on loopback ports.
+    Relay,
     /// In a member's network namespace.
     Member(usize),
     /// In the clients' network namespace.

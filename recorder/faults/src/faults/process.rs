@@ -92,7 +92,9 @@ pub fn release(injection: &Injection) -> Result<Vec<String>> {
         }
         Mechanism::Cgroup => cgroup::clear_left(),
         Mechanism::Engine => engine::clear_left(),
-        Mechanism::Netem | Mechanism::Queue | Mechanism::Seccomp | Mechanism::Request => Ok(Vec::new()),
+        Mechanism::Netem | Mechanism::Relay | Mechanism::Queue | Mechanism::Seccomp | Mechanism::Request => {
+            Ok(Vec::new())
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use std::io::Write;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use nix::errno::Errno;
@@ -89,9 +90,7 @@ const CLIENT_NET: u8 = 255;
 impl Network {
     /// Builds the network for `nodes` members around the calling thread's namespace.
     pub fn build(nodes: u8) -> Result<Self> {
-        // A new namespace may start with forwarding off.
-        std::fs::write("/proc/sys/net/ipv4/ip_forward", "1")
-            .map_err(|error| network_error(format!("cannot enable IP forwarding: {error}")))?;
+        enable_forwarding()?;
         let mut hosts = Vec::new();
         let mut router_batch = String::from("link set lo up\n");
         for net in (0..nodes).chain([CLIENT_NET]) {
@@ -120,6 +119,26 @@ impl Network {
     }
 }
 
+/// Tests whether the calling thread's empty namespace can become a router.
+pub fn try_here() -> Result<()> {
+    enable_forwarding()?;
+    ip_batch("link add trial type veth peer name eth0\n", None)
+}
+
+/// A new namespace may start with forwarding off.
+fn enable_forwarding() -> Result<()> {
+    std::fs::write("/proc/sys/net/ipv4/ip_forward", "1")
+        .map_err(|error| network_error(format!("cannot enable IP forwarding: {error}")))
+}
+
+/// Finds the program that builds the network.
+pub fn find_ip() -> Result<PathBuf> {
+    recorder_system::programs::find("ip").ok_or_else(|| {
+        Error::environment("the `ip` command is not on PATH")
+            .hint("install iproute2 (Debian, Ubuntu: `sudo apt install iproute2`)")
+    })
+}
+
 fn router_link(net: u8) -> String {
     format!("r{net}")
 }
@@ -130,9 +149,7 @@ fn router_address(net: u8) -> Ipv4Addr {
 
 /// Runs `ip -batch` on `commands`, inside `host` or in the calling thread's namespace.
 fn ip_batch(commands: &str, host: Option<&Host>) -> Result<()> {
-    let not_there =
-        || network_error(Error::new("`ip` is not on PATH").hint("install it with `sudo apt install iproute2`"));
-    let mut ip = Command::new(recorder_system::programs::find("ip").ok_or_else(not_there)?);
+    let mut ip = Command::new(find_ip()?);
     ip.args(["-batch", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     if let Some(host) = host {
         host.namespace.enter_on_exec(&mut ip);

@@ -239,10 +239,12 @@ pub enum Direction {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Mechanism {
-    /// The user-space queue shaper: works on every kernel, and treats delay and loss as netem does.
+    /// The user-space queue shaper: needs no netem, and treats delay and loss as netem does.
     Queue,
     /// The kernel's netem, on the target's own link.
     Netem,
+    /// A TCP relay between members on loopback ports (delay); needs no namespaces.
+    Relay,
     /// Signals to the member's process (pause, kill, cpu).
     Signals,
     /// A cgroup quota (cpu); needs root.

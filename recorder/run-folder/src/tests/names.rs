@@ -13,7 +13,7 @@ fn join<T: ToString>(values: impl IntoIterator<Item = T>) -> String {
 #[test]
 fn recorded_names_are_stable() {
     let mechanisms = Mechanism::value_variants().iter().map(|mechanism| mechanism.as_str());
-    assert_eq!(join(mechanisms), "queue netem signals cgroup seccomp engine request");
+    assert_eq!(join(mechanisms), "queue netem relay signals cgroup seccomp engine request");
     let distributions = Distribution::value_variants().iter().map(|distribution| distribution.as_str());
     assert_eq!(join(distributions), "uniform normal pareto paretonormal");
     let backends = [Backend::Sandbox, Backend::Docker, Backend::Endpoints, Backend::Hosts];

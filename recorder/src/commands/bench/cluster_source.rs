@@ -50,11 +50,17 @@ pub(super) fn choose(
             });
         (status.backend, members, problems.collect())
     } else {
-        resolve::cluster(&Request::new(places, Purpose::Record), &[])?.fit(specs)?;
+        let cluster = resolve::cluster(&Request::new(places, Purpose::Record), &[])?;
+        if cluster.backend() == Backend::Sandbox {
+            specs.iter_mut().try_for_each(|spec| resolve::sandbox::fit_without_faults(&mut spec.cluster))?;
+        }
+        cluster.fit(specs)?;
         return Ok((None, Vec::new()));
     };
     members.notes.iter().chain(&notes).for_each(|note| terminal::line(format_args!("warning: {note}")));
+    let loopback = if backend == Backend::Sandbox { up::sandbox::loopback()? } else { None };
     for spec in specs {
+        spec.cluster.loopback = loopback;
         spec.cluster.backend = backend;
         spec.cluster.nodes = members.endpoints.len() as u8;
         spec.workload.client_at = if members.enter.is_some() { ClientPlace::Own } else { ClientPlace::Host };

@@ -2,12 +2,14 @@
 
 use recorder_engine::app::secrets;
 use recorder_system::error::Result;
-use run_folder::sweep::Asked;
+use run_folder::spec::{Backend, Loopback};
+use run_folder::sweep::{Asked, LeftOut};
 use run_folder::{Label, RunSpec, SweepManifest};
 
+use super::resume::Network;
 use super::source::PlanSource;
 use super::until::{self, Until};
-use super::{parts, resume, sweep_run};
+use super::{left_out, parts, resume, sweep_run};
 use crate::cli::SweepCommand;
 use crate::plan::precision::Precision;
 use crate::plan::sweep::SweepPlan;
@@ -28,6 +30,7 @@ pub(super) struct Draft {
     /// The id that all parts of the sweep derive, if it has parts.
     shared_id: Option<String>,
     keeps_host_congestion_control: bool,
+    earlier_network: Option<Network>,
 }
 
 impl Draft {
@@ -53,8 +56,19 @@ impl Draft {
         resume::keep_default_concurrency(&mut plan, begun);
         resume::keep_keys_unfilled(&mut plan, begun);
         let keeps_host_congestion_control = resume::predates_congestion_control(&plan, begun);
+        let earlier_network = begun.and_then(resume::common_network);
         let name = source.name.clone();
-        Ok(Self { plan, name, text, overrides, until, earlier, shared_id, keeps_host_congestion_control })
+        Ok(Self {
+            plan,
+            name,
+            text,
+            overrides,
+            until,
+            earlier,
+            shared_id,
+            keeps_host_congestion_control,
+            earlier_network,
+        })
     }
 
     pub(super) fn specs(&self) -> Vec<&RunSpec> {
@@ -68,7 +82,7 @@ impl Draft {
         cluster: &ResolvedCluster,
         args: &SweepCommand,
     ) -> Result<(SweepManifest, Option<Until>)> {
-        cluster.fit(self.plan.runs.iter_mut().map(|run| &mut run.spec))?;
+        let left_out = self.fit(cluster, args)?;
         if self.keeps_host_congestion_control {
             self.plan.runs.iter_mut().for_each(|run| run.spec.cluster.congestion_control = None);
         }
@@ -98,12 +112,37 @@ impl Draft {
             asked: self.overrides,
             reuse_cluster: args.reuse_cluster || manifest.reuse_cluster,
             etcd_version: etcd_version.unwrap_or_default(),
+            left_out,
             ..manifest
         };
         if let Some(until) = &mut until {
             until.complete_first_stage(&mut manifest);
         }
         Ok((manifest, until))
+    }
+
+    /// Fits the runs to the cluster, and returns the experiments that it leaves out. A sweep keeps the network that it
+    /// began with, because its later runs must be comparable with the finished ones.
+    fn fit(&mut self, cluster: &ResolvedCluster, args: &SweepCommand) -> Result<Option<LeftOut>> {
+        let mut specs: Vec<_> = self.plan.runs.iter_mut().map(|run| &mut run.spec).collect();
+        if cluster.backend() != Backend::Sandbox {
+            return cluster.fit(specs).map(|()| None);
+        }
+        match self.earlier_network {
+            Some(Network::Namespaces) if specs.iter().all(|spec| spec.cluster.loopback.is_none()) => {
+                if !args.dry_run {
+                    resume::require_namespaces()?;
+                }
+                cluster.fit_keeping_network(specs)?;
+            }
+            Some(Network::Relay) => {
+                specs.iter_mut().for_each(|spec| spec.cluster.loopback = Some(Loopback::Relay));
+                cluster.fit(specs)?;
+            }
+            _ => cluster.fit(specs)?,
+        }
+        let began_whole = self.earlier.as_ref().is_some_and(|earlier| earlier.left_out.is_none());
+        if args.plan.is_none() && !began_whole { left_out::remove_impossible(&mut self.plan) } else { Ok(None) }
     }
 
     /// Returns the versions of etcd, unless this is a dry run, which does not need them installed.

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use recorder_engine::app::secrets;
 use recorder_system::error::{Error, OptionError, Result};
 use run_folder::manifest::Role;
-use run_folder::spec::RunSpec;
+use run_folder::spec::{Backend, RunSpec};
 use run_folder::sweep::{Asked, SweepRun};
 use run_folder::{Label, RunFolder, SweepManifest};
 use serde_json::Value;
@@ -15,7 +16,7 @@ use crate::cli::{Preset, SweepCommand};
 use crate::plan::OPEN_CONCURRENCY;
 use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
-use crate::resolve::ResolvedCluster;
+use crate::resolve::{ResolvedCluster, machine};
 use crate::ui::terminal;
 
 /// Maximum number of differences that are listed.
@@ -58,6 +59,30 @@ pub(super) fn check_cluster(earlier: &SweepManifest, cluster: &ResolvedCluster, 
     Err(OptionError::invalid("--resume", problem)
         .hint("restore the cluster as it was, or replace --resume with --force to start a new sweep")
         .into())
+}
+
+/// How the members of a sweep's sandboxes are connected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Network {
+    Namespaces,
+    Relay,
+}
+
+/// Returns the network of a sweep's sandboxes, if all have the same.
+pub(super) fn common_network(sweep: &SweepManifest) -> Option<Network> {
+    let sandboxes =
+        sweep.runs.iter().map(|run| &run.spec.cluster).filter(|cluster| cluster.backend == Backend::Sandbox);
+    let networks =
+        sandboxes.map(|cluster| if cluster.loopback.is_some() { Network::Relay } else { Network::Namespaces });
+    networks.dedup().exactly_one().ok()
+}
+
+/// Refuses to continue a sweep that began in namespaces, if this machine has none.
+pub(super) fn require_namespaces() -> Result<()> {
+    let Some(problem) = Error::list("it is not available", machine::namespace_problems()?) else { return Ok(()) };
+    Err(Error::environment(problem)
+        .map_message(|cause| format!("the sweep began in the full sandbox, but {cause}"))
+        .hint("to start a new sweep on loopback ports, use another --dir, without --resume"))
 }
 
 /// Returns the options that replace values of the plan, completed by the earlier sweep's options.

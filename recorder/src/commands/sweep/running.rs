@@ -17,7 +17,7 @@ use run_folder::{Manifest, RunFolder};
 use super::disturbed::Reruns;
 use super::estimate::Estimator;
 use super::until::Until;
-use super::{COMMAND, gaps, summary};
+use super::{COMMAND, gaps, left_out, summary};
 use crate::cli::{Places, SweepCommand};
 use crate::launch::progress::{Estimate, SweepProgress};
 use crate::launch::{Batch, EndMessage, Stop};
@@ -281,6 +281,7 @@ impl<'a> RunningSweep<'a> {
             let finished: Vec<_> = manifest.runs.iter().filter_map(|run| self.read_manifest(run.finished()?)).collect();
             summary::print(manifest, results, &self.reruns.report(&finished, &manifest.attempts_folder(results)));
         }
+        left_out::print(manifest);
         for run in self.failed() {
             let (reason, folder) = match run.attempts.last() {
                 Some(attempt) => (attempt.status.to_string(), attempt.run.as_str()),

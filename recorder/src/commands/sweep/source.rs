@@ -39,7 +39,7 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
             let name = Label::new(name_of(&preset))?;
             let text = match resume::preset_as_recorded(args, preset, &name)? {
                 Some(text) => text,
-                None => round_trip::fit_preset(preset, args)?,
+                None => round_trip::fit_preset(preset, args),
             };
             PlanSource { file: PlanFile::parse(&format!("preset {name}"), &text)?, name, text }
         }

@@ -27,6 +27,7 @@ use recorder_system::error::{Error, ErrorKind, Result, all_done};
 use recorder_system::etcd_flags::{TLS, scheme};
 use recorder_system::messages::Connection;
 use recorder_system::subprocess;
+use run_folder::spec::Loopback;
 use serde::de::DeserializeOwned;
 
 use crate::cli::up::FaultsAction;
@@ -75,6 +76,11 @@ pub(super) fn authority() -> Result<Option<PathBuf>> {
 pub(super) fn flags() -> Result<Vec<String>> {
     let state = StateFolder::open()?.and_then(|folder| folder.state());
     Ok(state.map_or_else(Vec::new, |state| state.flags))
+}
+
+/// Returns how its members are connected if they run on loopback ports.
+pub(in crate::commands) fn loopback() -> Result<Option<Loopback>> {
+    Ok(StateFolder::open()?.and_then(|folder| folder.state()?.loopback))
 }
 
 /// Ends the sandbox and the programs in its networks, and waits until all are gone; `None` when there was none.
@@ -150,6 +156,14 @@ fn request<T: DeserializeOwned>(request: &Request) -> Result<(T, Vec<OwnedFd>)> 
 pub(in crate::commands) fn enter(place: &str) -> Result<Option<Vec<String>>> {
     let Some(daemon) = connect()? else { return Ok(None) };
     let (endpoints, namespaces) = protocol::ask(&daemon, &Request::Place { at: place.to_owned() })?;
+    if loopback()?.is_some() {
+        if place == CLIENT {
+            return Ok(Some(endpoints));
+        }
+        // A command that is meant for a member's link, such as `tc`, would change the machine's.
+        return Err(Error::environment(format!("--at {place}: members on loopback ports have no separate networks"))
+            .hint("omit --at, or run `recorder doctor` to see how to get the full sandbox"));
+    }
     let [user, network] = <[OwnedFd; 2]>::try_from(namespaces).map_err(|_| {
         Error::run("cannot enter the sandbox: its daemon did not send the namespaces")
             .hint("restart the cluster with `recorder down` and `recorder up`")
@@ -176,6 +190,9 @@ pub(in crate::commands) fn enter_clients() -> Result<Option<()>> {
 /// the process has a single thread.
 pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
     let Found::Up(folder, _) = find_responsive()? else { return Ok(None) };
+    if loopback()?.is_some() {
+        return terminal::data("not inspected: the members run on loopback ports, in this machine's network").map(Some);
+    }
     let mut printed = Ok(());
     let at_place = |place: String| {
         // Each in a child process, because a process cannot leave a namespace again.
@@ -336,7 +353,8 @@ impl std::fmt::Display for State {
         let (members, version, pid) = (self.members.len(), &self.etcd_version, self.process.pid);
         write!(
             f,
-            "a {members}-member etcd {version} cluster is running in a sandbox (process {pid}, since {})",
+            "a {members}-member etcd {version} cluster is running in a sandbox{} (process {pid}, since {})",
+            if self.loopback.is_some() { " on loopback ports" } else { "" },
             self.started
         )
     }

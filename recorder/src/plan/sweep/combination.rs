@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::units::Millis;
 use run_folder::Label;
-use run_folder::spec::{FaultKind, RunSpec};
+use run_folder::spec::{FaultKind, Mechanism, RunSpec};
 
 use super::labels;
 use crate::cli::RunOptions;
@@ -131,9 +131,18 @@ impl<'a> Combination<'a> {
     }
 
     /// Returns the baseline: the settings without those of the fault, with the clients at the same members.
-    pub(super) fn without_fault(&self) -> Self {
+    pub(super) fn without_fault(&self, experiment: &RunSpec) -> Self {
         let mut settings = self.settings.clone();
         settings.retain(|setting| !RunOptions::is_fault_key(setting.key) && setting.key != WINDOW);
+        // The relay is part of the cluster.
+        if experiment.cluster.loopback.is_some() {
+            settings.push(Setting {
+                key: "mechanism",
+                text: Mechanism::Relay.as_str(),
+                line: self.block.line,
+                is_etcd_flag: false,
+            });
+        }
         // Without a fault, the target is the follower that a fault would affect by default. With several targets, the
         // clients use that one too.
         if let Some(target) =

@@ -250,6 +250,16 @@ fn baselines_are_one_for_each_workload_however_it_is_written() {
 }
 
 #[test]
+fn relay_gets_a_separate_baseline() {
+    let plan = plan(
+        "baselines = 1\n[[experiment]]\nlabel = '{mechanism}'\nfault = 'delay'\nvalue = '1ms'\nmechanism = ['queue', 'relay']",
+    );
+    let relayed = plan.runs.iter().filter(|run| run.spec.cluster.loopback.is_some());
+    assert_eq!(relayed.map(|run| run.spec.label.as_str()).collect::<Vec<_>>(), ["baseline_mechanismrelay", "relay"]);
+    assert_eq!(sorted(&plan, Role::Baseline), ["baseline", "baseline_mechanismrelay"]);
+}
+
+#[test]
 fn an_experiment_without_a_fault_has_no_window() {
     let plan = plan(
         "baselines = 0\nshuffle = false\n[run]\nduration = 9\nwindow = \"mid\"\n[[experiment]]\nlabel = \"{fault}_{window}\"\n\

@@ -7,7 +7,6 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Once};
 
-use nix::sys::statvfs::statvfs;
 use nix::unistd::{AccessFlags, access, geteuid};
 use run_folder::RunFolder;
 use sha2::{Digest, Sha256};
@@ -36,7 +35,7 @@ fn is_usable_disk(folder: &Path) -> bool {
     !folder.starts_with("/run")
         && file_system::warning(&file_system::name(folder)).is_none()
         && access(folder, AccessFlags::W_OK | AccessFlags::X_OK).is_ok()
-        && statvfs(folder).is_ok_and(|disk| disk.blocks_available() * disk.fragment_size() >= FREE_BYTES_MIN)
+        && file_system::free_bytes(folder).is_some_and(|bytes| bytes >= FREE_BYTES_MIN)
 }
 
 /// Whether the path is taken by anything but a folder of this user.

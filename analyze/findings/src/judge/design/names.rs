@@ -152,6 +152,7 @@ fn list_settings(Condition { setup, faults }: &Condition) -> Settings {
         json!({ "with": if etcd_settings.is_empty() { "etcd's defaults" } else { &etcd_settings } }),
         json!(BTreeMap::from_iter(setup.cluster.conditions.options())),
         json!(faults.first()),
+        json!({ "loopback": setup.cluster.loopback }),
         json!(setup.cluster),
         json!(setup.workload),
         json!({ "member": member.map(|member| &member.id), "tcp": setup.congestion_control }),

@@ -72,7 +72,7 @@ impl FaultProcesses {
             fault_process.report_to(move |report| lock(&router).pass_on(site, report))?;
             let addresses = match site {
                 Site::Member(member) => cluster.members[member].addresses.values().copied().collect(),
-                Site::Router | Site::Client | Site::Host | Site::Disk(_) => Vec::new(),
+                Site::Router | Site::Relay | Site::Client | Site::Host | Site::Disk(_) => Vec::new(),
             };
             started.fault_processes.push((site, fault_process));
             let on_links = mechanisms.iter().filter(|mechanism| **mechanism == Mechanism::Netem).count();
@@ -128,6 +128,7 @@ impl FaultProcesses {
     pub(super) fn place(&self, site: Site) -> String {
         match site {
             Site::Router => "on the sandbox router".to_owned(),
+            Site::Relay => "in the relay".to_owned(),
             Site::Member(member) => format!("on {}", self.members[member]),
             Site::Disk(member) => format!("for {}'s disk", self.members[member]),
             Site::Client => "in the clients' network".to_owned(),

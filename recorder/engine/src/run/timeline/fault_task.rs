@@ -236,7 +236,7 @@ fn attach_clients(
         }
         if fault.effect != Effect::Null {
             injected.warnings.push(format!(
-                "the clients share {name}'s network namespace, so the fault on {name} affects their requests to every \
+                "the clients share {name}'s network, so the fault on {name} affects their requests to every \
                  member except {name}"
             ));
         }

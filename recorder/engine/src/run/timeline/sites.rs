@@ -41,6 +41,7 @@ pub(super) fn possible_sites(
         Mechanism::Signals | Mechanism::Cgroup | Mechanism::Engine => {
             Ok(targets.map(|target| cluster.platform.process_site(target)).collect())
         }
+        Mechanism::Relay => Ok(vec![Site::Relay]),
         Mechanism::Netem => Ok(targets.map(Site::Member).collect()),
         Mechanism::Queue => match cluster.platform.packet_path() {
             PacketPath::Loopback => Ok(vec![Site::Host]),
@@ -144,6 +145,7 @@ fn holds(mechanism: Mechanism, site: Site, sites: &[Site]) -> bool {
 fn hook(mechanism: Mechanism, site: Site, target: usize, peer: Option<usize>, way: Way) -> Option<Hook> {
     match (mechanism, site, way) {
         (Mechanism::Netem, _, _) => (site == Site::Member(target)).then_some(Hook::Link),
+        (Mechanism::Relay, _, _) => (site == Site::Relay).then_some(Hook::Forward),
         // A packet between two slow members is delayed at both, as it would be at two interfaces.
         (Mechanism::Queue, Site::Router, Way::Egress) => Some(Hook::Forward),
         (Mechanism::Queue, Site::Router, Way::Ingress) => Some(Hook::Postrouting),
@@ -155,7 +157,7 @@ fn hook(mechanism: Mechanism, site: Site, target: usize, peer: Option<usize>, wa
         }
         (Mechanism::Queue, Site::Client, Way::Egress) => peer.is_none().then_some(Hook::Prerouting),
         // No packets pass there, and the other mechanisms select none.
-        (Mechanism::Queue, Site::Host | Site::Disk(_), _)
+        (Mechanism::Queue, Site::Relay | Site::Host | Site::Disk(_), _)
         | (
             Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp | Mechanism::Engine | Mechanism::Request,
             _,

@@ -71,7 +71,7 @@ pub(super) struct WindowResult {
     pub(super) placed: Vec<(Site, Subjects)>,
     /// Readings of the targets' own connections, for a fault on packets.
     pub(super) connections: Vec<(usize, ConnectionWatch)>,
-    /// Answers of targets that should have been silent.
+    /// Answers of targets that should have been silent, or slow.
     pub(super) answers: Vec<StatusAnswer>,
 }
 
@@ -323,7 +323,7 @@ async fn another_leads(stretch: &Stretch<'_>, context: &Context<'_>) {
 /// Returns the commands of a site; if there are several sites, with the place where they were run.
 fn said_by(site: Site, commands: &str, context: &Context<'_>) -> String {
     let place = match site {
-        Site::Router | Site::Host => return commands.to_owned(),
+        Site::Router | Site::Relay | Site::Host => return commands.to_owned(),
         Site::Member(member) | Site::Disk(member) => &context.cluster.members[member].name,
         Site::Client => "client",
     };
@@ -425,7 +425,11 @@ pub(super) fn judge(event: &mut FaultEvent, stretch: &Stretch<'_>, held: &Window
     let readings = watch.map(|(_, watch)| watch.readings());
     let own = readings.as_ref().map(|readings| Own { readings: readings.as_deref(), meant: &meant });
     evidence::judge(event, fault, &window, &context.probes.finished(fault.scope), own, &counters);
-    evidence::check_silence(event, &window, &held.answers);
+    if fault.effect.is_on_packets() {
+        evidence::check_response_times(event, fault, &window, &held.answers);
+    } else {
+        evidence::check_silence(event, &window, &held.answers);
+    }
 }
 
 fn no_fsync_reason(spec: &RunSpec, member: &str) -> Option<&'static str> {

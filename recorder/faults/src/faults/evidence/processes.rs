@@ -23,7 +23,7 @@ const HELD_SLACK_US: f64 = 5_000.0;
 /// Answers this close to an edge of the window do not count: signals take time, and the clocks of hosts differ.
 const EDGE_NS: i64 = 200_000_000;
 
-/// A status request that a paused or killed member answered with its own id. Times are in nanoseconds after time 0.
+/// A request that the target of a fault responded to. Times are in nanoseconds after time 0.
 #[derive(Debug, Clone, Copy)]
 pub struct StatusAnswer {
     /// Index of the member.

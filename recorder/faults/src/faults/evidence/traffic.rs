@@ -68,8 +68,11 @@ pub(super) fn judge(
     let carried_before = before.as_ref().map_or(0, |before| bytes_in(asked.direction, before));
     event.etcd_bytes = Some(carried as i64);
     event.bytes_matched = counters.bytes.map(|bytes| bytes as i64);
-    event.etcd_rtt_before_us = before.and_then(|before| before.rtt_us).map(f64::from);
-    event.etcd_rtt_during_us = during.rtt_us.map(f64::from);
+    // With a relay, TCP measures only the way to the relay.
+    if !seen.is_relayed() {
+        event.etcd_rtt_before_us = before.and_then(|before| before.rtt_us).map(f64::from);
+        event.etcd_rtt_during_us = during.rtt_us.map(f64::from);
+    }
     // Then only probes show the fault, which is right for a link that etcd does not need, and must be known.
     let idle = || format!("; etcd itself hardly used this link ({})", kilobytes(carried));
     if asked.effect == Effect::Partition && asked.shape == Shape::Step && !window.is_shared() {
@@ -97,7 +100,8 @@ pub(super) fn judge(
     let headers = counters.ip_header_bytes + tcp_header * counters.matched + HANDSHAKE_OPTION_BYTES * handshakes.first;
     let estimated = HANDSHAKE_OPTION_BYTES * handshakes.repeated;
     // With very little traffic the estimate would decide. It is left out if etcd's connections show the delay themselves.
-    let data = caught.saturating_sub(headers + if shows_delay(&during, seen) { 0 } else { estimated });
+    let overhead = headers + if shows_delay(&during, seen) { 0 } else { estimated };
+    let data = if seen.is_relayed() { caught } else { caught.saturating_sub(overhead) };
     if (data as f64) < SHARE_MIN * carried as f64 {
         return Err(format!(
             "the fault affected the recorder's test connections but missed etcd's traffic: etcd's connections carried \

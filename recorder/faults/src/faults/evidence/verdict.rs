@@ -55,7 +55,7 @@ pub(super) fn delay(
     let (links, counters, delays_per_connect) = (seen.links, seen.counters, seen.delays_per_connect());
     let ms = |us: f64| us / 1000.0;
     let held = match event.hold_mean_us {
-        Some(mean_us) => hold(mean_us, delay_us, jitter_us, counters.held)?,
+        Some(mean_us) => hold(mean_us, delay_us, jitter_us, seen)?,
         None if is_netem(counters) => format!("{} packets went through netem", counters.received),
         None => {
             return Err(
@@ -143,8 +143,9 @@ fn changing_delay(
     match (event.hold_mean_us, event.hold_max_us) {
         (Some(mean_us), Some(max_us)) => {
             text += &format!(
-                "; {} packets were delayed by {:.2} ms on average and {:.2} ms at most",
+                "; {} {} were delayed by {:.2} ms on average and {:.2} ms at most",
                 seen.counters.held,
+                seen.counted(),
                 ms(mean_us),
                 ms(max_us)
             );
@@ -185,10 +186,15 @@ fn is_netem(counters: &Counters) -> bool {
 }
 
 /// Checks that the mean hold time is the requested one, within what jitter and a busy machine add.
-fn hold(mean_us: f64, delay_us: f64, jitter_us: f64, held: u64) -> Result<String, String> {
+fn hold(mean_us: f64, delay_us: f64, jitter_us: f64, seen: &Measurements<'_>) -> Result<String, String> {
+    let held = seen.counters.held;
     let ms = |us: f64| us / 1000.0;
-    let hold =
-        format!("{held} packets were delayed by {:.2} ms on average ({} ms requested)", ms(mean_us), ms(delay_us));
+    let hold = format!(
+        "{held} {} were delayed by {:.2} ms on average ({} ms requested)",
+        seen.counted(),
+        ms(mean_us),
+        ms(delay_us)
+    );
     // The mean deviates by at most a few standard errors, and no distribution deviates by more than its jitter.
     // Distributions with long tails are cut off, which shifts the mean a little.
     let stray_us = 4.0 * jitter_us / (held as f64).sqrt() + 0.06 * jitter_us;
@@ -234,7 +240,8 @@ pub(super) fn pass(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String
         return Err("no packets went through the fault injector".to_owned());
     };
     let text = format!(
-        "{held} packets passed through the fault injector in {mean_us:.1} us on average{}",
+        "{held} {} passed through the fault injector in {mean_us:.1} us on average{}",
+        seen.counted(),
         connecting(event, links)
     );
     require(mean_us <= NOISE_US, text, "the fault injector delayed packets that it should only have passed through")
@@ -246,7 +253,8 @@ pub(super) fn null(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String
     match (counters.matched, counters.received) {
         (0, _) => Err("no packets crossed the targeted link".to_owned()),
         (matched, 0) => Ok(format!(
-            "{matched} packets were counted and passed through unchanged, as intended for a null fault{}",
+            "{matched} {} were counted and passed through unchanged, as intended for a null fault{}",
+            seen.counted(),
             connecting(event, links)
         )),
         (matched, received) => Err(format!(
@@ -370,7 +378,7 @@ pub(super) fn reorder(
     let (low, high) = wilson(at_once as f64, counters.received as f64, Z_JUDGED);
     let share = at_once as f64 / counters.received as f64 * 100.0;
     let held = match event.hold_mean_us.zip(event.hold_max_us) {
-        Some((mean_us, _)) if seen.asked.shape == Shape::Step => hold(mean_us, delay_us, 0.0, counters.held)?,
+        Some((mean_us, _)) if seen.asked.shape == Shape::Step => hold(mean_us, delay_us, 0.0, seen)?,
         Some((_, max_us)) => {
             let held = format!("{} packets were delayed by up to {:.2} ms", counters.held, max_us / 1000.0);
             // At strength 0 packets are held for no time.

@@ -30,7 +30,17 @@ const LOOK_STRETCH_NS: i64 = 500_000_000;
 pub fn serve() -> u8 {
     // Inherited by its threads and by the programs that it starts.
     recorder_system::scheduling::wake_promptly();
-    let Ok(recorder) = Connection::from_stdin().map(Arc::new) else { return exit_code::RUN_FAILED };
+    let Ok(recorder) = Connection::from_stdin() else { return exit_code::RUN_FAILED };
+    serve_connection(recorder, Arc::new(prepare));
+    0
+}
+
+/// Prepares a fault with its mechanism.
+type Prepare = Arc<dyn Fn(&Injection) -> Result<Box<dyn Fault>> + Send + Sync>;
+
+/// Serves the recorder's requests until the connection closes, and then heals all faults.
+pub(in crate::faults) fn serve_connection(recorder: Connection, prepare: Prepare) {
+    let recorder = Arc::new(recorder);
     // Prepared for the whole run; dropping them removes them.
     let mut trees = Vec::new();
     let mut faults: HashMap<u32, FaultThread> = HashMap::new();
@@ -45,7 +55,7 @@ pub fn serve() -> u8 {
             }
             Request::Inject(injection) => {
                 let id = injection.id;
-                match FaultThread::start(injection, recorder.clone()) {
+                match FaultThread::start(injection, prepare.clone(), recorder.clone()) {
                     Ok(started) => drop(faults.insert(id, started)),
                     Err(error) => send(&recorder, &failed(Some(id), Error::new(error.to_string()))),
                 }
@@ -71,7 +81,6 @@ pub fn serve() -> u8 {
     }
     drop(trees);
     debug!("the recorder closed the connection, and all faults have ended");
-    0
 }
 
 /// A fault's thread, and the channel to it.
@@ -81,11 +90,11 @@ struct FaultThread {
 }
 
 impl FaultThread {
-    fn start(injection: Injection, recorder: Arc<Connection>) -> std::io::Result<Self> {
+    fn start(injection: Injection, prepare: Prepare, recorder: Arc<Connection>) -> std::io::Result<Self> {
         let (requests, receiver) = channel();
         let work = move || {
             recorder_system::scheduling::wake_promptly();
-            if let Err(error) = run_fault(&injection, &receiver, &recorder) {
+            if let Err(error) = run_fault(&injection, &prepare, &receiver, &recorder) {
                 send(&recorder, &failed(Some(injection.id), error));
             }
         };
@@ -95,7 +104,12 @@ impl FaultThread {
 }
 
 /// Runs one fault from its preparation to its healing.
-fn run_fault(injection: &Injection, requests: &Receiver<Request>, recorder: &Connection) -> Result<()> {
+fn run_fault(
+    injection: &Injection,
+    prepare: &Prepare,
+    requests: &Receiver<Request>,
+    recorder: &Connection,
+) -> Result<()> {
     let id = injection.id;
     debug!(id, mechanism = injection.mechanism.as_str(), effect = %injection.effect, "preparing a fault");
     // Dropping it on an error undoes everything.

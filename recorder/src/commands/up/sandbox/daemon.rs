@@ -167,7 +167,7 @@ impl Served {
         ClusterStatus::new(time, Backend::Sandbox, self.state.to_string(), rows.collect(), &BTreeMap::new())
     }
 
-    /// Opens the user namespace and the network namespace of a location.
+    /// Opens the user namespace and the network namespace of a location; none on loopback ports.
     async fn namespaces(&self, at: &str) -> Result<Vec<OwnedFd>> {
         let member = self.cluster.members.iter().find(|member| member.name == at);
         let location = match member {
@@ -179,6 +179,10 @@ impl Served {
                     .hint(format!("use one of {CLIENT}, {names}")));
             }
         };
+        // `down` kills every process in the networks that it gets, so it must never get the machine's.
+        if self.state.loopback.is_some() {
+            return Ok(Vec::new());
+        }
         // The path refers to the thread that opens it.
         let open = |kind: &str| File::open(format!("/proc/thread-self/ns/{kind}")).map(OwnedFd::from);
         let opened = location.run(async move { Ok(vec![open("user")?, open("net")?]) }).await?;

@@ -26,7 +26,7 @@ use super::state::{Listener, ProcessIdentity, State, StateFolder};
 use crate::cli::up::UpCommand;
 use crate::commands::temporary_folder;
 use crate::plan;
-use crate::resolve::requirements;
+use crate::resolve::{self, requirements};
 use crate::ui::terminal;
 
 /// The byte that the daemon sends when the cluster is ready.
@@ -45,7 +45,7 @@ struct Planned {
 impl Planned {
     fn new(typed: &UpCommand) -> Result<Self> {
         let options = typed.etcd.clone().with_environment();
-        let cluster = ClusterSpec {
+        let mut cluster = ClusterSpec {
             etcd: plan::etcd::spec(&options)?,
             conditions: plan::conditions::spec(&typed.conditions, typed.nodes)?,
             congestion_control: typed.conditions.congestion_control,
@@ -53,12 +53,13 @@ impl Planned {
         };
         plan::conditions::check_election_timeout(&cluster)?;
         plan::etcd::check_members(&cluster.etcd, typed.nodes)?;
-        let programs = requirements::sandbox_programs(&cluster, &options)?;
+        resolve::sandbox::fit_without_faults(&mut cluster)?;
+        let data_folder = if typed.data_dir.is_some() { data_dir::inside } else { data_dir::default_for };
         let (option, place) = typed.data_dir.as_ref().map_or(("--dir", &typed.dir), |place| ("--data-dir", place));
+        let programs = requirements::check_cluster(&cluster, &options, &data_folder(place))?;
         let made = !place.exists();
         let place = requirements::place(option, place)?;
-        let folder = if typed.data_dir.is_some() { data_dir::inside(&place) } else { data_dir::default_for(&place) };
-        data_dir::announce(&folder);
+        let folder = data_folder(&place);
         if let Some(warning) = folder.parent().and_then(|parent| file_system::warning(&file_system::name(parent))) {
             reporter::warning(warning);
         }
@@ -136,11 +137,12 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
         etcd_version: etcd::common_version(planned.programs.iter().map(|program| program.version.as_str())),
         flags: planned.programs.first().map_or_else(Vec::new, |program| program.flags().to_vec()),
         members: listeners.iter().enumerate().map(member).collect::<Result<_>>()?,
+        loopback: planned.cluster.loopback,
         data: planned.data.clone(),
         made: planned.made.clone(),
     };
     folder.write_state(&state)?;
-    let ended = sandbox::run_inside(|| {
+    let ended = sandbox::run_for(&planned.cluster, || {
         run_cluster(&planned.programs, &planned.cluster, folder, &state, listeners, starter)
             .map_or_else(print_error, |()| 0)
     });

@@ -19,6 +19,7 @@ use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::process_stat::ProcessStat;
 use recorder_system::runtime_folder::location;
+use run_folder::spec::Loopback;
 use serde::{Deserialize, Serialize};
 
 use crate::ui::terminal;
@@ -43,6 +44,9 @@ pub(super) struct State {
     #[serde(default)]
     pub(super) flags: Vec<String>,
     pub(super) members: Vec<Listener>,
+    /// Present if the members share this machine's network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) loopback: Option<Loopback>,
     /// Folder of the members' data.
     pub(super) data: PathBuf,
     /// Parent folder that was created for the data, and is removed with them if it is empty.

@@ -1,0 +1,48 @@
+//! Leaves out the experiments of a built-in plan that this machine cannot record. A plan file is refused instead.
+
+use itertools::Itertools;
+use recorder_system::error::{Error, Result};
+use run_folder::SweepManifest;
+use run_folder::in_words::counted;
+use run_folder::manifest::Role;
+use run_folder::sweep::LeftOut;
+
+use crate::plan::sweep::SweepPlan;
+use crate::resolve::sandbox;
+use crate::ui::terminal;
+
+/// Removes the runs that a sandbox cannot record here. If no experiment would remain, keeps all for the refusal.
+pub(super) fn remove_impossible(plan: &mut SweepPlan) -> Result<Option<LeftOut>> {
+    let mut possible = Vec::new();
+    let mut labels = Vec::new();
+    let mut problems = Vec::new();
+    for run in &plan.runs {
+        // The first problem suffices as a reason; `doctor` has the others.
+        match sandbox::problems(&run.spec.cluster, &run.spec.faults().collect_vec())?.into_iter().next() {
+            Some(problem) => {
+                labels.push(run.spec.label.clone());
+                problems.push(problem);
+            }
+            None => possible.push(run.clone()),
+        }
+    }
+    if labels.is_empty() || possible.iter().all(|run| run.role != Role::Experiment) {
+        return Ok(None);
+    }
+    plan.runs = possible;
+    // Shorter labels first, so that loss5 comes before loss10.
+    labels.sort_by_key(|label| (label.as_str().len(), label.clone()));
+    labels.dedup();
+    Ok(Some(LeftOut { labels, reason: problems.iter().map(Error::message).unique().join("; ") }))
+}
+
+/// Names the experiments that a sweep leaves out, if any.
+pub(super) fn print(sweep: &SweepManifest) {
+    if let Some(LeftOut { labels, reason }) = &sweep.left_out {
+        terminal::line(format_args!(
+            "warning: this sweep leaves out {} ({}): {reason}\nhint: `recorder doctor` says how to get what is missing",
+            counted(labels.len() as u64, "experiment"),
+            labels.iter().join(", ")
+        ));
+    }
+}
