@@ -56,7 +56,7 @@ help: ## List targets
 
 # The analyzer is built after the recording, so that the first result comes sooner and no compiler disturbs it.
 # Without sync, the kernel writes the build's files during the first runs, which can stall etcd's disk.
-demo: needs-demo ## Record a follower with a delay and with packet loss, and plot it
+demo: needs-demo ## Record a follower with a delay and, where possible, with packet loss, and plot it
 	cargo build --workspace --bin recorder
 	@sync --file-system $(RECORDER)
 	$(RECORDER) sweep --preset quick --cluster sandbox --force --dir "$(RESULTS)"
@@ -81,7 +81,7 @@ notebook: needs-python ## Open the quick start in Jupyter, with the demo's build
 # The tests of tests/live that `make test` runs. They are short, need no daemon, and work with every supported etcd.
 SHORT_TESTS := runs::bad_input:: runs::crashes:: runs::debug_log:: runs::early_checks:: runs::full_output:: \
 	clusters::access:: clusters::persistent_cluster:: clusters::persistent_programs:: faults::fault_evidence:: \
-	analyze::recorded_runs:: analyze::repairs:: repo:: schedule::
+	clusters::loopback:: analyze::recorded_runs:: analyze::repairs:: repo:: schedule::
 CARGO_TEST = cargo test --workspace --no-fail-fast $(CARGO_TEST_FLAGS)
 # The etcd that `make demo` uses.
 WITH_ETCD = PATH="$$(.ci/need-etcd $(CURRENT_ETCD))"
@@ -237,9 +237,6 @@ images: needs-images build ## Build the Docker images laggard/etcd and laggard/t
 needs-rust:
 	@.ci/need-rust
 
-needs-sandbox: needs-rust
-	@.ci/need-namespaces
-
 needs-build: needs-rust
 	@.ci/need $(BUILD_NEEDS)
 
@@ -247,10 +244,9 @@ needs-install: needs-build
 	@mkdir -p "$(BIN)" 2>/dev/null && [ -w "$(BIN)" ] || { \
 		echo 'error: PREFIX: cannot write to $(BIN)'; \
 		echo 'hint: run: make install && sudo mkdir -p "$(BIN)" && sudo install -t "$(BIN)" ~/.local/bin/{recorder,analyze}'; exit 1; } >&2
-	@.ci/need-namespaces || echo 'Installing anyway, since only the sandbox needs them.' >&2
 
-needs-demo: needs-sandbox
-	@.ci/need $(BUILD_NEEDS) $(RUN_NEEDS)
+needs-demo: needs-build
+	@.ci/need $(RUN_NEEDS) 2>/dev/null || echo 'Continuing without iproute2 or iptables, which only the full sandbox needs.'
 	@PATH="$(USER_PATH)" .ci/need-etcd $(CURRENT_ETCD) >/dev/null
 
 needs-images: needs-etcd
@@ -363,6 +359,11 @@ bench-backlog: PROFILE = release
 bench-backlog: needs-etcd needs-demo ## Whether a paused member delays the requests to the others, and the recorder's memory (2 minutes)
 	cargo build --profile $(PROFILE) --workspace --bins
 	tests/benches/backlog --programs $(TARGET)/$(PROFILE:dev=debug)
+
+bench-relay: PROFILE = release
+bench-relay: needs-etcd needs-demo ## Compare delays through the relay with the full sandbox (18 minutes, resumable)
+	cargo build --profile $(PROFILE) --workspace --bins
+	tests/benches/relay --programs $(TARGET)/$(PROFILE:dev=debug) --dir $(TARGET)/relay
 
 bench-fsync: ## What the supervisor of slow disks costs a call, and how exactly it holds (PLACE=folder: on that disk)
 	cargo run --release --package recorder --example fsync-cost -- $(PLACE)

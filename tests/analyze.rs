@@ -23,3 +23,4 @@ mod older_scripts;
 mod overload;
 mod plots;
 mod recovery;
+mod relay;

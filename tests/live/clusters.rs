@@ -8,6 +8,7 @@ mod etcd_flags;
 mod full_storage;
 mod identity;
 mod large_values;
+mod loopback;
 mod members;
 mod metrics_port;
 mod outside_leader;

@@ -165,7 +165,7 @@ fn a_state_folder_that_others_could_have_made_is_refused() {
     std::fs::create_dir(home.state_folder()).unwrap();
     std::fs::set_permissions(home.state_folder(), PermissionsExt::from_mode(0o755)).unwrap();
     refused("is accessible to other users");
-    if nix::unistd::geteuid().is_root() {
+    if end_to_end::requirements::can_switch_user() {
         std::fs::set_permissions(home.state_folder(), PermissionsExt::from_mode(0o700)).unwrap();
         std::os::unix::fs::chown(home.state_folder(), Some(NOBODY), None).unwrap();
         refused("belongs to another user");

@@ -1,8 +1,9 @@
 //! What `recorder sweep --dry-run` would record.
 
-use end_to_end::recorded::FORMAT_12;
-use end_to_end::resumable::{pending, study};
-use end_to_end::{Finished, Workplace, run};
+use end_to_end::namespace::without_namespaces;
+use end_to_end::recorded::{FORMAT_12, FORMAT_14};
+use end_to_end::resumable::{RESUME, pending, study};
+use end_to_end::{Finished, Workplace, run, skip};
 use run_folder::SweepManifest;
 
 fn dry_run(place: &Workplace, plan: &str, options: &str) -> Finished {
@@ -17,7 +18,11 @@ fn a_preset_can_be_printed_changed_and_run_as_a_plan() {
         let printed = run(&mut place.recorder(&format!("sweep --preset {preset} --print-plan"))).expect_code(0).stdout;
         let of_preset = run(&mut place.recorder(&format!("sweep --preset {preset} --dry-run --seed 3"))).expect_code(0);
         let of_plan = dry_run(&place, &printed, "--seed 3").expect_code(0);
-        assert_eq!(of_preset.stdout, of_plan.stdout);
+        if of_preset.stderr.contains("this sweep leaves out") {
+            skip("presets with packet loss need the full sandbox (docs/install.md#the-full-sandbox)");
+        } else {
+            assert_eq!(of_preset.stdout, of_plan.stdout);
+        }
         assert!(of_plan.stdout.contains("null_mid") && of_plan.stdout.contains("unusedlink_mid"), "{}", of_plan.stdout);
     }
 }
@@ -72,4 +77,15 @@ fn a_sweep_that_began_without_filled_keys_resumes_without_them() {
     dry_run(&place, &plan, "--resume --repeat 2").expect_code(0);
     let refused = dry_run(&place, &plan.replace("[run]", "[run]\nfill-keys = true"), "--resume").expect_code(2);
     assert!(refused.error().contains("workload.filled changed"), "{refused:?}");
+}
+
+#[test]
+fn resumed_sweep_keeps_its_kind_of_sandbox() {
+    let relayed = Workplace::with_runs(FORMAT_14, &["baseline", "delay50_mid", "null_mid", "unusedlink_mid"]);
+    let resumed = run(&mut relayed.recorder("sweep quick --resume --repeat 2 --dry-run")).expect_code(0);
+    assert!(resumed.stderr.contains("leaves out 2 experiments"), "{resumed:?}");
+
+    let in_namespaces = study(str::to_owned);
+    let refused = run(&mut without_namespaces(in_namespaces.recorder(&format!("{RESUME} --repeat 2")))).expect_code(3);
+    assert!(refused.error().contains("began in the full sandbox"), "{refused:?}");
 }

@@ -96,7 +96,11 @@ fn invalid_options_are_refused_before_anything_starts() {
         (2, &["--fault", "pause", "--target", "used"]),
         (2, &["--app", "sleep 1", "--fault", "delay", "--value", "1ms..9ms", "--find", "app.failovers"]),
     ];
-    let messages = cases.map(|(code, args)| run(place.recorder("run refused").args(args)).expect_code(code).stderr);
+    // A missing etcd would be named too.
+    let etcd = place.script("etcd", "echo etcd Version: 3.7.4");
+    let messages = cases.map(|(code, args)| {
+        run(place.recorder("run refused").env("ETCD", &etcd).args(args)).expect_code(code).error().to_owned()
+    });
     insta::assert_snapshot!(messages.concat());
     assert!(!place.results().exists());
 }

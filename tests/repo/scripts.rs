@@ -47,25 +47,6 @@ fn targets_refuse_an_old_rust_before_they_build() {
 }
 
 #[test]
-fn restriction_of_namespaces_is_lifted_only_after_a_yes() {
-    if !has_user_namespaces() || !has_programs("script setpriv", "bsdutils util-linux") {
-        return;
-    }
-    // The kernel refuses a new /proc to an ordinary user while a part of the old one is covered.
-    let setup = "mount -t tmpfs tmpfs /proc/sys/kernel
-                 echo 1 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
-                 stub sudo 'echo \"ran $*\"'";
-    let check = "setpriv --bounding-set=-all --inh-caps=-all .ci/need-namespaces";
-    let on_terminal = format!("script -qec '{check}' /dev/null");
-    let remedy = "sysctl -w kernel.apparmor_restrict_unprivileged_userns=0";
-    for (reply, command, is_run) in [("y", check, false), ("", &on_terminal, false), ("y", &on_terminal, true)] {
-        let output = run_in_user_namespace(&format!("{setup}\necho {reply} | {command} 2>&1")).expect_code(1).stdout;
-        assert!(output.contains(&format!("sudo {remedy}")), "{output}");
-        assert_eq!(output.contains(&format!("ran {remedy}")), is_run, "{output}");
-    }
-}
-
-#[test]
 fn packages_are_installed_with_a_sudo_that_cannot_validate() {
     if !has_user_namespaces() || !has_programs("python3", "python3") {
         return;

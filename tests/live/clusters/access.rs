@@ -6,8 +6,9 @@ use end_to_end::external_cluster::Foreign;
 use end_to_end::namespace::wait_for_host_network;
 use end_to_end::proxies::forward;
 use end_to_end::recorded::Recorded;
+use end_to_end::requirements::has_network_privileges;
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{Finished, run, skip};
+use end_to_end::{Finished, run};
 
 /// A password that appears nowhere by chance.
 const PASSWORD: &str = "thicket-41";
@@ -202,8 +203,8 @@ fn what_cannot_be_done_to_members_of_others_is_refused_with_what_can() {
 #[test]
 fn a_slow_leader_of_others_is_recorded_and_nothing_is_left() {
     let _turn = wait_for_host_network();
-    if !nix::unistd::geteuid().is_root() {
-        return skip("only root can hold the packets of processes on this machine");
+    if !has_network_privileges() {
+        return;
     }
     let (home, made) = (Home::new(), Certificates::create());
     let mut members = Foreign::with_tls(3, &made, "member", "");

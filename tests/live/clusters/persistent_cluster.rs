@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use end_to_end::invariants::assert_nothing_left;
 use end_to_end::processes::{mentioning, signal, wait_until};
+use end_to_end::requirements::{can_switch_user, has_user_namespaces};
 use end_to_end::user_home::{Home, etcdctl};
 use end_to_end::{Finished, run, wrapped};
 use nix::errno::Errno;
@@ -24,6 +25,7 @@ fn host_mounts() -> Vec<String> {
 }
 
 fn goes_through_its_life(home: &Home) {
+    let has_networks = has_user_namespaces();
     let mounts = host_mounts();
     let listeners = home.up("");
     assert_eq!(listeners.len(), 3, "{listeners:?}");
@@ -48,16 +50,23 @@ fn goes_through_its_life(home: &Home) {
     // Each way in reaches the same cluster.
     etcdctl(&listeners[1], "put by listener").expect_code(0);
     assert_eq!(home.recorder("exec -- etcdctl get by").expect_code(0).stdout, "by\nlistener\n");
-    let mut behind_proxy = home.command("exec --at etcd2 -- etcdctl put by exec");
+    let mut behind_proxy = home.command(if has_networks {
+        "exec --at etcd2 -- etcdctl put by exec"
+    } else {
+        "exec -- etcdctl put by exec"
+    });
     behind_proxy.env("HTTPS_PROXY", "http://127.0.0.1:3128");
     assert_eq!(run(&mut behind_proxy).expect_code(0).stderr, "");
     assert_eq!(etcdctl(&listeners[0], "get by").expect_code(0).stdout, "by\nexec\n");
-    assert_eq!(home.recorder("exec etcdctl --endpoints=10.77.2.2:2379 get by").expect_code(0).stdout, "by\nexec\n");
+    let direct = format!("exec etcdctl --endpoints={} get by", members[2]["address"].as_str().unwrap());
+    assert_eq!(home.recorder(&direct).expect_code(0).stdout, "by\nexec\n");
 
     // A program is where it was asked to be, and as it was typed.
     let addresses = |place: &str| home.recorder(&format!("exec {place} -- ip -brief address")).expect_code(0).stdout;
-    assert!(addresses("").contains("10.77.255.2/30") && !addresses("").contains("10.77.1.2"));
-    assert!(addresses("--at etcd1").contains("10.77.1.2/30"));
+    if has_networks {
+        assert!(addresses("").contains("10.77.255.2/30") && !addresses("").contains("10.77.1.2"));
+        assert!(addresses("--at etcd1").contains("10.77.1.2/30"));
+    }
     home.recorder("exec -- false").expect_code(1);
     assert_eq!(home.recorder("exec -- echo --at etcd1 -- x").expect_code(0).stdout, "--at etcd1 -- x\n");
     let mut shell = home.command("exec -- sh -c");
@@ -122,7 +131,7 @@ fn a_cluster_stays_up_until_it_is_ended() {
 fn an_unprivileged_user_can_do_all_of_it() {
     let home = Home::of_nobody();
     goes_through_its_life(&home);
-    if !nix::unistd::geteuid().is_root() {
+    if !can_switch_user() {
         return end_to_end::skip("only root can connect to another user's sandbox");
     }
     // Who gets past the folder, as root does, is not answered all the same.
@@ -218,6 +227,9 @@ fn a_member_that_is_gone_is_shown_as_such() {
 
 #[test]
 fn faults_that_people_left_are_shown_and_cleared_wherever_that_can_be() {
+    if !has_user_namespaces() {
+        return;
+    }
     let home = Home::new();
     home.up("");
     assert_eq!(home.recorder("faults show").expect_code(0).stdout.matches(": no fault").count(), 4, "members, clients");

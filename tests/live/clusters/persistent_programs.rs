@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use end_to_end::processes::{mentioning, wait_until};
+use end_to_end::requirements::has_user_namespaces;
 use end_to_end::user_home::Home;
 use end_to_end::{run, wrapped};
 use nix::sys::signal::Signal;
@@ -56,6 +57,9 @@ fn listeners_take_as_many_connections_as_the_hard_limit_of_open_files_allows() {
 
 #[test]
 fn down_ends_the_programs_of_exec_and_no_others() {
+    if !has_user_namespaces() {
+        return;
+    }
     for home in [Home::new(), Home::of_nobody()] {
         home.up("");
         // The folder in their arguments identifies the programs.

@@ -2,8 +2,10 @@
 
 use std::process::Command;
 
-use end_to_end::{Workplace, run};
+use end_to_end::requirements::can_switch_user;
+use end_to_end::{Workplace, run, skip};
 use insta::assert_snapshot;
+use nix::unistd::{AccessFlags, access};
 
 const USAGE: i32 = 2;
 const ENVIRONMENT: i32 = 3;
@@ -33,7 +35,7 @@ fn etcd_that_is_not_there() {
     std::fs::create_dir(&empty).unwrap();
     // Programs of /usr/sbin are found without PATH; etcd is none of them.
     let finished = run(place.recorder("run x --duration 1").env("PATH", &empty)).expect_code(ENVIRONMENT);
-    assert_snapshot!(finished.stderr.replace(place.path().to_str().unwrap(), "DIR"));
+    assert_snapshot!(finished.error().replace(place.path().to_str().unwrap(), "DIR"));
     check("run x --duration 1 --etcd /nowhere/etcd", ENVIRONMENT, &["--etcd", "/nowhere/etcd"]);
     check("run x --duration 1 --etcd /bin/true", ENVIRONMENT, &["is not etcd"]);
     check("run x --duration 1 --etcd-version 9.9.9", ENVIRONMENT, &["ETCD_VERSION", "9.9.9", "--etcd"]);
@@ -46,7 +48,7 @@ fn etcd_that_is_too_old() {
     let script = r"printf '#!/bin/sh\necho etcd Version: 3.3.25\n' >etcd && chmod +x etcd";
     run(Command::new("sh").args(["-c", script]).current_dir(place.path())).expect_code(0);
     let finished = run(place.recorder("sweep").env("PATH", place.path())).expect_code(ENVIRONMENT);
-    assert_snapshot!(finished.stderr.replace(place.path().to_str().unwrap(), "DIR"));
+    assert_snapshot!(finished.error().replace(place.path().to_str().unwrap(), "DIR"));
 
     // The advice works.
     let unpack = r#"mkdir -p laggard/etcd/release && ln -s "$(command -v etcd)" laggard/etcd/release"#;
@@ -68,6 +70,9 @@ fn places_that_cannot_be_written() {
 
 #[test]
 fn folders_that_others_own() {
+    if !can_switch_user() && access("/etc", AccessFlags::W_OK).is_ok() {
+        return skip("this user owns /etc, and cannot become another user");
+    }
     let place = Workplace::new();
     let finished = run(&mut place.recorder_unprivileged("run x --duration 1 --dir /etc")).expect_code(1);
     assert!(finished.stderr.contains("/etc") && finished.stderr.contains("ermission denied"), "{}", finished.stderr);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use end_to_end::invariants::assert_nothing_left;
 use end_to_end::processes::{mentioning, signal, wait_until};
 use end_to_end::recorded::{Recorded, only_folder_in};
+use end_to_end::requirements::{can_create_namespaces, has_user_namespaces};
 use end_to_end::{Finished, Workplace, run, skip, wrapped};
 use nix::sys::signal::Signal;
 use run_folder::{RunFolder, Status};
@@ -71,9 +72,10 @@ fn kill_9_during_the_fault_leaves_the_host_clean_and_loses_at_most_a_second() {
 
 #[test]
 fn kill_9_at_any_moment_leaves_no_process() {
+    let fault = if can_create_namespaces() { "loss --value 10%" } else { "delay --value 100ms" };
     for delay_ms in [30, 150, 400, 900, 1800] {
         let place = Workplace::new();
-        let recorder = start(&place, "run killed --duration 60 --rate 100 --fault loss --value 10% --warm-up 0.2");
+        let recorder = start(&place, &format!("run killed --duration 60 --rate 100 --fault {fault} --warm-up 0.2"));
         std::thread::sleep(Duration::from_millis(delay_ms));
         signal(recorder.id() as i32, Signal::SIGKILL);
         wait(recorder);
@@ -121,7 +123,7 @@ fn the_first_interrupt_ends_a_run_cleanly() {
 fn a_second_interrupt_ends_it_at_once() {
     let place = Workplace::new();
     let recorder =
-        start(&place, "run stubborn --duration 60 --rate 100 --fault loss --value 100% --target all --warm-up 0.5");
+        start(&place, "run stubborn --duration 60 --rate 100 --fault delay --value 30s --target all --warm-up 0.5");
     wait_for_rows(&place);
     std::thread::sleep(Duration::from_secs(1));
     // A stopped process cannot finish the run, however late the second signal arrives.
@@ -139,6 +141,9 @@ fn a_second_interrupt_ends_it_at_once() {
 
 #[test]
 fn a_run_that_cannot_begin_leaves_nothing() {
+    if !has_user_namespaces() {
+        return;
+    }
     let place = Workplace::new();
     // 0 bytes are left after a few pages, so not even the reserve fits.
     let script = r#"
@@ -191,6 +196,9 @@ fn in_own_mounts(place: &Workplace, script: &str) -> Finished {
 
 #[test]
 fn a_disk_that_fills_up_fails_the_run_and_keeps_what_fits() {
+    if !has_user_namespaces() {
+        return;
+    }
     let place = Workplace::new();
     std::fs::create_dir(place.results()).unwrap();
     // The file system is gone with the namespace, so the whole story is told inside.
@@ -220,44 +228,28 @@ fn a_disk_that_fills_up_fails_the_run_and_keeps_what_fits() {
 }
 
 #[test]
-fn refused_namespaces_are_an_error_that_says_what_to_allow() {
-    let place = Workplace::new();
-    // A user namespace of our own whose limit is zero, and in it a root without capabilities: nothing of the host is
-    // changed, and the kernel's refusal is real.
-    let script = r#"
-        echo 0 > /proc/sys/user/max_user_namespaces || exit 99
-        exec setpriv --bounding-set=-all --inh-caps=-all "$1" run refused --duration 1
-    "#;
-    let mut unshare = std::process::Command::new("unshare");
-    unshare.args(["-Ur", "sh", "-c", script, "sh"]);
-    let finished = run(&mut wrapped(unshare, &place.recorder("")));
-    if finished.code == Some(99) {
-        return skip("the limit of user namespaces cannot be set in one; allow user namespaces, or run as root");
-    }
-    let finished = finished.expect_code(3);
-    for part in ["needs user namespaces", "sudo sysctl -w user.max_user_namespaces=10000"] {
-        assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
-    }
-    assert!(RunFolder::list(&place.results()).unwrap_or_default().is_empty(), "nothing half-written");
-}
-
-#[test]
 fn a_user_namespace_in_which_nothing_may_be_done_is_refused_like_none() {
+    if !has_user_namespaces() {
+        return;
+    }
     let place = Workplace::new();
     // As AppArmor does on Ubuntu: the namespace is made, and the next write fails.
     let script = r#"
         mount --bind /proc /proc && mount -o remount,bind,ro /proc || exit 99
         mount -t tmpfs tmpfs /proc/sys/kernel && echo 1 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
-        exec setpriv --bounding-set=-all --inh-caps=-all "$1" run refused --duration 1
+        exec setpriv --bounding-set=-all --inh-caps=-all "$1" run refused --duration 1 --fault loss --value 5%
     "#;
     let finished = in_own_mounts(&place, script).expect_code(3);
-    for part in ["/proc/self/setgroups", "apparmor_restrict_unprivileged_userns=0"] {
+    for part in ["/proc/self/setgroups", "/etc/apparmor.d/laggard", "apparmor_restrict_unprivileged_userns=0"] {
         assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
     }
 }
 
 #[test]
 fn programs_below_run_are_there_in_the_sandbox_too() {
+    if !has_user_namespaces() {
+        return;
+    }
     let place = Workplace::new();
     // Where NixOS has all of them.
     let script = r#"
@@ -270,6 +262,9 @@ fn programs_below_run_are_there_in_the_sandbox_too() {
 
 #[test]
 fn a_recorder_that_falls_silent_loses_its_fault() {
+    if !has_user_namespaces() {
+        return;
+    }
     let place = Workplace::new();
     let recorder = start(&place, "run silent --duration 60 --rate 100 --fault delay --value 20ms --warm-up 0.5");
     wait_for_rows(&place);
@@ -293,6 +288,9 @@ fn a_recorder_that_falls_silent_loses_its_fault() {
 
 #[test]
 fn a_fault_process_that_dies_fails_the_run_and_its_fault_has_an_end() {
+    if !has_user_namespaces() {
+        return;
+    }
     let place = Workplace::new();
     let recorder =
         start(&place, "run held --duration 60 --rate 100 --fault delay --value 20ms --mechanism queue --warm-up 0.5");
@@ -313,7 +311,12 @@ fn the_doctor_says_what_works_and_what_is_missing() {
     let place = Workplace::new();
     for mut doctor in [place.recorder("doctor"), place.recorder_unprivileged("doctor")] {
         let finished = run(&mut doctor).expect_code(0);
-        for line in ["etcd        yes", "namespaces  yes", "NFQUEUE     yes", "runs can be recorded here"] {
+        let network = if can_create_namespaces() {
+            ["namespaces  yes", "NFQUEUE     yes"]
+        } else {
+            ["namespaces  no", "through a relay"]
+        };
+        for line in ["etcd        yes", "space       yes", "runs can be recorded here"].into_iter().chain(network) {
             assert!(finished.stdout.contains(line), "{line} in: {}", finished.stdout);
         }
     }

@@ -2,7 +2,9 @@
 
 use std::process::Command;
 
-use end_to_end::{Workplace, run};
+use end_to_end::namespace::without_namespaces;
+use end_to_end::requirements::has_user_namespaces;
+use end_to_end::{Workplace, run, wrapped};
 
 const USAGE: i32 = 2;
 const ENVIRONMENT: i32 = 3;
@@ -54,6 +56,9 @@ fn sweep_checks_the_sampling_of_every_run() {
 
 #[test]
 fn mechanisms_are_tried_before_the_first_run() {
+    if !has_user_namespaces() {
+        return;
+    }
     let place = Workplace::new();
     let netem = "--cluster sandbox --fault delay --mechanism netem --duration 3";
     for mut command in [
@@ -63,5 +68,31 @@ fn mechanisms_are_tried_before_the_first_run() {
     ] {
         replace_program(&place, &mut command, "tc", "echo 'Specified qdisc kind is unknown.' >&2; exit 2");
         assert_refused(&place, &mut command, ENVIRONMENT, "netem is not available");
+    }
+}
+
+#[test]
+fn packet_loss_is_refused_without_namespaces() {
+    let place = Workplace::new();
+    for command in [sweep(&place, "fault = 'loss'\nvalue = '5%'"), place.recorder("run x --fault loss --value 5%")] {
+        assert_refused(&place, &mut without_namespaces(command), ENVIRONMENT, "a loss fault needs the full sandbox");
+    }
+    let mut relayed = place.recorder("run x --fault delay --value 5ms --mechanism relay --also");
+    assert_refused(&place, relayed.arg("loss 5% target=leader"), ENVIRONMENT, "remove --mechanism relay");
+}
+
+#[test]
+fn one_refusal_names_everything_that_is_missing() {
+    if !has_user_namespaces() {
+        return;
+    }
+    let place = Workplace::new();
+    let mut unshare = Command::new("unshare");
+    let mount = r#"mkdir small && mount -t tmpfs -o size=250m tmpfs small && exec "$@""#;
+    unshare.args(["--map-root-user", "--mount", "sh", "-c", mount, "sh"]);
+    let recorder = without_namespaces(place.recorder("run x --fault loss --value 5% --dir small --etcd /no/etcd"));
+    let finished = run(&mut wrapped(unshare, &recorder)).expect_code(ENVIRONMENT);
+    for part in ["/no/etcd", "of free space", "user.max_user_namespaces=10000", "delay (through a relay), pause"] {
+        assert!(finished.error().contains(part), "{part} in: {}", finished.stderr);
     }
 }

@@ -165,7 +165,7 @@ impl Workplace {
     /// # Panics
     /// When the place cannot be prepared.
     pub fn recorder_unprivileged(&self, arguments: &str) -> Command {
-        if !nix::unistd::geteuid().is_root() {
+        if !requirements::can_switch_user() {
             return self.recorder(arguments);
         }
         // The tree that cargo built in may be closed to others.

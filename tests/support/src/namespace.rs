@@ -5,7 +5,8 @@ use std::process::Command;
 
 use nix::sched::{CloneFlags, unshare};
 
-use crate::{binaries, run, skip};
+use crate::requirements::{can_create_namespaces, has_network_privileges};
+use crate::{binaries, run, wrapped};
 
 /// Waits until no other test injects faults with `--endpoints` in the host's network namespace, which only one recorder
 /// can do at a time. The turn lasts until the result is dropped.
@@ -25,8 +26,8 @@ pub fn wait_for_host_network() -> File {
 /// # Panics
 /// When the test does.
 pub fn in_own_network(test: impl FnOnce() + Send) {
-    if !nix::unistd::geteuid().is_root() {
-        return skip("only root can hold the packets of processes on this machine");
+    if !has_network_privileges() {
+        return;
     }
     // Cargo may need the network.
     binaries();
@@ -37,6 +38,19 @@ pub fn in_own_network(test: impl FnOnce() + Send) {
             test();
         });
     });
+}
+
+/// Makes a command run as in an ordinary container, where it cannot create namespaces. It keeps its process id.
+pub fn without_namespaces(command: Command) -> Command {
+    if !can_create_namespaces() {
+        return command;
+    }
+    // The limit applies only inside the new user namespace.
+    let script =
+        r#"echo 0 >/proc/sys/user/max_user_namespaces && exec setpriv --bounding-set=-all --inh-caps=-all "$@""#;
+    let mut unshare = Command::new("unshare");
+    unshare.args(["--map-root-user", "sh", "-c", script, "sh"]);
+    wrapped(unshare, &command)
 }
 
 /// Runs a shell command that must succeed, and returns its output.

@@ -49,6 +49,8 @@ pub const FORMAT_11: &str = "tests/fixtures/format11.tar.zst";
 pub const FORMAT_12: &str = "tests/fixtures/format12.tar.zst";
 /// Six pinned clients while a follower is `delayed` or `paused`, or delayed for the `whole` run, in format 13.
 pub const FORMAT_13: &str = "tests/fixtures/format13.tar.zst";
+/// The preset `quick` on a machine without namespaces, in format 14: through the relay, and without its packet loss.
+pub const FORMAT_14: &str = "tests/fixtures/format14.tar.zst";
 
 impl Workplace {
     /// A new one whose results are the runs with these labels in a bundle of this repository, and its sweeps.

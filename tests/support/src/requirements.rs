@@ -3,6 +3,10 @@
 use std::io::Write;
 use std::process::Command;
 
+const CAP_SETUID: u32 = 7;
+const CAP_NET_ADMIN: u32 = 12;
+const CAP_SYS_ADMIN: u32 = 21;
+
 /// Prints why a test does not run on this machine, and what to install. `.ci/skipped` lists these lines.
 ///
 /// # Panics
@@ -40,8 +44,29 @@ pub fn has_python() -> bool {
 
 /// Whether this user may create user namespaces, and mount in them. Otherwise it calls [`skip`].
 pub fn has_user_namespaces() -> bool {
-    let can_mount = succeeds("unshare", &["--map-root-user", "--mount", "mount", "-t", "tmpfs", "tmpfs", "/proc/sys"]);
-    require(can_mount, "it needs user namespaces (docs/install.md#user-namespaces)")
+    require(can_create_namespaces(), "it needs user namespaces (docs/install.md#the-full-sandbox)")
+}
+
+/// Whether this user may create the namespaces of the full sandbox.
+pub fn can_create_namespaces() -> bool {
+    succeeds("unshare", &["--map-root-user", "--net", "--pid", "--fork", "--mount-proc", "true"])
+}
+
+/// Whether this process may become another user. Root may not if it has no capabilities.
+pub fn can_switch_user() -> bool {
+    has_capability(CAP_SETUID)
+}
+
+/// Whether this process may change the machine's network, which root in a container may not. Otherwise it calls [`skip`].
+pub fn has_network_privileges() -> bool {
+    let is_privileged = has_capability(CAP_NET_ADMIN) && has_capability(CAP_SYS_ADMIN);
+    require(is_privileged, "only root with all capabilities can hold the packets of processes on this machine")
+}
+
+fn has_capability(bit: u32) -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").expect("/proc is mounted");
+    let mask = status.lines().find_map(|line| line.strip_prefix("CapEff:")).expect("it lists the capabilities");
+    u64::from_str_radix(mask.trim(), 16).expect("a hexadecimal number") & (1 << bit) != 0
 }
 
 /// Returns a Python that has pandas: the one on PATH, or the system's. Without one, it calls [`skip`].

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
+use crate::requirements::can_switch_user;
 use crate::{Finished, NOBODY, Workplace, run};
 
 /// A user's folders for a persistent cluster, separate from the developer's own.
@@ -31,7 +32,7 @@ impl Home {
         let place = Workplace::new();
         // Where it usually lies, the sandbox covers it up.
         let usual = Path::new("/run");
-        let parent = if nix::unistd::geteuid().is_root() { usual } else { place.path() };
+        let parent = if can_switch_user() { usual } else { place.path() };
         let runtime = tempfile::Builder::new().prefix("laggard-").tempdir_in(parent).expect("a folder can be made");
         Self { place, runtime, unprivileged: false }
     }
@@ -43,7 +44,7 @@ impl Home {
     pub fn of_nobody() -> Self {
         let mut home = Self::new();
         home.unprivileged = true;
-        if nix::unistd::geteuid().is_root() {
+        if can_switch_user() {
             let user = Some(NOBODY);
             std::os::unix::fs::chown(home.runtime.path(), user, user).expect("root may give a folder away");
         }

@@ -7,7 +7,8 @@ use std::time::Duration;
 use end_to_end::engine::{Kept, all_left, docker, helpers_left, lines_of, ready, recorder, started};
 use end_to_end::processes::{signal, wait_until};
 use end_to_end::recorded::Recorded;
-use end_to_end::{Finished, NO_ENGINE, Workplace, run};
+use end_to_end::requirements::has_user_namespaces;
+use end_to_end::{Finished, NO_ENGINE, Workplace, run, wrapped};
 use nix::sys::signal::Signal;
 use run_folder::Status;
 use run_folder::spec::{Backend, ClientPlace};
@@ -48,6 +49,28 @@ fn a_run_makes_its_own_containers_and_removes_them() {
 }
 
 #[test]
+fn doctor_accepts_docker_only_if_a_helper_runs() {
+    let Some(place) = ready() else { return };
+    if !has_user_namespaces() {
+        return;
+    }
+    let hidden_from_engine = r#"mkdir hidden && mount -t tmpfs none hidden && cp "$0" hidden && hidden/recorder "$@""#;
+    for (isolation, expected) in [
+        (&["--mount", "sh", "-c", hidden_from_engine][..], "Docker      yes"),
+        (&["--pid", "--fork", "--mount-proc"], "Docker      no   the Docker engine runs in another PID namespace"),
+    ] {
+        let mut unshare = std::process::Command::new("unshare");
+        if !nix::unistd::geteuid().is_root() {
+            unshare.args(["--map-current-user", "--keep-caps"]);
+        }
+        unshare.args(isolation);
+        let stdout = run(&mut wrapped(unshare, &place.recorder_beside_engine("doctor"))).stdout;
+        assert!(stdout.contains(expected), "{stdout}");
+    }
+    assert_eq!(all_left(), Vec::<String>::new());
+}
+
+#[test]
 fn a_kept_cluster_is_shown_used_and_ended() {
     let Some(place) = ready() else { return };
     let kept = Kept::up(&place);
@@ -79,7 +102,7 @@ fn a_kept_cluster_is_shown_used_and_ended() {
                    --rate 200 --mechanism queue --client-at etcd1 --target etcd1";
     let made = recorder(&place, options).expect_code(0);
     assert!(made.stderr.contains("using the containers etcd0, etcd1, etcd2"), "{}", made.stderr);
-    assert!(made.stderr.contains("share etcd1's network namespace, so the fault on etcd1"), "{}", made.stderr);
+    assert!(made.stderr.contains("share etcd1's network, so the fault on etcd1"), "{}", made.stderr);
     let recorded = Recorded::only_one_in(&place.results());
     assert!(recorded.manifest.cluster.adopted);
     assert_eq!(recorded.manifest.congestion_control().unwrap(), "cubic", "`up` has set it");
