@@ -28,6 +28,12 @@ fn check(arguments: &str, code: i32, parts: &[&str]) {
     }
 }
 
+/// Removes what depends on the machine.
+fn portable(stderr: &str, place: &Workplace) -> String {
+    let lines = stderr.split_inclusive('\n').filter(|line| !line.starts_with("note: the sandbox runs on loopback"));
+    lines.collect::<String>().replace(place.path().to_str().unwrap(), "DIR")
+}
+
 #[test]
 fn etcd_that_is_not_there() {
     let place = Workplace::new();
@@ -35,7 +41,7 @@ fn etcd_that_is_not_there() {
     std::fs::create_dir(&empty).unwrap();
     // Programs of /usr/sbin are found without PATH; etcd is none of them.
     let finished = run(place.recorder("run x --duration 1").env("PATH", &empty)).expect_code(ENVIRONMENT);
-    assert_snapshot!(finished.error().replace(place.path().to_str().unwrap(), "DIR"));
+    assert_snapshot!(portable(&finished.stderr, &place));
     check("run x --duration 1 --etcd /nowhere/etcd", ENVIRONMENT, &["--etcd", "/nowhere/etcd"]);
     check("run x --duration 1 --etcd /bin/true", ENVIRONMENT, &["is not etcd"]);
     check("run x --duration 1 --etcd-version 9.9.9", ENVIRONMENT, &["ETCD_VERSION", "9.9.9", "--etcd"]);
@@ -48,7 +54,7 @@ fn etcd_that_is_too_old() {
     let script = r"printf '#!/bin/sh\necho etcd Version: 3.3.25\n' >etcd && chmod +x etcd";
     run(Command::new("sh").args(["-c", script]).current_dir(place.path())).expect_code(0);
     let finished = run(place.recorder("sweep").env("PATH", place.path())).expect_code(ENVIRONMENT);
-    assert_snapshot!(finished.error().replace(place.path().to_str().unwrap(), "DIR"));
+    assert_snapshot!(portable(&finished.stderr, &place));
 
     // The advice works.
     let unpack = r#"mkdir -p laggard/etcd/release && ln -s "$(command -v etcd)" laggard/etcd/release"#;
