@@ -361,7 +361,7 @@ bench-backlog: needs-etcd needs-demo ## Whether a paused member delays the reque
 	tests/benches/backlog --programs $(TARGET)/$(PROFILE:dev=debug)
 
 bench-relay: PROFILE = release
-bench-relay: needs-etcd needs-demo ## Compare delays through the relay with the full sandbox (18 minutes, resumable)
+bench-relay: needs-etcd needs-demo ## Compare delays through the relay with the full sandbox (15 minutes, resumable)
 	cargo build --profile $(PROFILE) --workspace --bins
 	tests/benches/relay --programs $(TARGET)/$(PROFILE:dev=debug) --dir $(TARGET)/relay
 

@@ -65,6 +65,22 @@ fn remedies_table_matches_its_data() {
 }
 
 #[test]
+fn relay_table_matches_its_data() {
+    let rows = read_rows("relay.csv");
+    let page = read("accuracy.md");
+    for row in &rows {
+        let (_, name) = row["label"].split_once('_').unwrap();
+        let scale = if row["quantity"] == "share" { 100.0 } else { 1.0 };
+        let [full, relay] = ["auto", "relay"].map(|mechanism| {
+            let runs = rows.iter().filter(|run| run["label"] == format!("{mechanism}_{name}"));
+            scale * log_mean(&runs.map(|run| number(run, "value")).collect::<Vec<_>>()).0.exp()
+        });
+        assert!(page.contains(&format!("| `{name}` | {full:.1} | {relay:.1} |")), "{name}");
+    }
+    assert_eq!(2 * table_below(&page, "The relay").len(), group(&rows, |a, b| a["label"] == b["label"]).len());
+}
+
+#[test]
 fn congestion_control_table_matches_its_data() {
     let csv = read("congestion-control.csv");
     let expected = ["cubic_rate200", "cubic_rate500", "bbr_rate200"].map(|clients| {

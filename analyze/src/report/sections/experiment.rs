@@ -257,7 +257,8 @@ fn mechanisms(part: &Part) -> Vec<String> {
     let words = |mechanism: &str| match mechanism {
         "queue" => "packets are delayed or dropped in user space (iptables NFQUEUE)".to_owned(),
         "relay" => {
-            "a TCP relay delays the streams; TCP itself sees no delay, so large transfers are too fast".to_owned()
+            "a TCP relay delays the streams; TCP itself sees no delay, so the p99 and large transfers can be too fast"
+                .to_owned()
         }
         "netem" => "the kernel's netem".to_owned(),
         other => other.to_owned(),
