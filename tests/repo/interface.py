@@ -280,6 +280,9 @@ def main() -> None:
             lines = offered(name, programs, args.python)
             if name in ("recorder", "analyze"):
                 lines |= {line for line in released - lines if accepts_option(programs, line)}
+            # A build without Git does not know its commit, and so omits that key.
+            if "(commit " not in programs.run("analyze", "--version"):
+                lines |= {line for line in released if line.endswith(" .tool_commit")}
         if args.action == "freeze":
             path.write_text("".join(f"{line}\n" for line in sorted(released | lines)))
         elif not released:
