@@ -12,8 +12,12 @@ fn analyze(arguments: &str) -> Finished {
 
 #[test]
 fn verdict_names_the_relay() {
-    let verdict = analyze("verdict --pattern delay50_mid --format json").expect_code(0);
-    assert!(verdict.stdout.contains("through a relay"), "{}", verdict.stdout);
+    let verdict = analyze("verdict --pattern delay50_mid").expect_code(0);
+    assert!(
+        verdict.stdout.contains("through a relay") && verdict.stdout.contains("a higher p99"),
+        "{}",
+        verdict.stdout
+    );
     assert!(!verdict.stderr.contains(REASON), "{}", verdict.stderr);
 }
 

@@ -251,19 +251,22 @@ impl<'a> Inventory<'a> {
             messages.warn(Message::left_out(problem) + self.next_step(&plan, dir));
         }
         if let Some(left_out) = &plan.left_out {
-            self.add_left_out(id, left_out, messages);
+            let repeats: BTreeSet<_> = plan.runs.iter().map(|run| run.repeat).collect();
+            let repeats = repeats.iter().filter(|repeat| only_part.is_none_or(|part| part.has(**repeat))).count();
+            self.add_left_out(id, left_out, repeats, messages);
         }
     }
 
     /// Adds the experiments that the recording machine could not do, which `--resume` would not add.
-    fn add_left_out(&mut self, id: &str, left_out: &LeftOut, messages: &mut Messages) {
+    fn add_left_out(&mut self, id: &str, left_out: &LeftOut, repeats: usize, messages: &mut Messages) {
         let known = self.missing.len();
-        for label in &left_out.labels {
+        for label in left_out.labels.iter().flat_map(|label| std::iter::repeat_n(label, repeats)) {
             let absent = MissingRun::new(Some(id), left_out.describe(id, "it"));
             self.add(MissingRun { labels: vec![label.to_string()], ..absent });
         }
         let selected = self.missing[known..].iter().filter(|run| run.is_selected);
-        let labels: Vec<_> = selected.flat_map(|run| run.labels.clone()).collect();
+        let mut labels: Vec<_> = selected.flat_map(|run| run.labels.clone()).collect();
+        labels.dedup();
         if !labels.is_empty() {
             messages.warn(Message::left_out(left_out.describe(id, &enumerate(&labels, 3))));
         }

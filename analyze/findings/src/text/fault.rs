@@ -4,7 +4,7 @@ use run_folder::manifest::Role;
 use run_folder::message::one_line;
 use run_folder::phases::{Phases, Window};
 use run_folder::spec::{
-    Backend, BurstKind, Direction, Effect, FaultSpec, Loopback, Maintenance, Peer, Scope, Shape, Target,
+    Backend, BurstKind, Direction, Effect, FaultSpec, Maintenance, Mechanism, Peer, Scope, Shape, Target,
 };
 use run_folder::{FaultEvent, Manifest};
 
@@ -28,7 +28,8 @@ pub fn describe_faults(manifest: &Manifest, events: &[FaultEvent]) -> String {
     for (fault, number) in manifest.spec.faults().zip(0..) {
         let rows = Vec::from_iter(events.iter().filter(|event| event.number.unwrap_or(0) == number));
         let length = task_length(&rows).filter(|_| fault.effect.is_maintenance()).unwrap_or_default();
-        faults.push(describe(fault, manifest, rows.first().copied()) + &length);
+        let relay = if fault.mechanism == Some(Mechanism::Relay) { " through a relay" } else { "" };
+        faults.push(describe(fault, manifest, rows.first().copied()) + relay + &length);
     }
     let is_control = manifest.sweep.as_ref().is_some_and(|place| place.role == Role::Control);
     let suffix = if is_control || manifest.spec.is_control() { " as a control" } else { "" };
@@ -36,17 +37,7 @@ pub fn describe_faults(manifest: &Manifest, events: &[FaultEvent]) -> String {
         let others = faults.split_off(FAULTS_MAX - 1);
         faults.push(counted(others.len() as u64, "more fault"));
     }
-    let relay = if manifest.spec.cluster.loopback == Some(Loopback::Relay) { relay_suffix(manifest) } else { "" };
-    faults.join(", plus ") + relay + suffix + &time_in_force(manifest, events).unwrap_or_default()
-}
-
-/// Names the relay as the mechanism, or else as a part of the cluster.
-fn relay_suffix(manifest: &Manifest) -> &'static str {
-    match manifest.spec.faults().last() {
-        Some(fault) if fault.effect.is_on_packets() => " through a relay",
-        Some(_) => " in a cluster behind a relay",
-        None => "",
-    }
+    faults.join(", plus ") + suffix + &time_in_force(manifest, events).unwrap_or_default()
 }
 
 /// Says how much of the phase `during` had a fault, if pulses or separate faults leave gaps in it.

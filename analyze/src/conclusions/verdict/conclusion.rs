@@ -13,6 +13,7 @@ use run_folder::Manifest;
 use run_folder::in_words::imitation_caveat;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
+use run_folder::spec::Loopback;
 
 use super::clients_in_words;
 use crate::conclusions::observed::{client_groups, noise, observe, observe_before, observe_requests};
@@ -212,6 +213,10 @@ fn circumstances(group: &[&RunAnalysis], basis: Basis<'_>) -> Vec<(&'static str,
     }
     lines.extend(clients(group).map(|clients| ("setup", clients)));
     lines.extend(imitation_caveat(&first.listed.manifest.spec.workload).map(|caveat| ("imitation", caveat.to_owned())));
+    if first.listed.manifest.spec.cluster.loopback == Some(Loopback::Relay) {
+        lines
+            .push(("relay", "all traffic passed a TCP relay; a real network's delay can give a higher p99".to_owned()));
+    }
     lines
 }
 
