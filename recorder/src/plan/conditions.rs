@@ -195,7 +195,7 @@ pub(crate) fn check_election_timeout(cluster: &ClusterSpec) -> Result<(), Option
         .hint(format!("lower it, or set --etcd-flag {ELECTION_TIMEOUT_FLAG}=TIME to at least ten times this latency")))
 }
 
-/// Returns the places for runs on these clusters: with a sandbox if any has conditions.
+/// Returns the places for runs on these clusters: with a sandbox if any has conditions or the relay.
 pub(crate) fn places<'a>(
     places: &Places,
     clusters: impl Iterator<Item = &'a ClusterSpec>,

@@ -53,8 +53,8 @@ fn check_runs(specs: &[&RunSpec], places: &Places) -> Result<Vec<ClusterSource>>
 /// What a command lacks on this machine.
 #[derive(Default)]
 struct Shortfall {
-    /// Programs and space.
-    essentials: Vec<Error>,
+    programs: Vec<Error>,
+    space: Option<Error>,
     /// What only some faults and conditions need.
     features: Vec<Error>,
     has_sandbox: bool,
@@ -65,7 +65,7 @@ impl Shortfall {
     fn collect<T>(&mut self, result: Result<T>) -> Result<Option<T>> {
         match result {
             Err(error) if error.kind() == ErrorKind::Environment => {
-                self.essentials.push(error);
+                self.programs.push(error);
                 Ok(None)
             }
             result => result.map(Some),
@@ -76,23 +76,24 @@ impl Shortfall {
         self.has_sandbox = true;
         sandbox::announce(cluster)?;
         data_dir::announce(data);
-        if machine::check_space(cluster, data).is_err() {
+        if self.space.is_none() && machine::check_space(cluster, data).is_err() {
             // The data of killed runs may be what fills the disk.
             data_dir::remove_stale(data);
-            self.essentials.extend(machine::check_space(cluster, data).err());
+            self.space = machine::check_space(cluster, data).err();
         }
         self.features.extend(sandbox::problems(cluster, faults)?);
         Ok(())
     }
 
     fn into_result(self) -> Result<()> {
+        let essentials = self.programs.into_iter().chain(self.space).collect_vec();
         let alternative = if !self.features.is_empty() {
-            let condition = if self.essentials.is_empty() { "work here anyway" } else { "need only etcd and space" };
+            let condition = if essentials.is_empty() { "work here anyway" } else { "need only etcd and space" };
             Some(format!("these faults {condition}: {}", machine::working_faults()?))
         } else {
             self.has_sandbox.then(|| "`recorder doctor` lists what works on this machine".to_owned())
         };
-        match Error::list("several requirements are not met", [self.essentials, self.features].concat()) {
+        match Error::list("several requirements are not met", [essentials, self.features].concat()) {
             Some(error) => Err(Error::environment(error).hints(alternative)),
             None => Ok(()),
         }
