@@ -61,7 +61,7 @@ class Run:
         rows = rows[rows.member == member] if member else rows
         start_ns, end_ns = self.spans.get(phase, phase)
         if quantity == "throughput":
-            arrived = (rows.outcome == "ok") & (rows.intended_ns >= 0) & rows.end_ns.between(start_ns, end_ns, "left")
+            arrived = (rows.outcome == "ok") & rows.end_ns.between(start_ns, end_ns, "left")
             return arrived.sum() * S / (end_ns - start_ns), False
         is_due = rows.intended_ns.between(start_ns, end_ns, "left")
         if phase == "before":

@@ -71,4 +71,5 @@ def test_example_data_keeps_its_rate_while_the_median_grows(example):
 
 def test_older_files_have_the_same_throughput(example):
     for run in example.filter(label="loss*_mid"):
-        assert pd.read_csv(run.path / "throughput.csv").ops[:9].tolist() == run.throughput().to_pandas().ok[:9].tolist()
+        # Version 0.3.0 wrote these files, and left the responses to the warm-up out of second 0.
+        assert pd.read_csv(run.path / "throughput.csv").ops[1:9].tolist() == run.throughput().to_pandas().ok[1:9].tolist()

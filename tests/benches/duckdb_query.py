@@ -45,7 +45,7 @@ FLAT = f"""
 """
 THROUGHPUT = f"""
     select run, end_ns // 1000000000 as second, count(*) as ok from ({ROWS}) join {PHASES} using (run)
-    where outcome = 'ok' and intended_ns >= 0 and end_ns < workload_end_ns group by run, second
+    where outcome = 'ok' and end_ns >= 0 and end_ns < workload_end_ns group by run, second
 """
 duckdb.sql(f"copy ({FLAT}) to '{summary}' (header)")
 duckdb.sql(f"copy ({THROUGHPUT}) to '{throughput}' (header)")

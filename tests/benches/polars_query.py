@@ -37,7 +37,7 @@ for name, time in times.items():
     numbers.extend(time.quantile(q, "equiprobable").cast(pl.Int64).alias(f"{name}_{text}") for text, q in QUANTILES)
 by_phase = acknowledged.join(edges, on="run").group_by("run", "kind", phase.alias("phase")).agg(numbers)
 by_second = (
-    acknowledged.join(edges, on="run").filter((due >= 0) & (end < pl.col("workload_end_ns")))
+    acknowledged.join(edges, on="run").filter((end >= 0) & (end < pl.col("workload_end_ns")))
     .group_by("run", (end // 1_000_000_000).alias("second")).agg(pl.len().alias("ok"))
 )
 by_phase, by_second = pl.collect_all([by_phase, by_second])

@@ -30,10 +30,13 @@ pub(crate) struct Intake {
     fields: Violations,
     answers: u64,
     answers_without_revision: u64,
-    /// Acknowledged and other operations after time 0, and the acknowledged ones in each second.
+    /// Acknowledged and other operations that were due after time 0.
     acknowledged: u64,
     others: u64,
+    /// The acknowledgements that arrived in each second.
     seconds: Vec<u64>,
+    /// The same without those of the warm-up's requests, as earlier releases counted them.
+    legacy_seconds: Vec<u64>,
 }
 
 /// No run is longer than a year: an impossible end time must not allocate all memory.
@@ -52,6 +55,7 @@ impl Intake {
         let is_of_key = row.kind.is_of_mix();
         if row.outcome == Outcome::Ok && is_of_key {
             self.answers += 1;
+            count_response(&mut self.seconds, row.end_ns);
             self.answers_without_revision += u64::from(row.revision.is_none());
         }
         if let Some(problem) = problem(row, self.known) {
@@ -64,22 +68,12 @@ impl Intake {
             match row.outcome {
                 Outcome::Ok => {
                     self.acknowledged += 1;
-                    self.take_second(row.end_ns.div_euclid(1_000_000_000));
+                    count_response(&mut self.legacy_seconds, row.end_ns);
                 }
                 _ => self.others += 1,
             }
         }
         self.history.push(row);
-    }
-
-    fn take_second(&mut self, second: i64) {
-        if (0..SECONDS_MAX).contains(&second) {
-            let second = second as usize;
-            if self.seconds.len() <= second {
-                self.seconds.resize(second + 1, 0);
-            }
-            self.seconds[second] += 1;
-        }
     }
 
     fn take_number(&mut self, op_id: i64) {
@@ -153,13 +147,10 @@ impl Intake {
         compare("latency.log", latency, self.acknowledged);
         compare("anomaly.log", anomalies, self.others);
         if let Some(throughput) = throughput {
-            for second in 0..throughput.len().max(self.seconds.len().min(*whole_seconds)) {
-                let at = |seconds: &[u64]| seconds.get(second).copied().unwrap_or(0);
-                let (found, expected) = (at(throughput), at(&self.seconds));
-                if found != expected {
-                    let file = format!("throughput.csv, second {second},");
-                    violations.add(|| format!("{file} has {found} operations, but operations.parquet has {expected}"));
-                }
+            let differences = [&self.seconds, &self.legacy_seconds]
+                .map(|expected| compare_seconds(throughput, expected, *whole_seconds));
+            for difference in differences.into_iter().min_by_key(Vec::len).unwrap_or_default() {
+                violations.add(|| difference);
             }
         }
         let missing = named([
@@ -170,6 +161,28 @@ impl Intake {
         let doubt = missing.map(|missing| format!("missing files: {missing}"));
         Finding::new(Check::OlderFiles, self.on, violations).doubted(doubt)
     }
+}
+
+fn count_response(seconds: &mut Vec<u64>, end_ns: i64) {
+    let second = end_ns.div_euclid(1_000_000_000);
+    if (0..SECONDS_MAX).contains(&second) {
+        let second = second as usize;
+        if seconds.len() <= second {
+            seconds.resize(second + 1, 0);
+        }
+        seconds[second] += 1;
+    }
+}
+
+/// Describes each second in which `throughput.csv` differs from the rows.
+fn compare_seconds(file: &[u64], rows: &[u64], whole_seconds: usize) -> Vec<String> {
+    let differences = (0..file.len().max(rows.len().min(whole_seconds))).filter_map(|second| {
+        let [found, expected] = [file, rows].map(|seconds| seconds.get(second).copied().unwrap_or(0));
+        (found != expected).then(|| {
+            format!("throughput.csv, second {second}, has {found} operations, but operations.parquet has {expected}")
+        })
+    });
+    differences.collect()
 }
 
 /// Returns the names that are marked, with commas between; `None` without any.

@@ -86,10 +86,8 @@ pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) 
             )
             .alias(OUTLASTED_PHASE),
             col("end_ns").gt(lit(phases.end_ns())).and(col("intended_ns").gt_eq(lit(0))).alias("in_flight_at_end"),
-            map_times(move |due_ns, end_ns| {
-                phases.response_phase(due_ns, end_ns).map_or(NO_PHASE, |phase| phase as u32)
-            })
-            .alias(RESPONSE_PHASE),
+            map_times(move |_, end_ns| phases.response_phase(end_ns).map_or(NO_PHASE, |phase| phase as u32))
+                .alias(RESPONSE_PHASE),
         ];
         let sums = [col("in_flight_at_end").sum().cast(DataType::UInt64)];
         times.reduce(operations.with_columns(timing), &[&keys[..], &[RESPONSE_PHASE, OUTLASTED_PHASE]].concat(), &sums)

@@ -35,6 +35,8 @@ pub(super) fn cross_check(source: &Source, requests: &[Request], texts: &Texts, 
             Some((sum, most)) if sum <= lines && lines - sum <= 2 * most => {}
             // The recorder leaves out all responses that arrived after the workload.
             Some((sum, _)) if sum <= lines && texts.metadata.is_recorded() => {}
+            // It also counts late responses to its warm-up, which are not in the log.
+            Some(_) if texts.metadata.is_recorded() && texts.metadata.number("warm_up") > Some(0.0) => {}
             Some((sum, _)) => notes.push(format!("throughput.csv: has {sum} operations, but latency.log has {lines}")),
             None => {
                 notes.push("throughput.csv: ignored, because some lines are not in the format second,ops".to_owned())

@@ -5,7 +5,7 @@ use std::iter;
 use findings::app::row_phase;
 use polars::prelude::*;
 use run_folder::operation::Outcome;
-use run_folder::phases::Phase;
+use run_folder::phases::{Phase, counts_for_throughput};
 use run_folder::spec::Effect;
 use run_folder::{app, fault, operation, sample};
 
@@ -23,8 +23,8 @@ pub const OPERATIONS: &[Documented] = documented! {
     "phase", "text",
         "not in the file: warm_up, before, during, after or edge, as in the summary. Runs without a fault use \"all\"";
     "second", "s",
-        "not in the file: second in which the operation finished, counted from the end of the warm-up; null if it was \
-         scheduled in the warm-up or finished after the workload";
+        "not in the file: second in which the operation finished, counted from the end of the warm-up; null if it \
+         finished in the warm-up or after the workload";
     "response_ms", "ms",
         "not in the file: response time (from scheduled start to end) for any outcome; a request that failed immediately \
          has a short one";
@@ -247,9 +247,8 @@ impl Deriver<'_> {
                 texts(&phase_names, IdxCa::from_vec(name.into(), indices.collect()))
             }
             (_, "second") => {
-                let seconds = due_and_end(rows)?.map(|(due_ns, end_ns)| {
-                    (due_ns >= 0 && (0..phases.end_ns()).contains(&end_ns)).then_some(end_ns / NS_PER_S)
-                });
+                let seconds = due_and_end(rows)?
+                    .map(|(_, end_ns)| counts_for_throughput(end_ns, phases.end_ns()).then_some(end_ns / NS_PER_S));
                 Ok(seconds.collect::<Int64Chunked>().into_column())
             }
             (_, "response_ms") => divide_exactly(&(rows.column("end_ns")? - rows.column("intended_ns")?)?, 1e6),

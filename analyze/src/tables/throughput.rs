@@ -17,8 +17,8 @@ use run_folder::phases::Phase;
 pub const COLUMNS_NEEDED: [&str; 3] = ["intended_ns", "end_ns", "outcome"];
 
 table_row! {
-    /// The operations that ended in a second. Those of the warm-up, and those that ended after the end of the workload,
-    /// are in no second; [`super::summary`] counts every operation.
+    /// The operations that ended in a second. Those that ended in the warm-up or after the workload are in no
+    /// second; [`super::summary`] counts every operation.
     pub struct ThroughputRow {
         run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
@@ -76,12 +76,9 @@ impl<'a> Parts<'a> {
     /// Counts the next part.
     pub fn add(&mut self, operations: &DataFrame) -> PolarsResult<()> {
         for rows in operations.clone().split_chunks() {
-            let due_ns = integers(&rows, "intended_ns")?.cont_slice()?;
             let ended_ns = integers(&rows, "end_ns")?.cont_slice()?;
-            for ((&due_ns, &ended_ns), outcome) in due_ns.iter().zip(ended_ns).zip(outcomes(&rows)?) {
-                if due_ns >= 0
-                    && let Some(index) = self.bins.index(ended_ns)
-                {
+            for (&ended_ns, outcome) in ended_ns.iter().zip(outcomes(&rows)?) {
+                if let Some(index) = self.bins.index(ended_ns) {
                     self.counts[index].add(outcome);
                 }
             }

@@ -24,8 +24,10 @@ pub fn write(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     let seconds = logs::write(folder, manifest, &mut quantiles)?;
     quantiles.locate();
     // The histogram has the bucket of each quantile; a second pass over the rows finds its exact value.
-    each_measured_operation(folder, |_, _, response_ns| {
-        response_ns.into_iter().for_each(|response_ns| quantiles.refine(response_ns));
+    each_request(folder, |request| {
+        if request.is_ok && !request.is_warm_up {
+            quantiles.refine(request.response_ns);
+        }
         Ok(())
     })?;
     texts::write(folder, manifest, &quantiles, &seconds)
@@ -37,23 +39,30 @@ pub fn whole_seconds(manifest: &Manifest) -> usize {
     (manifest.clock.workload_end_ns / NS_PER_S).max(1) as usize
 }
 
-/// Calls `take` with the kind, the end and, if it was acknowledged, the response time of each operation after the warm-up.
-/// Older scripts know only those of the mix.
-fn each_measured_operation(
-    folder: &RunFolder,
-    mut take: impl FnMut(&str, i64, Option<u64>) -> Result<()>,
-) -> Result<()> {
+/// What the older files need of a request.
+struct Request<'a> {
+    kind: &'a str,
+    is_warm_up: bool,
+    is_ok: bool,
+    end_ns: i64,
+    response_ns: u64,
+}
+
+/// Calls `take` with each operation of the mix. The older scripts know no others.
+fn each_request(folder: &RunFolder, mut take: impl FnMut(Request<'_>) -> Result<()>) -> Result<()> {
     for batch in reader::operations(folder, &["kind", "intended_ns", "end_ns", "outcome"])? {
         let batch = batch?;
         // The reader has checked names and types.
         let (kind, outcome) = (batch["kind"].as_string::<i32>(), batch["outcome"].as_string::<i32>());
         let [intended_ns, end_ns] = ["intended_ns", "end_ns"].map(|name| batch[name].as_primitive::<Int64Type>());
-        let is_of_mix = |row: usize| Kind::named(kind.value(row)).is_none_or(Kind::is_of_mix);
-        let is_measured = |row: &usize| intended_ns.value(*row) >= 0 && is_of_mix(*row);
-        for row in (0..batch.num_rows()).filter(is_measured) {
-            let end_ns = end_ns.value(row);
-            let response_ns = u64::try_from(end_ns.saturating_sub(intended_ns.value(row))).unwrap_or(0);
-            take(kind.value(row), end_ns, (outcome.value(row) == Outcome::Ok.as_str()).then_some(response_ns))?;
+        for row in (0..batch.num_rows()).filter(|&row| Kind::named(kind.value(row)).is_none_or(Kind::is_of_mix)) {
+            take(Request {
+                kind: kind.value(row),
+                is_warm_up: intended_ns.value(row) < 0,
+                is_ok: outcome.value(row) == Outcome::Ok.as_str(),
+                end_ns: end_ns.value(row),
+                response_ns: u64::try_from(end_ns.value(row).saturating_sub(intended_ns.value(row))).unwrap_or(0),
+            })?;
         }
     }
     Ok(())

@@ -53,6 +53,12 @@ pub enum Phase {
 }
 
 impl Phase {
+    /// Whether `part` is this phase, or a part of it.
+    #[inline]
+    pub fn includes(self, part: Self) -> bool {
+        self == part || (self == Self::All && part != Self::WarmUp)
+    }
+
     /// Every phase, in the order of tables.
     pub const ALL: [Self; 6] = [Self::WarmUp, Self::Before, Self::During, Self::After, Self::Edge, Self::All];
 
@@ -213,11 +219,11 @@ impl Phases {
         }
     }
 
-    /// Returns the phase to whose throughput a response counts: the one in which it arrived. `None` after the end of the
-    /// workload, and for a late response to a request of the warm-up.
+    /// Returns the phase to whose throughput a response counts: the one in which it arrived, whenever its request was
+    /// due. `None` after the end of the workload.
     #[inline]
-    pub fn response_phase(&self, intended_ns: i64, end_ns: i64) -> Option<Phase> {
-        (end_ns < if intended_ns < 0 { 0 } else { self.end_ns }).then(|| self.of(end_ns))
+    pub fn response_phase(&self, end_ns: i64) -> Option<Phase> {
+        (end_ns < self.end_ns).then(|| self.of(end_ns))
     }
 
     /// Whether the removal of the last fault had begun at this time.
@@ -361,6 +367,13 @@ fn gone_ns(fault: &FaultEvent) -> Option<i64> {
     let held_us = fault.delay_us.unwrap_or(0.0) + fault.jitter_us.unwrap_or(0.0);
     let held_ns = if fault.mechanism == "netem" { (held_us.max(0.0) * 1e3) as i64 } else { 0 };
     Some(cleared_ns.saturating_add(held_ns))
+}
+
+/// Whether a response that arrived at `end_ns` counts for the throughput of the whole run. It is
+/// [`Phases::response_phase`] for callers that have no phases.
+#[inline]
+pub fn counts_for_throughput(end_ns: i64, workload_end_ns: i64) -> bool {
+    (0..workload_end_ns).contains(&end_ns)
 }
 
 #[cfg(test)]

@@ -68,10 +68,11 @@ fn pandas_agrees(recorded: &Recorded, all: &serde_json::Value) {
     // throughput.csv ends with the last whole second.
     let cutoff_ns = recorded.manifest.clock.workload_end_ns / 1_000_000_000 * 1_000_000_000;
     let ends = recorded.longs("end_ns").into_iter().zip(recorded.texts("outcome"));
-    let late = ends.filter(|(end_ns, outcome)| *end_ns >= Some(cutoff_ns) && outcome.as_deref() == Some("ok")).count();
-    for (seconds, omitted) in [("ops", late as u64), ("by_second", 0)] {
+    let in_time =
+        ends.filter(|(end_ns, outcome)| (0..cutoff_ns).contains(&end_ns.unwrap()) && outcome.as_deref() == Some("ok"));
+    for (seconds, expected) in [("ops", Some(in_time.count() as u64)), ("by_second", all["ok"].as_u64())] {
         let ops = found[seconds].as_array().expect("seconds").iter().filter_map(serde_json::Value::as_u64);
-        assert_eq!(Some(ops.sum::<u64>() + omitted), all["ok"].as_u64(), "{seconds}");
+        assert_eq!(Some(ops.sum::<u64>()), expected, "{seconds}");
     }
     assert_eq!(found["median_ms"].as_f64().expect("a median"), found["response"]["p50"]);
     // To the last answer, which may come after the last second.

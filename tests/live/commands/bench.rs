@@ -52,8 +52,6 @@ fn assert_adds_up(report: &Value) {
             assert!(quantiles[0] <= mean && mean <= quantiles[6], "{kind}: {results}");
             assert!(number(results, &format!("/{times}/stddev_ms")) >= 0.0);
         }
-        let per_s = count(results, "/successes") as f64 / number(results, "/time_s");
-        assert!((number(results, "/ops_per_s") / per_s - 1.0).abs() < 1e-9, "{kind}: {results}");
         for (range, value) in
             [("median_ms", "/latency/median_ms"), ("p99_ms", "/latency/p99_ms"), ("ops_per_s", "/ops_per_s")]
         {
@@ -298,6 +296,7 @@ fn endpoints_are_measured_with_a_dead_one_among_them_and_recorded() {
         assert_eq!(recorded.due_after_warm_up(), 300);
         let row = rows.iter().find(|row| row["label"] == label && row["phase"] == "all" && row["kind"] == of_row);
         let row = row.unwrap_or_else(|| panic!("no {label} in {}", summary.stdout));
+        assert!((number(results, "/ops_per_s") / number(row, "/ops_per_s") - 1.0).abs() < 1e-9, "{kind}: {results}");
         for quantile in ["p50", "p90", "p95", "p99", "max"] {
             let name = if quantile == "p50" { "median" } else { quantile };
             let (ours, theirs) =

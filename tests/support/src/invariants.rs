@@ -91,8 +91,10 @@ impl Recorded {
         let whole_seconds = (self.manifest.clock.workload_end_ns / 1_000_000_000).max(1);
         assert_eq!(counts.len() as i64, whole_seconds, "lines of throughput.csv");
         let end_ns = self.longs("end_ns");
-        let in_time = rows.iter().filter(|row| {
-            outcome[**row].as_deref() == Some("ok") && end_ns[**row].expect("an end") < whole_seconds * 1_000_000_000
+        let in_time = (0..end_ns.len()).filter(|&row| {
+            is_of_mix(row)
+                && outcome[row].as_deref() == Some("ok")
+                && (0..whole_seconds * 1_000_000_000).contains(&end_ns[row].expect("an end"))
         });
         assert_eq!(counts.iter().sum::<usize>(), in_time.count(), "sum of throughput.csv");
         for key in ["label=", "mode=", "leader=", "endpoints=", "inject_at=", "target="] {

@@ -114,7 +114,7 @@ impl AppSummary {
                     let phase = row_phase(spec, &phases, row.kind, row.intended_ns..row.end_ns);
                     match row.outcome {
                         Some(AppOutcome::Ok) => {
-                            if row.kind == AppKind::Operation && phase != Phase::WarmUp {
+                            if row.kind == AppKind::Operation && row.end_ns >= 0 {
                                 completions_ns.push(row.end_ns);
                             }
                             responses.push((row.intended_ns, row.end_ns.saturating_sub(row.intended_ns)))

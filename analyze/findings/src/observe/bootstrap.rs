@@ -73,15 +73,12 @@ impl Bootstrap {
         let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
         let is_ok = outcome == Outcome::Ok;
         let phase = self.phases.operation_phase(intended_ns, end_ns, is_ok);
-        if phase == Phase::WarmUp {
-            return;
-        }
-        let arrived_in = self.phases.response_phase(intended_ns, end_ns).filter(|_| is_ok);
+        let arrived_in = self.phases.response_phase(end_ns);
         for ((part, from_ns, draws), slices) in self.draws.iter().zip(&mut tally.0) {
-            if arrived_in.is_some_and(|phase| *part == phase || *part == Phase::All) {
+            if is_ok && arrived_in.is_some_and(|phase| part.includes(phase)) {
                 slices.arrived[draws.cell(end_ns - from_ns) as usize] += 1.0;
             }
-            if *part == phase || *part == Phase::All {
+            if part.includes(phase) {
                 let cell = draws.cell(intended_ns - from_ns);
                 slices.not_ok[cell as usize] += f64::from(!is_ok);
                 slices.due[cell as usize] += 1.0;

@@ -86,7 +86,7 @@ impl Failures {
 
     /// Returns how many unacknowledged writes of a phase etcd certainly applied.
     pub(super) fn applied(&self, phase: Phase) -> u64 {
-        let parts = self.unknown_writes.iter().filter(|(part, _)| covers(phase, **part));
+        let parts = self.unknown_writes.iter().filter(|(part, _)| phase.includes(**part));
         self.applied_among(parts.map(|(_, count)| count).sum())
     }
 
@@ -99,16 +99,12 @@ impl Failures {
     pub(super) fn reasons(&self, phase: Phase) -> Reasons {
         let mut reasons = Reasons::new();
         for (&(other, reason), count) in &self.errors {
-            if covers(phase, other) {
+            if phase.includes(other) {
                 *reasons.entry(reason.to_owned()).or_default() += count;
             }
         }
         reasons
     }
-}
-
-fn covers(phase: Phase, part: Phase) -> bool {
-    part == phase || (phase == Phase::All && part != Phase::WarmUp)
 }
 
 fn reason(error: ErrorKind) -> &'static str {

@@ -196,7 +196,7 @@ impl FlowCounter {
             flow.oldest_due_ns = Some(flow.oldest_due_ns.map_or(intended_ns, |oldest_ns| oldest_ns.min(intended_ns)));
             flow.after_fault += u64::from(is_ok && phases.is_after_fault(end_ns));
         }
-        if is_ok && let Some(phase) = phases.response_phase(intended_ns, end_ns) {
+        if is_ok && let Some(phase) = phases.response_phase(end_ns) {
             self.0[phase as usize].halves[half_at(phases, end_ns)].acknowledged += 1;
         }
     }

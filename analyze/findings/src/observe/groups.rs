@@ -177,7 +177,7 @@ impl GroupCollector {
     pub fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
         if let Some(responses) = self.responses.get_mut(endpoint)
             && request.outcome == Outcome::Ok
-            && let Some(phase) = self.phases.response_phase(request.intended_ns, request.end_ns)
+            && let Some(phase) = self.phases.response_phase(request.end_ns)
         {
             responses[phase as usize] += 1;
         }

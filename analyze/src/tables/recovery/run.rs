@@ -129,9 +129,7 @@ impl Taken {
     }
 
     fn ops_per_s_before(&self, phases: &Phases) -> Option<f64> {
-        let early = self.responses.iter().take_while(|(due_ns, _)| phases.of(*due_ns) <= Phase::Before);
-        let arrivals =
-            early.filter_map(|&(due_ns, took_ns)| phases.response_phase(due_ns, due_ns.saturating_add(took_ns)));
+        let arrivals = self.acknowledged_ns.iter().filter_map(|&end_ns| phases.response_phase(end_ns));
         Some(arrivals.filter(|&phase| phase == Phase::Before).count() as f64 / phases.length_s(Phase::Before)?)
     }
 

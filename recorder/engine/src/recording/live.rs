@@ -9,6 +9,7 @@ use recorder_system::lock;
 use run_folder::Operation;
 use run_folder::manifest::Generator;
 use run_folder::operation::Outcome;
+use run_folder::phases::counts_for_throughput;
 
 /// Upper limit of the histograms of latencies, in microseconds.
 const LATENCY_US_MAX: u64 = 600_000_000;
@@ -78,8 +79,10 @@ impl Default for State {
 /// Totals since time 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Operations that were acknowledged within the run's duration.
+    /// Operations that were acknowledged.
     pub ok: u64,
+    /// Acknowledgements that count for throughput.
+    pub responses: u64,
     /// Operations without an acknowledgement.
     pub not_ok: u64,
     /// All operations, those of the warm-up included.
@@ -114,7 +117,9 @@ impl Live {
                 state.first_ok_ns = state.first_ok_ns.min(operation.end_ns);
                 let response_us = (operation.end_ns - operation.intended_ns).max(0).unsigned_abs() / 1000;
                 state.recent_us.saturating_record(response_us);
-                state.counts.ok += u64::from(measured && self.end_ns.is_none_or(|end_ns| operation.end_ns < end_ns));
+                state.counts.ok += u64::from(measured);
+                state.counts.responses +=
+                    u64::from(counts_for_throughput(operation.end_ns, self.end_ns.unwrap_or(i64::MAX)));
             } else {
                 state.counts.not_ok += u64::from(measured);
             }

@@ -179,7 +179,7 @@ pub(super) fn generator(manifest: &mut Manifest, start: &Usage, recording: &Reco
     let workload_s = manifest.clock.workload_end_ns.max(1) as f64 / 1e9;
     manifest.generator = Some(Generator {
         cpu_us_per_operation: (now.cpu_ns - start.cpu_ns) as f64 / 1000.0 / counts.all.max(1) as f64,
-        achieved_rate_per_s: counts.ok as f64 / workload_s,
+        achieved_rate_per_s: counts.responses as f64 / workload_s,
         client_saturated,
         ..generator
     });

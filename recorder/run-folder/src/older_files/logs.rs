@@ -6,7 +6,8 @@ use std::io::{BufWriter, Write};
 use std::path::PathBuf;
 
 use super::quantiles::Quantiles;
-use super::{NS_PER_MS, NS_PER_S, each_measured_operation, whole_millis, whole_seconds};
+use super::{NS_PER_MS, NS_PER_S, Request, each_request, whole_millis, whole_seconds};
+use crate::phases::counts_for_throughput;
 use crate::{Error, Manifest, Result, RunFolder};
 
 /// Longest accepted run. A later time means a damaged file, and would produce an endless file of zeros.
@@ -17,6 +18,8 @@ const SECONDS_MAX: i64 = 366 * 24 * 3600;
 pub(super) struct Seconds {
     /// Acknowledged operations that ended in each second after time 0.
     pub(super) ops: Vec<u64>,
+    /// Acknowledgements that count for the throughput of the whole run.
+    pub(super) responses: u64,
     /// Latest end of an acknowledged operation.
     pub(super) last_end_ns: i64,
     /// Operations that were not acknowledged.
@@ -39,7 +42,10 @@ pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &mut Qua
     let mut latency = TextFile::create(folder.latency_log())?;
     latency.line(format_args!("end_ms,latency_ms"))?;
     let mut anomaly = TextFile::create(folder.anomaly_log())?;
-    each_measured_operation(folder, |kind, end_ns, response_ns| {
+    each_request(folder, |Request { kind, is_warm_up, is_ok, end_ns, response_ns }| {
+        if is_warm_up && end_ns < 0 {
+            return Ok(());
+        }
         let too_late = || {
             Error::corrupt(
                 folder.operations_parquet(),
@@ -47,12 +53,16 @@ pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &mut Qua
             )
         };
         let slot = seconds.slot(end_ns.div_euclid(NS_PER_S)).ok_or_else(too_late)?;
+        *slot += u64::from(is_ok);
+        seconds.responses += u64::from(is_ok && counts_for_throughput(end_ns, manifest.clock.workload_end_ns));
+        if is_warm_up {
+            return Ok(());
+        }
         let end_unix_ns = u64::try_from(manifest.clock.origin_unix_ns.saturating_add(end_ns)).unwrap_or(0);
-        let Some(response_ns) = response_ns else {
+        if !is_ok {
             seconds.failed += 1;
             return anomaly.line(format_args!("{},{}_FAILED", end_unix_ns / NS_PER_MS, kind.to_ascii_uppercase()));
-        };
-        *slot += 1;
+        }
         seconds.last_end_ns = seconds.last_end_ns.max(end_ns);
         quantiles.add(response_ns);
         latency.line(format_args!("{},{}", end_unix_ns / NS_PER_MS, whole_millis(response_ns)))

@@ -22,14 +22,15 @@ struct Totals {
 }
 
 pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &Quantiles, seconds: &Seconds) -> Result<()> {
-    let elapsed_ns = manifest.clock.workload_end_ns.max(seconds.last_end_ns).max(0) as u64;
+    let workload_ns = manifest.clock.workload_end_ns;
+    let elapsed_ns = workload_ns.max(seconds.last_end_ns).max(0) as u64;
     let of_percentile = |percentile: u64| (format!("p{percentile}"), quantiles.get(percentile));
     let totals = Totals {
         latencies: PERCENTILES.map(of_percentile).into_iter().chain([("max".to_owned(), quantiles.max())]).collect(),
         acknowledged: quantiles.count(),
         failed: seconds.failed,
         elapsed_ns,
-        ops_per_s: if elapsed_ns == 0 { 0.0 } else { quantiles.count() as f64 * 1e9 / elapsed_ns as f64 },
+        ops_per_s: if workload_ns > 0 { seconds.responses as f64 * 1e9 / workload_ns as f64 } else { 0.0 },
     };
     let write = |path, text: String| fs::write(&path, text).map_err(Error::io(&path, "cannot write"));
     write(folder.summary_txt(), summary(&totals))?;

@@ -60,8 +60,11 @@ fn they_agree_with_the_parquet() {
     assert_eq!(lines(folder.anomaly_log()), anomaly.collect::<Vec<_>>());
 
     let last_second = due.iter().map(|operation| operation.end_ns / 1_000_000_000).max().unwrap();
+    let mut responses = read_operations(&folder);
+    responses.retain(|operation| operation.outcome == Outcome::Ok && operation.end_ns >= 0);
+    assert!(responses.len() > ok.len(), "the test wants late responses to the warm-up");
     let per_second = (0..last_second).map(|second| {
-        let ops = ok.iter().filter(|operation| operation.end_ns / 1_000_000_000 == second).count();
+        let ops = responses.iter().filter(|operation| operation.end_ns / 1_000_000_000 == second).count();
         format!("{second},{ops}")
     });
     let expected: Vec<_> = std::iter::once("second,ops".to_owned()).chain(per_second).collect();
@@ -81,7 +84,8 @@ fn they_agree_with_the_parquet() {
     let elapsed_ns = folder.manifest().unwrap().clock.workload_end_ns;
     assert_eq!(value_of(&summary, "elapsed_ms"), millis(elapsed_ns.into()));
     let throughput: f64 = value_of(&summary, "throughput_ops_per_s").parse().unwrap();
-    assert!((throughput - ok.len() as f64 * 1e9 / elapsed_ns as f64).abs() < 0.001);
+    let in_time = responses.iter().filter(|operation| operation.end_ns < elapsed_ns).count();
+    assert!((throughput - in_time as f64 * 1e9 / elapsed_ns as f64).abs() < 0.001);
 
     // The lines of the scripts beside them.
     let median_ms = (sorted[sorted.len().div_ceil(2) - 1] + 500_000) / 1_000_000;

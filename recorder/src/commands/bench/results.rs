@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use recorder_system::error::Result;
 use run_folder::operation::Outcome;
+use run_folder::phases::counts_for_throughput;
 use run_folder::{Manifest, Operation, RunFolder, reader};
 use serde::Serialize;
 
@@ -23,7 +24,7 @@ pub(super) struct KindResults {
     /// Time in seconds from the end of the warm-up to the end of the workload, or to the last acknowledgement in an
     /// open loop that was behind.
     pub(super) time_s: f64,
-    /// Acknowledged operations per second of that time.
+    /// Acknowledgements that arrived between the warm-up and the end of the workload, per second.
     pub(super) ops_per_s: Option<f64>,
     /// Response times of acknowledged operations: from the time when each was due to its answer.
     pub(super) latency: Latency,
@@ -92,9 +93,9 @@ impl Measured {
     /// Reads a run's rows and computes its results.
     pub(super) fn of(kind: BenchKind, folder: &RunFolder) -> Result<Self> {
         let manifest = folder.manifest()?;
-        let mut counted = Counted::default();
+        let mut counted = Counted::new(manifest.clock.workload_end_ns);
         reader::each_operation(folder, |row| counted.add(&row))?;
-        let (results, response_ns) = counted.results(kind, manifest.clock.workload_end_ns);
+        let (results, response_ns) = counted.results(kind);
         Ok(Self { kind, manifest, run: folder.name(), results, response_ns })
     }
 }
@@ -108,10 +109,19 @@ struct Counted {
     held: u64,
     not_found: u64,
     last_answer_ns: i64,
+    workload_end_ns: i64,
+    /// The acknowledgements that count for throughput.
+    responses: u64,
 }
 
 impl Counted {
+    fn new(workload_end_ns: i64) -> Self {
+        Self { workload_end_ns, ..Self::default() }
+    }
+
     fn add(&mut self, row: &Operation) {
+        self.responses +=
+            u64::from(row.outcome == Outcome::Ok && counts_for_throughput(row.end_ns, self.workload_end_ns));
         if row.intended_ns < 0 {
             // Part of the warm-up.
             return;
@@ -134,16 +144,16 @@ impl Counted {
     }
 
     /// Returns the results, and the sorted response times.
-    fn results(mut self, kind: BenchKind, workload_end_ns: i64) -> (KindResults, Vec<i64>) {
+    fn results(mut self, kind: BenchKind) -> (KindResults, Vec<i64>) {
         // An open loop above the cluster's capacity gets answers long after its schedule's end.
-        let time_s = workload_end_ns.max(self.last_answer_ns) as f64 / 1e9;
+        let time_s = self.workload_end_ns.max(self.last_answer_ns) as f64 / 1e9;
         self.response_ns.sort_unstable();
         self.service_ns.sort_unstable();
         let successes = self.results.successes;
         let is_transaction = kind == BenchKind::Transaction;
         let results = KindResults {
             time_s,
-            ops_per_s: (time_s > 0.0).then(|| successes as f64 / time_s),
+            ops_per_s: (self.workload_end_ns > 0).then(|| self.responses as f64 * 1e9 / self.workload_end_ns as f64),
             latency: Latency::of(&self.response_ns),
             service_time: Latency::of(&self.service_ns),
             comparisons_held: is_transaction.then_some(self.held),
@@ -185,9 +195,9 @@ mod tests {
     }
 
     fn counted(kind: BenchKind, rows: &[Operation], workload_end_s: f64) -> (KindResults, Vec<i64>) {
-        let mut counted = Counted::default();
+        let mut counted = Counted::new((workload_end_s * 1e9) as i64);
         rows.iter().for_each(|row| counted.add(row));
-        counted.results(kind, (workload_end_s * 1e9) as i64)
+        counted.results(kind)
     }
 
     #[test]
@@ -215,9 +225,16 @@ mod tests {
     #[test]
     fn an_open_loop_that_is_behind_has_the_rate_of_its_answers() {
         // 1000 a second are due for a second; the cluster answers 100 a second.
-        let rows: Vec<_> = (0..1000).map(|at| put(at, at, 10 * (at + 1) - at)).collect();
+        let rows: Vec<_> = (0..1000).map(|at| put(at, at, 10 * at + 5 - at)).collect();
         let (results, _) = counted(BenchKind::Put, &rows, 1.0);
-        assert_eq!((results.time_s, results.ops_per_s), (10.0, Some(100.0)));
+        assert_eq!((results.time_s, results.ops_per_s), (9.995, Some(100.0)));
+    }
+
+    #[test]
+    fn a_long_round_trip_costs_no_throughput() {
+        let rows: Vec<_> = (-1000..1000).map(|at| put(at + 1000, at, 300)).collect();
+        let (results, _) = counted(BenchKind::Put, &rows, 1.0);
+        assert_eq!((results.successes, results.ops_per_s), (1000, Some(1000.0)));
     }
 
     #[test]
