@@ -18,7 +18,8 @@ Uses runs that differ only in etcd's version or flags, such as a sweep whose pla
 are compared on everything recorded: incorrect responses, catch-up, locks, leases, watches, failures, latency, \
 elections, CPU time and memory. The rules are the same as in `analyze verdict`. A difference in event counts needs at least three repeats.
 
-Times in the table are medians over the repeats; runs that did not recover rank last. `back to normal` is measured \
+Repeats are combined as in the overview. Only `no write` and `back to normal` are medians, in which runs that did not \
+recover rank last. `back to normal` is measured \
 from the end of the fault (see `analyze recovery --help`). Members are back to normal when none lags behind the \
 leader.";
 

@@ -47,6 +47,13 @@ table_row! {
         ops_per_s: Option<f64>, "ops/s", "throughput of a closed loop during the fault; median over runs";
         response_p50_is_at_least: bool, "yes/no", "whether the median falls among failed operations in some run";
         response_p99_is_at_least: bool, "yes/no", "the same for p99";
+        during_ops_per_s: Option<f64>, "ops/s", "throughput of a closed loop during the fault; geometric mean over runs";
+        during_response_due_p50_ms: Option<f64>, "ms",
+            "median response time of all operations during the fault; geometric mean over runs, as in the overview";
+        during_response_due_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
+        during_not_ok_share: Option<f64>, "share", "share of operations not acknowledged during the fault; pooled over runs";
+        mean_cpu_cores: Option<f64>, "cores", "as cpu_cores, but the geometric mean over runs";
+        mean_memory_peak_mib: Option<f64>, "MiB", "as memory_peak_mib, but the geometric mean over runs";
     }
 }
 
@@ -165,9 +172,20 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
         ops_per_s: median_of(variant, Quantity::Throughput),
         response_p50_is_at_least: is_lower_bound(variant, Quantity::Median),
         response_p99_is_at_least: is_lower_bound(variant, Quantity::P99),
+        during_ops_per_s: value_of_repeats(variant, Quantity::Throughput),
+        during_response_due_p50_ms: value_of_repeats(variant, Quantity::Median),
+        during_response_due_p99_ms: value_of_repeats(variant, Quantity::P99),
+        during_not_ok_share: value_of_repeats(variant, Quantity::Failed),
+        mean_cpu_cores: value_of_repeats(variant, Quantity::Cpu),
+        mean_memory_peak_mib: value_of_repeats(variant, Quantity::PeakMemory),
     }
 }
 
+fn value_of_repeats(variant: &Variant, quantity: Quantity) -> Option<f64> {
+    Some(variant.level(quantity)?.value)
+}
+
+/// Only for the columns that were released as medians.
 fn median_of(variant: &Variant, quantity: Quantity) -> Option<f64> {
     median(variant.runs.iter().filter_map(|run| Some(run.get(quantity)?.value)).collect())
 }

@@ -97,7 +97,7 @@ table_row! {
         leader_changes_b: u64, "count", "total leader changes in set B";
         effect_a: Option<f64>, "number",
             "geometric mean of the metric in set A, absolute or relative to its no-fault value. response_* and service_* \
-             exclude runs where every operation failed; throughput is null if only some runs failed completely";
+             exclude runs where every operation failed; throughput then has the arithmetic mean";
         effect_a_low: Option<f64>, "number", "lower 95 % confidence limit of effect_a, if available";
         effect_a_high: Option<f64>, "number", "upper 95 % confidence limit of effect_a";
         effect_b: Option<f64>, "number", "the metric in B, absolute or relative to its no-fault value";

@@ -3,7 +3,7 @@
 use findings::design::RatioTo;
 use findings::{Against, Contrast, Estimate, Scale};
 use run_folder::phases::Phase;
-use stats::intervals::{Bounded, mean};
+use stats::intervals::Bounded;
 
 use crate::load::reading_order;
 use crate::model::{Analysis, Ratio, RunAnalysis};
@@ -227,18 +227,33 @@ impl<'a> Repeats<'a> {
         (self.first().compared == Compared::DuringBaseline).then(|| self.references().len() as u64)
     }
 
-    /// Returns the mean of a number on a scale; `None` if a repeat lacks it.
-    pub(super) fn mean(&self, scale: Scale, number: impl Fn(&Comparison<'a>) -> Option<f64>) -> Option<f64> {
-        let numbers: Vec<f64> = self.0.iter().map(number).collect::<Option<_>>()?;
-        if scale == Scale::Logarithm { stats::geometric_mean(&numbers) } else { Some(mean(&numbers)) }
+    /// Returns the value of the repeats under the fault; `None` if a repeat lacks it.
+    pub(super) fn value(&self, metric: Metric) -> Option<f64> {
+        let rows = self.0.iter().map(|run| run.changed.value(metric).map(|_| run.changed));
+        metric.pool(&rows.collect::<Option<Vec<_>>>()?)
     }
 
-    /// Estimates the ratio of a metric to its reference; `None` if a repeat has none, or if only some are 0.
+    /// Returns the value of their references, likewise.
+    pub(super) fn reference(&self, metric: Metric) -> Option<f64> {
+        let values: Vec<f64> = self.0.iter().map(|run| run.reference(metric)).collect::<Option<_>>()?;
+        match metric.scale() {
+            Scale::Linear => metric.pool(&self.references()),
+            Scale::Logarithm => stats::mean_of_repeats(&values),
+        }
+    }
+
+    /// Returns [`Self::value`] by [`Self::reference`]; `None` if a repeat has no ratio.
+    pub(super) fn ratio(&self, metric: Metric) -> Option<f64> {
+        let ratios: Vec<f64> = self.0.iter().map(|run| run.ratio(metric)).collect::<Option<_>>()?;
+        stats::geometric_mean(&ratios).or_else(|| Some(self.value(metric)? / self.reference(metric)?))
+    }
+
+    /// Returns [`Self::ratio`] with its certainty.
     pub(super) fn estimate(&self, metric: Metric) -> Option<Estimate> {
         let logs = self.contrast(metric, Scale::Logarithm).and_then(|contrast| contrast.interval());
         let rows = self.0.iter().flat_map(|run| run.references.iter().chain([&run.changed]));
         Some(Estimate {
-            value: self.mean(Scale::Logarithm, |run| run.ratio(metric))?,
+            value: self.ratio(metric)?,
             interval: logs.map(|(low, high)| (low.exp(), high.exp())),
             is_lower_bound: self.is_lower_bound(metric),
             is_supported: rows.filter_map(|row| row.estimate(metric)).all(|estimate| estimate.is_supported),

@@ -152,7 +152,7 @@ fn pool(analysis: &Analysis, runs: &[&RunAnalysis]) -> Vec<LevelRow> {
                 quantile,
                 runs: values.len() as u64,
                 ok: rows.iter().map(|row| row.ok).sum(),
-                value_ms: stats::geometric_mean(&values),
+                value_ms: stats::mean_of_repeats(&values),
                 low_ms,
                 high_ms,
                 is_at_least,

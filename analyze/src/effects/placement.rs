@@ -145,13 +145,9 @@ struct Group<'a> {
 }
 
 impl Group<'_> {
-    /// Returns the mean share that was not acknowledged, under the fault and in the reference.
+    /// Returns the share that was not acknowledged, under the fault and in the reference.
     fn not_ok_shares(&self) -> (Option<f64>, Option<f64>) {
-        let share = Metric::NotOkShare;
-        (
-            self.repeats.mean(Scale::Linear, |run| run.changed.value(share)),
-            self.repeats.mean(Scale::Linear, |run| run.reference(share)),
-        )
+        (self.repeats.value(Metric::NotOkShare), self.repeats.reference(Metric::NotOkShare))
     }
 
     fn interval(&self) -> Option<IntervalKind> {

@@ -195,7 +195,7 @@ fn point(runs: &[Comparison<'_>], metric: Metric, analysis: &Analysis) -> Point 
         value: strength(runs[0].run),
         runs: repeats.names(),
         leader_changes: repeats.leader_changes(),
-        level: repeats.mean(Scale::Logarithm, |run| run.changed.value(metric)),
+        level: repeats.value(metric),
         loss: if metric == Metric::Throughput { contrast.map(Contrast::negate) } else { contrast },
         is_bound: repeats.is_lower_bound(metric),
         lost: repeats.0.iter().filter(|run| run.is_lost(metric)).count(),

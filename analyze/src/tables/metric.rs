@@ -151,8 +151,8 @@ impl Metric {
         }
     }
 
-    /// Pools the rows of several runs: the share over all their operations, the mean of counts, and otherwise the
-    /// geometric mean over the runs that have a value.
+    /// Pools the rows of several runs: the share over all their operations, the mean of counts, and otherwise
+    /// [`stats::mean_of_repeats`] over the runs that have a value.
     pub fn pool(self, rows: &[&SummaryRow]) -> Option<f64> {
         let values: Vec<f64> = rows.iter().filter_map(|row| row.value(self)).collect();
         match self {
@@ -162,7 +162,7 @@ impl Metric {
                 Some(rows.iter().map(|row| row.count - row.ok).sum::<u64>() as f64 / due as f64)
             }
             Self::Count(_) => Some(stats::intervals::mean(&values)),
-            Self::Throughput | Self::Latency(..) => stats::geometric_mean(&values),
+            Self::Throughput | Self::Latency(..) => stats::mean_of_repeats(&values),
         }
     }
 }

@@ -27,15 +27,15 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     if rows.iter().any(|(_, row)| row.watch_late_s.is_some()) {
         text = text.number("watch, s", |(_, row)| row.watch_late_s);
     }
-    if rows.iter().any(|(_, row)| row.ops_per_s.is_some()) {
-        text = text.number("ops/s", |(_, row)| row.ops_per_s);
+    if rows.iter().any(|(_, row)| row.during_ops_per_s.is_some()) {
+        text = text.number("ops/s", |(_, row)| row.during_ops_per_s);
     }
     text = text
-        .right("failed", |(_, row)| or_missing(row.not_ok_share.map(percent).as_deref()))
-        .bounded("p50, ms", |(_, row)| Some((row.response_p50_ms?, row.response_p50_is_at_least)))
-        .bounded("p99, ms", |(_, row)| Some((row.response_p99_ms?, row.response_p99_is_at_least)))
-        .right("cores", |(_, row)| or_missing(row.cpu_cores.map(|cores| format!("{cores:.2}")).as_deref()))
-        .count("MiB", |(_, row)| row.memory_peak_mib.map(|mib| mib.round() as u64));
+        .right("failed", |(_, row)| or_missing(row.during_not_ok_share.map(percent).as_deref()))
+        .bounded("p50, ms", |(_, row)| Some((row.during_response_due_p50_ms?, row.response_p50_is_at_least)))
+        .bounded("p99, ms", |(_, row)| Some((row.during_response_due_p99_ms?, row.response_p99_is_at_least)))
+        .right("cores", |(_, row)| or_missing(row.mean_cpu_cores.map(|cores| format!("{cores:.2}")).as_deref()))
+        .count("MiB", |(_, row)| row.mean_memory_peak_mib.map(|mib| mib.round() as u64));
     let has_recovery = rows.iter().any(|(_, row)| row.longest_gap_s.or(row.observed_s).is_some());
     if has_recovery {
         text = text
@@ -56,14 +56,16 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
         text.note("");
     }
     text.legend(
-        "new leader: runs with a leader change; failed, p50 and p99: measured during any fault (median of the runs)",
+        "new leader: runs with a leader change; failed, p50 and p99: measured during any fault, as in the overview",
     );
     if rows.iter().any(|(_, row)| row.response_p99_is_at_least) {
         text.legend(super::delta::NOTE_BOUND);
     }
     text.legend("cores: CPU use of all members together; MiB: peak memory of the largest member");
     if has_recovery {
-        text.legend("back to normal: measured from the end of the fault; > means not recovered when the run ended");
+        text.legend(
+            "no write, back to normal (from the end of the fault): medians; > means not recovered when the run ended",
+        );
     }
     if rows.iter().any(|(_, row)| row.sweep.is_none()) {
         text.note(

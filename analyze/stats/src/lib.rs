@@ -48,6 +48,13 @@ pub fn geometric_mean(values: &[f64]) -> Option<f64> {
     Some(first * mean_log.exp())
 }
 
+/// The value of repeats for a rate, a time or a ratio: the geometric mean of the runs' values, or the arithmetic mean if
+/// one is 0 or infinite. `None` without values.
+pub fn mean_of_repeats(values: &[f64]) -> Option<f64> {
+    let geometric = geometric_mean(values).filter(|mean| mean.is_finite());
+    geometric.or_else(|| (!values.is_empty()).then(|| intervals::mean(values)))
+}
+
 /// 95 % interval of the geometric mean of ratios, one per run: the t interval of the mean of their logarithms, see
 /// [`intervals::student`]. `None` with fewer than two ratios, or where one is not positive.
 pub fn ratio_interval(ratios: &[f64]) -> Option<(f64, f64)> {

@@ -174,6 +174,11 @@ impl Design {
         }
     }
 
+    /// Counts the selected repeats of a run, including itself.
+    pub fn count_repeats(&self, run: RunId) -> usize {
+        self.runs.iter().filter(|other| other.is_selected && other.factors.is_repeat(self.factors(run))).count()
+    }
+
     /// Returns the normal variation of a run's ratio: the largest such ratio among the quiet runs of its cohort, as a
     /// factor above 1. A control is not judged by its own repeats, and a run without a fault is not judged at all.
     ///

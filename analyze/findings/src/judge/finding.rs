@@ -173,6 +173,8 @@ pub struct Level {
     pub interval: Option<(f64, f64)>,
     /// The evidence: one observation for each run that measured the quantity.
     pub observations: Vec<Observation>,
+    /// All repeats, including those without an observation.
+    pub(crate) repeats: usize,
 }
 
 impl Level {
@@ -180,10 +182,9 @@ impl Level {
     pub fn new(quantity: Quantity, observations: Vec<Observation>) -> Option<Self> {
         let values: Vec<f64> = observations.iter().map(|run| run.value).collect();
         let only_interval = observations.first()?.interval.filter(|_| values.len() == 1);
-        let mut level = Self { value: mean(&values), interval: None, observations };
+        let mut level = Self { value: mean(&values), interval: None, observations, repeats: values.len() };
         if let Scale::Ratio { .. } = quantity.scale() {
-            // A closed loop that stalled has a throughput of 0, which leaves only the arithmetic mean.
-            level.value = stats::geometric_mean(&values).unwrap_or(level.value);
+            level.value = stats::mean_of_repeats(&values)?;
             level.interval = stats::ratio_interval(&values).or(only_interval).filter(|_| !level.is_lower_bound());
         } else if quantity.unit() == Unit::Share {
             level.value = level.events() as f64 / level.count() as f64;

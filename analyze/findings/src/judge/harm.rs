@@ -27,7 +27,7 @@ impl Harm {
         Self {
             incident: incidents.min_by_key(|finding| finding.quantity).map(|worst| (worst.quantity, worst.severity())),
             failed_share: failures.map(|level| level.value).fold(0.0, f64::max),
-            mean_ms: stats::geometric_mean(&means_ms).unwrap_or(0.0),
+            mean_ms: stats::mean_of_repeats(&means_ms).unwrap_or(0.0),
         }
     }
 }

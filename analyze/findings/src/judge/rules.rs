@@ -229,8 +229,8 @@ impl Sides {
             (changed, references) =
                 pairs.filter_map(|(run, other)| run.get(quantity).cloned().zip(other.get(compared).cloned())).unzip();
         }
-        let level = Level::new(quantity, changed);
-        let reference = Level::new(quantity, references);
+        let level = Level::new(quantity, changed).map(|level| Level { repeats: runs.len(), ..level });
+        let reference = Level::new(quantity, references).map(|level| Level { repeats: others.len(), ..level });
         let reasons = runs.iter().map(|run| run.why_unmeasured(quantity));
         let why_unmeasured = reasons.chain(others.iter().map(|run| run.why_unmeasured(compared))).flatten().next();
         let is_closed_loop = runs.iter().any(|run| run.applies(Quantity::Throughput));

@@ -72,7 +72,10 @@ impl Sweep {
         let experiments = self.groups(Pooling::Repeats, Role::Experiment);
         let mut verdicts: Vec<_> = experiments
             .filter(|repeats| self.runs[repeats[0]].factors.fault.is_some())
-            .map(|repeats| (self.experiment(&repeats).name(), self.verdict(&repeats, None)))
+            .map(|repeats| {
+                let assessment = self.assess(&repeats).among_repeats(self.design.count_repeats(repeats[0]));
+                (self.experiment(&repeats).name(), self.verdict(&repeats, assessment, None))
+            })
             .filter(|(_, verdict)| verdict.findings.iter().any(Finding::may_be_harm))
             .collect();
         verdicts.sort_by_key(|(_, verdict)| Harm::new(&verdict.findings));
@@ -82,12 +85,11 @@ impl Sweep {
     /// Judges the run with this manifest by itself.
     pub(super) fn judge_run(&self, manifest: &Manifest, unused_baseline: Option<&str>) -> Option<RunVerdict> {
         let run = self.runs.iter().position(|run| run.manifest == *manifest)?;
-        Some(self.verdict(&[run], unused_baseline))
+        Some(self.verdict(&[run], self.assess(&[run]), unused_baseline))
     }
 
-    fn verdict(&self, repeats: &[RunId], unused_baseline: Option<&str>) -> RunVerdict {
+    fn verdict(&self, repeats: &[RunId], assessment: Assessment, unused_baseline: Option<&str>) -> RunVerdict {
         let Recording { manifest, faults, kind, .. } = &self.runs[repeats[0]];
-        let assessment = self.assess(repeats);
         let basis = if manifest.spec.fault.is_some() { Basis::Fault } else { Basis::Whole(None) };
         let runs = self.map(repeats, |run| RunContext {
             manifest: &run.manifest,

@@ -39,7 +39,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         }
         Quantity::AppInactive => format!("no {} was active for {longest}{when}", app::role(level)),
         Quantity::AppRecovery => format!("the application needed {longest} to recover afterwards"),
-        Quantity::Alarms => format!("etcd reported the alarm {}{when}", enumerate(&level.names(), 2)),
+        Quantity::Alarms => format!("etcd reported the alarm {}{when}{runs}", enumerate(&level.names(), 2)),
         Quantity::MemberNotRecovered => {
             format!("{member} did not catch up within the {} recorded afterwards{runs}", recorded(level))
         }

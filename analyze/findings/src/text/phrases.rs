@@ -66,7 +66,8 @@ pub(super) fn recorded(level: &Level) -> String {
 
 /// Says in how many of several runs something happened.
 pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
-    if finding.runs > 1 { format!(" in {affected} of {} runs", finding.runs) } else { String::new() }
+    let repeats = finding.level.as_ref().map_or(finding.runs, |level| level.repeats);
+    if repeats > 1 { format!(" in {affected} of {repeats} runs") } else { String::new() }
 }
 
 /// Names a quantity in a sentence, where its title alone would be too terse.

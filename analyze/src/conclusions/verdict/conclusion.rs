@@ -51,6 +51,9 @@ impl Conclusion {
         };
         let gaps = analysis.describe_gaps(group, pooling);
         let mut assessment = assess(analysis, group, basis);
+        if pooling == Pooling::Repeats {
+            assessment = assessment.among_repeats(analysis.design().count_repeats(first.id));
+        }
         if gaps.is_some() {
             assessment.findings = mark_incomplete(assessment.findings);
         }

@@ -141,8 +141,7 @@ pub fn by_run(analysis: &Analysis) -> Vec<DeltaRow> {
 /// Pools the selected runs by label, one row for each label, kind and comparison. Runs with a leader change have their own
 /// row, and so have runs of one label with different workloads, faults or sweeps.
 ///
-/// Ratios are null where one run has no ratio, or where some but not all ratios are 0: a geometric mean with a zero
-/// would be 0, although only one run lost everything. Times are those of the runs that acknowledged something.
+/// Ratios are null where one run has no ratio. Times are those of the runs that acknowledged something.
 pub fn by_label(analysis: &Analysis) -> Vec<DeltaRow> {
     by_repeats(analysis, Pooling::Repeats).concat()
 }
@@ -264,7 +263,7 @@ fn effect(repeats: &Repeats<'_>, metric: Metric, interval: Option<IntervalKind>,
         reference: match metric {
             _ if repeats.share_references() => repeats.first().reference(metric),
             Metric::NotOkShare => metric.pool(&repeats.references()),
-            _ => measured.mean(Scale::Logarithm, |repeat| repeat.reference(metric)),
+            _ => measured.reference(metric),
         },
         difference,
         difference_low,

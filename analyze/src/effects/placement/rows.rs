@@ -54,7 +54,7 @@ table_row! {
             "confidence interval type, if any: between-run, or within-run with only one run or baseline";
         ok: u64, "count", "acknowledged operations during the fault";
         not_ok_share: Option<f64>, "share",
-            "share of the scheduled operations during the fault that were not acknowledged; mean over repeats";
+            "share of the scheduled operations during the fault that were not acknowledged; pooled over repeats";
         not_ok_share_reference: Option<f64>, "share",
             "share of unacknowledged operations before the fault, or in the baselines";
         ..effects: [PlacedEffect; "{metric}" in METRICS];
@@ -77,7 +77,7 @@ table_row! {
         reference as "{metric}_reference": Option<f64>, "as its name says",
             "the metric before the fault, or in the baselines";
         ratio as "{metric}_ratio": Option<f64>, "factor",
-            "the metric divided by its no-fault value, geometric mean over runs; null if any is missing or 0";
+            "the metric divided by its no-fault value, geometric mean over runs; null if any is missing, or all are 0";
         ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
         ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         noise as "{metric}_noise": Option<f64>, "factor",
@@ -214,8 +214,8 @@ fn effect(repeats: &Repeats<'_>, metric: Metric, analysis: &Analysis) -> PlacedE
     let (ratio_low, ratio_high) = estimate.and_then(Estimate::closed_interval).unzip();
     let noise = repeats.first().noise(analysis, metric);
     PlacedEffect {
-        value: repeats.mean(Scale::Logarithm, |run| run.changed.value(metric)),
-        reference: repeats.mean(Scale::Logarithm, |run| run.reference(metric)),
+        value: repeats.value(metric),
+        reference: repeats.reference(metric),
         ratio: estimate.map(|ratio| ratio.value),
         ratio_low,
         ratio_high,

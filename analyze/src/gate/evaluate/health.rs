@@ -8,7 +8,7 @@ use std::ops::Range;
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 
-use super::requests::geometric_mean;
+use super::requests::mean_of_ranges;
 use super::{GateRow, Reading, Verdict, app, decide, no_baseline, read_each};
 use crate::gate::rule::{HealthMetric, Limit, Reference, Rule};
 use crate::model::{Analysis, RunAnalysis};
@@ -195,7 +195,7 @@ fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Rea
         return Err(no_baseline(run));
     }
     let (values, doubt) = read_each(&baselines, |baseline| measure(baseline, metric, Phase::All))?;
-    let (low, high) = geometric_mean(values.iter().map(|bounds| (bounds.low, bounds.high)));
+    let (low, high) = mean_of_ranges(values.iter().map(|bounds| (bounds.low, bounds.high)));
     doubt.map_or(Ok(Bounds { low, high, origin: None, why_open: None }), |why| Err(format!("baselines: {why}")))
 }
 

@@ -22,7 +22,7 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
         }
         other => other,
     };
-    let (pairs, doubt) = read_each(group, |run| {
+    let (pairs, mut doubt) = read_each(group, |run| {
         let row = find_row(quantity, metric, quantity.phase, run)?;
         let references = match rule.condition.limit {
             Limit::Number(_) => return Ok((row, Vec::new())),
@@ -35,10 +35,10 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
         if references.is_empty() { Err(no_baseline(run)) } else { Ok((row, references)) }
     })?;
     let (rows, references): (Vec<_>, Vec<_>) = pairs.into_iter().unzip();
-    // A geometric mean with a zero would say that all throughput is lost.
+    // With a zero, the mean is arithmetic, and so is higher than if that run had answered a few requests.
     let lost = rows.iter().filter(|row| row.ops_per_s == Some(0.0)).count();
     if metric == Metric::Throughput && (1..rows.len()).contains(&lost) {
-        return Err(format!("{lost} of {} had no acknowledged operations", counted(rows.len(), "run")));
+        doubt = Some(format!("{lost} of {} had no acknowledged operations", counted(rows.len(), "run")));
     }
 
     let value = pool_ranges(metric, std::slice::from_ref(&rows));
@@ -143,13 +143,10 @@ fn pool_ranges(metric: Metric, lists: &[Vec<&SummaryRow>]) -> (f64, f64) {
     if metric.scale() == Scale::Linear {
         return [metric.pool(&lists.concat()).unwrap_or(0.0); 2].into();
     }
-    geometric_mean(lists.iter().map(|rows| geometric_mean(rows.iter().filter_map(|row| range(metric, row)))))
+    mean_of_ranges(lists.iter().map(|rows| mean_of_ranges(rows.iter().filter_map(|row| range(metric, row)))))
 }
 
-pub(super) fn geometric_mean(ranges: impl Iterator<Item = (f64, f64)>) -> (f64, f64) {
+pub(super) fn mean_of_ranges(ranges: impl Iterator<Item = (f64, f64)>) -> (f64, f64) {
     let ends: [Vec<f64>; 2] = ranges.unzip().into();
-    ends.map(
-        |ends| if ends.contains(&f64::INFINITY) { f64::INFINITY } else { stats::geometric_mean(&ends).unwrap_or(0.0) },
-    )
-    .into()
+    ends.map(|ends| stats::mean_of_repeats(&ends).unwrap_or(0.0)).into()
 }

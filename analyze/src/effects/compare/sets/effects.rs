@@ -29,6 +29,8 @@ pub(super) struct Effects {
     pub(super) runs: usize,
     /// Runs without a value because they acknowledged nothing.
     pub(super) lost: usize,
+    /// The effect over all runs, for a throughput of which some have no logarithm.
+    with_lost: Option<f64>,
     /// Over the other runs.
     contrast: Option<Contrast>,
     /// The change from the references, in the metric's unit.
@@ -46,6 +48,7 @@ impl Effects {
             leader_changes: runs.iter().map(|run| run.leader_changes.len() as u64).sum(),
             runs: runs.len(),
             lost: 0,
+            with_lost: None,
             contrast: None,
             added: None,
             noise: None,
@@ -61,6 +64,7 @@ impl Effects {
         let runs: Vec<&RunAnalysis> = measured.0.iter().chain(&lost.0).map(|repeat| repeat.run).collect();
         Some(Self {
             lost: lost.0.len(),
+            with_lost: repeats.ratio(metric),
             is_lower_bound: measured.is_lower_bound(metric),
             contrast: measured.contrast(metric, metric.scale()),
             added: measured.contrast(metric, Scale::Linear).filter(|_| lost.0.is_empty()),
@@ -75,12 +79,14 @@ impl Effects {
             .iter()
             .filter_map(|&run| Some((run, run.results.summary.get(kind, phase).filter(|row| row.count > 0)?)));
         let is_lower_bound = rows.clone().filter_map(|(_, row)| row.estimate(metric)).any(|run| run.is_lower_bound);
+        let with_lost = metric.pool(&rows.clone().map(|(_, row)| row).collect::<Vec<_>>());
         let (runs, values): (Vec<_>, Vec<_>) = rows.map(|(run, row)| (run, row.value(metric))).unzip();
         let values: Vec<Bounded> =
             values.into_iter().filter(|&value| is_usable(metric, value)).flatten().map(Bounded::from).collect();
         let contrast = Contrast::new(&values, Against::Nothing, metric.scale());
         Some(Self {
             lost: runs.len() - values.len(),
+            with_lost,
             contrast,
             is_lower_bound,
             ..Self::new(&runs, kind, phase.as_str(), metric)?
@@ -97,11 +103,14 @@ impl Effects {
         self.contrast.as_ref().filter(|_| self.lost == 0 || self.key.metric.is_latency())
     }
 
-    /// Returns the effect over the runs: 0 for a throughput where no run acknowledged anything, `None` where only some
-    /// did.
+    /// Returns the effect over the runs.
     pub(super) fn effect(&self) -> Option<f64> {
-        let is_zero = self.is_nothing() && !self.key.metric.is_latency();
-        self.estimate().map(|mean| self.key.metric.scale().invert(mean.difference)).or(is_zero.then_some(0.0))
+        match self.estimate() {
+            Some(mean) => Some(self.key.metric.scale().invert(mean.difference)),
+            None if self.key.metric.is_latency() => None,
+            None if self.is_nothing() => Some(0.0),
+            None => self.with_lost,
+        }
     }
 
     pub(super) fn interval(&self) -> Option<(f64, f64)> {
