@@ -21,6 +21,6 @@ pub use judge::{
 };
 pub use observe::{
     Estimate, HeldBack, MARGIN, NOT_IMPORTED, NoOps, Observation, Observations, Period, Periods, PhaseLevels, Quantity,
-    ResponseTimes, StaleReads, Unit, absence, app, bootstrap, failures, flow, groups, outage, recovery, resources,
-    stretches, summary, watches,
+    ResponseTimes, StaleReads, Unit, absence, app, bootstrap, failures, flow, groups, members, outage, recovery,
+    resources, stretches, summary, watches,
 };

@@ -97,7 +97,13 @@ impl RunSummary {
         self.phase(phase)?.percentile(quantile, self.deadline_ms)
     }
 
-    fn levels(&self, phase: Phase, intervals: &[(Phase, PhaseIntervals)], failures: &Failures) -> Option<PhaseLevels> {
+    fn levels(
+        &self,
+        phase: Phase,
+        intervals: &[(Phase, PhaseIntervals)],
+        failures: &Failures,
+        groups: &RunGroups,
+    ) -> Option<PhaseLevels> {
         let intervals = intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, found)| *found);
         let levels = PhaseLevels::new(
             &self.phases,
@@ -106,7 +112,7 @@ impl RunSummary {
             intervals.unwrap_or_default(),
             self.deadline_ms,
         )?;
-        Some(levels.with_failures(failures, phase))
+        Some(PhaseLevels { pinned: groups.pinned(phase), ..levels.with_failures(failures, phase) })
     }
 }
 
@@ -221,16 +227,17 @@ impl Recording {
             bootstrap.add(&mut tally, timing);
             writes.add(operation);
             waits.add(timing);
-            stretches.add(operation.kind, timing);
+            stretches.add(operation.endpoint.into(), operation.kind, timing);
             groups.add(operation.endpoint.into(), operation.kind, timing);
         })?;
+        let groups = groups.finish();
         let intervals = bootstrap.intervals(&tally, summary.deadline_ms);
         let failures = Failures::read(folder, &manifest, &phases, Kind::is_of_mix)?;
 
-        let whole = summary.levels(Phase::All, &intervals, &failures).unwrap_or_default();
+        let whole = summary.levels(Phase::All, &intervals, &failures, &groups).unwrap_or_default();
         let mut whole = Observations::from_phase(&whole, is_closed_loop);
         let mut observations = if has_fault {
-            Observations::from_fault(|phase| summary.levels(phase, &intervals, &failures), is_closed_loop)
+            Observations::from_fault(|phase| summary.levels(phase, &intervals, &failures, &groups), is_closed_loop)
         } else {
             whole.clone()
         };
@@ -242,7 +249,7 @@ impl Recording {
         if let Some(outage) = writes.longest_outage(&phases) {
             outage.observe(&phases, &waits, &members.leader_changes_ns, &mut observations);
         }
-        let before = summary.levels(Phase::Before, &intervals, &failures).filter(|_| has_fault);
+        let before = summary.levels(Phase::Before, &intervals, &failures, &groups).filter(|_| has_fault);
         let mut before = before.map(|levels| Observations::from_phase(&levels, is_closed_loop));
         if let Some(app) = AppSummary::read(folder, &manifest, phases)? {
             app.observe(&mut observations);
@@ -260,9 +267,13 @@ impl Recording {
         Ok(Self {
             limit: SetupLimit::find(folder, &context)?,
             values: values.collect(),
-            levels: RunLevels::new(&manifest, |phase| summary.levels(phase, &intervals, &failures), members.resources),
+            levels: RunLevels::new(
+                &manifest,
+                |phase| summary.levels(phase, &intervals, &failures, &groups),
+                members.resources,
+            ),
             kind: summary.kind,
-            groups: groups.finish().with_watchers(watches::read(folder, &manifest, &faults, phases)?),
+            groups: groups.with_watchers(watches::read(folder, &manifest, &faults, phases)?),
             factors: Factors::new(&manifest, &faults),
             manifest,
             faults,

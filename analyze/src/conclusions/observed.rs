@@ -273,6 +273,7 @@ pub(super) fn levels(run: &RunAnalysis, phase: Phase) -> Option<PhaseLevels> {
         .summary
         .total(phase)
         .filter(|row| row.length_s.is_some() || (phase == Phase::During && row.count > 0))?;
+    let details = run.results.request_details.if_requested();
     let levels = PhaseLevels {
         due: row.count,
         ok: row.ok,
@@ -280,6 +281,7 @@ pub(super) fn levels(run: &RunAnalysis, phase: Phase) -> Option<PhaseLevels> {
         ops_per_s_interval: row.intervals.ops_per_s,
         backlog: row.backlog,
         times: row.response_times,
+        pinned: details.map(|details| details.groups.pinned(phase)).unwrap_or_default(),
         ..PhaseLevels::default()
     };
     // Runs that are loaded only as references have none.

@@ -21,7 +21,7 @@ pub(crate) struct RequestDetails {
     pub(crate) waits: Waits,
 }
 
-/// Summarises the the details of its requests, and by stretch.
+/// Summarises a run's requests by group and by stretch.
 pub(crate) fn details(operations: &DataFrame, listed: &Listed, info: &RunInfo) -> PolarsResult<RequestDetails> {
     let mut groups = GroupCollector::new(&listed.manifest, &listed.faults, info.phases);
     let mut stretches = StretchCollector::new(&listed.manifest, &listed.faults, info.phases);
@@ -33,8 +33,9 @@ pub(crate) fn details(operations: &DataFrame, listed: &Listed, info: &RunInfo) -
         }
         if let Some(kind) = kinds[operation.kind_index] {
             let timing = operation.timing();
-            groups.add(operation.asked(info.members.len()).unwrap_or(usize::MAX), kind, timing);
-            stretches.add(kind, timing);
+            let endpoint = operation.asked(info.members.len()).unwrap_or(usize::MAX);
+            groups.add(endpoint, kind, timing);
+            stretches.add(endpoint, kind, timing);
             waits.add(timing);
         }
     }

@@ -52,11 +52,18 @@ impl<'a> ActionEffect<'a> {
         } else {
             ActionOutcome::Unknown
         };
-        let changes = [Quantity::Throughput, Quantity::Failed, Quantity::Median, Quantity::P99, Quantity::P90]
-            .into_iter()
-            .filter_map(|quantity| Some([before.get(quantity)?, after.get(quantity)?]))
-            .filter(|sides| sides.iter().all(|side| side.level.as_ref().is_some_and(|level| !level.has_failed_early())))
-            .filter(|sides| sides.iter().any(|side| side.is_harm()));
+        let changes = [
+            Quantity::Throughput,
+            Quantity::PinnedThroughput,
+            Quantity::Failed,
+            Quantity::Median,
+            Quantity::P99,
+            Quantity::P90,
+        ]
+        .into_iter()
+        .filter_map(|quantity| Some([before.get(quantity)?, after.get(quantity)?]))
+        .filter(|sides| sides.iter().all(|side| side.level.as_ref().is_some_and(|level| !level.has_failed_early())))
+        .filter(|sides| sides.iter().any(|side| side.is_harm()));
         Some(Self { task: before.time.effects[task], outcome, changes: changes.collect() })
     }
 }

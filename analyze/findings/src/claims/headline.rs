@@ -13,8 +13,9 @@ use super::survival::Survival;
 use super::variants::{self, Comparison};
 use super::{Basis, Evidence, all_clear};
 use crate::judge::design::group;
-use crate::judge::{Answer, Finding, Harm, StretchFindings};
+use crate::judge::{Answer, Assessment, Finding, Harm, StretchFindings};
 use crate::observe::flow::Backlog;
+use crate::observe::stretches::StretchTime;
 use crate::observe::{MARGIN, Quantity};
 
 /// The most sentences of a headline.
@@ -37,8 +38,8 @@ pub(crate) enum Statement<'a> {
     },
     /// The measured numbers that may be harm.
     Doubt(Vec<&'a Finding>),
-    /// The pinned clients of one member fared worse than the total shows.
-    PinnedClients(&'a Finding),
+    /// The pinned clients of one member fared worse than the total shows, in a stretch or in the whole time.
+    PinnedClients(&'a Finding, Option<&'a StretchTime>),
     WhoWasHurt(WhoWasHurt<'a>),
     Action(ActionEffect<'a>),
     Outage(&'a Finding),
@@ -91,7 +92,7 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     let (mut statements, later_incidents) = incidents(&findings, &harms);
     let marks_doubts = all_clear.is_none() && doubtful.is_empty();
     statements.push(Statement::Measurement { measurement: measurement.clone(), marks_doubts });
-    statements.extend(pinned_clients(&findings).map(Statement::PinnedClients));
+    statements.extend(pinned_clients(assessment));
     statements.extend((!doubtful.is_empty()).then_some(Statement::Doubt(doubtful)));
     statements.extend(WhoWasHurt::find(&findings).map(Statement::WhoWasHurt));
     statements.extend(remarks(&findings, &[Quantity::Alerts]));
@@ -127,12 +128,15 @@ fn find<'a>(findings: &[&'a Finding], quantity: Quantity) -> Option<&'a Finding>
     findings.iter().copied().find(|finding| finding.quantity == quantity)
 }
 
-fn pinned_clients<'a>(findings: &[&'a Finding]) -> Option<&'a Finding> {
+fn pinned_clients(assessment: &Assessment) -> Option<Statement<'_>> {
+    let stretch = StretchFindings::worst_pinned(&assessment.stretches).map(|(stretch, _)| stretch);
+    let findings = &stretch.map_or(&assessment.findings, |stretch| &stretch.findings).iter().collect::<Vec<_>>();
     let pinned = find(findings, Quantity::PinnedThroughput)?;
     let is_like_total = find(findings, Quantity::Throughput)
         .is_some_and(|total| total.is_harm() && pinned.severity() <= MARGIN * total.severity());
     let may_be_hurt = all_clear::points_to_harm(pinned) || pinned.reference.is_none();
-    (pinned.level.is_some() && may_be_hurt && !is_like_total).then_some(pinned)
+    (pinned.level.is_some() && may_be_hurt && !is_like_total)
+        .then(|| Statement::PinnedClients(pinned, stretch.map(|stretch| &stretch.time)))
 }
 
 /// Returns what precedes the measurement, which is at most two sentences, and the incidents for which these have no room.

@@ -1,8 +1,7 @@
 //! Judges the repeats of an experiment in every way: as a whole, by group of requests, and by stretch.
 
-use super::rules::doubt_gains_at_lower_load;
 use super::split::{ReferenceSource, judge_by_role};
-use super::{Finding, Reference, Split, StretchFindings, assess, pinned, standing_failures, stretches, watches};
+use super::{Finding, Reference, Split, StretchFindings, assess, standing_failures, stretches, watches};
 use crate::observe::groups::RunGroups;
 use crate::observe::{Observations, Quantity};
 
@@ -30,8 +29,6 @@ impl Assessment {
             standing_failures::withdraw_harm(&mut findings, &judge_by_role(groups, source));
         }
         findings.extend(watches::assess(groups, baseline_groups));
-        findings.extend(pinned::assess(groups, baseline_groups, noise(Quantity::Throughput)));
-        doubt_gains_at_lower_load(&mut findings);
         if let Some(split) = Split::find(groups, baseline_groups, noise) {
             findings = split.add_to(findings);
         }

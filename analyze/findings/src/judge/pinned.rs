@@ -3,48 +3,76 @@
 //! The clients of a slow member send hardly any requests, and the others may make up for them. So neither the total
 //! throughput nor any percentile need show that they stalled.
 
-use super::split::{ReferenceSource, find_members, name_member, order_by_role};
-use super::{Finding, rules};
-use crate::observe::groups::RunGroups;
+use super::{Finding, Reference, rules};
+use crate::observe::members::{Member, shared_name};
+use crate::observe::pinned::PinnedThroughput;
 use crate::observe::{Observation, Observations, Quantity};
 
-/// Returns the finding about the clients that fared worst; `None` unless clients are pinned.
-pub(super) fn assess(runs: &[&RunGroups], baselines: &[&RunGroups], noise: Option<f64>) -> Option<Finding> {
-    let source = ReferenceSource::choose(runs, baselines)?;
-    let members = runs.iter().map(|run| run.pinned.len()).min()?;
-    let orders: Vec<_> = runs.iter().map(|run| order_by_role(&run.members)).collect();
-    let has_fixed_roles = orders.iter().all(|order| *order == orders[0]);
-    let findings = (0..members).flat_map(|position| {
-        let indices: Vec<_> = orders.iter().map(|order| Some(order[position])).collect();
-        let name = name_member(&find_members(runs, &indices), has_fixed_roles);
-        let clients = runs.iter().zip(&orders).map(|(run, order)| run.pinned[order[position]]);
-        let during: Vec<_> = clients.clone().map(|clients| observe(clients.during, name.clone())).collect();
-        let references: Vec<_> = match source {
-            ReferenceSource::Before => clients.map(|clients| observe(clients.before, None)).collect(),
-            ReferenceSource::Baselines(baselines) => baselines
-                .iter()
-                .map(|baseline| observe(usual_throughput(baseline, runs[0], orders[0][position]), None))
-                .collect(),
-            ReferenceSource::FastestMember => Vec::new(),
-        };
-        rules::assess(&during, source.reference(&references), |_| noise)
-    });
+/// Returns the finding about the clients that kept the least of their throughput; `None` unless clients are pinned.
+pub(super) fn assess(runs: &[Observations], reference: Reference<'_>, noise: Option<f64>) -> Option<Finding> {
+    let members = runs.iter().map(|run| run.pinned.len()).max()?;
+    let findings = (0..members).filter_map(|position| assess_member(runs, position, reference, noise));
     findings.min_by(|a, b| remaining(a).total_cmp(&remaining(b)))
 }
 
-/// Returns the throughput at a baseline's member with the same role as this member of `run`.
-fn usual_throughput(baseline: &RunGroups, run: &RunGroups, member: usize) -> Option<f64> {
-    let counterpart = (0..baseline.pinned.len())
-        .min_by_key(|other| (baseline.is_leader(Some(*other)) != run.is_leader(Some(member)), *other != member))?;
-    // The members' numbers of clients can differ by one.
-    let usual = baseline.pinned[counterpart];
-    Some(usual.during? * run.pinned[member].clients as f64 / usual.clients as f64)
+/// Judges the member that has this position in the order of roles.
+fn assess_member(
+    runs: &[Observations],
+    position: usize,
+    reference: Reference<'_>,
+    noise: Option<f64>,
+) -> Option<Finding> {
+    let rates: Vec<_> = runs.iter().map(|run| run.pinned.get(position).filter(has_clients)).collect();
+    let first = rates.iter().flatten().next()?;
+    let reference = match reference {
+        Reference::Paired(others) => {
+            let usual =
+                others.iter().zip(&rates).map(|(other, rate)| observe_usual(other, &rate.unwrap_or(first).member));
+            Reference::Paired(&usual.collect::<Vec<_>>())
+        }
+        Reference::Independent(others) => {
+            Reference::Independent(&others.iter().map(|other| observe_usual(other, &first.member)).collect::<Vec<_>>())
+        }
+    };
+    Some(rules::assess_quantity(Quantity::PinnedThroughput, &observe(&rates), reference, noise))
 }
 
-fn observe(ops_per_s: Option<f64>, member: Option<String>) -> Observations {
+/// Compares the slowest member's clients of two variants, whose roles need not match. The arguments are as for
+/// [`rules::compare_quantity`].
+pub(super) fn compare(runs: &[Observations], other: &[Observations], alpha: f64, margin: f64) -> Option<Finding> {
+    let [own, other] = [runs, other].map(|side| side.iter().map(slowest).collect::<Vec<_>>());
+    rules::compare_quantity(Quantity::PinnedThroughput, &observe(&own), &observe(&other), alpha, margin)
+}
+
+fn slowest(run: &Observations) -> Option<&PinnedThroughput> {
+    run.pinned.iter().filter(has_clients).min_by(|a, b| a.ops_per_s.total_cmp(&b.ops_per_s))
+}
+
+fn has_clients(rate: &&PinnedThroughput) -> bool {
+    rate.member.clients > 0
+}
+
+/// Returns the observations of one member in each repeat.
+fn observe(rates: &[Option<&PinnedThroughput>]) -> Vec<Observations> {
+    let name = shared_name(&rates.iter().flatten().map(|rate| &rate.member).collect::<Vec<_>>());
+    rates.iter().map(|rate| observe_throughput(rate.map(|rate| rate.ops_per_s), name.clone())).collect()
+}
+
+/// Returns the throughput that a member's clients would have in a reference.
+fn observe_usual(reference: &Observations, member: &Member) -> Observations {
+    let candidates = reference.pinned.iter().filter(has_clients);
+    let nearest = candidates.clone().map(|rate| member.distance(&rate.member)).min();
+    let counterparts = candidates.filter(|rate| Some(member.distance(&rate.member)) == nearest);
+    // The members' numbers of clients can differ by one.
+    let rates = counterparts.map(|rate| rate.ops_per_s * (member.clients as f64 / rate.member.clients as f64));
+    observe_throughput(stats::mean_of_repeats(&rates.collect::<Vec<_>>()), None)
+}
+
+fn observe_throughput(ops_per_s: Option<f64>, member: Option<String>) -> Observations {
     let mut observations = Observations::default();
-    let observation = ops_per_s.map(|value| Observation { member, ..Observation::new(value) });
-    observations.try_set(Quantity::PinnedThroughput, observation, "that time was too short");
+    if let Some(ops_per_s) = ops_per_s {
+        observations.set(Quantity::PinnedThroughput, Observation { member, ..Observation::new(ops_per_s) });
+    }
     observations
 }
 

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 use stats::intervals::{Bounded, Tested};
 
-use crate::judge::{Against, Answer, Certainty, Contrast, Doubt, Finding, Level, contrast};
+use crate::judge::{Against, Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
 use crate::observe::quantity::Scale;
 use crate::observe::{MARGIN, Observation, Observations, Quantity, Unit};
 
@@ -64,6 +64,7 @@ pub fn pool_baselines(baselines: &[Observations]) -> Observations {
         });
         pooled.try_set(quantity, observation, "no baseline measured it");
     }
+    pooled.pinned = baselines.iter().flat_map(|baseline| baseline.pinned.clone()).collect();
     pooled
 }
 
@@ -73,23 +74,9 @@ pub fn assess(
     reference: Reference<'_>,
     noise: impl Fn(Quantity) -> Option<f64>,
 ) -> Vec<Finding> {
-    let findings = quantities(runs, &[]).into_iter().map(|quantity| {
-        let sides = Sides::new(quantity, runs, quantity.during(), reference);
-        match quantity.scale() {
-            Scale::Ratio { large } => {
-                sides.judge_ratio(large, RatioRule { margin: MARGIN, alpha: ALPHA, noise: noise(quantity) })
-            }
-            Scale::Difference { margin } if quantity.is_failed_share() => sides.judge_failures(margin),
-            Scale::Difference { margin } if quantity.measure() == Quantity::Slowest => sides.judge_slowest(margin),
-            // The time for which the member was meant to be down is no harm.
-            Scale::Difference { margin } if quantity == Quantity::MemberAway => {
-                sides.judge_observed(|run| run.since_restart_ms > Some(margin), margin)
-            }
-            Scale::Difference { margin } => sides.judge_observed(|run| run.value > margin, margin),
-            Scale::Sampled => sides.judge_observed(|run| run.is_raised, 0.0),
-        }
-    });
-    let mut findings = Vec::from_iter(findings);
+    let findings =
+        quantities(runs, &[]).into_iter().map(|quantity| assess_quantity(quantity, runs, reference, noise(quantity)));
+    let mut findings: Vec<_> = findings.chain(pinned::assess(runs, reference, noise(Quantity::Throughput))).collect();
     doubt_gains_at_lower_load(&mut findings);
     // A short stall is worth a mention only where no percentile shows harm.
     let slower = Vec::from_iter(
@@ -105,8 +92,28 @@ pub fn assess(
     }))
 }
 
+pub(super) fn assess_quantity(
+    quantity: Quantity,
+    runs: &[Observations],
+    reference: Reference<'_>,
+    noise: Option<f64>,
+) -> Finding {
+    let sides = Sides::new(quantity, runs, quantity.during(), reference);
+    match quantity.scale() {
+        Scale::Ratio { large } => sides.judge_ratio(large, RatioRule { margin: MARGIN, alpha: ALPHA, noise }),
+        Scale::Difference { margin } if quantity.is_failed_share() => sides.judge_failures(margin),
+        Scale::Difference { margin } if quantity.measure() == Quantity::Slowest => sides.judge_slowest(margin),
+        // The time for which the member was meant to be down is no harm.
+        Scale::Difference { margin } if quantity == Quantity::MemberAway => {
+            sides.judge_observed(|run| run.since_restart_ms > Some(margin), margin)
+        }
+        Scale::Difference { margin } => sides.judge_observed(|run| run.value > margin, margin),
+        Scale::Sampled => sides.judge_observed(|run| run.is_raised, 0.0),
+    }
+}
+
 /// Withdraws better latencies of a closed loop whose throughput fell.
-pub(super) fn doubt_gains_at_lower_load(findings: &mut [Finding]) {
+fn doubt_gains_at_lower_load(findings: &mut [Finding]) {
     for throughput in [Quantity::Throughput, Quantity::PinnedThroughput, Quantity::AppThroughput] {
         let has_fallen = findings
             .iter()
@@ -123,16 +130,28 @@ pub(super) fn doubt_gains_at_lower_load(findings: &mut [Finding]) {
 /// of variants that are compared in all, and `margin` the factor within which latencies count as the same.
 pub fn compare(runs: &[Observations], other: &[Observations], pairs: usize, margin: f64) -> Vec<Finding> {
     let alpha = ALPHA / pairs.max(1) as f64;
-    let findings = quantities(runs, other).into_iter().filter_map(|quantity| {
-        let sides = Sides::new(quantity, runs, quantity, Reference::Independent(other));
-        match quantity.scale() {
-            _ if sides.runs == 0 || !other.iter().any(|run| run.applies(quantity)) => None,
-            Scale::Ratio { large } => Some(sides.judge_ratio(large, RatioRule { margin, alpha, noise: None })),
-            Scale::Difference { margin } => Some(sides.judge_difference(margin, alpha)),
-            Scale::Sampled => None,
-        }
-    });
+    let findings = quantities(runs, other)
+        .into_iter()
+        .filter_map(|quantity| compare_quantity(quantity, runs, other, alpha, margin))
+        .chain(pinned::compare(runs, other, alpha, margin));
     ranked(findings.map(|finding| Finding { compares_variants: true, ..finding }))
+}
+
+/// Compares one quantity, if both variants have it. `alpha` is the level of its test.
+pub(super) fn compare_quantity(
+    quantity: Quantity,
+    runs: &[Observations],
+    other: &[Observations],
+    alpha: f64,
+    margin: f64,
+) -> Option<Finding> {
+    let sides = Sides::new(quantity, runs, quantity, Reference::Independent(other));
+    match quantity.scale() {
+        _ if sides.runs == 0 || !other.iter().any(|run| run.applies(quantity)) => None,
+        Scale::Ratio { large } => Some(sides.judge_ratio(large, RatioRule { margin, alpha, noise: None })),
+        Scale::Difference { margin } => Some(sides.judge_difference(margin, alpha)),
+        Scale::Sampled => None,
+    }
 }
 
 /// Withdraws every reassuring answer, because planned runs or the end of a recording are missing. Harm remains harm.

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use run_folder::operation::Kind;
 
 use crate::judge::{Answer, Doubt, Finding, Level, Reference, assess};
-use crate::observe::groups::{Group, Member, RunGroups};
+use crate::observe::groups::{Group, RunGroups};
+use crate::observe::members::{Member, describe_role, shared_name, shared_role};
 use crate::observe::quantity::Scale;
 use crate::observe::{Observations, Quantity};
 
@@ -228,9 +229,9 @@ pub(crate) fn judge_by_role(runs: &[&RunGroups], source: ReferenceSource<'_>) ->
     judge_groups(runs, &orders, source, |_| None)
 }
 
-pub(super) fn order_by_role(members: &[Member]) -> Vec<usize> {
+fn order_by_role(members: &[Member]) -> Vec<usize> {
     let mut order = Vec::from_iter(0..members.len());
-    order.sort_by_key(|&index| (!members[index].is_target, !members[index].is_peer, !members[index].is_leader));
+    order.sort_by_key(|&index| members[index].role_order());
     order
 }
 
@@ -286,26 +287,11 @@ fn counterpart<'a>(baseline: &'a RunGroups, run: &RunGroups, group: &Group) -> O
 }
 
 /// Returns the member of each repeat; none for requests that belong to no member.
-pub(super) fn find_members<'a>(runs: &[&'a RunGroups], indices: &[Option<usize>]) -> Vec<&'a Member> {
+fn find_members<'a>(runs: &[&'a RunGroups], indices: &[Option<usize>]) -> Vec<&'a Member> {
     runs.iter().zip(indices).filter_map(|(run, index)| Some(&run.members[(*index)?])).collect()
 }
 
-pub(super) fn name_member(members: &[&Member], has_fixed_roles: bool) -> Option<String> {
-    let first = members.first()?;
-    let has_one_name = has_fixed_roles && members.iter().all(|member| member.name == first.name);
-    Some(if has_one_name { &first.name } else { describe_role(first) }.to_owned())
-}
-
-fn shared_role(members: &[&Member]) -> Option<&'static str> {
-    let role = describe_role(members.first()?);
-    members.iter().all(|member| describe_role(member) == role).then_some(role)
-}
-
-fn describe_role(member: &Member) -> &'static str {
-    match member {
-        Member { is_leader: true, .. } => "the leader",
-        Member { is_target: true, .. } => "the follower with the fault",
-        Member { is_peer: true, .. } => "the follower at the other end of the link",
-        _ => "a healthy follower",
-    }
+/// Names and roles are not mixed in one sentence, because they could mean the same member.
+fn name_member(members: &[&Member], has_fixed_roles: bool) -> Option<String> {
+    if has_fixed_roles || members.is_empty() { shared_name(members) } else { Some(describe_role(members).to_owned()) }
 }

@@ -27,6 +27,13 @@ impl StretchFindings {
         })
     }
 
+    /// Returns the stretch in which one member's pinned clients may have been harmed the most, with that finding. They send
+    /// few requests then, so it need not be the [`Self::worst`].
+    pub(crate) fn worst_pinned(stretches: &[Self]) -> Option<(&Self, &Finding)> {
+        let pinned = stretches.iter().filter_map(|stretch| Some((stretch, stretch.get(Quantity::PinnedThroughput)?)));
+        pinned.filter(|(_, finding)| finding.may_be_harm()).min_by(|(_, a), (_, b)| a.reading_order(b))
+    }
+
     pub(crate) fn get(&self, quantity: Quantity) -> Option<&Finding> {
         self.findings.iter().find(|finding| finding.quantity == quantity)
     }
@@ -104,11 +111,16 @@ pub(super) fn apply(mut findings: Vec<Finding>, stretches: &[StretchFindings]) -
             finding.answer = Answer::cannot_tell(Doubt::Stretches);
         }
     }
-    if let Some(worst) = StretchFindings::worst(stretches) {
-        let hidden = worst.findings.iter().filter(|part| part.may_be_harm() && !is_shown(part, &findings));
-        let hidden: Vec<_> = hidden.filter_map(|part| relabel(part, &worst.time)).collect();
-        findings.extend(hidden);
-    }
+    let totals = StretchFindings::worst(stretches)
+        .into_iter()
+        .flat_map(|worst| worst.findings.iter().map(move |part| (worst, part)))
+        .filter(|(_, part)| part.quantity != Quantity::PinnedThroughput);
+    let hidden: Vec<_> = totals
+        .chain(StretchFindings::worst_pinned(stretches))
+        .filter(|(_, part)| part.may_be_harm() && !is_shown(part, &findings))
+        .filter_map(|(stretch, part)| relabel(part, &stretch.time))
+        .collect();
+    findings.extend(hidden);
     ranked(findings.into_iter())
 }
 

@@ -6,21 +6,13 @@ use run_folder::spec::Attachment;
 use run_folder::{FaultEvent, Manifest};
 use stats::sorted::{Sorted, Values};
 
+use crate::observe::members::{Member, are_endpoints_known};
+use crate::observe::pinned::{PinnedCounter, PinnedThroughput};
 use crate::observe::summary::Timing;
 use crate::observe::{Observations, PhaseLevels, Quantity, ResponseTimes};
 
 /// The phases that are kept. All of a run without a fault counts as [`Phase::During`].
 const PHASES: [Phase; 3] = [Phase::Before, Phase::During, Phase::After];
-
-/// A member's part in a run.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Member {
-    pub(crate) name: String,
-    pub(crate) is_target: bool,
-    /// Whether it is at the other end of a link with a fault.
-    pub(crate) is_peer: bool,
-    pub(crate) is_leader: bool,
-}
 
 /// The requests of one kind that went to one member.
 #[derive(Debug, Clone, PartialEq)]
@@ -55,23 +47,6 @@ impl Group {
     }
 }
 
-/// The throughput of one member's clients, in operations per second.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct PinnedThroughput {
-    pub(crate) clients: usize,
-    pub(crate) before: Option<f64>,
-    pub(crate) during: Option<f64>,
-}
-
-impl PinnedThroughput {
-    fn new(clients: usize, responses: &[u64; Phase::ALL.len()], phases: &Phases) -> Self {
-        let during = if phases.window().is_some() { Phase::During } else { Phase::All };
-        let [before, during] =
-            [Phase::Before, during].map(|phase| Some(responses[phase as usize] as f64 / phases.length_s(phase)?));
-        Self { clients, before, during }
-    }
-}
-
 /// The groups of a run; none if all its requests are of one kind and went to one member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct RunGroups {
@@ -79,14 +54,24 @@ pub struct RunGroups {
     pub(crate) groups: Vec<Group>,
     pub(crate) has_fault: bool,
     pub(crate) watchers: Option<Box<RunGroups>>,
-    /// By member; empty unless the run is a closed loop with pinned clients.
-    pub(crate) pinned: Vec<PinnedThroughput>,
+    pinned_before: Vec<PinnedThroughput>,
+    pinned_during: Vec<PinnedThroughput>,
 }
 
 impl RunGroups {
     /// Adds the result of [`crate::observe::watches::read`].
     pub fn with_watchers(self, watchers: Option<Self>) -> Self {
         Self { watchers: watchers.map(Box::new), ..self }
+    }
+
+    /// Returns the throughput of each member's pinned clients. Without a fault, the whole run is `during`.
+    pub fn pinned(&self, phase: Phase) -> Vec<PinnedThroughput> {
+        match phase {
+            Phase::Before => self.pinned_before.clone(),
+            Phase::During => self.pinned_during.clone(),
+            Phase::All if !self.has_fault => self.pinned_during.clone(),
+            _ => Vec::new(),
+        }
     }
 
     pub(crate) fn get(&self, member: Option<usize>, kind: Kind) -> Option<&Group> {
@@ -128,9 +113,8 @@ pub struct GroupCollector {
     members: Vec<Member>,
     /// By member, with one more for an unknown member, and then by kind.
     times: Vec<[Times; PHASES.len()]>,
-    clients: usize,
-    /// For pinned clients: the acknowledgements by member and by the phase in which they arrived.
-    responses: Vec<[u64; Phase::ALL.len()]>,
+    pinned_before: PinnedCounter,
+    pinned_during: PinnedCounter,
 }
 
 impl GroupCollector {
@@ -139,11 +123,7 @@ impl GroupCollector {
         // A retried request names the member of its last attempt, which may not be the one that it waited for.
         let workload = &manifest.spec.workload;
         let is_attributable = workload.on_timeout.is_none() || workload.attachment == Attachment::Pinned;
-        let mut collector = Self::with_attribution(manifest, faults, phases, is_attributable);
-        if workload.is_pinned_closed_loop() {
-            collector.responses = vec![Default::default(); collector.members.len()];
-        }
-        collector
+        Self::with_attribution(manifest, faults, phases, is_attributable)
     }
 
     pub(crate) fn with_attribution(
@@ -152,34 +132,26 @@ impl GroupCollector {
         phases: Phases,
         is_attributable: bool,
     ) -> Self {
-        let has_members =
-            is_attributable && manifest.cluster.shared_endpoints.is_empty() && manifest.knows("operations.endpoint");
-        let members = manifest.cluster.members.iter().enumerate().map(|(index, member)| Member {
-            name: member.name.clone(),
-            is_target: manifest.fault_targets.contains(&index),
-            is_peer: faults.iter().any(|fault| fault.peer == i8::try_from(index).ok()),
-            is_leader: manifest.leaders.injection.or(manifest.leaders.start) == Some(index),
-        });
-        let members = Vec::from_iter(members.filter(|_| has_members));
+        let members =
+            if is_attributable && are_endpoints_known(manifest) { Member::list(manifest, faults) } else { Vec::new() };
         let deadline_ms = manifest.spec.workload.deadline_ms as f64;
         Self {
             phases,
             deadline_ms,
             times: vec![Default::default(); (members.len() + 1) * Kind::ALL.len()],
+            pinned_before: PinnedCounter::new(&members),
+            pinned_during: PinnedCounter::new(&members),
             members,
-            clients: manifest.spec.workload.concurrency as usize,
-            responses: Vec::new(),
         }
     }
 
     /// Adds a request that was sent to the member with the index `endpoint`.
     #[inline]
     pub fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
-        if let Some(responses) = self.responses.get_mut(endpoint)
-            && request.outcome == Outcome::Ok
-            && let Some(phase) = self.phases.response_phase(request.end_ns)
-        {
-            responses[phase as usize] += 1;
+        match (request.outcome, self.phases.response_phase(request.end_ns)) {
+            (Outcome::Ok, Some(Phase::Before)) => self.pinned_before.add(endpoint),
+            (Outcome::Ok, Some(Phase::During | Phase::All)) => self.pinned_during.add(endpoint),
+            _ => {}
         }
         let phase =
             match self.phases.operation_phase(request.intended_ns, request.end_ns, request.outcome == Outcome::Ok) {
@@ -197,7 +169,7 @@ impl GroupCollector {
     }
 
     pub(crate) fn finish_with_at_least(self, groups_min: usize) -> RunGroups {
-        let Self { phases, deadline_ms, members, times, clients, responses } = self;
+        let Self { phases, deadline_ms, members, times, pinned_before, pinned_during } = self;
         let mut used = Vec::from_iter(times.into_iter().enumerate());
         used.retain(|(_, phases)| phases.iter().any(|times| !times.ok_ns.is_empty() || !times.failed_ns.is_empty()));
         if used.len() < groups_min {
@@ -208,13 +180,15 @@ impl GroupCollector {
             kind: Kind::ALL[index % Kind::ALL.len()],
             levels: times.map(|times| times.summarise(deadline_ms)),
         });
-        let pinned = responses
-            .iter()
-            .enumerate()
-            .map(|(member, responses)| {
-                PinnedThroughput::new((member..clients).step_by(members.len()).len(), responses, &phases)
-            })
-            .collect();
-        RunGroups { groups: groups.collect(), pinned, members, has_fault: phases.window().is_some(), watchers: None }
+        let has_fault = phases.window().is_some();
+        let during = if has_fault { Phase::During } else { Phase::All };
+        RunGroups {
+            groups: groups.collect(),
+            pinned_before: pinned_before.finish(&members, phases.length_s(Phase::Before)),
+            pinned_during: pinned_during.finish(&members, phases.length_s(during)),
+            members,
+            has_fault,
+            watchers: None,
+        }
     }
 }

@@ -11,6 +11,7 @@ use stats::bootstrap::phase::Interval;
 use crate::observe::failures::{Failures, Reasons};
 use crate::observe::flow::Backlog;
 use crate::observe::outage::OutageContext;
+use crate::observe::pinned::PinnedThroughput;
 use crate::observe::stretches::Stretch;
 use crate::observe::{Estimate, Period, Periods, Quantity};
 
@@ -119,6 +120,8 @@ pub struct Observations {
     values: BTreeMap<Quantity, Result<Observation, &'static str>>,
     /// The parts of the time under several faults; empty if the same faults were in force throughout.
     pub(crate) stretches: Vec<Stretch>,
+    /// In the order of roles; empty unless the run is a closed loop with pinned clients.
+    pub(crate) pinned: Vec<PinnedThroughput>,
 }
 
 impl Observations {

@@ -68,8 +68,10 @@ pub enum Quantity {
     Median,
     /// Acknowledged operations per second. Only closed loops have it: open loops have [`Self::FellBehind`].
     Throughput,
-    /// As [`Self::Failed`], in the worst stretch. This and the next four apply only if the whole fault hides their harm.
+    /// As [`Self::Failed`], in the worst stretch. This and the next five apply only if the whole fault hides their harm.
     StretchFailed,
+    /// As [`Self::PinnedThroughput`].
+    StretchPinnedThroughput,
     /// As [`Self::P99`].
     StretchP99,
     /// As [`Self::P90`].
@@ -152,8 +154,9 @@ const APP_MEASURES: [(Quantity, Quantity); 11] = [
 ];
 
 /// The measures of a stretch, each with its counterpart for the whole fault.
-const STRETCH_MEASURES: [(Quantity, Quantity); 5] = [
+const STRETCH_MEASURES: [(Quantity, Quantity); 6] = [
     (Quantity::StretchFailed, Quantity::Failed),
+    (Quantity::StretchPinnedThroughput, Quantity::PinnedThroughput),
     (Quantity::StretchP99, Quantity::P99),
     (Quantity::StretchP90, Quantity::P90),
     (Quantity::StretchMedian, Quantity::Median),
@@ -255,6 +258,7 @@ impl Quantity {
             Self::Median => ("response_p50", "median", Unit::Ms),
             Self::Throughput => ("throughput", "throughput", Unit::PerS),
             Self::StretchFailed => ("stretch_not_ok_share", "stretch failures", Unit::Share),
+            Self::StretchPinnedThroughput => ("stretch_pinned_throughput", "stretch pinned throughput", Unit::PerS),
             Self::StretchP99 => ("stretch_response_p99", "stretch p99", Unit::Ms),
             Self::StretchP90 => ("stretch_response_p90", "stretch p90", Unit::Ms),
             Self::StretchMedian => ("stretch_response_p50", "stretch median", Unit::Ms),
@@ -293,6 +297,7 @@ impl Quantity {
     pub(crate) fn scale(self) -> Scale {
         match self {
             Self::StretchFailed
+            | Self::StretchPinnedThroughput
             | Self::StretchP99
             | Self::StretchP90
             | Self::StretchMedian
@@ -381,7 +386,7 @@ impl Quantity {
     pub(crate) fn measure(self) -> Self {
         let during = match self {
             Self::GroupMedian => Self::Median,
-            Self::PinnedThroughput => Self::Throughput,
+            Self::PinnedThroughput | Self::StretchPinnedThroughput => Self::Throughput,
             _ => self.during(),
         };
         let mut measures = APP_MEASURES.iter().chain(&STRETCH_MEASURES);

@@ -6,6 +6,7 @@ use stats::bootstrap::phase::Interval;
 use crate::observe::bootstrap::PhaseIntervals;
 use crate::observe::failures::{Failures, Reasons};
 use crate::observe::flow::Backlog;
+use crate::observe::pinned::PinnedThroughput;
 use crate::observe::summary::PhaseSummary;
 use crate::observe::{Observation, Observations, Quantity, ResponseTimes};
 
@@ -34,6 +35,8 @@ pub struct PhaseLevels {
     pub reasons: Reasons,
     /// Unacknowledged writes that etcd is known to have applied.
     pub applied: u64,
+    /// The throughput by member, if clients are pinned.
+    pub pinned: Vec<PinnedThroughput>,
 }
 
 impl PhaseLevels {
@@ -105,6 +108,7 @@ impl Observations {
                 .ops_per_s
                 .map(|value| Observation { interval: levels.ops_per_s_interval, ..Observation::new(value) });
             observations.try_set(Quantity::Throughput, throughput, "that time was too short");
+            observations.pinned.clone_from(&levels.pinned);
         } else {
             observations.set_backlog(levels);
         }

@@ -9,6 +9,8 @@ use run_folder::{FaultEvent, Manifest};
 
 use crate::observe::failures::Failures;
 use crate::observe::groups::Times;
+use crate::observe::members::Member;
+use crate::observe::pinned::PinnedCounter;
 use crate::observe::summary::Timing;
 use crate::observe::{Observations, PhaseLevels, Quantity};
 
@@ -17,6 +19,8 @@ const LENGTH_MS_MIN: u64 = 50;
 const LENGTH_NS_MIN: i64 = LENGTH_MS_MIN as i64 * 1_000_000;
 /// A request that had spent less than this share of its time when a further fault began was caught by that fault.
 const CAUGHT_SHARE_MAX: f64 = 0.1;
+/// In a shorter stretch, the few clients of one member may get no response by chance.
+const PINNED_S_MIN: f64 = 0.9;
 
 /// The state of one fault in a stretch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,6 +99,7 @@ struct Requests {
     time: StretchTime,
     times: Times,
     arrived: u64,
+    pinned: PinnedCounter,
     unknown_writes: u64,
 }
 
@@ -104,6 +109,7 @@ pub struct StretchCollector {
     phases: Phases,
     deadline_ms: f64,
     is_closed_loop: bool,
+    members: Vec<Member>,
     /// In order of time.
     segments: Vec<Segment>,
     stretches: Vec<Requests>,
@@ -117,6 +123,7 @@ impl StretchCollector {
             phases,
             deadline_ms: workload.deadline_ms as f64,
             is_closed_loop: workload.pacing == Pacing::Closed,
+            members: Member::list(manifest, events),
             segments: Vec::new(),
             stretches: Vec::new(),
         };
@@ -139,7 +146,8 @@ impl StretchCollector {
         let stretch = self.stretches.iter().position(|known| known.time.states == states).unwrap_or_else(|| {
             let time =
                 StretchTime { effects: effects.to_vec(), states, span_ns: span_ns.clone(), periods: 0, length_ns: 0 };
-            self.stretches.push(Requests { time, times: Times::default(), arrived: 0, unknown_writes: 0 });
+            let pinned = PinnedCounter::new(&self.members);
+            self.stretches.push(Requests { time, times: Times::default(), arrived: 0, pinned, unknown_writes: 0 });
             self.stretches.len() - 1
         });
         let earlier = previous.map(|previous| self.stretches[previous].time.in_force()).unwrap_or_default();
@@ -151,9 +159,9 @@ impl StretchCollector {
         self.segments.push(Segment { span_ns, stretch, begins_with_fault });
     }
 
-    /// Adds a request.
+    /// Adds a request that was sent to the member with the index `endpoint`.
     #[inline]
-    pub fn add(&mut self, kind: Kind, request: Timing) {
+    pub fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
         if self.segments.is_empty() {
             return;
         }
@@ -161,6 +169,7 @@ impl StretchCollector {
         let arrived_in = &self.segments[self.segment_at(request.end_ns)];
         if is_ok && arrived_in.span_ns.contains(&request.end_ns) {
             self.stretches[arrived_in.stretch].arrived += 1;
+            self.stretches[arrived_in.stretch].pinned.add(endpoint);
         }
         if self.phases.operation_phase(request.intended_ns, request.end_ns, is_ok) == Phase::During {
             let index = self.stretch_of(request);
@@ -189,9 +198,11 @@ impl StretchCollector {
 
     /// Summarises each stretch.
     pub fn finish(self) -> RunStretches {
-        let stretches = self.stretches.into_iter().map(|Requests { time, times, arrived, unknown_writes }| {
+        let stretches = self.stretches.into_iter().map(|Requests { time, times, arrived, pinned, unknown_writes }| {
             let ops_per_s = Some(arrived as f64 * 1e9 / time.length_ns as f64);
-            (time, PhaseLevels { ops_per_s, ..times.summarise(self.deadline_ms) }, unknown_writes)
+            let length_s = time.length_ns as f64 / 1e9;
+            let pinned = pinned.finish(&self.members, (length_s >= PINNED_S_MIN).then_some(length_s));
+            (time, PhaseLevels { ops_per_s, pinned, ..times.summarise(self.deadline_ms) }, unknown_writes)
         });
         RunStretches { stretches: stretches.collect(), is_closed_loop: self.is_closed_loop }
     }

@@ -118,10 +118,11 @@ impl Narrator<'_> {
                     None => numbers.describe(measurement),
                 }
             }
-            Statement::PinnedClients(finding) => {
+            Statement::PinnedClients(finding, stretch) => {
+                let when = stretch.map(|time| format!("{}, ", stretches::time(time))).unwrap_or_default();
                 let doubt = if finding.is_harm() || finding.reference.is_none() { "" } else { " (possibly by chance)" };
                 format!(
-                    "{}{doubt}; slow clients send fewer requests, so the totals understate their waits",
+                    "{when}{}{doubt}; slow clients send fewer requests, so the totals understate their waits",
                     self.findings([*finding])
                 )
             }

@@ -65,7 +65,7 @@ fn sizes(finding: &Finding) -> String {
     {
         text = format!("median of {}: {text}", split.name(std::slice::from_ref(group)));
     }
-    if quantity == Quantity::PinnedThroughput
+    if matches!(quantity, Quantity::PinnedThroughput | Quantity::StretchPinnedThroughput)
         && let Some(member) = &level.observations[0].member
     {
         text = format!("worst at {member}: {text}");

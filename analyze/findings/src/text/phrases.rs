@@ -73,6 +73,8 @@ pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
 /// Names a quantity in a sentence, where its title alone would be too terse.
 pub(super) fn quantity_name(quantity: Quantity) -> String {
     match quantity {
+        Quantity::PinnedThroughput => "the throughput of the slowest member's clients".to_owned(),
+        Quantity::StretchPinnedThroughput => format!("{} in one stretch", quantity_name(Quantity::PinnedThroughput)),
         _ if quantity.is_of_stretch() => format!("{} in one stretch", quantity_name(quantity.measure())),
         Quantity::Median | Quantity::P90 | Quantity::P99 => format!("{} latency", quantity.title()),
         Quantity::MemberNotRecovered => "runs where a member did not recover".to_owned(),
