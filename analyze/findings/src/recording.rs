@@ -246,8 +246,8 @@ impl Recording {
         stretches.finish().observe(&failures, &mut observations);
         let members = MemberFacts::read(folder, &manifest)?;
         members.observe(&phases, &mut observations);
-        if let Some(outage) = writes.longest_outage(&phases) {
-            outage.observe(&phases, &waits, &members.leader_changes_ns, &mut observations);
+        if let Some(outages) = writes.outages(&phases) {
+            outages.observe(&phases, writes.per_s(&phases), &waits, &members.leader_changes_ns, &mut observations);
         }
         let before = summary.levels(Phase::Before, &intervals, &failures, &groups).filter(|_| has_fault);
         let mut before = before.map(|levels| Observations::from_phase(&levels, is_closed_loop));

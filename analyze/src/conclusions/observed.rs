@@ -1,7 +1,6 @@
 //! Converts the results of a run to the observations that findings are computed from.
 
 use findings::groups::RunGroups;
-use findings::outage::Outage;
 use findings::{NOT_IMPORTED, Observation, Observations, Period, PhaseLevels, Quantity, Split};
 use run_folder::phases::Phase;
 
@@ -212,15 +211,11 @@ fn sampled(row: &CausesRow, quantity: Quantity, causes: &[CausesRow]) -> Option<
 }
 
 fn add_recovery(observations: &mut Observations, row: &RecoveryRow, run: &RunAnalysis) {
-    if let Some((from_s, gap_s)) = row.longest_gap_from_s.zip(row.levels.longest_gap_s) {
-        let outage = Outage {
-            span_ns: (from_s * 1e9).round() as i64..((from_s + gap_s) * 1e9).round() as i64,
-            is_open: row.longest_gap_censored == Some(true),
-            writes_per_s: writes_per_s(run),
-        };
+    if let Some(outages) = &row.outages {
         let changes_ns = run.leader_changes.iter().map(|change| change.time_ns);
         let elections_ns: Vec<_> = changes_ns.chain(run.reelections_ns()).collect();
-        outage.observe(&run.info.phases, &run.results.request_details.waits, &elections_ns, observations);
+        let waits = &run.results.request_details.waits;
+        outages.observe(&run.info.phases, writes_per_s(run), waits, &elections_ns, observations);
     }
     let Some(recorded_s) = row.levels.observed_s else { return };
     let clients = row.client_recoveries();

@@ -99,6 +99,7 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     let action = ActionEffect::find(&assessment.stretches).map(Statement::Action);
     let other_stretch = if action.is_none() { other_stretch(&assessment.stretches, &measurement) } else { None };
     statements.extend(action);
+    statements.extend(find(&harms, Quantity::GapDuring).map(Statement::Outage));
     statements.extend(find(&harms, Quantity::LongestGap).map(Statement::Outage));
     // It follows the harm that it may explain.
     let mut disturbance = Disturbance::find(evidence);
@@ -153,13 +154,13 @@ fn incidents<'a>(findings: &[&'a Finding], harms: &[&'a Finding]) -> (Vec<Statem
 
 /// Returns the harms that no other statement has. Elections come early, because they often explain the rest.
 fn further_harms<'a>(incidents: Vec<&'a Finding>, harms: &[&'a Finding]) -> Vec<Statement<'a>> {
-    use Quantity::{FellBehind, GroupMedian, LeaderChanges, LongestGap, PinnedThroughput, Reelections};
+    use Quantity::{FellBehind, GapDuring, GroupMedian, LeaderChanges, LongestGap, PinnedThroughput, Reelections};
     let mut others = harms.to_vec();
     others.retain(|harm| {
         let quantity = harm.quantity;
         !quantity.is_incident()
             && !Measurement::covers(quantity)
-            && !matches!(quantity, GroupMedian | PinnedThroughput | LongestGap | FellBehind)
+            && !matches!(quantity, GroupMedian | PinnedThroughput | LongestGap | GapDuring | FellBehind)
     });
     others.sort_by_key(|harm| !matches!(harm.quantity, LeaderChanges | Reelections));
     [incidents, others].concat().chunks(HARMS_MAX).map(|harms| Statement::Findings(harms.to_vec())).collect()

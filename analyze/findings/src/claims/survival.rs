@@ -23,7 +23,7 @@ impl<'a> Survival<'a> {
     /// Returns `None` if there is no application, or if it did not survive.
     pub(super) fn from_findings(findings: &[&'a Finding]) -> Option<Self> {
         let has_failed = distinct_harms(findings).iter().any(|harm| {
-            (Quantity::AppOverlap..=Quantity::AppLongestGap).contains(&harm.quantity)
+            (Quantity::AppOverlap..=Quantity::AppGapDuring).contains(&harm.quantity)
                 && harm.quantity != Quantity::AppEvents
         });
         if has_failed || !findings.iter().any(|finding| finding.quantity.is_app()) {

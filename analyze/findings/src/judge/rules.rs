@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use stats::intervals::{Bounded, Tested};
 
 use crate::judge::{Against, Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
-use crate::observe::quantity::Scale;
+use crate::observe::quantity::{OUTAGE_MS_MIN, Scale};
 use crate::observe::{MARGIN, Observation, Observations, Quantity, Unit};
 
 /// The smallest noise floor: an open loop keeps its rate within a tenth of a percent, and a difference of one percent
@@ -190,11 +190,20 @@ pub(crate) fn ranked(findings: impl Iterator<Item = Finding>) -> Vec<Finding> {
 }
 
 /// Returns the quantities that apply to some run, with one percentile for each tail: the highest that all runs support.
+/// The outage during the fault is among them only if it is not the longest anyway.
 fn quantities(runs: &[Observations], others: &[Observations]) -> BTreeSet<Quantity> {
     let mut quantities: BTreeSet<Quantity> = runs.iter().chain(others).flat_map(Observations::quantities).collect();
     for (p99, p90) in [(Quantity::P99, Quantity::P90), (Quantity::AppP99, Quantity::AppP90)] {
         let mut tails = runs.iter().chain(others).filter_map(|run| run.get(p99));
         quantities.remove(if tails.all(|run| is_supported(p99, run)) { &p90 } else { &p99 });
+    }
+    for (during, longest) in
+        [(Quantity::GapDuring, Quantity::LongestGap), (Quantity::AppGapDuring, Quantity::AppLongestGap)]
+    {
+        let mut gaps = runs.iter().chain(others).filter_map(|run| run.get(during).zip(run.get(longest)));
+        if !gaps.any(|(during, longest)| during.value > OUTAGE_MS_MIN && during.value < longest.value) {
+            quantities.remove(&during);
+        }
     }
     quantities
 }

@@ -79,39 +79,66 @@ impl Waits {
     }
 }
 
-/// The longest time without a write.
-#[derive(Debug, Clone)]
-pub struct Outage {
-    /// Nanoseconds after time 0.
-    pub span_ns: Range<i64>,
-    /// Whether no write followed it.
-    pub is_open: bool,
-    /// How many writes became due per second, over the whole run.
-    pub writes_per_s: f64,
+/// Whether a time without a success began while the fault was in force. Its first fifth is ignored, as in
+/// [`Period::spanning`].
+pub(super) fn began_during_fault(phases: &Phases, gap_ns: &Range<i64>) -> bool {
+    Period::at(phases, gap_ns.start + (gap_ns.end - gap_ns.start) / 5) <= Period::During
 }
 
-impl Outage {
-    /// Adds it to the observations, unless writes were too rare. `elections_ns` are the times at which elections ended.
-    pub fn observe(self, phases: &Phases, waits: &Waits, elections_ns: &[i64], observations: &mut Observations) {
-        let Self { span_ns, is_open, writes_per_s } = self;
-        let length_ms = (span_ns.end - span_ns.start) as f64 / 1e6;
-        if (length_ms / 1e3).max(1.0) * writes_per_s < WRITES_MIN {
-            return;
+/// The longest times without a write, in nanoseconds after time 0.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Outages {
+    longest_ns: Range<i64>,
+    /// The longest that began during the fault.
+    during_ns: Option<Range<i64>>,
+    last_write_ns: Option<i64>,
+}
+
+impl Outages {
+    /// Picks them from the result of [`gaps`].
+    pub fn new(phases: &Phases, gaps_ns: &[(i64, i64)], last_write_ns: Option<i64>) -> Option<Self> {
+        let gaps_ns = gaps_ns.iter().map(|&(from_ns, to_ns)| from_ns..to_ns);
+        Some(Self {
+            longest_ns: gaps_ns.clone().max_by_key(|gap| gap.end - gap.start)?,
+            during_ns: gaps_ns.filter(|gap| began_during_fault(phases, gap)).max_by_key(|gap| gap.end - gap.start),
+            last_write_ns,
+        })
+    }
+
+    /// Adds them to the observations, unless writes were too rare. `elections_ns` are the times at which elections ended.
+    pub fn observe(
+        &self,
+        phases: &Phases,
+        writes_per_s: f64,
+        waits: &Waits,
+        elections_ns: &[i64],
+        observations: &mut Observations,
+    ) {
+        let during = self.during_ns.iter().map(|span_ns| (Quantity::GapDuring, span_ns));
+        for (quantity, span_ns) in during.chain([(Quantity::LongestGap, &self.longest_ns)]) {
+            let outage = self.describe(span_ns.clone(), phases, waits, elections_ns);
+            if (outage.value / 1e3).max(1.0) * writes_per_s >= WRITES_MIN {
+                observations.set(quantity, outage);
+            }
         }
+    }
+
+    fn describe(&self, span_ns: Range<i64>, phases: &Phases, waits: &Waits, elections_ns: &[i64]) -> Observation {
+        let is_open = self.last_write_ns.is_none_or(|last_ns| span_ns.end > last_ns);
+        let length_ms = (span_ns.end - span_ns.start) as f64 / 1e6;
         let sampled_ns = span_ns.start..span_ns.end + SAMPLE_LAG_NS;
         let elected_ns = elections_ns.iter().filter(|time_ns| sampled_ns.contains(time_ns)).max();
         let outage = OutageContext {
             waiting_ms: waits.all_waiting_ns(&span_ns) as f64 / 1e6,
             leader_ms: elected_ns.map(|time_ns| ((time_ns - span_ns.start) as f64 / 1e6).min(length_ms)),
         };
-        let observation = Observation {
+        Observation {
             is_lower_bound: is_open && length_ms >= 1e3,
             periods: Period::spanning(phases, &span_ns),
             span_ns: Some(span_ns),
             outage,
             ..Observation::new(length_ms)
-        };
-        observations.set(Quantity::LongestGap, observation);
+        }
     }
 }
 
@@ -132,15 +159,15 @@ impl Writes {
         }
     }
 
-    /// Returns the longest time without a write from the fault's start on.
-    pub(crate) fn longest_outage(mut self, phases: &Phases) -> Option<Outage> {
+    /// Returns how many writes became due per second.
+    pub(crate) fn per_s(&self, phases: &Phases) -> f64 {
+        self.due as f64 * 1e9 / phases.end_ns() as f64
+    }
+
+    /// Returns the longest times without a write from the fault's start on.
+    pub(crate) fn outages(&mut self, phases: &Phases) -> Option<Outages> {
         self.acknowledged_ns.sort_unstable();
         let gaps = gaps(&self.acknowledged_ns, phases.window()?.from_ns, phases.end_ns(), self.last_end_ns);
-        let (from_ns, to_ns) = gaps.into_iter().max_by_key(|(from_ns, to_ns)| to_ns - from_ns)?;
-        Some(Outage {
-            span_ns: from_ns..to_ns,
-            is_open: self.acknowledged_ns.last().is_none_or(|&last_ns| to_ns > last_ns),
-            writes_per_s: self.due as f64 * 1e9 / phases.end_ns() as f64,
-        })
+        Outages::new(phases, &gaps, self.acknowledged_ns.last().copied())
     }
 }

@@ -2,6 +2,8 @@
 
 /// Latencies and throughputs within this factor count as unchanged.
 pub const MARGIN: f64 = 1.25;
+/// Shorter outages and recoveries are no harm.
+pub(crate) const OUTAGE_MS_MIN: f64 = 1000.0;
 
 /// Something that is measured in a run. Findings are listed in this order, the most serious first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,6 +26,8 @@ pub enum Quantity {
     AppFailedAfter,
     /// Longest time without a successful request of the application.
     AppLongestGap,
+    /// As [`Self::GapDuring`].
+    AppGapDuring,
     /// As [`Self::P99`], for the application's requests.
     AppP99,
     /// As [`Self::P90`].
@@ -56,6 +60,8 @@ pub enum Quantity {
     FailedAfter,
     /// Longest time without an acknowledged write.
     LongestGap,
+    /// The same among those that began during the fault. It is reported only if a longer one came afterwards.
+    GapDuring,
     /// Median response time of the worst group of requests. It applies only if groups fared differently.
     GroupMedian,
     /// Throughput of the member's clients that fared worst, in a closed loop whose clients are pinned to their members.
@@ -139,10 +145,11 @@ pub enum Quantity {
 }
 
 /// The measures of an application's requests, each with its counterpart for the recorder's own.
-const APP_MEASURES: [(Quantity, Quantity); 11] = [
+const APP_MEASURES: [(Quantity, Quantity); 12] = [
     (Quantity::AppFailed, Quantity::Failed),
     (Quantity::AppFailedAfter, Quantity::FailedAfter),
     (Quantity::AppLongestGap, Quantity::LongestGap),
+    (Quantity::AppGapDuring, Quantity::GapDuring),
     (Quantity::AppP99, Quantity::P99),
     (Quantity::AppP90, Quantity::P90),
     (Quantity::AppMedian, Quantity::Median),
@@ -236,6 +243,7 @@ impl Quantity {
             Self::AppFailedAfter => ("app_failed_after", "app failed afterwards", Unit::Share),
             Self::AppMedian => ("app_p50", "app median", Unit::Ms),
             Self::AppLongestGap => ("app_longest_gap", "app outage", Unit::Ms),
+            Self::AppGapDuring => ("app_longest_gap_during", "app outage in the fault", Unit::Ms),
             Self::AppP99 => ("app_p99", "app p99", Unit::Ms),
             Self::AppP90 => ("app_p90", "app p90", Unit::Ms),
             Self::AppThroughput => ("app_throughput", "app throughput", Unit::PerS),
@@ -251,6 +259,7 @@ impl Quantity {
             Self::Failed => ("not_ok_share", "failed requests", Unit::Share),
             Self::FailedAfter => ("not_ok_share_after", "failed afterwards", Unit::Share),
             Self::LongestGap => ("longest_gap", "time without a write", Unit::Ms),
+            Self::GapDuring => ("longest_gap_during", "outage in the fault", Unit::Ms),
             Self::GroupMedian => ("group_response_p50", "worst group", Unit::Ms),
             Self::PinnedThroughput => ("pinned_throughput", "pinned throughput", Unit::PerS),
             Self::P99 => ("response_p99", "p99", Unit::Ms),
@@ -333,9 +342,11 @@ impl Quantity {
             | Self::WatchLate
             | Self::WatchDelay
             | Self::CatchUp
+            | Self::GapDuring
             | Self::AppLongestGap
+            | Self::AppGapDuring
             | Self::AppRecovery
-            | Self::Recovery => Scale::Difference { margin: 1000.0 },
+            | Self::Recovery => Scale::Difference { margin: OUTAGE_MS_MIN },
             Self::WrongAnswers
             | Self::AppExits
             | Self::AppFailovers

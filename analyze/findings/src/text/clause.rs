@@ -114,6 +114,8 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         Quantity::Failed => format!("{}{when}{why}", unacknowledged(level, request)),
         Quantity::LongestGap if is_app => format!("no {request} succeeded for {longest}{when}"),
         Quantity::LongestGap => format!("no write was acknowledged for {longest}{when}"),
+        Quantity::GapDuring if is_app => format!("no {request} succeeded for {longest} during the {}", subject.noun),
+        Quantity::GapDuring => format!("no write was acknowledged for {longest} during the {}", subject.noun),
         measure if level.has_failed_early() => {
             format!("too many {request}s failed{when} to give a {}", measure.title())
         }

@@ -1,6 +1,7 @@
 //! The rows of the tables of recovery.
 
 use findings::design::ExperimentName;
+use findings::outage::Outages;
 use polars::prelude::Column;
 
 use super::RecoveryTime;
@@ -42,6 +43,8 @@ table_row! {
     unprinted {
         /// Whether it covers all requests.
         is_total: bool,
+        /// The longest gaps, for the verdict.
+        outages: Option<Outages>,
     }
 }
 

@@ -49,6 +49,7 @@ pub fn rows(
             longest_gap_censored: None,
             slowest_member: slowest.cloned(),
             why: None,
+            outages: None,
             clients: Default::default(),
         };
         row.measure(&taken, facts, context, rule);
@@ -169,7 +170,7 @@ impl RecoveryRow {
         };
         let acknowledged_ns = &taken.acknowledged_ns;
         let level = Level::before(acknowledged_ns, window.from_ns, rule);
-        self.gap(taken, window, end_ns, level.as_ref());
+        self.gap(taken, window, &facts.phases, level.as_ref());
         self.why = match level {
             _ if window.to_ns >= end_ns => Some("the fault lasts to the end of the run"),
             _ if window.from_ns <= 0 => Some("nothing was recorded before the fault"),
@@ -252,7 +253,8 @@ impl RecoveryRow {
         held.unwrap_or(end_ns)
     }
 
-    fn gap(&mut self, taken: &Taken, window: Window, end_ns: i64, level: Option<&Level>) {
+    fn gap(&mut self, taken: &Taken, window: Window, phases: &Phases, level: Option<&Level>) {
+        let end_ns = phases.end_ns();
         if !taken.has_writes || end_ns <= 0 {
             return;
         }
@@ -262,6 +264,7 @@ impl RecoveryRow {
         let Some(&(since_ns, until_ns)) = gaps.iter().max_by_key(|(since_ns, until_ns)| until_ns - since_ns) else {
             return;
         };
+        self.outages = findings::outage::Outages::new(phases, &gaps, written_ns.last().copied());
         self.levels.longest_gap_s = Some(seconds(until_ns - since_ns));
         self.longest_gap_from_s = Some(seconds(since_ns));
         let is_open = |until_ns: i64| written_ns.last().is_none_or(|&last_ns| until_ns > last_ns);

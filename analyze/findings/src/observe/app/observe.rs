@@ -5,6 +5,7 @@ use std::ops::Range;
 use run_folder::phases::{Phase, Window};
 
 use super::{AlertOutcome, AppSummary, IncidentKind};
+use crate::observe::outage::began_during_fault;
 use crate::observe::recovery::{HOLD_S, LatencyRecovery, NEVER_NS, Responses};
 use crate::observe::{Observation, Observations, Period, PhaseLevels, Quantity};
 
@@ -41,8 +42,11 @@ impl AppSummary {
         let earlier = Responses(&self.responses).within(0..window.from_ns).0.len() as i64;
         if earlier >= REQUESTS_MIN {
             let bin_ns = (REQUESTS_MIN * window.from_ns / earlier).max(BIN_NS_MIN);
-            let gap = self.longest_gap(window, bin_ns);
+            let gap = self.longest_gap(window, bin_ns, |_| true);
             observations.try_set(Quantity::AppLongestGap, gap, "its requests are too rare to show one");
+            if let Some(gap) = self.longest_gap(window, bin_ns, |gap| began_during_fault(&self.phases, gap)) {
+                observations.set(Quantity::AppGapDuring, gap);
+            }
             if window.to_ns < self.phases.end_ns() {
                 let why_not = "too little time after the fault, or too few successful requests before it";
                 observations.try_set(Quantity::AppRecovery, self.recovery(window, bin_ns), why_not);
@@ -86,7 +90,7 @@ impl AppSummary {
     }
 
     /// Returns the longest time without a success from the fault's start on, unless requests are too rare to show it.
-    fn longest_gap(&self, window: Window, bin_ns: i64) -> Option<Observation> {
+    fn longest_gap(&self, window: Window, bin_ns: i64, is_wanted: impl Fn(&Range<i64>) -> bool) -> Option<Observation> {
         let end_ns = self.phases.end_ns();
         let successes = self.responses.iter().filter(|(_, took_ns)| *took_ns != NEVER_NS);
         let mut times_ns =
@@ -94,7 +98,8 @@ impl AppSummary {
         times_ns.sort_unstable();
         let gaps = times_ns.windows(2).map(|pair| pair[0]..pair[1]);
         let usual_ns = gaps.clone().map(|gap| gap.end.min(window.from_ns) - gap.start).max()?;
-        let gap = gaps.filter(|gap| gap.end > window.from_ns).max_by_key(|gap| gap.end - gap.start)?;
+        let gap =
+            gaps.filter(|gap| gap.end > window.from_ns && is_wanted(gap)).max_by_key(|gap| gap.end - gap.start)?;
         (gap.end - gap.start > bin_ns.max(2 * usual_ns) || gap.end - gap.start < 2 * BIN_NS_MIN).then(|| Observation {
             is_lower_bound: gap.end == end_ns,
             periods: Period::spanning(&self.phases, &gap),
