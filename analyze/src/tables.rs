@@ -6,6 +6,7 @@
 
 pub mod causes;
 pub mod cdf;
+pub(crate) mod closed_loop;
 pub(crate) mod collected;
 pub mod detection;
 pub mod disk_latency;

@@ -63,6 +63,8 @@ A rules file is TOML, with at most 1 MiB and 1000 rules. Keys above the first ru
                           # apply to runs with a fault (except controls), others to all runs
   sure = true             # the whole 95 % interval over repeats must meet the limit
 
+With pinned clients in a closed loop, a rule on requests must also hold for each member's clients.
+
 The verdict is `pass` (exit code 0) if the limit is met and `fail` (4) if it is not. It is `cannot tell` (5) if:
   - there is no such run, phase, operation, baseline or application
   - no operation was acknowledged, or a member or the leader was not sampled
@@ -70,6 +72,7 @@ The verdict is `pass` (exit code 0) if the limit is met and `fail` (4) if it is 
   - the value is only a lower bound that does not settle the rule
   - the limit and the p99 fall in the same bucket of etcd's histogram
   - a latency depends on unacknowledged requests, which rank as the slowest
+  - a percentile of a closed loop meets the limit, but may hide stalled clients
   - a run of the label cannot be evaluated, or its recording ended too early
   - `sure` is set and the interval contains the limit";
 

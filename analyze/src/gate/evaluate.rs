@@ -9,6 +9,7 @@
 //! long enough.
 
 mod app;
+mod clients;
 mod health;
 mod recovery;
 mod requests;
@@ -101,6 +102,9 @@ table_row! {
         held_back: Option<String>, "text",
             "how the recorder's limit on requests in flight delayed requests, if it did; it never changes the verdict";
         experiment: ExperimentColumns;
+        member: Option<String>, "text",
+            "the member whose pinned clients the row's numbers describe, because their verdict is worse than that of \
+             all clients; otherwise null";
     }
 }
 
@@ -132,6 +136,9 @@ pub(crate) fn needs(rules: &[Rule]) -> Needs {
             Source::Health(_) => Need::OtherClients,
         };
         needs.parts.push(by_source);
+        if let Source::Summary(_) = rule.condition.quantity.source {
+            needs.parts.push(Need::ClosedLoop);
+        }
         if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
             needs.parts.push(Need::References);
         }
@@ -207,6 +214,7 @@ pub(crate) fn nothing(rule: &Rule, why: String) -> GateRow {
         why: Some(why),
         interference: None,
         held_back: None,
+        member: None,
         experiment: ExperimentColumns::default(),
     }
 }
@@ -257,9 +265,7 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
     let judged = match rule.condition.quantity.source {
         Source::Health(metric) => health::judge(rule, metric, group, analysis, blank.clone()),
         Source::Recovery(metric) => recovery::pool(rule, metric, group).map(|pooled| pooled.judge(rule, blank.clone())),
-        Source::Summary(metric) => {
-            requests::pool(rule, metric, group, analysis).map(|pooled| pooled.judge(rule, blank.clone()))
-        }
+        Source::Summary(metric) => requests::judge(rule, metric, group, analysis, &blank),
     };
     let judged = match used.iter().find_map(|run| find_unmeasured(rule, &run.listed.manifest)) {
         // The failures that were recorded can still break a limit.

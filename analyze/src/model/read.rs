@@ -11,6 +11,7 @@ use crate::Result;
 use crate::grouped::{self, Grouping, PooledRun};
 use crate::load::Run;
 use crate::sql::factors::settings;
+use crate::tables::closed_loop::ClosedLoop;
 use crate::tables::disk_latency::DiskHistogram;
 use crate::tables::leader_periods::Leadership;
 use crate::tables::member_events::MemberEvents;
@@ -38,6 +39,7 @@ pub enum Need {
     Checks,
     /// Only the checks that can find a wrong answer.
     ResponseChecks,
+    ClosedLoop,
     Detection,
     /// The histograms of fsyncs and commits.
     Disks,
@@ -71,7 +73,7 @@ impl Need {
         match self {
             Self::Summary | Self::Intervals | Self::Cdf => &summary::COLUMNS_NEEDED,
             Self::Recovery | Self::RecoveryCurve => &recovery::COLUMNS_NEEDED,
-            Self::RequestDetails => &collected::COLUMNS_NEEDED,
+            Self::RequestDetails | Self::ClosedLoop => &collected::COLUMNS_NEEDED,
             Self::Detection => &detection::COLUMNS_NEEDED,
             Self::Latency | Self::LatencyLine | Self::Members => &latency::COLUMNS_NEEDED,
             Self::Rates | Self::Throughput | Self::ThroughputLine => &throughput::COLUMNS_NEEDED,
@@ -139,7 +141,9 @@ pub(super) fn read_selected(run: &Run, selected: &[Run], needs: &Needs) -> Resul
 pub(super) fn read_reference(run: &Run, needs: &Needs) -> Result<RunAnalysis> {
     use Need::*;
     let mut needs = needs.clone();
-    needs.parts.retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | RequestDetails | Disks));
+    needs
+        .parts
+        .retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | ClosedLoop | RequestDetails | Disks));
     Ok(RunAnalysis { is_selected: false, ..read(run, &[], &needs)? })
 }
 
@@ -231,6 +235,7 @@ impl Recording<'_> {
                 gaps.lacks_scrapes = disks.iter().any(|disk| !disk.covers(&fault_ns));
             }
             Need::Cdf => results.cdf = cdf::table(operations, info)?.into(),
+            Need::ClosedLoop => results.closed_loop = ClosedLoop::new(operations, &run.listed, info)?.into(),
             Need::Detection => {
                 let context = detection::Context { factors, leader_changes, leader_losses: &leadership.changes };
                 results.detection = detection::row(operations, samples, compared, &context)?.into();

@@ -18,6 +18,7 @@ use crate::check::Finding;
 use crate::load::{Factors, Listed, RunInfo};
 use crate::sql::factors::Setting;
 use crate::tables::causes::CausesRow;
+use crate::tables::closed_loop::ClosedLoop;
 use crate::tables::collected::RequestDetails;
 use crate::tables::detection::DetectionRow;
 use crate::tables::disk_latency::DiskHistogram;
@@ -84,6 +85,7 @@ pub struct Results {
     pub(crate) causes: Requested<Vec<CausesRow>>,
     pub(crate) cdf: Requested<DataFrame>,
     pub(crate) checks: Requested<Vec<Finding>>,
+    pub(crate) closed_loop: Requested<ClosedLoop>,
     pub(crate) commits: Requested<Vec<DiskHistogram>>,
     pub(crate) detection: Requested<DetectionRow>,
     pub(crate) failures: Requested<Failures>,

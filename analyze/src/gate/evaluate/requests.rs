@@ -4,7 +4,8 @@ use findings::{Against, Contrast, Estimate, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
-use super::{Pooled, Reading, no_baseline, read_each};
+use super::clients::Clients;
+use super::{GateRow, Pooled, Reading, no_baseline, read_each};
 use crate::effects::delta::IntervalKind;
 use crate::gate::rule::{Limit, Quantity, Reference, Rule};
 use crate::model::{Analysis, RunAnalysis};
@@ -13,8 +14,43 @@ use crate::tables::ALL_KINDS;
 use crate::tables::metric::{Metric, Statistic, Time};
 use crate::tables::summary::SummaryRow;
 
-/// Pools a metric over repeats.
-pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis: &Analysis) -> Reading<Pooled> {
+const HIDDEN_STALL: &str = "stalled clients sent too few requests to show in this percentile; \
+                            use a rule on throughput or max, or record with --rate";
+
+/// Completes `row` for all clients or, if their result is worse, for the pinned clients of one member.
+pub(super) fn judge(
+    rule: &Rule,
+    metric: Metric,
+    group: &[&RunAnalysis],
+    analysis: &Analysis,
+    row: &GateRow,
+) -> Reading<GateRow> {
+    let mut worst = pool(rule, metric, Clients::All, rule.condition.limit, group, analysis)?.judge(rule, row.clone());
+    for clients in Clients::by_member(rule, group[0]) {
+        let runs: Vec<_> = group.iter().copied().filter(|run| clients.pinned(run).is_some()).collect();
+        let Some(name) = clients.member_name(&runs) else { continue };
+        let Some(limit) = clients.limit(rule, metric, &runs, analysis) else { continue };
+        let judged = match pool(rule, metric, clients, limit, &runs, analysis) {
+            Ok(pooled) => pooled.judge(rule, row.clone()),
+            Err(why) => GateRow { why: Some(why), ..row.clone() },
+        };
+        if judged.verdict > worst.verdict {
+            let why = format!("for the clients of {name}: {}", judged.why.as_deref().unwrap_or("the limit is not met"));
+            worst = GateRow { member: Some(name), why: Some(why), ..judged };
+        }
+    }
+    Ok(worst)
+}
+
+/// Pools a metric of some clients over repeats.
+fn pool(
+    rule: &Rule,
+    metric: Metric,
+    clients: Clients,
+    limit: Limit,
+    group: &[&RunAnalysis],
+    analysis: &Analysis,
+) -> Reading<Pooled> {
     let quantity = &rule.condition.quantity;
     let metric = match metric {
         Metric::Latency(Time::Response, statistic) if statistic != Statistic::Mean => {
@@ -23,13 +59,17 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
         other => other,
     };
     let (pairs, mut doubt) = read_each(group, |run| {
-        let row = find_row(quantity, metric, quantity.phase, run)?;
-        let references = match rule.condition.limit {
+        let row = find_row(quantity, metric, quantity.phase, run, clients)?;
+        let references = match limit {
             Limit::Number(_) => return Ok((row, Vec::new())),
-            Limit::Relative { to: Reference::Phase(phase), .. } => vec![find_row(quantity, metric, phase, run)?],
+            Limit::Relative { to: Reference::Phase(phase), .. } => {
+                vec![find_row(quantity, metric, phase, run, clients)?]
+            }
             Limit::Relative { to: Reference::Baseline, .. } => analysis
                 .baselines(run)
-                .filter_map(|baseline| find_row(quantity, metric, Phase::All, baseline).ok())
+                .filter_map(|baseline| {
+                    find_row(quantity, metric, Phase::All, baseline, clients.in_baseline(run, baseline)?).ok()
+                })
                 .collect(),
         };
         if references.is_empty() { Err(no_baseline(run)) } else { Ok((row, references)) }
@@ -44,7 +84,7 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
     let value = pool_ranges(metric, std::slice::from_ref(&rows));
     let runs = measure(metric, &rows);
     let scale = metric.scale();
-    let (limit, interval) = match rule.condition.limit {
+    let (limit, interval) = match limit {
         Limit::Number(limit) => {
             let max = if metric == Metric::NotOkShare { 1.0 } else { f64::INFINITY };
             let test = Contrast::new(&runs, Against::Nothing, scale).and_then(|contrast| contrast.test());
@@ -66,6 +106,14 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
             ((factor * low, factor * high), interval)
         }
     };
+    if doubt.is_none()
+        && rule.condition.op.is_upper()
+        && value.1 <= limit.0
+        && let Some(quantile) = metric.quantile()
+        && group.iter().zip(&rows).any(|(run, row)| clients.may_hide_stall(run, row, quantile, limit.0))
+    {
+        doubt = Some(HIDDEN_STALL.to_owned());
+    }
     let has_fixed_rate = metric == Metric::Throughput && group[0].is_open_loop();
     let rate_factor = if has_fixed_rate { rate_factor(&rows) } else { None };
     let (inexact, place) = if value.0 < value.1 {
@@ -93,12 +141,18 @@ fn rate_factor(rows: &[&SummaryRow]) -> Option<f64> {
 }
 
 /// Returns the row of the rule's kind in a phase, if it has the metric.
-fn find_row<'a>(quantity: &Quantity, metric: Metric, phase: Phase, run: &'a RunAnalysis) -> Reading<&'a SummaryRow> {
+fn find_row<'a>(
+    quantity: &Quantity,
+    metric: Metric,
+    phase: Phase,
+    run: &'a RunAnalysis,
+    clients: Clients,
+) -> Reading<&'a SummaryRow> {
     let name = phase.as_str();
     if phase != Phase::All && run.factors.fault.is_none() {
         return Err(format!("the run has no fault, so it has no {name:?} phase"));
     }
-    let summary = &run.results.summary;
+    let summary = clients.summary(run);
     let kind = quantity.kind.filter(|&kind| kind != ALL_KINDS).unwrap_or(summary.main_kind());
     let operations = if quantity.kind.is_none() { "operations".to_owned() } else { format!("{kind} operations") };
     summary.get(kind, Phase::All).ok_or_else(|| format!("the run has no {operations}"))?;
