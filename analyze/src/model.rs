@@ -78,14 +78,17 @@ impl Analysis {
             let others = matches.entries.iter().filter(|entry| !loaded.contains(entry.folder.name().as_str()));
             missing.extend(others.filter(|entry| matches.is_usable(entry)).map(MissingRun::unreadable));
         }
-        if !needs.has(Need::References) {
+        if !needs.has(Need::References) && !needs.has(Need::MissingRuns) {
             return Ok(Self::new(runs, missing));
         }
         let whole_folder = matches.in_whole_folder()?;
         if matches.catalog.is_single_run {
-            // Of the folder's other runs, only missing baselines matter.
+            // Of the folder's other runs, only missing baselines and repeats matter.
             let others = whole_folder.find_missing(&mut Messages::default())?;
             missing.extend(others.into_iter().map(|run| MissingRun { is_selected: false, ..run }));
+        }
+        if !needs.has(Need::References) {
+            return Ok(Self::new(runs, missing));
         }
         let baselines = whole_folder.baselines();
         for run in runs.iter_mut().filter(|run| run.factors.fault.is_some()) {

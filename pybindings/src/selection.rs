@@ -99,6 +99,12 @@ impl Selection {
         Ok(Self { asked })
     }
 
+    /// Returns a copy that knows the labels which each filter behind its names lets pass.
+    fn with_filters(&self, py: Python<'_>, filters: Vec<Vec<String>>) -> PyResult<Self> {
+        let filters = filters.iter().map(|globs| globs.iter().map(|glob| parsed(py, glob)).collect());
+        Ok(Self { asked: load::Selection { filters: filters.collect::<PyResult<_>>()?, ..self.asked.clone() } })
+    }
+
     /// Finds the runs. Runs whose number of rows differs from the manifest are included, so that they can be checked.
     fn find(&self, py: Python<'_>) -> PyResult<Found> {
         let asked = self.asked.clone();

@@ -237,6 +237,7 @@ impl Gate {
         let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
         let analysis = Analysis::from_runs(&runs, &evaluate::needs(&rules), messages)?;
         check_labels(&rules, &runs.matches, &analysis)?;
+        messages.warn_all(describe_unnamed(&runs.matches, &analysis));
         let mut rows = evaluate::judge(&rules, &analysis, &runs.matches.entries);
         // An error sets the exit code, so the reports must not say that all is well.
         if rows.iter().all(|row| row.verdict == Verdict::Pass) {
@@ -249,6 +250,20 @@ impl Gate {
         };
         Ok(rows)
     }
+}
+
+/// Warns of the missing runs of a sweep that a selection by name leaves out, perhaps only because they have no folder.
+fn describe_unnamed(matches: &Matches, analysis: &Analysis) -> Option<Message> {
+    let selection = &matches.selection;
+    if !selection.patterns.is_empty() || !selection.filters.is_empty() {
+        return None;
+    }
+    let sweeps: HashSet<_> = matches.entries.iter().filter_map(Entry::sweep).collect();
+    let mut unnamed = analysis.missing().iter().filter(|run| !run.is_selected && run.name.is_none());
+    let sweep = unnamed.find_map(|run| sweeps.get(run.sweep.as_deref()?))?;
+    let problem =
+        format!("only the named runs were checked, and sweep {sweep} is incomplete; to check all of it, use ");
+    Some(Message::from(problem) + OptionName::Sweep)
 }
 
 /// Warns of a share whose limit is a bare 1, which is easily meant as a percentage.

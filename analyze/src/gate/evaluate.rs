@@ -333,7 +333,15 @@ fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<
             run.name()
         ));
     }
-    analysis.describe_missing_repeats(group).filter(|_| rule.of == Of::Label)
+    if rule.of == Of::Run {
+        return None;
+    }
+    // A rule on a label is about all its planned repeats, even if only some were named.
+    analysis.describe_missing_repeats(group).or_else(|| {
+        let mut planned = analysis.missing().iter().filter(|run| run.sweep.is_some() && !run.is_excluded);
+        let repeat = planned.find(|run| run.may_repeat(&group[0].factors))?;
+        Some(format!("a repeat is missing ({})", repeat.reason))
+    })
 }
 
 /// Reads each run. Returns the values that exist, and why the others do not; fails if there is none.

@@ -146,6 +146,8 @@ struct Inventory<'a> {
     /// The usable runs that a selection by name includes, and those that it excludes.
     included: Vec<Factors>,
     excluded: Vec<Factors>,
+    /// Whether it has only some of an experiment's recorded repeats.
+    splits_repeats: bool,
 }
 
 impl<'a> Inventory<'a> {
@@ -154,14 +156,22 @@ impl<'a> Inventory<'a> {
         let entries =
             matches.catalog.entries.iter().filter(|entry| matches.is_in_sweep(entry) && matches.is_expected(entry));
         let (usable, unusable): (Vec<_>, Vec<_>) = entries.partition(|entry| matches.is_usable(entry));
-        let [included, excluded] = [true, false].map(|is_selected| {
+        let [included, excluded]: [Vec<Factors>; 2] = [true, false].map(|is_selected| {
             let entries = usable.iter().filter(|entry| {
                 matches.selection.has_label(&entry.labels()) && matches.is_selected(entry) == is_selected
             });
             entries.filter_map(|entry| entry.factors()).collect()
         });
-        let mut inventory =
-            Self { matches, missing: Vec::new(), numbers: HashSet::new(), parts: BTreeSet::new(), included, excluded };
+        let splits_repeats = excluded.iter().any(|run| included.iter().any(|other| other.is_repeat(run)));
+        let mut inventory = Self {
+            matches,
+            missing: Vec::new(),
+            numbers: HashSet::new(),
+            parts: BTreeSet::new(),
+            included,
+            excluded,
+            splits_repeats,
+        };
         // Of several attempts at a run, a usable one counts, or else the newest.
         for entry in usable.into_iter().chain(unusable.into_iter().rev()) {
             if inventory.register(entry)
@@ -200,12 +210,26 @@ impl<'a> Inventory<'a> {
         }
     }
 
-    /// A selection by name cannot name an absent run. It is implied if the whole folder, its
-    /// whole sweep or its whole experiment is selected.
+    /// A selection by name cannot name an absent run. It is implied if the whole folder, its whole sweep or its whole
+    /// experiment is selected, or if whatever chose the names may have chosen it too.
     fn is_implied(&self, run: &MissingRun) -> bool {
-        self.excluded.is_empty()
-            || self.includes_all(|other| other.sweep == run.sweep)
-            || self.includes_all(|other| run.may_repeat(other))
+        let mut filters = self.matches.selection.filters.iter();
+        let passes_filters = run.labels.is_empty()
+            || filters.all(|patterns| patterns.iter().any(|pattern| pattern.matches_any(&run.labels)));
+        passes_filters
+            && (self.excluded.is_empty()
+                || self.includes_all(|other| other.sweep == run.sweep)
+                || self.includes_all(|other| run.may_repeat(other))
+                || self.may_have_been_chosen(run))
+    }
+
+    fn may_have_been_chosen(&self, run: &MissingRun) -> bool {
+        let Some(first) = self.included.iter().find(|other| other.sweep == run.sweep) else { return false };
+        // Several experiments suggest a pattern of the shell, which would have found a folder.
+        let may_match_glob =
+            run.sweep.is_some() && run.name.is_none() && self.included.iter().any(|other| !other.is_repeat(first));
+        let is_ruled_out = !self.splits_repeats && self.excluded.iter().any(|other| run.may_repeat(other));
+        (may_match_glob || !self.matches.selection.filters.is_empty()) && !is_ruled_out
     }
 
     fn includes_all(&self, is_related: impl Fn(&Factors) -> bool) -> bool {

@@ -61,6 +61,9 @@ pub struct Selection {
     pub other_dirs: Vec<PathBuf>,
     /// Names of runs; empty for all runs.
     pub names: BTreeSet<String>,
+    /// One entry for each filter that chose `names`, with the labels that it lets pass. A filter sees only recorded runs,
+    /// so these decide which missing runs belong to the selection.
+    pub filters: Vec<Vec<Pattern>>,
     /// Patterns of labels; empty for all labels.
     pub patterns: Vec<Pattern>,
     /// The sweep; `None` for all runs.
@@ -87,6 +90,7 @@ impl Selection {
             dir: dir.into(),
             other_dirs: Vec::new(),
             names: BTreeSet::new(),
+            filters: Vec::new(),
             patterns: Vec::new(),
             sweep: None,
             include_failed: false,

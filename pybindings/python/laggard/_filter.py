@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from laggard import _core
 from laggard.errors import NoRunsError, UnknownFieldError, UnreadableRunError
@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from laggard._runs import Run, Runs
 
 _VALUES_SHOWN = 12
+# Sections of the manifest that are also columns, with the key of the column's value.
+_SECTION_NAMES = {"sweep": "sweep", "status": "state"}
 
 
 def matching_names(runs: Runs, candidates: Iterable[Run], field: str, wanted: object) -> set[str]:
@@ -28,6 +30,9 @@ def matching_names(runs: Runs, candidates: Iterable[Run], field: str, wanted: ob
         elif field == "label" and isinstance(choice, str):
             labels = _core.matching(choice, runs.labels)
             names.update(run.name for run in runs if run.label in labels)
+        elif field == "sweep" and isinstance(choice, str) and choice == "latest":
+            latest, _, _ = runs._source.select(set(), sweep="latest").find()
+            names.update(run.name for run in latest)
         elif _is_missing(choice):
             names.update(name for name, value in readings[0].items() if value is None)
         else:
@@ -40,11 +45,47 @@ def matching_names(runs: Runs, candidates: Iterable[Run], field: str, wanted: ob
     return names
 
 
+def label_globs(wanted: object) -> list[str]:
+    """Returns the labels that a condition on the label may let pass."""
+    choices = _choices(wanted)
+    globs = [choice for choice in choices if isinstance(choice, str)]
+    return globs if globs and len(globs) == len(choices) else ["*"]
+
+
+class _Section(str):
+    """The sweep's id or the status, as a predicate gets it. Earlier predicates read it as the manifest's dictionary."""
+
+    fields: Mapping[str, object]
+
+    def __getitem__(self, key: Any) -> Any:
+        return self.fields[key] if isinstance(key, str) else super().__getitem__(key)
+
+    def __contains__(self, key: object) -> bool:
+        return key in self.fields or (isinstance(key, str) and super().__contains__(key))
+
+    def __eq__(self, other: object) -> bool:
+        return other in (str(self), self.fields)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.fields, name)
+
+    __hash__ = str.__hash__
+
+
+def _manifest_value(run: Run, field: str) -> object:
+    value = run._by_field().get(field)
+    if field not in _SECTION_NAMES or not isinstance(value, Mapping):
+        return value
+    section = _Section(value[_SECTION_NAMES[field]])
+    section.fields = value
+    return section
+
+
 def _readings(runs: Runs, field: str) -> list[dict[str, object]]:
     """Returns the values by run, for each meaning of a name: ``target`` is "leader" in plans, and "etcd0" in ``list``."""
     readings = []
     if _is_in_manifest(runs, field):
-        readings.append({run.name: run._by_field().get(field) for run in runs})
+        readings.append({run.name: _manifest_value(run, field) for run in runs})
     if field == "label" or not runs:
         return readings
     if factor := _core.find_factor(field):

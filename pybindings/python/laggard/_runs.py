@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, overload
 
 from laggard import _core, errors
-from laggard._filter import matching_names
+from laggard._filter import label_globs, matching_names
 from laggard._hints import explain_arguments
 from laggard._plot import write_text
 from laggard._table import Table
@@ -278,7 +278,7 @@ class Runs(Tables, Sequence["Run"]):
     runs that :func:`open` skipped, with the reasons.
     """
 
-    __slots__ = ("_source", "_patterns", "_runs", "left_out")
+    __slots__ = ("_source", "_patterns", "_filters", "_runs", "left_out")
 
     def __init__(
         self, source: _Source, runs: Sequence[Run], patterns: Iterable[str] = (), left_out: Iterable[str] = ()
@@ -287,20 +287,27 @@ class Runs(Tables, Sequence["Run"]):
         self._runs = tuple(runs)
         # They say which these are, as long as they are all that match.
         self._patterns = tuple(patterns)
+        # The labels that each earlier filter lets pass, so that a gate knows which missing runs belong here.
+        self._filters: builtins.list[builtins.list[str]] = []
         self.left_out: tuple[str, ...] = tuple(left_out)
 
     def _selected(self) -> _core.Selection:
         if not self._runs:
             raise NoRunsError("this selection contains no runs")
-        return self._source.select({run.name for run in self}, self._patterns)
+        # Runs that were pickled before version 0.4.0 have no filters.
+        filters = getattr(self, "_filters", [])
+        return self._source.select({run.name for run in self}, self._patterns).with_filters(filters)
 
     def _names(self) -> tuple[str, str, str]:
         labels = f"labels {_some(self._patterns or self.labels)}"
         return labels, f"{labels} in {self._source}", f"runs {_some([run.name for run in self])}"
 
-    def _of(self, runs: Sequence[Run]) -> Runs:
-        """Some of these runs."""
-        return Runs(self._source, runs)
+    def _subset(self, runs: Sequence[Run], globs: Sequence[str] = ()) -> Runs:
+        """Some of these runs. If a filter chose them, ``globs`` are the labels that it lets pass."""
+        subset = Runs(self._source, runs)
+        earlier = getattr(self, "_filters", [])
+        subset._filters = earlier + [builtins.list(labels) for labels in (self._patterns, globs) if labels]
+        return subset
 
     @property
     def folder(self) -> Path:
@@ -331,7 +338,7 @@ class Runs(Tables, Sequence["Run"]):
             AmbiguousLabelError: Several runs have this label.
         """
         if isinstance(index, slice):
-            return self._of(self._runs[index])
+            return self._subset(self._runs[index])
         if not isinstance(index, str):
             return self._runs[index]
         found = [run for run in self._runs if index in (run.label, run.name)]
@@ -362,7 +369,8 @@ class Runs(Tables, Sequence["Run"]):
         Args:
             condition: A predicate that takes a run, or a mapping like ``fields``, such as ``{"spec.fault.target": "leader"}``.
             fields: Columns of :meth:`factors` or :meth:`list`, or manifest fields with ``__`` for dots. Each takes a value, a
-                sequence or column of alternatives, or a predicate. ``label`` takes globs, as :func:`open` does.
+                sequence or column of alternatives, or a predicate. ``label`` takes globs and ``sweep`` takes
+                ``"latest"``, as in :func:`open`.
 
         Raises:
             UnknownFieldError: No run has such a field; the message suggests similar ones.
@@ -382,7 +390,7 @@ class Runs(Tables, Sequence["Run"]):
             chosen = [run for run in chosen if run.name in names]
         if not chosen:
             raise NoRunsError(f"no run matches the filter\nhint: the available labels are {', '.join(self.labels)}")
-        return self._of(chosen)
+        return self._subset(chosen, label_globs(wanted.get("label")))
 
     @explain_arguments
     def operations(self, columns: str | Iterable[str] | None = None) -> Table:
