@@ -61,6 +61,8 @@ pub struct Cluster {
     pub data_file_system: String,
     /// Number of runs that it has served.
     pub served_runs: u32,
+    /// Whether one of those runs may have left a write that etcd has yet to apply.
+    pub may_have_pending_writes: bool,
     /// Whether the cluster was up before the run, and stays up after it.
     pub adopted: bool,
     /// Image of the members' containers, if they run in containers.
@@ -101,6 +103,7 @@ impl Cluster {
             version: String::new(),
             data_file_system: String::new(),
             served_runs: 0,
+            may_have_pending_writes: false,
             adopted: false,
             image: None,
             engine: None,

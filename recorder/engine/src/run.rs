@@ -26,7 +26,7 @@ use crate::app::App;
 pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<Cluster>) -> Result<RunFolder> {
     let (folder, recording, mut manifest) = output::create(planned)?;
     debug!(folder = %folder.dir().display(), seed = planned.spec.seed, "starting a run");
-    let (cluster, faults) = match start::start(planned, setting, kept.take(), &folder).await {
+    let (mut cluster, faults) = match start::start(planned, setting, kept.take(), &folder).await {
         Ok(started) => started,
         Err(error) => return Err(output::abandon(planned, &folder, recording, manifest, error)),
     };
@@ -43,7 +43,12 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
         is_benchmark: planned.benchmark_bytes.is_some(),
     };
     let result = execute(planned, &scenario, faults, &mut manifest).await;
+    let sink = recording.sink().clone();
     let tables = recording.finish();
+    // A lease that expires later writes too.
+    cluster.may_have_pending_writes |= sink.live().counts().has_unacknowledged
+        || manifest.more_writes().is_some()
+        || planned.spec.workload.leases.is_some();
     output::record_final_state(&planned.spec, &cluster, &folder, &mut manifest, setting.signals.clone()).await;
     manifest::cluster_at_end(&mut manifest, &cluster).await;
 

@@ -195,6 +195,9 @@ pub struct Cluster {
     /// Number of earlier runs on this same cluster; 0 for a fresh one. Not known for an adopted one.
     #[serde(default)]
     pub earlier_runs: u32,
+    /// Whether there were earlier runs, and none of them can have left a write that etcd applies only in this one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub earlier_writes_settled: bool,
     /// Whether the cluster was up before the run and stayed up after it.
     #[serde(default)]
     pub adopted: bool,

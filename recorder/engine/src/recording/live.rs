@@ -87,6 +87,8 @@ pub struct Counts {
     pub not_ok: u64,
     /// All operations, those of the warm-up included.
     pub all: u64,
+    /// Whether any row, of any kind and time, lacks an acknowledgement.
+    pub has_unacknowledged: bool,
 }
 
 /// Counts since the last call of [`Live::recent`].
@@ -108,6 +110,7 @@ impl Live {
     /// Adds rows to the counts, those of the mix alone: an answer to a renewed lease says little about the others.
     pub(crate) fn take_in(&self, operations: &[Operation]) {
         let mut state = self.state();
+        state.counts.has_unacknowledged |= operations.iter().any(|operation| operation.outcome != Outcome::Ok);
         for operation in operations.iter().filter(|operation| operation.kind.is_of_mix()) {
             let measured = operation.intended_ns >= 0;
             state.counts.all += 1;

@@ -68,6 +68,7 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         flags: cluster.flags.clone(),
         data_file_system: cluster.data_file_system.clone(),
         earlier_runs: cluster.served_runs,
+        earlier_writes_settled: cluster.served_runs > 0 && !cluster.may_have_pending_writes,
         adopted: cluster.adopted,
         image: cluster.image.clone(),
         engine: cluster.engine.clone(),

@@ -28,8 +28,8 @@ impl Manifest {
             Some("other clients may have written to the cluster, which was not created for this run")
         } else if matches!(self.status, Status::Failed { recovered: true, .. }) {
             Some("the recorder was killed, so the operations in flight were not recorded")
-        } else if cluster.earlier_runs > 0 {
-            Some("writes that timed out in an earlier run on this cluster may have been applied later")
+        } else if cluster.earlier_runs > 0 && !cluster.earlier_writes_settled {
+            Some("the cluster served an earlier run, and it is not known that all its writes had ended")
         } else {
             None
         }
