@@ -258,7 +258,7 @@ fn describe_unnamed(matches: &Matches, analysis: &Analysis) -> Option<Message> {
     if !selection.patterns.is_empty() || !selection.filters.is_empty() {
         return None;
     }
-    let sweeps: HashSet<_> = matches.entries.iter().filter_map(Entry::sweep).collect();
+    let sweeps: HashSet<_> = analysis.selected().filter_map(|run| run.factors.sweep.as_deref()).collect();
     let mut unnamed = analysis.missing().iter().filter(|run| !run.is_selected && run.name.is_none());
     let sweep = unnamed.find_map(|run| sweeps.get(run.sweep.as_deref()?))?;
     let problem =

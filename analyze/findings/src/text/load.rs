@@ -10,7 +10,7 @@ use crate::judge::design::group;
 
 /// What a reader must know about a closed loop with pinned clients.
 pub const PINNED_NOTE: &str = "pinned clients of a slow member send few requests, so percentiles and total throughput can \
-    hide them; the verdict judges each member's clients";
+    hide them; verdicts and gates judge each member's clients";
 /// Accompanies the throughput of open loops.
 pub const FIXED_RATE_NOTE: &str =
     "at a fixed rate, throughput shows only whether the cluster kept the rate, not how much it can do";

@@ -1,8 +1,8 @@
 //! The rows of the table: one for each placement, kind of operation and comparison.
 
 use clap::ValueEnum;
+use findings::Estimate;
 use findings::design::with_details;
-use findings::{Estimate, Scale};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Peer, Scope, Target};

@@ -116,10 +116,19 @@ impl Clients {
                 equivalent = equivalent.saturating_add(limits as usize);
             }
         }
+        let equivalent = equivalent.min(self.count_unsent(run, &row.kind).map_or(usize::MAX, |unsent| slow + unsent));
         let fast = (row.count as usize).saturating_sub(slow);
         let [is_broken, would_be_broken] =
             [slow, equivalent].map(|slow| stats::nearest_rank(fast.saturating_add(slow), quantile) >= Some(fast));
         would_be_broken && !is_broken
+    }
+
+    /// Returns how many more requests they would have sent during the fault, at their rate before it.
+    fn count_unsent(self, run: &RunAnalysis, kind: &str) -> Option<usize> {
+        let before = self.summary(run).get(kind, Phase::Before)?;
+        let during = self.summary(run).get(kind, Phase::During)?;
+        let usual = before.count as f64 * during.length_s? / before.length_s?;
+        Some((usual as usize).saturating_sub(during.count as usize))
     }
 }
 
