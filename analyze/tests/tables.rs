@@ -293,8 +293,8 @@ fn every_second_is_there_and_what_ends_outside_of_the_workload_is_not() {
     facts.phases = Phases::derive(&[], 0, 2_500 * MS);
     let rows = throughput::rows(&operations(&planted), &facts, Bins::SECONDS.divide(&facts)).expect("rows");
     let found: Vec<_> = rows.iter().map(|row| (row.second, row.length_s, row.ok, row.unknown, row.unsent)).collect();
-    assert_eq!(found, [(0, 1.0, 1, 0, 0), (1, 1.0, 1, 0, 0), (2, 0.5, 1, 1, 0)]);
-    assert_eq!(rows.iter().map(|row| row.ops_per_s).collect::<Vec<_>>(), [1.0, 1.0, 2.0]);
+    assert_eq!(found, [(0, 1.0, 2, 0, 0), (1, 1.0, 1, 0, 0), (2, 0.5, 1, 1, 0)]);
+    assert_eq!(rows.iter().map(|row| row.ops_per_s).collect::<Vec<_>>(), [2.0, 1.0, 2.0]);
 }
 
 #[test]

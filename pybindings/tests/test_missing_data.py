@@ -144,6 +144,52 @@ def test_gate_cannot_tell_for_absent_runs_unless_it_does_not_select_them(gate, s
     assert verdicts.value_counts().to_dict() == {"cannot tell": 15, "pass": 3}
 
 
+@pytest.mark.filterwarnings("ignore::laggard.LaggardWarning")
+def test_gate_counts_an_absent_experiment_however_the_others_were_selected(gate, sweeps):
+    rule = "error_rate <= 100%"
+    absent = laggard.open(sweeps, "*_follower_clients_target")
+    for run in absent:
+        shutil.rmtree(run.path)
+    runs = laggard.open(sweeps)
+    for selection in [
+        runs.filter(label="*_follower_clients_*"),
+        runs.filter(fault_kind="delay", target="follower"),
+        runs.filter(lambda run: "_follower_clients_" in run.label),
+        runs.filter(sweep="latest", repeat=1),
+        laggard.open(sweeps, "*_follower_clients_*").filter(fault_kind="delay"),
+        laggard.open(list(sweeps.glob("*_follower_clients_*"))),
+    ]:
+        rows = selection.gate(rule).to_pandas()
+        assert set(rows[rows.verdict == "cannot tell"].label) == set(absent.labels), selection
+    for selection in [
+        runs.filter(label="*_leader_clients_*").filter(fault_kind="delay"),
+        laggard.open(sweeps, "*_leader_clients_*").filter(repeat=1),
+        runs.filter(fault_kind="loss"),
+    ]:
+        assert selection.gate(rule).verdict == "pass", selection
+    code, output = gate(runs.filter(label="*_leader_clients_*")[0].path, "--rule", rule)
+    assert code == 0 and "only the named runs were checked" in output
+
+
+def test_rule_on_a_label_needs_the_repeats_of_a_single_named_run(gate, sweeps, tmp_path):
+    kept, removed, _ = sweeps.glob("*_follower_clients_target")
+    rules = tmp_path / "rules.toml"
+    rules.write_text("[[rule]]\nof = 'label'\nrule = 'error_rate <= 100%'")
+    assert gate(kept, str(rules))[0] == 0
+    shutil.rmtree(removed)
+    assert gate(kept, str(rules))[0] == 5
+
+
+def test_filter_treats_sweep_and_status_as_text(sweeps):
+    runs = laggard.open(sweeps)
+    latest = laggard.open(sweeps, sweep="latest")
+    assert runs.filter(sweep="latest") == runs.filter(sweep=lambda name: name.endswith("_placement")) == latest != runs
+    assert runs.filter(status=lambda status: status == "finished") == runs
+    assert runs.filter(sweep=lambda place: place["repeat"] == place.get("repeat") == 2) == runs.filter(repeat=2)
+    with pytest.raises(laggard.NoRunsError, match=r"values of sweep are '\d+_"):
+        runs.filter(sweep="last")
+
+
 def test_gate_on_one_part_expects_only_its_runs(gate, sweeps):
     edit_json(next(sweeps.glob("sweeps/*_placement.json")), lambda plan: plan.update(parts=3))
     for manifest in list(sweeps.glob("*_clients_*/manifest.json")):

@@ -73,7 +73,7 @@ fn stalled_pinned_clients_are_harm_although_the_median_is_not() {
         let fault = &recorded.faults[0];
         let window_ns =
             fault.applied_ns.unwrap()..fault.asked_clear_ns.unwrap().min(recorded.manifest.clock.workload_end_ns);
-        let rows = recorded.rows().into_iter().filter(|row| row.endpoint as i8 == fault.target && row.intended_ns >= 0);
+        let rows = recorded.rows().into_iter().filter(|row| row.endpoint as i8 == fault.target);
         let responses = rows.filter(|row| window_ns.contains(&row.end_ns)).count();
         let seconds = (window_ns.end - window_ns.start) as f64 / 1e9;
 

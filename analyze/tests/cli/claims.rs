@@ -2,6 +2,8 @@
 //! analyzer's rules. `CLAIM_CASES=5000` runs more cases.
 
 mod model;
+mod stalls;
+mod steady;
 
 use std::path::Path;
 
@@ -15,7 +17,7 @@ const CASES: u64 = 48;
 /// The cases of one results folder.
 const BATCH: usize = 24;
 
-fn json(results: &Path, command: &[&str]) -> Vec<Value> {
+pub(crate) fn json(results: &Path, command: &[&str]) -> Vec<Value> {
     let (_, out, err) = analyze_in(results, &[command, &["--format", "json"]].concat());
     serde_json::from_str(&out).expect(&err)
 }

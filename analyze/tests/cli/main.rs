@@ -13,6 +13,7 @@ mod pictures;
 mod placements;
 mod planted;
 mod query;
+mod repeats;
 mod report;
 mod sets;
 mod sweeps;

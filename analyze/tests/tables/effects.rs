@@ -181,9 +181,13 @@ fn a_run_that_acknowledged_nothing_is_no_loss_of_the_label() {
     let table = by_label(&runs);
     let during = |table: &DataFrame, name: &str| column(table, name, "during/before")[0];
     assert_eq!((during(&table, "runs"), during(&table, "runs_ok")), (Some(3.0), Some(2.0)));
-    for name in ["ops_per_s", "ops_per_s_ratio", "ops_per_s_ratio_low"] {
-        assert_eq!(during(&table, name), None, "{name}: two of three runs lost nothing");
+    for (name, expected) in [("ops_per_s", 50.0 * 2.0 / 3.0), ("ops_per_s_ratio", 2.0 / 3.0)] {
+        assert!(
+            (during(&table, name).unwrap() / expected - 1.0).abs() < 0.05,
+            "{name}: two of three runs lost nothing"
+        );
     }
+    assert_eq!(during(&table, "ops_per_s_ratio_low"), None);
     let difference = during(&table, "ops_per_s_difference").expect("the mean of the differences is known");
     assert!((-20.0..-10.0).contains(&difference), "a third of 50/s: {difference}");
     // The times are those of the other two.

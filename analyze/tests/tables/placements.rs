@@ -279,7 +279,8 @@ fn where_nothing_is_acknowledged_no_factor_is_made_up() {
     let table = placement::rows(&model(&runs)).expect("rows");
     assert_eq!(numbers(&table, "runs"), [Some(2.0), Some(1.0)]);
     assert_eq!(numbers(&table, "not_ok_share"), [Some(0.5), Some(0.0)]);
-    for name in ["response_p50_ms_ratio", "ops_per_s_ratio", "response_p50_ms_times_healthy"] {
+    assert!((numbers(&table, "ops_per_s_ratio")[0].unwrap() - 0.5).abs() < 0.02, "one of two runs kept its rate");
+    for name in ["response_p50_ms_ratio", "response_p50_ms_times_healthy"] {
         assert_eq!(numbers(&table, name)[0], None, "{name}");
     }
     // The geometric mean of 4 and at least 500, divided by 2.

@@ -199,7 +199,8 @@ fn runs_that_acknowledged_nothing_are_told() {
 
     let (rows, lost_b, words, ratio) = told(&whole, &partly);
     assert_eq!(rows, ["ops_per_s cannot tell", "response_due_p50_ms cannot tell"]);
-    assert_eq!((lost_b, ratio), (1, None));
+    assert_eq!(lost_b, 1);
+    assert!((ratio.unwrap() - 2.0 / 3.0).abs() < 0.01, "two of three runs lost nothing: {ratio:?}");
     // The fourth is the throughput afterwards, to which the lost run adds no late responses.
     assert!(words.starts_with("cannot tell: 4 of 6"), "{words}");
 

@@ -163,6 +163,14 @@ fn a_cluster_of_its_own_is_measured_and_removed() {
 }
 
 #[test]
+fn recorded_benchmarks_pass_all_checks_although_they_share_a_cluster() {
+    let home = Home::new();
+    home.recorder("bench --operations 200 --warm-up 0 --record").expect_code(0);
+    assert_eq!(Recorded::labelled(&home.place.results(), "bench_txn").manifest.cluster.earlier_runs, 2);
+    run(&mut home.place.analyze("check")).expect_code(0);
+}
+
+#[test]
 fn people_read_a_table_with_typical_ranges() {
     let home = Home::new();
     let finished = home.recorder("bench --operations 100 --concurrency 16 --rate 50").expect_code(0);

@@ -10,14 +10,16 @@ use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus as Random;
 use run_folder::interference::{Episode, Interference, Resource};
 use run_folder::operation::Outcome;
-use run_folder::spec::{Effect, FaultSpec, Maintenance, Mix, Pacing, Target};
+use run_folder::spec::{Attachment, Effect, FaultSpec, Maintenance, Mix, Pacing, Target};
 use run_folder::{FaultEvent, Manifest, Operation};
 
 use crate::planted::{MS, S, lost, plant, plant_faults, put};
 
 pub(super) const HEALTHY_MS: f64 = 20.0;
 pub(super) const RATE: i64 = 50;
-const CLIENTS: usize = 2;
+const LEADER: u8 = 1;
+/// The follower that faults hit.
+const FOLLOWER: u8 = 2;
 const END_NS: i64 = 12 * S;
 pub(super) const FAULT_NS: Range<i64> = 3 * S..9 * S;
 const STALL_NS: Range<i64> = 3 * S..6 * S;
@@ -34,6 +36,8 @@ pub(super) enum Cause {
     Delay(i64),
     /// The same for the requests through one of three members.
     DelayAtFollower(i64),
+    /// That member sends no response until the fault ends.
+    StallAtFollower,
     /// The cluster applies only so many requests a second.
     Capacity(i64),
     Stall,
@@ -47,6 +51,7 @@ pub(super) enum Second {
     Nothing,
     Delay(i64),
     Stall,
+    StallAtFollower,
     Remedy { works: bool },
 }
 
@@ -61,6 +66,41 @@ pub(super) struct Case {
     pub(super) repeats: u64,
     /// Whether other programs slow the first repeat down.
     pub(super) is_disturbed: bool,
+    pub(super) setup: Setup,
+}
+
+/// The cluster and its clients, apart from faults.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Setup {
+    /// The clients of a closed loop.
+    pub(super) clients: usize,
+    pub(super) attachment: &'static Attachment,
+    pub(super) warm_up_ms: i64,
+    /// A constant time for each response, in place of about [`HEALTHY_MS`].
+    pub(super) round_trip_ms: Option<i64>,
+    /// For how long each request keeps the cluster busy, so that some clients gain what others lose.
+    pub(super) work_ms: i64,
+}
+
+impl Setup {
+    pub(super) const USUAL: Self =
+        Self { clients: 2, attachment: &Attachment::Balanced, warm_up_ms: 0, round_trip_ms: None, work_ms: 0 };
+
+    /// Returns when each client begins. They are spread over a round trip, which is their steady state.
+    fn starts_ns(&self) -> Vec<i64> {
+        let spread_ns = self.round_trip_ms.unwrap_or(0) * MS;
+        (0..self.clients as i64).map(|client| client * spread_ns / self.clients as i64 - self.warm_up_ms * MS).collect()
+    }
+
+    fn route(&self, number: i64, client: usize) -> u8 {
+        match self.attachment {
+            Attachment::Pinned => (client % 3) as u8,
+            Attachment::Target => FOLLOWER,
+            Attachment::Leader => LEADER,
+            Attachment::HealthyFollower => 0,
+            _ => (number % 3) as u8,
+        }
+    }
 }
 
 /// A request, and whether the cluster applied it.
@@ -80,6 +120,7 @@ impl Case {
             deadline_ms: 5000,
             repeats: 1,
             is_disturbed: false,
+            setup: Setup::USUAL,
         }
     }
 
@@ -109,6 +150,7 @@ impl Case {
             deadline_ms: *[400, 1000, 5000, 5000].choose(random).unwrap(),
             repeats: *[1, 1, 2, 3].choose(random).unwrap(),
             is_disturbed: random.random_bool(0.25),
+            setup: Setup::USUAL,
         }
     }
 
@@ -136,11 +178,15 @@ impl Case {
     fn delay_ms(&self, due_ns: i64, member: u8, repeat: u64) -> i64 {
         let first = match self.cause_at(due_ns) {
             Cause::Delay(ms) => ms,
-            Cause::DelayAtFollower(ms) if member == 2 => ms,
+            Cause::DelayAtFollower(ms) if member == FOLLOWER => ms,
+            Cause::StallAtFollower if member == FOLLOWER => (FAULT_NS.end - due_ns) / MS,
             _ => 0,
         };
         let second = match self.second {
             Second::Delay(ms) if SECOND_FAULT_NS.contains(&due_ns) => ms,
+            Second::StallAtFollower if member == FOLLOWER && SECOND_FAULT_NS.contains(&due_ns) => {
+                (SECOND_FAULT_NS.end - due_ns) / MS
+            }
             _ => 0,
         };
         let is_disturbed = self.is_disturbed && repeat == 0 && DISTURBANCE_NS.contains(&due_ns);
@@ -151,25 +197,31 @@ impl Case {
     pub(super) fn simulate(&self, repeat: u64) -> Vec<Request> {
         let random = &mut Random::seed_from_u64(self.seed << 8 | repeat);
         let speed = random.random_range(0.9..1.1);
-        let mut idle_ns = [0; CLIENTS];
-        let mut busy_until_ns = 0;
+        let mut idle_ns = self.setup.starts_ns();
+        let mut busy_until_ns = i64::MIN;
         let mut requests: Vec<Request> = Vec::new();
         let mut revision = 1;
         for number in 0.. {
-            let client = (0..CLIENTS).min_by_key(|&client| idle_ns[client]).unwrap();
-            let due_ns = if self.is_closed_loop { idle_ns[client] } else { number * S / RATE };
+            let client = (0..idle_ns.len()).min_by_key(|&client| idle_ns[client]).unwrap();
+            let due_ns =
+                if self.is_closed_loop { idle_ns[client] } else { number * S / RATE - self.setup.warm_up_ms * MS };
             if due_ns >= END_NS {
                 break;
             }
-            let member = (number % 3) as u8;
+            let member = self.setup.route(number, if self.is_closed_loop { client } else { number as usize });
             let healthy_ns = (HEALTHY_MS * 1e6 * speed * random.random_range(0.8..1.2)) as i64;
+            let healthy_ns = self.setup.round_trip_ms.map_or(healthy_ns, |ms| ms * MS);
             let chance: f64 = random.random();
             let is_dropped = matches!(self.cause_at(due_ns), Cause::Drops(share) if chance < share);
             let mut row = Operation { end_ns: due_ns + self.deadline_ms * MS, ..lost(due_ns, Outcome::Unknown) };
             if !is_dropped {
                 let start_ns = self.resume_ns(busy_until_ns.max(due_ns));
-                busy_until_ns =
-                    start_ns + if let Cause::Capacity(per_s) = self.cause_at(start_ns) { S / per_s } else { 0 };
+                busy_until_ns = start_ns
+                    + if let Cause::Capacity(per_s) = self.cause_at(start_ns) {
+                        S / per_s
+                    } else {
+                        self.setup.work_ms * MS
+                    };
                 revision += 1;
                 let end_ns = busy_until_ns + healthy_ns + self.delay_ms(due_ns, member, repeat) * MS;
                 if end_ns < row.end_ns {
@@ -184,6 +236,11 @@ impl Case {
         requests
     }
 
+    fn hits_follower(&self) -> bool {
+        matches!(self.cause, Cause::DelayAtFollower(_) | Cause::StallAtFollower)
+            || self.second == Second::StallAtFollower
+    }
+
     fn faults(&self) -> Vec<FaultSpec> {
         // A delay on the leader's packets costs a put twice its length.
         let delay = |ms: i64| Effect::delay(ms as u64 * 500);
@@ -191,16 +248,16 @@ impl Case {
             Cause::Nothing => Effect::Pass,
             Cause::Delay(ms) | Cause::DelayAtFollower(ms) => delay(ms),
             Cause::Capacity(per_s) => Effect::Rate { bit_per_s: per_s as u64 * 10_000 },
-            Cause::Stall => Effect::Pause,
+            Cause::Stall | Cause::StallAtFollower => Effect::Pause,
             Cause::Drops(share) => Effect::Loss { loss_percent: (share * 100.0).round() },
         };
         let second = match self.second {
             Second::Nothing => None,
             Second::Delay(ms) => Some((delay(ms), SECOND_FAULT_NS)),
-            Second::Stall => Some((Effect::Pause, SECOND_FAULT_NS)),
+            Second::Stall | Second::StallAtFollower => Some((Effect::Pause, SECOND_FAULT_NS)),
             Second::Remedy { .. } => Some((Effect::Maintain { task: Maintenance::MoveLeader }, REMEDY_NS)),
         };
-        let target = if matches!(self.cause, Cause::DelayAtFollower(_)) { Target::Follower } else { Target::Leader };
+        let target = if self.hits_follower() { Target::Follower } else { Target::Leader };
         let faults = [(first, self.fault_ns())].into_iter().chain(second).map(|(effect, time_ns)| FaultSpec {
             at_ms: (time_ns.start / MS) as u64,
             for_ms: Some(((time_ns.end - time_ns.start) / MS) as u64),
@@ -214,18 +271,21 @@ impl Case {
         manifest.spec.fault = faults.next();
         manifest.spec.also = faults.collect();
         manifest.spec.seed = self.seed << 8 | repeat;
-        manifest.format_version = manifest.spec.format_version();
+        manifest.fault_targets = vec![if self.hits_follower() { FOLLOWER } else { LEADER }.into()];
         manifest.clock.workload_end_ns = END_NS;
         let workload = &mut manifest.spec.workload;
         workload.mix = Mix { put: 1, ..Mix::default() };
+        workload.attachment = self.setup.attachment.clone();
+        workload.warm_up_ms = self.setup.warm_up_ms as u64;
         workload.deadline_ms = self.deadline_ms as u64;
         if self.is_closed_loop {
-            workload.concurrency = CLIENTS as u32;
+            workload.concurrency = self.setup.clients as u32;
         } else {
             workload.concurrency = 1000;
             workload.pacing = Pacing::Constant;
             workload.rate_per_s = Some(RATE as f64);
         }
+        manifest.format_version = manifest.spec.format_version();
         let load =
             Episode { resource: Resource::Cpu, from_ns: DISTURBANCE_NS.start, to_ns: DISTURBANCE_NS.end, mean: 1.5 };
         let episodes = if self.is_disturbed && repeat == 0 { vec![load] } else { Vec::new() };
@@ -254,7 +314,7 @@ fn event(fault: &FaultSpec, number: i64) -> FaultEvent {
         fault_id: number,
         number: Some(number),
         kind: fault.effect.kind().to_owned(),
-        target: if fault.target == Target::Leader { 1 } else { 2 },
+        target: if fault.target == Target::Leader { LEADER } else { FOLLOWER } as i8,
         role: fault.target.to_string(),
         asked_ns: from_ns,
         applied_ns: Some(from_ns),
