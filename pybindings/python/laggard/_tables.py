@@ -359,8 +359,8 @@ class Tables:
         by: _Keys = None,
         where: str | None = None,
         app: bool = False,
-        from_s: float | None = None,
-        to_s: float | None = None,
+        from_s: float | str | None = None,
+        to_s: float | str | None = None,
         title: str | None = None,
         width: str | float | None = None,
         metric: str | Iterable[str] | None = None,
@@ -384,7 +384,7 @@ class Tables:
             by, where: As in :meth:`summary`, with a colour for each group; for the first six kinds.
                 ``by="value"`` or ``"label"`` draws all levels of a fault and their baseline on one axis.
             app: For ``requests`` and ``histogram``: draws the application's requests, whose ``kind`` is their name.
-            from_s, to_s: The range of the time axis, in seconds.
+            from_s, to_s: The range of the time axis, in seconds or as in ``"1m30s"``.
             title: Replaces the heading; ``""`` removes it.
             width: Lays the plot out for a width, such as ``"85mm"``, ``"7in"`` or ``1200`` pixels.
             metric: The panels of ``overview``, ``severity``, ``delta`` or ``latency``, such as ``"response_due_p99_ms"``.

@@ -1,6 +1,7 @@
 //! The options that choose a plot, on the command line and in Python.
 
 use clap::Args;
+use run_folder::units::{self, Unit};
 
 use super::PlotKind;
 use crate::commands::find_metrics;
@@ -82,10 +83,12 @@ pub struct PlotOptions {
 
 /// Parses seconds, or a duration with units. Either may be negative.
 pub fn parse_time_ns(text: &str) -> Result<i64, String> {
-    let (sign, time) = text.strip_prefix('-').map_or((1, text), |time| (-1, time));
-    let time = if time.parse::<f64>().is_ok() { format!("{time}s") } else { time.to_owned() };
-    let time_ns = telemetry::time::parse_duration(&time).ok_or("expected a time such as 12.5, 800ms or 1m30s")?;
-    Ok(sign * time_ns)
+    /// Sums of such times do not overflow.
+    const TIME_MAX_S: f64 = 1e9;
+    match units::parse_in(text, Unit::SECOND) {
+        Ok(time_s) if time_s.abs() <= TIME_MAX_S => Ok((time_s * 1e9).round() as i64),
+        _ => Err("expected a time such as 12.5, 800ms or 1m30s".to_owned()),
+    }
 }
 
 impl PlotOptions {
