@@ -11,12 +11,15 @@ mod clipping;
 pub(crate) mod compare;
 pub(crate) mod delta;
 pub(crate) mod diagnosis;
+mod events;
 mod figure;
 pub(crate) mod grouped;
 mod heading;
 pub(crate) mod latency;
+pub(crate) mod legend;
 mod legibility;
-pub(crate) mod lines;
+mod lines;
+mod marks;
 pub(crate) mod members;
 pub(crate) mod over_time;
 pub(crate) mod overview;
@@ -31,6 +34,7 @@ pub mod severity;
 pub(crate) mod throughput;
 pub(crate) mod timeline;
 pub(crate) mod timeouts;
+mod titles;
 pub(crate) mod trends;
 mod warnings;
 mod wording;
@@ -42,15 +46,19 @@ pub use wording::Rename;
 pub(crate) use wording::Wording;
 pub(crate) use y_limits::YLimits;
 
-use findings::design::ExperimentName;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use findings::design::{ExperimentName, RatioTo};
 use findings::flow::Backlog;
 use findings::text::fault::{self, describe_faults};
 use run_folder::Manifest;
 use run_folder::phases::{Phase, Window, own_windows};
 
+use self::marks::Mark;
 use crate::effects::curves::{Strength, find_strengths};
 use crate::load::Factors;
-use crate::model::{Analysis, Pooling, Results, RunAnalysis};
+use crate::model::{Analysis, Results, RunAnalysis};
 use crate::numbers::{counted, grouped};
 use crate::sql::factors::Setting;
 use crate::tables::throughput::PhaseRate;
@@ -63,8 +71,10 @@ pub(crate) struct PlottedRun<T = ()> {
     pub(crate) run: String,
     pub(crate) factors: Factors,
     pub(crate) experiment: ExperimentName,
-    /// The experiment that is drawn behind it: its baselines, if they are selected.
-    pub(crate) baseline: Option<ExperimentName>,
+    /// The runs that are drawn behind it; see [`Self::all_with_baselines`].
+    pub(crate) baselines: Vec<Arc<Self>>,
+    /// Whether it has a fault, but no time before it.
+    pub(crate) has_whole_run_fault: bool,
     /// Its place among the other selected runs, if its fault has a strength.
     pub(crate) strength: Option<Strength>,
     /// Empty unless it was loaded with [`crate::model::Need::Settings`].
@@ -120,7 +130,8 @@ impl<T> PlottedRun<T> {
             run: run.name().to_owned(),
             factors: run.factors.clone(),
             experiment: run.experiment.clone(),
-            baseline: None,
+            baselines: Vec::new(),
+            has_whole_run_fault: run.ratio_to() == RatioTo::Baselines,
             strength: None,
             settings: run.results.settings.if_requested().cloned().unwrap_or_default(),
             fault: runs::fault_in_words(&run.listed),
@@ -144,21 +155,32 @@ impl<T> PlottedRun<T> {
         Self::all_with(analysis, |run| table(&run.results))
     }
 
-    /// As [`Self::all`], for a table that is not among the results.
-    pub(crate) fn all_with(analysis: &Analysis, mut table: impl FnMut(&RunAnalysis) -> T) -> Vec<Self> {
-        let design = analysis.design();
+    fn all_with(analysis: &Analysis, table: impl Fn(&RunAnalysis) -> T) -> Vec<Self> {
         let mut strengths = find_strengths(analysis.selected());
-        let mut baselines = analysis.repeats(Pooling::Repeats);
-        baselines.retain(|runs| runs.iter().all(|run| design.is_baseline(run.id)));
-        let runs = analysis.selected().map(|run| {
-            let baseline = baselines.iter().map(|runs| runs[0]).find(|other| {
-                design.cohort_id(other.id) == design.cohort_id(run.id)
-                    && other.factors.extension == run.factors.extension
-            });
-            let baseline = baseline.map(|baseline| baseline.experiment.clone()).filter(|name| *name != run.experiment);
-            Self { baseline, strength: strengths.remove(run.name()), ..Self::new(run, table(run)) }
-        });
-        runs.collect()
+        analysis
+            .selected()
+            .map(|run| Self { strength: strengths.remove(run.name()), ..Self::new(run, table(run)) })
+            .collect()
+    }
+
+    /// As [`Self::all`], and gives each run its selected baselines.
+    pub(crate) fn all_with_baselines(analysis: &Analysis, table: impl Fn(&RunAnalysis) -> T) -> Vec<Self> {
+        let mut all = Self::all_with(analysis, &table);
+        let mut shared = BTreeMap::new();
+        for (plotted, run) in all.iter_mut().zip(analysis.selected()) {
+            for baseline in analysis.baselines(run).filter(|baseline| baseline.experiment != run.experiment) {
+                if baseline.is_selected {
+                    let baseline =
+                        shared.entry(baseline.id).or_insert_with(|| Arc::new(Self::new(baseline, table(baseline))));
+                    plotted.baselines.push(Arc::clone(baseline));
+                }
+            }
+        }
+        all
+    }
+
+    fn failed(&self) -> u64 {
+        self.due() - self.acknowledged()
     }
 
     fn acknowledged(&self) -> u64 {
@@ -211,8 +233,8 @@ fn planned_fault(manifest: &Manifest) -> String {
 pub(crate) type Group<'a, T> = (&'a ExperimentName, Vec<&'a PlottedRun<T>>);
 
 /// Groups runs by experiment, in the order in which the experiments first occur.
-pub(crate) fn by_experiment<T>(runs: &[PlottedRun<T>]) -> Vec<Group<'_, T>> {
-    group_by_key(runs.iter().map(|run| (&run.experiment, run)))
+pub(crate) fn by_experiment<'a, T>(runs: impl IntoIterator<Item = &'a PlottedRun<T>>) -> Vec<Group<'a, T>> {
+    group_by_key(runs.into_iter().map(|run| (&run.experiment, run)))
 }
 
 /// Groups items by their keys, in the order in which the keys first occur.
@@ -234,31 +256,27 @@ pub(crate) fn combine_repeats<T, R>(
     across: impl Fn(&ExperimentName, bool, &[&T]) -> Vec<R>,
 ) -> Vec<Vec<R>> {
     let of_group = |(label, group): &Group<'_, T>| {
-        let has_changed = steady(group).next().is_none();
+        let has_changed = group.iter().all(|run| run.has_changes());
         let pooled = group.iter().filter(|run| has_changed || !run.has_changes());
         across(label, has_changed, &pooled.map(|run| &run.table).collect::<Vec<_>>())
     };
     by_experiment(runs).iter().map(of_group).collect()
 }
 
-/// Returns the runs in which the leader did not change.
-fn steady<'a, T>(group: &[&'a PlottedRun<T>]) -> impl Iterator<Item = &'a PlottedRun<T>> {
-    group.iter().copied().filter(|run| !run.has_changes())
+/// Returns the runs of each line: many repeats together, and then each other run. One with a leader change is never pooled.
+fn split_repeats<'a, T>(runs: &[&'a PlottedRun<T>]) -> Vec<Vec<&'a PlottedRun<T>>> {
+    let (changed, steady): (Vec<_>, Vec<_>) = runs.iter().copied().partition(|run| run.has_changes());
+    let pooled = if steady.len() >= MANY_REPEATS { steady.len() } else { 1 };
+    steady.chunks(pooled).chain(changed.chunks(1)).map(<[_]>::to_vec).collect()
 }
 
-/// Returns the windows of the first run that has any. Repeats differ only in the milliseconds of their edges.
-fn first_windows<'a, T>(group: &[&'a PlottedRun<T>]) -> &'a [(f64, f64)] {
-    group.iter().map(|run| &run.windows_s[..]).find(|windows_s| !windows_s.is_empty()).unwrap_or_default()
+/// Returns the baselines of any of these runs, each once.
+fn baselines<'a, T>(runs: &[&'a PlottedRun<T>]) -> Vec<&'a PlottedRun<T>> {
+    let all = runs.iter().flat_map(|run| &run.baselines);
+    all.map(|run| (&run.run, run.as_ref())).collect::<BTreeMap<_, _>>().into_values().collect()
 }
 
-/// Whether the median of these runs is drawn instead of each of them.
-fn is_pooled<T>(group: &[&PlottedRun<T>]) -> bool {
-    steady(group).count() >= MANY_REPEATS
-}
-
-/// Marks runs in which the leader changed.
-const DAGGER: &str = "†";
-const DAGGER_NOTE: &str = "† Leader changed; run drawn separately.";
+const DAGGER: &str = Mark::ChangedRun.symbol();
 
 /// The number of runs, and in how many of them the leader changed, as in `3 runs (1†)`.
 fn counted_runs<T>(group: &[&PlottedRun<T>]) -> String {
@@ -277,14 +295,6 @@ fn counted_repeats(counts: &[usize]) -> String {
         Some(&fewest) if fewest < most => format!("{fewest} to {most} runs"),
         _ => counted(most, "run"),
     }
-}
-
-/// Returns for each group the index of the group that is drawn behind it.
-fn backgrounds<T>(groups: &[Group<'_, T>]) -> Vec<Option<usize>> {
-    groups
-        .iter()
-        .map(|(_, runs)| groups.iter().position(|(name, _)| Some(*name) == runs[0].baseline.as_ref()))
-        .collect()
 }
 
 /// Minimum number of repeats for which a label is drawn as the median of its runs and the band between the outermost.

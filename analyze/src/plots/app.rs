@@ -10,8 +10,9 @@ use run_folder::app::{AppKind, AppOutcome};
 use run_folder::phases::Phase;
 
 use super::PlottedRun;
-use super::axis::{Tick, extent, log_ms, log_ticks};
+use super::axis::{Axis, Tick, extent, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GRID, INK, Stroke, VERMILLION, text_width};
+use super::events::Events;
 use super::heading::{Heading, Swatch};
 use super::panels::{LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, join_notes};
 use super::{Figure, Picture};
@@ -68,14 +69,14 @@ pub(crate) fn draw_svg(
     let notes = join_notes([Some(outcome.as_str()), omitted.as_deref()]);
     let title = format!("{} in {}", shortened(&summary.spec.name), run.run);
     let heading = Heading::for_figure(&title, format!("{}: {}. {outcome}", run.run, run.fault), WIDTH, figure);
+    let events = Events::new(&[run]);
     let mut heading = heading
         .context(&format!("{}; {}", run.fault, run.workload))
         .key_if(!series.is_empty(), Swatch::Symbol("•", BLUE), "request")
         .key_if(series.iter().any(|series| series.failed > 0), Swatch::Symbol("×", VERMILLION), "failed or too slow")
         .key_if(!series.is_empty(), Swatch::Line((INK, Stroke::Dashed), 0.8), "latency limit")
         .key_if(!summary.active.is_empty(), Swatch::Area(BLUE, 0.45), "active copy")
-        .key_if(!run.windows_s.is_empty(), Swatch::FAULT, "fault")
-        .fault_edge_key(!run.faults.is_empty());
+        .event_keys([&events]);
     for (kind, symbol, name) in [
         (IncidentKind::Exit, "▼", "exit"),
         (IncidentKind::Restart, "△", "restart"),
@@ -90,7 +91,7 @@ pub(crate) fn draw_svg(
     let first_s = summary.incidents.first().map_or(0.0, |incident| seconds(incident.time_ns));
     let shown_s = figure.time_axis(run.end_s.max(1e-3))?;
     let x = if figure.range.is_zoomed() { shown_s } else { (first_s.min(0.0), shown_s.1) };
-    let x_ticks = Panel::new((left, 0.0), (width, 0.0), shown_s, (0.0, 1.0)).time_ticks(10);
+    let x_ticks = Axis::new(shown_s, (left, left + width)).time_ticks();
     let too_slow = log_ms(summary.spec.too_slow.ms.into());
     let latencies = series.iter().flat_map(|series| &series.rows).map(|row| log_latency(row));
     let (lowest, highest) = extent(latencies).map_or((0.0, 0.0), |(low, high)| (low.min(too_slow), high.max(too_slow)));
@@ -105,15 +106,17 @@ pub(crate) fn draw_svg(
             let panel = Panel::new((left, top(index)), (width, PANEL_HEIGHT), x, y);
             let is_last = index + 1 == series.len() && lanes.is_empty();
             let y_ticks: Vec<Tick> = log_ticks(y).into_iter().filter(|tick| tick.label.is_some()).collect();
-            draw_background(canvas, &panel, run)?;
+            events.draw_faults(canvas, &panel)?;
+            events.draw_moments(canvas, &panel)?;
             panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: is_last, y: true })?;
             panel.line(canvas, &[(x.0, too_slow), (x.1, too_slow)], (INK, Stroke::Dashed), 0.7, 0.8)?;
             draw_requests(canvas, &panel, summary, requests)?;
         }
         if !lanes.is_empty() {
-            draw_background(canvas, &lane_panel, run)?;
+            events.draw_faults(canvas, &lane_panel)?;
             lane_panel.axes(canvas, &x_ticks, &[], Labelled { x: true, y: false })?;
-            lane_panel.leader_changes(canvas, &run.leader_changes)?;
+            events.draw_moments(canvas, &lane_panel)?;
+            events.name_leaders(canvas, &lane_panel)?;
             for (index, lane) in lanes.iter().enumerate() {
                 draw_lane(canvas, &lane_panel, lane_panel.top() + (index as f64 + 0.5) * LANE_HEIGHT, lane)?;
             }
@@ -199,11 +202,6 @@ fn describe_outcome(summary: &AppSummary) -> String {
 fn log_latency(row: &AppRow) -> f64 {
     // A request that was not sent has no latency, and would stretch the axis.
     log_ms((row.end_ns.saturating_sub(row.intended_ns) as f64 / 1e6).max(0.1))
-}
-
-fn draw_background(canvas: &Canvas<'_>, panel: &Panel, run: &PlottedRun) -> Result<()> {
-    panel.shade(canvas, &run.windows_s, 1.0)?;
-    panel.mark_faults(canvas, &run.faults)
 }
 
 fn draw_requests(canvas: &Canvas<'_>, panel: &Panel, summary: &AppSummary, series: &RequestSeries<'_>) -> Result<()> {

@@ -53,6 +53,20 @@ impl Axis {
         self.without_overhang(kept)
     }
 
+    /// Returns round ticks of a time axis, as many as have room. If it begins before 0, one of them follows 0.
+    pub(super) fn time_ticks(&self) -> Vec<Tick> {
+        let most = (((self.pixels.1 - self.pixels.0) / 45.0) as usize).clamp(6, 10);
+        let mut choices = (1..=most).rev().map(|steps| linear_ticks(self.values, steps));
+        let mut ticks = choices.find(|ticks| self.has_room_for(ticks)).unwrap_or_default();
+        if self.values.1 > 0.0 && ticks.iter().all(|tick| tick.value < 1e-9) {
+            ticks.extend(linear_ticks((0.0, self.values.1), 4).pop());
+            if !self.has_room_for(&ticks) {
+                ticks.pop();
+            }
+        }
+        self.without_overhang(ticks)
+    }
+
     /// Keeps the labelled ticks of a vertical axis that have room. On a logarithmic one, powers of ten go first.
     pub(super) fn stacked(&self, mut ticks: Vec<Tick>) -> Vec<Tick> {
         ticks.retain(|tick| tick.label.is_some() && !is_outside(tick.value, self.values));
@@ -131,6 +145,13 @@ pub(super) fn extent(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
     values.map(|value| (value, value)).reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)))
 }
 
+/// Returns a range for logarithms, with some room at both ends.
+pub(super) fn padded_extent(values: impl Iterator<Item = f64>) -> (f64, f64) {
+    let (from, to) = extent(values).unwrap_or((0.0, 1.0));
+    let room = 0.04 * (to - from).max(1.0);
+    (from - room, to + room)
+}
+
 /// log10 of milliseconds, of a microsecond at least: a logarithm has no zero.
 pub(super) fn log_ms(ms: f64) -> f64 {
     ms.max(1e-3).log10()
@@ -145,11 +166,12 @@ pub(super) fn milliseconds(log_ms: f64) -> String {
 /// Ticks at round values, at most `most` steps of them.
 pub(super) fn linear_ticks(range: (f64, f64), most: usize) -> Vec<Tick> {
     let (values, decimals) = round_values(range, most);
-    let label = |value: f64| match decimals {
-        0 => grouped(value.abs().round() as u64),
-        decimals => format!("{value:.decimals$}"),
-    };
-    values.map(|value| Tick::new(value, label(value))).collect()
+    let ticks = values.map(|value| {
+        let digits =
+            if decimals == 0 { grouped(value.abs().round() as u64) } else { format!("{:.decimals$}", value.abs()) };
+        Tick::new(value, if value < -1e-9 { format!("−{digits}") } else { digits })
+    });
+    ticks.collect()
 }
 
 /// Ticks of a logarithmic axis whose values are log10 of milliseconds. Where it shows few decades, 2 and 5 have

@@ -41,6 +41,8 @@ pub(super) const BLUE: RGBColor = RGBColor(0x00, 0x72, 0xB2);
 pub(super) const VERMILLION: RGBColor = RGBColor(0xD5, 0x5E, 0x00);
 /// Green of Okabe and Ito.
 pub(super) const GREEN: RGBColor = RGBColor(0x00, 0x9E, 0x73);
+/// Bars of failed requests.
+pub(super) const RED: RGBColor = RGBColor(0xE0, 0x3C, 0x4B);
 /// Colours of lines; the yellow of Okabe and Ito is too pale for one.
 pub(super) const SERIES: [RGBColor; 7] = [
     BLUE,

@@ -1,31 +1,34 @@
-//! Draws distributions of response time: the share of operations that took no longer, against milliseconds.
+//! Describes distributions of response time: the share of operations that took no longer, against milliseconds.
 //!
 //! On the default scale the distance is the same for each nine: p90, p99, p99.9. Slow members show in the tail, and
 //! little below the median. Distributions are over all operations that were due: a curve ends, with a cross, where
 //! those without an answer begin. Over the acknowledged ones alone, a cluster that loses every slow operation would
 //! look fast.
 
+use std::collections::BTreeMap;
+
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::axis::{Tick, extent, is_outside, linear_ticks, log_ms, log_ticks};
-use super::canvas::{Anchor, BLUE, FAULT_EDGE, Font, GREEN, GRID, INK, LineStyle, Stroke, VERMILLION};
-use super::heading::{Heading, Swatch};
-use super::panels::TICK;
-use super::scale::Domain;
-use super::sections::{PanelTitle, Sections, Shape, left_of};
-use super::{DAGGER, PlottedRun, by_experiment, compact_count, counted_runs, distinct, grouped};
-use super::{Figure, Picture, YLimits};
+use super::axis::{Tick, is_outside, linear_ticks, log_ms};
+use super::canvas::{BLUE, FAULT_EDGE, GREEN, Stroke, VERMILLION};
+use super::heading::Heading;
+use super::legend::Pen;
+use super::lines::{Graph, LinePlot, Measure, XAxis};
+use super::marks::Mark;
+use super::titles::{Arrangement, PanelName};
+use super::{Figure, Picture, PlottedRun, YLimits, compact_count, counted_runs, distinct, group_by_key, grouped};
 use crate::Result;
+use crate::tables::cdf::total_kind;
 
-/// Phases and their line styles, the same in every picture; `all` is a run without a fault.
-const PHASES: [(&str, LineStyle); 4] = [
-    ("before", (BLUE, Stroke::Dashed)),
-    ("during", (VERMILLION, Stroke::Solid)),
-    ("after", (GREEN, Stroke::Dotted)),
-    ("all", (FAULT_EDGE, Stroke::Solid)),
+/// Phases and their pens, the same in every picture; `all` is a run without a fault.
+const PHASES: [(&str, Pen); 4] = [
+    ("before", Pen { stroke: Stroke::Dashed, ..Pen::solid(BLUE, 1.5) }),
+    ("during", Pen::solid(VERMILLION, 1.5)),
+    ("after", Pen { stroke: Stroke::Dotted, ..Pen::solid(GREEN, 1.5) }),
+    ("all", Pen::solid(FAULT_EDGE, 1.5)),
 ];
-const REFERENCE: LineStyle = (FAULT_EDGE, Stroke::DashDotted);
+const REFERENCE: Pen = Pen { stroke: Stroke::DashDotted, ..Pen::solid(FAULT_EDGE, 1.4) };
 const CAPTION: &str =
     "One line per run and phase, up to the highest percentile that has enough samples. n: scheduled operations.";
 /// Shares that have ticks; all but the last are also in the description.
@@ -89,168 +92,155 @@ pub(crate) fn draw_svg(
     scale: Scale,
     figure: &Figure,
 ) -> Result<Picture> {
-    let subject = &figure.subject;
-    let curves = runs.iter().map(|run| curves(&run.table, scale)).collect::<Result<Vec<_>>>()?;
-    let reference = |(run, table): (&PlottedRun<_>, &Option<DataFrame>)| match table {
-        Some(table) if !run.windows_s.is_empty() => Ok(points(&rows(table, "response_due")?, scale)),
-        _ => Ok(Points::new()),
-    };
-    let references = runs.iter().zip(references).map(reference).collect::<Result<Vec<_>>>()?;
-    let mut description = format!("Response time distributions for {subject}.");
-    for (run, curves) in runs.iter().zip(&curves) {
-        description += &format!(" {}{}", run.described(), curves.iter().map(Curve::described).collect::<String>());
+    let all = runs.iter().zip(references).map(|(run, reference)| RunCurves::new(run, reference.as_ref(), scale));
+    let all = all.collect::<Result<Vec<_>>>()?;
+    let mut description = format!("Response time distributions for {}.", figure.subject);
+    for RunCurves { run, phases, .. } in &all {
+        description += &format!(" {}", run.described());
+        description.extend(PHASES.iter().filter_map(|(phase, _)| phases.get(phase)?.describe(phase)));
     }
     let mut heading = Heading::from_runs("Latency distribution", runs, description, figure);
-    for (phase, style) in PHASES {
-        let is_drawn = curves.iter().flatten().any(|curve| curve.phase == phase);
-        heading = heading.key_if(is_drawn, Swatch::Line(style, 2.0), if phase == "all" { "whole run" } else { phase });
+    for (phase, pen) in PHASES {
+        let is_drawn = all.iter().any(|curves| curves.phases.contains_key(phase));
+        heading = heading.key_if(is_drawn, pen.swatch(), if phase == "all" { "whole run" } else { phase });
     }
-    let has_reference = references.iter().any(|points| !points.is_empty());
-    let has_unanswered = curves.iter().flatten().any(|curve| curve.unanswered_from.is_some());
-    let heading = heading
-        .key_if(has_reference, Swatch::Line(REFERENCE, 2.0), "baselines (geometric mean)")
-        .key_if(has_unanswered, Swatch::Symbol("×", INK), "the rest failed or timed out")
-        .key_if(runs.iter().any(PlottedRun::has_changes), Swatch::Symbol(DAGGER, INK), "leader changed");
+    let has_reference = all.iter().any(|curves| curves.reference.is_some());
+    let heading = heading.key_if(has_reference, REFERENCE.swatch(), "baselines (geometric mean)");
+    let experiments = group_by_key(all.iter().map(|curves| (&curves.run.experiment, curves)));
+    let names: Vec<_> = experiments.iter().map(|(_, repeats)| name_panel(repeats)).collect();
+    let graphs = experiments.iter().map(|(_, repeats)| describe_graph(repeats, scale)).collect();
+    LinePlot::new(Arrangement::by_family(&names, figure), XAxis::ResponseTime, graphs, figure)?.draw(heading, CAPTION)
+}
 
-    let groups = by_experiment(runs);
-    let all = || curves.iter().flatten().map(|curve| &curve.points).chain(&references).flatten();
-    let (from, to) = extent(all().map(|point| point.0)).unwrap_or((0.0, 1.0));
-    let room = 0.03 * (to - from).max(0.3);
-    let y = scale.range(all().map(|point| point.1), figure.y_limits)?;
-    let heading = heading.clip_keys(y, all().map(|point| point.1));
-    let x = Domain::for_logarithms((from - room, to + room), YLimits::default(), figure.x_scale)?;
-    let y_ticks = scale.ticks(y);
-    let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
-    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
-    layout.draw(&heading, ("response time (ms)", Some("percentile")), CAPTION, |canvas, at, panel, labelled| {
-        let (label, group) = &groups[at];
-        let x_ticks = panel.x.spaced(x.ticks(log_ticks));
-        for tick in &x_ticks {
-            panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8)?;
+struct RunCurves<'a> {
+    run: &'a PlottedRun<DataFrame>,
+    phases: BTreeMap<&'a str, Curve>,
+    reference: Option<Curve>,
+}
+
+impl<'a> RunCurves<'a> {
+    fn new(run: &'a PlottedRun<DataFrame>, reference: Option<&DataFrame>, scale: Scale) -> Result<Self> {
+        let mut phases = read_curves(&run.table, scale)?;
+        // The whole run is drawn only if it has no parts.
+        if phases.len() > 1 {
+            phases.remove("all");
         }
-        panel.axes(canvas, &x_ticks, &y_ticks, labelled)?;
-        let own = || runs.iter().zip(&curves).zip(&references).filter(|((run, _), _)| run.experiment == **label);
-        // Repeats share their baselines, unless several machines made them.
-        for points in distinct(own().map(|(_, points)| points).filter(|points| !points.is_empty())) {
-            panel.clipped_line(canvas, points, REFERENCE, 1.0, 1.4)?;
-        }
-        let (alpha, width) = if group.len() > 1 { (0.8, 1.1) } else { (1.0, 1.5) };
-        let of_phase = |phase: &'static str| {
-            let all = own().flat_map(|((run, curves), _)| curves.iter().map(move |curve| (run, curve)));
-            all.filter(move |(_, curve)| curve.phase == phase)
+        let reference = match reference {
+            Some(table) if !run.windows_s.is_empty() => read_curves(table, scale)?.remove("all"),
+            _ => None,
         };
-        // What was during the fault lies on top.
-        let mut phases = PHASES;
-        phases.sort_by_key(|(phase, _)| *phase == "during");
-        for (phase, style) in phases {
-            for (run, curve) in of_phase(phase) {
-                panel.clipped_line(canvas, &curve.points, style, alpha, width)?;
-                for (point, words) in &curve.named {
-                    canvas.hint_at(panel.at(*point), &format!("{phase}: {words}"));
-                }
-                let Some(&end) = curve.points.last() else { continue };
-                let (x, y) = panel.at(end);
-                if curve.unanswered_from.is_some() {
-                    canvas.cross((x, y), 3.4, style.0)?;
-                }
-                if run.has_changes() {
-                    canvas.text((x + 5.0, y), Anchor::Left, Font { colour: style.0, ..TICK }, DAGGER)?;
-                }
+        Ok(Self { run, phases, reference })
+    }
+}
+
+fn describe_graph(repeats: &[&RunCurves<'_>], scale: Scale) -> Graph {
+    let mut graph = Graph::new(Measure::Percentile(scale));
+    // Repeats share their baselines, unless several machines made them.
+    for points in distinct(repeats.iter().flat_map(|curves| &curves.reference).map(|curve| &curve.points)) {
+        graph.add_path(REFERENCE, points);
+    }
+    // The time of the fault lies on top.
+    let mut phases = PHASES;
+    phases.sort_by_key(|(phase, _)| *phase == "during");
+    for (phase, pen) in phases {
+        for curves in repeats {
+            let Some(curve) = curves.phases.get(phase) else { continue };
+            curve.add_to(&mut graph, phase, if repeats.len() > 1 { Pen { width: 1.0, ..pen } } else { pen });
+            if curves.run.has_changes() {
+                graph.add_mark(Mark::ChangedRun, curve.end(), pen.colour);
             }
         }
-        let due = PHASES.map(|(phase, _)| of_phase(phase).map(|(_, curve)| curve.operations).reduce(|a, b| a + b));
-        let total = compact_count(due.iter().flatten().sum());
-        let due: Vec<String> = due.into_iter().flatten().map(compact_count).collect();
-        let runs = counted_runs(group);
-        Ok(vec![format!("{runs}, n = {}", due.join("/")), format!("{runs}, n = {total}"), runs])
-    })
-}
-
-/// log10 of milliseconds against the place of the share.
-pub(super) type Points = Vec<(f64, f64)>;
-
-/// One phase of one run.
-struct Curve {
-    phase: &'static str,
-    /// Operations that were due.
-    operations: u64,
-    points: Points,
-    /// The first share that falls among operations without an answer.
-    unanswered_from: Option<f64>,
-    /// Points with names, in words.
-    named: Vec<((f64, f64), String)>,
-}
-
-/// The curves of one run; the whole run is drawn where it has no parts.
-fn curves(table: &DataFrame, scale: Scale) -> Result<Vec<Curve>> {
-    let rows = rows(table, "response_due")?;
-    let of_phase = |(phase, _): (&'static str, _)| {
-        let own: Vec<Row<'_>> = rows.iter().copied().filter(|row| row.phase == phase).collect();
-        let named = |row: &Row<'_>| {
-            let (_, name) = NAMED[..4].iter().find(|(fraction, _)| *fraction == row.fraction)?;
-            Some((row.point(scale)?, format!("{name} {:.3} ms", row.value_ms?)))
-        };
-        Some(Curve {
-            phase,
-            operations: own.first()?.operations,
-            points: points(&own, scale),
-            unanswered_from: own.iter().find(|row| row.value_ms.is_none()).map(|row| row.fraction),
-            named: own.iter().filter_map(named).collect(),
-        })
-    };
-    let mut curves: Vec<Curve> = PHASES.into_iter().filter_map(of_phase).collect();
-    if curves.len() > 1 {
-        curves.retain(|curve| curve.phase != "all");
     }
-    Ok(curves)
+    graph
+}
+
+fn name_panel<'a>(repeats: &[&RunCurves<'a>]) -> PanelName<'a> {
+    let due = PHASES.iter().filter_map(|(phase, _)| {
+        repeats.iter().filter_map(|curves| Some(curves.phases.get(phase)?.operations)).reduce(|a, b| a + b)
+    });
+    let total = compact_count(due.clone().sum());
+    let by_phase = due.map(compact_count).collect::<Vec<_>>().join("/");
+    let runs: Vec<_> = repeats.iter().map(|curves| curves.run).collect();
+    let count = counted_runs(&runs);
+    PanelName::new(&runs, vec![format!("{count}, n = {by_phase}"), format!("{count}, n = {total}"), count])
+}
+
+/// log10 of milliseconds against the position of the share.
+type Point = (f64, f64);
+
+/// One distribution.
+#[derive(Default)]
+pub(super) struct Curve {
+    pub(super) points: Vec<Point>,
+    /// Operations that were due; 0 if that is not known.
+    operations: u64,
+    /// The first share that falls among the failed operations.
+    failed_from: Option<f64>,
+    /// The usual percentiles, with their values as text.
+    named: Vec<(Point, String)>,
 }
 
 impl Curve {
-    fn described(&self) -> String {
-        if self.operations == 0 {
-            return String::new();
+    /// Takes ascending shares with their milliseconds, which failed operations lack.
+    pub(super) fn new(quantiles: &[(f64, Option<f64>)], scale: Scale) -> Self {
+        let mut curve = Self::default();
+        quantiles.iter().for_each(|&(fraction, value_ms)| curve.push(fraction, value_ms, scale));
+        curve
+    }
+
+    fn push(&mut self, fraction: f64, value_ms: Option<f64>, scale: Scale) {
+        let Some(value_ms) = value_ms else {
+            self.failed_from.get_or_insert(fraction);
+            return;
+        };
+        let Some(position) = scale.place(fraction) else { return };
+        self.points.push((log_ms(value_ms), position));
+        if let Some((_, name)) = NAMED[..4].iter().find(|(named, _)| *named == fraction) {
+            self.named.push((self.end(), format!("{name} {value_ms:.3} ms")));
         }
-        let end = self.unanswered_from.map(|share| format!("no response above p{:.2}", share * 100.0));
-        let words: Vec<String> = self.named.iter().map(|(_, words)| words.clone()).chain(end).collect();
-        format!(" {} ({} operations): {}.", self.phase, grouped(self.operations), words.join(", "))
+    }
+
+    /// If all requests failed, the curve ends in the lower right corner.
+    fn end(&self) -> Point {
+        self.points.last().copied().unwrap_or((f64::INFINITY, 0.0))
+    }
+
+    pub(super) fn add_to(&self, graph: &mut Graph, name: &str, pen: Pen) {
+        graph.add_path(pen, &self.points);
+        for (point, text) in &self.named {
+            graph.add_hint(*point, format!("{name}: {text}"));
+        }
+        if self.failed_from.is_some() {
+            graph.add_mark(Mark::RestFailed, self.end(), pen.colour);
+        }
+    }
+
+    fn describe(&self, phase: &str) -> Option<String> {
+        let end = self.failed_from.map(|share| format!("no response above p{:.2}", share * 100.0));
+        let texts: Vec<String> = self.named.iter().map(|(_, text)| text.clone()).chain(end).collect();
+        (self.operations > 0)
+            .then(|| format!(" {phase} ({} operations): {}.", grouped(self.operations), texts.join(", ")))
     }
 }
 
-/// A row of a distribution.
-#[derive(Clone, Copy)]
-pub(super) struct Row<'a> {
-    pub(super) phase: &'a str,
-    operations: u64,
-    fraction: f64,
-    value_ms: Option<f64>,
-}
-
-impl Row<'_> {
-    fn point(&self, scale: Scale) -> Option<(f64, f64)> {
-        Some((log_ms(self.value_ms?), scale.place(self.fraction)?))
-    }
-}
-
-pub(super) fn points(rows: &[Row<'_>], scale: Scale) -> Points {
-    rows.iter().filter_map(|row| row.point(scale)).collect()
-}
-
-/// The rows of the main kind and one time.
-pub(super) fn rows<'a>(table: &'a DataFrame, time: &str) -> Result<Vec<Row<'a>>> {
-    let text = |name: &str| -> PolarsResult<&StringChunked> { table.column(name)?.str() };
-    let (kinds, times) = (text("kind")?, text("time")?);
-    let (fractions, values_ms) = (table.column("fraction")?.f64()?, table.column("value_ms")?.f64()?);
+/// Returns the response times of all operations that were due, by phase.
+pub(super) fn read_curves(table: &DataFrame, scale: Scale) -> Result<BTreeMap<&str, Curve>> {
+    let total = total_kind(table)?;
+    let kinds = table.column("kind")?.str()?;
+    let times = table.column("time")?.str()?;
+    let values_ms = table.column("value_ms")?.f64()?;
     // The mean over baselines is one of whole runs, and does not count operations.
-    let (phases, operations) = (text("phase").ok(), table.column("operations").and_then(|column| column.u64()).ok());
-    let main = crate::tables::cdf::total_kind(table)?;
-    let of_row = |row: usize| {
-        let is_wanted = kinds.get(row) == Some(main) && times.get(row) == Some(time);
-        Some(Row {
-            phase: phases.map_or(Some("all"), |phases| phases.get(row)).filter(|_| is_wanted)?,
-            operations: operations.and_then(|column| column.get(row)).unwrap_or(0),
-            fraction: fractions.get(row)?,
-            value_ms: values_ms.get(row),
-        })
-    };
-    Ok((0..table.height()).filter_map(of_row).collect())
+    let phases = table.column("phase").and_then(Column::str).ok();
+    let operations = table.column("operations").and_then(Column::u64).ok();
+    let mut curves: BTreeMap<&str, Curve> = BTreeMap::new();
+    for (row, fraction) in table.column("fraction")?.f64()?.into_no_null_iter().enumerate() {
+        let phase = phases.and_then(|column| column.get(row)).unwrap_or("all");
+        let is_drawn = PHASES.iter().any(|(drawn, _)| *drawn == phase);
+        if is_drawn && kinds.get(row) == Some(total) && times.get(row) == Some("response_due") {
+            let curve = curves.entry(phase).or_default();
+            curve.operations = operations.and_then(|column| column.get(row)).unwrap_or(0);
+            curve.push(fraction, values_ms.get(row), scale);
+        }
+    }
+    Ok(curves)
 }

@@ -6,7 +6,7 @@ use polars::prelude::DataFrame;
 
 use super::axis::{Axis, Tick, extent, factor_ticks, log_ticks, percent_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, INK, Stroke, VERMILLION, elided, text_width};
-use super::cdf::{self, Points, Scale};
+use super::cdf::{self, Scale};
 use super::distinct;
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
@@ -287,19 +287,18 @@ fn ticks_of_shares(axis: &Axis) -> Vec<Tick> {
 /// The lines of one phase: whether they are of B, and their points.
 struct Overlay {
     phase: &'static str,
-    lines: Vec<(bool, Points)>,
+    lines: Vec<(bool, Vec<(f64, f64)>)>,
 }
 
 fn overlays((a, b): (&[DataFrame], &[DataFrame])) -> Result<Vec<Overlay>> {
     let tables = a.iter().map(|table| (false, table)).chain(b.iter().map(|table| (true, table)));
     let tables =
-        tables.map(|(is_b, table)| Ok((is_b, cdf::rows(table, "response_due")?))).collect::<Result<Vec<_>>>()?;
+        tables.map(|(is_b, table)| Ok((is_b, cdf::read_curves(table, Scale::Nines)?))).collect::<Result<Vec<_>>>()?;
     let mut overlays: Vec<Overlay> = Vec::new();
     for phase in ["before", "during", "after", "all"] {
         let mut lines = Vec::new();
-        for (is_b, rows) in &tables {
-            let rows: Vec<_> = rows.iter().copied().filter(|row| row.phase == phase).collect();
-            lines.push((*is_b, cdf::points(&rows, Scale::Nines)));
+        for (is_b, curves) in &tables {
+            lines.extend(curves.get(phase).map(|curve| (*is_b, curve.points.clone())));
         }
         lines.retain(|(_, points)| !points.is_empty());
         let has_both = lines.iter().any(|(is_b, _)| *is_b) && lines.iter().any(|(is_b, _)| !is_b);

@@ -149,6 +149,11 @@ impl Figure {
         Domain::for_logarithms(default, self.y_limits, self.y_scale)
     }
 
+    /// Returns the x axis for values that are log10 of what it shows.
+    pub(super) fn log_x_domain(&self, range: (f64, f64)) -> Result<Domain> {
+        Domain::for_logarithms(range, YLimits::default(), self.x_scale)
+    }
+
     /// Whether an x axis with these distinct, ascending values is logarithmic. By default it is if half of them would
     /// crowd into the first tenth of a linear one.
     pub(super) fn has_log_x(&self, values: &[f64]) -> Result<bool> {

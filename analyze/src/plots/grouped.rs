@@ -7,13 +7,14 @@ use findings::text::enumerate;
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
-use self::values::Measure;
+use self::values::{Content, Facet, LineRows};
 use super::cdf::Scale;
 use super::heading::Heading;
-use super::lines::legend::{Entry, Legend, LineKey, Series};
-use super::lines::{Chart, Facet, LinePlot, Row};
+use super::legend::{Entry, Legend, LineKey, Series};
+use super::lines::{LinePlot, XAxis};
 use super::panels::{WIDTH, join_notes};
 use super::throughput::describe_failures;
+use super::titles::{Arrangement, Title};
 use super::{Figure, Picture, PlottedRun, counted, counted_repeats, distinct, group_by_key, shared};
 use crate::grouped::{Grouping, cell_text};
 use crate::sql::factors::Factor;
@@ -24,6 +25,20 @@ use crate::{Error, Message, OptionName, Result};
 /// Limits beyond which a picture cannot be read.
 pub(crate) const LINES_MAX: usize = 20;
 const ROWS_MAX: usize = 100;
+
+/// The kinds of plots that have groups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Chart {
+    Latency,
+    Throughput,
+    Cdf(Scale),
+}
+
+/// A row of panels.
+struct Row {
+    title: Title,
+    facets: Vec<Facet>,
+}
 
 /// The data of a plot with `--by` or `--where`.
 pub(crate) struct GroupedPlot<'a> {
@@ -53,12 +68,17 @@ impl GroupedPlot<'_> {
                 + OptionName::By;
             return Err(Error::usage(Message::from(problem) + advice));
         }
+        let (subject, x) = match self.chart {
+            Chart::Latency => ("Latency", XAxis::time("scheduled time", self.runs(), figure)?),
+            Chart::Throughput => ("Throughput", XAxis::time("time", self.runs(), figure)?),
+            Chart::Cdf(_) => ("Latency distribution", XAxis::ResponseTime),
+        };
         let title = match &self.line_keys()[..] {
-            [] => self.chart.title().to_owned(),
+            [] => subject.to_owned(),
             keys => {
                 let keys: Vec<_> =
                     keys.iter().map(|&key| Factor::find(key).map_or(key.replace('_', " "), Factor::title)).collect();
-                format!("{} by {}", self.chart.title(), keys.join(" and "))
+                format!("{subject} by {}", keys.join(" and "))
             }
         };
         let workload = &figure.workload;
@@ -67,17 +87,28 @@ impl GroupedPlot<'_> {
         let description = format!("{title}, {context}. Lines: {}.", names.join("; "));
         let heading =
             legend.add_keys(Heading::for_figure(&title, description, WIDTH, &figure.compact()).context(&context));
-        let y_title = match self.metrics {
-            [metric] => format!("{} (ms)", metric.title()),
-            [] if self.chart == Chart::Throughput && rows.iter().any(|row| row.facets.len() > 1) => {
-                "requests per second".to_owned()
-            }
-            _ => self.chart.y_title().to_owned(),
-        };
         let empty = self.pools.iter().zip(&self.tables).filter(|(_, table)| table.height() == 0).map(|(pool, _)| pool);
         let notes =
             join_notes([Some(&self.notes(&rows, figure)), list_pools("No matching requests", empty).as_deref()]);
-        LinePlot { chart: self.chart, y_title, rows }.draw(heading, notes.trim())
+        let arrangement = Arrangement::in_rows(rows.iter().map(|row| (&row.title, row.facets.len())));
+        let graphs = rows.into_iter().flat_map(|row| row.facets).map(|facet| facet.graph).collect();
+        let mut plot = LinePlot::new(arrangement, x, graphs, figure)?;
+        if let [metric] = self.metrics {
+            plot.main.title = format!("{} (ms)", metric.title());
+        } else if self.chart == Chart::Throughput && plot.arrangement.columns > 1 {
+            plot.main.title = "requests per second".to_owned();
+        }
+        plot.draw(heading, notes.trim())
+    }
+
+    /// Returns a panel with these lines for each named content.
+    fn facets(&self, contents: Vec<(String, Content)>, lines: &[LineRows<'_>], figure: &Figure) -> Result<Vec<Facet>> {
+        let facets = contents.into_iter().map(|(name, content)| {
+            let mut facet = content.read(lines, self.bin_s)?;
+            facet.graph.remark.extend((!name.is_empty()).then(|| figure.wording.name(&name)));
+            Ok(facet)
+        });
+        facets.collect()
     }
 
     fn runs(&self) -> impl Iterator<Item = &PlottedRun> + Clone {
@@ -103,16 +134,18 @@ impl GroupedPlot<'_> {
             let baselines =
                 entries.iter().filter(|entry| is_split && self.pools[entry.index].has_role(Role::Baseline)).count();
             check_line_count(entries.len() - baselines, &self.line_keys())?;
-            let mut row = Row { title: family.replace('#', "*"), ..Row::default() };
-            for (title, measure) in self.measures() {
-                let lines = entries.iter().map(|entry| {
-                    let pool = &self.pools[entry.index];
-                    let measure = measure.in_phase(self.compared_phase(pool));
-                    measure.line(&self.tables[entry.index], entry, &pool.runs, self.bin_s)
-                });
-                row.facets.push(Facet { title, lines: lines.collect::<PolarsResult<_>>()? });
-            }
-            rows.push(row);
+            let lines = entries.into_iter().map(|entry| {
+                let pool = &self.pools[entry.index];
+                LineRows {
+                    entry,
+                    runs: &pool.runs,
+                    rows: &self.tables[entry.index],
+                    phase: Some(self.compared_phase(pool)),
+                }
+            });
+            let mut title = Title::default();
+            title.bold.extend(is_split.then(|| figure.wording.name(&family.replace('#', "*"))));
+            rows.push(Row { title, facets: self.facets(self.contents(), &lines.collect::<Vec<_>>(), figure)? });
         }
         Ok((legend, rows))
     }
@@ -160,58 +193,52 @@ impl GroupedPlot<'_> {
 
         let mut rows = Vec::new();
         for (index, pool) in self.pools.iter().enumerate().filter(|(index, _)| self.tables[*index].height() > 0) {
-            let mut row = Row {
-                title: pool.name.clone(),
-                subtitle: faults[index].clone().unwrap_or_default(),
-                facets: Vec::new(),
-            };
-            if faults_differ {
-                std::mem::swap(&mut row.title, &mut row.subtitle);
-            }
-            for (title, measure) in self.group_measures(&self.tables[index])? {
-                let lines = legend.entries.iter().filter_map(|entry| {
-                    let (_, rows) = groups[index].iter().find(|(name, _)| *name == names[entry.index])?;
-                    Some(measure.line(rows, entry, &pool.runs, self.bin_s))
-                });
-                row.facets.push(Facet { title, lines: lines.collect::<PolarsResult<_>>()? });
-            }
-            rows.push(row);
+            let fault = faults[index].as_deref().unwrap_or_default();
+            let texts = if faults_differ { [fault, &pool.name] } else { [&pool.name, fault] };
+            let [bold, plain] = texts.map(|text| vec![figure.wording.name(text)]);
+            let lines = legend.entries.iter().filter_map(|entry| {
+                let (_, rows) = groups[index].iter().find(|(name, _)| *name == names[entry.index])?;
+                Some(LineRows { entry, runs: &pool.runs, rows, phase: None })
+            });
+            let facets = self.facets(self.group_contents(&self.tables[index])?, &lines.collect::<Vec<_>>(), figure)?;
+            rows.push(Row { title: Title { bold, plain, ..Title::default() }, facets });
         }
         Ok((legend, rows))
     }
 
     /// Returns the title and the content of each panel of a row.
-    fn measures(&self) -> Vec<(String, Measure)> {
+    fn contents(&self) -> Vec<(String, Content)> {
         match (self.chart, self.metrics) {
-            (Chart::Throughput, _) => vec![(String::new(), Measure::Throughput)],
-            (Chart::Cdf(scale), _) => vec![(String::new(), Measure::Distribution(scale, None))],
-            (Chart::Latency, &[metric]) => vec![(String::new(), Measure::Latency(metric))],
+            (Chart::Throughput, _) => vec![(String::new(), Content::Throughput)],
+            (Chart::Cdf(scale), _) => vec![(String::new(), Content::Distribution(scale, None))],
+            (Chart::Latency, &[metric]) => vec![(String::new(), Content::Latency(metric))],
             (Chart::Latency, metrics) => {
-                metrics.iter().map(|&metric| (metric.title(), Measure::Latency(metric))).collect()
+                metrics.iter().map(|&metric| (metric.title(), Content::Latency(metric))).collect()
             }
         }
     }
 
-    /// As [`Self::measures`], for the groups of one pool.
-    fn group_measures(&self, table: &DataFrame) -> PolarsResult<Vec<(String, Measure)>> {
+    /// As [`Self::contents`], for the groups of one pool.
+    fn group_contents(&self, table: &DataFrame) -> PolarsResult<Vec<(String, Content)>> {
         let is_by_outcome = ["outcome", "error"].iter().any(|key| self.grouping.has(key) || self.filters_by(key));
         Ok(match self.chart {
             // The share of failures is always 0 or 1 in such groups, so only a rate shows how many there were.
             Chart::Throughput if is_by_outcome && table.column("not_ok_share")?.f64()?.max() > Some(0.0) => vec![
-                ("acknowledged".to_owned(), Measure::Throughput),
-                ("failed, timed out or not sent".to_owned(), Measure::FailureRate),
+                ("acknowledged".to_owned(), Content::Throughput),
+                ("failed, timed out or not sent".to_owned(), Content::FailureRate),
             ],
             Chart::Cdf(scale) if !self.grouping.has("phase") => {
                 let recorded = distinct(table.column("phase")?.str()?.iter().flatten());
                 let phases = ["before", "during", "after", "all"].into_iter().filter(|phase| recorded.contains(phase));
-                phases.map(|phase| (phase.to_owned(), Measure::Distribution(scale, Some(phase)))).collect()
+                phases.map(|phase| (phase.to_owned(), Content::Distribution(scale, Some(phase)))).collect()
             }
-            _ => self.measures(),
+            _ => self.contents(),
         })
     }
 
     fn notes(&self, rows: &[Row], figure: &Figure) -> String {
-        let lines: Vec<_> = rows.iter().flat_map(|row| &row.facets).flat_map(|facet| &facet.lines).collect();
+        let mut facets = rows.iter().flat_map(|row| &row.facets);
+        let has_gaps = facets.clone().any(|facet| facet.has_gaps);
         let counts: Vec<usize> = self.pools.iter().map(|pool| pool.runs.len()).collect();
         let repeats = counted_repeats(&counts);
         let is_pooled = counts.iter().any(|&count| count > 1);
@@ -225,12 +252,12 @@ impl GroupedPlot<'_> {
             }
             Chart::Latency => join_notes([
                 pooled.as_deref(),
-                lines.iter().any(|line| !line.failures.is_empty()).then_some("Failures count as the deadline."),
-                lines.iter().any(|line| line.has_gaps()).then_some("Gaps: no matching request was due."),
+                facets.any(|facet| facet.has_failures).then_some("Failures count as the deadline."),
+                has_gaps.then_some("Gaps: no matching request was due."),
                 self.metrics.contains(&Metric::P99).then_some("Below 100 requests in a bin, p99 is the maximum."),
             ]),
             Chart::Cdf(scale) => {
-                let is_cut = scale == Scale::Nines || lines.iter().any(|line| line.points().is_empty());
+                let is_cut = scale == Scale::Nines || has_gaps;
                 let is_during =
                     self.key.is_some() && self.pools.iter().any(|pool| self.compared_phase(pool) == "during");
                 let whole = list_pools(

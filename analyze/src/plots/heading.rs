@@ -2,9 +2,9 @@
 
 use plotters::style::RGBColor;
 
-use super::axis::is_outside;
-use super::canvas::{Anchor, Canvas, FAULT, Font, GREEN, INK, LineStyle, draw, text_width, wrapped_anywhere};
-use super::panels::{FAULT_BOUND, MARGIN, NOTE, NOTE_LINE, SUBTITLE};
+use super::canvas::{Anchor, Canvas, FAULT, Font, INK, LineStyle, draw, text_width, wrapped_anywhere};
+use super::marks::{Mark, Side};
+use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE};
 use super::{Figure, Picture, PlottedRun, counted, distinct, shared, warnings};
 use crate::Result;
 
@@ -23,10 +23,6 @@ pub(super) enum Swatch {
     /// A colour and its opacity.
     Area(RGBColor, f64),
     Symbol(&'static str, RGBColor),
-    /// The mark of data outside the axis.
-    Arrowhead {
-        is_upward: bool,
-    },
     /// For a title within the legend.
     None,
 }
@@ -38,7 +34,7 @@ impl Swatch {
     fn width(self) -> f64 {
         match self {
             Self::Line(..) | Self::Area(..) => 27.0,
-            Self::Symbol(..) | Self::Arrowhead { .. } => 16.0,
+            Self::Symbol(..) => 16.0,
             Self::None => 0.0,
         }
     }
@@ -51,9 +47,6 @@ impl Swatch {
                 canvas.polygon(&[(x, y - 6.0), (right, y - 6.0), (right, y + 6.0), (x, y + 6.0)], colour, alpha)
             }
             Self::None => Ok(()),
-            Self::Arrowhead { is_upward } => {
-                canvas.arrowhead((x + 6.0, if is_upward { y - 2.5 } else { y + 2.5 }), is_upward, INK)
-            }
             Self::Symbol(symbol, colour) => canvas.text((x + 6.0, y), Anchor::Middle, Font::new(13.0, colour), symbol),
         }
     }
@@ -196,36 +189,19 @@ impl Heading {
         if is_drawn { self.key(swatch, text) } else { self }
     }
 
+    /// Explains each of these marks once.
+    pub(super) fn marks(self, marks: impl IntoIterator<Item = Mark>) -> Self {
+        distinct(marks.into_iter()).into_iter().fold(self, |heading, mark| heading.mark_if(true, mark, ""))
+    }
+
+    /// Explains a mark. `detail` follows its meaning, as in `(excluded from curve)`.
+    pub(super) fn mark_if(self, is_drawn: bool, mark: Mark, detail: &str) -> Self {
+        self.key_if(is_drawn, Swatch::Symbol(mark.symbol(), INK), format!("{} {detail}", mark.meaning()).trim_end())
+    }
+
     /// Explains the marks of values that lie outside the range of the y axis, if there are any.
     pub(super) fn clip_keys(self, range: (f64, f64), values: impl Iterator<Item = f64>) -> Self {
-        let sides = distinct(values.filter(|&value| is_outside(value, range)).map(|value| value > range.1));
-        let text = if sides.len() > 1 { "above or below the axis" } else { "off the axis" };
-        self.key_if(!sides.is_empty(), Swatch::Arrowhead { is_upward: sides.contains(&true) }, text)
-    }
-
-    /// Adds the legend entries that plots over time share.
-    pub(super) fn event_keys<T>(self, runs: &[PlottedRun<T>]) -> Self {
-        let has_fault =
-            runs.iter().flat_map(|run| &run.windows_s).any(|&window_s| self.figure.range.overlaps(window_s));
-        let has_changes = runs
-            .iter()
-            .flat_map(|run| &run.leader_changes)
-            .any(|change| self.figure.range.overlaps((change.at_s, change.at_s)));
-        self.key_if(has_fault, Swatch::FAULT, "fault")
-            .fault_edge_key(runs.iter().any(|run| !run.faults.is_empty()))
-            .key_if(has_changes, Swatch::Symbol("▼", INK), "leader change")
-    }
-
-    pub(super) fn fault_edge_key(self, is_drawn: bool) -> Self {
-        self.key_if(is_drawn, Swatch::Line(FAULT_BOUND, 1.0), "start or end of one fault")
-    }
-
-    pub(super) fn reelection_key<T>(self, runs: &[PlottedRun<T>]) -> Self {
-        self.key_if(
-            runs.iter().any(|run| !run.reelections_s.is_empty()),
-            Swatch::Symbol("▼", GREEN),
-            "leader re-elected",
-        )
+        self.marks(values.filter_map(|value| Side::find(value, range)).min().map(Mark::Outside))
     }
 
     fn legend_top(&self) -> f64 {

@@ -1,242 +1,191 @@
-//! Draws several lines on one axis: the overlay of throughput, and the plots of `--by` and `--where`.
+//! The renderer for lines over time and for distributions.
+//!
+//! A kind of plot describes each panel as a [`Graph`], in seconds, milliseconds and rates. [`LinePlot::draw`] chooses the
+//! axes, explains the marks, and lays the panels out.
 
-mod chart;
+mod bins;
+mod graph;
 mod lanes;
-pub(crate) mod legend;
-mod line;
+mod measure;
+mod overlay;
+mod paint;
 
-pub(crate) use chart::Chart;
-pub(super) use line::{Bin, Line, Trace};
+pub(super) use bins::{Bin, Spread};
+pub(super) use graph::{Graph, RANGE_ALPHA};
+pub(super) use lanes::{Lane, LaneKind, Lanes};
+pub(super) use measure::Measure;
+pub(super) use overlay::overlay;
 
-use self::lanes::Lanes;
-use self::line::distinct_windows;
-use super::canvas::{Anchor, Canvas, GRID, INK, text_width, wrapped_anywhere};
-use super::heading::{Heading, Swatch};
-use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE_LINE, Panel, TICK};
+use super::axis::{Axis, Tick, dense_log_ticks, padded_extent};
+use super::canvas::Canvas;
+use super::heading::Heading;
+use super::marks::{Mark, Side};
+use super::panels::{Labelled, MARGIN, Panel};
 use super::scale::Domain;
-use super::sections::left_of;
-use super::{Picture, shared};
+use super::sections::{Sections, Shape, left_of};
+use super::titles::Arrangement;
+use super::{Figure, Picture, PlottedRun};
 use crate::Result;
 
-/// The opacity of the range of repeats.
-pub(super) const RANGE_ALPHA: f64 = 0.25;
-const COLUMN_WIDTH_MIN: f64 = 200.0;
-const PANEL_HEIGHT_MIN: f64 = 80.0;
-/// Room below a panel for the labels of its ticks, and below the last one for the title of the axis.
-const BELOW: f64 = 23.0;
-const X_TITLE_HEIGHT: f64 = 18.0;
-/// Faults whose edges differ by less are shaded as one.
-const SHADE_TOLERANCE_S: f64 = 0.25;
+const HEIGHT_MIN: f64 = 80.0;
+/// Of two graphs above each other: their least height together, the upper one's share of it, and the gap between them.
+const PAIR_HEIGHT_MIN: f64 = 180.0;
+const UPPER_SHARE: f64 = 0.6;
+const PAIR_GAP: f64 = 14.0;
 
-/// A row of panels.
-#[derive(Default)]
-pub(super) struct Row {
-    /// What tells it from the other rows.
+#[derive(Clone, Copy)]
+pub(super) enum XAxis {
+    Time { title: &'static str, domain: Domain },
+    ResponseTime,
+}
+
+impl XAxis {
+    /// Returns the axis for the chosen part of these runs.
+    pub(super) fn time<'a, T: 'a>(
+        title: &'static str,
+        runs: impl IntoIterator<Item = &'a PlottedRun<T>>,
+        figure: &Figure,
+    ) -> Result<Self> {
+        let end_s = runs.into_iter().map(|run| run.end_s).fold(1e-3, f64::max);
+        Ok(Self::Time { title, domain: figure.time_axis(end_s)?.into() })
+    }
+
+    fn title(self) -> String {
+        match self {
+            Self::Time { title, domain } => format!("{title} ({})", time_unit(domain).0),
+            Self::ResponseTime => Measure::Latency.title().to_owned(),
+        }
+    }
+
+    fn ticks(self, axis: &Axis) -> Vec<Tick> {
+        let Self::Time { domain, .. } = self else { return axis.spaced(axis.domain().ticks(dense_log_ticks)) };
+        let (_, unit_s) = time_unit(domain);
+        let in_units = Axis { values: (axis.values.0 / unit_s, axis.values.1 / unit_s), ..*axis };
+        in_units.time_ticks().into_iter().map(|tick| Tick { value: tick.value * unit_s, ..tick }).collect()
+    }
+}
+
+/// Returns the unit of an axis of time, and its length in seconds.
+fn time_unit(Domain { range: (from_s, to_s), .. }: Domain) -> (&'static str, f64) {
+    let units = [("days", 86_400.0), ("hours", 3600.0)];
+    units.into_iter().find(|(_, unit_s)| to_s - from_s >= 3.0 * unit_s).unwrap_or(("s", 1.0))
+}
+
+/// One graph of each panel, and the y axis that they share.
+pub(super) struct Tier {
     pub(super) title: String,
-    pub(super) subtitle: String,
-    pub(super) facets: Vec<Facet>,
-}
-
-/// The content of a panel.
-pub(super) struct Facet {
-    pub(super) title: String,
-    pub(super) lines: Vec<Line>,
-}
-
-/// Rows of panels that share their axes.
-pub(super) struct LinePlot {
-    pub(super) chart: Chart,
-    pub(super) y_title: String,
-    pub(super) rows: Vec<Row>,
-}
-
-/// What all panels have in common.
-struct Grid {
-    x: Domain,
+    graphs: Vec<Graph>,
     y: Domain,
-    /// The width of all columns.
-    room: f64,
-    columns: usize,
-    /// Room to the left of a panel.
-    left: f64,
-    panel_height: f64,
-    lane_height: f64,
-    /// Whether leader changes are labelled with the members' names.
-    names_leaders: bool,
+}
+
+impl Tier {
+    /// There is at least one graph, and all have the same measure.
+    pub(super) fn new(mut graphs: Vec<Graph>, figure: &Figure) -> Result<Self> {
+        let measure = graphs[0].measure;
+        let y = measure.domain(&graphs, figure)?;
+        graphs.iter_mut().for_each(|graph| graph.label_peak(y));
+        Ok(Self { title: measure.title().to_owned(), graphs, y })
+    }
+
+    fn sides_outside(&self) -> impl Iterator<Item = Side> {
+        self.graphs.iter().flat_map(Graph::points).filter_map(|(_, y)| Side::find(y, self.y.range))
+    }
+
+    fn header_height(&self) -> f64 {
+        self.graphs.iter().map(Graph::header_height).fold(0.0, f64::max)
+    }
+}
+
+pub(super) struct LinePlot {
+    pub(super) arrangement: Arrangement,
+    pub(super) x: XAxis,
+    pub(super) main: Tier,
+    /// A second quantity, below the main one in each panel.
+    pub(super) lower: Option<Tier>,
 }
 
 impl LinePlot {
-    fn facets(&self) -> impl Iterator<Item = &Facet> {
-        self.rows.iter().flat_map(|row| &row.facets)
+    /// Describes a plot with one graph for each title.
+    pub(super) fn new(arrangement: Arrangement, x: XAxis, graphs: Vec<Graph>, figure: &Figure) -> Result<Self> {
+        Ok(Self { arrangement, x, main: Tier::new(graphs, figure)?, lower: None })
     }
 
-    /// Draws the plot below a heading that has the keys of the lines.
+    /// Draws the plot below a heading that has the keys of its lines and bands.
     pub(super) fn draw(mut self, heading: Heading, notes: &str) -> Result<Picture> {
-        for text in self.rows.iter_mut().flat_map(|row| [&mut row.title, &mut row.subtitle]) {
-            *text = heading.figure.wording.name(text);
+        let heading = self.add_keys(heading);
+        for graph in &mut self.main.graphs {
+            graph.names_leaders = self.arrangement.is_untitled() && !heading.figure.is_narrow();
         }
-        let lines: Vec<&Line> = self.facets().flat_map(|facet| &facet.lines).collect();
-        let mut grid = self.grid(&lines, &heading)?;
-        let heading = self.chart.clip_keys(self.add_keys(heading, &lines), &lines, grid.y.range);
-        if let [row] = &self.rows[..]
-            && row.facets.len() == 1
-        {
-            grid.shrink(row, heading.free_height(notes) - X_TITLE_HEIGHT);
+        let shape = self.choose_shape(&heading, notes);
+        for (title, graph) in self.arrangement.titles.iter_mut().zip(&self.main.graphs) {
+            title.clearance = graph.header_height();
         }
-        let bottom = heading.content_top() + self.rows.iter().map(|row| grid.row_height(row)).sum::<f64>();
-        heading.draw(bottom + X_TITLE_HEIGHT, notes, |canvas| {
-            let mut top = heading.content_top();
-            for row in &self.rows {
-                self.draw_row(canvas, row, &grid, top)?;
-                top += grid.row_height(row);
+        let x = match self.x {
+            XAxis::Time { domain, .. } => domain,
+            XAxis::ResponseTime => {
+                let points = self.main.graphs.iter().flat_map(Graph::points);
+                heading.figure.log_x_domain(padded_extent(points.map(|(x, _)| x)))?
             }
-            let middle = f64::midpoint(grid.left, heading.width);
-            canvas.x_label((middle, bottom + 8.0), &self.chart.x_title(grid.x))
-        })
-    }
-
-    fn grid(&self, lines: &[&Line], heading: &Heading) -> Result<Grid> {
-        let figure = &heading.figure;
-        let y = self.chart.y_domain(lines, figure)?;
-        let room = heading.room();
-        let facets = self.rows.iter().map(|row| row.facets.len()).max().unwrap_or(1);
-        let columns = facets.min((room / COLUMN_WIDTH_MIN) as usize).clamp(1, figure.columns_max);
-        let lanes = self.facets().flat_map(|facet| Lanes::for_lines(&facet.lines));
-        let names_widths = lanes.map(|lanes| lanes.names_width()).filter(|&width| width < 0.18 * room / columns as f64);
-        let panel_height = match self.facets().count() {
-            1 => (0.4 * room).clamp(230.0, 380.0),
-            _ if figure.is_narrow() => 140.0,
-            _ => 210.0,
         };
-        Ok(Grid {
-            x: self.chart.x_domain(lines, figure)?,
-            y,
-            room,
-            columns,
-            left: names_widths.fold(left_of(&self.chart.y_ticks(y)) - MARGIN - 3.0, f64::max),
-            panel_height,
-            lane_height: lanes::NAMED_HEIGHT * if figure.is_narrow() { 1.0 } else { 1.4 },
-            names_leaders: !figure.is_narrow()
-                && matches!(lines, [line] if line.runs == 1 && !line.leader_changes.is_empty()),
+        let layout = Sections::new(&self.arrangement, &heading, self.left(&heading), shape, (x, self.main.y));
+        layout.draw(&heading, (&self.x.title(), None), notes, |canvas, index, area, labelled| {
+            let Some(lower) = &self.lower else { return self.draw_graph(canvas, &self.main, index, area, labelled) };
+            let gap = PAIR_GAP + lower.header_height();
+            let divide = area.top() + UPPER_SHARE * (area.bottom() - area.top() - gap);
+            let above = Panel { y: Axis::new(self.main.y, (divide, area.top())), ..*area };
+            let below = Panel { y: Axis::new(lower.y, (area.bottom(), divide + gap)), ..*area };
+            self.draw_graph(canvas, &self.main, index, &above, Labelled { x: false, ..labelled })?;
+            self.draw_graph(canvas, lower, index, &below, labelled)
         })
     }
 
-    fn add_keys(&self, heading: Heading, lines: &[&Line]) -> Heading {
-        if !self.chart.is_over_time() {
-            return heading.key_if(
-                lines.iter().any(|line| line.ends_in_failures()),
-                Swatch::Symbol("×", INK),
-                "the rest failed",
-            );
-        }
-        let range = heading.figure.range;
-        let has_fault =
-            lines.iter().flat_map(|line| line.windows_s.iter().flatten()).any(|&window_s| range.overlaps(window_s));
-        let times_differ = self.facets().any(|facet| distinct_windows(&facet.lines, SHADE_TOLERANCE_S).len() > 1);
-        let has_changes =
-            lines.iter().flat_map(|line| &line.leader_changes).any(|change| range.overlaps((change.at_s, change.at_s)));
+    fn tiers(&self) -> impl Iterator<Item = &Tier> {
+        [&self.main].into_iter().chain(&self.lower)
+    }
+
+    fn add_keys(&self, heading: Heading) -> Heading {
         heading
-            .key_if(has_fault, Swatch::FAULT, if times_differ { "fault (times differ)" } else { "fault" })
-            .fault_edge_key(lines.iter().any(|line| !line.faults.is_empty()))
-            .key_if(has_changes, Swatch::Symbol("▼", INK), "leader change")
+            .marks(self.main.graphs.iter().flat_map(|graph| &graph.marks).map(|placed| placed.mark))
+            .event_keys(self.main.graphs.iter().map(|graph| &graph.events))
+            .marks(self.tiers().flat_map(Tier::sides_outside).min().map(Mark::Outside))
     }
 
-    fn draw_row(&self, canvas: &Canvas<'_>, row: &Row, grid: &Grid, mut top: f64) -> Result<()> {
-        let [title, subtitle] = grid.title_lines(row);
-        canvas.lines((MARGIN, top + 16.0), AXIS_TITLE.bold(), &title)?;
-        canvas.lines((MARGIN, top + 16.0 + title.len() as f64 * NOTE_LINE), TICK, &subtitle)?;
-        top += grid.title_height(row);
-        let width = grid.room / grid.columns as f64;
-        for facets in row.facets.chunks(grid.columns) {
-            let panel_top = top + grid.above(facets);
-            for (column, facet) in facets.iter().enumerate() {
-                let left = MARGIN + column as f64 * width + grid.left;
-                let panel = Panel::new((left, panel_top), (width - grid.left, grid.panel_height), grid.x, grid.y);
-                if !facet.title.is_empty() {
-                    canvas.name((left, top + 10.0), Anchor::Left, AXIS_TITLE, &facet.title)?;
-                }
-                let mut lanes_top = top + facet.title_height();
-                for lanes in Lanes::for_lines(&facet.lines) {
-                    lanes.draw(canvas, &panel, lanes_top, grid.lane_height, grid.left)?;
-                    lanes_top += lanes.height(grid.lane_height);
-                }
-                if column == 0 {
-                    // A title that is longer than its axis overhangs at the bottom, where there is room.
-                    let length = text_width(&canvas.wording.y_label(&self.y_title), AXIS_TITLE).max(grid.panel_height);
-                    canvas.y_label((MARGIN, panel_top + length / 2.0), &self.y_title)?;
-                }
-                self.draw_panel(canvas, &panel, &facet.lines, grid)?;
-            }
-            top = panel_top + grid.panel_height + BELOW;
+    /// Returns where the panels begin, after the labels of ticks and the shorter names of lanes.
+    fn left(&self, heading: &Heading) -> f64 {
+        let lanes = self.main.graphs.iter().flat_map(|graph| &graph.lanes);
+        let names = lanes.map(Lanes::names_width).filter(|&width| width < 0.18 * heading.room());
+        let ticks = self.tiers().map(|tier| left_of(&tier.graphs[0].measure.ticks(tier.y)));
+        ticks.chain(names.map(|width| MARGIN + width)).fold(0.0, f64::max)
+    }
+
+    fn choose_shape(&mut self, heading: &Heading, notes: &str) -> Shape {
+        if let Some(lower) = &self.lower {
+            return Shape::Stacked(PAIR_HEIGHT_MIN + PAIR_GAP + lower.header_height());
         }
-        Ok(())
-    }
-
-    fn draw_panel(&self, canvas: &Canvas<'_>, panel: &Panel, lines: &[Line], grid: &Grid) -> Result<()> {
-        let windows = distinct_windows(lines, SHADE_TOLERANCE_S);
-        for windows_s in &windows {
-            panel.shade(canvas, windows_s, if windows.len() > 1 { 0.5 } else { 1.0 })?;
+        let [graph] = &mut self.main.graphs[..] else {
+            return if matches!(self.x, XAxis::ResponseTime) { Shape::Square } else { Shape::Flat };
+        };
+        // A single panel must fit a column of a paper. Its lanes lose their names before it gets too flat.
+        let free = heading.free_height(notes) - Sections::FRAME_HEIGHT;
+        if free - graph.header_height() < 1.6 * HEIGHT_MIN {
+            graph.lanes.iter_mut().for_each(|lanes| lanes.is_thin = true);
         }
-        let y_ticks = panel.y.stacked(self.chart.y_ticks(grid.y));
-        let x_ticks = self.chart.x_ticks(panel);
-        if !self.chart.is_over_time() {
-            x_ticks.iter().try_for_each(|tick| panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8))?;
+        let usual = (0.4 * heading.room()).clamp(230.0, 380.0);
+        Shape::Fixed((free - graph.header_height()).clamp(HEIGHT_MIN, usual))
+    }
+
+    fn draw_graph(
+        &self,
+        canvas: &Canvas<'_>,
+        tier: &Tier,
+        index: usize,
+        panel: &Panel,
+        labelled: Labelled,
+    ) -> Result<()> {
+        if labelled.y {
+            panel.y_title(canvas, &tier.title)?;
         }
-        panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: true, y: true })?;
-        lines.iter().try_for_each(|line| panel.mark_faults(canvas, &line.faults))?;
-        let alpha = if lines.len() == 1 { RANGE_ALPHA } else { RANGE_ALPHA / 2.0 };
-        lines.iter().try_for_each(|line| line.draw_range(canvas, panel, alpha))?;
-        lines.iter().try_for_each(|line| line.draw(canvas, panel))?;
-        panel.hints(canvas, lines.iter().flat_map(|line| line.hints(self.chart)));
-        match shared(lines.iter().map(|line| &line.leader_changes)) {
-            Some(changes) if grid.names_leaders => panel.leader_changes(canvas, changes),
-            Some(changes) => changes.iter().try_for_each(|change| panel.marker(canvas, change.at_s, INK)),
-            None => lines.iter().try_for_each(|line| {
-                line.leader_changes.iter().try_for_each(|change| panel.marker(canvas, change.at_s, line.pen.colour))
-            }),
-        }
-    }
-}
-
-impl Facet {
-    fn title_height(&self) -> f64 {
-        if self.title.is_empty() { 0.0 } else { NOTE_LINE + 2.0 }
-    }
-}
-
-impl Grid {
-    fn title_lines(&self, row: &Row) -> [Vec<String>; 2] {
-        [(&row.title, AXIS_TITLE.bold()), (&row.subtitle, TICK)]
-            .map(|(text, font)| wrapped_anywhere(text, font, self.room))
-    }
-
-    fn title_height(&self, row: &Row) -> f64 {
-        match self.title_lines(row).concat().len() {
-            0 => 0.0,
-            lines => 9.0 + lines as f64 * NOTE_LINE,
-        }
-    }
-
-    /// Returns the room that neighbouring panels need above them.
-    fn above(&self, facets: &[Facet]) -> f64 {
-        let heights = facets.iter().map(|facet| {
-            let lanes = Lanes::for_lines(&facet.lines);
-            facet.title_height() + lanes.iter().map(|lanes| lanes.height(self.lane_height)).sum::<f64>()
-        });
-        heights.fold(0.0, f64::max) + if self.names_leaders { 22.0 } else { 7.0 }
-    }
-
-    fn row_height(&self, row: &Row) -> f64 {
-        let panels = row.facets.chunks(self.columns).map(|facets| self.above(facets) + self.panel_height + BELOW);
-        self.title_height(row) + panels.sum::<f64>()
-    }
-
-    /// Fits a single panel into a height. Its lanes lose their names before it gets too flat.
-    fn shrink(&mut self, row: &Row, height: f64) {
-        if self.panel_height - (self.row_height(row) - height) < 1.6 * PANEL_HEIGHT_MIN {
-            self.lane_height = lanes::THIN_HEIGHT;
-        }
-        let excess = (self.row_height(row) - height).max(0.0);
-        self.panel_height = (self.panel_height - excess).max(PANEL_HEIGHT_MIN);
+        let x_ticks = if labelled.x { self.x.ticks(&panel.x) } else { Vec::new() };
+        tier.graphs[index].draw(canvas, panel, &x_ticks, labelled)
     }
 }

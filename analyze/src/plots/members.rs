@@ -3,24 +3,29 @@
 
 mod lines;
 
+use std::slice;
+
 use self::lines::MetricLines;
-use super::axis::{Tick, extent, linear_ticks, log_ticks};
+use super::axis::{linear_ticks, log_ticks};
 use super::canvas::{
     Anchor, BLUE, Canvas, FAULT_EDGE, Font, GREY, INK, LineStyle, PAPER, SERIES, Stroke, VERMILLION, text_width,
 };
+use super::events::Events;
 use super::heading::{Heading, Swatch};
-use super::latency::Bands;
+use super::latency::graphs::{describe_run, has_service_times};
+use super::legend::Pen;
+use super::lines::{Graph, Measure};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, join_notes};
-use super::throughput::step;
+use super::throughput::spread;
 use super::{Figure, Picture};
 use super::{PlottedRun, grouped};
 use crate::Result;
 use crate::model::MemberSeries;
-use crate::numbers::number;
 use crate::tables::samples::{METRICS, MemberPhaseRow, Metric, position};
 use crate::tables::throughput::ThroughputRow;
 
 const X_TITLE: &str = "time (s)";
+const ONLY_Y: Labelled = Labelled { x: false, y: true };
 /// Height above a panel for its name.
 const NAME: f64 = 22.0;
 const LANE: f64 = 20.0;
@@ -45,9 +50,13 @@ type Run = PlottedRun<Vec<ThroughputRow>>;
 
 /// Draws a run as SVG. Metrics that were never sampled have no panel; the description names them.
 pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Result<Picture> {
-    let whole = run.table.iter().filter(|row| row.is_whole);
-    let throughput = Vec::from_iter(whole.map(|row| (row.span_s(), row.ops_per_s)));
-    let bands = Bands::new(&sampled.latency, run.deadline_ms);
+    let events = Events::new(&[run]);
+    let mut throughput = Graph::over_time(Measure::Rate, &[run]);
+    throughput.ceiling = f64::INFINITY;
+    throughput.has_steps = true;
+    throughput.names_leaders = true;
+    throughput.add_named_line("throughput", Pen::solid(BLUE, 1.4), &spread(run.table.iter()).median);
+    let latency = describe_run(run, &sampled.latency);
     let lines = SHOWN.into_iter().filter_map(|(name, failures)| MetricLines::new(sampled, figure, name, failures));
     let (panels, missing): (Vec<MetricLines>, Vec<MetricLines>) = lines.partition(|lines| !lines.is_empty());
 
@@ -63,8 +72,7 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
         heading = heading.labelled_key(Swatch::Line(style(member), 2.0), &shown_name(name, &sampled.targets), name);
     }
     let has_failures = panels.iter().any(MetricLines::has_failures);
-    let heading =
-        heading.key_if(has_failures, Swatch::Symbol("×", INK), "no response").event_keys(std::slice::from_ref(run));
+    let heading = heading.key_if(has_failures, Swatch::Symbol("×", INK), "no response").event_keys([&events]);
     let captions = panels
         .iter()
         .flat_map(MetricLines::names)
@@ -95,41 +103,41 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
     let notes = join_notes([Some("Gaps in a line: no samples."), omitted.as_deref(), figure.zoom_note()]);
 
     heading.draw(bottom + 50.0, &notes, |canvas| {
-        let highest = throughput.iter().map(|point| point.1).fold(1.0, f64::max) * 1.08;
-        let panel = panel_at(0, (0.0, highest));
-        base(canvas, run, &panel, ("client throughput", "ops/s"), &linear_ticks((0.0, highest), 3))?;
-        let corners = Vec::from_iter(throughput.iter().flat_map(|&(span_s, rate)| step(span_s, rate)));
-        panel.line(canvas, &corners, (BLUE, Stroke::Solid), 1.0, 1.4)?;
-        panel.hints(canvas, throughput.iter().map(|&(span_s, rate)| (span_s, format!("{} ops/s", number(rate)))));
-        panel.leader_changes(canvas, &run.leader_changes)?;
-        let not_ok = match run.due() - run.acknowledged() {
+        let panel = panel_at(0, Measure::Rate.domain(slice::from_ref(&throughput), figure)?);
+        let x_ticks = panel.x.time_ticks();
+        name_panel(canvas, &panel, "client throughput", "ops/s")?;
+        throughput.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
+        let not_ok = match run.failed() {
             0 => "all acknowledged".to_owned(),
             count => format!("{} failed", grouped(count)),
         };
         side(canvas, &panel, &[&format!("n = {}", grouped(run.acknowledged())), &not_ok])?;
 
-        let y = range(extent(bands.logs()), true);
-        let panel = panel_at(1, y);
-        base(canvas, run, &panel, ("client response time", "ms"), &sparse(log_ticks(y), &panel))?;
-        bands.draw(canvas, &panel, 0.7)?;
+        let panel = panel_at(1, Measure::Latency.domain(slice::from_ref(&latency), figure)?);
+        name_panel(canvas, &panel, "client response time", "ms")?;
+        latency.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
         let mut words = vec!["line: p50", "bands: p90, p99,", "min and max"];
-        words.extend(bands.service_is_apart.then_some("dashed: service time"));
+        words.extend(has_service_times(&sampled.latency).then_some("dashed: service time"));
         words.extend((run.due() > run.acknowledged()).then_some("× failed or timed out"));
         side(canvas, &panel, &words)?;
 
-        let panel = panel_at(2, (0.0, 1.0));
-        base(canvas, run, &panel, ("role reported by each member", ""), &[])?;
+        let panel = panel_at(2, (0.0, 1.0).into());
+        name_panel(canvas, &panel, "role reported by each member", "")?;
+        events.draw_faults(canvas, &panel)?;
+        panel.axes(canvas, &x_ticks, &[], ONLY_Y)?;
         ribbon(canvas, &panel, sampled)?;
 
         for (at, lines) in panels.iter().enumerate() {
-            let is_log = is_log(lines.metric);
-            let y = range(extent(lines.values()), is_log);
+            let y = lines.domain(figure)?;
             let panel = panel_at(3 + at, y);
-            let ticks = if is_log { sparse(log_ticks(y), &panel) } else { linear_ticks(y, 3) };
-            base(canvas, run, &panel, (lines.metric.meaning, lines.metric.unit), &ticks)?;
+            let y_ticks = y.ticks(|range| if is_log(lines.metric) { log_ticks(range) } else { linear_ticks(range, 3) });
+            name_panel(canvas, &panel, lines.metric.meaning, lines.metric.unit)?;
+            events.draw_faults(canvas, &panel)?;
+            panel.axes(canvas, &x_ticks, &panel.y.stacked(y_ticks), ONLY_Y)?;
+            events.draw_moments(canvas, &panel)?;
             lines.draw(canvas, &panel)?;
         }
-        for tick in panel.time_ticks(10) {
+        for tick in x_ticks {
             let label = tick.label.unwrap_or_default();
             canvas.text((panel.x.at(tick.value), bottom + 6.0), Anchor::Middle, TICK, &label)?;
         }
@@ -175,46 +183,13 @@ fn style(member: usize) -> LineStyle {
     (SERIES[member % SERIES.len()], Stroke::ALL[member % Stroke::ALL.len()])
 }
 
-/// The range of an axis, with room at both ends.
-fn range(found: Option<(f64, f64)>, is_log: bool) -> (f64, f64) {
-    match (found, is_log) {
-        (Some((from, to)), true) => {
-            let room = 0.06 * (to - from).max(0.5);
-            (from - room, to + room)
-        }
-        (Some((_, to)), false) => (0.0, if to > 0.0 { to * 1.08 } else { 1.0 }),
-        (None, _) => (0.0, 1.0),
-    }
-}
-
-/// Ticks of a logarithmic axis without the labels that would touch each other: powers of ten have them first.
-fn sparse(ticks: Vec<Tick>, panel: &Panel) -> Vec<Tick> {
-    const LINE: f64 = 13.0;
-    let (decades, others): (Vec<&Tick>, Vec<&Tick>) =
-        ticks.iter().filter(|tick| tick.label.is_some()).partition(|tick| tick.is_decade());
-    let mut kept: Vec<f64> = Vec::new();
-    for tick in decades.into_iter().chain(others) {
-        let y = panel.y.at(tick.value);
-        if kept.iter().all(|other| (other - y).abs() >= LINE) {
-            kept.push(y);
-        }
-    }
-    let is_kept = |tick: &Tick| kept.contains(&panel.y.at(tick.value));
-    ticks.iter().map(|tick| Tick { label: tick.label.clone().filter(|_| is_kept(tick)), ..*tick }).collect()
-}
-
-/// What every panel has: its name, the shaded window, leader changes, axes without labels of the seconds.
-fn base(canvas: &Canvas<'_>, run: &Run, panel: &Panel, (name, unit): (&str, &str), ticks: &[Tick]) -> Result<()> {
+fn name_panel(canvas: &Canvas<'_>, panel: &Panel, name: &str, unit: &str) -> Result<()> {
     // The name lies above, so that no line can lie over it.
     canvas.name((panel.left(), panel.top() - 9.0), Anchor::Left, AXIS_TITLE, name)?;
     if !unit.is_empty() {
         panel.y_title(canvas, unit)?;
     }
-    panel.shade(canvas, &run.windows_s, 1.0)?;
-    panel.mark_faults(canvas, &run.faults)?;
-    panel.axes(canvas, &panel.time_ticks(10), ticks, Labelled { x: false, y: true })?;
-    let mut changes = run.leader_changes.iter().filter(|change| panel.x.contains(change.at_s));
-    changes.try_for_each(|change| panel.vertical(canvas, panel.x.at(change.at_s), INK, 0.8, 0.9))
+    Ok(())
 }
 
 /// Words beside a panel.

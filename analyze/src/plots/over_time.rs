@@ -1,21 +1,19 @@
-//! Draws the default plot: for each experiment, latency above throughput and failed requests.
+//! Describes the default plot: for each experiment, latency above throughput and failed requests.
 //!
 //! Either alone would mislead. At a fixed rate, throughput stays flat until the cluster falls behind. In a closed loop,
 //! stalled clients send too few requests to show in a percentile.
 
 mod experiment;
-mod panel;
 
 use plotters::style::RGBColor;
 
-use self::experiment::ExperimentLines;
-use self::panel::PanelPair;
-use super::canvas::{BLUE, GREY, INK, Stroke};
+use self::experiment::Experiment;
+use super::canvas::{BLUE, GREEN, GREY, INK, ORDERED, RED, SERIES, Stroke};
 use super::heading::{Heading, Swatch};
-use super::lines::legend::Pen;
-use super::lines::{Chart, Line, RANGE_ALPHA};
+use super::legend::Pen;
+use super::lines::{Graph, LinePlot, RANGE_ALPHA, Tier, XAxis};
 use super::panels::join_notes;
-use super::sections::{Sections, Shape, left_of};
+use super::titles::Arrangement;
 use super::{Figure, Picture, PlottedRun, counted_repeats, distinct, group_by_key, shared};
 use crate::Result;
 use crate::tables::latency::{LatencyRow, SplitLatency};
@@ -23,11 +21,11 @@ use crate::tables::throughput::ThroughputRow;
 
 // In grey, the lines of one panel differ in width and lightness.
 const MEDIAN: Pen = Pen::solid(BLUE, 2.4);
-const P99: Pen = Pen::solid(RGBColor(0xE0, 0x8A, 0x00), 1.2);
+const TAIL: Pen = Pen::solid(RGBColor(0xE0, 0x8A, 0x00), 1.2);
 const THROUGHPUT: Pen = Pen::solid(INK, 1.6);
-const FAILED: Pen = Pen::solid(RGBColor(0xE0, 0x3C, 0x4B), 1.0);
-const DEADLINE: Pen = Pen { stroke: Stroke::Dashed, ..FAILED };
+const DEADLINE: Pen = Pen { stroke: Stroke::Dashed, ..Pen::solid(RED, 1.0) };
 const BASELINE: Pen = Pen { stroke: Stroke::DashDotted, ..Pen::solid(GREY, 1.2) };
+const GROUP_COLOURS: [RGBColor; 5] = [ORDERED[5], GREEN, SERIES[3], RGBColor(0x7A, 0x4A, 0x12), SERIES[6]];
 
 /// More experiments get a wider picture, in which a family of six has one row.
 const MANY_EXPERIMENTS: usize = 20;
@@ -54,36 +52,46 @@ pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
     let mut groups = group_by_key(runs.iter().map(|run| ((&run.experiment, run.has_changes()), run)));
     groups.sort_by_key(|((_, has_changes), _)| *has_changes);
     groups.sort_by(|(_, a), (_, b)| a[0].factors.order_across_sweeps(&b[0].factors));
-    let mut experiments: Vec<_> = groups.into_iter().map(|(_, repeats)| ExperimentLines::new(repeats, runs)).collect();
-    experiment::style_groups(&mut experiments);
+    let experiments: Vec<_> = groups.into_iter().map(|(_, repeats)| Experiment::new(repeats)).collect();
     let figure = &if experiments.len() > MANY_EXPERIMENTS && figure.width.is_none() {
         Figure { default_width: 1450.0, columns_max: 6, ..figure.clone() }
     } else {
         figure.clone()
     };
 
-    let latencies: Vec<&Line> = experiments.iter().flat_map(ExperimentLines::latencies).collect();
-    let rates: Vec<&Line> = experiments.iter().flat_map(|lines| [&lines.throughput, &lines.failed]).collect();
-    let time = Chart::Throughput.x_domain(&rates, figure)?;
-    let pair = PanelPair::new(
-        Chart::Latency.y_domain(&latencies, figure)?,
-        Chart::Throughput.y_domain(&rates, figure)?,
-        &experiments,
-        figure,
-    );
-    let throughputs = experiments.iter().flat_map(|lines| lines.throughput.points()).map(|(_, rate)| rate);
-    let heading = heading(runs, &experiments, figure).clip_keys(pair.rates.range, throughputs);
-    let titles: Vec<_> = experiments.iter().map(|lines| lines.title(runs)).collect();
-    let left = left_of(&pair.latency_ticks()).max(left_of(&pair.rate_ticks()));
-    let layout = Sections::new(&titles, &heading, left, Shape::Stacked(pair.height_min()), (time, pair.latency));
-    let x_title = Chart::Throughput.x_title(time);
-    layout.draw(&heading, (&x_title, None), &notes(runs, &experiments, figure), |canvas, index, area, labelled| {
-        pair.draw(canvas, area, &experiments[index], labelled)?;
-        Ok(experiments[index].failure_counts())
-    })
+    let groups = group_names(&experiments);
+    let latencies: Vec<_> =
+        experiments.iter().map(|experiment| experiment.latency_graph(|name| group_pen(name, &groups))).collect();
+    let mut rates =
+        Tier::new(experiments.iter().map(|experiment| experiment.throughput_graph(figure)).collect(), figure)?;
+    rates.title = "requests/s".to_owned();
+    let heading = heading(runs, &experiments, &latencies, figure);
+    let names: Vec<_> = experiments.iter().map(|experiment| experiment.name(runs)).collect();
+    let plot = LinePlot {
+        arrangement: Arrangement::by_family(&names, figure),
+        x: XAxis::time("time", runs, figure)?,
+        main: Tier::new(latencies, figure)?,
+        lower: Some(rates),
+    };
+    plot.draw(heading, &notes(runs, &experiments, figure))
 }
 
-fn heading(runs: &[Run], experiments: &[ExperimentLines<'_>], figure: &Figure) -> Heading {
+fn group_names<'a>(experiments: &'a [Experiment<'_>]) -> Vec<&'a str> {
+    distinct(experiments.iter().flat_map(|experiment| &experiment.groups).map(|group| group.name.as_str()))
+}
+
+/// Gives each group of requests one pen in all panels.
+fn group_pen(name: &str, names: &[&str]) -> Pen {
+    let index = names.iter().take_while(|other| **other != name).count();
+    let stroke = [Stroke::Dashed, Stroke::Dotted][index % 2];
+    Pen { colour: GROUP_COLOURS[index % GROUP_COLOURS.len()], stroke, width: 1.7 }
+}
+
+fn has_failures(experiments: &[Experiment<'_>]) -> bool {
+    experiments.iter().any(|experiment| !experiment.failure_rates.is_empty())
+}
+
+fn heading(runs: &[Run], experiments: &[Experiment<'_>], latencies: &[Graph], figure: &Figure) -> Heading {
     let descriptions: Vec<String> = runs.iter().map(PlottedRun::described).collect();
     let description = format!(
         "Plot of response time and throughput over time for {}. In the following throughput figures, \
@@ -92,30 +100,27 @@ fn heading(runs: &[Run], experiments: &[ExperimentLines<'_>], figure: &Figure) -
         descriptions.join(" ")
     );
     let mut heading = Heading::from_runs("Latency and throughput", runs, description, figure)
-        .key(P99.swatch(), "p99")
+        .key(TAIL.swatch(), "p99")
         .key(MEDIAN.swatch(), "median");
-    for (pen, name) in distinct(experiments.iter().flat_map(|lines| &lines.groups).map(|line| (line.pen, &line.name))) {
-        heading = heading.key(pen.swatch(), name);
+    let groups = group_names(experiments);
+    for name in &groups {
+        heading = heading.key(group_pen(name, &groups).swatch(), name);
     }
+    let has_baselines = experiments.iter().any(|experiment| !experiment.baselines.is_empty());
+    let has_deadline = experiments.iter().zip(latencies).any(|(experiment, graph)| experiment.reaches_deadline(graph));
     let deadline_ms = shared(runs.iter().map(|run| run.deadline_ms));
     let deadline = deadline_ms.map_or("deadline".to_owned(), |ms| format!("deadline ({} s)", ms / 1e3));
     heading
         .key(THROUGHPUT.swatch(), "throughput")
-        .key_if(
-            experiments.iter().any(ExperimentLines::has_failures),
-            Swatch::Area(FAILED.colour, 1.0),
-            "failed or timed out",
-        )
-        .key_if(experiments.iter().any(|lines| lines.reached_deadline().is_some()), DEADLINE.swatch(), &deadline)
-        .key_if(experiments.iter().any(|lines| lines.baseline.is_some()), BASELINE.swatch(), "median of the baseline")
+        .key_if(has_failures(experiments), Swatch::Area(RED, 1.0), "failed or timed out")
+        .key_if(has_deadline, DEADLINE.swatch(), &deadline)
+        .key_if(has_baselines, BASELINE.swatch(), "median of the baseline")
         .key_if(experiments.len() < runs.len(), Swatch::Area(BLUE, RANGE_ALPHA), "range of runs")
-        .event_keys(runs)
-        .reelection_key(runs)
 }
 
-fn notes(runs: &[Run], experiments: &[ExperimentLines<'_>], figure: &Figure) -> String {
-    let counts: Vec<usize> = experiments.iter().map(|lines| lines.runs.len()).collect();
-    let has_failures = experiments.iter().any(ExperimentLines::has_failures);
+fn notes(runs: &[Run], experiments: &[Experiment<'_>], figure: &Figure) -> String {
+    let counts: Vec<usize> = experiments.iter().map(|experiment| experiment.runs.len()).collect();
+    let has_failures = has_failures(experiments);
     let bars = if has_failures { "; bars: their mean" } else { "" };
     let repeats = format!("Lines: median of {}{bars}.", counted_repeats(&counts));
     let failures = if runs.iter().all(|run| run.deadline_ms > 0.0) {

@@ -1,13 +1,13 @@
-//! Common parts of plots over time: panels with axes, shaded fault windows, and marks of leader changes.
+//! Common parts of plots: panels with axes, shaded windows, and values under the pointer.
 
 use std::collections::BTreeMap;
 
 use plotters::style::RGBColor;
 
-use super::axis::{Axis, Tick, linear_ticks};
-use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, Stroke, text_width};
+use super::axis::{Axis, Tick};
+use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, text_width};
 use super::scale::Domain;
-use super::{FaultPeriod, LeaderChange};
+
 use crate::Result;
 
 pub(super) const AXIS_TITLE: Font = Font::new(12.0, INK);
@@ -15,9 +15,6 @@ pub(super) const SUBTITLE: Font = Font::new(13.0, GREY);
 pub(super) const LABEL: Font = Font::new(13.0, INK).bold();
 pub(super) const TICK: Font = Font::new(12.0, GREY);
 pub(super) const NOTE: Font = Font::new(11.0, GREY);
-
-/// Where one of several faults starts or ends.
-pub(super) const FAULT_BOUND: LineStyle = (INK, Stroke::Dotted);
 
 /// Height of a line of notes.
 pub(super) const NOTE_LINE: f64 = 15.0;
@@ -31,11 +28,6 @@ pub(super) struct Panel {
     pub(super) x: Axis,
     pub(super) y: Axis,
 }
-
-/// Between the mark of a leader change and its label.
-const LABEL_GAP: f64 = 9.0;
-/// Changes that one label names; of more it tells the number.
-const LEADERS_NAMED: usize = 4;
 
 /// Which ticks of a panel get their labels.
 #[derive(Clone, Copy)]
@@ -60,6 +52,10 @@ impl Panel {
         self.x.pixels.1
     }
 
+    pub(super) fn width(&self) -> f64 {
+        self.right() - self.left()
+    }
+
     pub(super) fn top(&self) -> f64 {
         self.y.pixels.1
     }
@@ -70,13 +66,6 @@ impl Panel {
 
     pub(super) fn at(&self, (x, y): (f64, f64)) -> (f64, f64) {
         (self.x.at(x), self.y.at(y))
-    }
-
-    /// Returns round ticks of the time axis: at most `most` steps, and fewer if their labels need the room.
-    pub(super) fn time_ticks(&self, most: usize) -> Vec<Tick> {
-        let most = most.min((((self.right() - self.left()) / 45.0) as usize).max(6));
-        let mut choices = (1..=most).rev().map(|steps| linear_ticks(self.x.values, steps));
-        self.x.without_overhang(choices.find(|ticks| self.x.has_room_for(ticks)).unwrap_or_default())
     }
 
     /// A vertical line over the whole height, `x` in pixels.
@@ -97,33 +86,11 @@ impl Panel {
         if points.is_empty() { Ok(()) } else { canvas.stroke(&points, style, alpha, width) }
     }
 
-    /// The area between two lines.
-    pub(super) fn band(
-        &self,
-        canvas: &Canvas<'_>,
-        lower: &[(f64, f64)],
-        upper: &[(f64, f64)],
-        colour: RGBColor,
-        alpha: f64,
-    ) -> Result<()> {
-        let outline: Vec<_> = lower.iter().chain(upper.iter().rev()).map(|&value| self.at(value)).collect();
-        if outline.is_empty() { Ok(()) } else { canvas.polygon(&outline, colour, alpha) }
-    }
-
     /// Shades the times in which a fault was in force.
     pub(super) fn shade(&self, canvas: &Canvas<'_>, windows_s: &[(f64, f64)], alpha: f64) -> Result<()> {
         for (from, to) in self.spans(windows_s) {
             canvas.rectangle((from, self.top()), (to, self.bottom()), FAULT, alpha)?;
             [from, to].into_iter().try_for_each(|edge| self.vertical(canvas, edge, FAULT_EDGE, alpha, 0.7))?;
-        }
-        Ok(())
-    }
-
-    /// Marks where each of several faults starts and ends, which their common shading hides.
-    pub(super) fn mark_faults(&self, canvas: &Canvas<'_>, faults: &[FaultPeriod]) -> Result<()> {
-        let edges = faults.iter().flat_map(|fault| self.spans(&fault.windows_s)).flat_map(|(from, to)| [from, to]);
-        for x in edges.filter(|&x| self.left() < x && x < self.right()) {
-            canvas.stroke(&[(x, self.top()), (x, self.bottom())], FAULT_BOUND, 1.0, 0.8)?;
         }
         Ok(())
     }
@@ -145,7 +112,7 @@ impl Panel {
 
     /// Grid lines, the base line, ticks and their labels.
     pub(super) fn axes(&self, canvas: &Canvas<'_>, x: &[Tick], y: &[Tick], labelled: Labelled) -> Result<()> {
-        canvas.note_panel_width(self.right() - self.left());
+        canvas.note_panel_width(self.width());
         for tick in y {
             let at = self.y.at(tick.value);
             let width = if tick.label.is_some() { 0.8 } else { 0.3 };
@@ -172,38 +139,9 @@ impl Panel {
 
     /// Titles the y axis of a panel in the first column.
     pub(super) fn y_title(&self, canvas: &Canvas<'_>, title: &str) -> Result<()> {
-        canvas.y_label((MARGIN, f64::midpoint(self.top(), self.bottom())), title)
-    }
-
-    /// Marks leader changes by lines over the whole height. Changes too close for labels of their own share one.
-    pub(super) fn leader_changes(&self, canvas: &Canvas<'_>, changes: &[LeaderChange]) -> Result<()> {
-        let changes = &Vec::from_iter(changes.iter().filter(|change| self.x.contains(change.at_s)))[..];
-        for change in changes {
-            self.vertical(canvas, self.x.at(change.at_s), INK, 0.8, 0.9)?;
-            self.marker(canvas, change.at_s, INK)?;
-        }
-        let mut rest = changes;
-        while let Some((first, mut after)) = rest.split_first() {
-            let mut last = first;
-            let mut count = 1;
-            let mut label = format!("leader {} → {}", first.from, first.to);
-            while let Some((next, others)) = after.split_first()
-                && self.x.at(next.at_s) < self.x.at(last.at_s) + 2.0 * LABEL_GAP + text_width(&label, NOTE)
-            {
-                count += 1;
-                label = match count {
-                    0..=LEADERS_NAMED => format!("{label} → {}", next.to),
-                    _ => format!("leader changed {count} times"),
-                };
-                (last, after) = (next, others);
-            }
-            let (left, right) = (self.x.at(first.at_s) - LABEL_GAP, self.x.at(last.at_s) + LABEL_GAP);
-            let fits_right = right + text_width(&label, NOTE) <= self.right();
-            let (x, anchor) = if fits_right { (right, Anchor::Left) } else { (left, Anchor::Right) };
-            canvas.text((x, self.top() - 8.0), anchor, NOTE, &label)?;
-            rest = after;
-        }
-        Ok(())
+        // A title that is longer than its axis overhangs at the bottom, where there is room.
+        let length = text_width(&canvas.wording.y_label(title), AXIS_TITLE).max(self.bottom() - self.top());
+        canvas.y_label((MARGIN, self.top() + length / 2.0), title)
     }
 
     /// Shows values under the pointer, each with its beginning and end in seconds. Those of the same time are together.
@@ -221,15 +159,6 @@ impl Panel {
                 canvas.hint((from, self.top()), (to, self.bottom()), &words);
             }
         }
-    }
-
-    /// A triangle at the upper edge, inside, where no title stands.
-    pub(super) fn marker(&self, canvas: &Canvas<'_>, at_s: f64, colour: RGBColor) -> Result<()> {
-        if !self.x.contains(at_s) {
-            return Ok(());
-        }
-        let (x, y) = (self.x.at(at_s), self.top());
-        canvas.polygon(&[(x - 5.0, y), (x + 5.0, y), (x, y + 10.0)], colour, 1.0)
     }
 }
 

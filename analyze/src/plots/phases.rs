@@ -4,11 +4,13 @@
 use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 
-use super::axis::{Tick, extent, log_ms, log_ticks, milliseconds};
+use super::axis::{Tick, extent, log_ms, milliseconds};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
+use super::lines::Measure;
 use super::panels::{NOTE, Panel, WIDTH, join_notes};
-use super::sections::{PanelTitle, Sections, Shape, left_of};
+use super::sections::{Sections, Shape, left_of};
+use super::titles::{Arrangement, PanelName};
 use super::{Figure, Picture};
 use super::{counted, counts, planned_fault};
 use crate::Result;
@@ -68,10 +70,15 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
     let x = (0.0, quantiles.len() as f64);
     let y = figure.latency_domain((lowest - room, highest + room))?;
     let heading = heading.clip_keys(y.range, cut.into_iter().chain([lowest, highest]));
-    let y_ticks = y.ticks(log_ticks);
-    let titles: Vec<_> = shown.iter().map(panel_title).collect();
-    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
-    let y_ticks = layout.readable(y_ticks);
+    let y_ticks = Measure::Latency.ticks(y);
+    let names: Vec<_> = shown.iter().enumerate().map(|(index, label)| name_panel(label, &steady(index))).collect();
+    let layout = Sections::new(
+        &Arrangement::by_family(&names, figure),
+        &heading,
+        left_of(&y_ticks),
+        Shape::Square,
+        (x.into(), y),
+    );
     let notes = join_notes([
         Some("n: acknowledged operations. Percentiles with too few samples are omitted."),
         levels()
@@ -85,7 +92,8 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
             panel.vertical(canvas, panel.x.at(edge as f64), GRID, 1.0, 0.8)?;
         }
         let tick = |(at, name): (usize, &&str)| Tick::new(at as f64 + 0.5, name.replace('_', "."));
-        panel.axes(canvas, &quantiles.iter().enumerate().map(tick).collect::<Vec<_>>(), &y_ticks, labelled)?;
+        let x_ticks: Vec<_> = quantiles.iter().enumerate().map(tick).collect();
+        panel.axes(canvas, &x_ticks, &panel.y.stacked(y_ticks.clone()), labelled)?;
         let (label, of_label) = (&shown[at], steady(at));
         for dot in dots.iter().filter(|dot| dot.is_of(&label.first.experiment, &of_label)) {
             let (phase, colour) = PHASES[dot.phase];
@@ -102,15 +110,7 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
         for level in &of_label {
             level.draw(canvas, panel, place(&places, level.phase))?;
         }
-        // Baselines that a label is compared with are counted elsewhere.
-        let is_baseline = of_label.iter().all(|level| level.phase == 0);
-        let own = || of_label.iter().filter(|level| is_baseline || level.phase > 0);
-        let runs = match own().map(|level| level.runs).max().unwrap_or(0) {
-            0 => return Ok(vec![counted(label.runs, "run")]),
-            own if own < label.runs as u64 => format!("{own} of {}", counted(label.runs, "run")),
-            _ => counted(label.runs, "run"),
-        };
-        Ok(counts(runs, own().filter(|level| level.quantile == 0).map(|level| level.ok).sum()))
+        Ok(())
     })
 }
 
@@ -240,12 +240,18 @@ fn described(of_label: &[Vec<Level>], shown: &[LabelLevels<'_>]) -> String {
     words
 }
 
-fn panel_title<'a>(levels: &LabelLevels<'a>) -> PanelTitle<'a> {
-    let factors = &levels.first.factors;
-    PanelTitle {
-        factors,
-        fault: planned_fault(&levels.first.listed.manifest),
-        details: levels.first.experiment.details(),
-        label: factors.label.clone(),
-    }
+fn name_panel<'a>(label: &LabelLevels<'a>, levels: &[&Level]) -> PanelName<'a> {
+    // Baselines that a label is compared with are counted elsewhere.
+    let is_baseline = levels.iter().all(|level| level.phase == 0);
+    let own = levels.iter().filter(|level| is_baseline || level.phase > 0);
+    let operations = own.clone().filter(|level| level.quantile == 0).map(|level| level.ok).sum();
+    let runs = counted(label.runs, "run");
+    let numbers = match own.map(|level| level.runs).max().unwrap_or(0) {
+        0 => vec![runs],
+        pooled if pooled < label.runs as u64 => counts(format!("{pooled} of {runs}"), operations),
+        _ => counts(runs, operations),
+    };
+    let factors = &label.first.factors;
+    let fault = planned_fault(&label.first.listed.manifest);
+    PanelName { factors, fault, details: label.first.experiment.details(), label: factors.label.clone(), numbers }
 }

@@ -8,9 +8,10 @@ use run_folder::operation::Outcome;
 
 use super::axis::extent;
 use super::heading::{Heading, Swatch};
+use super::marks::Mark;
 use super::panels::join_notes;
-use super::sections::PanelTitle;
-use super::{DAGGER, DAGGER_NOTE, Figure, PlottedRun, failure_counts, grouped};
+use super::titles::{Arrangement, PanelName};
+use super::{DAGGER, Figure, PlottedRun, failure_counts, grouped};
 use crate::grouped::requests::{Cell, FASTEST_MS, Grid, Layer};
 
 /// The colours of groups. The first four differ in lightness, for print in grey.
@@ -92,7 +93,7 @@ impl RequestCounts {
         for (name, colour) in self.groups.iter().zip(COLOURS) {
             heading = heading.key_if(!self.keys.is_empty(), Swatch::Area(colour, 1.0), name);
         }
-        heading
+        heading.mark_if(self.is_pooled() && self.runs().iter().any(PlottedRun::has_changes), Mark::ChangedRun, "")
     }
 
     fn is_pooled(&self) -> bool {
@@ -103,15 +104,14 @@ impl RequestCounts {
     fn caption(&self, [first, second]: [Option<&str>; 2]) -> String {
         let is_clamped = self.cells().any(|cell| cell.row == Some(self.grid.row(0.0)));
         let clamped = is_clamped.then(|| format!("Times below {FASTEST_MS} ms are drawn at that value."));
-        let has_dagger = self.is_pooled() && self.runs().iter().any(PlottedRun::has_changes);
-        join_notes([self.scope.as_deref(), first, second, clamped.as_deref(), has_dagger.then_some(DAGGER_NOTE)])
+        join_notes([self.scope.as_deref(), first, second, clamped.as_deref()])
     }
 
     /// Names the panels, and tells apart those of one experiment.
-    fn titles(&self) -> Vec<PanelTitle<'_>> {
+    fn arrange(&self, figure: &Figure) -> Arrangement {
         let titles = self.panels.iter().enumerate().map(|(index, panel)| {
             let first = &panel.runs[0];
-            let mut title = PanelTitle::new(&Vec::from_iter(&panel.runs));
+            let mut title = PanelName::new(&panel.runs.iter().collect::<Vec<_>>(), panel.captions());
             let [earlier, all] = [&self.panels[..index], &self.panels]
                 .map(|panels| panels.iter().filter(|other| other.runs[0].experiment == first.experiment).count());
             if all > 1 && !self.is_pooled() {
@@ -121,6 +121,6 @@ impl RequestCounts {
             }
             title
         });
-        titles.collect()
+        Arrangement::by_family(&titles.collect::<Vec<_>>(), figure)
     }
 }

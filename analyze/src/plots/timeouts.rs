@@ -69,7 +69,7 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture>
             panel.y_title(canvas, y_title)?;
             panel.axes(
                 canvas,
-                &panel.time_ticks(8),
+                &panel.x.time_ticks(),
                 &linear_ticks(panel.y.values, 5),
                 Labelled { x: is_last, y: true },
             )?;

@@ -10,7 +10,7 @@ use run_folder::spec::Pacing;
 use self::panel::{TrendPanel, YScale, has_log_x};
 use super::canvas::{Anchor, Canvas, GREY};
 use super::heading::{Heading, Swatch};
-use super::lines::legend::Pen;
+use super::legend::Pen;
 use super::panels::{AXIS_TITLE, MARGIN, WIDTH, join_notes};
 use super::{Figure, Picture, counted, counted_repeats, distinct};
 use crate::Result;

@@ -48,6 +48,15 @@ impl LatencyRow {
         (self.from_s, self.from_s + self.length_s)
     }
 
+    /// Returns the response times of acknowledged operations.
+    pub(crate) fn response(&self) -> &Quantiles {
+        &self.times[0]
+    }
+
+    pub(crate) fn service(&self) -> &Quantiles {
+        &self.times[1]
+    }
+
     /// Returns the response times of all operations.
     pub fn response_due(&self) -> &Quantiles {
         &self.times[2]

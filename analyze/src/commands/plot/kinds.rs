@@ -174,12 +174,12 @@ fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages)
         ..Needs::new(&[Need::Rates, Need::Latency, Need::Summary])
     };
     let analysis = Analysis::load(selection, &needs, messages)?;
-    let runs = PlottedRun::all(&analysis, |results| results.latency.to_vec());
+    let runs = PlottedRun::all_with_baselines(&analysis, |run| run.results.latency.to_vec());
     let summaries: Vec<Vec<_>> =
         analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
     let across = plots::combine_repeats(&runs, latency::across);
     let figure = annotate(figure, &analysis, |_| true, References::None, messages);
-    let picture = figure.fit(|figure| plots::latency::draw_svg(&runs, &summaries, &across, figure))?;
+    let picture = figure.fit(|figure| plots::latency::draw_svg(&runs, &summaries, figure))?;
     let bins: Vec<LatencyRow> = runs.into_iter().flat_map(|run| run.table).collect();
     let phases: Vec<SummaryRow> = summaries.concat();
     let tables = vec![

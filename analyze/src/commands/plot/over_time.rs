@@ -103,7 +103,7 @@ fn drawn_throughput(analysis: &Analysis) -> Result<Data> {
 }
 
 fn draw_throughput(analysis: &Analysis, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let runs = PlottedRun::all(analysis, |results| results.throughput_line.to_vec());
+    let runs = PlottedRun::all_with_baselines(analysis, |run| run.results.throughput_line.to_vec());
     let figure = annotate(figure, analysis, |_| true, References::None, messages);
     let picture = figure.fit(|figure| plots::throughput::draw_svg(&runs, figure))?;
     Ok(Drawn { picture, run: None, tables: vec![drawn_throughput(analysis)?] })
@@ -127,10 +127,10 @@ pub(in crate::commands) fn read_series(
     opened: &[Run],
     range: TimeRange,
 ) -> Result<Vec<PlottedRun<Series>>> {
-    let mut splits = read_splits(analysis, opened, range)?;
-    Ok(PlottedRun::all_with(analysis, |run| Series {
+    let splits = read_splits(analysis, opened, range)?;
+    Ok(PlottedRun::all_with_baselines(analysis, |run| Series {
         latency: run.results.latency_line.to_vec(),
-        split: splits.remove(run.name()),
+        split: splits.get(run.name()).cloned(),
         throughput: run.results.throughput_line.to_vec(),
         clients: describe_clients(&run.listed.manifest),
         has_all_failures: run.listed.manifest.has_all_failures(),

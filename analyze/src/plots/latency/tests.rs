@@ -57,7 +57,8 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         end_s: 60.0,
         deadline_ms: 5000.0,
         leader_changes: Vec::new(),
-        baseline: None,
+        baselines: Vec::new(),
+        has_whole_run_fault: false,
         strength: None,
         settings: Vec::new(),
         experiment: Default::default(),
@@ -72,7 +73,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
 #[test]
 fn one_slow_operation_of_600_000_and_one_without_an_answer_are_seen() {
     let (run, summary) = one_slow();
-    let svg = draw_svg(std::slice::from_ref(&run), &[summary], &[], &Figure::new("x")).expect("a picture").svg;
+    let svg = draw_svg(std::slice::from_ref(&run), &[summary], &Figure::new("x")).expect("a picture").svg;
     let document = roxmltree::Document::parse(&svg).expect("XML");
     let number = |node: roxmltree::Node<'_, '_>, name: &str| -> f64 {
         node.attribute(name).expect(name).parse().expect("a number")
@@ -97,20 +98,29 @@ fn one_slow_operation_of_600_000_and_one_without_an_answer_are_seen() {
     assert!(envelope, "the outline of the slowest runs through it");
     text("slowest response: 900 ms");
     let caption = document.descendants().rfind(|node| node.has_tag_name("text")).and_then(|node| node.text());
-    insta::assert_snapshot!(caption.expect("a caption").trim(), @"599,999 of 600,000 operations acknowledged; 0.5 s bins. ×: 1 operation failed or timed out; percentiles count failures as the deadline.");
+    insta::assert_snapshot!(caption.expect("a caption").trim(), @"599,999 of 600,000 operations acknowledged; 0.5 s bins. 1 operation failed or timed out; percentiles count failures as the deadline.");
     assert!(svg.contains("put all: response p50 1.000 ms, p99 1.000 ms, max at least 5000.000 ms."));
 }
 
 #[test]
 fn service_time_is_drawn_only_where_it_differs_visibly() {
     let factors = [1.0, 1.2, 1.2, 3.0, 1.0, 2.0, 9.0, 1.0];
-    let bins = Vec::from_iter(factors.into_iter().zip(0..).map(|(factor, second)| Bin {
-        slowest: None,
+    let rows = factors.into_iter().zip(0..).map(|(factor, second)| LatencyRow {
+        run: String::new(),
+        label: String::new(),
         from_s: f64::from(second),
-        to_s: f64::from(second) + 1.0,
-        response: [log_ms(factor); 5],
-        service: [log_ms(1.0); 5],
-    }));
-    let drawn: Vec<f64> = service_stretches(&bins, P50).flatten().map(|bin| bin.from_s).collect();
+        length_s: 1.0,
+        ok: 1,
+        not_ok: 0,
+        times: [factor, 1.0, factor].map(Some).map(|ms| latency::Quantiles {
+            min_ms: ms,
+            p50_ms: ms,
+            p90_ms: ms,
+            p99_ms: ms,
+            max_ms: ms,
+        }),
+    });
+    let bins = graphs::service_times(&rows.collect::<Vec<_>>(), graphs::P50);
+    let drawn: Vec<f64> = bins.iter().map(|bin| bin.span_s.0).collect();
     assert_eq!(drawn, [5.0, 6.0]);
 }

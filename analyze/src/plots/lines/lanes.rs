@@ -1,100 +1,98 @@
-//! Bars above a panel, for failures and fault periods. Each line has a separate lane, so that no bar covers another.
+//! Bars above a panel, for failures and periods. Each line has a separate lane, so that no bar covers another.
 
 use findings::Unit;
 use findings::text::numbers;
 
-use super::line::{Bin, Line, distinct_windows};
+use super::Bin;
 use crate::Result;
-use crate::plots::canvas::{Anchor, Canvas, GRID, text_width};
+use crate::plots::canvas::{Anchor, Canvas, GRID, elided, text_width};
+use crate::plots::legend::Pen;
 use crate::plots::panels::{NOTE, NOTE_LINE, Panel};
 
-/// The height of a lane with room for its name, and of one without.
-pub(super) const NAMED_HEIGHT: f64 = 12.0;
-pub(super) const THIN_HEIGHT: f64 = 5.0;
-/// Even a single failed request must be visible.
-const BAR_HEIGHT_MIN: f64 = 1.5;
+/// Even a single failed request, or a task of a few milliseconds, must be visible.
+const BAR_SIZE_MIN: f64 = 1.5;
 const NAME_GAP: f64 = 8.0;
-/// The shading alone explains fault periods whose edges differ by less.
-const PERIOD_TOLERANCE_S: f64 = 1.0;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum LaneKind {
+#[derive(PartialEq, Eq)]
+pub(in crate::plots) enum LaneKind {
     Failures,
-    FaultPeriods,
+    /// Spans of time, with their title.
+    Periods(String),
 }
 
-pub(super) struct Lanes<'a> {
-    kind: LaneKind,
-    /// The height of a bar is a share of its lane.
-    bars: Vec<(&'a Line, Vec<Bin>)>,
+pub(in crate::plots) struct Lane {
+    /// Empty if the lane needs no label.
+    pub(in crate::plots) name: String,
+    pub(in crate::plots) pen: Pen,
+    /// The value of a bar is its share of the lane's height.
+    pub(in crate::plots) bars: Vec<Bin>,
 }
 
-impl<'a> Lanes<'a> {
-    /// Returns the groups of lanes that have something to show.
-    pub(super) fn for_lines(lines: &'a [Line]) -> Vec<Self> {
-        let mut groups = vec![Self::new(LaneKind::Failures, lines, |line| line.failures.clone())];
-        if distinct_windows(lines, PERIOD_TOLERANCE_S).len() > 1
-            && lines.iter().any(|line| line.windows_s != lines[0].windows_s)
-        {
-            groups.push(Self::new(LaneKind::FaultPeriods, lines, |line| {
-                let windows_s = distinct_windows(std::slice::from_ref(line), PERIOD_TOLERANCE_S).concat();
-                windows_s.into_iter().map(|span_s| Bin { span_s, value: 0.3 }).collect()
-            }));
-        }
-        groups.retain(|lanes| !lanes.bars.is_empty());
-        groups
+impl Lane {
+    pub(in crate::plots) fn periods(name: &str, pen: Pen, spans_s: &[(f64, f64)]) -> Self {
+        let value = if name.is_empty() { 1.0 } else { 0.3 };
+        Self { name: name.to_owned(), pen, bars: spans_s.iter().map(|&span_s| Bin { span_s, value }).collect() }
     }
+}
 
-    fn new(kind: LaneKind, lines: &'a [Line], bars: impl Fn(&Line) -> Vec<Bin>) -> Self {
-        Self { kind, bars: lines.iter().map(|line| (line, bars(line))).filter(|(_, bars)| !bars.is_empty()).collect() }
+/// Lanes below one title.
+pub(in crate::plots) struct Lanes {
+    kind: LaneKind,
+    lanes: Vec<Lane>,
+    /// Thin lanes have no room for names.
+    pub(super) is_thin: bool,
+}
+
+impl Lanes {
+    /// Keeps the lanes that have something to show, if there are any.
+    pub(in crate::plots) fn new(kind: LaneKind, mut lanes: Vec<Lane>) -> Option<Self> {
+        lanes.iter_mut().for_each(|lane| lane.bars.retain(|bar| bar.value > 0.0));
+        lanes.retain(|lane| !lane.bars.is_empty());
+        let is_thin = lanes.first()?.name.is_empty() && kind != LaneKind::Failures;
+        Some(Self { kind, lanes, is_thin })
     }
 
     pub(super) fn names_width(&self) -> f64 {
-        self.bars.iter().map(|(line, _)| text_width(&line.name, NOTE)).fold(0.0, f64::max) + NAME_GAP
+        self.lanes.iter().map(|lane| text_width(&lane.name, NOTE)).fold(0.0, f64::max).ceil() + NAME_GAP
     }
 
-    pub(super) fn height(&self, lane_height: f64) -> f64 {
-        NOTE_LINE + self.bars.len() as f64 * lane_height
+    fn lane_height(&self) -> f64 {
+        if self.is_thin { 5.0 } else { 14.0 }
+    }
+
+    pub(super) fn height(&self) -> f64 {
+        NOTE_LINE + self.lanes.len() as f64 * self.lane_height()
     }
 
     /// `margin` is the room for names. Without enough of it, a sample of the line stands for its name.
-    pub(super) fn draw(
-        &self,
-        canvas: &Canvas<'_>,
-        panel: &Panel,
-        top: f64,
-        lane_height: f64,
-        margin: f64,
-    ) -> Result<()> {
-        let title = match self.kind {
-            LaneKind::Failures if panel.right() - panel.left() < 170.0 => "share that failed",
+    pub(super) fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, top: f64, margin: f64) -> Result<()> {
+        let title = match &self.kind {
+            LaneKind::Failures if panel.width() < 185.0 => "share that failed",
             LaneKind::Failures => "share that failed (full row: all)",
-            LaneKind::FaultPeriods => "fault periods",
+            LaneKind::Periods(title) => &elided(&canvas.wording.name(title), NOTE, panel.width()),
         };
-        let fits = text_width(title, NOTE) <= panel.right() - panel.left();
-        let title_x = if fits { panel.left() } else { panel.left() - margin };
-        canvas.text((title_x, top + NOTE_LINE / 2.0), Anchor::Left, NOTE, title)?;
+        canvas.text((panel.left(), top + NOTE_LINE / 2.0), Anchor::Left, NOTE, title)?;
         let name_x = panel.left() - NAME_GAP;
-        let full_height = 0.82 * lane_height;
-        for (index, (line, bars)) in self.bars.iter().enumerate() {
-            let bottom = top + NOTE_LINE + (index + 1) as f64 * lane_height;
+        let full_height = 0.82 * self.lane_height();
+        for (index, Lane { name, pen, bars }) in self.lanes.iter().enumerate() {
+            let bottom = top + NOTE_LINE + (index + 1) as f64 * self.lane_height();
             let middle = bottom - full_height / 2.0;
-            if lane_height >= NAMED_HEIGHT && self.names_width() <= margin {
-                canvas.text((name_x, middle), Anchor::Right, NOTE, &line.name)?;
-            } else {
-                canvas.stroke(&[(name_x - 22.0, middle), (name_x, middle)], line.pen.style(), 1.0, line.pen.width)?;
+            if !self.is_thin && self.names_width() <= margin {
+                canvas.text((name_x, middle), Anchor::Right, NOTE, name)?;
+            } else if !name.is_empty() && margin > 0.0 {
+                canvas.stroke(&[(name_x - 22.0, middle), (name_x, middle)], pen.style(), 1.0, pen.width)?;
             }
             canvas.rectangle((panel.left(), bottom - full_height), (panel.right(), bottom), GRID, 0.15)?;
             canvas.line(&[(panel.left(), bottom), (panel.right(), bottom)], GRID, 1.0, 0.8)?;
             for bar in bars {
                 let [from, to] = [bar.span_s.0, bar.span_s.1].map(|at_s| panel.x.at(at_s));
                 if to > from {
-                    let height = (bar.value * full_height).max(BAR_HEIGHT_MIN);
-                    canvas.rectangle((from.min(to - 1.0), bottom - height), (to, bottom), line.pen.colour, 1.0)?;
+                    let height = (bar.value * full_height).max(BAR_SIZE_MIN);
+                    canvas.rectangle((from.min(to - BAR_SIZE_MIN), bottom - height), (to, bottom), pen.colour, 1.0)?;
                 }
                 if self.kind == LaneKind::Failures {
-                    let hint = format!("{}: {}", line.name, numbers::value(Unit::Share, bar.value));
-                    canvas.hint((from, bottom - full_height), (to, bottom), &hint);
+                    let hint = format!("{name}: {}", numbers::value(Unit::Share, bar.value));
+                    canvas.hint((from, bottom - full_height), (to, bottom), hint.trim_start_matches(": "));
                 }
             }
         }

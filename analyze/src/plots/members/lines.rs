@@ -4,9 +4,10 @@ use super::{CAPTION, CAPTION_LINE, NAME_GAP, is_log, shown_name, style};
 use crate::Result;
 use crate::model::MemberSeries;
 use crate::numbers::number;
-use crate::plots::axis::{log_ms, spread};
+use crate::plots::axis::{log_ms, padded_extent, spread};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, LineStyle, Stroke};
 use crate::plots::panels::Panel;
+use crate::plots::scale::Domain;
 use crate::plots::{Figure, group_by_key};
 use crate::tables::samples::{METRICS, Metric, position};
 
@@ -73,6 +74,19 @@ impl MetricLines {
     /// Returns the positions of all values on the y axis.
     pub(super) fn values(&self) -> impl Iterator<Item = f64> {
         self.lines.iter().flat_map(|line| &line.points).map(|&(_, value)| self.position(value))
+    }
+
+    pub(super) fn domain(&self, figure: &Figure) -> Result<Domain> {
+        if is_log(self.metric) {
+            return figure.latency_domain(padded_extent(self.values()));
+        }
+        let highest = self.values().fold(0.0, f64::max);
+        Domain::for_values(
+            self.values(),
+            if highest > 0.0 { 1.08 * highest } else { 1.0 },
+            figure.y_limits,
+            figure.y_scale,
+        )
     }
 
     fn position(&self, value: f64) -> f64 {

@@ -1,193 +1,165 @@
-//! Combines the repeats of an experiment into the lines of the default plot.
+//! Combines the repeats of an experiment into a panel of the default plot.
 
 use findings::flow::Backlog;
-use plotters::style::RGBColor;
-use run_folder::phases::Phase;
 use stats::intervals::mean;
 
-use super::{BASELINE, FAILED, MEDIAN, P99, Run, THROUGHPUT};
-use crate::plots::axis::log_ms;
-use crate::plots::canvas::{GREEN, ORDERED, SERIES, Stroke};
-use crate::plots::lines::legend::Pen;
-use crate::plots::lines::{Bin, Line, Trace};
-use crate::plots::sections::PanelTitle;
-use crate::plots::throughput::align_rates;
-use crate::plots::{counted, distinct, failure_counts};
+use super::{BASELINE, DEADLINE, MEDIAN, Run, TAIL, THROUGHPUT};
+use crate::plots::canvas::GREY;
+use crate::plots::latency::graphs::{P50, P99, Percentile};
+use crate::plots::legend::Pen;
+use crate::plots::lines::{Bin, Graph, Lane, LaneKind, Lanes, Measure, RANGE_ALPHA, Spread};
+use crate::plots::titles::PanelName;
+use crate::plots::{Figure, baselines, counted, distinct, failure_counts, throughput};
 use crate::tables::latency::LatencyRow;
 use crate::tables::repeats::align;
 
-const GROUP_COLOURS: [RGBColor; 5] = [ORDERED[5], GREEN, SERIES[3], RGBColor(0x7A, 0x4A, 0x12), SERIES[6]];
 /// The median of all requests already shows a group with a larger share of them.
 const GROUP_SHARE_MAX: f64 = 0.6;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Percentile {
-    Median,
-    P99,
+/// The latency of requests that fared differently from most.
+pub(super) struct RequestGroup {
+    pub(super) name: String,
+    latency: Spread,
 }
 
-impl Percentile {
-    fn line<'a>(self, runs: &[&'a Run], bins: impl Fn(&'a Run) -> &'a [LatencyRow]) -> Line {
-        let line = if self == Self::Median { Line::new("median", MEDIAN, runs) } else { Line::new("p99", P99, runs) };
-        line.with_repeats(align(runs.iter().flat_map(|run| self.values(bins(run)))))
-    }
-
-    /// Clients that all wait send nothing. Their line goes on at the time that they waited, so that a stall is no gap.
-    fn values(self, bins: &[LatencyRow]) -> Vec<((f64, f64), Option<f64>)> {
-        let mut values = Vec::new();
-        let mut slowest_ms = None;
-        let mut in_flight_until_s = 0.0;
-        for bin in bins {
-            let times = bin.response_due();
-            let value_ms = match self {
-                _ if times.max_ms.is_none() && bin.from_s < in_flight_until_s => slowest_ms,
-                Self::Median => times.p50_ms,
-                Self::P99 => times.p99_ms,
-            };
-            values.push((bin.span_s(), value_ms.map(log_ms)));
-            if let Some(max_ms) = times.max_ms
-                && bin.from_s + max_ms / 1e3 > in_flight_until_s
-            {
-                slowest_ms = Some(max_ms);
-                in_flight_until_s = bin.from_s + max_ms / 1e3;
-            }
-        }
-        values
-    }
-}
-
-pub(super) struct ExperimentLines<'a> {
+pub(super) struct Experiment<'a> {
     /// Either all or none of them have a leader change.
     pub(super) runs: Vec<&'a Run>,
-    median: Line,
-    p99: Line,
-    /// The latency of requests that fared differently from most.
-    pub(super) groups: Vec<Line>,
-    /// The median latency without a fault, if the runs have no time before theirs.
-    pub(super) baseline: Option<Line>,
-    pub(super) throughput: Line,
+    /// Empty if the runs have a time before their fault.
+    pub(super) baselines: Vec<&'a Run>,
+    pub(super) groups: Vec<RequestGroup>,
     /// Failed requests per second, where there are any. It is the mean of the runs, so that none goes unseen.
-    pub(super) failed: Line,
+    pub(super) failure_rates: Vec<Bin>,
 }
 
-impl<'a> ExperimentLines<'a> {
-    /// `all` has the runs of all panels.
-    pub(super) fn new(runs: Vec<&'a Run>, all: &[Run]) -> Self {
-        let rates = align_rates(runs.iter().flat_map(|run| &run.table.throughput));
+impl<'a> Experiment<'a> {
+    pub(super) fn new(runs: Vec<&'a Run>) -> Self {
+        let rows = runs.iter().flat_map(|run| &run.table.latency);
+        let rates = align(rows.map(|row| (row.span_s(), Some(row.not_ok as f64 / row.length_s))));
+        let means = rates.iter().map(|bin| Bin { span_s: bin.span_s, value: mean(&bin.values) });
         Self {
-            median: Percentile::Median.line(&runs, |run| &run.table.latency),
-            p99: Percentile::P99.line(&runs, |run| &run.table.latency),
-            groups: group_lines(&runs),
-            baseline: baseline_line(runs[0], all),
-            throughput: Line::new("throughput", THROUGHPUT, &runs).with_repeats(rates),
-            failed: failure_line(&runs),
+            baselines: if runs[0].has_whole_run_fault { baselines(&runs) } else { Vec::new() },
+            groups: find_groups(&runs),
+            failure_rates: means.filter(|bin| bin.value > 0.0).collect(),
             runs,
         }
     }
 
-    /// In the order of drawing.
-    pub(super) fn latencies(&self) -> impl DoubleEndedIterator<Item = &Line> {
-        self.baseline.iter().chain([&self.p99, &self.median]).chain(&self.groups)
-    }
-
-    pub(super) fn has_failures(&self) -> bool {
-        !self.failed.points().is_empty()
-    }
-
-    /// Returns log10 of the deadline in milliseconds, if failures cut a percentile off there.
-    pub(super) fn reached_deadline(&self) -> Option<f64> {
-        let deadline_ms = self.runs[0].deadline_ms;
-        let deadline = log_ms(deadline_ms);
-        let is_reached = self.latencies().flat_map(Line::points).any(|(_, value)| value >= deadline);
-        (deadline_ms > 0.0 && is_reached && self.has_failures()).then_some(deadline)
-    }
-
-    pub(super) fn title(&self, all: &[Run]) -> PanelTitle<'a> {
+    pub(super) fn latency_graph(&self, group_pen: impl Fn(&str) -> Pen) -> Graph {
         let first = self.runs[0];
-        let title = PanelTitle::new(&self.runs);
+        let mut graph = Graph::over_time(Measure::Latency, &self.runs);
+        for fault in &first.faults {
+            let lane = Lane::periods("", Pen::solid(GREY, 1.0), &fault.windows_s);
+            graph.lanes.extend(Lanes::new(LaneKind::Periods(fault.name.clone()), vec![lane]));
+        }
+        graph.add_named_line("baseline", BASELINE, &spread(&self.baselines, P50).median);
+        graph.add_spread("p99", TAIL, RANGE_ALPHA, &spread(&self.runs, P99));
+        graph.add_spread("median", MEDIAN, RANGE_ALPHA, &spread(&self.runs, P50));
+        for group in &self.groups {
+            graph.add_spread(&group.name, group_pen(&group.name), RANGE_ALPHA, &group.latency);
+        }
+        if self.reaches_deadline(&graph) {
+            graph.add_path(DEADLINE, &[(0.0, first.deadline_ms), (first.end_s, first.deadline_ms)]);
+        }
+        graph
+    }
+
+    /// Whether failures cut a line of this graph of latency off at the deadline.
+    pub(super) fn reaches_deadline(&self, graph: &Graph) -> bool {
+        let deadline_ms = self.runs[0].deadline_ms;
+        deadline_ms > 0.0 && !self.failure_rates.is_empty() && graph.reaches(deadline_ms)
+    }
+
+    pub(super) fn throughput_graph(&self, figure: &Figure) -> Graph {
+        let mut graph = Graph::over_time(Measure::Rate, &self.runs);
+        graph.events.moments.clear();
+        let rates = throughput::spread(self.runs.iter().flat_map(|run| &run.table.throughput));
+        graph.add_spread("throughput", THROUGHPUT, 0.7 * RANGE_ALPHA, &rates);
+        graph.failure_rates.clone_from(&self.failure_rates);
+        // A mean over the whole fault would misdescribe a part of the run.
+        if !figure.range.is_zoomed() {
+            graph.remark = self.describe_backlog();
+        }
+        graph
+    }
+
+    /// `all` has the runs of all panels.
+    pub(super) fn name(&self, all: &[Run]) -> PanelName<'a> {
+        let first = self.runs[0];
+        let name = PanelName::new(&self.runs, self.describe_results());
         let placements = distinct(all.iter().filter(|run| run.factors.fault.is_some()).map(|run| &run.table.clients));
         let is_apart =
             first.has_changes() && all.iter().any(|run| run.experiment == first.experiment && !run.has_changes());
-        let mut details: Vec<String> = title.details.into_iter().collect();
+        let mut details: Vec<String> = name.details.into_iter().collect();
         details.extend((placements.len() > 1).then(|| first.table.clients.clone()));
         let is_untimed = first.factors.is_imported && first.factors.fault.is_some() && first.windows_s.is_empty();
         details.extend(is_untimed.then(|| "time of the fault unknown".to_owned()));
         let is_disturbed = self.runs.iter().any(|run| run.table.is_disturbed);
         details.extend((is_disturbed && self.runs.len() < all.len()).then(|| "machine disturbed".to_owned()));
         details.extend(is_apart.then(|| "leader changed".to_owned()));
-        PanelTitle { details: (!details.is_empty()).then(|| details.join(", ")), ..title }
+        PanelName { details: (!details.is_empty()).then(|| details.join(", ")), ..name }
     }
 
-    pub(super) fn failure_counts(&self) -> Vec<String> {
-        let due = self.runs.iter().map(|run| run.due()).sum();
-        let failed = due - self.runs.iter().map(|run| run.acknowledged()).sum::<u64>();
+    fn describe_results(&self) -> Vec<String> {
+        let failed = self.runs.iter().map(|run| run.failed()).sum();
         if failed == 0 && !self.runs.iter().all(|run| run.table.has_all_failures) {
             return vec!["failures unknown".to_owned()];
         }
-        failure_counts(self.runs.len(), failed, due)
+        failure_counts(self.runs.len(), failed, self.runs.iter().map(|run| run.due()).sum())
     }
 
     /// Says by how much responses fell short of a fixed rate, in a long and a short wording.
-    pub(super) fn describe_backlog(&self) -> Option<[String; 2]> {
+    fn describe_backlog(&self) -> Vec<String> {
         let mut backlogs: Vec<Backlog> = self.runs.iter().filter_map(|run| run.backlog).collect();
         if backlogs.iter().any(|backlog| backlog.have_waits_grown) {
             backlogs.retain(|backlog| backlog.have_waits_grown);
         }
-        let backlog = Backlog::mean(backlogs.iter().copied())?;
+        let Some(backlog) = Backlog::mean(backlogs.iter().copied()) else { return Vec::new() };
         let runs = if backlogs.len() < self.runs.len() {
             format!(" in {}", counted(backlogs.len(), "run"))
         } else {
             String::new()
         };
-        Some(if backlog.have_waits_grown {
-            [format!("fell behind{runs}: answered {backlog}/s"), format!("behind{runs}: {backlog}/s")]
+        if backlog.have_waits_grown {
+            vec![format!("fell behind{runs}: answered {backlog}/s"), format!("behind{runs}: {backlog}/s")]
         } else {
-            [format!("answered {backlog}/s{runs}"), format!("{backlog}/s{runs}")]
-        })
+            vec![format!("answered {backlog}/s{runs}"), format!("{backlog}/s{runs}")]
+        }
     }
 }
 
-fn group_lines(runs: &[&Run]) -> Vec<Line> {
+fn spread(runs: &[&Run], percentile: Percentile) -> Spread {
+    Spread::new(runs.iter().flat_map(|run| bridge_stalls(&run.table.latency, percentile)))
+}
+
+/// Clients that all wait send nothing. Their line goes on at the time that they waited, so that a stall is no gap.
+fn bridge_stalls(rows: &[LatencyRow], percentile: Percentile) -> Vec<((f64, f64), Option<f64>)> {
+    let mut values = Vec::new();
+    let mut slowest_ms = None;
+    let mut in_flight_until_s = 0.0;
+    for row in rows {
+        let times = row.response_due();
+        let is_stalled = times.max_ms.is_none() && row.from_s < in_flight_until_s;
+        values.push((row.span_s(), if is_stalled { slowest_ms } else { percentile(times) }));
+        if let Some(max_ms) = times.max_ms
+            && row.from_s + max_ms / 1e3 > in_flight_until_s
+        {
+            slowest_ms = Some(max_ms);
+            in_flight_until_s = row.from_s + max_ms / 1e3;
+        }
+    }
+    values
+}
+
+fn find_groups(runs: &[&Run]) -> Vec<RequestGroup> {
     let Some(split) = &runs[0].table.split else { return Vec::new() };
-    let percentile = if split.is_in_tail { Percentile::P99 } else { Percentile::Median };
+    let (name, percentile) = if split.is_in_tail { ("p99", P99) } else { ("median", P50) };
     let counts = split.bins.each_ref().map(|bins| bins.iter().map(|bin| bin.ok + bin.not_ok).sum::<u64>() as f64);
     let sides = (0..2).filter(|&side| split.is_in_tail || counts[side] <= GROUP_SHARE_MAX * (counts[0] + counts[1]));
-    let lines = sides.map(|side| {
-        let mut line = percentile.line(runs, |run| run.table.split.as_ref().map_or(&[], |split| &split.bins[side]));
-        line.name = format!("{} of {}", line.name, split.names[side]);
-        line
+    let groups = sides.map(|side| {
+        let splits = runs.iter().flat_map(|run| &run.table.split);
+        let latency = Spread::new(splits.flat_map(|split| bridge_stalls(&split.bins[side], percentile)));
+        RequestGroup { name: format!("{name} of {}", split.names[side]), latency }
     });
-    lines.collect()
-}
-
-/// Gives each group of requests one pen in all panels.
-pub(super) fn style_groups(experiments: &mut [ExperimentLines<'_>]) {
-    let names = distinct(experiments.iter().flat_map(|lines| &lines.groups).map(|line| line.name.clone()));
-    for line in experiments.iter_mut().flat_map(|lines| &mut lines.groups) {
-        let index = names.iter().take_while(|name| **name != line.name).count();
-        let stroke = [Stroke::Dashed, Stroke::Dotted][index % 2];
-        line.pen = Pen { colour: GROUP_COLOURS[index % GROUP_COLOURS.len()], stroke, width: 1.7 };
-    }
-}
-
-fn baseline_line(run: &Run, all: &[Run]) -> Option<Line> {
-    let name = run.baseline.as_ref()?;
-    if run.windows_s.is_empty() || run.rates.iter().any(|rate| rate.phase == Phase::Before) {
-        return None;
-    }
-    let baselines: Vec<&Run> = all.iter().filter(|other| other.experiment == *name && !other.has_changes()).collect();
-    let mut line = Percentile::Median.line(&baselines, |run| &run.table.latency);
-    line.name = "baseline".to_owned();
-    line.pen = BASELINE;
-    line.range = Default::default();
-    (!baselines.is_empty()).then_some(line)
-}
-
-fn failure_line(runs: &[&Run]) -> Line {
-    let bins = runs.iter().flat_map(|run| &run.table.latency);
-    let rates = align(bins.map(|bin| (bin.span_s(), Some(bin.not_ok as f64 / bin.length_s))));
-    let means = rates.iter().map(|bin| Bin { span_s: bin.span_s, value: mean(&bin.values) });
-    let mut line = Line::new("failed", FAILED, runs);
-    line.traces.push(Trace::OverTime(means.filter(|bin| bin.value > 0.0).collect()));
-    line
+    groups.collect()
 }

@@ -151,7 +151,7 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
     );
     let limits = figure.y_limits.linear((0.0, 100.0))?;
     let heading = heading.clip_keys(limits, rows.iter().flat_map(|row| row.percents()));
-    let titles = counts.titles();
+    let arrangement = counts.arrange(figure);
     let total: u64 = counts.panels.iter().map(|panel| panel.count(|_| true)).sum();
     let omitted = total - rows.iter().map(|row| row.total).sum::<u64>();
     let failed: u64 = counts.panels.iter().map(|panel| panel.count(|outcome| outcome != Outcome::Ok)).sum();
@@ -162,7 +162,13 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
         (omitted > 0).then_some(&edges),
     ]);
     let shape = Shape::Stacked((scales.len() as f64 * (NAME_HEIGHT + 32.0)).max(110.0));
-    let layout = Sections::new(&titles, &heading, left_of(&linear_ticks((0.0, 100.0), 1)), shape, (x, (0.0, 100.0)));
+    let layout = Sections::new(
+        &arrangement,
+        &heading,
+        left_of(&linear_ticks((0.0, 100.0), 1)),
+        shape,
+        (x.into(), limits.into()),
+    );
     layout.draw(&heading, ("response time (ms)", Some("requests (%)")), &caption, |canvas, index, area, labelled| {
         let height = (area.bottom() - area.top()) / scales.len() as f64;
         let x = Axis::new(x, (area.left(), area.right() - if has_failures { FAILED_ROOM } else { 0.0 }));
@@ -185,6 +191,6 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
         if has_failures {
             canvas.cross((area.right() - FAILED_WIDTH / 2.0, area.bottom() + 16.0), 3.0, INK)?;
         }
-        Ok(counts.panels[index].captions())
+        Ok(())
     })
 }

@@ -9,9 +9,11 @@ use super::{COLOURS, RequestCounts, RequestPanel};
 use crate::Result;
 use crate::grouped::requests::Grid;
 use crate::plots::Picture;
-use crate::plots::axis::{Axis, is_outside, log_ticks};
-use crate::plots::canvas::{Canvas, GREEN, INK, PAPER, Segment};
+use crate::plots::axis::{Axis, is_outside};
+use crate::plots::canvas::{Canvas, INK, PAPER, Segment};
+use crate::plots::events::Events;
 use crate::plots::heading::{Heading, Swatch};
+use crate::plots::lines::Measure;
 use crate::plots::panels::Panel;
 use crate::plots::sections::{Sections, Shape, left_of};
 use crate::plots::{Figure, grouped};
@@ -107,11 +109,13 @@ pub(crate) fn draw_within(counts: &RequestCounts, figure: &Figure, bytes_max: us
 fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture> {
     let x = figure.time_axis(crate::tables::seconds(counts.grid.end_ns.max(1)))?;
     let y = figure.y_limits.logarithmic(counts.latency_axis(|_| true))?;
-    let y_ticks = log_ticks(y);
-    let titles = counts.titles();
+    let y_ticks = Measure::Latency.ticks(y.into());
+    let arrangement = counts.arrange(figure);
+    let events: Vec<_> =
+        counts.panels.iter().map(|panel| Events::new(&panel.runs.iter().collect::<Vec<_>>())).collect();
     let heading = counts.heading("Every request", figure);
     // The legend depends on the marks, and these on the size of the panels.
-    let size = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y)).panel_size();
+    let size = Sections::new(&arrangement, &heading, left_of(&y_ticks), Shape::Square, (x.into(), y.into())).panel_size;
     let resolution = Resolution::new(spacing, &counts.grid, size, y);
     let clusters: Vec<_> = counts.panels.iter().map(|panel| cluster(counts, panel, resolution, y)).collect();
     let has_unsent = counts.cells().any(|cell| cell.outcome == Outcome::Unsent);
@@ -123,8 +127,7 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture
             if counts.is_app { "failed or too slow" } else { "failed or timed out" },
         )
         .key_if(has_unsent, Swatch::Symbol("|", INK), "not sent")
-        .event_keys(&counts.runs())
-        .reelection_key(&counts.runs())
+        .event_keys(&events)
         .clip_keys(y, counts.cells().filter_map(|cell| Some(counts.grid.log_ms(cell.row?))));
     let caption = counts.caption([
         (counts.groups.len() > 1).then_some("Colours alternate where groups overlap."),
@@ -134,8 +137,7 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture
             "The height of a cross is the time until its request ended."
         }),
     ]);
-    let layout = Sections::new(&titles, &heading, left_of(&y_ticks), Shape::Square, (x, y));
-    let y_ticks = layout.readable(y_ticks);
+    let layout = Sections::new(&arrangement, &heading, left_of(&y_ticks), Shape::Square, (x.into(), y.into()));
     layout.draw(
         &heading,
         ("scheduled time (s)", Some("response time (ms)")),
@@ -144,20 +146,12 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture
             let requests = &counts.panels[index];
             let top = area.top() + if has_unsent { 2.0 * LANE } else { LANE };
             let panel = Panel { y: Axis::new(y, (area.bottom(), top)), ..*area };
-            requests.runs.iter().try_for_each(|run| area.shade(canvas, &run.windows_s, 1.0))?;
-            area.mark_faults(canvas, &requests.runs[0].faults)?;
-            panel.axes(canvas, &panel.time_ticks(10), &y_ticks, labelled)?;
-            for run in &requests.runs {
-                let changes = run.leader_changes.iter().map(|change| (change.at_s, INK));
-                let elections = changes.chain(run.reelections_s.iter().map(|&at_s| (at_s, GREEN)));
-                for (at_s, colour) in elections.filter(|&(at_s, _)| area.x.contains(at_s)) {
-                    area.vertical(canvas, area.x.at(at_s), colour, 0.6, 0.8)?;
-                    area.marker(canvas, at_s, colour)?;
-                }
-            }
+            events[index].draw_faults(canvas, area)?;
+            panel.axes(canvas, &panel.x.time_ticks(), &panel.y.stacked(y_ticks.clone()), labelled)?;
+            events[index].draw_moments(canvas, area)?;
             draw_marks(canvas, &panel, counts, &clusters[index], resolution, spacing);
             area.hints(canvas, hints(requests, &counts.grid));
-            Ok(requests.captions())
+            Ok(())
         },
     )
 }

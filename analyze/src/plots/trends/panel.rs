@@ -8,7 +8,7 @@ use super::{REFERENCE, level, points, reference};
 use crate::conclusions::trends::{Point, Trend, interval_over_repeats};
 use crate::plots::axis::{Tick, dense_log_ticks, extent, linear_ticks};
 use crate::plots::canvas::{Anchor, Canvas, elided};
-use crate::plots::lines::legend::Pen;
+use crate::plots::legend::Pen;
 use crate::plots::panels::{Labelled, Panel, TICK};
 use crate::plots::scale::Transform;
 use crate::plots::{AxisScale, Figure, distinct};

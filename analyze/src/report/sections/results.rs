@@ -17,7 +17,6 @@ use crate::plots::cdf::Scale;
 use crate::report::Part;
 use crate::report::figures::Numbers;
 use crate::tables::detection::DetectionRow;
-use crate::tables::latency;
 use crate::tables::recovery::Rule;
 use crate::{Result, plots, text};
 
@@ -215,16 +214,15 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
 }
 
 pub(super) fn throughput(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let runs = PlottedRun::all(&part.analysis, |run| run.throughput_line.to_vec());
+    let runs = PlottedRun::all_with_baselines(&part.analysis, |run| run.results.throughput_line.to_vec());
     let svg = plots::throughput::draw_svg(&runs, &part.figure())?.svg;
     Ok(Some(numbers.figure(&svg, "Operations acknowledged per second; late responses cause a peak after a dip.")))
 }
 
 pub(super) fn latency(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let runs = PlottedRun::all(&part.analysis, |run| run.latency.to_vec());
-    let across = plots::combine_repeats(&runs, latency::across);
+    let runs = PlottedRun::all_with_baselines(&part.analysis, |run| run.results.latency.to_vec());
     let summaries: Vec<_> = part.runs().map(|run| run.summary_rows().cloned().collect()).collect();
-    let svg = plots::latency::draw_svg(&runs, &summaries, &across, &part.figure())?.svg;
+    let svg = plots::latency::draw_svg(&runs, &summaries, &part.figure())?.svg;
     Ok(Some(numbers.figure(&svg, "Latency over time; the fault is shaded.")))
 }
 

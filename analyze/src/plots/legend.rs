@@ -3,35 +3,38 @@
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 
+use super::canvas::{Canvas, FAULT_EDGE, GREEN, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, interpolate};
+use super::heading::{Heading, Swatch};
+use super::panels::Panel;
+use super::{Figure, PlottedRun, Wording, distinct, shared};
 use crate::Result;
 use crate::effects::curves::strength_name;
 use crate::effects::severity::is_falling;
-use crate::plots::canvas::{Canvas, GREEN, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, interpolate};
-use crate::plots::heading::{Heading, Swatch};
-use crate::plots::panels::Panel;
-use crate::plots::{Figure, PlottedRun, Wording, distinct, shared};
 use crate::sql::factors::Setting;
 
 const LINE_WIDTH: f64 = 1.6;
 
 /// How a line is drawn.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(in crate::plots) struct Pen {
-    pub(in crate::plots) colour: RGBColor,
-    pub(in crate::plots) stroke: Stroke,
-    pub(in crate::plots) width: f64,
+pub(super) struct Pen {
+    pub(super) colour: RGBColor,
+    pub(super) stroke: Stroke,
+    pub(super) width: f64,
 }
 
 impl Pen {
     /// Its width tells it from the lighter levels in grey.
-    pub(in crate::plots) const BASELINE: Self = Self::solid(RGBColor(0xAA, 0xAA, 0xAA), 3.4);
+    pub(super) const BASELINE: Self = Self::solid(RGBColor(0xAA, 0xAA, 0xAA), 3.4);
 
-    pub(in crate::plots) const fn solid(colour: RGBColor, width: f64) -> Self {
+    /// For baselines behind the lines of a small panel.
+    pub(super) const BACKGROUND: Self = Self::solid(FAULT_EDGE, 0.9);
+
+    pub(super) const fn solid(colour: RGBColor, width: f64) -> Self {
         Self { colour, stroke: Stroke::Solid, width }
     }
 
     /// Seven colours and four strokes repeat together only after 28 lines.
-    pub(in crate::plots) fn categorical(index: usize) -> Self {
+    pub(super) fn categorical(index: usize) -> Self {
         Self { colour: SERIES[index % SERIES.len()], stroke: stroke(index), width: LINE_WIDTH }
     }
 
@@ -50,11 +53,11 @@ impl Pen {
         (self.colour, self.stroke)
     }
 
-    pub(in crate::plots) fn swatch(self) -> Swatch {
+    pub(super) fn swatch(self) -> Swatch {
         Swatch::Line(self.style(), self.width + 0.4)
     }
 
-    pub(in crate::plots) fn draw(self, canvas: &Canvas<'_>, panel: &Panel, points: &[(f64, f64)]) -> Result<()> {
+    pub(super) fn draw(self, canvas: &Canvas<'_>, panel: &Panel, points: &[(f64, f64)]) -> Result<()> {
         match *points {
             [point] if panel.shows(point.1) => canvas.dot(panel.at(point), self.width, self.colour),
             _ => panel.clipped_line(canvas, points, self.style(), 1.0, self.width),
@@ -74,7 +77,7 @@ pub(crate) struct Series<'a, T = ()> {
 }
 
 impl<T> Series<'_, T> {
-    pub(in crate::plots) fn has_role(&self, role: Role) -> bool {
+    pub(super) fn has_role(&self, role: Role) -> bool {
         self.runs.iter().all(|run| run.factors.role == role)
     }
 
@@ -132,20 +135,20 @@ struct Level {
 }
 
 /// A line in the legend.
-pub(in crate::plots) struct Entry {
+pub(super) struct Entry {
     /// The index of its series.
-    pub(in crate::plots) index: usize,
-    pub(in crate::plots) name: String,
-    pub(in crate::plots) pen: Pen,
+    pub(super) index: usize,
+    pub(super) name: String,
+    pub(super) pen: Pen,
 }
 
 #[derive(Default)]
-pub(in crate::plots) struct Legend {
+pub(super) struct Legend {
     /// In the order of drawing.
-    pub(in crate::plots) entries: Vec<Entry>,
+    pub(super) entries: Vec<Entry>,
     /// The number of entries that are on an ordered scale, and the number of curves that they form.
-    pub(in crate::plots) levels: usize,
-    pub(in crate::plots) curves: usize,
+    pub(super) levels: usize,
+    pub(super) curves: usize,
     keys: Vec<Key>,
 }
 
@@ -157,7 +160,7 @@ struct Key {
 }
 
 impl Legend {
-    pub(in crate::plots) fn unordered(names: &[String], wording: &Wording) -> Self {
+    pub(super) fn unordered(names: &[String], wording: &Wording) -> Self {
         let mut legend = Self::default();
         for (index, name) in names.iter().enumerate() {
             legend.push(index, name, name, Pen::categorical(index));
@@ -166,7 +169,7 @@ impl Legend {
         legend
     }
 
-    pub(in crate::plots) fn new<T>(series: &[Series<'_, T>], key: LineKey, figure: &Figure) -> Self {
+    pub(super) fn new<T>(series: &[Series<'_, T>], key: LineKey, figure: &Figure) -> Self {
         let is_narrow = figure.is_narrow();
         // Outside of sweeps, every run without a fault is a baseline. Among themselves, they need colours.
         let has_others = series.iter().any(|line| !line.has_role(Role::Baseline));
@@ -261,7 +264,7 @@ impl Legend {
         }
     }
 
-    pub(in crate::plots) fn add_keys(&self, heading: Heading) -> Heading {
+    pub(super) fn add_keys(&self, heading: Heading) -> Heading {
         self.keys.iter().fold(heading, |heading, key| heading.labelled_key(key.swatch, &key.text, &key.label))
     }
 }

@@ -1,0 +1,103 @@
+//! The marks of all plots. Each has one symbol and one meaning, so that figures can stand next to each other in a paper.
+
+use plotters::style::{Color, RGBColor};
+
+use super::axis::is_outside;
+use super::canvas::{Anchor, Canvas, Font};
+use crate::Result;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Side {
+    Above,
+    Below,
+    Left,
+    Right,
+}
+
+impl Side {
+    /// Returns where a value leaves the range of a y axis, if it does.
+    pub(super) fn find(y: f64, range: (f64, f64)) -> Option<Self> {
+        is_outside(y, range).then_some(if y > range.1 { Self::Above } else { Self::Below })
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mark {
+    Failed,
+    /// Where a distribution reaches the failed requests.
+    RestFailed,
+    NotSent,
+    /// The time of a leader change.
+    LeaderChange,
+    Reelection,
+    /// A line, point or row whose runs had a leader change.
+    ChangedRun,
+    LowerBound,
+    Significant,
+    /// One of the repeats behind a mean.
+    SingleRun,
+    /// A value beyond the end of an axis.
+    Outside(Side),
+}
+
+impl Mark {
+    /// Returns the mark as text, for legends, names and notes.
+    pub(super) const fn symbol(self) -> &'static str {
+        match self {
+            Self::Failed | Self::RestFailed => "×",
+            Self::NotSent => "|",
+            Self::LeaderChange => "▼",
+            Self::Reelection => "▽",
+            Self::ChangedRun => "†",
+            Self::LowerBound => "≥",
+            Self::Significant => "*",
+            Self::SingleRun => "•",
+            Self::Outside(Side::Above) => "∧",
+            Self::Outside(Side::Below) => "∨",
+            Self::Outside(Side::Left) => "<",
+            Self::Outside(Side::Right) => ">",
+        }
+    }
+
+    pub(super) const fn meaning(self) -> &'static str {
+        match self {
+            Self::Failed => "failed",
+            Self::RestFailed => "the rest failed",
+            Self::NotSent => "not sent",
+            Self::LeaderChange => "leader change",
+            Self::Reelection => "leader re-elected",
+            Self::ChangedRun => "leader changed",
+            Self::LowerBound => "lower bound",
+            Self::Significant => "significant",
+            Self::SingleRun => "run",
+            Self::Outside(_) => "off the axis",
+        }
+    }
+
+    /// Draws the mark for a point. Marks that qualify a value stand next to it, and elections hang below it.
+    pub(super) fn draw(self, canvas: &Canvas<'_>, (x, y): (f64, f64), colour: RGBColor) -> Result<()> {
+        let font = Font::new(13.0, colour);
+        let triangle = [(x - 5.0, y), (x + 5.0, y), (x, y + 10.0), (x - 5.0, y)];
+        match self {
+            Self::Failed | Self::RestFailed => {
+                canvas.line(&[(x - 3.0, y - 3.0), (x + 3.0, y + 3.0)], colour, 1.0, 1.3)?;
+                canvas.line(&[(x - 3.0, y + 3.0), (x + 3.0, y - 3.0)], colour, 1.0, 1.3)
+            }
+            Self::LeaderChange => canvas.polygon(&triangle, colour, 1.0),
+            Self::Reelection => canvas.line(&triangle, colour, 1.0, 1.3),
+            Self::ChangedRun => canvas.text((x + 4.0, y), Anchor::Left, font, self.symbol()),
+            Self::LowerBound => canvas.text((x - 3.0, y - 6.0), Anchor::Right, font, self.symbol()),
+            Self::NotSent | Self::Significant => canvas.text((x, y + 2.5), Anchor::Middle, font.bold(), self.symbol()),
+            Self::SingleRun => canvas.dot((x, y), 1.8, colour.mix(0.45)),
+            Self::Outside(side) => {
+                let [first, last] = [-3.5, 3.5].map(|across| match side {
+                    Side::Above => (x + across, y + 5.0),
+                    Side::Below => (x + across, y - 5.0),
+                    Side::Left => (x + 5.0, y + across),
+                    Side::Right => (x - 5.0, y + across),
+                });
+                canvas.line(&[first, (x, y), last], colour, 1.0, 1.5)
+            }
+        }
+    }
+}
