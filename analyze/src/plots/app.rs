@@ -14,6 +14,7 @@ use super::axis::{Axis, Tick, extent, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GRID, INK, Stroke, VERMILLION, text_width};
 use super::events::Events;
 use super::heading::{Heading, Swatch};
+use super::marks::{Mark, PointShape, PointStyle};
 use super::panels::{LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, join_notes};
 use super::{Figure, Picture};
 use crate::Result;
@@ -31,6 +32,11 @@ const NAME_CHARS_MAX: usize = 32;
 /// Of requests within a square of this many pixels only one is drawn, which bounds the size of the picture.
 const CELL: f64 = 2.0;
 const NAME: Font = Font::new(12.0, INK);
+const INCIDENTS: [(IncidentKind, PointStyle, &str); 3] = [
+    (IncidentKind::Exit, PointShape::Square.filled(INK), "exit"),
+    (IncidentKind::Restart, PointShape::Circle.hollow(INK), "restart"),
+    (IncidentKind::Event, PointShape::Diamond.filled(INK), "event"),
+];
 
 /// The requests of one name.
 struct RequestSeries<'a> {
@@ -72,18 +78,14 @@ pub(crate) fn draw_svg(
     let events = Events::new(&[run]);
     let mut heading = heading
         .context(&format!("{}; {}", run.fault, run.workload))
-        .key_if(!series.is_empty(), Swatch::Symbol("•", BLUE), "request")
-        .key_if(series.iter().any(|series| series.failed > 0), Swatch::Symbol("×", VERMILLION), "failed or too slow")
+        .key_if(!series.is_empty(), Swatch::Point(PointShape::Circle.filled(BLUE)), "request")
+        .mark_if(series.iter().any(|series| series.failed > 0), Mark::Failed, "or too slow")
         .key_if(!series.is_empty(), Swatch::Line((INK, Stroke::Dashed), 0.8), "latency limit")
         .key_if(!summary.active.is_empty(), Swatch::Area(BLUE, 0.45), "active copy")
         .event_keys([&events]);
-    for (kind, symbol, name) in [
-        (IncidentKind::Exit, "▼", "exit"),
-        (IncidentKind::Restart, "△", "restart"),
-        (IncidentKind::Event, "◆", "event"),
-    ] {
+    for (kind, style, name) in INCIDENTS {
         let is_drawn = summary.incidents.iter().any(|incident| incident.kind == kind);
-        heading = heading.key_if(is_drawn, Swatch::Symbol(symbol, INK), name);
+        heading = heading.key_if(is_drawn, Swatch::Point(style), name);
     }
 
     let left = MARGIN + 10.0 + lanes.iter().map(|lane| text_width(&lane.name, NAME)).fold(44.0, f64::max);
@@ -218,7 +220,7 @@ fn draw_requests(canvas: &Canvas<'_>, panel: &Panel, summary: &AppSummary, serie
             continue;
         }
         if has_failed {
-            canvas.cross(point, 2.4, VERMILLION)?;
+            Mark::Failed.draw(canvas, point, VERMILLION)?;
         } else {
             canvas.dot(point, 1.4, BLUE)?;
         }
@@ -243,21 +245,8 @@ fn draw_lane(canvas: &Canvas<'_>, panel: &Panel, y: f64, lane: &Lane<'_>) -> Res
         if !cells.insert((incident.kind as u8, (x / CELL) as i32)) {
             continue;
         }
-        let what = match incident.kind {
-            IncidentKind::Exit => {
-                canvas.polygon(&[(x - 6.0, y - 7.0), (x + 6.0, y - 7.0), (x, y + 7.0)], INK, 1.0)?;
-                "exit"
-            }
-            IncidentKind::Restart => {
-                let outline = [(x - 4.0, y + 5.0), (x + 4.0, y + 5.0), (x, y - 5.0), (x - 4.0, y + 5.0)];
-                canvas.line(&outline, INK, 1.0, 1.0)?;
-                "restart"
-            }
-            IncidentKind::Event | IncidentKind::Failover => {
-                canvas.polygon(&[(x - 5.0, y), (x, y - 6.0), (x + 5.0, y), (x, y + 6.0)], INK, 1.0)?;
-                "event"
-            }
-        };
+        let Some((_, style, what)) = INCIDENTS.iter().find(|(kind, ..)| *kind == incident.kind) else { continue };
+        style.draw(canvas, (x, y), 5.0)?;
         canvas.hint_at((x, y), &format!("{}: {what} at {time_s:.1} s", lane.name));
     }
     Ok(())

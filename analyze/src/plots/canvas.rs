@@ -269,18 +269,6 @@ impl Canvas<'_> {
         starts.map(|x| [(x, y), ((x + dash).min(to), y)]).try_for_each(|ends| self.line(&ends, colour, alpha, width))
     }
 
-    /// Two short lines across each other.
-    pub(super) fn cross(&self, (x, y): (f64, f64), radius: f64, colour: RGBColor) -> Result<()> {
-        self.line(&[(x - radius, y - radius), (x + radius, y + radius)], colour, 1.0, 1.3)?;
-        self.line(&[(x - radius, y + radius), (x + radius, y - radius)], colour, 1.0, 1.3)
-    }
-
-    /// An open arrowhead with its tip at a point.
-    pub(super) fn arrowhead(&self, (x, y): (f64, f64), is_upward: bool, colour: RGBColor) -> Result<()> {
-        let base = if is_upward { y + 5.0 } else { y - 5.0 };
-        self.line(&[(x - 3.5, base), (x, y), (x + 3.5, base)], colour, 1.0, 1.5)
-    }
-
     /// Draws many segments with round ends as one compact path, above everything else. One without length is a dot.
     pub(super) fn overlay(&self, segments: &[Segment], RGBColor(red, green, blue): RGBColor, width: f64) {
         let mut path = String::new();
@@ -322,11 +310,6 @@ impl Canvas<'_> {
     /// A filled circle.
     pub(super) fn dot(&self, at: (f64, f64), radius: f64, colour: impl Color) -> Result<()> {
         self.area.draw(&Circle::new(pixel(at), (radius * SCALE).round() as i32, colour.filled())).map_err(failed)
-    }
-
-    /// A small circle in the background, for a single run.
-    pub(super) fn faint_dot(&self, at: (f64, f64), radius: f64, colour: RGBColor) -> Result<()> {
-        self.dot(at, radius, colour.mix(0.45))
     }
 
     /// Words that a browser shows while the pointer is within a rectangle.

@@ -4,6 +4,7 @@ use plotters::style::RGBColor;
 
 use super::axis::is_outside;
 use super::canvas::{Canvas, LineStyle};
+use super::marks::{Mark, Side};
 use super::panels::Panel;
 use crate::Result;
 
@@ -51,7 +52,8 @@ impl Panel {
 
     /// Points from the edge of the panel to a value, unless it is visible.
     pub(super) fn mark_outside(&self, canvas: &Canvas<'_>, value: (f64, f64), colour: RGBColor) -> Result<()> {
-        if self.shows(value.1) { Ok(()) } else { canvas.arrowhead(self.at(value), value.1 > self.y.values.1, colour) }
+        Side::find(value.1, self.y.values)
+            .map_or(Ok(()), |side| Mark::Outside(side).draw(canvas, self.at(value), colour))
     }
 }
 

@@ -1,15 +1,16 @@
 //! Draws the comparison of two runs or two sets of runs: the effects of B relative to those of A, with the margin, and
 //! for a single label also the distributions of both.
 
-use plotters::style::{RGBColor, WHITE};
+use plotters::style::RGBColor;
 use polars::prelude::DataFrame;
 
 use super::axis::{Axis, Tick, extent, factor_ticks, log_ticks, percent_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, INK, Stroke, VERMILLION, elided, text_width};
 use super::cdf::{self, Scale};
-use super::distinct;
 use super::heading::{Heading, Swatch};
+use super::marks::{Mark, PointShape, PointStyle, Side};
 use super::panels::{Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
+use super::{DAGGER, distinct};
 use super::{Figure, Picture};
 use crate::Result;
 use crate::effects::compare::{CompareRow, Verdict, main_rows};
@@ -123,7 +124,7 @@ fn rows(compared: &[CompareRow]) -> Vec<Row> {
             (Some(a), Some(b)) if a != b => format!("{a} | {b}"),
             _ => row.name(),
         };
-        let label = format!("{label}{}", if row.leader_changes_a > 0 { " *" } else { "" });
+        let label = if row.leader_changes_a > 0 { format!("{label} {DAGGER}") } else { label };
         let name = if label.is_empty() { row.compared.to_owned() } else { format!("{label}, {}", row.compared) };
         let points = |share: f64| share * 100.0;
         let (place, value, ends, unit): (fn(f64) -> f64, _, _, _) = match row.is_share() {
@@ -180,7 +181,7 @@ impl Effect {
             None => "?".to_owned(),
         });
         canvas.text((axis.pixels.1 + FIGURES / 2.0 + 4.0, y), Anchor::Middle, FIGURE, &figures.join(" → "))?;
-        let colour = colour(self.verdict);
+        let colour = point_style(self.verdict).colour;
         if let Some(reason) = &self.reason {
             let text = elided(
                 &format!("{}: {reason}", self.verdict.as_str()),
@@ -192,12 +193,13 @@ impl Effect {
         if let Some((low, high)) = self.interval {
             let (from, to) = (axis.at(low), axis.at(high));
             canvas.line(&[(from, y), (to, y)], colour, 1.0, 1.6)?;
-            for (is_beyond, end, towards) in [(low < axis.values.0, from, 5.0), (high > axis.values.1, to, -5.0)] {
+            for (is_beyond, end, side) in
+                [(low < axis.values.0, from, Side::Left), (high > axis.values.1, to, Side::Right)]
+            {
                 if is_beyond {
-                    canvas.polygon(&[(end, y), (end + towards, y - 3.0), (end + towards, y + 3.0)], colour, 1.0)?;
+                    Mark::Outside(side).draw(canvas, (end, y), colour)?;
                 } else if self.is_within_run {
-                    canvas.dot((end, y), 2.4, colour)?;
-                    canvas.dot((end, y), 1.4, WHITE)?;
+                    PointShape::Circle.hollow(colour).draw(canvas, (end, y), 2.7)?;
                 } else {
                     canvas.line(&[(end, y - 3.5), (end, y + 3.5)], colour, 1.0, 1.2)?;
                 }
@@ -206,34 +208,21 @@ impl Effect {
         let Some(related) = self.related else {
             return canvas.text((axis.at(0.0) + 6.0, y), Anchor::Left, Font::new(10.0, GREY), "unknown");
         };
-        mark(canvas, (axis.at(related), y), self.verdict)
+        point_style(self.verdict).draw(canvas, (axis.at(related), y), 3.8)
     }
 }
 
-fn colour(verdict: Verdict) -> RGBColor {
+fn point_style(verdict: Verdict) -> PointStyle {
     match verdict {
-        Verdict::Agree => BLUE,
-        Verdict::Differ => VERMILLION,
-        Verdict::CannotTell => GREY,
-    }
-}
-
-/// A filled circle where they agree, a square where they differ, a hollow circle where that cannot be told.
-fn mark(canvas: &Canvas<'_>, (x, y): (f64, f64), verdict: Verdict) -> Result<()> {
-    let colour = colour(verdict);
-    match verdict {
-        Verdict::Differ => canvas.rectangle((x - 3.6, y - 3.6), (x + 3.6, y + 3.6), colour, 1.0),
-        Verdict::Agree => canvas.dot((x, y), 3.8, colour),
-        Verdict::CannotTell => {
-            canvas.dot((x, y), 3.8, colour)?;
-            canvas.dot((x, y), 2.3, WHITE)
-        }
+        Verdict::Agree => PointShape::Circle.filled(BLUE),
+        Verdict::Differ => PointShape::Square.filled(VERMILLION),
+        Verdict::CannotTell => PointShape::Circle.hollow(GREY),
     }
 }
 
 fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) -> Heading {
-    for (verdict, symbol) in [(Verdict::Agree, "●"), (Verdict::Differ, "■"), (Verdict::CannotTell, "○")] {
-        heading = heading.key(Swatch::Symbol(symbol, colour(verdict)), verdict.as_str());
+    for verdict in [Verdict::Agree, Verdict::Differ, Verdict::CannotTell] {
+        heading = heading.key(Swatch::Point(point_style(verdict)), verdict.as_str());
     }
     let margin = if compared.iter().any(|row| row.label_a.is_some()) {
         "counts as equal"
@@ -246,7 +235,7 @@ fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) ->
     for (name, colour, width) in LINES {
         heading = heading.key_if(has_lines, Swatch::Line((colour, Stroke::Solid), width), &format!("runs of {name}"));
     }
-    heading.key_if(compared.iter().any(|row| row.leader_changes_a > 0), Swatch::Symbol("*", INK), "leader changed")
+    heading.mark_if(compared.iter().any(|row| row.leader_changes_a > 0), Mark::ChangedRun, "")
 }
 
 /// The range of a metric, no difference in its middle: every mark and margin, and of intervals a factor of three (of

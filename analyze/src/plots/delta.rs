@@ -8,9 +8,10 @@ use run_folder::manifest::Role;
 
 use super::axis::{Axis, Tick, factor_ticks, percent_ticks, ratio_range};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION, text_width};
-use super::counted;
 use super::heading::{Heading, Swatch};
+use super::marks::{Mark, PointShape, PointStyle, Side};
 use super::panels::{MARGIN, TICK, WIDTH, join_notes, place_rows, ratio_axis};
+use super::{DAGGER, counted};
 use super::{Figure, Picture};
 use crate::Result;
 use crate::effects::delta::{Compared, DeltaRow, IntervalKind, describe_correction};
@@ -23,13 +24,12 @@ const PANEL_GAP: f64 = 26.0;
 const PERCENT_OVERHANG: f64 = 10.0;
 const NAME: Font = Font::new(11.5, INK);
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
-/// What is compared; its words in the key; its colour; and whether its dots are hollow.
-const COMPARED: [(Compared, &str, RGBColor, bool); 3] = [
-    (Compared::DuringBefore, "during / before fault", VERMILLION, false),
-    (Compared::AfterBefore, "after / before fault", GREEN, true),
-    (Compared::DuringBaseline, "whole-run fault / baseline", BLUE, false),
+/// What is compared, its text in the legend, and its points.
+const COMPARED: [(Compared, &str, PointStyle); 3] = [
+    (Compared::DuringBefore, "during / before fault", PointShape::Circle.filled(VERMILLION)),
+    (Compared::AfterBefore, "after / before fault", PointShape::Circle.hollow(GREEN)),
+    (Compared::DuringBaseline, "whole-run fault / baseline", PointShape::Circle.filled(BLUE)),
 ];
-const SIGNIFICANT: Font = Font::new(15.0, INK).bold();
 const FLOOR: RGBColor = RGBColor(0xDE, 0xDE, 0xDE);
 const WITHIN_NOISE: RGBColor = RGBColor(0x9C, 0x9C, 0x9C);
 
@@ -167,7 +167,7 @@ impl<'a> Row<'a> {
         let first = group[0];
         let times = if first.runs > 1 { format!(" ({} runs)", first.runs) } else { String::new() };
         let group_name = if first.group.name.is_empty() { String::new() } else { format!(": {}", first.group.name) };
-        let changed = if first.leader_changes > 0 { " †" } else { "" };
+        let changed = if first.leader_changes > 0 { format!(" {DAGGER}") } else { String::new() };
         Self {
             name: format!("{}{group_name}{times}{changed}", first.experiment),
             first,
@@ -199,15 +199,15 @@ impl<'a> Row<'a> {
 
     fn draw(&self, canvas: &Canvas<'_>, axis: &Axis, metric: usize, y: f64) -> Result<()> {
         for (compared, effect, middle, _) in self.lanes(metric) {
-            let (_, _, colour, is_hollow) = COMPARED[compared];
+            let (_, _, style) = COMPARED[compared];
             let y = y + middle;
             let Some(ratio) = effect.ratio else {
                 canvas.text((axis.at(0.0) + 6.0, y), Anchor::Left, Font::new(10.5, GREY), "unknown")?;
                 continue;
             };
-            let colour = if effect.is_within { WITHIN_NOISE } else { colour };
+            let colour = if effect.is_within { WITHIN_NOISE } else { style.colour };
             if effect.runs.len() > 1 {
-                effect.runs.iter().try_for_each(|&run| canvas.faint_dot((axis.at(run), y), 1.6, colour))?;
+                effect.runs.iter().try_for_each(|&run| Mark::SingleRun.draw(canvas, (axis.at(run), y), colour))?;
             }
             if let Some((low, high)) = effect.interval {
                 let (from, to) = (axis.at(low), axis.at(high));
@@ -215,25 +215,21 @@ impl<'a> Row<'a> {
                     true => canvas.dashes((from, to), y, (4.0, 3.0), colour, 0.85, 1.2)?,
                     false => canvas.line(&[(from, y), (to, y)], colour, 1.0, 1.6)?,
                 }
-                // An arrow where the interval goes on.
-                for (is_beyond, end, towards) in
-                    [(low < axis.values.0, axis.pixels.0, 5.0), (high > axis.values.1, axis.pixels.1, -5.0)]
+                for (is_beyond, end, side) in
+                    [(low < axis.values.0, from, Side::Left), (high > axis.values.1, to, Side::Right)]
                 {
                     if is_beyond {
-                        canvas.polygon(&[(end, y), (end + towards, y - 3.0), (end + towards, y + 3.0)], colour, 1.0)?;
+                        Mark::Outside(side).draw(canvas, (end, y), colour)?;
                     }
                 }
             }
-            canvas.dot((axis.at(ratio), y), 3.6, colour)?;
+            PointStyle { colour, ..style }.draw(canvas, (axis.at(ratio), y), 3.6)?;
             let compared = COMPARED[compared].0.as_str();
             let metric = self.metrics[metric].title();
             let words = format!("{metric}, {compared}: ×{:.3}{}", 10_f64.powf(ratio), effect.described());
             canvas.hint_at((axis.at(ratio), y), &words);
-            if is_hollow {
-                canvas.dot((axis.at(ratio), y), 2.0, plotters::style::WHITE)?;
-            }
             if effect.is_lower_bound {
-                canvas.text((axis.at(ratio) - 9.0, y - 6.0), Anchor::Middle, NAME, "≥")?;
+                Mark::LowerBound.draw(canvas, (axis.at(ratio), y), INK)?;
             }
             if effect.is_significant {
                 // Behind the interval, on the side away from 1, where there is room.
@@ -241,7 +237,7 @@ impl<'a> Row<'a> {
                 let (beyond, sign) = if ratio < 0.0 { (low.min(ratio), -1.0) } else { (high.max(ratio), 1.0) };
                 let x =
                     (axis.at(beyond) + sign * 8.0).clamp(axis.pixels.0 + 4.0, axis.pixels.1 + PANEL_GAP / 2.0 - 4.0);
-                canvas.text((x, y + 2.5), Anchor::Middle, SIGNIFICANT, "*")?;
+                Mark::Significant.draw(canvas, (x, y), INK)?;
             }
         }
         Ok(())
@@ -295,25 +291,22 @@ fn ticks(axis: &Axis) -> Vec<Tick> {
 }
 
 fn add_legend(mut heading: Heading, rows: &[Row<'_>], metrics: usize) -> Heading {
-    for (at, (_, name, colour, is_hollow)) in COMPARED.into_iter().enumerate() {
+    for (at, (_, name, style)) in COMPARED.into_iter().enumerate() {
         // Baselines alone need no entry: their dots are grey.
         let is_drawn = rows.iter().any(|row| row.effects[at].is_some() && row.first.role != Role::Baseline);
-        heading = heading.key_if(is_drawn, Swatch::Symbol(if is_hollow { "○" } else { "●" }, colour), name);
+        heading = heading.key_if(is_drawn, Swatch::Point(style), name);
     }
     let is_clipped = (0..metrics).any(|metric| {
         let (from, to) = range(rows, metric);
         let effects = rows.iter().flat_map(|row| row.effects.iter().flatten());
         effects.filter_map(|effects| effects[metric].interval).any(|(low, high)| low < from || high > to)
     });
+    let within_noise = Swatch::Point(PointShape::Circle.filled(WITHIN_NOISE));
     heading
-        .key_if(is_clipped, Swatch::Symbol("►", INK), "interval continues")
-        .key_if(
-            any_effect(rows, |effect| effect.is_within),
-            Swatch::Symbol("●", WITHIN_NOISE),
-            "within normal variation",
-        )
+        .mark_if(is_clipped, Mark::Outside(Side::Right), "")
+        .key_if(any_effect(rows, |effect| effect.is_within), within_noise, "within normal variation")
         .key_if(any_effect(rows, |effect| effect.noise.is_some()), Swatch::Area(FLOOR, 1.0), "normal variation")
-        .key_if(any_effect(rows, |effect| effect.is_significant), Swatch::Symbol("*", INK), "significant")
-        .key_if(any_effect(rows, |effect| effect.is_lower_bound), Swatch::Symbol("≥", INK), "lower bound")
-        .key_if(rows.iter().any(|row| row.first.leader_changes > 0), Swatch::Symbol("†", INK), "leader changed")
+        .mark_if(any_effect(rows, |effect| effect.is_significant), Mark::Significant, "")
+        .mark_if(any_effect(rows, |effect| effect.is_lower_bound), Mark::LowerBound, "")
+        .mark_if(rows.iter().any(|row| row.first.leader_changes > 0), Mark::ChangedRun, "")
 }

@@ -2,8 +2,8 @@
 
 use plotters::style::RGBColor;
 
-use super::canvas::{Anchor, Canvas, FAULT, Font, INK, LineStyle, draw, text_width, wrapped_anywhere};
-use super::marks::{Mark, Side};
+use super::canvas::{Anchor, Canvas, FAULT, Font, GREY, INK, LineStyle, draw, text_width, wrapped_anywhere};
+use super::marks::{Mark, PointStyle, Side};
 use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE};
 use super::{Figure, Picture, PlottedRun, counted, distinct, shared, warnings};
 use crate::Result;
@@ -22,10 +22,17 @@ pub(super) enum Swatch {
     Line(LineStyle, f64),
     /// A colour and its opacity.
     Area(RGBColor, f64),
-    Symbol(&'static str, RGBColor),
+    Point(PointStyle),
+    /// A point with its error bar.
+    Interval,
+    Mark(MarkKey),
     /// For a title within the legend.
     None,
 }
+
+/// Only [`Heading::mark_if`] can create it, so that no plot gives a mark another meaning.
+#[derive(Clone, Copy)]
+pub(super) struct MarkKey(Mark);
 
 impl Swatch {
     pub(super) const FAULT: Self = Self::Area(FAULT, 1.0);
@@ -34,7 +41,7 @@ impl Swatch {
     fn width(self) -> f64 {
         match self {
             Self::Line(..) | Self::Area(..) => 27.0,
-            Self::Symbol(..) => 16.0,
+            Self::Point(_) | Self::Interval | Self::Mark(_) => 16.0,
             Self::None => 0.0,
         }
     }
@@ -47,7 +54,12 @@ impl Swatch {
                 canvas.polygon(&[(x, y - 6.0), (right, y - 6.0), (right, y + 6.0), (x, y + 6.0)], colour, alpha)
             }
             Self::None => Ok(()),
-            Self::Symbol(symbol, colour) => canvas.text((x + 6.0, y), Anchor::Middle, Font::new(13.0, colour), symbol),
+            Self::Point(style) => style.draw(canvas, (x + 6.0, y), 4.2),
+            Self::Interval => {
+                canvas.line(&[(x + 6.0, y - 7.0), (x + 6.0, y + 7.0)], GREY, 1.0, 1.0)?;
+                canvas.dot((x + 6.0, y), 2.4, GREY)
+            }
+            Self::Mark(MarkKey(mark)) => canvas.text((x + 6.0, y), Anchor::Middle, Font::new(13.0, INK), mark.symbol()),
         }
     }
 }
@@ -196,7 +208,7 @@ impl Heading {
 
     /// Explains a mark. `detail` follows its meaning, as in `(excluded from curve)`.
     pub(super) fn mark_if(self, is_drawn: bool, mark: Mark, detail: &str) -> Self {
-        self.key_if(is_drawn, Swatch::Symbol(mark.symbol(), INK), format!("{} {detail}", mark.meaning()).trim_end())
+        self.key_if(is_drawn, Swatch::Mark(MarkKey(mark)), format!("{} {detail}", mark.meaning()).trim_end())
     }
 
     /// Explains the marks of values that lie outside the range of the y axis, if there are any.

@@ -3,7 +3,7 @@
 use plotters::style::{Color, RGBColor};
 
 use super::axis::is_outside;
-use super::canvas::{Anchor, Canvas, Font};
+use super::canvas::{Anchor, Canvas, Font, PAPER};
 use crate::Result;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -99,5 +99,51 @@ impl Mark {
                 canvas.line(&[first, (x, y), last], colour, 1.0, 1.5)
             }
         }
+    }
+}
+
+/// The shape of a series' points. Like a colour, it means only what the legend says, so no [`Mark`] has one of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PointShape {
+    Circle,
+    Square,
+    Triangle,
+    Diamond,
+}
+
+impl PointShape {
+    pub(super) const ALL: [Self; 4] = [Self::Circle, Self::Square, Self::Triangle, Self::Diamond];
+
+    pub(super) const fn filled(self, colour: RGBColor) -> PointStyle {
+        PointStyle { shape: self, colour, is_hollow: false }
+    }
+
+    pub(super) const fn hollow(self, colour: RGBColor) -> PointStyle {
+        PointStyle { shape: self, colour, is_hollow: true }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct PointStyle {
+    pub(super) shape: PointShape,
+    pub(super) colour: RGBColor,
+    pub(super) is_hollow: bool,
+}
+
+impl PointStyle {
+    pub(super) fn draw(self, canvas: &Canvas<'_>, (x, y): (f64, f64), radius: f64) -> Result<()> {
+        let near = 0.9 * radius;
+        let far = 1.25 * radius;
+        match self.shape {
+            PointShape::Circle => canvas.dot((x, y), radius, self.colour),
+            PointShape::Square => canvas.rectangle((x - near, y - near), (x + near, y + near), self.colour, 1.0),
+            PointShape::Triangle => {
+                canvas.polygon(&[(x, y - far), (x - far, y + near), (x + far, y + near)], self.colour, 1.0)
+            }
+            PointShape::Diamond => {
+                canvas.polygon(&[(x, y - far), (x - far, y), (x, y + far), (x + far, y)], self.colour, 1.0)
+            }
+        }?;
+        if self.is_hollow { self.shape.filled(PAPER).draw(canvas, (x, y), radius - 1.4) } else { Ok(()) }
     }
 }

@@ -15,6 +15,7 @@ use super::heading::{Heading, Swatch};
 use super::latency::graphs::{describe_run, has_service_times};
 use super::legend::Pen;
 use super::lines::{Graph, Measure};
+use super::marks::Mark;
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, join_notes};
 use super::throughput::spread;
 use super::{Figure, Picture};
@@ -72,7 +73,8 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
         heading = heading.labelled_key(Swatch::Line(style(member), 2.0), &shown_name(name, &sampled.targets), name);
     }
     let has_failures = panels.iter().any(MetricLines::has_failures);
-    let heading = heading.key_if(has_failures, Swatch::Symbol("×", INK), "no response").event_keys([&events]);
+    let heading =
+        heading.mark_if(has_failures || run.failed() > 0, Mark::Failed, "or no response").event_keys([&events]);
     let captions = panels
         .iter()
         .flat_map(MetricLines::names)
@@ -118,7 +120,6 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
         latency.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
         let mut words = vec!["line: p50", "bands: p90, p99,", "min and max"];
         words.extend(has_service_times(&sampled.latency).then_some("dashed: service time"));
-        words.extend((run.due() > run.acknowledged()).then_some("× failed or timed out"));
         side(canvas, &panel, &words)?;
 
         let panel = panel_at(2, (0.0, 1.0).into());

@@ -6,10 +6,12 @@ use findings::{Finding, Unit};
 use super::Wording;
 use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks};
 use super::canvas::{self, Anchor, BLUE, Canvas, Font, GRID, INK, VERMILLION, text_width};
+use super::marks::{PointShape, PointStyle};
 use super::panels::{Labelled, Panel, TICK};
 use crate::Result;
 
 const NAME: Font = Font::new(12.0, INK);
+const REFERENCE: PointStyle = PointShape::Circle.hollow(BLUE);
 const TOP: f64 = 30.0;
 const BOTTOM: f64 = 28.0;
 const BOTH_AXES: Labelled = Labelled { x: true, y: true };
@@ -56,7 +58,7 @@ pub(crate) fn draw_rows(rows: &[(String, &Finding)], has_references: bool, width
                 canvas.text((left - 10.0, y), Anchor::Right, NAME, name)?;
             }
             for value in finding.reference.iter().filter(|_| has_references).flat_map(|level| level.values()) {
-                canvas.cross((panel.x.at(scale.at(value)), y), 2.6, BLUE)?;
+                REFERENCE.draw(canvas, (panel.x.at(scale.at(value)), y), 3.4)?;
             }
             for (run, value) in finding.level.iter().flat_map(|level| level.values()).enumerate() {
                 // Equal values would hide each other.
@@ -75,7 +77,7 @@ fn draw_key(canvas: &Canvas<'_>, title: &str, has_references: bool) -> Result<()
     canvas.dot((x, y), 3.4, VERMILLION)?;
     let x = canvas.text_until((x + 8.0, y), TICK, "one run")? + 16.0;
     if has_references {
-        canvas.cross((x, y), 2.6, BLUE)?;
+        REFERENCE.draw(canvas, (x, y), 3.4)?;
         canvas.text((x + 8.0, y), Anchor::Left, TICK, "without the fault")?;
     }
     Ok(())

@@ -2,13 +2,13 @@
 //! common scale.
 
 use findings::design::ExperimentName;
-use plotters::style::RGBColor;
 
 use super::axis::{Tick, extent, log_ms, milliseconds};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, Stroke, VERMILLION};
 use super::heading::{Heading, Swatch};
 use super::lines::Measure;
-use super::panels::{NOTE, Panel, WIDTH, join_notes};
+use super::marks::{Mark, PointShape, PointStyle};
+use super::panels::{NOTE, Panel, WIDTH};
 use super::sections::{Sections, Shape, left_of};
 use super::titles::{Arrangement, PanelName};
 use super::{Figure, Picture};
@@ -26,10 +26,12 @@ const NUMBERS_FROM: f64 = 420.0;
 const CUT: f64 = 0.3;
 
 /// Phases with their colours, the same as in the distributions.
-const PHASES: [(&str, RGBColor); 4] = [("baseline", GREY), ("before", BLUE), ("during", VERMILLION), ("after", GREEN)];
-
-/// The shapes of [`draw_mark`], for the legend.
-const SYMBOLS: [&str; 4] = ["◆", "●", "■", "▲"];
+const PHASES: [(&str, PointStyle); 4] = [
+    ("baseline", PointShape::Diamond.filled(GREY)),
+    ("before", PointShape::Circle.filled(BLUE)),
+    ("during", PointShape::Square.filled(VERMILLION)),
+    ("after", PointShape::Triangle.filled(GREEN)),
+];
 
 /// Draws labels as marks with intervals, and runs as dots beside them, as SVG. Runs in which the leader changed are
 /// dots only.
@@ -51,12 +53,16 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
     };
     let mut heading = Heading::for_figure("Latency before, during and after the fault", description, WIDTH, figure)
         .context(&format!("{}; {}; {kind} operations{means}", counted(count, "run"), figure.workload));
-    for (phase, (name, colour)) in PHASES.into_iter().enumerate() {
+    for (phase, (name, style)) in PHASES.into_iter().enumerate() {
         let is_drawn = levels().any(|level| level.phase == phase) || dots.iter().any(|dot| dot.phase == phase);
-        heading = heading.key_if(is_drawn, Swatch::Symbol(SYMBOLS[phase], colour), name);
+        heading = heading.key_if(is_drawn, Swatch::Point(style), name);
     }
     let has_changes = dots.iter().any(|dot| dot.leader_changed);
-    let heading = heading.key_if(has_changes, Swatch::Symbol("×", INK), "leader changed (excluded from means and n)");
+    let heading = heading.mark_if(has_changes, Mark::ChangedRun, "(excluded from means and n)").mark_if(
+        levels().any(|level| level.is_lower_bound),
+        Mark::LowerBound,
+        "(failures count as the deadline)",
+    );
     let logs = levels().map(|level| level.value).chain(dots.iter().map(|dot| dot.value));
     let (lowest, highest) = extent(logs).unwrap_or((0.0, 1.0));
     // Intervals of few runs can span decades in which nothing was measured: they are cut, and say so.
@@ -79,15 +85,10 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
         Shape::Square,
         (x.into(), y),
     );
-    let notes = join_notes([
-        Some("n: acknowledged operations. Percentiles with too few samples are omitted."),
-        levels()
-            .any(|level| level.is_lower_bound)
-            .then_some("≥: among failed operations, which count as the deadline."),
-    ]);
+    let notes = "n: acknowledged operations. Percentiles with too few samples are omitted.";
     // A phase has one place in every panel, so that panels can be compared.
     let places: Vec<usize> = (0..PHASES.len()).filter(|&phase| levels().any(|level| level.phase == phase)).collect();
-    layout.draw(&heading, TITLES, &notes, |canvas, at, panel, labelled| {
+    layout.draw(&heading, TITLES, notes, |canvas, at, panel, labelled| {
         for edge in 1..quantiles.len() {
             panel.vertical(canvas, panel.x.at(edge as f64), GRID, 1.0, 0.8)?;
         }
@@ -96,15 +97,17 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: 
         panel.axes(canvas, &x_ticks, &panel.y.stacked(y_ticks.clone()), labelled)?;
         let (label, of_label) = (&shown[at], steady(at));
         for dot in dots.iter().filter(|dot| dot.is_of(&label.first.experiment, &of_label)) {
-            let (phase, colour) = PHASES[dot.phase];
-            let at = panel.at((dot.quantile as f64 + place(&places, dot.phase), dot.value));
+            let (phase, style) = PHASES[dot.phase];
+            let point = (dot.quantile as f64 + place(&places, dot.phase), dot.value);
+            let at = panel.at(point);
             canvas.hint_at(at, &format!("{phase}: {}", in_words(dot.quantile, dot.value, None)));
             if !panel.shows(dot.value) {
-                canvas.arrowhead(at, dot.value > y.range.1, colour)?;
+                panel.mark_outside(canvas, point, style.colour)?;
             } else if dot.leader_changed {
-                canvas.cross(at, 2.6, colour)?;
+                style.draw(canvas, at, 2.4)?;
+                Mark::ChangedRun.draw(canvas, at, style.colour)?;
             } else {
-                canvas.faint_dot((at.0 + 4.0, at.1), 1.7, colour)?;
+                Mark::SingleRun.draw(canvas, (at.0 + 4.0, at.1), style.colour)?;
             }
         }
         for level in &of_label {
@@ -156,7 +159,8 @@ impl Level {
     }
 
     fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, place: f64) -> Result<()> {
-        let (phase, colour) = PHASES[self.phase];
+        let (phase, style) = PHASES[self.phase];
+        let colour = style.colour;
         let position = self.quantile as f64 + place;
         if let (Some(low), Some(high)) = (self.low, self.high) {
             panel.clipped_line(canvas, &[(position, low), (position, high)], (colour, Stroke::Solid), 1.0, 1.4)?;
@@ -165,9 +169,9 @@ impl Level {
             return panel.mark_outside(canvas, (position, self.value), colour);
         }
         let (x, y) = panel.at((position, self.value));
-        draw_mark(canvas, self.phase, (x, y))?;
+        style.draw(canvas, (x, y), 3.7)?;
         if self.is_lower_bound {
-            canvas.text((x - 5.0, y), Anchor::Right, Font { colour, ..NOTE }, "≥")?;
+            Mark::LowerBound.draw(canvas, (x, y), colour)?;
         }
         canvas.hint_at((x, y), &format!("{phase}: {}", self.in_words()));
         if panel.right() - panel.left() >= NUMBERS_FROM {
@@ -187,18 +191,6 @@ fn in_words(quantile: usize, value: f64, interval: Option<(f64, f64)>) -> String
     let ms = |log: f64| format!("{:.3}", 10_f64.powf(log));
     let interval = interval.map_or(String::new(), |(low, high)| format!(" [{}, {}]", ms(low), ms(high)));
     format!("{} {} ms{interval}", QUANTILES[quantile].replace('_', "."), ms(value))
-}
-
-/// The mark of a phase, for those who cannot tell its colour.
-fn draw_mark(canvas: &Canvas<'_>, phase: usize, (x, y): (f64, f64)) -> Result<()> {
-    const R: f64 = 4.0;
-    let (name, colour) = PHASES[phase];
-    match name {
-        "before" => canvas.dot((x, y), R - 0.3, colour),
-        "during" => canvas.rectangle((x - R + 0.5, y - R + 0.5), (x + R - 0.5, y + R - 0.5), colour, 1.0),
-        "after" => canvas.polygon(&[(x - R, y + R * 0.8), (x + R, y + R * 0.8), (x, y - R)], colour, 1.0),
-        _ => canvas.polygon(&[(x - R, y), (x, y - R), (x + R, y), (x, y + R)], colour, 1.0),
-    }
 }
 
 /// A quantile of one phase of one run.

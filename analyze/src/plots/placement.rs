@@ -10,6 +10,7 @@ use super::axis::{Axis, log_ticks};
 use super::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, PAPER, text_width, wrapped};
 use super::counted;
 use super::heading::Heading;
+use super::marks::Mark;
 use super::panels::{MARGIN, NOTE, SUBTITLE, TICK, WIDTH, join_notes};
 use super::{Figure, Picture};
 use crate::Result;
@@ -47,6 +48,13 @@ pub(crate) fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<P
             "{runs}; {}; response time with the fault divided by response time without it, geometric mean over repeats",
             figure.workload
         ));
+    let cells: Vec<&Placed> = grids.iter().flat_map(Grid::cells).collect();
+    let has_bounds = cells.iter().any(|cell| METRICS.into_iter().any(|(metric, _)| cell.is_at_least(metric)));
+    let heading = heading.mark_if(has_bounds, Mark::LowerBound, "(requests failed)").mark_if(
+        cells.iter().any(|cell| cell.leader_changes > 0),
+        Mark::ChangedRun,
+        "",
+    );
     let rows = || grids.iter().flat_map(|grid| &grid.rows);
     let names =
         rows().map(|row| text_width(&figure.wording.name(&row.target), NAME).max(text_width(&row.traffic, TRAFFIC)));
@@ -201,9 +209,7 @@ fn notes(grids: &[Grid<'_>]) -> String {
     join_notes([
         Some(intervals),
         any(|cell, metric| cell.effect(metric).within_noise == Some(true)).then_some("~\u{a0}Within normal variation."),
-        any(Placed::is_at_least).then_some("≥\u{a0}Lower bound (requests failed)."),
         any(|cell, metric| !cell.is_supported(metric)).then_some("?\u{a0}Too few samples."),
-        has(|cell| cell.leader_changes > 0).then_some("†\u{a0}Leader changed."),
     ])
 }
 

@@ -9,6 +9,7 @@ mod strengths;
 use super::axis::ratio_range;
 use super::canvas::{GREY, INK, Stroke};
 use super::heading::{Heading, Swatch};
+use super::marks::Mark;
 use super::panels::MARGIN;
 use super::scale::Domain;
 use super::{AxisScale, Figure, Picture};
@@ -54,10 +55,10 @@ pub fn draw_svg(
     let keys = curves().map(|curve| {
         let label =
             if shared_load.is_some() { curve.label() } else { format!("{}; {}", curve.label(), curve.rows[0].load) };
-        (curve.symbol(), curve.colour, label, &curve.name)
+        (curve.style, label, &curve.name)
     });
-    for (symbol, colour, label, name) in distinct(keys) {
-        heading = heading.labelled_key(Swatch::Symbol(symbol, colour), &label, name);
+    for (style, label, name) in distinct(keys) {
+        heading = heading.labelled_key(Swatch::Point(style), &label, name);
     }
     let of_first = panels.iter().filter(|panel| panel.of.metric == metrics[0]).flat_map(|panel| &panel.curves);
     let count = counted(of_first.map(Line::runs).sum(), "run");
@@ -67,7 +68,7 @@ pub fn draw_svg(
     let axes = panels.iter().map(|panel| StrengthAxis::new(panel, figure)).collect::<Result<Vec<_>>>()?;
     let heading = heading
         .context(&format!("{count}; {}{single}", figure.workload))
-        .key_if(points.iter().any(|point| point.runs.len() > 1), Swatch::Symbol("•", GREY), "single run")
+        .mark_if(points.iter().any(|point| point.runs.len() > 1), Mark::SingleRun, "")
         .key_if(
             axes.iter().any(StrengthAxis::has_origin),
             Swatch::Line((INK, Stroke::Dashed), 1.6),
@@ -78,17 +79,9 @@ pub fn draw_svg(
             Swatch::Area(GREY, NOISE_ALPHA),
             "normal variation",
         )
-        .key_if(points.iter().any(|point| point.row.is_at_least), Swatch::Symbol("≥", INK), "lower bound")
-        .key_if(
-            points.iter().any(|point| point.row.leader_changes > 0),
-            Swatch::Symbol("*", INK),
-            "leader changed (excluded from curve)",
-        )
-        .key_if(
-            curves().any(|curve| curve.silent().next().is_some()),
-            Swatch::Symbol("†", INK),
-            "all requests failed in a run",
-        );
+        .mark_if(points.iter().any(|point| point.row.is_at_least), Mark::LowerBound, "")
+        .mark_if(points.iter().any(|point| point.row.leader_changes > 0), Mark::ChangedRun, "(excluded from curve)")
+        .mark_if(curves().any(|curve| curve.silent().next().is_some()), Mark::Failed, "(all requests of a run)");
     let plot_height = if figure.is_narrow() { 130.0 } else { 210.0 };
     let row_height = |kind: &&str| {
         let of_kind = panels.iter().filter(|panel| panel.of.fault_kind == *kind);

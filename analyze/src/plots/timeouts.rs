@@ -1,10 +1,9 @@
 //! Draws needless elections, and below them the time that writes wait after a leader's death, over the election timeout.
 
-use plotters::style::RGBColor;
-
 use super::axis::{Axis, extent, linear_ticks};
 use super::canvas::{Anchor, Canvas, SERIES};
 use super::heading::{Heading, Swatch};
+use super::marks::{PointShape, PointStyle};
 use super::panels::{LABEL, Labelled, MARGIN, Panel, WIDTH, join_notes};
 use super::{Figure, Picture};
 use super::{counted, group_by_key, shared};
@@ -17,13 +16,12 @@ const LEFT: f64 = 74.0;
 const GAP: f64 = 46.0;
 
 /// A value with the ends of its bar.
-type Mark = (f64, f64, Option<(f64, f64)>);
+type Estimate = (f64, f64, Option<(f64, f64)>);
 
 /// Rows that make one line.
 struct Line<'a> {
     name: String,
-    colour: RGBColor,
-    is_square: bool,
+    style: PointStyle,
     rows: Vec<&'a TimeoutsRow>,
 }
 
@@ -39,7 +37,7 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture>
         shared(rows.iter().map(|row| row.fault.as_str())).map_or(String::new(), |fault| format!("; faults: {fault}"));
     let mut heading = heading.context(&format!("{}{fault}; {}", counted(runs, "run"), figure.workload));
     for line in &lines {
-        heading = heading.key(Swatch::Symbol(if line.is_square { "■" } else { "●" }, line.colour), &line.name);
+        heading = heading.key(Swatch::Point(line.style), &line.name);
     }
     let width = heading.width - LEFT - MARGIN;
     let top = heading.bottom() + 30.0;
@@ -113,7 +111,7 @@ fn lines(rows: &[TimeoutsRow]) -> Vec<Line<'_>> {
         }
         let name = details.join(", ");
         let at = lines.len();
-        lines.push(Line { name, colour: SERIES[at % SERIES.len()], is_square: at % 2 == 1, rows });
+        lines.push(Line { name, style: PointShape::ALL[at % 2].filled(SERIES[at % SERIES.len()]), rows });
     }
     lines
 }
@@ -122,37 +120,29 @@ fn share(row: &TimeoutsRow) -> f64 {
     row.needless as f64 / row.disturbed.max(1) as f64
 }
 
-fn needless(row: &TimeoutsRow) -> Option<Mark> {
+fn needless(row: &TimeoutsRow) -> Option<Estimate> {
     let bar = (100.0 * row.needless_at_least, 100.0 * row.needless_at_most);
     (row.disturbed > 0).then(|| (row.election_timeout_ms as f64, 100.0 * share(row), Some(bar)))
 }
 
-fn failover(row: &TimeoutsRow) -> Option<Mark> {
+fn failover(row: &TimeoutsRow) -> Option<Estimate> {
     Some((row.election_timeout_ms as f64, row.failover_s?, row.failover_low_s.zip(row.failover_high_s)))
 }
 
 impl Line<'_> {
-    fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, mark: fn(&TimeoutsRow) -> Option<Mark>) -> Result<()> {
-        let marks: Vec<Mark> = self.rows.iter().filter_map(|row| mark(row)).collect();
+    fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, mark: fn(&TimeoutsRow) -> Option<Estimate>) -> Result<()> {
+        let marks: Vec<Estimate> = self.rows.iter().filter_map(|row| mark(row)).collect();
         let points: Vec<_> = marks.iter().map(|&(x, y, _)| panel.at((x, y))).collect();
         if points.len() > 1 {
-            canvas.line(&points, self.colour, 1.0, 1.8)?;
+            canvas.line(&points, self.style.colour, 1.0, 1.8)?;
         }
         for (&(x, _, bar), &point) in marks.iter().zip(&points) {
             if let Some((low, high)) = bar {
-                canvas.line(&[panel.at((x, low)), panel.at((x, high))], self.colour, 0.8, 1.2)?;
+                canvas.line(&[panel.at((x, low)), panel.at((x, high))], self.style.colour, 0.8, 1.2)?;
             }
-            self.mark(canvas, point)?;
+            self.style.draw(canvas, point, 4.2)?;
         }
         Ok(())
-    }
-
-    /// A circle or a square, so that neighbouring lines can be told apart in grey.
-    fn mark(&self, canvas: &Canvas<'_>, (x, y): (f64, f64)) -> Result<()> {
-        match self.is_square {
-            true => canvas.rectangle((x - 4.0, y - 4.0), (x + 4.0, y + 4.0), self.colour, 1.0),
-            false => canvas.dot((x, y), 4.0, self.colour),
-        }
     }
 }
 

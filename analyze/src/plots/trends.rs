@@ -8,9 +8,10 @@ use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 
 use self::panel::{TrendPanel, YScale, has_log_x};
-use super::canvas::{Anchor, Canvas, GREY};
+use super::canvas::{Anchor, Canvas};
 use super::heading::{Heading, Swatch};
 use super::legend::Pen;
+use super::marks::Mark;
 use super::panels::{AXIS_TITLE, MARGIN, WIDTH, join_notes};
 use super::{Figure, Picture, counted, counted_repeats, distinct};
 use crate::Result;
@@ -130,10 +131,10 @@ impl<'a> Grid<'a> {
         let has_changes = points(self.trends).any(|point| point.experiment.has_leader_change);
         heading
             .key_if(has_reference, REFERENCE.swatch(), "no fault")
-            .key_if(has_intervals, Swatch::Symbol("|", GREY), "95 % interval")
-            .key_if(levels.iter().any(|level| level.runs() > 1), Swatch::Symbol("•", GREY), "run")
-            .key_if(levels.iter().any(Level::is_lower_bound), Swatch::Symbol("▲", GREY), "at least")
-            .key_if(has_changes, Swatch::Symbol("×", GREY), "leader changed")
+            .key_if(has_intervals, Swatch::Interval, "95 % interval")
+            .mark_if(levels.iter().any(|level| level.runs() > 1), Mark::SingleRun, "")
+            .mark_if(levels.iter().any(Level::is_lower_bound), Mark::LowerBound, "")
+            .mark_if(has_changes, Mark::ChangedRun, "")
             .clip_keys((0.0, 1.0), self.scales.iter().flat_map(|scale| scale.relative_extent))
     }
 

@@ -1,6 +1,5 @@
 //! Draws an application's outcome over the value of a fault, with a column of panels for each fault and target.
 
-use plotters::style::RGBColor;
 use run_folder::spec::SeverityScale;
 
 use super::shortened;
@@ -10,9 +9,10 @@ use crate::numbers::counted;
 use crate::plots::Figure;
 use crate::plots::Picture;
 use crate::plots::axis::{Tick, linear_ticks};
-use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, PAPER, Stroke, VERMILLION, text_width, wrapped};
+use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, Stroke, VERMILLION, text_width, wrapped};
 use crate::plots::heading::Heading;
-use crate::plots::panels::{LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, join_notes};
+use crate::plots::marks::{Mark, PointShape};
+use crate::plots::panels::{LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH};
 use crate::plots::{distinct, shared};
 
 const COLUMNS_MAX: usize = 3;
@@ -27,7 +27,6 @@ const FOOT_HEIGHT: f64 = 44.0;
 const NAME: Font = Font::new(12.0, INK);
 const NOTES: &str =
     "Mean and range across runs. Requests are counted during the fault, other metrics during and after it.";
-const CENSORED_NOTE: &str = "≥ Lower bound: the application was still inactive when a run ended.";
 
 /// The rows of one fault and target.
 type Curve<'a> = &'a [AppSeverityRow];
@@ -63,14 +62,14 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<Pictu
         Heading::for_figure(&title, format!("Outcomes for {subject}. {}", description.join(" ")), WIDTH, figure);
     let heading = heading.context(&format!("{least}{most} per fault value; {}", figure.workload));
     let is_censored = rows.iter().any(|row| row.inactive_censored == Some(true));
-    let notes = join_notes([Some(NOTES), is_censored.then_some(CENSORED_NOTE)]);
+    let heading = heading.mark_if(is_censored, Mark::LowerBound, "(still inactive when a run ended)");
 
     let blocks = curves.len().div_ceil(COLUMNS_MAX.min(figure.columns_max)).max(1);
     let columns = curves.len().div_ceil(blocks).max(1);
     let column_width = heading.room() / columns as f64;
     let block_height = TITLE_HEIGHT + outcomes.len() as f64 * (PANEL_HEIGHT + GAP) + FOOT_HEIGHT;
     let bottom = heading.bottom() + blocks as f64 * block_height;
-    heading.draw(bottom + 8.0, &notes, |canvas| {
+    heading.draw(bottom + 8.0, NOTES, |canvas| {
         for (index, curve) in curves.iter().enumerate() {
             let left = MARGIN + (index % columns) as f64 * column_width + AXIS_WIDTH;
             let top = heading.bottom() + (index / columns) as f64 * block_height + TITLE_HEIGHT;
@@ -163,7 +162,7 @@ fn draw_panel(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>, outcome: Out
         canvas.dot(at, 3.5, VERMILLION)?;
         canvas.hint_at(at, &describe(row));
         if outcome == Outcome::Inactive && row.inactive_censored == Some(true) {
-            canvas.text((at.0 - 7.0, at.1 - 6.0), Anchor::Right, NAME, "≥")?;
+            Mark::LowerBound.draw(canvas, at, INK)?;
         }
     }
     Ok(())
@@ -173,15 +172,7 @@ fn draw_failovers(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>) -> Resul
     let means: Vec<(f64, f64)> =
         curve.iter().zip(0..).filter_map(|(row, x)| Some((f64::from(x), row.failovers?))).collect();
     panel.line(canvas, &means, (BLUE, Stroke::Dashed), 1.0, 1.5)?;
-    for mean in means {
-        draw_square(canvas, panel.at(mean), 6.0, BLUE)?;
-        draw_square(canvas, panel.at(mean), 4.7, PAPER)?;
-    }
-    Ok(())
-}
-
-fn draw_square(canvas: &Canvas<'_>, (x, y): (f64, f64), radius: f64, colour: RGBColor) -> Result<()> {
-    canvas.rectangle((x - radius, y - radius), (x + radius, y + radius), colour, 1.0)
+    means.into_iter().try_for_each(|mean| PointShape::Square.hollow(BLUE).draw(canvas, panel.at(mean), 6.5))
 }
 
 /// Returns a tick for each value, labelled as far as there is room.

@@ -6,6 +6,7 @@ use crate::model::MemberSeries;
 use crate::numbers::number;
 use crate::plots::axis::{log_ms, padded_extent, spread};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, LineStyle, Stroke};
+use crate::plots::marks::Mark;
 use crate::plots::panels::Panel;
 use crate::plots::scale::Domain;
 use crate::plots::{Figure, group_by_key};
@@ -108,7 +109,7 @@ impl MetricLines {
             // Each line has a separate height for its marks, so that none hides another's.
             let marks_y = panel.top() + 5.0 + 7.0 * index as f64;
             for second in &line.failed_s {
-                canvas.cross((panel.x.at(second + 0.5), marks_y), 2.8, line.style.0)?;
+                Mark::Failed.draw(canvas, (panel.x.at(second + 0.5), marks_y), line.style.0)?;
             }
             last_heights.push(line.points.last().map_or(marks_y, |&(_, value)| panel.y.at(self.position(value))));
         }

@@ -7,6 +7,7 @@ use run_folder::spec::{Attachment, Direction, Scope, Target};
 use crate::effects::delta::{Compared, IntervalKind};
 use crate::effects::placement::{Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
+use crate::plots::marks::Mark;
 use crate::plots::{DAGGER, distinct, group_by_key};
 use crate::tables::metric::Metric;
 
@@ -64,7 +65,7 @@ pub(super) fn factor(cell: &Placed, metric: Metric) -> String {
     let effect = cell.effect(metric);
     let Some(ratio) = effect.ratio else { return String::new() };
     let before = match (cell.is_at_least(metric), effect.within_noise) {
-        (true, _) => "≥",
+        (true, _) => Mark::LowerBound.symbol(),
         (false, Some(true)) => "~",
         (false, _) => "",
     };

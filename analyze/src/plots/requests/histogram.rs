@@ -12,7 +12,7 @@ use crate::Result;
 use crate::plots::Picture;
 use crate::plots::axis::{Axis, linear_ticks, log_ticks, milliseconds};
 use crate::plots::canvas::{Anchor, Canvas, FAULT, GRID, INK};
-use crate::plots::heading::Swatch;
+use crate::plots::marks::Mark;
 use crate::plots::panels::{Labelled, NOTE, Panel};
 use crate::plots::sections::{Sections, Shape, left_of};
 use crate::plots::{Figure, counted, grouped};
@@ -144,10 +144,10 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
     }
     let x = counts.latency_axis(|cell| cell.outcome == Outcome::Ok);
     let has_failures = rows.iter().any(|row| row.failed() > 0);
-    let heading = counts.heading("Latency histogram", figure).key_if(
+    let heading = counts.heading("Latency histogram", figure).mark_if(
         has_failures,
-        Swatch::Symbol("×", INK),
-        if counts.is_app { "failed or too slow (full bar: 100 %)" } else { "failed or not sent (full bar: 100 %)" },
+        Mark::Failed,
+        if counts.is_app { "or too slow (full bar: 100 %)" } else { "or not sent (full bar: 100 %)" },
     );
     let limits = figure.y_limits.linear((0.0, 100.0))?;
     let heading = heading.clip_keys(limits, rows.iter().flat_map(|row| row.percents()));
@@ -189,7 +189,7 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
             row.map_or(Ok(()), |row| row.draw(canvas, &panel, counts))?;
         }
         if has_failures {
-            canvas.cross((area.right() - FAILED_WIDTH / 2.0, area.bottom() + 16.0), 3.0, INK)?;
+            Mark::Failed.draw(canvas, (area.right() - FAILED_WIDTH / 2.0, area.bottom() + 16.0), INK)?;
         }
         Ok(())
     })

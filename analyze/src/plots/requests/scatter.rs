@@ -14,6 +14,7 @@ use crate::plots::canvas::{Canvas, INK, PAPER, Segment};
 use crate::plots::events::Events;
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::lines::Measure;
+use crate::plots::marks::{Mark, PointShape};
 use crate::plots::panels::Panel;
 use crate::plots::sections::{Sections, Shape, left_of};
 use crate::plots::{Figure, grouped};
@@ -26,9 +27,9 @@ const LANE: f64 = 11.0;
 const DOT_SPACING: (f64, f64) = (1.7, 6.0);
 const CROSS_RADIUS: f64 = 2.3;
 
-/// In the order of drawing.
+/// The marks of requests, in the order of drawing. They are too many to draw one by one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Mark {
+enum Stamp {
     Dot,
     Cross,
     Bar,
@@ -61,7 +62,7 @@ impl Cluster {
 }
 
 /// A panel's marks by row and column.
-type Clusters = BTreeMap<(Mark, i32, i32), Cluster>;
+type Clusters = BTreeMap<(Stamp, i32, i32), Cluster>;
 
 /// The columns and rows of cells that a dot covers. Whole numbers avoid stripes.
 #[derive(Clone, Copy)]
@@ -80,11 +81,11 @@ impl Resolution {
     }
 
     /// Crosses and bars need more room than dots to keep their shape.
-    fn for_mark(self, mark: Mark) -> Self {
+    fn for_mark(self, mark: Stamp) -> Self {
         let dots = match mark {
-            Mark::Dot => 1,
-            Mark::Cross | Mark::Bar => 3,
-            Mark::Arrowhead { .. } => 6,
+            Stamp::Dot => 1,
+            Stamp::Cross | Stamp::Bar => 3,
+            Stamp::Arrowhead { .. } => 6,
         };
         Self { columns: dots * self.columns, ..self }
     }
@@ -121,12 +122,8 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture
     let has_unsent = counts.cells().any(|cell| cell.outcome == Outcome::Unsent);
     let has_failures = counts.cells().any(|cell| matches!(cell.outcome, Outcome::Failed | Outcome::Unknown));
     let heading = add_shades(heading, counts, &clusters)
-        .key_if(
-            has_failures,
-            Swatch::Symbol("×", INK),
-            if counts.is_app { "failed or too slow" } else { "failed or timed out" },
-        )
-        .key_if(has_unsent, Swatch::Symbol("|", INK), "not sent")
+        .mark_if(has_failures, Mark::Failed, if counts.is_app { "or too slow" } else { "or timed out" })
+        .mark_if(has_unsent, Mark::NotSent, "")
         .event_keys(&events)
         .clip_keys(y, counts.cells().filter_map(|cell| Some(counts.grid.log_ms(cell.row?))));
     let caption = counts.caption([
@@ -180,14 +177,14 @@ fn cluster(counts: &RequestCounts, panel: &RequestPanel, resolution: Resolution,
         for (cell, count) in &layer.counts {
             let log_ms = counts.grid.log_ms(cell.row.unwrap_or_default());
             let mark = match cell.outcome {
-                Outcome::Ok if is_outside(log_ms, y) => Mark::Arrowhead { is_upward: log_ms > y.1 },
-                Outcome::Ok => Mark::Dot,
-                Outcome::Failed | Outcome::Unknown => Mark::Cross,
-                Outcome::Unsent => Mark::Bar,
+                Outcome::Ok if is_outside(log_ms, y) => Stamp::Arrowhead { is_upward: log_ms > y.1 },
+                Outcome::Ok => Stamp::Dot,
+                Outcome::Failed | Outcome::Unknown => Stamp::Cross,
+                Outcome::Unsent => Stamp::Bar,
             };
             let Resolution { columns, rows } = resolution.for_mark(mark);
             let row =
-                if matches!(mark, Mark::Arrowhead { .. }) { 0 } else { cell.row.unwrap_or_default().div_euclid(rows) };
+                if matches!(mark, Stamp::Arrowhead { .. }) { 0 } else { cell.row.unwrap_or_default().div_euclid(rows) };
             let cluster = clusters.entry((mark, row, cell.column / columns)).or_default();
             cluster.count += count;
             cluster.column_sum += count * cell.column as u64;
@@ -199,11 +196,12 @@ fn cluster(counts: &RequestCounts, panel: &RequestPanel, resolution: Resolution,
 
 /// Shades would make groups look alike in grey, so only a single group has them.
 fn add_shades(mut heading: Heading, counts: &RequestCounts, clusters: &[Clusters]) -> Heading {
-    let dots = clusters.iter().flatten().filter(|((mark, ..), _)| *mark == Mark::Dot && counts.groups.len() == 1);
+    let dots = clusters.iter().flatten().filter(|((mark, ..), _)| *mark == Stamp::Dot && counts.groups.len() == 1);
     let shades = dots.map(|(_, cluster)| cluster.shade() + 1).max().unwrap_or(0);
     for (shade, count) in SHADES[..shades].iter().enumerate() {
         let unit = if shade == 0 { " responses" } else { "" };
-        heading = heading.key(Swatch::Symbol("●", darken(COLOURS[0], shade)), &format!("{count}{unit}"));
+        heading =
+            heading.key(Swatch::Point(PointShape::Circle.filled(darken(COLOURS[0], shade))), &format!("{count}{unit}"));
     }
     heading
 }
@@ -223,13 +221,13 @@ fn draw_marks(
 ) {
     let grid = &counts.grid;
     let has_groups = counts.groups.len() > 1;
-    let mut paths: BTreeMap<(Mark, usize), Vec<Segment>> = BTreeMap::new();
+    let mut paths: BTreeMap<(Stamp, usize), Vec<Segment>> = BTreeMap::new();
     let mut previous = None;
     for (&(mark, row, column), cluster) in clusters {
         let Resolution { columns, rows } = resolution.for_mark(mark);
         // The middle of a wide cluster could put a failure before the fault that caused it.
         let mean = (cluster.column_sum / cluster.count) as i32;
-        let [from, to] = if mark == Mark::Dot { [column * columns, (column + 1) * columns] } else { [mean, mean + 1] };
+        let [from, to] = if mark == Stamp::Dot { [column * columns, (column + 1) * columns] } else { [mean, mean + 1] };
         let x = panel.x.at(f64::midpoint(grid.time_s(from), grid.time_s(to)));
         let y = panel.y.at(f64::midpoint(grid.log_ms(row * rows), grid.log_ms((row + 1) * rows)));
         let style = if has_groups { cluster.group(row + column) } else { cluster.shade() };
@@ -237,30 +235,30 @@ fn draw_marks(
         let follows_same = previous.replace((style, row, column)) == Some((style, row, column - 1));
         match mark {
             // Neighbouring dots form one segment, which keeps a dense picture small.
-            Mark::Dot => match path.last_mut().filter(|_| follows_same) {
+            Stamp::Dot => match path.last_mut().filter(|_| follows_same) {
                 Some([_, end]) => *end = (x, y),
                 None => path.push([(x, y); 2]),
             },
-            Mark::Cross => path.extend(
+            Stamp::Cross => path.extend(
                 [CROSS_RADIUS, -CROSS_RADIUS].map(|rise| [(x - CROSS_RADIUS, y - rise), (x + CROSS_RADIUS, y + rise)]),
             ),
-            Mark::Arrowhead { is_upward } => {
+            Stamp::Arrowhead { is_upward } => {
                 let (tip, length) = if is_upward { (panel.top(), 4.0) } else { (panel.bottom(), -4.0) };
                 path.extend([-CROSS_RADIUS, CROSS_RADIUS].map(|side| [(x, tip), (x + side, tip + length)]));
             }
-            Mark::Bar => path.push([(x, panel.top() - LANE), (x, panel.top() - 3.0)]),
+            Stamp::Bar => path.push([(x, panel.top() - LANE), (x, panel.top() - 3.0)]),
         }
     }
     for ((mark, style), path) in paths {
-        if mark == Mark::Cross {
+        if mark == Stamp::Cross {
             // An outline keeps a failure visible among dark dots.
             canvas.overlay(&path, PAPER, 2.8);
         }
         let colour = match mark {
             _ if has_groups => COLOURS[style],
-            Mark::Dot => darken(COLOURS[0], style),
-            Mark::Cross | Mark::Bar | Mark::Arrowhead { .. } => INK,
+            Stamp::Dot => darken(COLOURS[0], style),
+            Stamp::Cross | Stamp::Bar | Stamp::Arrowhead { .. } => INK,
         };
-        canvas.overlay(&path, colour, if mark == Mark::Dot { 1.7 * spacing } else { 1.1 });
+        canvas.overlay(&path, colour, if mark == Stamp::Dot { 1.7 * spacing } else { 1.1 });
     }
 }

@@ -1,12 +1,11 @@
 //! Arranges the tables of severity in panels of curves.
 
-use plotters::style::RGBColor;
-
 use crate::effects::curves::strength_unit;
 use crate::effects::delta::{Compared, DeltaRow};
 use crate::effects::severity::crossings::CrossingRow;
 use crate::effects::severity::{CurveName, SeverityRow};
 use crate::plots::canvas::SERIES;
+use crate::plots::marks::{PointShape, PointStyle};
 use crate::plots::{counted, distinct};
 
 /// All curves of one sort of fault and one metric.
@@ -23,24 +22,22 @@ pub(super) struct Line<'a> {
     pub(super) name: String,
     /// How many runs there are at a value, as in ` (3–5 runs)`.
     pub(super) times: String,
-    pub(super) colour: RGBColor,
-    pub(super) shape: usize,
-    pub(super) is_hollow: bool,
+    pub(super) style: PointStyle,
     pub(super) rows: Vec<&'a SeverityRow>,
-    pub(super) points: Vec<Mark<'a>>,
+    pub(super) points: Vec<Point<'a>>,
     /// Where the danger zone begins and is certain.
     pub(super) zone: Vec<&'a CrossingRow>,
 }
 
 /// A point of a curve. Ratios are log10.
-pub(super) struct Mark<'a> {
+pub(super) struct Point<'a> {
     pub(super) row: &'a SeverityRow,
     pub(super) ratio: f64,
     pub(super) interval: Option<(f64, f64)>,
     pub(super) runs: Vec<f64>,
 }
 
-impl<'a> Mark<'a> {
+impl<'a> Point<'a> {
     /// `None` without a ratio.
     fn of(row: &'a SeverityRow, runs: &[DeltaRow]) -> Option<Self> {
         let is_own = |run: &&DeltaRow| {
@@ -69,15 +66,17 @@ pub(super) fn panels<'a>(
     let mut panels: Vec<Plotted<'_>> = Vec::new();
     for group in groups {
         let of = &group[0].curve;
-        let shape = names.iter().take_while(|name| ***name != of.legend).count();
+        let index = names.iter().take_while(|name| ***name != of.legend).count();
         let line = Line {
             name: of.legend.clone(),
             times: times(group),
-            colour: SERIES[shape % SERIES.len()],
-            shape,
-            is_hollow: of.compared == Compared::DuringBaseline,
+            style: PointStyle {
+                shape: PointShape::ALL[index % PointShape::ALL.len()],
+                colour: SERIES[index % SERIES.len()],
+                is_hollow: of.compared == Compared::DuringBaseline,
+            },
             rows: group.to_vec(),
-            points: group.iter().filter_map(|row| Mark::of(row, runs)).collect(),
+            points: group.iter().filter_map(|row| Point::of(row, runs)).collect(),
             zone: crossings.iter().filter(|row| row.curve == *of).collect(),
         };
         let is_it = |panel: &Plotted<'_>| (panel.of.fault_kind, panel.of.metric) == (of.fault_kind, of.metric);

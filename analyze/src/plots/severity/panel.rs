@@ -1,7 +1,5 @@
 //! Draws one panel of a severity plot.
 
-use plotters::style::{RGBColor, WHITE};
-
 use super::curves::{Line, Plotted};
 use super::strengths::StrengthAxis;
 use crate::Result;
@@ -9,6 +7,7 @@ use crate::effects::severity::USUAL;
 use crate::effects::severity::crossings::{CrossingRow, Side};
 use crate::plots::axis::{Axis, Tick, factor_ticks, log_ticks, percent_ticks};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, Stroke, text_width};
+use crate::plots::marks::{self, Mark};
 use crate::plots::panels::{AXIS_TITLE, Panel, TICK};
 use crate::plots::scale::{Domain, Transform};
 use crate::plots::shared;
@@ -87,8 +86,7 @@ impl Plotted<'_> {
             let inset = 9.0 + 12.0 * at as f64;
             let worst = if self.of.metric == USUAL[0] { panel.bottom() - inset } else { panel.top() + inset };
             for value in curve.silent() {
-                let sign = Font::new(15.0, curve.colour).bold();
-                canvas.text((panel.x.at(x.place(value)), worst), Anchor::Middle, sign, "†")?;
+                Mark::Failed.draw(canvas, (panel.x.at(x.place(value)), worst), curve.style.colour)?;
             }
             covered.extend(curve.covered(&panel, &places));
         }
@@ -205,12 +203,6 @@ fn ratio_ticks(axis: &Axis) -> Vec<Tick> {
 }
 
 impl Line<'_> {
-    /// The shape of [`Self::mark`], for the legend.
-    pub(super) fn symbol(&self) -> &'static str {
-        let symbols = if self.is_hollow { ["○", "□", "△", "◇"] } else { ["●", "■", "▲", "◆"] };
-        symbols[self.shape % symbols.len()]
-    }
-
     /// Where the points lie, and the line with its beginning.
     fn places(&self, panel: &Panel, x: &StrengthAxis) -> Places {
         let points: Vec<_> =
@@ -239,19 +231,20 @@ impl Line<'_> {
     }
 
     fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, places: &Places) -> Result<()> {
-        let width = if self.is_hollow { 1.2 } else { 2.0 };
+        let colour = self.style.colour;
+        let width = if self.style.is_hollow { 1.2 } else { 2.0 };
         // The places are pixels already; only the ratios are still to be scaled.
         let panel = &Panel { x: Axis { values: panel.x.pixels, ..panel.x }, ..*panel };
-        let solid = (self.colour, Stroke::Solid);
+        let solid = (colour, Stroke::Solid);
         let steady = self.points.iter().filter(|point| point.row.leader_changes == 0);
         let line: Vec<_> = steady.zip(&places.line).map(|(point, &(x, _))| (x, point.ratio)).collect();
         if let Some(((zero, _), _)) = places.beginning {
-            panel.clipped_line(canvas, &[(zero, 0.0), line[0]], (self.colour, Stroke::Dashed), 1.0, width)?;
+            panel.clipped_line(canvas, &[(zero, 0.0), line[0]], (colour, Stroke::Dashed), 1.0, width)?;
         }
         panel.clipped_line(canvas, &line, solid, 1.0, width)?;
         for (point, &(x, _)) in self.points.iter().zip(&places.points) {
             for &run in point.runs.iter().filter(|&&run| point.runs.len() > 1 && panel.shows(run)) {
-                canvas.faint_dot(panel.at((x, run)), 1.7, self.colour)?;
+                Mark::SingleRun.draw(canvas, panel.at((x, run)), colour)?;
             }
             if let Some((low, high)) = point.interval {
                 panel.clipped_line(canvas, &[(x, low), (x, high)], solid, 0.9, 1.2)?;
@@ -260,43 +253,26 @@ impl Line<'_> {
                 .runs
                 .iter()
                 .chain([&point.ratio])
-                .try_for_each(|&ratio| panel.mark_outside(canvas, (x, ratio), self.colour))?;
+                .try_for_each(|&ratio| panel.mark_outside(canvas, (x, ratio), colour))?;
             if !panel.shows(point.ratio) {
                 continue;
             }
-            self.mark(canvas, (x, panel.y.at(point.ratio)), 3.8)?;
+            self.style.draw(canvas, (x, panel.y.at(point.ratio)), 3.8)?;
             canvas.hint_at((x, panel.y.at(point.ratio)), &format!("{}: {}", self.name, point.row.in_words()));
-            let signs = [(point.row.leader_changes > 0, "*", 15.0), (point.row.is_at_least, "≥", 11.0)];
-            for (at, (_, sign, size)) in signs.into_iter().filter(|(is_so, ..)| *is_so).enumerate() {
-                let place = (x + 7.0 + 8.0 * at as f64, panel.y.at(point.ratio) - 5.0);
-                canvas.text(place, Anchor::Middle, Font::new(size, INK).bold(), sign)?;
+            if point.row.leader_changes > 0 {
+                Mark::ChangedRun.draw(canvas, panel.at((x, point.ratio)), INK)?;
+            }
+            if point.row.is_at_least {
+                Mark::LowerBound.draw(canvas, panel.at((x, point.ratio)), INK)?;
             }
         }
         Ok(())
     }
 
-    /// A circle, square, triangle or diamond, hollow or not.
-    fn mark(&self, canvas: &Canvas<'_>, (x, y): (f64, f64), size: f64) -> Result<()> {
-        let shape = |canvas: &Canvas<'_>, size: f64, colour: RGBColor| match self.shape % 4 {
-            0 => canvas.dot((x, y), size, colour),
-            1 => canvas.rectangle((x - 0.9 * size, y - 0.9 * size), (x + 0.9 * size, y + 0.9 * size), colour, 1.0),
-            2 => canvas.polygon(
-                &[(x, y - 1.3 * size), (x - 1.2 * size, y + size), (x + 1.2 * size, y + size)],
-                colour,
-                1.0,
-            ),
-            _ => {
-                let reach = 1.35 * size;
-                canvas.polygon(&[(x, y - reach), (x - reach, y), (x, y + reach), (x + reach, y)], colour, 1.0)
-            }
-        };
-        shape(canvas, size, self.colour)?;
-        if self.is_hollow { shape(canvas, 0.58 * size, WHITE) } else { Ok(()) }
-    }
-
     /// The danger zone on the axis of the panel: a bar between its edges, each with its interval.
     fn zone(&self, canvas: &Canvas<'_>, panel: &Panel, place: impl Fn(f64) -> f64 + Copy, y: f64) -> Result<()> {
         canvas.line(&[(panel.left(), y), (panel.right(), y)], GRID, 1.0, 0.6)?;
+        let colour = self.style.colour;
         let at = |value: f64| panel.x.at(place(value));
         // At an end of the measured values stands what lies outside of them.
         let x = |edge: &CrossingRow| match edge.crossing_side? {
@@ -310,21 +286,21 @@ impl Line<'_> {
             && begins.crossing_side != Some(Side::Beyond)
             && to > from
         {
-            canvas.rectangle((from, y - 4.5), (to, y + 4.5), self.colour, 0.35)?;
+            canvas.rectangle((from, y - 4.5), (to, y + 4.5), colour, 0.35)?;
         }
         for (edge, width) in edges.iter().zip([1.2, 2.6]) {
             let (Some(x), Some(side)) = (x(edge), edge.crossing_side) else { continue };
             if side == Side::Within && edge.interval.is_some() {
                 let ends = [edge.crossing_low.or(edge.value_mildest), edge.crossing_high.or(edge.value_severest)];
-                canvas.line(&ends.map(|end| (end.map_or(x, at), y)), self.colour, 0.9, width)?;
+                canvas.line(&ends.map(|end| (end.map_or(x, at), y)), colour, 0.9, width)?;
             }
             match side {
-                Side::Within => canvas.line(&[(x, y - 5.0), (x, y + 5.0)], self.colour, 1.0, width)?,
-                Side::Milder => canvas.polygon(&[(x - 6.0, y), (x, y - 4.0), (x, y + 4.0)], self.colour, 1.0)?,
-                Side::Beyond => canvas.polygon(&[(x + 6.0, y), (x, y - 4.0), (x, y + 4.0)], self.colour, 1.0)?,
+                Side::Within => canvas.line(&[(x, y - 5.0), (x, y + 5.0)], colour, 1.0, width)?,
+                Side::Milder => Mark::Outside(marks::Side::Left).draw(canvas, (x - 6.0, y), colour)?,
+                Side::Beyond => Mark::Outside(marks::Side::Right).draw(canvas, (x + 6.0, y), colour)?,
             }
         }
-        self.mark(canvas, (panel.left() - 10.0, y), 3.0)?;
+        self.style.draw(canvas, (panel.left() - 10.0, y), 3.0)?;
         let font = Font::new(10.5, INK);
         let mut words = self.zone_in_words(" … ");
         if text_width(&words, font) > NAMES {

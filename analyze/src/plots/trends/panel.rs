@@ -9,6 +9,7 @@ use crate::conclusions::trends::{Point, Trend, interval_over_repeats};
 use crate::plots::axis::{Tick, dense_log_ticks, extent, linear_ticks};
 use crate::plots::canvas::{Anchor, Canvas, elided};
 use crate::plots::legend::Pen;
+use crate::plots::marks::Mark;
 use crate::plots::panels::{Labelled, Panel, TICK};
 use crate::plots::scale::Transform;
 use crate::plots::{AxisScale, Figure, distinct};
@@ -172,7 +173,7 @@ impl<'a> TrendPanel<'a> {
         for y in level.values().map(|value| scale.position(value)) {
             panel.mark_outside(canvas, (x, y), colour)?;
             if level.runs() > 1 && panel.shows(y) {
-                canvas.faint_dot(panel.at((x, y)), 1.9, colour)?;
+                Mark::SingleRun.draw(canvas, panel.at((x, y)), colour)?;
             }
         }
         let mean = scale.position(level.value);
@@ -182,14 +183,12 @@ impl<'a> TrendPanel<'a> {
             return Ok(());
         }
         if point.experiment.has_leader_change {
-            canvas.cross((x, y), 4.2, colour)?;
-        } else if !level.is_lower_bound() {
-            canvas.dot((x, y), radius, colour)?;
+            Mark::ChangedRun.draw(canvas, (x, y), colour)?;
         }
         if level.is_lower_bound() {
-            canvas.polygon(&[(x, y - 5.0), (x - 4.2, y + 3.0), (x + 4.2, y + 3.0)], colour, 1.0)?;
+            Mark::LowerBound.draw(canvas, (x, y), colour)?;
         }
-        Ok(())
+        canvas.dot((x, y), radius, colour)
     }
 
     /// Returns a tick for each value, with a label where there is room. The last one always has a label.
