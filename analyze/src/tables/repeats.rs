@@ -17,7 +17,7 @@ table_row! {
 
 impl Repeats {
     /// Combines `runs` runs, of which some may have no value.
-    pub(crate) fn new(runs: usize, mut values: Vec<f64>) -> Self {
+    fn new(runs: usize, mut values: Vec<f64>) -> Self {
         values.sort_by(f64::total_cmp);
         Self {
             runs: values.len() as u64,
@@ -33,7 +33,16 @@ pub(crate) struct AlignedBin {
     pub(crate) span_s: (f64, f64),
     /// The runs that cover it, with or without a value.
     pub(crate) runs: usize,
+    /// In ascending order.
     pub(crate) values: Vec<f64>,
+}
+
+impl AlignedBin {
+    /// Returns the middle value, or the mean of the middle two. Missing values rank highest.
+    pub(crate) fn median(&self) -> Option<f64> {
+        let upper = *self.values.get(self.runs / 2)?;
+        Some(f64::midpoint(self.values[(self.runs - 1) / 2], upper))
+    }
 }
 
 /// Splits the bins of several runs at each other's bounds, which differ if a task or a run took longer.
@@ -51,6 +60,7 @@ pub(crate) fn align(bins: impl Iterator<Item = ((f64, f64), Option<f64>)>) -> Ve
             bin.values.extend(value);
         }
     }
+    aligned.values_mut().for_each(|bin| bin.values.sort_by(f64::total_cmp));
     aligned.into_values().collect()
 }
 
@@ -79,6 +89,18 @@ pub(super) fn across<const N: usize>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn median_lies_between_the_middle_runs_and_missing_values_rank_highest() {
+        for (values, expected) in [
+            (&[Some(9.0), Some(1.0)][..], Some(5.0)),
+            (&[Some(9.0), None, Some(1.0)], Some(9.0)),
+            (&[None, Some(9.0), Some(1.0), Some(3.0)], Some(6.0)),
+            (&[None, Some(1.0)], None),
+        ] {
+            assert_eq!(align(values.iter().map(|&value| ((0.0, 1.0), value)))[0].median(), expected, "{values:?}");
+        }
+    }
 
     #[test]
     fn the_middle_and_the_ends_of_three_runs() {

@@ -1,6 +1,6 @@
 //! Values in bins of time, and the paths through them.
 
-use crate::tables::repeats::{Repeats, align};
+use crate::tables::repeats::align;
 
 /// A fault is in force up to this long after the bound of a bin at which it was due.
 const EDGE_TOLERANCE_S: f64 = 0.05;
@@ -42,10 +42,9 @@ impl Spread {
         for bin in align(bins) {
             let span_s = bin.span_s;
             spread.has_repeats |= bin.runs > 1;
-            let Repeats { min, median, max, .. } = Repeats::new(bin.runs, bin.values);
-            spread.median.extend(median.map(|value| Bin { span_s, value }));
-            spread.min.extend(min.map(|value| Bin { span_s, value }));
-            spread.max.extend(max.map(|value| Bin { span_s, value }));
+            spread.median.extend(bin.median().map(|value| Bin { span_s, value }));
+            spread.min.extend(bin.values.first().map(|&value| Bin { span_s, value }));
+            spread.max.extend(bin.values.last().map(|&value| Bin { span_s, value }));
         }
         spread
     }
