@@ -95,7 +95,7 @@ impl Analysis {
             run.unused_baseline = describe_unused_baseline(&run.factors, &baselines);
         }
         let references = whole_folder.open_references(selected, messages)?;
-        runs.extend(select::map_readable(&references, messages, |run| read::read_reference(run, needs))?);
+        runs.extend(select::map_readable(&references, messages, |run| read::read_reference(run, selected, needs))?);
         let has_faults = runs.iter().any(|run| run.is_selected && run.factors.fault.is_some());
         if has_faults && runs.iter().any(|run| !run.is_selected && is_partly_selected(run, &runs)) {
             messages.note(format!(

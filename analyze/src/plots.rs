@@ -163,13 +163,13 @@ impl<T> PlottedRun<T> {
             .collect()
     }
 
-    /// As [`Self::all`], and gives each run its selected baselines.
+    /// As [`Self::all`], and gives each run its selected baselines. A whole-run fault gets the others too.
     pub(crate) fn all_with_baselines(analysis: &Analysis, table: impl Fn(&RunAnalysis) -> T) -> Vec<Self> {
         let mut all = Self::all_with(analysis, &table);
         let mut shared = BTreeMap::new();
         for (plotted, run) in all.iter_mut().zip(analysis.selected()) {
             for baseline in analysis.baselines(run).filter(|baseline| baseline.experiment != run.experiment) {
-                if baseline.is_selected {
+                if baseline.is_selected || plotted.has_whole_run_fault {
                     let baseline =
                         shared.entry(baseline.id).or_insert_with(|| Arc::new(Self::new(baseline, table(baseline))));
                     plotted.baselines.push(Arc::clone(baseline));
@@ -274,6 +274,13 @@ fn split_repeats<'a, T>(runs: &[&'a PlottedRun<T>]) -> Vec<Vec<&'a PlottedRun<T>
 fn baselines<'a, T>(runs: &[&'a PlottedRun<T>]) -> Vec<&'a PlottedRun<T>> {
     let all = runs.iter().flat_map(|run| &run.baselines);
     all.map(|run| (&run.run, run.as_ref())).collect::<BTreeMap<_, _>>().into_values().collect()
+}
+
+/// Returns the baselines that are drawn although they are not among these runs.
+pub(crate) fn added_baselines<T>(runs: &[PlottedRun<T>]) -> Vec<&PlottedRun<T>> {
+    let mut added = baselines(&runs.iter().collect::<Vec<_>>());
+    added.retain(|baseline| runs.iter().all(|run| run.run != baseline.run));
+    added
 }
 
 const DAGGER: &str = Mark::ChangedRun.symbol();

@@ -4,6 +4,7 @@
 //! picture, its data or both, is the same for all kinds and decided here.
 
 mod app;
+mod baselines;
 mod context;
 mod files;
 mod groups;

@@ -138,13 +138,16 @@ pub(super) fn read_selected(run: &Run, selected: &[Run], needs: &Needs) -> Resul
 }
 
 /// Reads only what other runs are compared with.
-pub(super) fn read_reference(run: &Run, needs: &Needs) -> Result<RunAnalysis> {
+pub(super) fn read_reference(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
     use Need::*;
     let mut needs = needs.clone();
-    needs
-        .parts
-        .retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | ClosedLoop | RequestDetails | Disks));
-    Ok(RunAnalysis { is_selected: false, ..read(run, &[], &needs)? })
+    needs.parts.retain(|need| match need {
+        Summary | Intervals | App | Causes | Cdf | ClosedLoop | RequestDetails | Disks => true,
+        // Plots draw baselines behind a whole-run fault.
+        Latency | LatencyLine | Rates | ThroughputLine => run.factors.role == Role::Baseline,
+        _ => false,
+    });
+    Ok(RunAnalysis { is_selected: false, ..read(run, selected, &needs)? })
 }
 
 /// Returns the first run of each experiment.

@@ -21,6 +21,9 @@ impl Panel {
         alpha: f64,
         width: f64,
     ) -> Result<()> {
+        // A baseline may last longer than the axis.
+        let end = values.iter().position(|value| value.0 > self.x.values.1).map_or(values.len(), |index| index + 1);
+        let values = &values[..end];
         for piece in clip(values, self.y.values) {
             self.line(canvas, &piece, style, alpha, width)?;
         }

@@ -56,8 +56,16 @@ fn draw_runs(runs: &[Run], x: XAxis, heading: Heading, figure: &Figure) -> Resul
             runs.iter().any(|run| graphs::has_service_times(&run.table)),
             DASHED.swatch(),
             "service time (p50, p99)",
+        )
+        .key_if(
+            runs.iter().any(|run| run.has_whole_run_fault && !run.baselines.is_empty()),
+            Pen::BACKGROUND.swatch(),
+            "baseline (p50, p99)",
         );
     let mut graphs: Vec<_> = runs.iter().map(|run| graphs::describe_run(run, &run.table)).collect();
+    for (graph, run) in graphs.iter_mut().zip(runs).filter(|(_, run)| run.has_whole_run_fault) {
+        graphs::add_baselines(graph, &[run]);
+    }
     let (arrangement, note) = if let [run] = runs
         && !figure.is_narrow()
     {

@@ -3,7 +3,7 @@
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 
-use super::canvas::{Canvas, FAULT_EDGE, GREEN, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, interpolate};
+use super::canvas::{Canvas, GREEN, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, interpolate};
 use super::heading::{Heading, Swatch};
 use super::panels::Panel;
 use super::{Figure, PlottedRun, Wording, distinct, shared};
@@ -27,7 +27,7 @@ impl Pen {
     pub(super) const BASELINE: Self = Self::solid(RGBColor(0xAA, 0xAA, 0xAA), 3.4);
 
     /// For baselines behind the lines of a small panel.
-    pub(super) const BACKGROUND: Self = Self::solid(FAULT_EDGE, 0.9);
+    pub(super) const BACKGROUND: Self = Self::solid(GREY, 0.9);
 
     pub(super) const fn solid(colour: RGBColor, width: f64) -> Self {
         Self { colour, stroke: Stroke::Solid, width }

@@ -25,6 +25,7 @@ const TAIL: Pen = Pen::solid(RGBColor(0xE0, 0x8A, 0x00), 1.2);
 const THROUGHPUT: Pen = Pen::solid(INK, 1.6);
 const DEADLINE: Pen = Pen { stroke: Stroke::Dashed, ..Pen::solid(RED, 1.0) };
 const BASELINE: Pen = Pen { stroke: Stroke::DashDotted, ..Pen::solid(GREY, 1.2) };
+const BASELINE_TAIL: Pen = Pen { stroke: Stroke::Dotted, ..BASELINE };
 const GROUP_COLOURS: [RGBColor; 5] = [ORDERED[5], GREEN, SERIES[3], RGBColor(0x7A, 0x4A, 0x12), SERIES[6]];
 
 /// More experiments get a wider picture, in which a family of six has one row.
@@ -115,6 +116,7 @@ fn heading(runs: &[Run], experiments: &[Experiment<'_>], latencies: &[Graph], fi
         .key_if(has_failures(experiments), Swatch::Area(RED, 1.0), "failed or timed out")
         .key_if(has_deadline, DEADLINE.swatch(), &deadline)
         .key_if(has_baselines, BASELINE.swatch(), "median of the baseline")
+        .key_if(has_baselines, BASELINE_TAIL.swatch(), "its p99")
         .key_if(experiments.len() < runs.len(), Swatch::Area(BLUE, RANGE_ALPHA), "range of runs")
 }
 

@@ -1,5 +1,7 @@
 //! Describes the plot of throughput over time, with a line or a panel for each experiment.
 
+use findings::design::group;
+
 use super::canvas::{BLUE, GREY, RED, SERIES};
 use super::heading::{Heading, Swatch};
 use super::legend::{Legend, LineKey, Pen, Series};
@@ -7,8 +9,8 @@ use super::lines::{Graph, Lane, LaneKind, Lanes, LinePlot, Measure, RANGE_ALPHA,
 use super::panels::join_notes;
 use super::titles::{Arrangement, PanelName};
 use super::{
-    Figure, Picture, PlottedRun, baselines, by_experiment, counted_repeats, counted_runs, counts, grouped,
-    split_repeats,
+    Figure, Picture, PlottedRun, added_baselines, baselines, by_experiment, counted_repeats, counted_runs, counts,
+    grouped, split_repeats,
 };
 use crate::Result;
 use crate::tables::throughput::ThroughputRow;
@@ -23,13 +25,15 @@ type Experiment<'a> = Series<'a, Vec<ThroughputRow>>;
 
 /// Draws the experiments in one panel, or each in a separate one if their lines could not be told apart.
 pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
-    let experiments: Vec<_> =
+    let mut experiments: Vec<_> =
         by_experiment(runs).into_iter().map(|(name, runs)| Series { name: name.to_string(), runs }).collect();
     let legend = Legend::new(&experiments, LineKey::Label, figure);
     let on_one_scale = if legend.curves == 1 && legend.levels <= LEVELS_MAX { legend.levels } else { 0 };
     if experiments.len() - on_one_scale > SERIES.len() {
         draw_panels(runs, &experiments, figure)
     } else {
+        let added = group(added_baselines(runs), |a, b| a.factors.is_repeat(&b.factors));
+        experiments.extend(added.into_iter().map(|runs| Series { name: runs[0].factors.label.clone(), runs }));
         draw_overlay(runs, &experiments, &figure.compact())
     }
 }

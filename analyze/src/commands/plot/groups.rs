@@ -1,15 +1,14 @@
 //! Plots with `--by` or `--where`: a line for each group.
 
 use polars::prelude::*;
-use run_folder::manifest::Role;
 
+use super::baselines::{has_whole_run_fault, open_missing_baselines};
 use super::context::annotate_runs;
 use super::{Data, Drawn, PlotKind, PlotOptions};
 use crate::commands::grouped::{notes, pool_tables, select_runs};
 use crate::grouped::{Grouping, Pool, PooledRun, cdf, latency, throughput};
-use crate::load::warnings::{about_references, distant_baselines};
 use crate::load::{CapacityRuns, Run, Selection};
-use crate::model::select::{OpenRuns, all};
+use crate::model::select::all;
 use crate::model::{Analysis, Need, Needs};
 use crate::plots::grouped::{Chart, GroupedPlot};
 use crate::plots::legend::{LineKey, Series};
@@ -42,7 +41,7 @@ pub(super) fn draw(
     }
     let content = Content::new(options, key, &runs, figure)?;
     let selected = runs.len();
-    if key.is_some_and(LineKey::is_experiment) {
+    if key.is_some_and(LineKey::is_experiment) || has_whole_run_fault(&runs) {
         let baselines = open_missing_baselines(&runs, requested, messages)?;
         runs.runs.extend(baselines);
     }
@@ -61,7 +60,7 @@ pub(super) fn draw(
     needs.parts.extend((content.chart == Chart::Throughput).then_some(Need::Rates));
     let analysis = Analysis::from_runs(&runs, &needs, messages)?;
     let plotted = PlottedRun::all(&analysis, |_| ());
-    let plot = content.arrange(pools, &plotted, &grouping, requested)?;
+    let plot = content.arrange(pools, baselines, &plotted, &grouping, requested)?;
     let is_empty = plot.tables.iter().all(|rows| rows.height() == 0);
     let explanations = notes(requested, selected, is_empty, grouping.pools_runs());
     if is_empty {
@@ -99,29 +98,6 @@ fn line_key(grouping: &Grouping) -> Option<LineKey> {
     } else {
         LineKey::Other
     })
-}
-
-/// Opens the baselines of the faults for which none is selected, unless the condition excludes them.
-fn open_missing_baselines(runs: &OpenRuns, grouping: &Grouping, messages: &mut Messages) -> Result<Vec<Run>> {
-    let mut baselines = runs.matches.in_whole_folder()?.open_references(runs, messages)?;
-    baselines.retain(|Run { factors: baseline, .. }| {
-        let mut related = runs
-            .iter()
-            .map(|run| &run.factors)
-            .filter(|run| run.is_comparable(baseline) && run.baseline_key() == baseline.baseline_key());
-        baseline.role == Role::Baseline
-            && related.clone().any(|run| run.fault.is_some())
-            && related.all(|run| run.role != Role::Baseline)
-    });
-    if let Some(condition) = &grouping.condition
-        && !baselines.is_empty()
-    {
-        baselines = condition.matching_runs(&baselines)?;
-    }
-    let [added, selected] = [&baselines, &runs.runs].map(|runs| runs.iter().map(|run| &run.listed).collect::<Vec<_>>());
-    messages.warn_all(about_references(&added, &selected));
-    messages.warn_all(selected.iter().find_map(|run| distant_baselines(run, added.iter().copied())));
-    Ok(baselines)
 }
 
 fn concatenate(pools: &[(Pool<'_>, DataFrame)]) -> Result<DataFrame> {
@@ -181,6 +157,7 @@ impl Content {
     fn arrange<'a>(
         &'a self,
         mut pools: Vec<(Pool<'_>, DataFrame)>,
+        added: &[Run],
         plotted: &'a [PlottedRun],
         grouping: &Grouping,
         requested: &'a Grouping,
@@ -203,8 +180,12 @@ impl Content {
                 plotted.iter().filter(|plotted| pool.runs.iter().any(|run| run.listed.run == plotted.run)).collect();
             // Runs that could not be read have been reported.
             let Some(first) = runs.first() else { continue };
-            let name =
-                if is_by_experiment { first.experiment.to_string() } else { name_pool(pool.runs[0], &runs, grouping) };
+            let is_added = added.iter().any(|run| run.listed.run == first.run);
+            let name = if is_by_experiment || is_added {
+                first.experiment.to_string()
+            } else {
+                name_pool(pool.runs[0], &runs, grouping)
+            };
             plot.pools.push(Series { name, runs });
             plot.tables.push(if let Chart::Cdf(_) = self.chart {
                 self.drawn_distributions(table, grouping)?

@@ -5,6 +5,7 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
+use super::baselines::has_whole_run_fault;
 use super::context::{References, annotate, annotate_runs};
 use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render_run, requests, trends};
 use crate::commands::acknowledged;
@@ -168,21 +169,24 @@ fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages
 }
 
 fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let needs = Needs {
+    let mut needs = Needs {
         bin_ns: |_, runs| latency_bin_ns(runs.iter()),
         range: figure.range,
         ..Needs::new(&[Need::Rates, Need::Latency, Need::Summary])
     };
-    let analysis = Analysis::load(selection, &needs, messages)?;
+    let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
+    needs.parts.extend(has_whole_run_fault(&opened).then_some(Need::References));
+    let analysis = Analysis::from_runs(&opened, &needs, messages)?;
     let runs = PlottedRun::all_with_baselines(&analysis, |run| run.results.latency.to_vec());
     let summaries: Vec<Vec<_>> =
         analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
     let across = plots::combine_repeats(&runs, latency::across);
-    let figure = annotate(figure, &analysis, |_| true, References::None, messages);
+    let figure = annotate(figure, &analysis, |_| true, References::Baselines, messages);
     let picture = figure.fit(|figure| plots::latency::draw_svg(&runs, &summaries, figure))?;
+    let baselines: Vec<_> = plots::added_baselines(&runs).iter().flat_map(|run| run.table.clone()).collect();
     let bins: Vec<LatencyRow> = runs.into_iter().flat_map(|run| run.table).collect();
     let phases: Vec<SummaryRow> = summaries.concat();
-    let tables = vec![
+    let mut tables = vec![
         Data::new("bins", LatencyRow::frame(&bins)?),
         Data::new("labels", latency::RepeatsRow::frame(&across.concat())?),
         Data::with_text(
@@ -191,6 +195,9 @@ fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages)
             text::summary::table(&SummaryRow::frame(&phases)?, false)?,
         ),
     ];
+    if !baselines.is_empty() {
+        tables.push(Data::new("baselines", LatencyRow::frame(&baselines)?));
+    }
     Ok(Drawn { picture, run: None, tables })
 }
 

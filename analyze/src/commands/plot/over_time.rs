@@ -7,6 +7,7 @@ use polars::prelude::{Column, DataFrame};
 use run_folder::interference::Interference;
 use run_folder::spec::Pacing;
 
+use super::baselines::has_whole_run_fault;
 use super::context::{References, annotate};
 use super::kinds::draw_distributions;
 use super::options::DIFFERENT_UNITS;
@@ -76,6 +77,7 @@ pub(super) fn draw(
     let view = View::choose(options, &opened, messages)?;
     let mut needs = Needs { range: figure.range, ..Needs::new(&[Need::Rates, Need::Throughput]) };
     needs.parts.extend(view.needs());
+    needs.parts.extend(has_whole_run_fault(&opened).then_some(Need::References));
     let analysis = Analysis::from_runs(&opened, &needs, messages)?;
     let mut drawn = match view {
         View::Throughput => draw_throughput(&analysis, figure, messages),
@@ -104,9 +106,14 @@ fn drawn_throughput(analysis: &Analysis) -> Result<Data> {
 
 fn draw_throughput(analysis: &Analysis, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let runs = PlottedRun::all_with_baselines(analysis, |run| run.results.throughput_line.to_vec());
-    let figure = annotate(figure, analysis, |_| true, References::None, messages);
+    let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);
     let picture = figure.fit(|figure| plots::throughput::draw_svg(&runs, figure))?;
-    Ok(Drawn { picture, run: None, tables: vec![drawn_throughput(analysis)?] })
+    let mut tables = vec![drawn_throughput(analysis)?];
+    let baselines: Vec<_> = plots::added_baselines(&runs).iter().flat_map(|run| run.table.clone()).collect();
+    if !baselines.is_empty() {
+        tables.push(Data::new("baselines", throughput::plotted_frame(&baselines, true)?));
+    }
+    Ok(Drawn { picture, run: None, tables })
 }
 
 fn draw_default(analysis: &Analysis, opened: &[Run], figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
@@ -117,7 +124,14 @@ fn draw_default(analysis: &Analysis, opened: &[Run], figure: &Figure, messages: 
         tables.push(Data::new("split", split_frame(runs.iter().flat_map(|run| &run.table.split))?));
     }
     tables.push(drawn_throughput(analysis)?);
-    let figure = annotate(figure, analysis, |_| true, References::None, messages);
+    let baselines = plots::added_baselines(&runs);
+    if !baselines.is_empty() {
+        let rates: Vec<_> = baselines.iter().flat_map(|run| run.table.throughput.clone()).collect();
+        let times: Vec<_> = baselines.iter().flat_map(|run| run.table.latency.clone()).collect();
+        tables.push(Data::new("baselines", throughput::plotted_frame(&rates, true)?));
+        tables.push(Data::new("baseline_latency", LatencyRow::frame(&times)?));
+    }
+    let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);
     Ok(Drawn { picture: figure.fit(|figure| plots::over_time::draw_svg(&runs, figure))?, run: None, tables })
 }
 

@@ -3,6 +3,7 @@
 use findings::design::group_order;
 use polars::prelude::*;
 
+use super::baselines::{has_whole_run_fault, open_missing_baselines};
 use super::context::{References, annotate};
 use super::{Data, Drawn, PlotKind, PlotOptions, find_run};
 use crate::commands::app::select_with_app;
@@ -40,14 +41,25 @@ pub(super) fn draw(
     let grouping = options.grouping.select_runs(&mut opened.runs)?;
     check_grouping(&grouping, options.app)?;
     let (from_s, to_s) = figure.time_axis(seconds(longest_ns(opened.iter()).max(1)))?;
+    let added = if !options.app && has_whole_run_fault(&opened) {
+        open_missing_baselines(&opened, &options.grouping, messages)?
+    } else {
+        Vec::new()
+    };
+    opened.runs.extend(added.iter().cloned());
     let analysis = Analysis::from_runs(&opened, &Needs::new(&[]), messages)?;
     let pools_repeats = !grouping.has("run") && (is_histogram || grouping.pools_runs());
     let mut panels = analysis.repeats(if pools_repeats { Pooling::Repeats } else { Pooling::Run });
     panels.sort_by(|a, b| a[0].factors.order_across_sweeps(&b[0].factors));
+    let (mut baselines, mut panels): (Vec<_>, Vec<_>) =
+        panels.into_iter().partition(|runs| is_among(&added, runs[0].name()));
     if panels.len() > PANELS_MAX {
         let problem = format!("the plot would have {} panels (at most {PANELS_MAX})", panels.len());
         return Err(Error::usage(Message::from(problem) + "\nhint: select fewer runs with " + OptionName::Pattern));
     }
+    // One panel is enough to show what is normal.
+    baselines.dedup_by_key(|runs| &runs[0].experiment);
+    panels.extend(baselines);
     let mut counts = count(&panels, &opened, &PlotOptions { grouping, ..options.clone() }, messages)?;
     check_groups(&counts)?;
 
@@ -58,7 +70,7 @@ pub(super) fn draw(
         options.grouping.condition.as_ref().map(|condition| format!("where {}", condition.as_str())),
     ];
     let scope = Vec::from_iter(scope.into_iter().flatten()).join(", ");
-    if counts.groups.is_empty() {
+    if counts.panels.iter().all(|panel| panel.layers.is_empty() || is_among(&added, &panel.runs[0].run)) {
         let problem = format!("nothing to plot: after the warm-up, there are no requests {scope}");
         return Err(Error::nothing(format!(
             "{}\nhint: {} counts the requests",
@@ -71,7 +83,19 @@ pub(super) fn draw(
     let draw_svg = if is_histogram { histogram::draw_svg } else { scatter::draw_svg };
     let figure = annotate(figure, &analysis, |_| true, References::None, messages);
     let picture = figure.fit(|figure| draw_svg(&counts, figure))?;
-    Ok(Drawn { picture, run: None, tables: vec![Data::new("cells", frame(&counts)?)] })
+    let mut tables = Vec::new();
+    for (name, is_added) in [("cells", false), ("baselines", true)] {
+        let panels: Vec<_> =
+            counts.panels.iter().filter(|panel| is_among(&added, &panel.runs[0].run) == is_added).collect();
+        if panels.iter().any(|panel| !panel.layers.is_empty()) {
+            tables.push(Data::new(name, frame(&panels, &counts.grid)?));
+        }
+    }
+    Ok(Drawn { picture, run: None, tables })
+}
+
+fn is_among(runs: &[Run], name: &str) -> bool {
+    runs.iter().any(|run| run.listed.run == name)
 }
 
 /// Counts the requests of each panel.
@@ -138,9 +162,9 @@ fn check_groups(counts: &RequestCounts) -> Result<()> {
     Err(Error::usage(OptionName::By + problem + "\nhint: use fewer keys, or select groups with " + OptionName::Where))
 }
 
-fn frame(counts: &RequestCounts) -> Result<DataFrame> {
+fn frame(panels: &[&RequestPanel], grid: &Grid) -> Result<DataFrame> {
     let mut frames = Vec::new();
-    for RequestPanel { runs, layers } in &counts.panels {
+    for RequestPanel { runs, layers } in panels {
         let first = &runs[0];
         let names = df!(
             "label" => [first.factors.label.as_str()],
@@ -148,7 +172,7 @@ fn frame(counts: &RequestCounts) -> Result<DataFrame> {
             "sweep" => [first.factors.sweep.as_deref()],
         )?;
         for layer in layers {
-            frames.push(layer.frame(&names, &counts.grid)?);
+            frames.push(layer.frame(&names, grid)?);
         }
     }
     all(frames)

@@ -3,7 +3,7 @@
 use findings::flow::Backlog;
 use stats::intervals::mean;
 
-use super::{BASELINE, DEADLINE, MEDIAN, Run, TAIL, THROUGHPUT};
+use super::{BASELINE, BASELINE_TAIL, DEADLINE, MEDIAN, Run, TAIL, THROUGHPUT};
 use crate::plots::canvas::GREY;
 use crate::plots::latency::graphs::{P50, P99, Percentile};
 use crate::plots::legend::Pen;
@@ -52,6 +52,7 @@ impl<'a> Experiment<'a> {
             let lane = Lane::periods("", Pen::solid(GREY, 1.0), &fault.windows_s);
             graph.lanes.extend(Lanes::new(LaneKind::Periods(fault.name.clone()), vec![lane]));
         }
+        graph.add_named_line("baseline p99", BASELINE_TAIL, &spread(&self.baselines, P99).median);
         graph.add_named_line("baseline", BASELINE, &spread(&self.baselines, P50).median);
         graph.add_spread("p99", TAIL, RANGE_ALPHA, &spread(&self.runs, P99));
         graph.add_spread("median", MEDIAN, RANGE_ALPHA, &spread(&self.runs, P50));
@@ -73,6 +74,8 @@ impl<'a> Experiment<'a> {
     pub(super) fn throughput_graph(&self, figure: &Figure) -> Graph {
         let mut graph = Graph::over_time(Measure::Rate, &self.runs);
         graph.events.moments.clear();
+        let normal = throughput::spread(self.baselines.iter().flat_map(|run| &run.table.throughput));
+        graph.add_named_line("baseline", BASELINE, &normal.median);
         let rates = throughput::spread(self.runs.iter().flat_map(|run| &run.table.throughput));
         graph.add_spread("throughput", THROUGHPUT, 0.7 * RANGE_ALPHA, &rates);
         graph.failure_rates.clone_from(&self.failure_rates);

@@ -37,7 +37,7 @@ fn draw_at(part: &Part, verdicts: &[&Verdict], width: f64) -> Result<Option<Capt
     let has_split = part.over_time.iter().any(|run| run.table.split.is_some());
     let prefers_rows = match rows.len() {
         0 => false,
-        // Over time, a whole-run fault has nothing to be compared with.
+        // A whole-run fault does not change over time.
         1 => !has_before && !has_split,
         _ => !has_before || is_about_others || width == PHONE_WIDTH,
     };
