@@ -322,14 +322,6 @@ fn counts(runs: String, operations: u64) -> Vec<String> {
     vec![format!("{runs}, n = {long}"), format!("{runs}, n = {short}"), runs]
 }
 
-/// Returns how many requests failed, in wordings from long to short.
-fn failure_counts(runs: usize, failed: u64, due: u64) -> Vec<String> {
-    let share = format!("{} of {} failed", grouped(failed), grouped(due));
-    let with_runs = (runs > 1).then(|| format!("{}, {share}", counted(runs, "run")));
-    let short = [grouped(failed), compact_count(failed)].map(|failed| format!("{failed} failed"));
-    with_runs.into_iter().chain([share]).chain(short).collect()
-}
-
 /// The different values, in the order in which they first occur.
 fn distinct<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<T> {
     group_by_key(values.map(|value| (value, ()))).into_iter().map(|(value, _)| value).collect()

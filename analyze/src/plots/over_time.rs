@@ -5,6 +5,7 @@
 
 mod experiment;
 
+use findings::Level;
 use plotters::style::RGBColor;
 
 use self::experiment::Experiment;
@@ -40,8 +41,9 @@ pub(crate) struct Series {
     pub(crate) throughput: Vec<ThroughputRow>,
     /// Says which members the clients use.
     pub(crate) clients: String,
-    /// False for a log that may omit failed requests.
-    pub(crate) has_all_failures: bool,
+    /// The overview's values for the run and its repeats, if they were measured.
+    pub(crate) p99: Option<Level>,
+    pub(crate) failed_share: Option<Level>,
     /// Whether other programs loaded the machine.
     pub(crate) is_disturbed: bool,
 }
@@ -137,7 +139,8 @@ fn notes(runs: &[Run], experiments: &[Experiment<'_>], figure: &Figure) -> Strin
         has_failures.then_some(failures),
         has_empty_bins.then_some("Where no request was due, latency lines show the slowest one in flight, if any."),
         describe_long_bins(runs).as_deref(),
-        figure.zoom_note(),
+        runs.iter().any(|run| !run.windows_s.is_empty()).then_some("Numbers in titles cover the time of the fault."),
+        figure.range.is_zoomed().then_some("The numbers ignore the zoom."),
     ])
 }
 

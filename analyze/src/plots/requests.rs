@@ -11,7 +11,7 @@ use super::heading::{Heading, Swatch};
 use super::marks::Mark;
 use super::panels::join_notes;
 use super::titles::{Arrangement, PanelName};
-use super::{DAGGER, Figure, PlottedRun, failure_counts, grouped};
+use super::{DAGGER, Figure, PlottedRun, compact_count, counted, grouped};
 use crate::grouped::requests::{Cell, FASTEST_MS, Grid, Layer};
 
 /// The colours of groups. The first four differ in lightness, for print in grey.
@@ -39,10 +39,14 @@ impl RequestPanel {
     }
 
     fn captions(&self) -> Vec<String> {
-        match self.count(|_| true) {
-            0 => vec!["no requests".to_owned()],
-            due => failure_counts(self.runs.len(), due - self.count(|outcome| outcome == Outcome::Ok), due),
+        let due = self.count(|_| true);
+        if due == 0 {
+            return vec!["no requests".to_owned()];
         }
+        let failed = self.count(|outcome| outcome != Outcome::Ok);
+        let share = format!("{} of {} failed", grouped(failed), grouped(due));
+        let with_runs = (self.runs.len() > 1).then(|| format!("{}, {share}", counted(self.runs.len(), "run")));
+        with_runs.into_iter().chain([share, format!("{} failed", compact_count(failed))]).collect()
     }
 }
 

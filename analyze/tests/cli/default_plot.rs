@@ -42,7 +42,7 @@ fn shows_latency_and_single_failures_under_flat_throughput() {
     ] {
         assert!(picture.hints.contains(&hint.to_owned()), "no {hint:?} in {:?}", picture.hints);
     }
-    assert!(picture.has("3 of 3,003 failed"), "{:?}", picture.texts);
+    assert!(picture.has("during the fault: p99 22 ms, 0.3 % failed"), "{:?}", picture.texts);
     assert_eq!(bars, 3);
 }
 
@@ -50,7 +50,7 @@ fn shows_latency_and_single_failures_under_flat_throughput() {
 fn run_without_responses_is_all_failures() {
     let operations: Vec<_> = (0..300).map(|index| lost(index * 100 * MS, Outcome::Unknown)).collect();
     let (picture, bars) = plot(at_fixed_rate(&operations).path(), &["plot"]);
-    assert!(picture.has("300 of 300 failed"), "{:?}", picture.texts);
+    assert!(picture.has("during the fault: p99 ≥5000 ms, 100 % failed"), "{:?}", picture.texts);
     assert_eq!(bars, 60, "also those that timed out after the end of the run");
 }
 

@@ -2,9 +2,12 @@
 
 use std::collections::HashMap;
 
+use findings::overview::Experiment;
 use findings::text::enumerate;
+use findings::{Level, Quantity};
 use polars::prelude::{Column, DataFrame};
 use run_folder::interference::Interference;
+use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 
 use super::baselines::has_whole_run_fault;
@@ -13,9 +16,10 @@ use super::kinds::draw_distributions;
 use super::options::DIFFERENT_UNITS;
 use super::{Data, Drawn, PlotOptions, find_run};
 use crate::conclusions::observed::find_split;
+use crate::conclusions::overview;
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{all, select};
-use crate::model::{Analysis, Need, Needs, Pooling};
+use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use crate::plots::over_time::Series;
 use crate::plots::{Figure, PlottedRun};
 use crate::tables::latency::{LatencyRow, SplitLatency};
@@ -142,14 +146,23 @@ pub(in crate::commands) fn read_series(
     range: TimeRange,
 ) -> Result<Vec<PlottedRun<Series>>> {
     let splits = read_splits(analysis, opened, range)?;
+    let experiments = overview::experiments(analysis);
     Ok(PlottedRun::all_with_baselines(analysis, |run| Series {
         latency: run.results.latency_line.to_vec(),
         split: splits.get(run.name()).cloned(),
         throughput: run.results.throughput_line.to_vec(),
         clients: describe_clients(&run.listed.manifest),
-        has_all_failures: run.listed.manifest.has_all_failures(),
+        p99: find_level(&experiments, run, Quantity::P99),
+        failed_share: find_level(&experiments, run, Quantity::Failed),
         is_disturbed: run.listed.manifest.interference.as_ref().is_some_and(Interference::is_disturbed),
     }))
+}
+
+/// Returns the overview's value during the fault, in the row of this run.
+fn find_level(experiments: &[(Experiment, &RunAnalysis)], run: &RunAnalysis, quantity: Quantity) -> Option<Level> {
+    let mut rows = experiments.iter().filter(|(_, first)| first.experiment == run.experiment);
+    let (experiment, _) = rows.find(|(experiment, _)| experiment.has_leader_change == run.has_leader_change())?;
+    experiment.level(Phase::During, quantity)
 }
 
 /// Reads the operations again, because a split is known only once all repeats are loaded.

@@ -1,6 +1,8 @@
 //! Combines the repeats of an experiment into a panel of the default plot.
 
 use findings::flow::Backlog;
+use findings::text::numbers;
+use findings::{Level, Unit};
 use stats::intervals::mean;
 
 use super::{BASELINE, BASELINE_TAIL, DEADLINE, MEDIAN, Run, TAIL, THROUGHPUT};
@@ -8,8 +10,9 @@ use crate::plots::canvas::GREY;
 use crate::plots::latency::graphs::{P50, P99, Percentile};
 use crate::plots::legend::Pen;
 use crate::plots::lines::{Bin, Graph, Lane, LaneKind, Lanes, Measure, RANGE_ALPHA, Spread};
+use crate::plots::marks::Mark;
 use crate::plots::titles::PanelName;
-use crate::plots::{Figure, baselines, counted, distinct, failure_counts, throughput};
+use crate::plots::{Figure, baselines, counted, distinct, throughput};
 use crate::tables::latency::LatencyRow;
 use crate::tables::repeats::align;
 
@@ -103,12 +106,23 @@ impl<'a> Experiment<'a> {
         PanelName { details: (!details.is_empty()).then(|| details.join(", ")), ..name }
     }
 
+    /// States the overview's p99 and share of failures, in wordings from long to short.
     fn describe_results(&self) -> Vec<String> {
-        let failed = self.runs.iter().map(|run| run.failed()).sum();
-        if failed == 0 && !self.runs.iter().all(|run| run.table.has_all_failures) {
-            return vec!["failures unknown".to_owned()];
-        }
-        failure_counts(self.runs.len(), failed, self.runs.iter().map(|run| run.due()).sum())
+        let first = self.runs[0];
+        let p99 = first.table.p99.as_ref().map(|level| {
+            if level.has_failed_early() {
+                "p99 undefined".to_owned()
+            } else {
+                format!("p99 {}{} ms", bound(level), numbers::milliseconds(level.value))
+            }
+        });
+        let failed = first.table.failed_share.as_ref().map_or("failures unknown".to_owned(), |level| {
+            format!("{}{} failed", bound(level), numbers::value(Unit::Share, level.value))
+        });
+        let results = p99.into_iter().chain([failed]).collect::<Vec<_>>().join(", ");
+        let phase = if first.windows_s.is_empty() { "whole run" } else { "during the fault" };
+        let runs = if self.runs.len() > 1 { format!("{}; ", counted(self.runs.len(), "run")) } else { String::new() };
+        vec![format!("{runs}{phase}: {results}"), format!("{runs}{results}"), results]
     }
 
     /// Says by how much responses fell short of a fixed rate, in a long and a short wording.
@@ -129,6 +143,10 @@ impl<'a> Experiment<'a> {
             vec![format!("answered {backlog}/s{runs}"), format!("{backlog}/s{runs}")]
         }
     }
+}
+
+fn bound(level: &Level) -> &'static str {
+    if level.is_lower_bound() { Mark::LowerBound.symbol() } else { "" }
 }
 
 fn spread(runs: &[&Run], percentile: Percentile) -> Spread {
