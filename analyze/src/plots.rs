@@ -61,6 +61,8 @@ use crate::load::Factors;
 use crate::model::{Analysis, Results, RunAnalysis};
 use crate::numbers::{counted, grouped};
 use crate::sql::factors::Setting;
+use crate::tables::interrupted::InterruptedRequests;
+use crate::tables::latency::LatencyRow;
 use crate::tables::throughput::PhaseRate;
 use crate::tables::{runs, seconds};
 use crate::text::workload;
@@ -99,6 +101,7 @@ pub(crate) struct PlottedRun<T = ()> {
     pub(crate) backlog: Option<Backlog>,
     /// The times of elections that the leader won again.
     pub(crate) reelections_s: Vec<f64>,
+    pub(crate) interrupted: Option<InterruptedRequests>,
     pub(crate) table: T,
 }
 
@@ -146,6 +149,7 @@ impl<T> PlottedRun<T> {
                 .and_then(|rate| rate.backlog.filter(|_| run.is_open_loop())),
             rates,
             reelections_s: run.reelections_ns().map(seconds).collect(),
+            interrupted: run.gaps.interrupted,
             table,
         }
     }
@@ -180,7 +184,13 @@ impl<T> PlottedRun<T> {
     }
 
     fn failed(&self) -> u64 {
-        self.due() - self.acknowledged()
+        (self.due() - self.acknowledged()).saturating_sub(self.interrupted.map_or(0, |requests| requests.count))
+    }
+
+    /// Returns the bins before the first request that an interruption cut off.
+    fn completed<'a>(&self, rows: &'a [LatencyRow]) -> &'a [LatencyRow] {
+        let known_until_s = self.interrupted.map_or(f64::INFINITY, |requests| requests.first_due_s);
+        &rows[..rows.partition_point(|row| row.span_s().1 <= known_until_s)]
     }
 
     fn acknowledged(&self) -> u64 {

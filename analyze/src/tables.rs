@@ -13,6 +13,7 @@ pub mod disk_latency;
 pub mod factors;
 pub(crate) mod group_by;
 pub(crate) mod groups;
+pub mod interrupted;
 pub mod latency;
 pub mod leader_periods;
 mod leadership;

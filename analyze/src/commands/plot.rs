@@ -22,7 +22,7 @@ use cli_help::FormatShortcuts;
 use polars::prelude::*;
 
 use super::{Answer, RunArgs, TableOutput, check_file_name};
-use crate::load::{self, Listed, Run, Selection, SweepChoice};
+use crate::load::{Listed, Run, Selection, SweepChoice};
 use crate::model::RunAnalysis;
 use crate::model::select::all;
 use crate::output::text::TextTable;
@@ -116,7 +116,7 @@ fn find_run<'a>(opened: &'a [Run], run: &RunAnalysis) -> &'a Run {
 
 /// Draws the picture of a single run, with only that run's warnings.
 fn render_run(figure: &Figure, run: &Listed, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
-    Figure { warnings: load::warnings::about_runs([run]), ..figure.with_runs(&[run]) }.fit(draw)
+    Figure { warnings: context::warn_about(&[run]), ..figure.with_runs(&[run]) }.fit(draw)
 }
 
 /// A plotted table.

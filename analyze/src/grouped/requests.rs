@@ -9,6 +9,7 @@ use run_folder::operation::Outcome;
 use super::{Grouping, PooledRun, cell_text};
 use crate::Result;
 use crate::load::Kinds;
+use crate::tables::interrupted::is_interrupted;
 use crate::tables::table_row::{TableRow, table_row};
 use crate::tables::time_bins::TimeRange;
 use crate::tables::{group_by, integers, ms, outcomes, seconds};
@@ -137,8 +138,11 @@ pub(crate) fn count(run: &PooledRun<'_>, grouping: &Grouping, grid: &Grid, is_ap
         grouping.read(
             std::slice::from_ref(run),
             Kinds::Mix,
-            &["intended_ns", "end_ns", "outcome"],
-            |requests, _| add_to_layers(&mut layers, &run.info.run, requests, &keys, grid).map(|()| DataFrame::empty()),
+            &["intended_ns", "end_ns", "outcome", "error"],
+            |requests, _| {
+                let completed = requests.filter(is_interrupted().not());
+                add_to_layers(&mut layers, &run.info.run, completed, &keys, grid).map(|()| DataFrame::empty())
+            },
         )?;
     }
     Ok(layers.into_values().filter(|layer| !layer.counts.is_empty()).collect())

@@ -13,6 +13,7 @@ use crate::load::Run;
 use crate::sql::factors::settings;
 use crate::tables::closed_loop::ClosedLoop;
 use crate::tables::disk_latency::DiskHistogram;
+use crate::tables::interrupted::{self, InterruptedRequests};
 use crate::tables::leader_periods::Leadership;
 use crate::tables::member_events::MemberEvents;
 use crate::tables::recovery::{self, Rule, curve, other_clients};
@@ -165,6 +166,9 @@ fn read(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
     analysis.leader_changes = run.leader_changes(&leadership);
     analysis.leader_losses.clone_from(&leadership.changes);
     analysis.gaps.unsampled = leadership.unsampled.clone();
+    if run.factors.is_failed {
+        analysis.gaps.interrupted = InterruptedRequests::find(run.operations(&interrupted::COLUMNS_NEEDED)?)?;
+    }
 
     // The checks stream every column. They come first, so that their history and the frame below are never held together.
     if needs.has(Need::Checks) {

@@ -22,6 +22,7 @@ use crate::tables::closed_loop::ClosedLoop;
 use crate::tables::collected::RequestDetails;
 use crate::tables::detection::DetectionRow;
 use crate::tables::disk_latency::DiskHistogram;
+use crate::tables::interrupted::InterruptedRequests;
 use crate::tables::latency::LatencyRow;
 use crate::tables::leader_periods::{Change, Outcome};
 use crate::tables::member_events::MemberEvents;
@@ -67,6 +68,8 @@ pub struct RunAnalysis {
 pub struct Gaps {
     /// When the operations end, if that is before the planned end of the run.
     pub cut_off_ns: Option<i64>,
+    /// The requests that were in flight when the run was stopped.
+    pub interrupted: Option<InterruptedRequests>,
     /// When samples of members are missing.
     pub unsampled: Unsampled,
     /// Whether some member's disk metrics do not cover the fault. Only [`super::Need::Causes`] sets it.

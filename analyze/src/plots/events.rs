@@ -130,6 +130,8 @@ pub(super) fn find_moments<T>(runs: &[&PlottedRun<T>], colour: RGBColor) -> Vec<
             colour,
         }));
         moments.extend(run.reelections_s.iter().map(|&at_s| Moment { at_s, mark: Mark::Reelection, colour }));
+        let stopped_s = run.interrupted.map(|requests| requests.at_s.min(run.end_s));
+        moments.extend(stopped_s.map(|at_s| Moment { at_s, mark: Mark::Interrupted, colour }));
     }
     moments
 }

@@ -69,7 +69,7 @@ fn draw_runs(runs: &[Run], x: XAxis, heading: Heading, figure: &Figure) -> Resul
     let (arrangement, note) = if let [run] = runs
         && !figure.is_narrow()
     {
-        if let Some(slowest) = graphs::slowest_response(&run.table) {
+        if let Some(slowest) = graphs::slowest_response(run.completed(&run.table)) {
             graphs[0].name_peak("slowest response", slowest);
         }
         let bin_s = run.table.first().map_or(0.0, |row| (row.length_s * 1e3).round() / 1e3);

@@ -30,6 +30,8 @@ pub(super) enum Mark {
     /// The time of a leader change.
     LeaderChange,
     Reelection,
+    /// When a run was stopped with requests in flight.
+    Interrupted,
     /// A line, point or row whose runs had a leader change.
     ChangedRun,
     LowerBound,
@@ -48,6 +50,7 @@ impl Mark {
             Self::NotSent => "|",
             Self::LeaderChange => "▼",
             Self::Reelection => "▽",
+            Self::Interrupted => "⊣",
             Self::ChangedRun => "†",
             Self::LowerBound => "≥",
             Self::Significant => "*",
@@ -66,6 +69,7 @@ impl Mark {
             Self::NotSent => "not sent",
             Self::LeaderChange => "leader change",
             Self::Reelection => "leader re-elected",
+            Self::Interrupted => "interrupted",
             Self::ChangedRun => "leader changed",
             Self::LowerBound => "lower bound",
             Self::Significant => "significant",
@@ -85,6 +89,7 @@ impl Mark {
             }
             Self::LeaderChange => canvas.polygon(&triangle, colour, 1.0),
             Self::Reelection => canvas.line(&triangle, colour, 1.0, 1.3),
+            Self::Interrupted => canvas.text((x, y + 6.0), Anchor::Right, font, self.symbol()),
             Self::ChangedRun => canvas.text((x + 4.0, y), Anchor::Left, font, self.symbol()),
             Self::LowerBound => canvas.text((x - 3.0, y - 6.0), Anchor::Right, font, self.symbol()),
             Self::NotSent | Self::Significant => canvas.text((x, y + 2.5), Anchor::Middle, font.bold(), self.symbol()),

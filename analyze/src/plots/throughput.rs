@@ -104,7 +104,9 @@ pub(super) fn spread<'a>(rows: impl Iterator<Item = &'a ThroughputRow>) -> Sprea
 
 /// Each bar shows the worst run.
 fn failure_lane(name: &str, pen: Pen, runs: &[&Run]) -> Lane {
-    let rows = runs.iter().flat_map(|run| &run.table);
+    let rows = runs.iter().flat_map(|run| {
+        run.table.iter().filter(|row| !run.interrupted.is_some_and(|requests| requests.ended_in(row.span_s())))
+    });
     Lane { name: name.to_owned(), pen, bars: Spread::new(rows.map(|row| (row.span_s(), row.not_ok_share))).max }
 }
 

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use findings::design::RatioTo;
+use run_folder::Status;
+use run_folder::message::one_line;
 
 use crate::error::Topic;
 use crate::load::{Listed, warnings};
@@ -59,8 +61,19 @@ fn select_warnings(mut runs: Vec<&Listed>, messages: &mut Messages) -> Vec<Messa
     note_mixed_sweeps(&runs, messages);
     let mut shown = messages.plot_warnings();
     shown.retain(|warning| warning.topic != Topic::Recordings);
-    shown.extend(warnings::about_runs(runs));
+    shown.extend(warn_about(&runs));
     shown
+}
+
+/// Returns the warnings that follow from the recordings. A picture may travel without its command, so it names failed runs.
+pub(super) fn warn_about(runs: &[&Listed]) -> Vec<Message> {
+    const CONSEQUENCE: &str = "percentiles of whole phases count any requests that were cut off as failed";
+    let failed = runs.iter().filter_map(|run| {
+        let Status::Failed { reason, .. } = &run.manifest.status else { return None };
+        let text = format!("{}: {}; {CONSEQUENCE}", run.run, one_line(reason));
+        Some(Message::warning(Topic::Recordings, "includes runs that failed or were interrupted", text))
+    });
+    failed.chain(warnings::about_runs(runs.iter().copied())).collect()
 }
 
 fn note_mixed_sweeps(runs: &[&Listed], messages: &mut Messages) {

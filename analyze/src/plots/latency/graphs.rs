@@ -23,6 +23,7 @@ const MAX: Percentile = |times| times.max_ms;
 
 /// Returns bands between percentiles, out to the slowest and the fastest request of each bin, so that no outlier is lost.
 pub(in crate::plots) fn describe_run<T>(run: &PlottedRun<T>, rows: &[LatencyRow]) -> Graph {
+    let rows = run.completed(rows);
     let mut graph = Graph::over_time(Measure::Latency, &[run]);
     let percentiles: [Percentile; 5] = [|times| times.min_ms, P50, |times| times.p90_ms, P99, MAX];
     let [min, p50, p90, p99, max] = percentiles.map(|percentile| bins(rows, |row| percentile(row.response_due())));
@@ -52,7 +53,7 @@ pub(super) fn describe_repeats(runs: &[&Run]) -> Graph {
             }
         }
     }
-    runs.iter().for_each(|run| mark_failures(&mut graph, &run.table, run.deadline_ms));
+    runs.iter().for_each(|run| mark_failures(&mut graph, run.completed(&run.table), run.deadline_ms));
     graph
 }
 
@@ -72,7 +73,8 @@ fn bins(rows: &[LatencyRow], value: impl Fn(&LatencyRow) -> Option<f64>) -> Vec<
 }
 
 fn spread(runs: &[&Run], percentile: Percentile) -> Spread {
-    Spread::new(runs.iter().flat_map(|run| &run.table).map(|row| (row.span_s(), percentile(row.response_due()))))
+    let rows = runs.iter().flat_map(|run| run.completed(&run.table));
+    Spread::new(rows.map(|row| (row.span_s(), percentile(row.response_due()))))
 }
 
 pub(super) fn slowest_response(rows: &[LatencyRow]) -> Option<(f64, f64)> {

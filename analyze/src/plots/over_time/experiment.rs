@@ -37,7 +37,7 @@ pub(super) struct Experiment<'a> {
 
 impl<'a> Experiment<'a> {
     pub(super) fn new(runs: Vec<&'a Run>) -> Self {
-        let rows = runs.iter().flat_map(|run| &run.table.latency);
+        let rows = runs.iter().flat_map(|run| run.completed(&run.table.latency));
         let rates = align(rows.map(|row| (row.span_s(), Some(row.not_ok as f64 / row.length_s))));
         let means = rates.iter().map(|bin| Bin { span_s: bin.span_s, value: mean(&bin.values) });
         Self {
@@ -108,6 +108,11 @@ impl<'a> Experiment<'a> {
 
     /// States the overview's p99 and share of failures, in wordings from long to short.
     fn describe_results(&self) -> Vec<String> {
+        // The overview counts the requests that were cut off as failed.
+        let cut_off: u64 = self.runs.iter().filter_map(|run| count_cut_off(run)).sum();
+        if cut_off > 0 {
+            return vec![format!("interrupted, {} cut off", counted(cut_off as usize, "request"))];
+        }
         let first = self.runs[0];
         let p99 = first.table.p99.as_ref().map(|level| {
             if level.has_failed_early() {
@@ -145,12 +150,18 @@ impl<'a> Experiment<'a> {
     }
 }
 
+/// Counts the interrupted requests, unless all of them were due after the fault.
+fn count_cut_off(run: &Run) -> Option<u64> {
+    let requests = run.interrupted?;
+    run.windows_s.last().is_none_or(|&(_, to_s)| requests.first_due_s < to_s).then_some(requests.count)
+}
+
 fn bound(level: &Level) -> &'static str {
     if level.is_lower_bound() { Mark::LowerBound.symbol() } else { "" }
 }
 
 fn spread(runs: &[&Run], percentile: Percentile) -> Spread {
-    Spread::new(runs.iter().flat_map(|run| bridge_stalls(&run.table.latency, percentile)))
+    Spread::new(runs.iter().flat_map(|run| bridge_stalls(run.completed(&run.table.latency), percentile)))
 }
 
 /// Clients that all wait send nothing. Their line goes on at the time that they waited, so that a stall is no gap.
@@ -178,8 +189,8 @@ fn find_groups(runs: &[&Run]) -> Vec<RequestGroup> {
     let counts = split.bins.each_ref().map(|bins| bins.iter().map(|bin| bin.ok + bin.not_ok).sum::<u64>() as f64);
     let sides = (0..2).filter(|&side| split.is_in_tail || counts[side] <= GROUP_SHARE_MAX * (counts[0] + counts[1]));
     let groups = sides.map(|side| {
-        let splits = runs.iter().flat_map(|run| &run.table.split);
-        let latency = Spread::new(splits.flat_map(|split| bridge_stalls(&split.bins[side], percentile)));
+        let sides = runs.iter().filter_map(|run| Some(run.completed(&run.table.split.as_ref()?.bins[side])));
+        let latency = Spread::new(sides.flat_map(|rows| bridge_stalls(rows, percentile)));
         RequestGroup { name: format!("{name} of {}", split.names[side]), latency }
     });
     groups.collect()
