@@ -61,7 +61,7 @@ pub use etcd::Etcd;
 pub use gate::Gate;
 pub use per_run::{Cdf, List, Summary, Throughput};
 pub use placement::Placements;
-pub use plot::{Data, Drawn, PlotKind, PlotOptions, ValueEnum, draw, parse_time_ns};
+pub use plot::{Data, Drawn, PlotKind, PlotOptions, ValueEnum, draw, parse_time_ns, parse_y_limit};
 pub use query::Sql;
 pub use recovery::{Recovery, RecoveryBy, RecoveryOptions};
 pub use report::page;

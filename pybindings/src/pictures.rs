@@ -8,6 +8,7 @@ use analyze::commands;
 use analyze::output::image::ImageFile;
 use analyze::plots::Rename;
 use pyo3::prelude::*;
+use run_folder::units::Quantity;
 
 use crate::arguments::{choice, grouping, invalid, parse};
 use crate::errors::{Failure, message_text, warning_texts};
@@ -67,8 +68,9 @@ fn time_ns(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Opt
         .transpose()
 }
 
-fn number(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Option<f64>> {
-    text.map(|text| text.parse().map_err(|_| invalid(py, argument, &text, "expected a number"))).transpose()
+fn y_limit(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Option<Quantity>> {
+    text.map(|text| commands::parse_y_limit(&text).map_err(|problem| invalid(py, argument, &text, &problem)))
+        .transpose()
 }
 
 #[pyfunction]
@@ -92,8 +94,8 @@ pub(crate) fn draw(
         to_ns: time_ns(py, "to_s", args.to_s)?,
         title: args.title,
         metrics: args.metric.unwrap_or_default(),
-        y_min: number(py, "y_min", args.y_min)?,
-        y_max: number(py, "y_max", args.y_max)?,
+        y_min: y_limit(py, "y_min", args.y_min)?,
+        y_max: y_limit(py, "y_max", args.y_max)?,
         xscale: args.xscale.map(|scale| choice(py, "xscale", &scale)).transpose()?,
         yscale: args.yscale.map(|scale| choice(py, "yscale", &scale)).transpose()?,
         xlabels: args.xlabel.unwrap_or_default(),

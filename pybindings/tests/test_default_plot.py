@@ -122,7 +122,7 @@ def test_command_line_has_the_same_words(analyze, one_run, tmp_path):
         (None, {"rename": {"p98": "tail"}}, 'no legend entry, panel or axis named "p98"\nhint: it has .*"p99"'),
         (None, {"rename": ["p99"]}, "expected a dict"),
         (None, {"ylabel": "ms"}, 'got 1 label, but the plot has "response time'),
-        (None, {"xscale": "log"}, "xscale only applies to kind cdf"),
+        (None, {"xscale": "log"}, "begins after 0\nhint: set from_s"),
         (None, {"yscale": "symlog"}, 'expected one of "linear", "log"'),
         ("delta", {"ylabel": "fault"}, "has no such label"),
         ("throughput", {"yscale": "log", "y_min": 0}, "logarithmic"),

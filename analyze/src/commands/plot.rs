@@ -27,7 +27,7 @@ use crate::model::RunAnalysis;
 use crate::model::select::all;
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
-use crate::plots::{Figure, Picture, Wording};
+use crate::plots::{Figure, Picture, Wording, YLimits};
 use crate::{Error, Messages, Result};
 
 use crate::output::image::ImageFile;
@@ -36,7 +36,7 @@ pub use clap::ValueEnum;
 pub(super) use files::{file_name, path_beside};
 pub use kinds::PlotKind;
 pub(super) use kinds::latency_bin_ns;
-pub use options::{PlotOptions, parse_time_ns};
+pub use options::{PlotOptions, parse_time_ns, parse_y_limit};
 
 #[derive(Debug, Args)]
 pub(crate) struct Plot {
@@ -92,7 +92,7 @@ pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Message
         title: options.title.clone(),
         width: options.width,
         range: options.range(),
-        y_limits: options.y_limits(),
+        y_limits: YLimits::new(options.y_min, options.y_max),
         x_scale: options.xscale,
         y_scale: options.yscale,
         wording: Wording::new(options.renames.clone(), options.xlabels.clone(), options.ylabels.clone()),
@@ -101,6 +101,7 @@ pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Message
     };
     let pictures = kinds::draw(selection, options, &figure, messages)?;
     figure.wording.check_used()?;
+    figure.y_limits.check_used()?;
     for Drawn { picture, .. } in &pictures {
         messages.note_all(figure.describe_height(picture));
         if options.no_notes {

@@ -10,11 +10,11 @@ use run_folder::app::{AppKind, AppOutcome};
 use run_folder::phases::Phase;
 
 use super::PlottedRun;
-use super::axis::{Axis, Tick, extent, log_ms, log_ticks};
+use super::axis::{Axis, extent, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GRID, INK, Stroke, VERMILLION, text_width};
 use super::events::Events;
 use super::heading::{Heading, Swatch};
-use super::marks::{Mark, PointShape, PointStyle};
+use super::marks::{Mark, PointShape, PointStyle, Side};
 use super::panels::{LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, join_notes};
 use super::{Figure, Picture};
 use crate::Result;
@@ -92,12 +92,13 @@ pub(crate) fn draw_svg(
     let width = heading.width - left - MARGIN;
     let first_s = summary.incidents.first().map_or(0.0, |incident| seconds(incident.time_ns));
     let shown_s = figure.time_axis(run.end_s.max(1e-3))?;
-    let x = if figure.range.is_zoomed() { shown_s } else { (first_s.min(0.0), shown_s.1) };
-    let x_ticks = Axis::new(shown_s, (left, left + width)).time_ticks();
+    let x = figure.time_domain(if figure.range.is_zoomed() { shown_s } else { (first_s.min(0.0), shown_s.1) })?;
+    let x_ticks = Axis::new(x, (left, left + width)).time_ticks();
     let too_slow = log_ms(summary.spec.too_slow.ms.into());
     let latencies = series.iter().flat_map(|series| &series.rows).map(|row| log_latency(row));
     let (lowest, highest) = extent(latencies).map_or((0.0, 0.0), |(low, high)| (low.min(too_slow), high.max(too_slow)));
-    let y = (lowest.floor(), highest + 0.2);
+    let y = figure.latency_domain((lowest.floor(), highest + 0.2))?;
+    let heading = heading.clip_keys(y.range, [lowest, highest].into_iter());
     let top = |index: usize| heading.bottom() + GAP + index as f64 * (PANEL_HEIGHT + GAP);
     let lanes_height = lanes.len() as f64 * LANE_HEIGHT;
     let lane_panel = Panel::new((left, top(series.len())), (width, lanes_height), x, (0.0, 1.0));
@@ -107,11 +108,17 @@ pub(crate) fn draw_svg(
         for (index, requests) in series.iter().enumerate() {
             let panel = Panel::new((left, top(index)), (width, PANEL_HEIGHT), x, y);
             let is_last = index + 1 == series.len() && lanes.is_empty();
-            let y_ticks: Vec<Tick> = log_ticks(y).into_iter().filter(|tick| tick.label.is_some()).collect();
+            let y_ticks = panel.y.stacked(y.ticks(log_ticks));
             events.draw_faults(canvas, &panel)?;
             events.draw_moments(canvas, &panel)?;
             panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: is_last, y: true })?;
-            panel.line(canvas, &[(x.0, too_slow), (x.1, too_slow)], (INK, Stroke::Dashed), 0.7, 0.8)?;
+            panel.clipped_line(
+                canvas,
+                &[x.range.0, x.range.1].map(|x| (x, too_slow)),
+                (INK, Stroke::Dashed),
+                0.7,
+                0.8,
+            )?;
             draw_requests(canvas, &panel, summary, requests)?;
         }
         if !lanes.is_empty() {
@@ -221,6 +228,8 @@ fn draw_requests(canvas: &Canvas<'_>, panel: &Panel, summary: &AppSummary, serie
         }
         if has_failed {
             Mark::Failed.draw(canvas, point, VERMILLION)?;
+        } else if let Some(side) = Side::find(log_latency(row), panel.y.values) {
+            Mark::Outside(side).draw(canvas, point, BLUE)?;
         } else {
             canvas.dot(point, 1.4, BLUE)?;
         }

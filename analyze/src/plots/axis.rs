@@ -55,6 +55,9 @@ impl Axis {
 
     /// Returns round ticks of a time axis, as many as have room. If it begins before 0, one of them follows 0.
     pub(super) fn time_ticks(&self) -> Vec<Tick> {
+        if self.transform == Transform::Log10 {
+            return self.spaced(self.domain().ticks(log_ticks));
+        }
         let most = (((self.pixels.1 - self.pixels.0) / 45.0) as usize).clamp(6, 10);
         let mut choices = (1..=most).rev().map(|steps| linear_ticks(self.values, steps));
         let mut ticks = choices.find(|ticks| self.has_room_for(ticks)).unwrap_or_default();
@@ -238,6 +241,16 @@ pub(super) fn percent_ticks(axis: &Axis, gap: f64) -> Vec<Tick> {
         }
     }
     ticks
+}
+
+/// Returns ticks for ratios (log10) on a linear axis, as factors or in per cent.
+pub(super) fn linear_ratio_ticks(axis: &Axis, is_percent: bool) -> Vec<Tick> {
+    let ticks = axis.domain().ticks(log_ticks).into_iter().map(|Tick { value, label }| {
+        let percent = (1e5 * 10_f64.powf(value)).round() / 1e3;
+        let label = label.map(|factor| if is_percent { format!("{percent} %") } else { format!("×{factor}") });
+        Tick { value, label }
+    });
+    ticks.collect()
 }
 
 /// The range of an axis that shows every ratio (log10), 1, and `least` to both sides, with some `room`. Of intervals it

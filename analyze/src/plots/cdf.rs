@@ -16,8 +16,9 @@ use super::heading::Heading;
 use super::legend::Pen;
 use super::lines::{Graph, LinePlot, Measure, XAxis};
 use super::marks::Mark;
+use super::scale::AxisOptions;
 use super::titles::{Arrangement, PanelName};
-use super::{Figure, Picture, PlottedRun, YLimits, compact_count, counted_runs, distinct, group_by_key, grouped};
+use super::{Figure, Picture, PlottedRun, compact_count, counted_runs, distinct, group_by_key, grouped};
 use crate::Result;
 use crate::tables::cdf::total_kind;
 
@@ -54,9 +55,9 @@ impl Scale {
     }
 
     /// Returns the range of an axis that shows these positions. Limits are percentiles.
-    pub(super) fn range(self, positions: impl Iterator<Item = f64>, limits: YLimits) -> Result<(f64, f64)> {
+    pub(super) fn range(self, positions: impl Iterator<Item = f64>, options: AxisOptions) -> Result<(f64, f64)> {
         let top = positions.fold(1.0, f64::max) * if self == Self::Nines { 1.03 } else { 1.0 };
-        limits.apply((0.0, top), |percent| {
+        options.limit((0.0, top), |percent| {
             if percent > 100.0 {
                 return Err("the axis shows percentiles\nhint: use a value from 0 to 100, such as 99.9");
             }

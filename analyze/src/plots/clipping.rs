@@ -4,7 +4,7 @@ use plotters::style::RGBColor;
 
 use super::axis::is_outside;
 use super::canvas::{Canvas, LineStyle};
-use super::marks::{Mark, Side};
+use super::marks::{Mark, PointStyle, Side};
 use super::panels::Panel;
 use crate::Result;
 
@@ -25,7 +25,8 @@ impl Panel {
         let end = values.iter().position(|value| value.0 > self.x.values.1).map_or(values.len(), |index| index + 1);
         let values = &values[..end];
         for piece in clip(values, self.y.values) {
-            self.line(canvas, &piece, style, alpha, width)?;
+            let pixels: Vec<_> = piece.into_iter().map(|value| self.at(value)).collect();
+            canvas.stroke(&pixels, style, alpha, width)?;
         }
         self.mark_stretches_outside(canvas, values, style.0)
     }
@@ -47,6 +48,15 @@ impl Panel {
             }
         }
         Ok(())
+    }
+
+    /// Draws a point, or marks it as outside.
+    pub(super) fn point(&self, canvas: &Canvas<'_>, value: (f64, f64), style: PointStyle, radius: f64) -> Result<()> {
+        if self.shows(value.1) {
+            style.draw(canvas, self.at(value), radius)
+        } else {
+            self.mark_outside(canvas, value, style.colour)
+        }
     }
 
     pub(super) fn shows(&self, y: f64) -> bool {

@@ -320,7 +320,7 @@ fn draw_overlays(canvas: &Canvas<'_>, overlays: &[Overlay], (width, top): (f64, 
         }
         for (is_b, points) in &overlay.lines {
             let (_, colour, width) = LINES[usize::from(*is_b)];
-            panel.line(canvas, points, (colour, Stroke::Solid), 0.85, width)?;
+            panel.clipped_line(canvas, points, (colour, Stroke::Solid), 0.85, width)?;
         }
     }
     Ok(())

@@ -6,13 +6,13 @@ use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 
-use super::axis::{Axis, Tick, factor_ticks, percent_ticks, ratio_range};
+use super::axis::{Axis, Tick, factor_ticks, linear_ratio_ticks, percent_ticks, ratio_range};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION, text_width};
 use super::heading::{Heading, Swatch};
 use super::marks::{Mark, PointShape, PointStyle, Side};
 use super::panels::{MARGIN, TICK, WIDTH, join_notes, place_rows, ratio_axis};
+use super::{AxisScale, Figure, Picture};
 use super::{DAGGER, counted};
-use super::{Figure, Picture};
 use crate::Result;
 use crate::effects::delta::{Compared, DeltaRow, IntervalKind, describe_correction};
 use crate::tables::metric::Metric;
@@ -79,13 +79,19 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric
             }
             let from = left + (at % columns) as f64 * (width + PANEL_GAP);
             let axis = Axis::new(
-                range(&rows, at),
+                figure.x_axis().for_logarithms(range(&rows, at))?,
                 (from, from + width - if metric == Metric::Throughput { PERCENT_OVERHANG } else { 0.0 }),
             );
             canvas.name((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.noise(canvas, &axis, at, y))?;
             places.iter().try_for_each(|&y| canvas.line(&[(from, y), (from + width, y)], GRID, 1.0, 0.4))?;
-            let ticks = if metric == Metric::Throughput { percent_ticks(&axis, 46.0) } else { ticks(&axis) };
+            let ticks = if figure.x_scale == Some(AxisScale::Linear) {
+                axis.spaced(linear_ratio_ticks(&axis, metric == Metric::Throughput))
+            } else if metric == Metric::Throughput {
+                percent_ticks(&axis, 46.0)
+            } else {
+                ticks(&axis)
+            };
             ratio_axis(canvas, &axis, &ticks, (top, bottom), &[top - 9.0, bottom + 10.0])?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.draw(canvas, &axis, at, y))?;
         }

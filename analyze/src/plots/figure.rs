@@ -4,10 +4,11 @@ use std::fmt;
 use std::str::FromStr;
 
 use run_folder::manifest::Role;
+use run_folder::units::Unit;
 
 use super::canvas;
 use super::panels::WIDTH;
-use super::scale::Domain;
+use super::scale::{AxisOptions, Domain, Transform};
 use super::{AxisScale, Rename, Wording, YLimits, distinct};
 use crate::load::Listed;
 use crate::sql::factors::spell_out_baseline;
@@ -146,12 +147,27 @@ impl Figure {
 
     /// Returns the y axis for log10 of milliseconds.
     pub(super) fn latency_domain(&self, default: (f64, f64)) -> Result<Domain> {
-        Domain::for_logarithms(default, self.y_limits, self.y_scale)
+        self.y_axis(Unit::MILLISECOND).for_logarithms(default)
     }
 
-    /// Returns the x axis for values that are log10 of what it shows.
-    pub(super) fn log_x_domain(&self, range: (f64, f64)) -> Result<Domain> {
-        Domain::for_logarithms(range, YLimits::default(), self.x_scale)
+    pub(super) fn y_axis(&self, unit: Unit) -> AxisOptions {
+        AxisOptions { limits: self.y_limits.for_axis(unit), scale: self.y_scale }
+    }
+
+    pub(super) fn x_axis(&self) -> AxisOptions {
+        AxisOptions { limits: [None; 2], scale: self.x_scale }
+    }
+
+    /// Returns the axis for a range of seconds.
+    pub(super) fn time_domain(&self, range: (f64, f64)) -> Result<Domain> {
+        if self.x_scale != Some(AxisScale::Log) {
+            return Ok(range.into());
+        }
+        if range.0 <= 0.0 {
+            let problem = OptionName::XScale + " log needs a time axis that begins after 0\nhint: set ";
+            return Err(Error::usage(problem + OptionName::From + ", such as 1"));
+        }
+        Ok(Domain { range, transform: Transform::Log10 })
     }
 
     /// Whether an x axis with these distinct, ascending values is logarithmic. By default it is if half of them would

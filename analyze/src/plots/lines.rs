@@ -47,7 +47,7 @@ impl XAxis {
         figure: &Figure,
     ) -> Result<Self> {
         let end_s = runs.into_iter().map(|run| run.end_s).fold(1e-3, f64::max);
-        Ok(Self::Time { title, domain: figure.time_axis(end_s)?.into() })
+        Ok(Self::Time { title, domain: figure.time_domain(figure.time_axis(end_s)?)? })
     }
 
     fn title(self) -> String {
@@ -88,7 +88,7 @@ impl Tier {
     }
 
     fn sides_outside(&self) -> impl Iterator<Item = Side> {
-        self.graphs.iter().flat_map(Graph::points).filter_map(|(_, y)| Side::find(y, self.y.range))
+        self.graphs.iter().filter_map(|graph| graph.side_outside(self.y))
     }
 
     fn header_height(&self) -> f64 {
@@ -124,7 +124,7 @@ impl LinePlot {
             XAxis::Time { domain, .. } => domain,
             XAxis::ResponseTime => {
                 let points = self.main.graphs.iter().flat_map(Graph::points);
-                heading.figure.log_x_domain(padded_extent(points.map(|(x, _)| x)))?
+                heading.figure.x_axis().for_logarithms(padded_extent(points.map(|(x, _)| x)))?
             }
         };
         let layout = Sections::new(&self.arrangement, &heading, self.left(&heading), shape, (x, self.main.y));

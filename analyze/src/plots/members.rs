@@ -15,7 +15,7 @@ use super::heading::{Heading, Swatch};
 use super::latency::graphs::{describe_run, has_service_times};
 use super::legend::Pen;
 use super::lines::{Graph, Measure};
-use super::marks::Mark;
+use super::marks::{Mark, Side};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, join_notes};
 use super::throughput::spread;
 use super::{Figure, Picture};
@@ -61,7 +61,14 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
     let lines = SHOWN.into_iter().filter_map(|(name, failures)| MetricLines::new(sampled, figure, name, failures));
     let (panels, missing): (Vec<MetricLines>, Vec<MetricLines>) = lines.partition(|lines| !lines.is_empty());
 
-    let x = figure.time_axis(run.end_s.max(1e-3))?;
+    let x = figure.time_domain(figure.time_axis(run.end_s.max(1e-3))?)?;
+    let rates = Measure::Rate.domain(slice::from_ref(&throughput), figure)?;
+    let times = Measure::Latency.domain(slice::from_ref(&latency), figure)?;
+    let mut outside = throughput.side_outside(rates).or(latency.side_outside(times));
+    for lines in &panels {
+        let y = lines.domain(figure)?;
+        outside = outside.or(lines.values().find_map(|value| Side::find(value, y.range)));
+    }
 
     let missing: Vec<&str> = missing.iter().map(|lines| lines.metric.meaning).collect();
     let not_sampled = (!missing.is_empty()).then(|| format!("Not sampled: {}.", missing.join("; ")));
@@ -73,8 +80,10 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
         heading = heading.labelled_key(Swatch::Line(style(member), 2.0), &shown_name(name, &sampled.targets), name);
     }
     let has_failures = panels.iter().any(MetricLines::has_failures);
-    let heading =
-        heading.mark_if(has_failures || run.failed() > 0, Mark::Failed, "or no response").event_keys([&events]);
+    let heading = heading
+        .mark_if(has_failures || run.failed() > 0, Mark::Failed, "or no response")
+        .event_keys([&events])
+        .marks(outside.map(Mark::Outside));
     let captions = panels
         .iter()
         .flat_map(MetricLines::names)
@@ -105,7 +114,7 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
     let notes = join_notes([Some("Gaps in a line: no samples."), omitted.as_deref(), figure.zoom_note()]);
 
     heading.draw(bottom + 50.0, &notes, |canvas| {
-        let panel = panel_at(0, Measure::Rate.domain(slice::from_ref(&throughput), figure)?);
+        let panel = panel_at(0, rates);
         let x_ticks = panel.x.time_ticks();
         name_panel(canvas, &panel, "client throughput", "ops/s")?;
         throughput.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
@@ -115,7 +124,7 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Re
         };
         side(canvas, &panel, &[&format!("n = {}", grouped(run.acknowledged())), &not_ok])?;
 
-        let panel = panel_at(1, Measure::Latency.domain(slice::from_ref(&latency), figure)?);
+        let panel = panel_at(1, times);
         name_panel(canvas, &panel, "client response time", "ms")?;
         latency.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
         let mut words = vec!["line: p50", "bands: p90, p99,", "min and max"];

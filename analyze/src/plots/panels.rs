@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plotters::style::RGBColor;
 
 use super::axis::{Axis, Tick};
-use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, text_width};
+use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, text_width};
 use super::scale::Domain;
 
 use crate::Result;
@@ -71,19 +71,6 @@ impl Panel {
     /// A vertical line over the whole height, `x` in pixels.
     pub(super) fn vertical(&self, canvas: &Canvas<'_>, x: f64, colour: RGBColor, alpha: f64, width: f64) -> Result<()> {
         canvas.line(&[(x, self.top()), (x, self.bottom())], colour, alpha, width)
-    }
-
-    /// A line through values, if there are any.
-    pub(super) fn line(
-        &self,
-        canvas: &Canvas<'_>,
-        values: &[(f64, f64)],
-        style: LineStyle,
-        alpha: f64,
-        width: f64,
-    ) -> Result<()> {
-        let points: Vec<_> = values.iter().map(|&value| self.at(value)).collect();
-        if points.is_empty() { Ok(()) } else { canvas.stroke(&points, style, alpha, width) }
     }
 
     /// Shades the times in which a fault was in force.

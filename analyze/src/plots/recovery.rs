@@ -54,7 +54,7 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> R
     }
     let plot = LinePlot {
         arrangement: Arrangement::by_family(&names, figure),
-        x: XAxis::Time { title: "time since the fault ended", domain: range_s.into() },
+        x: XAxis::Time { title: "time since the fault ended", domain: figure.time_domain(range_s)? },
         main: Tier::new(shares, figure)?,
         lower: Some(Tier::new(backlogs, figure)?),
     };

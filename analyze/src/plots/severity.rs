@@ -6,6 +6,8 @@ mod curves;
 mod panel;
 mod strengths;
 
+use run_folder::units::Unit;
+
 use super::axis::ratio_range;
 use super::canvas::{GREY, INK, Stroke};
 use super::heading::{Heading, Swatch};
@@ -118,8 +120,8 @@ fn y_domain(panels: &[Plotted<'_>], metric: Metric, figure: &Figure) -> Result<D
     } else {
         ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.12)
     };
-    let decades = if metric == Metric::Throughput { 2.0 } else { 0.0 };
-    let domain = Domain::for_logarithms((low + decades, high + decades), figure.y_limits, figure.y_scale)?;
+    let (unit, decades) = if metric == Metric::Throughput { (Unit::PERCENT, 2.0) } else { (Unit::NONE, 0.0) };
+    let domain = figure.y_axis(unit).for_logarithms((low + decades, high + decades))?;
     let (low, high) = domain.range;
     Ok(Domain { range: (low - decades, high - decades), ..domain })
 }

@@ -1,9 +1,12 @@
 //! Draws needless elections, and below them the time that writes wait after a leader's death, over the election timeout.
 
-use super::axis::{Axis, extent, linear_ticks};
+use run_folder::units::Unit;
+
+use super::axis::{Axis, linear_ticks};
 use super::canvas::{Anchor, Canvas, SERIES};
 use super::heading::{Heading, Swatch};
-use super::marks::{PointShape, PointStyle};
+use super::legend::Pen;
+use super::marks::{Mark, PointShape, PointStyle, Side};
 use super::panels::{LABEL, Labelled, MARGIN, Panel, WIDTH, join_notes};
 use super::{Figure, Picture};
 use super::{counted, group_by_key, shared};
@@ -40,13 +43,18 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture>
         heading = heading.key(Swatch::Point(line.style), &line.name);
     }
     let width = heading.width - LEFT - MARGIN;
+    let timeouts_ms = rows.iter().map(|row| row.election_timeout_ms as f64);
+    let x = figure.x_axis().for_values(timeouts_ms.clone(), 1.05 * timeouts_ms.fold(0.0, f64::max))?;
+    let percents = values(rows, needless);
+    let waits_s = values(rows, failover);
+    let upper = figure.y_axis(Unit::PERCENT).for_values(percents.clone(), 100.0)?;
+    let most_s = waits_s.clone().reduce(f64::max).unwrap_or(1.0);
+    let lower = figure.y_axis(Unit::SECOND).for_values(waits_s.clone(), 1.05 * most_s)?;
+    let sides = percents.map(|y| Side::find(y, upper.range)).chain(waits_s.map(|y| Side::find(y, lower.range)));
+    let heading = heading.marks(sides.flatten().min().map(Mark::Outside));
     let top = heading.bottom() + 30.0;
-    let most_ms = rows.iter().map(|row| row.election_timeout_ms as f64).fold(0.0, f64::max);
-    let x = (0.0, 1.05 * most_ms);
-    let waits_s = rows.iter().flat_map(|row| [row.failover_s, row.failover_high_s]).flatten();
-    let most_s = extent(waits_s).map_or(1.0, |(_, most_s)| most_s);
-    let above = Panel::new((LEFT, top), (width, PANEL_HEIGHT), x, (0.0, 100.0));
-    let below = Panel::new((LEFT, top + PANEL_HEIGHT + GAP), (width, PANEL_HEIGHT), x, (0.0, 1.05 * most_s));
+    let above = Panel::new((LEFT, top), (width, PANEL_HEIGHT), x, upper);
+    let below = Panel::new((LEFT, top + PANEL_HEIGHT + GAP), (width, PANEL_HEIGHT), x, lower);
     let has_failovers = rows.iter().any(|row| row.failover_s.is_some());
     let lowest = if has_failovers { below } else { above };
     let notes = join_notes([
@@ -65,12 +73,8 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture>
         ] {
             canvas.name((panel.left(), panel.top() - 14.0), Anchor::Left, LABEL, title)?;
             panel.y_title(canvas, y_title)?;
-            panel.axes(
-                canvas,
-                &panel.x.time_ticks(),
-                &linear_ticks(panel.y.values, 5),
-                Labelled { x: is_last, y: true },
-            )?;
+            let y_ticks = panel.y.domain().ticks(|range| linear_ticks(range, 5));
+            panel.axes(canvas, &panel.x.time_ticks(), &y_ticks, Labelled { x: is_last, y: true })?;
             if is_last {
                 break;
             }
@@ -116,6 +120,11 @@ fn lines(rows: &[TimeoutsRow]) -> Vec<Line<'_>> {
     lines
 }
 
+/// Returns the estimates and the ends of their bars.
+fn values(rows: &[TimeoutsRow], estimate: fn(&TimeoutsRow) -> Option<Estimate>) -> impl Iterator<Item = f64> + Clone {
+    rows.iter().filter_map(estimate).flat_map(|(_, y, bar)| bar.map_or([y; 3], |(low, high)| [low, y, high]))
+}
+
 fn share(row: &TimeoutsRow) -> f64 {
     row.needless as f64 / row.disturbed.max(1) as f64
 }
@@ -132,15 +141,13 @@ fn failover(row: &TimeoutsRow) -> Option<Estimate> {
 impl Line<'_> {
     fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, mark: fn(&TimeoutsRow) -> Option<Estimate>) -> Result<()> {
         let marks: Vec<Estimate> = self.rows.iter().filter_map(|row| mark(row)).collect();
-        let points: Vec<_> = marks.iter().map(|&(x, y, _)| panel.at((x, y))).collect();
-        if points.len() > 1 {
-            canvas.line(&points, self.style.colour, 1.0, 1.8)?;
-        }
-        for (&(x, _, bar), &point) in marks.iter().zip(&points) {
+        let points: Vec<_> = marks.iter().map(|&(x, y, _)| (x, y)).collect();
+        Pen::solid(self.style.colour, 1.8).draw(canvas, panel, &points)?;
+        for (x, y, bar) in marks {
             if let Some((low, high)) = bar {
-                canvas.line(&[panel.at((x, low)), panel.at((x, high))], self.style.colour, 0.8, 1.2)?;
+                Pen::solid(self.style.colour, 1.2).draw(canvas, panel, &[(x, low), (x, high)])?;
             }
-            self.style.draw(canvas, point, 4.2)?;
+            panel.point(canvas, (x, y), self.style, 4.2)?;
         }
         Ok(())
     }

@@ -1,60 +1,45 @@
-//! The ends of the y axis that a user chose.
+//! The ends of the y axes that a user chose.
 
-use crate::{Error, Message, OptionName, Result};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-/// In the unit of the axis's labels.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(crate) struct YLimits {
-    pub(crate) min: Option<f64>,
-    pub(crate) max: Option<f64>,
+use run_folder::units::{Quantity, Unit};
+
+use crate::{Error, OptionName, Result};
+
+/// With a unit, it applies to the axes of that dimension. A bare number is in the unit of the axis's labels.
+#[derive(Debug, Clone)]
+struct Limit {
+    option: OptionName,
+    value: Quantity,
+    /// Shared by all copies of a figure, so that a limit without effect can be refused.
+    is_used: Arc<AtomicBool>,
 }
 
+#[derive(Debug, Clone, Default)]
+pub(crate) struct YLimits([Option<Limit>; 2]);
+
 impl YLimits {
-    pub(crate) fn is_set(self) -> bool {
-        self != Self::default()
+    pub(crate) fn new(min: Option<Quantity>, max: Option<Quantity>) -> Self {
+        let limits = [(OptionName::YMin, min), (OptionName::YMax, max)];
+        Self(limits.map(|(option, value)| Some(Limit { option, value: value?, is_used: Arc::default() })))
     }
 
-    /// Fails if a limit is set, for a plot that has no single y axis.
-    pub(crate) fn refuse(self, reason: &str, hint: impl Into<Message>) -> Result<()> {
-        if !self.is_set() {
-            return Ok(());
-        }
-        let option = if self.min.is_some() { OptionName::YMin } else { OptionName::YMax };
-        Err(Error::usage(option + format!(" cannot be used, because {reason}\nhint: ") + hint))
-    }
-
-    /// Replaces the ends of a linear axis.
-    pub(super) fn linear(self, default: (f64, f64)) -> Result<(f64, f64)> {
-        self.apply(default, Ok)
-    }
-
-    /// Replaces the ends of an axis that shows log10 of its values.
-    pub(super) fn logarithmic(self, default: (f64, f64)) -> Result<(f64, f64)> {
-        self.apply(default, |limit| {
-            if limit > 0.0 { Ok(limit.log10()) } else { Err("the axis is logarithmic\nhint: use a value above 0") }
+    /// Returns the lower and the upper limit of an axis with this unit.
+    pub(super) fn for_axis(&self, unit: Unit) -> [Option<f64>; 2] {
+        self.0.each_ref().map(|limit| {
+            let Limit { value, is_used, .. } = limit.as_ref()?;
+            let number = if value.is_bare() { value.number() } else { value.number_in(unit)? };
+            is_used.store(true, Ordering::Relaxed);
+            Some(number)
         })
     }
 
-    /// Replaces the ends of an axis. `position` converts a limit, or says why the axis cannot end there.
-    pub(super) fn apply(
-        self,
-        default: (f64, f64),
-        position: impl Fn(f64) -> Result<f64, &'static str>,
-    ) -> Result<(f64, f64)> {
-        let (mut low, mut high) = default;
-        for (option, limit, end) in [(OptionName::YMin, self.min, &mut low), (OptionName::YMax, self.max, &mut high)] {
-            if let Some(limit) = limit {
-                *end = position(limit).map_err(|problem| Error::invalid_value(option, limit, problem))?;
-            }
-        }
-        if self.is_set() && low >= high {
-            let problem = if self.min.is_some() {
-                OptionName::YMin + " is above all plotted values\nhint: lower it, or also set " + OptionName::YMax
-            } else {
-                OptionName::YMax + " is below all plotted values\nhint: raise it, or also set " + OptionName::YMin
-            };
-            return Err(Error::usage(problem));
-        }
-        Ok((low, high))
+    /// Fails unless the finished plot has an axis for each limit.
+    pub(crate) fn check_used(&self) -> Result<()> {
+        const PROBLEM: &str =
+            "no y axis of this plot has that unit\nhint: use the unit of an axis, such as ms, % or /s";
+        let unused = self.0.iter().flatten().find(|limit| !limit.is_used.load(Ordering::Relaxed));
+        unused.map_or(Ok(()), |limit| Err(Error::invalid_value(limit.option, limit.value, PROBLEM)))
     }
 }

@@ -364,8 +364,8 @@ class Tables:
         title: str | None = None,
         width: str | float | None = None,
         metric: str | Iterable[str] | None = None,
-        y_min: float | None = None,
-        y_max: float | None = None,
+        y_min: float | str | None = None,
+        y_max: float | str | None = None,
         notes: bool = True,
         xscale: str | None = None,
         yscale: str | None = None,
@@ -388,7 +388,8 @@ class Tables:
             title: Replaces the heading; ``""`` removes it.
             width: Lays the plot out for a width, such as ``"85mm"``, ``"7in"`` or ``1200`` pixels.
             metric: The panels of ``overview``, ``severity``, ``delta`` or ``latency``, such as ``"response_due_p99_ms"``.
-            y_min, y_max: The ends of the y axis, in the unit of its labels. All panels must have the same unit.
+            y_min, y_max: The ends of the y axis, in the unit of its labels. ``"2s"``, ``"90%"`` or ``"100/s"`` applies
+                to the panels with such a unit.
             notes: Whether notes and warnings are drawn. The plot's ``caption`` has them in either case.
             xscale, yscale: ``"linear"`` or ``"log"``.
             xlabel, ylabel: The label of the axis, or a list if the plot has different ones.

@@ -1,18 +1,16 @@
 //! The options that choose a plot, on the command line and in Python.
 
 use clap::Args;
-use run_folder::units::{self, Unit};
+use run_folder::units::{self, Quantity, Unit};
 
 use super::PlotKind;
 use crate::commands::find_metrics;
 use crate::grouped::Grouping;
 use crate::plots::cdf::Scale;
-use crate::plots::{AxisScale, Rename, Width, YLimits};
+use crate::plots::{AxisScale, Rename, Width};
 use crate::tables::metric::Metric;
 use crate::tables::time_bins::TimeRange;
 use crate::{Error, Message, OptionName, Result};
-
-pub(super) const DIFFERENT_UNITS: &str = "the panels have different units";
 
 /// What is plotted of the selected runs, and how.
 #[derive(Debug, Clone, Default, Args)]
@@ -45,13 +43,15 @@ pub struct PlotOptions {
     /// End of the time axis
     #[arg(long = "to", value_name = "TIME", value_parser = parse_time_ns, allow_hyphen_values = true)]
     pub to_ns: Option<i64>,
-    /// Lower end of the y axis, in the unit of its labels
-    #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
-    pub y_min: Option<f64>,
+    /// Lower end of the y axis, such as 0, 5ms, 90% or 100/s
+    ///
+    /// A bare number is in the unit of the axis. If panels have different units, the unit selects among them.
+    #[arg(long, value_name = "NUMBER", value_parser = parse_y_limit, allow_hyphen_values = true)]
+    pub y_min: Option<Quantity>,
     /// Upper end of the y axis; data outside the axis is marked
-    #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
-    pub y_max: Option<f64>,
-    /// Scale of the x axis of --kind cdf, overview, severity or settings
+    #[arg(long, value_name = "NUMBER", value_parser = parse_y_limit, allow_hyphen_values = true)]
+    pub y_max: Option<Quantity>,
+    /// Scale of the x axis
     #[arg(long, value_enum, value_name = "SCALE")]
     pub xscale: Option<AxisScale>,
     /// Scale of all y axes
@@ -91,6 +91,14 @@ pub fn parse_time_ns(text: &str) -> Result<i64, String> {
     }
 }
 
+/// Parses an end of a y axis.
+pub fn parse_y_limit(text: &str) -> Result<Quantity, String> {
+    match text.parse::<Quantity>() {
+        Ok(limit) if limit.is_zero() || (1e-3..=1e9).contains(&limit.number()) => Ok(limit),
+        _ => Err("expected 0, or a number from 0.001 to 1e9, such as 150, 2s, 90% or 100/s".to_owned()),
+    }
+}
+
 impl PlotOptions {
     pub(super) fn range(&self) -> TimeRange {
         TimeRange { from_ns: self.from_ns, to_ns: self.to_ns }
@@ -101,8 +109,18 @@ impl PlotOptions {
         if self.yscale == Some(AxisScale::Linear) { Scale::Linear } else { self.scale.unwrap_or_default() }
     }
 
-    pub(super) fn y_limits(&self) -> YLimits {
-        YLimits { min: self.y_min, max: self.y_max }
+    /// Returns the option of a limit that has no unit.
+    pub(super) fn find_bare_limit(&self) -> Option<OptionName> {
+        let mut limits = [(OptionName::YMin, self.y_min), (OptionName::YMax, self.y_max)].into_iter();
+        limits.find(|(_, limit)| limit.is_some_and(Quantity::is_bare)).map(|(option, _)| option)
+    }
+
+    /// Refuses limits without a unit, for a plot whose panels differ in theirs. `selector` says how to choose among them.
+    pub(super) fn require_units(&self, selector: impl Into<Message>) -> Result<()> {
+        let Some(option) = self.find_bare_limit() else { return Ok(()) };
+        Err(Error::usage(
+            option + " is ambiguous, because the panels have different units\nhint: select one with " + selector,
+        ))
     }
 
     /// Returns the chosen metrics in the order of `known`, or else the default ones.
@@ -110,56 +128,56 @@ impl PlotOptions {
         let chosen = if self.metrics.is_empty() { default.to_vec() } else { find_metrics(&self.metrics, known)? };
         let metrics: Vec<Metric> = known.iter().copied().filter(|metric| chosen.contains(metric)).collect();
         if metrics.len() > 1 && !metrics.iter().all(|metric| metric.is_latency()) {
-            self.y_limits().refuse(
-                DIFFERENT_UNITS,
-                Message::from("select one with ") + OptionName::Metric + ", such as ops_per_s",
-            )?;
+            self.require_units(OptionName::Metric + ", such as ops_per_s, or with the unit of its axis")?;
         }
         Ok(metrics)
     }
 
     fn check_y_limits(&self) -> Result<()> {
-        use PlotKind::{App, AppSeverity, Delta, Members, Placement, Recovery, Settings, Timeouts};
-        for (option, limit) in [(OptionName::YMin, self.y_min), (OptionName::YMax, self.y_max)] {
-            if let Some(limit) = limit.filter(|&limit| limit != 0.0 && !(1e-3..=1e9).contains(&limit)) {
-                return Err(Error::invalid_value(
-                    option,
-                    format!("{limit:?}"),
-                    "expected 0, or a number from 0.001 to 1e9",
+        if let Some(max) = self.y_max {
+            let min = self.y_min.filter(|min| min.is_bare() && max.is_bare()).map_or(0.0, Quantity::number);
+            if max.number() - min < 1e-4 {
+                return Err(Error::usage(
+                    OptionName::YMax + " must be above " + OptionName::YMin + " and above 0\nhint: raise it",
                 ));
             }
         }
-        if self.y_max.is_some_and(|max| max - self.y_min.unwrap_or(0.0) < 1e-4) {
-            return Err(Error::usage(
-                OptionName::YMax + " must be above " + OptionName::YMin + " and above 0\nhint: raise it",
-            ));
+        match self.kind.unwrap_or_default() {
+            PlotKind::Members | PlotKind::Settings => self.require_units("a unit, as in 100ms or 500/s"),
+            PlotKind::AppSeverity | PlotKind::Timeouts => self.require_units("a unit, as in 50% or 5s"),
+            PlotKind::Recovery => self.require_units("a unit, as in 150%"),
+            _ => Ok(()),
         }
-        let reason = match self.kind {
-            Some(App | AppSeverity | Members | Recovery | Settings | Timeouts) => DIFFERENT_UNITS,
-            Some(Delta | Placement) => "the y axis lists experiments",
-            _ => return Ok(()),
-        };
-        self.y_limits()
-            .refuse(reason, Message::from("remove it, or use ") + OptionName::Kind + " throughput, latency or cdf")
+    }
+
+    /// Refuses scales and limits for an axis that has names instead of numbers.
+    fn check_named_axes(&self) -> Result<()> {
+        let kind = self.kind.unwrap_or_default();
+        let has_rows = matches!(kind, PlotKind::Delta | PlotKind::Placement);
+        let has_columns = matches!(kind, PlotKind::Phases | PlotKind::Placement);
+        for (is_refused, option, reason) in [
+            (has_columns && self.xscale.is_some(), OptionName::XScale, "the x axis has names"),
+            (has_rows && self.yscale.is_some(), OptionName::YScale, "the y axis lists experiments"),
+            (has_rows && self.y_min.is_some(), OptionName::YMin, "the y axis lists experiments"),
+            (has_rows && self.y_max.is_some(), OptionName::YMax, "the y axis lists experiments"),
+        ] {
+            if is_refused {
+                return Err(Error::usage(option + format!(" cannot be used, because {reason}\nhint: remove it")));
+            }
+        }
+        Ok(())
     }
 
     /// Refuses options that the kind would ignore, and impossible times.
     pub(super) fn check(&self) -> Result<()> {
         use PlotKind::{
-            App, Cdf, Delta, Histogram, Latency, Members, Overview, Phases, Recovery, Requests, Settings, Severity,
-            Throughput,
+            App, Cdf, Delta, Histogram, Latency, Members, Overview, Recovery, Requests, Severity, Throughput,
         };
         const RANGE_MIN_NS: i64 = 1_000_000;
 
         let kind = self.kind.unwrap_or_default();
         let over_time = [Requests, Histogram, Throughput, Latency, Members, Recovery, App];
-        let restricted: [(bool, OptionName, &[PlotKind]); 7] = [
-            (self.xscale.is_some(), OptionName::XScale, &[Cdf, Overview, Severity, Settings]),
-            (
-                self.yscale.is_some(),
-                OptionName::YScale,
-                &[Throughput, Latency, Cdf, Phases, Overview, Severity, Settings],
-            ),
+        let restricted: [(bool, OptionName, &[PlotKind]); 5] = [
             (!self.metrics.is_empty(), OptionName::Metric, &[Overview, Severity, Delta, Latency]),
             (self.scale.is_some(), OptionName::Scale, &[Cdf]),
             (self.app, OptionName::App, &[Requests, Histogram]),
@@ -189,6 +207,7 @@ impl PlotOptions {
             ));
         }
         self.check_lengths()?;
+        self.check_named_axes()?;
         self.check_y_limits()
     }
 

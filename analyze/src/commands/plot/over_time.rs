@@ -13,7 +13,6 @@ use run_folder::spec::Pacing;
 use super::baselines::has_whole_run_fault;
 use super::context::{References, annotate};
 use super::kinds::draw_distributions;
-use super::options::DIFFERENT_UNITS;
 use super::{Data, Drawn, PlotOptions, find_run};
 use crate::conclusions::observed::find_split;
 use crate::conclusions::overview;
@@ -27,7 +26,7 @@ use crate::tables::table_row::TableRow;
 use crate::tables::throughput;
 use crate::tables::time_bins::TimeRange;
 use crate::text::workload::describe_clients;
-use crate::{Message, Messages, OptionName, Result, load, plots};
+use crate::{Messages, OptionName, Result, load, plots};
 
 #[derive(Clone, Copy)]
 enum View {
@@ -41,14 +40,13 @@ impl View {
         if options.kind.is_some() {
             return Ok(Self::Throughput);
         }
-        // In a closed loop, limits apply to throughput, which reflects latency there.
-        if options.y_limits().is_set()
+        // In a closed loop, bare limits apply to throughput, which reflects latency there.
+        if options.find_bare_limit().is_some()
             && runs.iter().all(|run| run.listed.manifest.spec.workload.pacing == Pacing::Closed)
         {
             return Ok(Self::Throughput);
         }
-        let hint = Message::from("select one with ") + OptionName::Kind + " throughput or latency";
-        options.y_limits().refuse(DIFFERENT_UNITS, hint)?;
+        options.require_units(OptionName::Kind + " throughput or latency, or with a unit, as in 100ms or 500/s")?;
         let untimed = runs.iter().filter(|run| !run.listed.manifest.knows("operations.end_ns"));
         let untimed: Vec<&str> = untimed.map(|run| run.listed.run.as_str()).collect();
         if untimed.is_empty() || options.range().is_zoomed() {

@@ -1,18 +1,21 @@
 //! Draws an application's outcome over the value of a fault, with a column of panels for each fault and target.
 
 use run_folder::spec::SeverityScale;
+use run_folder::units::Unit;
 
 use super::shortened;
 use crate::Result;
 use crate::effects::app::severity::AppSeverityRow;
+use crate::effects::severity::is_falling;
 use crate::numbers::counted;
-use crate::plots::Figure;
 use crate::plots::Picture;
-use crate::plots::axis::{Tick, linear_ticks};
-use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, Stroke, VERMILLION, text_width, wrapped};
+use crate::plots::axis::{Tick, extent, linear_ticks};
+use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, Stroke, VERMILLION, wrapped};
 use crate::plots::heading::Heading;
-use crate::plots::marks::{Mark, PointShape};
+use crate::plots::marks::{Mark, PointShape, Side};
 use crate::plots::panels::{LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH};
+use crate::plots::scale::{Domain, Transform};
+use crate::plots::{AxisScale, Figure};
 use crate::plots::{distinct, shared};
 
 const COLUMNS_MAX: usize = 3;
@@ -64,6 +67,13 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<Pictu
     let is_censored = rows.iter().any(|row| row.inactive_censored == Some(true));
     let heading = heading.mark_if(is_censored, Mark::LowerBound, "(still inactive when a run ended)");
 
+    let domains = outcomes.iter().map(|outcome| outcome.domain(rows, figure)).collect::<Result<Vec<_>>>()?;
+    let sides = outcomes
+        .iter()
+        .zip(&domains)
+        .flat_map(|(outcome, y)| outcome.values(rows).filter_map(|value| Side::find(value, y.range)));
+    let heading = heading.marks(sides.min().map(Mark::Outside));
+
     let blocks = curves.len().div_ceil(COLUMNS_MAX.min(figure.columns_max)).max(1);
     let columns = curves.len().div_ceil(blocks).max(1);
     let column_width = heading.room() / columns as f64;
@@ -78,11 +88,20 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], figure: &Figure) -> Result<Pictu
             for (line, above) in lines.iter().take(2).rev().zip(0..) {
                 canvas.text((left, top - 2.0 - f64::from(above) * NOTE_LINE), Anchor::Left, LABEL, line)?;
             }
+            let positions = positions(curve, figure.x_scale);
+            let (first, last) = extent(positions.iter().copied()).unwrap_or_default();
+            let room = 0.1 * (last - first).max(0.1);
             for (row, &outcome) in outcomes.iter().enumerate() {
                 let top = top + GAP + row as f64 * (PANEL_HEIGHT + GAP);
-                let x = (-0.4, curve.len() as f64 - 0.6);
-                let panel = Panel::new((left, top), (width, PANEL_HEIGHT), x, (0.0, outcome.axis_end(rows)));
-                draw_panel(canvas, &panel, curve, outcome, row + 1 == outcomes.len())?;
+                let panel = Panel::new((left, top), (width, PANEL_HEIGHT), (first - room, last + room), domains[row]);
+                let is_last = row + 1 == outcomes.len();
+                draw_panel(canvas, &panel, curve, &positions, outcome, is_last)?;
+                if is_last {
+                    panel.x_title(
+                        canvas,
+                        if figure.x_scale.is_some() { "fault value" } else { "fault value (not to scale)" },
+                    )?;
+                }
                 if index.is_multiple_of(columns) {
                     panel.y_title(canvas, outcome.unit())?;
                 }
@@ -112,23 +131,47 @@ impl Outcome {
         })
     }
 
-    /// Returns the upper end of the axis, which all columns share.
-    fn axis_end(self, rows: &[AppSeverityRow]) -> f64 {
-        let highest = rows.iter().filter_map(|row| match self {
-            Self::Failed => Some(100.0),
-            Self::Incidents => Some(row.exits.max(row.failovers.unwrap_or(0.0)).ceil()),
-            Self::Inactive => row.inactive_max_s.map(|inactive_s| 1.1 * inactive_s),
-        });
-        highest.fold(1.0, f64::max)
+    fn values(self, rows: &[AppSeverityRow]) -> impl Iterator<Item = f64> {
+        let points = rows.iter().filter_map(move |row| self.point(row));
+        points.flat_map(|point| point.range.map_or([point.mean; 3], |(min, max)| [min, point.mean, max]))
+    }
+
+    /// Returns the y axis, which all columns share.
+    fn domain(self, rows: &[AppSeverityRow], figure: &Figure) -> Result<Domain> {
+        let highest = self.values(rows).fold(0.0, f64::max);
+        let (unit, top) = match self {
+            Self::Failed => (Unit::PERCENT, 100.0),
+            Self::Incidents => (Unit::NONE, rows.iter().filter_map(|row| row.failovers).fold(highest, f64::max).ceil()),
+            Self::Inactive => (Unit::SECOND, 1.1 * highest),
+        };
+        figure.y_axis(unit).for_values(self.values(rows), top.max(1.0))
     }
 }
 
-fn draw_panel(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>, outcome: Outcome, is_last: bool) -> Result<()> {
-    let y_ticks = linear_ticks(panel.y.values, 4);
-    panel.axes(canvas, &value_ticks(panel, curve), &y_ticks, Labelled { x: is_last, y: true })?;
-    if is_last {
-        panel.x_title(canvas, "fault value (not to scale)")?;
-    }
+/// Returns the x of each row: evenly spaced by default. Runs without a fault come before the mildest one.
+fn positions(curve: Curve<'_>, scale: Option<AxisScale>) -> Vec<f64> {
+    let Some(scale) = scale else { return (0..curve.len()).map(|index| index as f64).collect() };
+    let transform = if scale == AxisScale::Log { Transform::Log10 } else { Transform::Identity };
+    let sign = if is_falling(curve[0].fault_kind) { -1.0 } else { 1.0 };
+    let strengths = curve.iter().map(|row| Some(sign * transform.apply(row.fault_value?)));
+    let (mildest, strongest) = extent(strengths.clone().flatten()).unwrap_or_default();
+    let has_origin = scale == AxisScale::Linear && sign > 0.0;
+    let none = if has_origin { 0.0 } else { mildest - 0.3 * (strongest - mildest).max(1.0) };
+    strengths.map(|strength| strength.unwrap_or(none)).collect()
+}
+
+fn draw_panel(
+    canvas: &Canvas<'_>,
+    panel: &Panel,
+    curve: Curve<'_>,
+    positions: &[f64],
+    outcome: Outcome,
+    is_last: bool,
+) -> Result<()> {
+    let rows = curve.iter().zip(positions.iter().copied());
+    let x_ticks = panel.x.thinned(rows.clone().map(|(row, x)| Tick::new(x, value_label(row))).collect());
+    let y_ticks = panel.y.stacked(panel.y.domain().ticks(|range| linear_ticks(range, 4)));
+    panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: is_last, y: true })?;
     let corner = (panel.left(), panel.top() - 15.0);
     let title = match (outcome, &curve[0].role) {
         (Outcome::Failed, _) => "requests that failed or were too slow".to_owned(),
@@ -140,50 +183,33 @@ fn draw_panel(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>, outcome: Out
     };
     canvas.text(corner, Anchor::Left, NAME, &title)?;
     if outcome == Outcome::Incidents {
-        draw_failovers(canvas, panel, curve)?;
+        let failovers: Vec<_> = rows.clone().filter_map(|(row, x)| Some((x, row.failovers?))).collect();
+        panel.clipped_line(canvas, &failovers, (BLUE, Stroke::Dashed), 1.0, 1.5)?;
+        failovers.into_iter().try_for_each(|mean| panel.point(canvas, mean, PointShape::Square.hollow(BLUE), 6.5))?;
     }
-    let points: Vec<(f64, &AppSeverityRow, Point)> =
-        curve.iter().zip(0..).filter_map(|(row, x)| Some((f64::from(x), row, outcome.point(row)?))).collect();
+    let points: Vec<_> = rows.filter_map(|(row, x)| Some((x, row, outcome.point(row)?))).collect();
     if points.is_empty() {
         return canvas.text(
-            panel.at((0.0, panel.y.values.1 / 2.0)),
+            panel.at((positions[0], panel.y.values.1 / 2.0)),
             Anchor::Left,
             TICK,
             "not measured for this application",
         );
     }
     let means: Vec<(f64, f64)> = points.iter().map(|(x, _, point)| (*x, point.mean)).collect();
-    panel.line(canvas, &means, (VERMILLION, Stroke::Solid), 1.0, 1.8)?;
+    panel.clipped_line(canvas, &means, (VERMILLION, Stroke::Solid), 1.0, 1.8)?;
     for (x, row, point) in points {
         if let Some((min, max)) = point.range {
-            panel.line(canvas, &[(x, min), (x, max)], (VERMILLION, Stroke::Solid), 0.7, 1.2)?;
+            panel.clipped_line(canvas, &[(x, min), (x, max)], (VERMILLION, Stroke::Solid), 0.7, 1.2)?;
         }
         let at = panel.at((x, point.mean));
-        canvas.dot(at, 3.5, VERMILLION)?;
+        panel.point(canvas, (x, point.mean), PointShape::Circle.filled(VERMILLION), 3.5)?;
         canvas.hint_at(at, &describe(row));
         if outcome == Outcome::Inactive && row.inactive_censored == Some(true) {
             Mark::LowerBound.draw(canvas, at, INK)?;
         }
     }
     Ok(())
-}
-
-fn draw_failovers(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>) -> Result<()> {
-    let means: Vec<(f64, f64)> =
-        curve.iter().zip(0..).filter_map(|(row, x)| Some((f64::from(x), row.failovers?))).collect();
-    panel.line(canvas, &means, (BLUE, Stroke::Dashed), 1.0, 1.5)?;
-    means.into_iter().try_for_each(|mean| PointShape::Square.hollow(BLUE).draw(canvas, panel.at(mean), 6.5))
-}
-
-/// Returns a tick for each value, labelled as far as there is room.
-fn value_ticks(panel: &Panel, curve: Curve<'_>) -> Vec<Tick> {
-    let labels: Vec<String> = curve.iter().map(value_label).collect();
-    let widest = labels.iter().map(|label| text_width(label, TICK)).fold(1.0, f64::max);
-    let step = (0.9 * widest / (panel.x.at(1.0) - panel.x.at(0.0))).ceil().max(1.0) as usize;
-    let ticks = labels.into_iter().enumerate();
-    ticks
-        .map(|(index, label)| Tick { value: index as f64, label: index.is_multiple_of(step).then_some(label) })
-        .collect()
 }
 
 fn value_label(row: &AppSeverityRow) -> String {

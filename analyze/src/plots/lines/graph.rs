@@ -7,7 +7,7 @@ use super::bins::join;
 use super::{Bin, Lanes, Measure, Spread};
 use crate::plots::events::Events;
 use crate::plots::legend::Pen;
-use crate::plots::marks::Mark;
+use crate::plots::marks::{Mark, Side};
 use crate::plots::scale::Domain;
 use crate::plots::{PlottedRun, grouped};
 
@@ -143,6 +143,10 @@ impl Graph {
     /// Whether anything is drawn at this value or above it.
     pub(in crate::plots) fn reaches(&self, value: f64) -> bool {
         self.points().any(|(_, y)| y >= self.measure.position(value))
+    }
+
+    pub(in crate::plots) fn side_outside(&self, y: Domain) -> Option<Side> {
+        self.points().filter_map(|(_, position)| Side::find(position, y.range)).min()
     }
 
     /// Returns the positions of everything that the axes must show.

@@ -1,5 +1,7 @@
 //! What the y axis of a graph shows.
 
+use run_folder::units::Unit;
+
 use super::Graph;
 use crate::Result;
 use crate::numbers::{grouped, number};
@@ -59,13 +61,14 @@ impl Measure {
         let positions = graphs.iter().flat_map(Graph::points).map(|(_, y)| y);
         match self {
             Self::Latency => figure.latency_domain(padded_extent(positions)),
-            Self::Backlog => figure.latency_domain((0.0, 1.04 * positions.fold(1.0, f64::max))),
+            Self::Backlog => figure.y_axis(Unit::NONE).for_logarithms((0.0, 1.04 * positions.fold(1.0, f64::max))),
             Self::Rate | Self::RelativeRate => {
                 let tops = graphs.iter().filter_map(|graph| Some(graph.ceiling.min(1.06 * graph.highest()?.1)));
                 let top = tops.filter(|&top| top > 0.0).reduce(f64::max).unwrap_or(1.0);
-                Domain::for_values(positions, top, figure.y_limits, figure.y_scale)
+                let unit = if self == Self::Rate { Unit::PER_SECOND } else { Unit::FRACTION };
+                figure.y_axis(unit).for_values(positions, top)
             }
-            Self::Percentile(scale) => Ok(scale.range(positions, figure.y_limits)?.into()),
+            Self::Percentile(scale) => Ok(scale.range(positions, figure.y_axis(Unit::PERCENT))?.into()),
         }
     }
 

@@ -1,5 +1,7 @@
 //! Draws one sampled metric, with a line for each member or for each link between two members.
 
+use run_folder::units::Unit;
+
 use super::{CAPTION, CAPTION_LINE, NAME_GAP, is_log, shown_name, style};
 use crate::Result;
 use crate::model::MemberSeries;
@@ -82,12 +84,7 @@ impl MetricLines {
             return figure.latency_domain(padded_extent(self.values()));
         }
         let highest = self.values().fold(0.0, f64::max);
-        Domain::for_values(
-            self.values(),
-            if highest > 0.0 { 1.08 * highest } else { 1.0 },
-            figure.y_limits,
-            figure.y_scale,
-        )
+        figure.y_axis(Unit::NONE).for_values(self.values(), if highest > 0.0 { 1.08 * highest } else { 1.0 })
     }
 
     fn position(&self, value: f64) -> f64 {
@@ -101,7 +98,7 @@ impl MetricLines {
             for piece in line.points.chunk_by(|a, b| b.0 == a.0 + 1.0) {
                 let steps =
                     piece.iter().flat_map(|&(second, value)| [second, second + 1.0].map(|x| (x, self.position(value))));
-                panel.line(canvas, &steps.collect::<Vec<_>>(), line.style, 1.0, 1.3)?;
+                panel.clipped_line(canvas, &steps.collect::<Vec<_>>(), line.style, 1.0, 1.3)?;
             }
             for &(second, value) in &line.points {
                 hints.push(((second, second + 1.0), format!("{}: {} {}", line.name, number(value), self.metric.unit)));

@@ -6,6 +6,7 @@ use findings::Unit;
 use findings::text::numbers;
 use run_folder::operation::Outcome;
 use run_folder::phases::Phase;
+use run_folder::units;
 
 use super::{COLOURS, RequestCounts, RequestPanel};
 use crate::Result;
@@ -98,7 +99,7 @@ impl Histogram {
             };
             let count: u64 = groups.iter().sum();
             // Failures have a scale up to 100 %, so that they do not flatten the bins.
-            let y = if bar == Bar::Failed { Axis { values: (0.0, 100.0), ..panel.y } } else { panel.y };
+            let y = if bar == Bar::Failed { Axis::new((0.0, 100.0), panel.y.pixels) } else { panel.y };
             let height = (panel.bottom() - y.at(100.0 * self.share(groups))).max(BAR_HEIGHT_MIN);
             let mut bottom = panel.bottom();
             for (&part, colour) in groups.iter().zip(COLOURS).filter(|(part, _)| **part > 0) {
@@ -142,15 +143,17 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
         let highest = scales.entry(row.row()).or_default();
         *highest = row.percents().fold(*highest, f64::max);
     }
-    let x = counts.latency_axis(|cell| cell.outcome == Outcome::Ok);
+    let x = figure.x_axis().for_logarithms(counts.latency_axis(|cell| cell.outcome == Outcome::Ok))?;
     let has_failures = rows.iter().any(|row| row.failed() > 0);
     let heading = counts.heading("Latency histogram", figure).mark_if(
         has_failures,
         Mark::Failed,
         if counts.is_app { "or too slow (full bar: 100 %)" } else { "or not sent (full bar: 100 %)" },
     );
-    let limits = figure.y_limits.linear((0.0, 100.0))?;
-    let heading = heading.clip_keys(limits, rows.iter().flat_map(|row| row.percents()));
+    let percents: Vec<f64> = rows.iter().flat_map(|row| row.percents()).collect();
+    let options = figure.y_axis(units::Unit::PERCENT);
+    let widest = options.for_values(percents.iter().copied(), 100.0)?;
+    let heading = heading.clip_keys(widest.range, percents.iter().copied());
     let arrangement = counts.arrange(figure);
     let total: u64 = counts.panels.iter().map(|panel| panel.count(|_| true)).sum();
     let omitted = total - rows.iter().map(|row| row.total).sum::<u64>();
@@ -165,22 +168,20 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
     let layout = Sections::new(
         &arrangement,
         &heading,
-        left_of(&linear_ticks((0.0, 100.0), 1)),
+        left_of(&widest.ticks(|_| linear_ticks((0.0, 100.0), 1))),
         shape,
-        (x.into(), limits.into()),
+        (x, widest),
     );
     layout.draw(&heading, ("response time (ms)", Some("requests (%)")), &caption, |canvas, index, area, labelled| {
         let height = (area.bottom() - area.top()) / scales.len() as f64;
         let x = Axis::new(x, (area.left(), area.right() - if has_failures { FAILED_ROOM } else { 0.0 }));
-        let x_ticks = x.spaced(log_ticks(x.values));
+        let x_ticks = x.spaced(x.domain().ticks(log_ticks));
         for (above, (&phase, &highest)) in scales.iter().rev().enumerate() {
-            let y = figure.y_limits.linear((0.0, if highest > 0.0 { highest.max(3.0) } else { 100.0 }))?;
-            let mut y_ticks = linear_ticks(y, 3);
-            if height < NAME_HEIGHT + 42.0 {
-                y_ticks.drain(1..y_ticks.len().max(2) - 1);
-            }
+            let y =
+                options.for_values(percents.iter().copied(), if highest > 0.0 { highest.max(3.0) } else { 100.0 })?;
             let bottom = area.bottom() - above as f64 * height;
             let panel = Panel { x, y: Axis::new(y, (bottom, bottom - height + NAME_HEIGHT)) };
+            let y_ticks = panel.y.stacked(y.ticks(|range| linear_ticks(range, 3)));
             let row = panels[index].iter().find(|row| row.row() == phase);
             if row.is_some() && phase == Phase::During {
                 canvas.rectangle((panel.left(), panel.top() - 16.0), (panel.right(), bottom), FAULT, 1.0)?;

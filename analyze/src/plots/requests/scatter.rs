@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use plotters::style::RGBColor;
 use run_folder::operation::Outcome;
+use run_folder::units::Unit;
 
 use super::{COLOURS, RequestCounts, RequestPanel};
 use crate::Result;
@@ -16,6 +17,7 @@ use crate::plots::heading::{Heading, Swatch};
 use crate::plots::lines::Measure;
 use crate::plots::marks::{Mark, PointShape};
 use crate::plots::panels::Panel;
+use crate::plots::scale::{Domain, Transform};
 use crate::plots::sections::{Sections, Shape, left_of};
 use crate::plots::{Figure, grouped};
 
@@ -72,8 +74,13 @@ struct Resolution {
 }
 
 impl Resolution {
-    fn new(spacing: f64, grid: &Grid, (width, height): (f64, f64), (low, high): (f64, f64)) -> Self {
-        let rows = f64::from(grid.rows_per_decade) * (high - low);
+    fn new(spacing: f64, grid: &Grid, (width, height): (f64, f64), y: Domain) -> Self {
+        // On a linear axis, the upper rows are already higher than a dot.
+        let rows = if y.transform == Transform::Identity {
+            f64::from(grid.rows_per_decade) * (y.range.1 - y.range.0)
+        } else {
+            1.0
+        };
         Self {
             columns: (spacing * f64::from(grid.columns) / width).ceil() as i32,
             rows: (spacing * rows / height).ceil() as i32,
@@ -108,33 +115,33 @@ pub(crate) fn draw_within(counts: &RequestCounts, figure: &Figure, bytes_max: us
 }
 
 fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture> {
-    let x = figure.time_axis(crate::tables::seconds(counts.grid.end_ns.max(1)))?;
-    let y = figure.y_limits.logarithmic(counts.latency_axis(|_| true))?;
-    let y_ticks = Measure::Latency.ticks(y.into());
+    let x = figure.time_domain(figure.time_axis(crate::tables::seconds(counts.grid.end_ns.max(1)))?)?;
+    let y = figure.latency_domain(counts.latency_axis(|_| true))?;
+    let y_ticks = Measure::Latency.ticks(y);
     let arrangement = counts.arrange(figure);
     let events: Vec<_> =
         counts.panels.iter().map(|panel| Events::new(&panel.runs.iter().collect::<Vec<_>>())).collect();
     let heading = counts.heading("Every request", figure);
     // The legend depends on the marks, and these on the size of the panels.
-    let size = Sections::new(&arrangement, &heading, left_of(&y_ticks), Shape::Square, (x.into(), y.into())).panel_size;
+    let size = Sections::new(&arrangement, &heading, left_of(&y_ticks), Shape::Square, (x, y)).panel_size;
     let resolution = Resolution::new(spacing, &counts.grid, size, y);
-    let clusters: Vec<_> = counts.panels.iter().map(|panel| cluster(counts, panel, resolution, y)).collect();
+    let clusters: Vec<_> = counts.panels.iter().map(|panel| cluster(counts, panel, resolution, y.range)).collect();
     let has_unsent = counts.cells().any(|cell| cell.outcome == Outcome::Unsent);
     let has_failures = counts.cells().any(|cell| matches!(cell.outcome, Outcome::Failed | Outcome::Unknown));
     let heading = add_shades(heading, counts, &clusters)
         .mark_if(has_failures, Mark::Failed, if counts.is_app { "or too slow" } else { "or timed out" })
         .mark_if(has_unsent, Mark::NotSent, "")
         .event_keys(&events)
-        .clip_keys(y, counts.cells().filter_map(|cell| Some(counts.grid.log_ms(cell.row?))));
+        .clip_keys(y.range, counts.cells().filter_map(|cell| Some(counts.grid.log_ms(cell.row?))));
     let caption = counts.caption([
         (counts.groups.len() > 1).then_some("Colours alternate where groups overlap."),
-        has_failures.then_some(if figure.y_limits.is_set() {
+        has_failures.then_some(if figure.y_limits.for_axis(Unit::MILLISECOND) != [None; 2] {
             "The height of a cross is the time until its request ended, or the nearer end of the axis."
         } else {
             "The height of a cross is the time until its request ended."
         }),
     ]);
-    let layout = Sections::new(&arrangement, &heading, left_of(&y_ticks), Shape::Square, (x.into(), y.into()));
+    let layout = Sections::new(&arrangement, &heading, left_of(&y_ticks), Shape::Square, (x, y));
     layout.draw(
         &heading,
         ("scheduled time (s)", Some("response time (ms)")),

@@ -5,7 +5,7 @@ use super::strengths::StrengthAxis;
 use crate::Result;
 use crate::effects::severity::USUAL;
 use crate::effects::severity::crossings::{CrossingRow, Side};
-use crate::plots::axis::{Axis, Tick, factor_ticks, log_ticks, percent_ticks};
+use crate::plots::axis::{Axis, Tick, factor_ticks, linear_ratio_ticks, log_ticks, percent_ticks};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, Stroke, text_width};
 use crate::plots::marks::{self, Mark};
 use crate::plots::panels::{AXIS_TITLE, Panel, TICK};
@@ -106,7 +106,7 @@ impl Plotted<'_> {
     /// Grid, ticks, the line of no effect, and the thresholds of the danger zone.
     fn frame(&self, canvas: &Canvas<'_>, panel: &Panel, x: &StrengthAxis) -> Result<()> {
         let ticks = if panel.y.transform != Transform::Identity {
-            linear_ratio_ticks(&panel.y, self.of.metric)
+            linear_ratio_ticks(&panel.y, self.of.metric == Metric::Throughput)
         } else if self.of.metric == Metric::Throughput {
             percent_ticks(&panel.y, 17.0)
         } else {
@@ -176,16 +176,6 @@ impl Plotted<'_> {
 fn draw_noise(canvas: &Canvas<'_>, panel: &Panel, (left, right): (f64, f64), factor: Option<f64>) -> Result<()> {
     let Some(noise) = factor.map(f64::log10) else { return Ok(()) };
     canvas.rectangle((left, panel.y.at(noise)), (right, panel.y.at(-noise)), GREY, NOISE_ALPHA)
-}
-
-fn linear_ratio_ticks(axis: &Axis, metric: Metric) -> Vec<Tick> {
-    let ticks = axis.domain().ticks(log_ticks).into_iter().map(|Tick { value, label }| {
-        let percent = (1e5 * 10_f64.powf(value)).round() / 1e3;
-        let label = label
-            .map(|factor| if metric == Metric::Throughput { format!("{percent} %") } else { format!("×{factor}") });
-        Tick { value, label }
-    });
-    ticks.collect()
 }
 
 /// Ticks as factors, the rounder ones first, as many as have room.

@@ -3,6 +3,7 @@
 use findings::text::numbers;
 use findings::{Level, Quantity, Unit};
 use plotters::style::RGBColor;
+use run_folder::units;
 
 use super::{REFERENCE, level, points, reference};
 use crate::conclusions::trends::{Point, Trend, interval_over_repeats};
@@ -33,7 +34,12 @@ pub(super) struct YScale {
 
 impl YScale {
     pub(super) fn new(trends: &[Trend], quantity: Quantity, figure: &Figure) -> Result<Self> {
-        let limits = figure.y_limits;
+        let options = figure.y_axis(match quantity.unit() {
+            Unit::Ms => units::Unit::MILLISECOND,
+            Unit::Share => units::Unit::PERCENT,
+            Unit::PerS => units::Unit::PER_SECOND,
+            _ => units::Unit::NONE,
+        });
         let levels: Vec<Level> = points(trends).filter_map(|point| level(point, quantity)).collect();
         let references = points(trends).filter_map(|point| reference(point, quantity));
         let values: Vec<f64> = levels.iter().flat_map(Level::values).chain(references).collect();
@@ -42,10 +48,9 @@ impl YScale {
         let (lowest, highest) = intervals.fold((low, high), |all, ends| (all.0.min(ends.0), all.1.max(ends.1)));
 
         // With limits, the scale must not depend on the data, or two figures could differ.
-        let (from, to) = if limits.is_set() {
-            (limits.min.unwrap_or(0.0), limits.max.unwrap_or(high))
-        } else {
-            extent(levels.iter().map(|level| level.value)).unwrap_or_default()
+        let (from, to) = match options.limits {
+            [None, None] => extent(levels.iter().map(|level| level.value)).unwrap_or_default(),
+            [min, max] => (min.unwrap_or(0.0), max.unwrap_or(high)),
         };
         let is_wide = quantity == Quantity::Throughput && from > 0.0 && to > LINEAR_THROUGHPUT_SPAN_MAX * from;
         let is_logarithmic =
@@ -55,12 +60,10 @@ impl YScale {
         scale.range = if is_logarithmic {
             // Zeros have no place here, and are marked as outside.
             let (low, high) = extent(values.into_iter().filter(|&value| value > 0.0)).unwrap_or((0.01, 1.0));
-            limits.logarithmic((
-                scale.position(lowest.max(low / 3.0)) - 0.1,
-                scale.position(highest.clamp(high, 3.0 * high)) + 0.1,
-            ))?
+            let [low, high] = [lowest.max(low / 3.0), highest.clamp(high, 3.0 * high)].map(|end| scale.position(end));
+            options.for_logarithms((low - 0.1, high + 0.1))?.range
         } else {
-            limits.linear((0.0, if high > 0.0 { 1.08 * scale.position(highest.min(1.3 * high)) } else { 1.0 }))?
+            options.limit((0.0, if high > 0.0 { 1.08 * scale.position(highest.min(1.3 * high)) } else { 1.0 }), Ok)?
         };
         let (bottom, top) = scale.range;
         scale.relative_extent = [lowest, highest].map(|value| (scale.position(value) - bottom) / (top - bottom));
