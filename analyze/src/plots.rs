@@ -67,6 +67,9 @@ use crate::tables::throughput::PhaseRate;
 use crate::tables::{runs, seconds};
 use crate::text::workload;
 
+/// More panels cannot be read, and take gigabytes to convert.
+pub(crate) const PANELS_MAX: usize = 200;
+
 /// A run in plots, with the table that is drawn.
 #[derive(Debug, Clone)]
 pub(crate) struct PlottedRun<T = ()> {

@@ -102,6 +102,7 @@ pub(crate) fn draw(
         ylabels: args.ylabel.unwrap_or_default(),
         renames: args.rename.into_iter().map(|(old, new)| Rename { old, new }).collect(),
         no_notes: args.no_notes,
+        is_data_only: false,
         width: args.width.map(|width| parse(py, "width", &width)).transpose()?,
     };
     let asked = runs.asked.clone();

@@ -13,6 +13,7 @@ mod options;
 pub(super) mod over_time;
 mod ratios;
 pub(super) mod requests;
+mod size;
 mod trends;
 
 use std::path::{Path, PathBuf};
@@ -43,7 +44,7 @@ pub(crate) struct Plot {
     #[command(flatten)]
     runs: RunArgs,
     #[command(flatten)]
-    options: PlotOptions,
+    options: Box<PlotOptions>,
     /// Write the plot (svg) or only its data
     ///
     /// Default: the format that the extension of --output names, or else svg.
@@ -103,7 +104,9 @@ pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Message
     figure.wording.check_used()?;
     figure.y_limits.check_used()?;
     for Drawn { picture, .. } in &pictures {
-        messages.note_all(figure.describe_height(picture));
+        if let Some(note) = size::describe_height(picture, options) {
+            messages.note(note);
+        }
         if options.no_notes {
             messages.note(format!("caption: {}", picture.caption));
         }
@@ -179,7 +182,8 @@ impl Plot {
             }
         }
         let selection = self.runs.selection(messages)?;
-        let drawn = draw(&selection, &self.options, messages)?;
+        let options = PlotOptions { is_data_only: format.is_some(), ..*self.options.clone() };
+        let drawn = draw(&selection, &options, messages)?;
         match format {
             Some(format) => self.write_table(drawn, format, messages),
             None => self.write_pictures(drawn, &selection, messages),

@@ -19,7 +19,7 @@ use crate::{Error, Message, OptionName, Result};
 
 /// Units and their length in CSS pixels.
 const UNITS: [(&str, f64); 4] = [("px", 1.0), ("mm", PX_PER_MM), ("cm", 10.0 * PX_PER_MM), ("in", 96.0)];
-const PX_PER_MM: f64 = 96.0 / 25.4;
+pub(super) const PX_PER_MM: f64 = 96.0 / 25.4;
 /// A page has margins already, so a plot with a given width loses this much of its left and right one.
 const CROPPED: (f64, f64) = (16.0, 12.0);
 /// Pictures below this width are meant for one column of a page.
@@ -38,6 +38,10 @@ pub struct Width {
 impl Width {
     fn px(self) -> f64 {
         self.value * self.unit_px
+    }
+
+    pub(crate) fn is_physical(self) -> bool {
+        self.unit != "px"
     }
 
     /// Returns a round width that is about a tenth larger.
@@ -73,7 +77,7 @@ pub struct Picture {
     pub svg: String,
     /// Its context, notes and warnings as one paragraph, whether or not they are drawn.
     pub caption: String,
-    pub(super) height_px: f64,
+    pub(crate) height_mm: f64,
 }
 
 /// What every kind of plot needs to know besides its data.
@@ -253,14 +257,6 @@ impl Figure {
         }
         let problem = format!(" {requested} is too narrow for this plot: texts would overlap or be smaller than 7 pt");
         Err(Error::usage(OptionName::Width + problem + format!("\nhint: it fits a width of {width}")))
-    }
-
-    /// Returns a note if a picture for print is too high for a page.
-    pub(crate) fn describe_height(&self, picture: &Picture) -> Option<String> {
-        const PAGE_MM: f64 = 260.0;
-        let height_mm = picture.height_px / PX_PER_MM;
-        let is_too_high = self.width.is_some_and(|width| width.unit != "px") && height_mm > PAGE_MM;
-        is_too_high.then(|| format!("the plot is {height_mm:.0} mm high, which is more than a page"))
     }
 
     /// Gives a finished picture the requested width and unit.

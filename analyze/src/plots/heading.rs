@@ -3,6 +3,7 @@
 use plotters::style::RGBColor;
 
 use super::canvas::{Anchor, Canvas, FAULT, Font, GREY, INK, LineStyle, draw, text_width, wrapped_anywhere};
+use super::figure::PX_PER_MM;
 use super::marks::{Mark, PointStyle, Side};
 use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE};
 use super::{Figure, Picture, PlottedRun, counted, distinct, shared, warnings};
@@ -298,7 +299,7 @@ impl Heading {
         Ok(Picture {
             svg: self.figure.crop(svg, height)?,
             caption: self.caption(notes),
-            height_px: height * self.figure.scale,
+            height_mm: height * self.figure.scale / PX_PER_MM,
         })
     }
 }

@@ -12,8 +12,8 @@ use super::lines::{LinePlot, XAxis};
 use super::panels::join_notes;
 use super::titles::{Arrangement, PanelName};
 use super::{
-    Figure, MANY_REPEATS, Picture, PlottedRun, by_experiment, compact_count, counted, counted_runs, counts, grouped,
-    split_repeats,
+    Figure, MANY_REPEATS, PANELS_MAX, Picture, PlottedRun, by_experiment, compact_count, counted, counted_runs, counts,
+    grouped, split_repeats,
 };
 use crate::Result;
 use crate::tables::latency::LatencyRow;
@@ -40,7 +40,7 @@ pub(crate) fn draw_svg(runs: &[Run], summaries: &[Vec<SummaryRow>], figure: &Fig
     let heading = Heading::from_runs("Latency", runs, description, figure).key(MEDIAN.swatch(), "p50");
     let x = XAxis::time("scheduled time", runs, figure)?;
     let has_many_repeats = by_experiment(runs).iter().any(|(_, repeats)| repeats.len() >= MANY_REPEATS);
-    if runs.len() > PANELS_OF_REPEATS && has_many_repeats {
+    if runs.len() > PANELS_MAX || (runs.len() > PANELS_OF_REPEATS && has_many_repeats) {
         draw_experiments(runs, x, heading, figure)
     } else {
         draw_runs(runs, x, heading, figure)

@@ -7,6 +7,7 @@ use polars::prelude::*;
 
 use super::baselines::has_whole_run_fault;
 use super::context::{References, annotate, annotate_runs};
+use super::size::select_panels;
 use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render_run, requests, trends};
 use crate::commands::acknowledged;
 use crate::effects::levels::{self, LevelRow, RunLevelRow};
@@ -104,10 +105,10 @@ pub(super) fn draw(
             ))
         }
         PlotKind::Throughput => over_time::draw(selection, options, figure, messages),
-        PlotKind::Latency => draw_latency(selection, figure, messages),
-        PlotKind::Cdf => draw_cdf(selection, options.cdf_scale(), figure, messages),
-        PlotKind::Phases => draw_phases(selection, figure, messages),
-        PlotKind::Recovery => draw_recovery(selection, figure, messages),
+        PlotKind::Latency => draw_latency(selection, options, figure, messages),
+        PlotKind::Cdf => draw_cdf(selection, options, figure, messages),
+        PlotKind::Phases => draw_phases(selection, options, figure, messages),
+        PlotKind::Recovery => draw_recovery(selection, options, figure, messages),
         PlotKind::Severity => ratios::draw_severity(selection, options, figure, messages),
         PlotKind::Placement => ratios::draw_placement(selection, figure, messages),
         PlotKind::Timeouts => draw_timeouts(selection, figure, messages),
@@ -168,13 +169,18 @@ fn draw_timeouts(selection: &Selection, figure: &Figure, messages: &mut Messages
     Ok(Drawn { picture, run: None, tables: vec![table] })
 }
 
-fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
+fn draw_latency(
+    selection: &Selection,
+    options: &PlotOptions,
+    figure: &Figure,
+    messages: &mut Messages,
+) -> Result<Drawn> {
     let mut needs = Needs {
         bin_ns: |_, runs| latency_bin_ns(runs.iter()),
         range: figure.range,
         ..Needs::new(&[Need::Rates, Need::Latency, Need::Summary])
     };
-    let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
+    let opened = select_panels(selection, options, messages)?;
     needs.parts.extend(has_whole_run_fault(&opened).then_some(Need::References));
     let analysis = Analysis::from_runs(&opened, &needs, messages)?;
     let runs = PlottedRun::all_with_baselines(&analysis, |run| run.results.latency.to_vec());
@@ -201,9 +207,10 @@ fn draw_latency(selection: &Selection, figure: &Figure, messages: &mut Messages)
     Ok(Drawn { picture, run: None, tables })
 }
 
-fn draw_cdf(selection: &Selection, scale: Scale, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Rates, Need::Cdf]), messages)?;
-    draw_distributions(&analysis, scale, figure, messages)
+fn draw_cdf(selection: &Selection, options: &PlotOptions, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
+    let opened = select_panels(selection, options, messages)?;
+    let analysis = Analysis::from_runs(&opened, &Needs::new(&[Need::References, Need::Rates, Need::Cdf]), messages)?;
+    draw_distributions(&analysis, options.cdf_scale(), figure, messages)
 }
 
 pub(super) fn draw_distributions(
@@ -232,8 +239,14 @@ pub(super) fn draw_distributions(
     Ok(Drawn { picture, run: None, tables })
 }
 
-fn draw_phases(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
+fn draw_phases(
+    selection: &Selection,
+    options: &PlotOptions,
+    figure: &Figure,
+    messages: &mut Messages,
+) -> Result<Drawn> {
+    let opened = select_panels(selection, options, messages)?;
+    let analysis = Analysis::from_runs(&opened, &Needs::new(&[Need::References, Need::Summary]), messages)?;
     messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
     let labels = levels::by_label(&analysis);
     let runs = levels::by_run(&analysis);
@@ -248,10 +261,16 @@ fn draw_phases(selection: &Selection, figure: &Figure, messages: &mut Messages) 
     Ok(Drawn { picture, run: None, tables })
 }
 
-fn draw_recovery(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
+fn draw_recovery(
+    selection: &Selection,
+    options: &PlotOptions,
+    figure: &Figure,
+    messages: &mut Messages,
+) -> Result<Drawn> {
     let rule = Rule::default();
+    let opened = select_panels(selection, options, messages)?;
     let analysis =
-        Analysis::load(selection, &Needs::new(&[Need::Rates, Need::Recovery, Need::RecoveryCurve]), messages)?;
+        Analysis::from_runs(&opened, &Needs::new(&[Need::Rates, Need::Recovery, Need::RecoveryCurve]), messages)?;
     let mut runs = PlottedRun::all(&analysis, |results| (results.recovery_curve.to_vec(), results.recovery.to_vec()));
     for (plotted, run) in runs.iter_mut().zip(analysis.selected()) {
         plotted.windows_s = crate::tables::runs::windows_s(&run.listed, &run.compared_info().phases);

@@ -77,8 +77,13 @@ pub struct PlotOptions {
     #[arg(long, value_name = "TEXT")]
     pub title: Option<String>,
     /// Lay the plot out for a width, such as 85mm, 7in or 1200px
+    ///
+    /// With mm, cm or in, a PNG has 300 dpi.
     #[arg(long)]
     pub width: Option<Width>,
+    /// Whether only the tables are wanted, so that the size of the picture does not matter.
+    #[arg(skip)]
+    pub is_data_only: bool,
 }
 
 /// Parses seconds, or a duration with units. Either may be negative.

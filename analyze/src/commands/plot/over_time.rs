@@ -13,11 +13,12 @@ use run_folder::spec::Pacing;
 use super::baselines::has_whole_run_fault;
 use super::context::{References, annotate};
 use super::kinds::draw_distributions;
+use super::size::select_panels;
 use super::{Data, Drawn, PlotOptions, find_run};
 use crate::conclusions::observed::find_split;
 use crate::conclusions::overview;
-use crate::load::{CapacityRuns, Run, Selection};
-use crate::model::select::{all, select};
+use crate::load::{Run, Selection};
+use crate::model::select::all;
 use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use crate::plots::over_time::Series;
 use crate::plots::{Figure, PlottedRun};
@@ -75,7 +76,7 @@ pub(super) fn draw(
     figure: &Figure,
     messages: &mut Messages,
 ) -> Result<Drawn> {
-    let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
+    let opened = select_panels(selection, options, messages)?;
     let view = View::choose(options, &opened, messages)?;
     let mut needs = Needs { range: figure.range, ..Needs::new(&[Need::Rates, Need::Throughput]) };
     needs.parts.extend(view.needs());
