@@ -70,11 +70,12 @@ fn read_bins(
         let mut bars = bins(rows, failed_share.clone(), bin_s)?;
         has_gaps |= values.chunk_by(Bin::is_followed_by).count() > 1;
         for requests in runs.iter().filter_map(|run| run.interrupted) {
-            if measure == Measure::Latency {
-                values.retain(|bin| !requests.were_due_in(bin.span_s));
-                bars.retain(|bin| !requests.were_due_in(bin.span_s));
+            for bins in [&mut values, &mut bars] {
+                bins.retain(|bin| match measure {
+                    Measure::Latency => !requests.were_due_in(bin.span_s),
+                    _ => !requests.ended_in(bin.span_s),
+                });
             }
-            bars.retain(|bin| !requests.ended_in(bin.span_s));
         }
         if measure == Measure::Rate {
             values = whole_bins(values, runs.iter().map(|run| run.end_s).fold(0.0, f64::max));
