@@ -17,10 +17,10 @@ pub(super) use measure::Measure;
 pub(super) use overlay::overlay;
 
 use super::axis::{Axis, Tick, dense_log_ticks, padded_extent};
-use super::canvas::Canvas;
+use super::canvas::{Canvas, text_width};
 use super::heading::Heading;
 use super::marks::{Mark, Side};
-use super::panels::{Labelled, MARGIN, Panel};
+use super::panels::{AXIS_TITLE, Labelled, MARGIN, Panel};
 use super::scale::Domain;
 use super::sections::{Sections, Shape, left_of};
 use super::titles::Arrangement;
@@ -182,7 +182,11 @@ impl LinePlot {
         panel: &Panel,
         labelled: Labelled,
     ) -> Result<()> {
-        if labelled.y {
+        if self.arrangement.is_untitled() {
+            // A title that is longer than its axis overhangs at the bottom, away from the legend.
+            let length = text_width(&canvas.wording.y_label(&tier.title), AXIS_TITLE).max(panel.bottom() - panel.top());
+            canvas.y_label((MARGIN, panel.top() + length / 2.0), &tier.title)?;
+        } else if labelled.y {
             panel.y_title(canvas, &tier.title)?;
         }
         let x_ticks = if labelled.x { self.x.ticks(&panel.x) } else { Vec::new() };

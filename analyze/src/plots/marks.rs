@@ -91,7 +91,7 @@ impl Mark {
             Self::Reelection => canvas.line(&triangle, colour, 1.0, 1.3),
             Self::Interrupted => canvas.text((x, y + 6.0), Anchor::Right, font, self.symbol()),
             Self::ChangedRun => canvas.text((x + 4.0, y), Anchor::Left, font, self.symbol()),
-            Self::LowerBound => canvas.text((x - 3.0, y - 6.0), Anchor::Right, font, self.symbol()),
+            Self::LowerBound => canvas.text((x, y - 8.0), Anchor::Middle, Font::new(11.0, colour), self.symbol()),
             Self::NotSent | Self::Significant => canvas.text((x, y + 2.5), Anchor::Middle, font.bold(), self.symbol()),
             Self::SingleRun => canvas.dot((x, y), 1.8, colour.mix(0.45)),
             Self::Outside(side) => {

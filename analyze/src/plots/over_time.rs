@@ -63,8 +63,10 @@ pub(crate) fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
     };
 
     let groups = group_names(&experiments);
-    let latencies: Vec<_> =
-        experiments.iter().map(|experiment| experiment.latency_graph(|name| group_pen(name, &groups))).collect();
+    let latencies: Vec<_> = experiments
+        .iter()
+        .map(|experiment| experiment.latency_graph(figure, |name| group_pen(name, &groups)))
+        .collect();
     let mut rates =
         Tier::new(experiments.iter().map(|experiment| experiment.throughput_graph(figure)).collect(), figure)?;
     rates.title = "requests/s".to_owned();
@@ -139,7 +141,7 @@ fn notes(runs: &[Run], experiments: &[Experiment<'_>], figure: &Figure) -> Strin
         has_failures.then_some(failures),
         has_empty_bins.then_some("Where no request was due, latency lines show the slowest one in flight, if any."),
         describe_long_bins(runs).as_deref(),
-        runs.iter().any(|run| !run.windows_s.is_empty()).then_some("Numbers in titles cover the time of the fault."),
+        runs.iter().any(|run| !run.windows_s.is_empty()).then_some("Numbers: during the fault."),
         figure.range.is_zoomed().then_some("The numbers ignore the zoom."),
     ])
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plotters::style::RGBColor;
 
 use super::axis::{Axis, Tick};
-use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, text_width};
+use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK};
 use super::scale::Domain;
 
 use crate::Result;
@@ -126,9 +126,7 @@ impl Panel {
 
     /// Titles the y axis of a panel in the first column.
     pub(super) fn y_title(&self, canvas: &Canvas<'_>, title: &str) -> Result<()> {
-        // A title that is longer than its axis overhangs at the bottom, where there is room.
-        let length = text_width(&canvas.wording.y_label(title), AXIS_TITLE).max(self.bottom() - self.top());
-        canvas.y_label((MARGIN, self.top() + length / 2.0), title)
+        canvas.y_label((MARGIN, f64::midpoint(self.top(), self.bottom())), title)
     }
 
     /// Shows values under the pointer, each with its beginning and end in seconds. Those of the same time are together.

@@ -88,7 +88,7 @@ impl Sections {
         let title_font = Font::new(if columns < 4 && !is_narrow { 12.0 } else { 11.0 }, INK).bold();
         let bottom = heading.content_top() - ROW_GAP;
         let mut layout = Self { cells: Vec::new(), left, bottom, panel_size: (width, height), title_font, is_narrow };
-        let are_numbers_inline = titles.iter().all(|title| layout.inline_numbers(title).is_some());
+        let are_numbers_inline = titles.iter().all(|title| layout.fits_inline(title));
         for row in sections.iter().flat_map(|panels| panels.chunks(columns)) {
             let texts: Vec<_> =
                 row.iter().map(|&index| layout.wrap_title(&titles[index], are_numbers_inline)).collect();
@@ -105,11 +105,10 @@ impl Sections {
         layout
     }
 
-    /// Returns the numbers if they fit next to a title's only plain text, in one of their two longest wordings.
-    fn inline_numbers<'a>(&self, title: &'a Title) -> Option<&'a String> {
-        let [label] = &title.plain[..] else { return None };
-        let room = self.panel_size.0 - text_width(label, NOTE) - 6.0;
-        title.numbers.iter().take(2).find(|text| text_width(text, NOTE) <= room)
+    /// Whether the longest wording of the numbers fits next to a title's only plain text.
+    fn fits_inline(&self, title: &Title) -> bool {
+        let ([label], Some(numbers)) = (&title.plain[..], title.numbers.first()) else { return false };
+        text_width(label, NOTE) + 6.0 + text_width(numbers, NOTE) <= self.panel_size.0
     }
 
     fn wrap_title(&self, title: &Title, are_numbers_inline: bool) -> Vec<TitleLine> {
@@ -117,7 +116,7 @@ impl Sections {
         lines.extend(title.plain.iter().flat_map(|text| self.wrap(text, NOTE)));
         let fitting = title.numbers.iter().find(|text| text_width(text, NOTE) <= self.title_width());
         if are_numbers_inline && let Some(last) = lines.last_mut() {
-            last.numbers = self.inline_numbers(title).cloned();
+            last.numbers = fitting.cloned();
         } else if let Some(numbers) = fitting.or(title.numbers.last()) {
             let clauses = numbers.split_inclusive(", ").map(str::trim_end);
             let texts = break_lines(clauses, |line| text_width(line, NOTE) <= self.title_width());

@@ -77,7 +77,7 @@ impl Arrangement {
         let mut sections = Vec::new();
         for (title, length) in rows {
             sections.push((titles.len()..titles.len() + length).collect());
-            titles.extend(vec![title.clone(); length]);
+            titles.extend((0..length).map(|column| if column == 0 { title.clone() } else { Title::default() }));
         }
         Self { titles, columns: sections.iter().map(Vec::len).fold(1, usize::max), sections, width_min: 160.0 }
     }

@@ -5,7 +5,7 @@ use findings::text::numbers;
 
 use super::Bin;
 use crate::Result;
-use crate::plots::canvas::{Anchor, Canvas, GRID, elided, text_width};
+use crate::plots::canvas::{Anchor, Canvas, Font, GRID, INK, elided, text_width};
 use crate::plots::legend::Pen;
 use crate::plots::panels::{NOTE, NOTE_LINE, Panel};
 
@@ -57,21 +57,27 @@ impl Lanes {
     }
 
     fn lane_height(&self) -> f64 {
-        if self.is_thin { 5.0 } else { 14.0 }
+        if self.is_thin { 5.0 } else { 12.5 }
     }
 
     pub(super) fn height(&self) -> f64 {
         NOTE_LINE + self.lanes.len() as f64 * self.lane_height()
     }
 
+    fn draw_title(&self, canvas: &Canvas<'_>, panel: &Panel, y: f64) -> Result<()> {
+        let LaneKind::Periods(title) = &self.kind else {
+            let title = if panel.width() < 185.0 { "share that failed" } else { "share that failed (full row: all)" };
+            return canvas.text((panel.left(), y), Anchor::Left, NOTE, title);
+        };
+        let font = Font::new(11.0, INK);
+        let title = elided(&canvas.wording.name(title), font, panel.width());
+        let start = panel.x.at(self.lanes[0].bars[0].span_s.0);
+        canvas.text((start.min(panel.right() - text_width(&title, font)), y), Anchor::Left, font, &title)
+    }
+
     /// `margin` is the room for names. Without enough of it, a sample of the line stands for its name.
     pub(super) fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, top: f64, margin: f64) -> Result<()> {
-        let title = match &self.kind {
-            LaneKind::Failures if panel.width() < 185.0 => "share that failed",
-            LaneKind::Failures => "share that failed (full row: all)",
-            LaneKind::Periods(title) => &elided(&canvas.wording.name(title), NOTE, panel.width()),
-        };
-        canvas.text((panel.left(), top + NOTE_LINE / 2.0), Anchor::Left, NOTE, title)?;
+        self.draw_title(canvas, panel, top + NOTE_LINE / 2.0)?;
         let name_x = panel.left() - NAME_GAP;
         let full_height = 0.82 * self.lane_height();
         for (index, Lane { name, pen, bars }) in self.lanes.iter().enumerate() {

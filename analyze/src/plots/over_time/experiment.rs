@@ -48,10 +48,12 @@ impl<'a> Experiment<'a> {
         }
     }
 
-    pub(super) fn latency_graph(&self, group_pen: impl Fn(&str) -> Pen) -> Graph {
+    pub(super) fn latency_graph(&self, figure: &Figure, group_pen: impl Fn(&str) -> Pen) -> Graph {
         let first = self.runs[0];
         let mut graph = Graph::over_time(Measure::Latency, &self.runs);
-        for fault in &first.faults {
+        for fault in
+            first.faults.iter().filter(|fault| fault.windows_s.iter().any(|&span_s| figure.range.overlaps(span_s)))
+        {
             let lane = Lane::periods("", Pen::solid(GREY, 1.0), &fault.windows_s);
             graph.lanes.extend(Lanes::new(LaneKind::Periods(fault.name.clone()), vec![lane]));
         }

@@ -8,7 +8,7 @@ use run_folder::units;
 use super::{REFERENCE, level, points, reference};
 use crate::conclusions::trends::{Point, Trend, interval_over_repeats};
 use crate::plots::axis::{Tick, dense_log_ticks, extent, linear_ticks};
-use crate::plots::canvas::{Anchor, Canvas, elided};
+use crate::plots::canvas::{Anchor, Canvas, INK, elided};
 use crate::plots::legend::Pen;
 use crate::plots::marks::Mark;
 use crate::plots::panels::{Labelled, Panel, TICK};
@@ -189,7 +189,7 @@ impl<'a> TrendPanel<'a> {
             Mark::ChangedRun.draw(canvas, (x, y), colour)?;
         }
         if level.is_lower_bound() {
-            Mark::LowerBound.draw(canvas, (x, y), colour)?;
+            Mark::LowerBound.draw(canvas, (x, y), INK)?;
         }
         canvas.dot((x, y), radius, colour)
     }
