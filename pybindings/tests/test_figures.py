@@ -130,7 +130,7 @@ def test_overview_has_t_intervals_over_repeats(folder):
 def test_burst_is_clipped_in_an_overlay():
     runs = laggard.open(WORKSPACE / "tests/fixtures/studies/loss.tar.zst")
     svg = draw(runs, "throughput", by="value")
-    assert max(ticks(svg, "y")) < 400 and f"clipped, peak {runs.throughput().to_pandas().ok.max():,}" in texts(svg)
+    assert max(ticks(svg, "y")) < 400 and f"peak {runs.throughput().to_pandas().ok.max():,}" in texts(svg)
 
 
 def test_sizes_are_in_numeric_order(builder, tmp_path):
@@ -167,7 +167,7 @@ def test_limits_give_the_same_axis_and_mark_the_rest(folder, kind, by):
     mild, severe = (draw(laggard.open(folder, pattern=label), kind, **options) for label in ["loss1_mid", "loss50_mid"])
     assert set(ticks(mild, "y")) == set(ticks(severe, "y"))
     assert min(ticks(severe, "y")) == 50 and max(ticks(severe, "y")) == 80
-    assert {"off the axis", "above or below the axis"} & set(texts(severe))
+    assert "off the axis" in texts(severe)
 
 
 @pytest.mark.parametrize(

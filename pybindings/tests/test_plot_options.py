@@ -271,3 +271,8 @@ def test_python_draws_the_same(folder, picture):
     assert paths[0] == paths[1] != []
     with pytest.raises(laggard.errors.ArgumentError, match="^to_s must be at least 1 ms after from_s"):
         runs.plot(from_s=2, to_s=1)
+
+
+def test_python_takes_the_units_of_the_command_line(folder):
+    runs = laggard.open(folder, pattern="election")
+    assert runs.plot("latency", from_s="2sec", to_s="0.1min", y_max="2s").svg == runs.plot("latency", from_s=2, to_s=6, y_max=2000).svg

@@ -341,6 +341,12 @@ fn severity_plot_has_the_outcome_at_each_value() {
     for text in ["delay on leader", "5ms", "20ms", "time without an active controller"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
+    // Two points lie at the ends of any scale.
+    let stronger = |manifest: &mut Manifest| manifest.spec.fault.as_mut().unwrap().effect = Effect::delay(900_000);
+    add_app(&plant(results.path(), "strong", &puts(), true, stronger), shop(), &harmed());
+    for option in ["--xscale linear", "--xscale log", "--yscale log", "--y-max 2s"] {
+        crate::plot_rules::assert_moves_data(results.path(), "--kind app-severity", option);
+    }
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod health;
 mod pictures;
 mod placements;
 mod planted;
+mod plot_rules;
 mod query;
 mod repeats;
 mod report;

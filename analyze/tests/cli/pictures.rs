@@ -95,9 +95,14 @@ fn members_lie_beneath_clients_on_one_axis_of_time() {
     assert!(picture.shaded.iter().all(|window| *window == picture.shaded[0]), "one axis of time: {:?}", picture.shaded);
     let (from, to) = picture.shaded[0];
     assert!((from - picture.x_of(&path, "10")).abs() < 2.0 && (to - picture.x_of(&path, "20")).abs() < 2.0);
-    for text in
-        ["leader, term 2", "leader, term 3", "follows etcd1", "no response", "leader etcd1 → etcd2", "etcd1 (fault)"]
-    {
+    for text in [
+        "leader, term 2",
+        "leader, term 3",
+        "follows etcd1",
+        "failed or no response",
+        "leader etcd1 → etcd2",
+        "etcd1 (fault)",
+    ] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     let is_fsync = |hint: &String| hint.starts_with("12 to 13 s\n") && hint.contains("etcd2: 64.00 ms");
