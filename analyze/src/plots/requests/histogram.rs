@@ -59,9 +59,9 @@ impl Histogram {
         counts.iter().sum::<u64>() as f64 / self.total as f64
     }
 
-    /// A run without phases has the row of `before`.
-    fn row(&self) -> Phase {
-        if self.phase == Phase::All { Phase::Before } else { self.phase }
+    /// A run without phases shares the first row.
+    fn row(&self, first: Phase) -> Phase {
+        if self.phase == Phase::All { first } else { self.phase }
     }
 
     fn percents(&self) -> impl Iterator<Item = f64> {
@@ -137,10 +137,11 @@ fn histograms(counts: &RequestCounts, panel: &RequestPanel) -> Vec<Histogram> {
 pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Picture> {
     let panels = Vec::from_iter(counts.panels.iter().map(|panel| histograms(counts, panel)));
     let rows = Vec::from_iter(panels.iter().flatten());
+    let first = if rows.iter().any(|row| row.phase == Phase::Before) { Phase::Before } else { Phase::During };
     // Each phase has one row and one scale in all panels.
     let mut scales: BTreeMap<Phase, f64> = BTreeMap::new();
     for row in &rows {
-        let highest = scales.entry(row.row()).or_default();
+        let highest = scales.entry(row.row(first)).or_default();
         *highest = row.percents().fold(*highest, f64::max);
     }
     let x = figure.x_axis().for_logarithms(counts.latency_axis(|cell| cell.outcome == Outcome::Ok))?;
@@ -182,8 +183,8 @@ pub(crate) fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Pictur
             let bottom = area.bottom() - above as f64 * height;
             let panel = Panel { x, y: Axis::new(y, (bottom, bottom - height + NAME_HEIGHT)) };
             let y_ticks = panel.y.stacked(y.ticks(|range| linear_ticks(range, 3)));
-            let row = panels[index].iter().find(|row| row.row() == phase);
-            if row.is_some() && phase == Phase::During {
+            let row = panels[index].iter().find(|row| row.row(first) == phase);
+            if row.is_some_and(|row| row.phase == Phase::During) {
                 canvas.rectangle((panel.left(), panel.top() - 16.0), (panel.right(), bottom), FAULT, 1.0)?;
             }
             panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: above == 0, ..labelled })?;
