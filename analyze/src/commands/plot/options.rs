@@ -92,7 +92,11 @@ pub fn parse_time_ns(text: &str) -> Result<i64, String> {
     const TIME_MAX_S: f64 = 1e9;
     match units::parse_in(text, Unit::SECOND) {
         Ok(time_s) if time_s.abs() <= TIME_MAX_S => Ok((time_s * 1e9).round() as i64),
-        _ => Err("expected a time such as 12.5, 800ms or 1m30s".to_owned()),
+        // These options have always taken Go's durations, whose units may come in any order.
+        _ => {
+            let (sign, time) = text.strip_prefix('-').map_or((1, text), |time| (-1, time));
+            Ok(sign * telemetry::time::parse_duration(time).ok_or("expected a time such as 12.5, 800ms or 1m30s")?)
+        }
     }
 }
 
