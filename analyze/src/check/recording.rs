@@ -35,7 +35,7 @@ pub(crate) struct Intake {
     others: u64,
     /// The acknowledgements that arrived in each second.
     seconds: Vec<u64>,
-    /// The same without those of the warm-up's requests, as earlier releases counted them.
+    /// The same without responses to the warm-up, as earlier releases counted them.
     legacy_seconds: Vec<u64>,
 }
 

@@ -12,9 +12,10 @@ use crate::{Error, Message, OptionName, Result};
 const LISTED_MAX: usize = 40;
 
 /// Legend entries of version 0.3.0, which users' commands may still rename, and their texts today.
-const FORMER_NAMES: [(&str, &str); 7] = [
+const FORMER_NAMES: [(&str, &str); 8] = [
     ("at least", "lower bound"),
     ("single run", "run"),
+    ("above or below the axis", "off the axis"),
     ("interval continues", "off the axis"),
     ("the rest failed or timed out", "the rest failed"),
     ("failed or timed out", "failed"),

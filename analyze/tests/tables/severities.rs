@@ -185,6 +185,7 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
         let picture =
             plots::severity::draw_svg(&table, &found, &by_run, &plots::Figure::new("made up")).expect("a picture").svg;
         assert!(picture.contains("40 ms (all requests failed in a run)"), "{picture}");
-        assert!(picture.matches(">\n†\n<").count() > 1, "a mark in addition to the legend: {picture}");
+        assert!(picture.contains("failed (all requests of a run)"), "{picture}");
+        assert_eq!(picture.matches(r#"stroke-width="13""#).count(), 2, "the two strokes of a cross: {picture}");
     }
 }
