@@ -12,7 +12,7 @@ import pytest
 from conftest import WORKSPACE, unpack
 from simulation import CLOSED_LOOP, END_NS, FAULT_NS, MS, replace_run
 from test_figures import data_lines, draw, points, styled_texts, ticks
-from test_plot_options import SVG, raw_rows, texts
+from test_plot_options import SVG, raw_rows, responses_per_second, texts
 from used_folder import Builder, edit
 
 import laggard
@@ -57,7 +57,7 @@ def lines(svg, colour):
 
 def test_repeats_are_their_median_within_their_range(study):
     svg = draw(laggard.open(study, pattern="loss5_mid"), None)
-    rates = [np.bincount(raw_rows(run).query("outcome == 'ok'").end_ns // 10**9)[:15] for run in study.glob("*_loss5_mid")]
+    rates = [responses_per_second(run)[:15] for run in study.glob("*_loss5_mid")]
     (line,) = lines(svg, BLACK)
     lower, upper = np.split(read_rates(svg, svg.find(f"{SVG}polygon[@fill='{BLACK}']")), 2)
     for drawn, combine in [(read_rates(svg, line), np.median), (lower, np.min), (upper[::-1], np.max)]:

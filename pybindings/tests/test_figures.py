@@ -9,7 +9,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from conftest import WORKSPACE, unpack
-from test_plot_options import SVG, assert_legible, raw_rows, texts
+from test_plot_options import SVG, assert_legible, raw_rows, responses_per_second, texts
 from used_folder import Builder, edit, manifest
 
 import laggard
@@ -85,8 +85,9 @@ def test_levels_are_means_of_repeats_and_darken_in_order(folder):
     assert lines[0].get("stroke") == BASELINE_GREY and all(np.diff(lightness) < -8)
     with_failures = []
     for level, line in zip([None, *LEVELS], lines, strict=True):
-        rows = pd.concat(map(raw_rows, folder.glob(f"*_loss{level}_mid" if level else "*_baseline")))
-        expected = np.bincount(rows.query("outcome == 'ok'").end_ns // 10**9)[:18] / 3
+        runs = list(folder.glob(f"*_loss{level}_mid" if level else "*_baseline"))
+        rows = pd.concat(map(raw_rows, runs))
+        expected = sum(responses_per_second(run)[:18] for run in runs) / 3
         assert np.interp(np.arange(18) + 0.5, *read_line(svg, line)) == pytest.approx(expected, abs=0.2)
         if (rows.outcome != "ok").any():
             with_failures.append(f"at {level} %")

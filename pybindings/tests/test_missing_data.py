@@ -186,7 +186,7 @@ def test_filter_treats_sweep_and_status_as_text(sweeps):
     assert runs.filter(sweep="latest") == runs.filter(sweep=lambda name: name.endswith("_placement")) == latest != runs
     assert runs.filter(status=lambda status: status == "finished") == runs
     assert runs.filter(sweep=lambda place: place["repeat"] == place.get("repeat") == 2) == runs.filter(repeat=2)
-    with pytest.raises(laggard.NoRunsError, match=r"values of sweep are '\d+_"):
+    with pytest.raises(laggard.errors.NoRunsError, match=r"values of sweep are '\d+_"):
         runs.filter(sweep="last")
 
 

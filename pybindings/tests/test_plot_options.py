@@ -61,6 +61,11 @@ def find(folder, label):
     return run
 
 
+def responses_per_second(run):
+    """Counts each acknowledgement where it arrived, whenever its request was due."""
+    return np.bincount(pd.read_parquet(run / "operations.parquet").query("outcome == 'ok' and end_ns >= 0").end_ns // 10**9)
+
+
 def raw_rows(run, table="operations"):
     rows = pd.read_parquet(run / f"{table}.parquet").query("intended_ns >= 0")
     return rows.assign(due_s=rows.intended_ns / 1e9, response_ms=(rows.end_ns - rows.intended_ns) / 1e6)
