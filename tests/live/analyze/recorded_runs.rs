@@ -75,10 +75,7 @@ fn pandas_agrees(recorded: &Recorded, all: &serde_json::Value) {
         assert_eq!(Some(ops.sum::<u64>()), expected, "{seconds}");
     }
     assert_eq!(found["median_ms"].as_f64().expect("a median"), found["response"]["p50"]);
-    // To the last answer, which may come after the last second.
-    let ends_ns = recorded.longs("end_ns").into_iter().flatten();
-    let elapsed_ns = ends_ns.chain([recorded.manifest.clock.workload_end_ns]).max().expect("operations");
-    let expected = all["ok"].as_f64().expect("a number") * 1e9 / elapsed_ns as f64;
+    let expected = all["ops_per_s"].as_f64().expect("a number");
     let rates = found["ops_per_s"].as_array().expect("rates").iter().filter_map(serde_json::Value::as_f64);
     assert_eq!(rates.filter(|rate| (rate - expected).abs() <= 1.0).count(), 2, "{expected} in {found}");
 }
