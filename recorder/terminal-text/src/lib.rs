@@ -1,0 +1,15 @@
+//! Lays out prose and tables for the width of the terminal, for both programs.
+//!
+//! Prose wraps at words. A table that is too wide for a terminal leaves out its least important columns, and says so.
+//! In a pipe or a file, it has all of them.
+
+mod builder;
+mod layout;
+mod prose;
+mod table;
+mod width;
+
+pub use builder::{MISSING, TableBuilder, number, number_or_bound, or_missing};
+pub use prose::{wrap, wrap_message};
+pub use table::{Importance, TextColumn, TextRow, TextTable};
+pub use width::Width;
