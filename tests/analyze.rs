@@ -20,6 +20,7 @@ mod interference;
 mod known_bugs;
 mod limits;
 mod older_scripts;
+mod one_screen;
 mod overload;
 mod plots;
 mod recovery;

@@ -10,7 +10,7 @@ use polars::prelude::*;
 use crate::conclusions::trends::{SettingRow, StrengthRow};
 use crate::effects::{app, compare, levels};
 use crate::output::markdown;
-use crate::output::text::{TextTable, wrapped};
+use crate::output::text::TextTable;
 use crate::tables::table_row::{Cells, Documented, TableRow, table_row};
 use crate::tables::{latency, timeouts};
 use crate::{grouped, sql};
@@ -141,23 +141,13 @@ pub fn table(tables: &[&DocumentedTable]) -> PolarsResult<DataFrame> {
     ColumnRow::frame(&tables.iter().flat_map(rows_of).collect::<Vec<_>>())
 }
 
-/// Width of the column with meanings, so that a line fits most terminals.
-const MEANING_CHARS_MAX: usize = 66;
-
 /// Returns the documentation as a printed table, with placeholders.
 pub fn text(tables: &[&DocumentedTable]) -> TextTable {
-    let mut lines: Vec<(String, [&str; 2], String)> = Vec::new();
-    for (table, column) in tables.iter().flat_map(|table| table.patterns().map(move |column| (table, column))) {
-        let group = format!("{} ({})", table.name, table.from);
-        let mut names = [column.name, column.unit];
-        for line in wrapped(column.meaning, MEANING_CHARS_MAX) {
-            lines.push((group.clone(), std::mem::take(&mut names), line));
-        }
-    }
-    let mut text = TextTable::of_groups(&lines, |(group, ..)| group.clone())
-        .text("column", |(_, names, _)| names[0].to_owned())
-        .text("unit", |(_, names, _)| names[1].to_owned())
-        .text("meaning", |(.., line)| line.clone())
+    let rows: Vec<_> = tables.iter().flat_map(|table| table.patterns().map(move |column| (table, column))).collect();
+    let mut text = TextTable::of_groups(&rows, |(table, _)| format!("{} ({})", table.name, table.from))
+        .text("column", |(_, column)| column.name.to_owned())
+        .text("unit", |(_, column)| column.unit.to_owned())
+        .prose("meaning", |(_, column)| column.meaning.to_owned())
         .table();
     for (placeholder, names) in tables.iter().flat_map(|table| &table.placeholders).collect::<PlIndexSet<_>>() {
         text.note(&format!("{placeholder}: {}", names.join(", ")));

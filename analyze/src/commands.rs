@@ -244,7 +244,7 @@ pub trait Query {
 /// Format and destination of a table.
 #[derive(Debug, Clone, PartialEq, Args)]
 struct TableOutput {
-    /// Output format: table, json, csv or parquet
+    /// Output format: table, json, csv, parquet or markdown
     ///
     /// Default: the format that the extension of --output names, or else table.
     #[arg(long, value_enum)]
@@ -272,16 +272,22 @@ impl TableOutput {
     fn write(&self, mut answer: Answer, messages: &mut Messages) -> Result<()> {
         let destination = Destination::new(self.output.clone());
         let format = self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or_else(|| {
-            check_file_name(self.output.as_deref(), "aligned text", "use --format json, csv or parquet", messages);
+            check_file_name(
+                self.output.as_deref(),
+                "aligned text",
+                "use --format json, csv, parquet or markdown",
+                messages,
+            );
             Format::Table
         });
-        if format != Format::Table {
+        if !format.is_text() {
             messages.warn_all(answer.data_warning());
+            messages.note_all(answer.data_notes);
         }
         let text = &mut answer.text;
         text.add_warnings(messages.warning_lines(Message::to_string));
         output::write(&answer.frame, text, format, &destination)?;
-        if format == Format::Table {
+        if format.is_text() {
             messages.notes.retain(|note| !text.leads.iter().chain(&text.notes).any(|line| *line == note.to_string()));
             if destination.is_shared_with_stderr() {
                 messages.warnings.clear();
@@ -300,11 +306,13 @@ pub struct Answer {
     pub text: TextTable,
     /// Whether it needs [`Self::data_warning`], for frames that do not show it.
     hides_failures: bool,
+    /// What the text says in its own way, as notes that accompany the frame.
+    pub data_notes: Vec<String>,
 }
 
 impl Answer {
     fn new(frame: DataFrame, text: TextTable) -> Self {
-        Self { frame, text, hides_failures: false }
+        Self { frame, text, hides_failures: false, data_notes: Vec::new() }
     }
 
     fn from_findings(rows: &[FindingRow]) -> Result<Self> {
@@ -328,10 +336,11 @@ fn load_ratios(selection: &Selection, needs: &Needs, messages: &mut Messages) ->
     Ok(analysis)
 }
 
-/// Looks up metrics by the names of their columns.
+/// Looks up metrics by the names of their columns, or by their names in rules.
 fn find_metrics<T: Copy + ToString>(names: &[String], known: &[T]) -> Result<Vec<T>> {
     let found = names.iter().map(|name| {
-        known.iter().copied().find(|metric| metric.to_string() == *name).ok_or_else(|| {
+        let column = Metric::from_short_name(name).map_or(name.as_str(), |metric| metric.column());
+        known.iter().copied().find(|metric| metric.to_string() == column).ok_or_else(|| {
             Error::invalid_value(
                 OptionName::Metric,
                 name,

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use analyze::cli::{Cli, HELP};
+use terminal_text::{Width, wrap_message};
 
 // mimalloc, because runs allocate and free megabytes each. The default allocator returns them to the system every time,
 // which takes a quarter of the run time.
@@ -16,9 +17,10 @@ fn main() -> ExitCode {
     let notes = messages.notes.iter().map(|note| format!("note: {note}"));
     let warnings = messages.warnings.iter().map(|warning| format!("warning: {warning}"));
     let errors = messages.errors.iter().map(|error| cli_help::redact(&format!("error: {error}")));
+    let width = Width::for_stderr();
     for line in notes.chain(warnings).chain(errors) {
         // A closed standard error is ignored: the exit code has the result.
-        let _ = writeln!(io::stderr(), "{}", cli_help::printable(&line));
+        let _ = writeln!(io::stderr(), "{}", wrap_message(&cli_help::printable(&line), width));
     }
     ExitCode::from(messages.exit_code())
 }

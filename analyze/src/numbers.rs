@@ -1,15 +1,6 @@
 //! Rounds and formats numbers for sentences, tables and axes.
 
-/// Formats a number with about four digits.
-pub(crate) fn number(value: f64) -> String {
-    let decimals = match value.abs() {
-        size if size >= 1000.0 => 0,
-        size if size >= 100.0 => 1,
-        size if size >= 10.0 => 2,
-        _ => 3,
-    };
-    format!("{value:.decimals$}")
-}
+pub(crate) use terminal_text::{number, number_or_bound};
 
 /// Formats a count with its thousands apart, as in `12,345`.
 pub(crate) fn grouped(count: u64) -> String {
@@ -51,11 +42,6 @@ pub(crate) fn round_values((from, to): (f64, f64), most: usize) -> (impl Iterato
     let step = steps.into_iter().find(|&step| step >= least * (1.0 - 1e-9)).unwrap_or(10.0 * decade);
     let (first, last) = ((from / step - 1e-9).ceil() as i64, (to / step + 1e-9).floor() as i64);
     ((first..=last).map(move |at| at as f64 * step), (-step.log10().floor()).max(0.0) as usize)
-}
-
-/// Formats a number, and marks a lower bound as in `>= 5000`.
-pub(crate) fn number_or_bound(value: f64, is_lower_bound: bool) -> String {
-    format!("{}{}", if is_lower_bound { ">= " } else { "" }, number(value))
 }
 
 #[cfg(test)]

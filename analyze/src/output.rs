@@ -32,6 +32,15 @@ pub enum Format {
     Csv,
     /// Apache Parquet
     Parquet,
+    /// The text table as Markdown
+    Markdown,
+}
+
+impl Format {
+    /// Whether it is made from the text table, which has the notes and warnings.
+    pub(crate) fn is_text(self) -> bool {
+        matches!(self, Self::Table | Self::Markdown)
+    }
 }
 
 /// The destination of a result.
@@ -49,6 +58,11 @@ impl Destination {
         file.map_or(Self::Stdout, Self::File)
     }
 
+    /// Returns the room for text.
+    pub(crate) fn width(&self) -> text::Width {
+        if *self == Self::Stdout { text::Width::for_stdout() } else { text::Width::FILE }
+    }
+
     /// Whether standard error goes to the same terminal, pipe or file.
     pub(crate) fn is_shared_with_stderr(&self) -> bool {
         let is_terminal = io::stdout().is_terminal() && io::stderr().is_terminal();
@@ -57,7 +71,7 @@ impl Destination {
     }
 }
 
-/// Writes a table. `text` is the same table for [`Format::Table`].
+/// Writes a table. `text` is the same table for [`Format::Table`] and [`Format::Markdown`].
 ///
 /// # Errors
 /// [`Error::Output`] when it cannot be written, [`Error::Usage`] for Parquet onto a terminal.
@@ -67,7 +81,8 @@ pub fn write(frame: &DataFrame, text: &text::TextTable, format: Format, to: &Des
     }
     let mut bytes = Vec::new();
     match format {
-        Format::Table => bytes.extend_from_slice(text.to_string().as_bytes()),
+        Format::Table => bytes.extend_from_slice(text.render(to.width()).as_bytes()),
+        Format::Markdown => bytes.extend_from_slice(markdown::page(text).as_bytes()),
         Format::Json => json::write(frame, &mut bytes)?,
         Format::Csv => csv::write(frame, &mut bytes)?,
         Format::Parquet => parquet::write(frame, &mut bytes).map_err(Error::output("standard output"))?,

@@ -15,7 +15,7 @@ mod page;
 mod sections;
 mod tables;
 
-use findings::design::{FEW_EXPERIMENTS, group};
+use findings::design::group;
 use maud::Markup;
 use run_folder::SweepManifest;
 use run_folder::manifest::Role;
@@ -24,13 +24,15 @@ use crate::conclusions::verdict::Verdict;
 use crate::model::{Analysis, RunAnalysis};
 use crate::plots::over_time::Series;
 use crate::plots::requests::RequestCounts;
-use crate::plots::{Figure, PlottedRun};
+use crate::plots::{Figure, PANELS_MAX, PlottedRun};
 
 pub(crate) use page::html;
 pub(crate) use tables::Tables;
 
 /// The content of a page.
 pub(crate) struct Report {
+    /// The user's title.
+    pub(crate) title: Option<String>,
     /// Description of the runs.
     pub(crate) subject: String,
     /// The command that makes the page again.
@@ -53,7 +55,7 @@ pub(crate) struct Part {
     /// The sweep's manifest, if it exists.
     pub(crate) plan: Option<SweepManifest>,
     pub(crate) analysis: Analysis,
-    /// The runs of the opening plot, if [`Self::is_clearest_over_time`].
+    /// The runs of the default plot, if [`Self::has_default_plot`].
     pub(crate) over_time: Vec<PlottedRun<Series>>,
     /// The requests of [`Self::worst_runs`].
     pub(crate) requests: Option<RequestCounts>,
@@ -75,12 +77,20 @@ impl Part {
         self.runs().find(|run| verdict.runs.first() == Some(&run.listed.run))
     }
 
-    /// Whether the default plot shows all experiments at a glance.
-    pub(crate) fn is_clearest_over_time(&self) -> bool {
+    /// Returns the runs of the default plot: the experiments, if there are any.
+    fn plotted_runs(&self) -> impl Iterator<Item = &RunAnalysis> {
         let has_experiments = self.runs().any(|run| run.factors.role == Role::Experiment);
-        let mut shown = self.runs().filter(|run| !has_experiments || run.factors.role == Role::Experiment);
-        let are_few = group(shown.clone(), |a, b| a.experiment == b.experiment).len() <= FEW_EXPERIMENTS;
-        are_few && shown.all(|run| run.listed.manifest.knows("operations.end_ns"))
+        self.runs().filter(move |run| !has_experiments || run.factors.role == Role::Experiment)
+    }
+
+    fn count_panels(&self) -> usize {
+        group(self.plotted_runs(), |a, b| a.experiment == b.experiment).len()
+    }
+
+    /// Whether the default plot can be drawn.
+    pub(crate) fn has_default_plot(&self) -> bool {
+        self.count_panels() <= PANELS_MAX
+            && self.plotted_runs().all(|run| run.listed.manifest.knows("operations.end_ns"))
     }
 
     /// Returns the first run of each of the most harmful experiments.

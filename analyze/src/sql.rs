@@ -4,6 +4,7 @@
 //! gets right, or refuses it. `pybindings/tests/test_sql.py` compares random queries with DuckDB.
 
 mod condition;
+pub mod derived;
 pub mod factors;
 mod grouping;
 mod join_size;

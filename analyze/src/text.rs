@@ -1,15 +1,17 @@
 //! Formats tables for the terminal, one module per table. Reports show the same text tables.
 
+mod answers;
 pub(crate) mod app;
 pub(crate) mod causes;
 pub mod cdf;
 pub(crate) mod check;
 pub mod compare;
 pub mod compare_sets;
+pub(crate) mod compare_values;
 pub mod delta;
 pub(crate) mod detection;
 pub(crate) mod diagnosis;
-mod differences;
+pub(crate) mod differences;
 pub(crate) mod etcd;
 pub(crate) mod finding_rows;
 pub(crate) mod gate;

@@ -44,11 +44,11 @@ impl Answer {
     /// Creates the answer from a table and the messages about it.
     pub(crate) fn of(answer: commands::Answer, messages: Messages) -> Self {
         let data_warning = answer.data_warning().map(str::to_owned);
-        let commands::Answer { frame, mut text, .. } = answer;
+        let commands::Answer { frame, mut text, data_notes, .. } = answer;
         let unreadable = messages.errors.iter().map(error_text).collect();
         let warnings: Vec<_> = warning_texts(&messages).into_iter().chain(data_warning).unique().collect();
-        let notes = messages.notes.iter().map(message_text).chain(warnings.clone()).chain(text.notes().to_vec());
-        let notes = notes.unique().collect();
+        let notes = messages.notes.iter().map(message_text).chain(data_notes).chain(warnings.clone());
+        let notes = notes.chain(text.notes.clone()).unique().collect();
         text.add_warnings(messages.warning_lines(message_text));
         Self { notes, warnings, unreadable, verdict: messages.verdict, ..Self::new(frame, text) }
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use recorder_engine::run::PlannedRun;
 use recorder_system::clock;
-use recorder_system::error::Result;
+use recorder_system::error::{Error, Result};
 use run_folder::manifest::{Role, Status, SweepPlace};
 use run_folder::message::one_line;
 use run_folder::sweep::{SweepLock, SweepRun};
@@ -19,7 +19,7 @@ use run_folder::{RunFolder, SweepManifest};
 use crate::cli::Places;
 use crate::launch::progress::SweepProgress;
 use crate::launch::{Batch, EndMessage, Launcher, Stop};
-use crate::ui::terminal;
+use crate::ui::{once, terminal};
 
 /// Time limit for the kernel to end all processes of a killed recorder's sandbox.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -70,6 +70,7 @@ impl Series {
 
     fn new(places: &Places, manifest: SweepManifest, lock: SweepLock) -> Result<Self> {
         let launcher = Launcher::new(places)?;
+        once::enable().map_err(|error| Error::environment(format!("cannot create a file in memory: {error}")))?;
         Ok(Self { manifest, results: places.dir.clone(), launcher, unrecoverable: BTreeSet::new(), _lock: lock })
     }
 

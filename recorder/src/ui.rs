@@ -1,6 +1,6 @@
-//! The user's terminal: messages, results, questions, tables and the debug log.
+//! The user's terminal: messages, results, questions and the debug log.
 
-pub mod columns;
 pub mod debug_log;
+pub(crate) mod once;
 pub mod prompt;
 pub mod terminal;

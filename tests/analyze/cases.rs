@@ -95,7 +95,7 @@ fn tail_counts_timeouts() {
 
 #[test]
 fn slowdown_of_every_request_is_possible_harm() {
-    assert_headline(FORMAT_9, "sites", "The change in median is not certain");
+    assert_headline(FORMAT_9, "sites", "The change in median latency is not certain");
 }
 
 #[test]

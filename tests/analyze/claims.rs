@@ -17,7 +17,7 @@ fn headline(place: &Workplace) -> String {
 fn second_fault_is_judged_in_its_own_stretch() {
     // One follower is 50 ms late from 2 to 10 s, and the other is down from 5 to 8 s.
     let place = Workplace::with_runs(CLAIMS, &["far"]);
-    let expected = "from 5.0 to 8.0 s into the run (during both faults): no put failed, the median put took 51 ms";
+    let expected = "clients fared worst during both faults: no put failed, and the median put took 51 ms";
     assert!(headline(&place).contains(expected), "{}", headline(&place));
     let findings = place.table("verdict --findings");
     assert!(findings.iter().any(|row| row["quantity"] == "stretch_response_p50" && row["answer"] == "worse"));
@@ -61,9 +61,9 @@ fn end_of_a_whole_run_fault_uses_the_baselines_of_the_analyzer() {
     let folder = Recorded::labelled(&place.results(), "loss30_full").folder;
     let at_end_of_run = || judge_run(&folder, u64::MAX).unwrap().unwrap().headline;
     let verdict = || place.table("verdict --pattern loss30_full").remove(0);
-    let first_sentence = at_end_of_run().text.split(". ").next().unwrap().to_owned();
-    assert!(first_sentence.contains("4.7 s instead of 2.9 ms"), "{first_sentence}");
-    assert!(verdict()["headline"].as_str().unwrap().starts_with(&first_sentence));
+    let measurement = at_end_of_run().text.split_inclusive(". ").take(2).collect::<String>();
+    assert!(measurement.contains("4.7 s instead of 2.9 ms"), "{measurement}");
+    assert!(verdict()["headline"].as_str().unwrap().starts_with(&measurement));
 
     for baseline in RunFolder::list(&place.results()).unwrap().iter().filter(|run| run.dir() != folder.dir()) {
         let mut manifest = baseline.manifest().unwrap();

@@ -123,7 +123,7 @@ fn gate_warns_about_a_fault_with_nothing_to_act_on() {
 fn experiments_without_a_fault_are_compared_with_each_other() {
     let place = Workplace::with_runs(CLIENTS, &["at_leader", "at_follower"]);
     let sweep = read_sweep(&place, &sweep_ids(&place)[0]);
-    let headline = sweep.benchmark_headline().unwrap();
+    let headline = sweep.summary(&[]).sections.remove(0).sentences;
     assert!(headline.contains("at_follower is worse than at_leader"), "{headline}");
     assert!(place.table("verdict --by sweep")[0]["headline"].as_str().unwrap().contains(&headline));
 
@@ -153,21 +153,16 @@ fn recorder_agrees_with_the_verdict_and_the_report() {
     let place = Workplace::with_runs(SWEEPS, &labels);
     let mut compared = 0;
     for id in sweep_ids(&place) {
-        let sweep = read_sweep(&place, &id);
-        let verdicts = place.table(&format!("verdict --sweep {id}"));
-        for (label, headline) in sweep.headlines() {
-            let Some(verdict) = verdicts.iter().find(|row| row["label"] == label) else { continue };
-            let full = verdict["headline"].as_str().unwrap();
-            assert_eq!(headline.contains("not certain"), full.contains("not certain"), "{headline}\n{full}");
-            compared += 1;
-        }
+        let verdict = run(&mut place.analyze(&format!("verdict --by sweep --sweep {id}"))).expect_code(0).stdout;
         run(&mut place.analyze(&format!("report --sweep {id} --output report.html"))).expect_code(0);
         let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();
         let mut cells = report.split(['<', '>']).map(|text| text.replace("&gt;", ">"));
-        for table in findings::text::overview::tables(&sweep.experiments()) {
-            for cell in table.sections.iter().flatten().flatten().filter(|cell| !cell.is_empty()) {
+        for section in read_sweep(&place, &id).summary(&[]).sections {
+            assert!(verdict.contains(&section.table.to_string()), "{}\n{verdict}", section.table);
+            for cell in section.table.rows.iter().flat_map(|row| &row.cells).filter(|cell| !cell.is_empty()) {
                 assert!(cells.any(|text| text == *cell), "{cell} is missing from the report, or out of order");
             }
+            compared += section.table.rows.len();
         }
     }
     assert!(compared >= 10, "{compared}");

@@ -44,7 +44,7 @@ fn headline_has_the_mean_time_and_the_findings_have_its_interval() {
 #[test]
 fn a_slow_tail_is_the_headline_although_the_median_hardly_moves() {
     let verdict = &table(SWEEPS, "verdict --pattern loss5_mid")[0];
-    assert!(text(verdict, "headline").contains("the slowest 1 % took 209 ms"), "{verdict}");
+    assert!(text(verdict, "headline").contains("The slowest 1 % took 209 ms"), "{verdict}");
     let findings = table(SWEEPS, "verdict --pattern loss5_mid --findings");
     assert_eq!(finding(&findings, "response_p50")["answer"], "cannot tell");
 }
@@ -101,7 +101,7 @@ fn lost_leases_come_first_and_a_stalled_disk_is_not_normal() {
 #[test]
 fn the_version_with_a_known_bug_is_named_with_the_reason() {
     let stall = table(REGRESSIONS, &format!("etcd --sweep {STALL}"));
-    let expected = "etcd 3.5.12 is worse than etcd 3.5.13 in leases lost: 36 of 36 against 8 of 36";
+    let expected = "etcd 3.5.12 is worse than etcd 3.5.13 in lost leases: 36 of 36 against 8 of 36";
     assert!(text(&stall[0], "headline").starts_with(expected), "{}", stall[0]);
     assert_eq!([&stall[0]["leases_lost"], &stall[1]["leases_lost"]], [36, 8]);
     let compact = table(REGRESSIONS, &format!("etcd --sweep {COMPACT}"));
@@ -157,7 +157,8 @@ fn missing_runs_are_counted_for_each_sweep() {
 fn compare_names_the_side_that_loses_leases() {
     let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
     let printed = run(&mut place.analyze("compare stall_etcd3.5.13 stall_etcd3.5.12")).expect_code(0).stdout;
-    assert!(printed.starts_with("B is worse than A in leases lost: 36 of 36 against 8 of 36"), "{printed}");
+    let expected = "stall_etcd3.5.12 is worse than stall_etcd3.5.13 in lost leases: 36 of 36 against 8 of 36";
+    assert!(printed.starts_with(expected), "{printed}");
     let findings = place.table("compare stall_etcd3.5.12 stall_etcd3.5.13 --findings");
     assert_eq!(finding(&findings, "leases_lost")["answer"], "better");
 }
@@ -167,8 +168,8 @@ fn the_report_opens_with_the_answer() {
     let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
     let printed = run(&mut place.analyze("report")).expect_code(0);
     let page = std::fs::read_to_string(place.path().join(printed.stdout.trim())).expect("the page");
-    let order =
-        ["etcd 3.5.12 is worse than etcd 3.5.13", "<svg", "<table", "<nav"].map(|part| page.find(part).expect(part));
+    let order = ["stall_etcd3.5.12 is worse than stall_etcd3.5.13", "<svg", "<table", "<nav"]
+        .map(|part| page.find(part).expect(part));
     assert!(order.is_sorted(), "{order:?}");
 }
 

@@ -23,7 +23,8 @@ fn harm_is_reported_with_the_load_that_may_explain_it() {
         assert_eq!(verdict["disturbed"], 1);
         let headline = verdict["headline"].as_str().unwrap();
         assert!(headline.contains(&format!("took {p99} or more")), "{headline}");
-        let blame = format!("Other programs {load}, so the change in p99 and median may come from them.");
+        let blame =
+            format!("Other programs {load}, so the change in p99 latency and median latency may come from them.");
         assert!(headline.ends_with(&blame), "{headline}");
         assert!(report(&place).contains(headline));
         let summary = run(&mut place.analyze("summary")).expect_code(0).stdout;

@@ -14,6 +14,7 @@
 //! | other programs may be the cause | [`interference::Disturbance::find`] |
 //! | busy CPUs explain a gain; there is no baseline | [`caveats`] |
 //! | the setup limited a run | [`SetupLimit::find`] |
+//! | harm begins at a level | [`onset::Extent`] |
 //! | worst | `judge::Harm` |
 
 pub(crate) mod action;
@@ -25,7 +26,9 @@ pub(crate) mod headline;
 pub(crate) mod interference;
 mod limits;
 pub(crate) mod measurement;
+pub(crate) mod onset;
 pub(crate) mod relevance;
+pub(crate) mod rivals;
 pub(crate) mod survival;
 pub(crate) mod targets;
 pub(crate) mod variants;

@@ -25,6 +25,7 @@ use crate::observe::resources::{ResourceCollector, Resources};
 use crate::observe::stretches::StretchCollector;
 use crate::observe::summary::{PhaseSummary, Summarizer, Timing};
 use crate::observe::{Estimate, Observation, Observations, PhaseLevels, Quantity, watches};
+use crate::text::run_line;
 
 pub use references::judge_run;
 pub use sweep::{RunVerdict, Sweep};
@@ -95,6 +96,11 @@ impl RunSummary {
     /// Returns a percentile of a part of the run.
     pub fn percentile(&self, phase: Phase, quantile: f64) -> Option<Estimate> {
         self.phase(phase)?.percentile(quantile, self.deadline_ms)
+    }
+
+    /// Returns the levels of a phase without intervals and details.
+    fn plain_levels(&self, phase: Phase) -> Option<PhaseLevels> {
+        PhaseLevels::new(&self.phases, phase, self.summaries.get(&phase)?, PhaseIntervals::default(), self.deadline_ms)
     }
 
     fn levels(
@@ -178,6 +184,16 @@ fn member_names(manifest: &Manifest) -> Vec<String> {
 pub fn read_facts(folder: &RunFolder, manifest: &Manifest) -> Result<RunFacts> {
     let elections = MemberFacts::read(folder, manifest)?.elections;
     Ok(RunFacts { factors: Factors::new(manifest, &reader::faults(folder)?), elections, is_selected: true })
+}
+
+/// Returns in one line what the requests of a finished run got before and during its fault.
+///
+/// # Errors
+/// When the folder cannot be read.
+pub fn describe_effect(folder: &RunFolder, manifest: &Manifest) -> Result<String> {
+    let summary = RunSummary::read(folder, manifest)?;
+    let levels = RunLevels::new(manifest, |phase| summary.plain_levels(phase), Resources::default());
+    Ok(run_line::describe(&levels, manifest.spec.workload.pacing == Pacing::Closed))
 }
 
 /// The quantities that have a noise floor.

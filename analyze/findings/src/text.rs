@@ -3,6 +3,7 @@
 mod alerts;
 mod app;
 mod clause;
+mod clients;
 mod doubts;
 pub mod fault;
 mod headline;
@@ -14,13 +15,16 @@ mod measurement;
 pub mod numbers;
 pub mod overview;
 mod phrases;
+pub(crate) mod run_line;
 mod split;
 mod stretches;
+pub mod summary;
 mod variants;
 mod workload;
 
+pub use clients::clients_in_words;
 pub use headline::Headline;
-pub use list::{aligned, describe, lines, list, notes};
+pub use list::{describe, lines, list, notes, titled};
 pub use run_folder::in_words::enumerate;
 pub use variants::{benchmark_headline, variants_headline};
 

@@ -368,7 +368,7 @@ fn three_repeats_name_the_worse_variant_and_the_reason() {
         (Effect::Median(6.0), "median"),
         (Effect::Tail, "p99"),
         (Effect::Failures, "failed requests"),
-        (Effect::LostLeases, "leases lost"),
+        (Effect::LostLeases, "lost leases"),
     ] {
         let named = share([false, true].repeat(30).into_iter().map(|is_noisy| {
             let worse = draw(&pool(effect, is_noisy), 3, &mut random);
@@ -421,7 +421,7 @@ fn a_closed_loop_that_stalls_is_harm_although_no_request_was_due() {
         Observations::from_phase(&levels, true)
     };
     let findings = assess(&[phase(0)], Reference::Paired(&[phase(3000)]), |_| None);
-    assert!(fault_headline(&findings).starts_with("With a slow member, throughput was 0/s instead of 1500/s, and"));
+    assert!(fault_headline(&findings).starts_with("With a slow member, throughput was 0/s instead of 1500/s"));
     let findings = assess(&[phase(0), phase(20)], Reference::Paired(&[phase(3000), phase(3000)]), |_| None);
     assert_eq!((findings[0].quantity, findings[0].is_harm()), (Quantity::Throughput, true));
 }
@@ -466,8 +466,8 @@ fn a_stall_in_a_baseline_does_not_hide_a_large_effect() {
     });
     let findings = assess(&during, Reference::Paired(&before), |_| Some(80.0));
     let headline = fault_headline(&findings);
-    assert!(headline.contains("the slowest 1 % took 200 ms or more"), "{headline}");
-    assert!(headline.contains("The change in p99 is not certain, because"), "{headline}");
+    assert!(headline.contains("The slowest 1 % took 200 ms or more"), "{headline}");
+    assert!(headline.contains("The change in p99 latency is not certain, because"), "{headline}");
 }
 
 #[test]

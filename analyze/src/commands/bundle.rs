@@ -180,7 +180,7 @@ fn page(selection: &Selection, runs: &[Run], messages: &mut Messages) -> Result<
     matches.catalog.skipped.clear();
     // Runs that the report leaves out are listed in it.
     let mut of_page = Messages::default();
-    let page = super::report::page_of(matches, selection, &mut of_page);
+    let page = super::report::page_of(matches, selection, None, &mut of_page);
     messages.errors.append(&mut of_page.errors);
     match page {
         Ok(page) => Ok(Some(page.into_bytes())),

@@ -18,6 +18,7 @@ use crate::load::{Catalog, Selection};
 use crate::model::select::one;
 use crate::model::{Analysis, Need, Needs};
 use crate::output;
+use crate::output::text::TextTable;
 use crate::tables::KindDetail;
 use crate::tables::metric::Metric;
 use crate::tables::recovery::Rule;
@@ -35,8 +36,8 @@ A and B can each be any of the following. The first match is used, and a note is
   - a pattern that matches labels in --dir, such as 'loss*_mid'
 
 The first sentence of the output states which side is worse in any recorded quantity, using the rules of `analyze \
-etcd`. It compares absolute values during the fault, so a slower machine makes its side worse. The table compares \
-effects.
+verdict`, and the table shows the values of both. They are absolute values during the fault, so a slower machine makes its \
+side worse. The other formats, --plot and --wide compare effects, which depend less on the machine.
 
 An effect is the value during or after the fault divided by the value before it. If the fault lasts the whole run, the \
 baselines of the same set are used instead. With no reference (`compared` is `all` or `during`), the effect is the \
@@ -97,12 +98,15 @@ pub struct Compare {
     pub margin: f64,
     /// Metric to compare sets of runs by (repeatable)
     ///
-    /// Use the column names of `analyze delta`.
+    /// Use p50, p99 or throughput, or a column name of `analyze delta`. The text then shows the effects too.
     #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
     pub metrics: Vec<String>,
     /// List how B differs from A, one row per measured quantity
     #[arg(long)]
     pub findings: bool,
+    /// Also show the effects, which are relative to each side's time without the fault
+    #[arg(long)]
+    pub wide: bool,
     /// Also plot the comparison to this file: .svg, .png or .pdf
     #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
@@ -114,6 +118,7 @@ impl Default for Compare {
             margin: 1.25,
             metrics: sets::USUAL.map(|metric| metric.to_string()).to_vec(),
             findings: false,
+            wide: false,
             plot: None,
         }
     }
@@ -161,27 +166,32 @@ impl Compare {
     fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[Metric], messages: &mut Messages) -> Result<Answer> {
         let sides = [self.load("A", &a, messages)?, self.load("B", &b, messages)?];
         let pairing = Pairing::new(sides.each_ref());
-        let conclusion = Conclusion::new(&pairing, self.margin);
-        messages.warn_all(describe_shared_runs(&pairing));
-        messages.warn_all(describe_different_loads(&pairing));
-        let (mut answer, effects) = if a.run.is_some() && b.run.is_some() {
-            self.two_runs(&pairing, messages)?
+        let conclusion = Conclusion::new(&pairing, side::short_names([&a, &b]), self.margin);
+        messages.warn_all(describe_shared_runs(&pairing, &conclusion.sides));
+        messages.warn_all(describe_different_loads(&pairing, &conclusion.sides));
+        let mut effects = if a.run.is_some() && b.run.is_some() {
+            self.two_runs(&pairing, &conclusion, messages)?
         } else {
             self.two_sets(&pairing, [&a.name, &b.name], &conclusion, metrics, messages)?
         };
         if self.findings {
             return Answer::from_findings(&conclusion.rows());
         }
-        if pairing.runs().concat().iter().any(|run| run.is_open_loop()) {
-            answer.text.legend(load::FIXED_RATE_NOTE);
+        let sentences = conclusion.sentences(&effects.rows);
+        let mut text = text::compare_values::table(&conclusion);
+        text.leads = [sentences.clone(), vec![String::new()]].concat();
+        text.legends.extend(text::compare::count_agreement(&effects.rows));
+        text.notes = effects.notes;
+        text.hint("use --wide for the effects, --findings for all findings, or --format csv for all numbers");
+        if self.wide || metrics != sets::USUAL {
+            let has_fixed_rate = pairing.runs().concat().iter().any(|run| run.is_open_loop());
+            effects.text.legends.extend(has_fixed_rate.then(|| load::FIXED_RATE_NOTE.to_owned()));
+            text.appendices.push(effects.text);
         }
         let all_metrics = metrics_of_data(metrics, &sets::USUAL);
-        answer.hides_failures = sides.iter().any(|side| acknowledged::differs_in_runs(side, &all_metrics));
-        let sentences = conclusion.sentences(&effects);
-        answer.text.leads.splice(..0, [sentences.clone(), conclusion.lines(), vec![String::new()]].concat());
-        answer.text.hint("use --findings to list all findings, or --format csv for all numbers");
-        messages.note_all(sentences);
-        Ok(answer)
+        let hides_failures = sides.iter().any(|side| acknowledged::differs_in_runs(side, &all_metrics));
+        let data_notes = [vec![text::compare::overall(&effects.rows)], sentences].concat();
+        Ok(Answer { hides_failures, data_notes, ..Answer::new(effects.frame, text) })
     }
 
     fn load(&self, letter: &str, side: &Resolved, messages: &mut Messages) -> Result<Analysis> {
@@ -198,7 +208,7 @@ impl Compare {
         })
     }
 
-    fn two_runs(&self, pairing: &Pairing<'_>, messages: &mut Messages) -> Result<(Answer, Vec<CompareRow>)> {
+    fn two_runs(&self, pairing: &Pairing<'_>, conclusion: &Conclusion, messages: &mut Messages) -> Result<Effects> {
         // Two single runs always form a pair, whatever their labels.
         let arms @ [arm_a, arm_b] = &pairing.pairs[0];
         let [a, b] = [arm_a.runs[0], arm_b.runs[0]];
@@ -209,13 +219,13 @@ impl Compare {
         });
         let frame = compare::frame_of_runs(&rows)?;
         rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
-        warn_of_left_out(&[arm_a.unmatched_parts(arm_b), arm_b.unmatched_parts(arm_a)].map(Vec::from_iter), messages);
+        let unmatched = [arm_a.unmatched_parts(arm_b), arm_b.unmatched_parts(arm_a)].map(Vec::from_iter);
+        warn_of_left_out(&unmatched, &conclusion.sides, messages);
         if let Some(path) = &self.plot {
-            write_plot(&rows, (a.name(), b.name()), pairing, path, messages)?;
+            write_plot(&rows, &conclusion.sides, pairing, path, messages)?;
         }
-        messages.note_all((!self.findings).then(|| text::compare::overall(&rows)));
-        let text = text::compare::table(&rows, &differences::of_runs(&a.listed, &b.listed));
-        Ok((Answer::new(frame, text), rows))
+        let notes = text::differences::describe(&differences::of_runs(&a.listed, &b.listed), &conclusion.sides);
+        Ok(Effects { text: text::compare::table(&rows), frame, rows, notes })
     }
 
     fn two_sets(
@@ -225,63 +235,83 @@ impl Compare {
         conclusion: &Conclusion,
         metrics: &[Metric],
         messages: &mut Messages,
-    ) -> Result<(Answer, Vec<CompareRow>)> {
+    ) -> Result<Effects> {
         let mut compared = sets::compare_sets(pairing, names, &metrics_of_data(metrics, &sets::USUAL), self.margin);
         let frame = CompareRow::frame(&compared.rows)?;
         compared.rows.retain(|row| metrics.contains(&row.metric));
-        // Effects are not compared where the leader changed on one side only, but that is itself a difference.
-        let [changed_a, changed_b] = pairing.runs().map(|runs| runs.iter().any(|run| run.has_leader_change()));
-        if compared.rows.is_empty() && !(changed_a != changed_b && conclusion.has_difference()) {
-            return Err(Error::nothing(nothing_in_common(names, &compared.left_out)));
+        if pairing.pairs.is_empty() {
+            return Err(Error::nothing(nothing_in_common(&conclusion.sides, &compared.left_out)));
         }
         if compared.rows.is_empty() && self.plot.is_some() {
-            return Err(Error::nothing(
-                "nothing to plot: A and B are not comparable, because the leader changed in only one of them\n\
-                 hint: omit --plot to see what differs",
-            ));
+            let [a, b] = &conclusion.sides;
+            return Err(Error::nothing(format!(
+                "nothing to plot: {a} and {b} have no effect in common, because they differ in the time of the fault or in \
+                 whether the leader changed\nhint: omit --plot to compare their values"
+            )));
         }
-        // Findings cover all runs of each pair.
-        warn_of_left_out(&if self.findings { pairing.unpaired_names() } else { compared.left_out.clone() }, messages);
+        // Findings and values cover all runs of each pair.
+        let has_effects = !self.findings && !compared.rows.is_empty();
+        let left_out = if has_effects { compared.left_out.clone() } else { pairing.unpaired_names() };
+        warn_of_left_out(&left_out, &conclusion.sides, messages);
         if let Some(path) = &self.plot {
-            write_plot(&compared.rows, names.into(), pairing, path, messages)?;
+            write_plot(&compared.rows, &conclusion.sides, pairing, path, messages)?;
         }
         let [a, b] = pairing.runs().map(|runs| Vec::from_iter(runs.iter().map(|run| run.listed.clone())));
-        let text = text::compare_sets::table(
-            &compared,
-            (a.len(), b.len()),
-            &differences::of_sets(&a, &b),
-            &differences::varying(&a, &b),
-        );
-        messages.note_all((!self.findings).then(|| text::compare_sets::overall(&compared)));
-        let matching = text::compare_sets::describe_matching(pairing.match_by);
-        Ok((Answer::new(frame, text).with_notes(matching.map(str::to_owned), messages), compared.rows))
+        let mut notes = text::differences::describe(&differences::of_sets(&a, &b), &conclusion.sides);
+        let varying = differences::varying(&a, &b);
+        if !varying.is_empty() {
+            notes.push(format!("settings that vary within the sets rather than between them: {}", varying.join(", ")));
+        }
+        let matching = text::compare_sets::describe_matching(pairing.match_by).map(str::to_owned);
+        notes.extend(matching.clone());
+        messages.note_all(matching);
+        Ok(Effects {
+            text: text::compare_sets::table(&compared, (a.len(), b.len())),
+            frame,
+            rows: compared.rows,
+            notes,
+        })
     }
 }
 
-fn warn_of_left_out(left_out: &[Vec<String>; 2], messages: &mut Messages) {
-    let sides = ["A", "B"].into_iter().zip(left_out).filter(|(_, names)| !names.is_empty());
+/// The comparison of the effects of both sides.
+struct Effects {
+    frame: DataFrame,
+    /// Those that text shows.
+    rows: Vec<CompareRow>,
+    text: TextTable,
+    /// How the sides were matched, and in which settings they differ.
+    notes: Vec<String>,
+}
+
+fn warn_of_left_out(left_out: &[Vec<String>; 2], sides: &[String; 2], messages: &mut Messages) {
+    let sides = sides.iter().zip(left_out).filter(|(_, names)| !names.is_empty());
     messages.warn_all(sides.map(|(side, names)| format!("only in {side}, not compared: {}", names.join(", "))));
 }
 
-fn describe_different_loads(pairing: &Pairing<'_>) -> Option<String> {
+fn describe_different_loads(pairing: &Pairing<'_>, [name_a, name_b]: &[String; 2]) -> Option<String> {
     pairing.pairs.iter().find_map(|pair| {
         let [a, b] = pair.each_ref().map(|arm| load::describe(&arm.runs[0].listed.manifest.spec.workload));
-        (a != b).then(|| format!("A and B have different loads, which alone can cause differences: {a} in A; {b} in B"))
+        (a != b).then(|| {
+            format!(
+                "the sides have different loads, which alone can cause differences: {a} in {name_a}; {b} in {name_b}"
+            )
+        })
     })
 }
 
-fn describe_shared_runs(pairing: &Pairing<'_>) -> Option<String> {
+fn describe_shared_runs(pairing: &Pairing<'_>, [name_a, name_b]: &[String; 2]) -> Option<String> {
     let [mut shared, runs_b] = pairing.runs();
     shared.retain(|a| runs_b.iter().any(|b| a.listed.manifest == b.listed.manifest));
     let first = shared.iter().map(|run| run.name()).min()?;
     let more = if shared.len() > 1 { format!(" and {} more", shared.len() - 1) } else { String::new() };
-    Some(format!("A and B both include {first}{more}, which makes them look more similar than they are"))
+    Some(format!("{name_a} and {name_b} both include {first}{more}, which makes them look more similar than they are"))
 }
 
 /// Draws the comparison from its tables.
 fn write_plot(
     rows: &[CompareRow],
-    names: (&str, &str),
+    [name_a, name_b]: &[String; 2],
     pairing: &Pairing<'_>,
     path: &Path,
     messages: &mut Messages,
@@ -290,17 +320,16 @@ fn write_plot(
         runs.iter().filter(|_| pairing.pairs.len() == 1).map(|run| DataFrame::clone(&run.results.cdf)).collect()
     });
     let figure = plots::Figure { warnings: messages.plot_warnings(), ..plots::Figure::new("") };
-    let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b), &figure)?.svg;
+    let svg = plots::compare::draw_svg(rows, (name_a, name_b), &text::compare::overall(rows), (a, b), &figure)?.svg;
     output::write_extra_file(&ImageFile::new(path)?.encode(&svg, messages)?, "--plot", path)
 }
 
 /// Returns why two sets cannot be compared, with the experiments of each.
-fn nothing_in_common([a, b]: [&str; 2], experiments: &[Vec<String>; 2]) -> String {
+fn nothing_in_common([a, b]: &[String; 2], experiments: &[Vec<String>; 2]) -> String {
     let [in_a, in_b] = experiments.each_ref().map(|names| findings::text::enumerate(names, 6));
     format!(
-        "A and B have no comparable runs: A ({a}) has {in_a}; B ({b}) has {in_b}\n\
-         hint: select runs with the same labels or fault strengths; they must also match in fault timing (mid-run or \
-         whole run) and in whether the leader changed"
+        "the sides have no comparable runs: {a} has {in_a}; {b} has {in_b}\n\
+         hint: select runs with the same labels or fault strengths, or one label on each side"
     )
 }
 

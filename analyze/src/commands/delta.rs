@@ -4,9 +4,11 @@ use clap::Args;
 
 use super::{Answer, Query, grouped};
 use crate::columns::DocumentedTable;
+use crate::conclusions::answers::Answers;
 use crate::effects::delta;
 use crate::grouped::Grouping;
 use crate::load::Selection;
+use crate::model::Pooling;
 use crate::tables::metric::Metric;
 use crate::tables::table_row::Cells;
 use crate::{Messages, Result, text};
@@ -26,12 +28,9 @@ other, and the thirds of each baseline.
 Each row is a label, or a run with --by run. Other --by keys split the rows into groups, and each group is compared \
 with the same group before the fault or in the baselines.
 
-Columns and marks:
-  not ok  share of the scheduled operations that were not acknowledged
-  ldr     number of leader changes
-  ~       within normal variation
-  *       significant: beyond normal variation, and p < 0.05 after Holm's
-          correction over the selected experiments of the sweep";
+The answer in the text is that of `analyze verdict`: worse, better, unchanged or cannot tell. Groups of requests have \
+none. The other formats, and --wide, also have the ratios after the fault, and a test of significance: beyond normal \
+variation, and p < 0.05 after Holm's correction over the selected experiments of the sweep.";
 
 /// The options of `analyze delta`.
 #[derive(Debug, Default, Args)]
@@ -61,14 +60,18 @@ impl Query for Delta {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (analysis, runs) = grouped::load_effects(selection, &self.grouping, messages)?;
+        let (analysis, runs) = grouped::load_effects(selection, &self.grouping, Answers::NEEDS, messages)?;
         let by_run = self.grouping.has("run");
-        let (frame, text) = if by_run {
-            let rows = delta::by_run(&analysis);
-            (delta::frame_by_run(&rows)?, text::delta::by_run(&rows, self.wide)?)
+        let pooling = if by_run { Pooling::Run } else { Pooling::Repeats };
+        let rows = delta::by_repeats(&analysis, pooling).concat();
+        let frame = if by_run { delta::frame_by_run(&rows)? } else { delta::frame_by_label(&rows)? };
+        let has_totals = analysis.selected().all(|run| run.results.request_details.if_requested().is_some());
+        let text = if self.wide {
+            text::delta::wide(&rows, &frame)?
+        } else if has_totals {
+            text::delta::table(&rows, &Answers::new(&analysis, pooling))
         } else {
-            let rows = delta::by_label(&analysis);
-            (delta::frame_by_label(&rows)?, text::delta::by_label(&rows, self.wide)?)
+            text::delta::table(&rows, &Answers::default())
         };
         let notes = grouped::notes(&self.grouping, &runs, frame.height() == 0, !by_run);
         Ok(Answer::new(frame, text).with_notes(notes, messages))

@@ -9,6 +9,7 @@ use diagnosis::Diagnosis;
 use run_folder::shell::quoted;
 
 use crate::output::image::ImageFile;
+use crate::output::text::Width;
 use crate::output::{self, Destination};
 use crate::{Error, Messages, Result, import, interruption, load, plots, report, text};
 
@@ -74,6 +75,10 @@ pub struct RenderedDiagnosis {
 
 /// Diagnoses files and folders.
 pub fn diagnose(paths: &[PathBuf]) -> Result<RenderedDiagnosis> {
+    diagnose_for_width(paths, Width::FILE)
+}
+
+fn diagnose_for_width(paths: &[PathBuf], width: Width) -> Result<RenderedDiagnosis> {
     let diagnosis: Diagnosis =
         diagnosis::diagnose(paths, &|| interruption::check().is_err()).map_err(|error| match error {
             diagnosis::Error::Interrupted => Error::Interrupted,
@@ -85,7 +90,7 @@ pub fn diagnose(paths: &[PathBuf]) -> Result<RenderedDiagnosis> {
         })?;
     let svg = plots::diagnosis::draw(&diagnosis)?.svg;
     Ok(RenderedDiagnosis {
-        text: text::diagnosis::render(&diagnosis),
+        text: text::diagnosis::render(&diagnosis, width),
         json: serde_json::to_string_pretty(&diagnosis.findings).expect("findings have only string keys") + "\n",
         html: report::diagnosis::html(&diagnosis, &svg),
         svg,
@@ -108,7 +113,8 @@ impl Diagnose {
         if self.paths.iter().any(|path| path == Path::new("-")) && io::stdin().is_terminal() {
             let _ = writeln!(io::stderr(), "Paste the log, then press Ctrl-D.");
         }
-        let rendered = diagnose(&self.paths)?;
+        let destination = Destination::new(self.output.clone());
+        let rendered = diagnose_for_width(&self.paths, destination.width())?;
         if let Some((path, timeline)) = self.svg.as_ref().zip(timeline) {
             output::write_extra_file(&timeline.encode(&rendered.svg, messages)?, "--svg", path)?;
         }
@@ -126,7 +132,7 @@ impl Diagnose {
                 rendered.json
             }
         };
-        output::write_bytes(findings.as_bytes(), &Destination::new(self.output.clone()))
+        output::write_bytes(findings.as_bytes(), &destination)
     }
 
     /// Refuses outputs that cannot be written or would replace another file of the command, before any input is used up.

@@ -56,10 +56,11 @@ pub(super) fn select_runs(
     Ok((runs, grouping))
 }
 
-/// Loads what the effects on each group are computed from. Also returns the selected runs.
+/// Loads what the effects on each group are computed from, and more if there are no groups. Also returns the selected runs.
 pub(super) fn load_effects(
     selection: &Selection,
     grouping: &Grouping,
+    needs_of_totals: &[Need],
     messages: &mut Messages,
 ) -> Result<(Analysis, Vec<Run>)> {
     let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;
@@ -70,7 +71,7 @@ pub(super) fn load_effects(
         );
     }
     let needs = if grouped::delta::is_default(&grouping) {
-        Needs::new(Need::EFFECTS)
+        Needs::new(&[Need::EFFECTS, needs_of_totals].concat())
     } else {
         Needs { grouping: Some(grouping), ..Needs::new(&[Need::References, Need::SetupLimit]) }
     };

@@ -9,7 +9,7 @@ use crate::columns::DocumentedTable;
 use crate::grouped::{self, Grouping};
 use crate::load::{self, CapacityRuns, Run, Selection, warnings};
 use crate::model::select::{all, map};
-use crate::output::text::TextTable;
+use crate::output;
 use crate::tables::runs::{self, RunRow};
 use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::{Cells, TableRow};
@@ -143,7 +143,7 @@ impl Query for Throughput {
                 grouped::throughput::table(runs, grouping, Bins::SECONDS)
             })?
         };
-        let text = TextTable::by_run(&frame)?;
+        let text = output::text::by_run(&frame)?;
         Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
     }
 }

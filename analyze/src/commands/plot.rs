@@ -74,6 +74,8 @@ enum PlotFormat {
     Csv,
     /// The plotted data as Apache Parquet
     Parquet,
+    /// The plotted data as Markdown
+    Markdown,
 }
 
 /// A picture and its tables.
@@ -146,7 +148,7 @@ impl Data {
 
     /// Returns the rows as a table with this text.
     pub fn to_answer(&self, text: TextTable) -> Answer {
-        Answer { frame: self.frame.clone(), text, hides_failures: self.hides_failures }
+        Answer { hides_failures: self.hides_failures, ..Answer::new(self.frame.clone(), text) }
     }
 
     /// Returns the text table.
@@ -154,7 +156,7 @@ impl Data {
     /// # Errors
     /// [`Error::Table`] never in practice.
     pub fn text(&self) -> Result<TextTable> {
-        Ok(self.text.clone().map_or_else(|| TextTable::by_run(&self.frame), Ok)?)
+        Ok(self.text.clone().map_or_else(|| output::text::by_run(&self.frame), Ok)?)
     }
 }
 
@@ -168,6 +170,7 @@ impl Plot {
             PlotFormat::Json => Some(Format::Json),
             PlotFormat::Csv => Some(Format::Csv),
             PlotFormat::Parquet => Some(Format::Parquet),
+            PlotFormat::Markdown => Some(Format::Markdown),
         };
         if self.with_data && format.is_some() {
             return Err(Error::usage(
@@ -194,13 +197,14 @@ impl Plot {
     fn write_table(&self, drawn: Vec<Drawn>, format: Format, messages: &mut Messages) -> Result<()> {
         let first: Vec<Data> = drawn.into_iter().filter_map(|drawn| drawn.tables.into_iter().next()).collect();
         let mut text = TextTable::default();
-        if format == Format::Table {
+        if format.is_text() {
             let texts = first.iter().map(Data::text).collect::<Result<Vec<_>>>()?;
             text = texts.into_iter().reduce(TextTable::followed_by).unwrap_or_default();
         }
         let hides_failures = first.iter().any(|data| data.hides_failures);
         let frame = all(first.into_iter().map(|data| data.frame).collect())?;
-        TableOutput::new(Some(format), self.output.clone()).write(Answer { frame, text, hides_failures }, messages)
+        TableOutput::new(Some(format), self.output.clone())
+            .write(Answer { hides_failures, ..Answer::new(frame, text) }, messages)
     }
 
     /// Writes pictures, and their tables if requested, and prints the path of each file.

@@ -7,7 +7,8 @@ use super::{Answer, Query, SQL_TABLES, Verdict, acknowledged};
 use crate::columns::DocumentedTable;
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::select;
-use crate::output::text::{Column, TextTable};
+use crate::output;
+use crate::output::text::Column;
 use crate::sql::{self, factors};
 use crate::{Messages, Result};
 
@@ -88,7 +89,7 @@ impl Answer {
     /// Shows every column of a frame under its own name.
     pub fn from_frame(frame: DataFrame) -> Result<Self> {
         let columns: Vec<Column> = frame.get_column_names().into_iter().map(|name| Column::new(name, name)).collect();
-        let mut text = TextTable::new(&frame.head(Some(TEXT_ROWS_MAX)), &columns, None)?;
+        let mut text = output::text::from_frame(&frame.head(Some(TEXT_ROWS_MAX)), &columns, None)?;
         if frame.height() > TEXT_ROWS_MAX {
             text.omitted_rows = frame.height() - TEXT_ROWS_MAX;
             text.hint(&format!(

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 use run_folder::SweepManifest;
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
@@ -21,7 +22,7 @@ use crate::{Messages, Result};
 
 /// Text below the options in `--help`.
 pub(super) const HELP: &str = "\
-The report opens with a summary: one sentence, one plot and one table. The other sections are Findings, Latency and \
+The report opens with the summary of the sweep, and the default plot. The other sections are Findings, Latency and \
 throughput, Detection and recovery, Setup and runs, and Method. Each sweep is reported separately; use --sweep to \
 select one.
 
@@ -31,6 +32,9 @@ The report is one HTML file that works offline and has no scripts. Collapsed det
 pub(crate) struct Report {
     #[command(flatten)]
     runs: RunArgs,
+    /// Title of the page
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    title: Option<String>,
     /// HTML file to write
     ///
     /// Default: a file in DIR/reports/, named after the sweep or the patterns.
@@ -42,7 +46,7 @@ impl Report {
     /// Writes the page and prints its path.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let selection = self.runs.selection(messages)?;
-        let page = page(&selection, messages)?;
+        let page = page(&selection, self.title.as_deref(), messages)?;
         check_file_name(self.output.as_deref(), "HTML", "a browser can print it as PDF", messages);
         let path = match &self.output {
             Some(path) => path.clone(),
@@ -60,12 +64,17 @@ impl Report {
 ///
 /// # Errors
 /// [`crate::Error::Nothing`] when no run is valid, and errors of making tables and figures.
-pub fn page(selection: &Selection, messages: &mut Messages) -> Result<String> {
-    page_of(load::find(selection)?, selection, messages)
+pub fn page(selection: &Selection, title: Option<&str>, messages: &mut Messages) -> Result<String> {
+    page_of(load::find(selection)?, selection, title, messages)
 }
 
 /// Returns the page for these runs of a selection.
-pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Messages) -> Result<String> {
+pub(super) fn page_of(
+    matches: Matches,
+    selection: &Selection,
+    title: Option<&str>,
+    messages: &mut Messages,
+) -> Result<String> {
     let selected = open(matches, CapacityRuns::LeaveOut, messages)?;
     let plans = selected.matches.catalog.plans()?;
     let analysis = Analysis::from_runs(&selected, &needs(), messages)?;
@@ -76,8 +85,8 @@ pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Me
         // The model reports a plan that is absent or unreadable.
         let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(plans.get(sweep)?, sweep).ok());
         let mut part =
-            Part { tables: Tables::new(&analysis)?, sweep, plan, analysis, over_time: Vec::new(), requests: None };
-        if part.is_clearest_over_time() {
+            Part { tables: Tables::new(&analysis), sweep, plan, analysis, over_time: Vec::new(), requests: None };
+        if part.has_default_plot() {
             part.over_time = plot::over_time::read_series(&part.analysis, &selected, TimeRange::default())?;
             if part.over_time.iter().any(|run| run.factors.role == Role::Experiment) {
                 part.over_time.retain(|run| run.factors.role == Role::Experiment);
@@ -90,6 +99,7 @@ pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Me
         parts.push(part);
     }
     report::html(&report::Report {
+        title: title.map(str::to_owned),
         subject: subject(selection, &parts),
         command: command(selection),
         parts,

@@ -7,6 +7,7 @@ use super::{Answer, Query};
 use crate::columns::DocumentedTable;
 use crate::conclusions::finding_rows::{self, FindingRow};
 use crate::conclusions::overview::{self, OverviewRow};
+use crate::conclusions::summary;
 use crate::conclusions::verdict::{self, SweepVerdictRow};
 use crate::load::Selection;
 use crate::model::{Analysis, Needs, Pooling};
@@ -14,21 +15,19 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-The headline has at most four sentences. After incidents such as incorrect responses or lost leases, it gives what the \
+The headline has at most five sentences. After incidents such as incorrect responses or lost leases, it gives what the \
 clients got: throughput and latency in a closed loop, or failures, the median and the tail at a fixed rate. It then says \
 who was hurt, and what the rows show about the cause. With several faults, it gives the worst stretch of time. Each line \
 below it is one finding, compared with the value before the fault, or with the baselines if the fault lasts the whole \
 run. A sweep's experiments \
-without a fault are compared with each other.
+without a fault are compared with each other. Several experiments end with a summary, which says where the harm begins; \
+--by sweep prints only that.
 
 Latency or throughput counts as changed if it moved by more than x1.25 and beyond normal variation, with p < 0.01 \
 over the repeats. A large effect in every run also counts as a change. A value counts as unchanged only if its entire \
 95 % interval is within x1.25. Otherwise the line is marked as uncertain, and `cannot tell` gives the reason. Each interval refers to \
 the number before it. For details on incorrect responses, recovery and disks, use `analyze check`, `analyze recovery` \
 and `analyze causes`.";
-
-/// The verdicts of so many experiments fill a screen, so the overview follows them.
-const MANY_EXPERIMENTS: usize = 4;
 
 /// The options of `analyze verdict`.
 #[derive(Debug, Default, Args)]
@@ -55,7 +54,7 @@ pub enum VerdictBy {
     /// One verdict per label, with its repeats pooled and 95 % intervals
     #[default]
     Label,
-    /// One verdict per sweep; runs outside any sweep form one group
+    /// The summary of each sweep; runs outside any sweep form one group
     Sweep,
 }
 
@@ -109,16 +108,17 @@ impl Query for Verdict {
         }
         if self.by != VerdictBy::Sweep {
             let mut text = text::verdict::table(&verdicts);
-            if analysis.repeats(Pooling::Repeats).len() >= MANY_EXPERIMENTS {
+            if summary::has_several_experiments(&analysis) {
                 let by_label =
                     if pooling == Pooling::Run { &verdict::by_repeats(&analysis, Pooling::Repeats) } else { &verdicts };
-                text.appendices.extend(text::overview::tables(&overview::ranked(&analysis, by_label)));
+                text.appendices.push(text::verdict::summaries(&summary::by_sweep(&analysis, by_label)));
             }
             return Ok(Answer::new(verdict::frame(&verdicts, self.by == VerdictBy::Run)?, text));
         }
 
         let rows = verdict::by_sweep(&verdicts, &analysis)?;
-        Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text::verdict::by_sweep(&rows)))
+        let text = text::verdict::summaries(&summary::by_sweep(&analysis, &verdicts));
+        Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text))
     }
 }
 

@@ -13,28 +13,34 @@ use crate::effects::compare::{CompareRow, Verdict, main_rows};
 use crate::numbers::counted;
 
 /// The most labels whose differences are spelled out.
-const LABELS_MAX: usize = 4;
+const LABELS_MAX: usize = 3;
 
 /// The comparison of an experiment of A with its counterpart in B.
 #[derive(Debug)]
-struct LabelFindings {
-    name_a: String,
-    name_b: String,
+pub(crate) struct LabelFindings {
+    /// The names of both experiments.
+    pub(crate) names: [String; 2],
+    /// Their numbers of runs.
+    pub(crate) runs: [usize; 2],
     /// B against A, and A against B.
-    pairs: Vec<Variants>,
+    pub(crate) pairs: Vec<Variants>,
 }
 
 impl LabelFindings {
-    fn name(&self) -> String {
-        let Self { name_a, name_b, .. } = self;
-        if name_a == name_b { name_a.clone() } else { format!("{name_a} (A) and {name_b} (B)") }
+    /// Says which is worse, among several labels.
+    fn headline(&self) -> String {
+        let [a, b] = &self.names;
+        let prefix = if a == b { format!("{a}: ") } else { String::new() };
+        prefix + &variants_headline(&self.pairs)
     }
 }
 
 /// The findings of each label that both sides have.
 #[derive(Debug)]
 pub struct Conclusion {
-    labels: Vec<LabelFindings>,
+    /// The names of A and B in text.
+    pub(crate) sides: [String; 2],
+    pub(crate) labels: Vec<LabelFindings>,
     /// Sentences about the conditions of the sides that can explain a difference.
     caveats: Vec<String>,
 }
@@ -42,14 +48,16 @@ pub struct Conclusion {
 impl Conclusion {
     /// Compares each pair. Unlike the table of effects, it pools runs with and without a leader change, because that may
     /// be the difference.
-    pub fn new(pairing: &Pairing<'_>, margin: f64) -> Self {
-        let labels = pairing.pairs.iter().map(|[a, b]| {
-            let sides =
-                [("B", b), ("A", a)].map(|(side, arm)| observe_variant(side.to_owned(), &arm.runs, arm.analysis));
-            let pairs = compare_all(&sides, pairing.pairs.len(), margin);
-            LabelFindings { name_a: a.name.clone(), name_b: b.name.clone(), pairs }
+    pub fn new(pairing: &Pairing<'_>, sides: [String; 2], margin: f64) -> Self {
+        let labels = pairing.pairs.iter().map(|arms| {
+            let names = arms.each_ref().map(|arm| arm.name.clone());
+            let subjects = if pairing.pairs.len() > 1 && names[0] != names[1] { &names } else { &sides };
+            let variants =
+                [1, 0].map(|side| observe_variant(subjects[side].clone(), &arms[side].runs, arms[side].analysis));
+            let pairs = compare_all(&variants, pairing.pairs.len(), margin);
+            LabelFindings { names, runs: arms.each_ref().map(|arm| arm.runs.len()), pairs }
         });
-        Self { labels: labels.collect(), caveats: caveats(pairing) }
+        Self { labels: labels.collect(), caveats: caveats(pairing, &sides), sides }
     }
 
     /// Whether a side is worse in some label.
@@ -72,10 +80,12 @@ impl Conclusion {
     }
 
     fn differences(&self, effects: &[&CompareRow]) -> Vec<String> {
+        let [a, b] = &self.sides;
         let differing = effects.iter().filter(|row| row.verdict == Verdict::Differ).count();
         if differing > 0 && !self.has_difference() {
             return vec![format!(
-                "A and B differ in {differing} of {}. Their absolute values do not show that either side is worse.",
+                "Relative to their time without the fault, {a} and {b} differ in {differing} of {}. Their values do not \
+                 show that either is worse.",
                 counted(effects.len(), "effect")
             )];
         }
@@ -86,29 +96,23 @@ impl Conclusion {
         let mut sentences = Vec::new();
         if !self.has_difference() {
             sentences.push(format!(
-                "No difference {} between A and B for any of the {} labels, but one may still exist.",
+                "No difference {} between {a} and {b} for any of the {} labels, but one may still exist.",
                 if ranked.is_empty() { "was found" } else { "is certain" },
                 self.labels.len()
             ));
         }
         let worst = ranked.iter().take(LABELS_MAX);
-        sentences.extend(worst.map(|(label, _)| format!("{}: {}", label.name(), variants_headline(&label.pairs))));
+        sentences.extend(worst.map(|(label, _)| label.headline()));
         sentences.extend(
-            (ranked.len() > LABELS_MAX).then(|| {
-                format!("A and B differ, or may differ, for {} more of the labels.", ranked.len() - LABELS_MAX)
-            }),
+            (ranked.len() > LABELS_MAX)
+                .then(|| format!("They differ, or may differ, for {} more of the labels.", ranked.len() - LABELS_MAX)),
         );
         sentences
     }
 
-    /// Returns the list of findings, if a single label is compared.
-    pub fn lines(&self) -> Vec<String> {
-        if let [label] = &self.labels[..] { variants::lines(&label.pairs) } else { Vec::new() }
-    }
-
     /// Returns every finding of B against A.
     pub fn rows(&self) -> Vec<FindingRow> {
-        let rows = self.labels.iter().flat_map(|LabelFindings { name_a, name_b, pairs }| {
+        let rows = self.labels.iter().flat_map(|LabelFindings { names: [name_a, name_b], pairs, .. }| {
             let pair = Variants { name: format!("B, {name_b}"), other: format!("A, {name_a}"), ..pairs[0].clone() };
             finding_rows::variant_rows(&pair, None)
         });
@@ -116,14 +120,16 @@ impl Conclusion {
     }
 }
 
-fn caveats(pairing: &Pairing<'_>) -> Vec<String> {
+fn caveats(pairing: &Pairing<'_>, names: &[String; 2]) -> Vec<String> {
+    let [name_a, name_b] = names;
     let sides = pairing.runs().map(|runs| Vec::from_iter(runs.into_iter().map(|run| &run.listed.manifest)));
     let [a, b] = sides.each_ref().map(|runs| {
         let names = runs.iter().map(|run| run.congestion_control().unwrap_or_else(|| "unknown".to_owned()));
         enumerate(&Vec::from_iter(BTreeSet::from_iter(names)), runs.len())
     });
-    let mut caveats = Vec::from_iter((a != b).then(|| format!("TCP's congestion control is {a} in A, and {b} in B.")));
-    for (name, runs) in ["A", "B"].into_iter().zip(&sides) {
+    let mut caveats =
+        Vec::from_iter((a != b).then(|| format!("TCP's congestion control is {a} in {name_a}, and {b} in {name_b}.")));
+    for (name, runs) in names.iter().zip(&sides) {
         caveats
             .extend(interference::describe_runs(runs, "run").map(|load| format!("{name} may be distorted: {load}.")));
     }

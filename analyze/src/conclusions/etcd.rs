@@ -68,17 +68,27 @@ pub struct Experiment {
     pub known_faults: Vec<String>,
 }
 
-/// Returns each experiment that was recorded with several variants.
+/// Returns each experiment that was recorded with several variants: within a sweep or, if there is none such, in different
+/// sweeps.
 pub fn experiments(analysis: &Analysis) -> Vec<Experiment> {
     let runs = analysis.selected().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some());
-    let runs = runs.map(|run| (run, (&run.factors.sweep, without_etcd(run))));
-    let experiments = group(runs, |(_, a), (_, b)| a == b).into_iter().filter_map(|runs| {
-        let variants = group(runs.into_iter().map(|(run, _)| run), |a, b| is_same_variant(&a.factors, &b.factors));
+    let runs: Vec<_> = runs.map(|run| (run, without_etcd(run))).collect();
+    let within_sweeps = group(&runs, |(a, own), (b, other)| a.factors.sweep == b.factors.sweep && own == other);
+    let experiments = within_sweeps.into_iter().filter_map(|runs| {
+        let variants = group(runs.into_iter().map(|(run, _)| *run), |a, b| is_same_variant(&a.factors, &b.factors));
         let first = &variants[0][0].factors;
         let differ = variants[1..].iter().any(|runs| first.sweep.is_some() || runs[0].factors.etcd != first.etcd);
         differ.then(|| Experiment::new(&variants, analysis))
     });
-    experiments.collect()
+    let experiments: Vec<_> = experiments.collect();
+    if !experiments.is_empty() {
+        return experiments;
+    }
+    let across_sweeps = group(&runs, |(_, own), (_, other)| own == other).into_iter().filter_map(|runs| {
+        let variants = group(runs.into_iter().map(|(run, _)| *run), |a, b| a.factors.etcd == b.factors.etcd);
+        (variants.len() > 1).then(|| Experiment::new(&variants, analysis))
+    });
+    across_sweeps.collect()
 }
 
 /// Returns a run's condition without what differs between variants of etcd: their capacity, and their members.

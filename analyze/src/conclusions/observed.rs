@@ -20,8 +20,8 @@ const NEVER_SHARE: f64 = 0.9;
 /// Older stale reads are named in the headline. Healthy followers lag by milliseconds.
 const STALE_MS_MIN: f64 = 200.0;
 
-/// Returns the observations of a run, with the latencies of one phase.
-pub(super) fn observe(run: &RunAnalysis, phase: Phase) -> Observations {
+/// Returns what the recorder's requests got in one phase of a run, and after its fault.
+pub(super) fn observe_clients(run: &RunAnalysis, phase: Phase) -> Observations {
     let results = &run.results;
     let has_fault = run.factors.fault.is_some();
     let mut observations = if has_fault && phase == Phase::During {
@@ -40,6 +40,14 @@ pub(super) fn observe(run: &RunAnalysis, phase: Phase) -> Observations {
     if has_fault && phase == Phase::During {
         results.request_details.stretches.observe(&results.failures, &mut observations);
     }
+    observations.without_unmeasured(&run.listed.manifest)
+}
+
+/// Returns the observations of a run, with the latencies of one phase.
+pub(super) fn observe(run: &RunAnalysis, phase: Phase) -> Observations {
+    let results = &run.results;
+    let has_fault = run.factors.fault.is_some();
+    let mut observations = observe_clients(run, phase);
     let why_not = why_unmeasured(run, "not every guarantee could be checked (see `analyze check`)");
     observations.try_set(Quantity::WrongAnswers, wrong_answers(&results.checks), why_not);
     observations.set_other_clients(&results.other_clients, &run.info.members);

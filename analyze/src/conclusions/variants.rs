@@ -1,24 +1,26 @@
 //! Observes variants of one experiment, such as versions of etcd, in everything that was recorded.
 
-use findings::Quantity;
 use findings::text;
 use findings::variants::{Variant, Variants};
+use findings::{Observations, Quantity};
 use run_folder::phases::Phase;
 
 use super::observed::observe;
 use crate::model::{Analysis, Pooling, RunAnalysis};
 
-/// Observes repeats under their fault, or as a whole if they have none.
+/// Observes a run under its fault, or as a whole if it has none.
+pub(super) fn observe_run(run: &RunAnalysis) -> Observations {
+    let mut observations = observe(run, if run.factors.fault.is_some() { Phase::During } else { Phase::All });
+    let whole = run.results.summary.total(Phase::All).filter(|_| observations.get(Quantity::Throughput).is_some());
+    run.results.resources.observe(&mut observations, whole.and_then(|whole| whole.ops_per_s));
+    observations
+}
+
+/// As [`observe_run`], for repeats.
 pub fn observe_variant(name: String, runs: &[&RunAnalysis], analysis: &Analysis) -> Variant {
-    let observed = runs.iter().map(|run| {
-        let mut observations = observe(run, if run.factors.fault.is_some() { Phase::During } else { Phase::All });
-        let whole = run.results.summary.total(Phase::All).filter(|_| observations.get(Quantity::Throughput).is_some());
-        run.results.resources.observe(&mut observations, whole.and_then(|whole| whole.ops_per_s));
-        observations
-    });
     Variant {
         name,
-        runs: observed.collect(),
+        runs: runs.iter().copied().map(observe_run).collect(),
         faults: runs[0].factors.condition.faults.clone(),
         is_incomplete: analysis.describe_gaps(runs, Pooling::AcrossSweeps).is_some(),
         is_saturated: runs.iter().any(|run| run.listed.manifest.is_client_saturated()),

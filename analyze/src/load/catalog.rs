@@ -67,7 +67,7 @@ pub(super) enum SkipReason {
 
 impl Entry {
     /// Reads the manifest in a folder; `None` if neither that nor the folder's name identifies a run.
-    pub(crate) fn read(dir: &Path) -> Option<Self> {
+    pub fn read(dir: &Path) -> Option<Self> {
         let manifest = Manifest::read(&dir.join(MANIFEST)).ok().map(Arc::new);
         let folder = match &manifest {
             Some(manifest) => RunFolder::from_manifest(dir, manifest),

@@ -2,14 +2,13 @@
 //! interface, without a copy.
 
 use std::mem::transmute;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use arrow_array::ffi::{FFI_ArrowArray, FFI_ArrowSchema, to_ffi};
-use arrow_array::{Array, RecordBatch};
+use arrow_array::{Array, RecordBatch, RecordBatchReader};
 use polars::prelude::*;
 use polars_arrow::array::StructArray;
 use polars_arrow::ffi::{ArrowArray, ArrowSchema, import_array_from_c, import_field_from_c};
-use run_folder::stream::Source;
 
 use super::undamaged;
 use crate::{Error, Result, interruption};
@@ -21,18 +20,17 @@ pub(super) fn frames<Batches: Iterator<Item = run_folder::Result<RecordBatch>>>(
 ) -> Result<impl Iterator<Item = Result<DataFrame>> + use<Batches>> {
     let mut batches = undamaged(&path, || Ok(open()?))?;
     Ok(std::iter::from_fn(move || {
-        let taken = |batch: run_folder::Result<_>| frame(batch?).map_err(Error::unreadable(&path));
+        let taken = |batch: run_folder::Result<_>| frame_from_batch(batch?).map_err(Error::unreadable(&path));
         undamaged(&path, || batches.next().map(taken).transpose()).transpose()
     }))
 }
 
-/// Decodes the selected rows of a recorded table.
-pub fn read_source(source: &Source) -> Result<DataFrame> {
-    let empty = RecordBatch::new_empty(source.schema());
-    let batches = std::iter::once(Ok(empty)).chain(source.stream());
-    whole(batches.map(|batch| {
+/// Decodes the batches of the recorded table at `path`.
+pub fn read_batches(batches: impl RecordBatchReader, path: &Path) -> Result<DataFrame> {
+    let empty = RecordBatch::new_empty(batches.schema());
+    whole(std::iter::once(Ok(empty)).chain(batches).map(|batch| {
         interruption::check()?;
-        Ok(frame(batch.map_err(Error::unreadable(source.path()))?)?)
+        Ok(frame_from_batch(batch.map_err(Error::unreadable(path))?)?)
     }))
 }
 
@@ -44,7 +42,7 @@ pub(super) fn whole(mut frames: impl Iterator<Item = Result<DataFrame>>) -> Resu
     })
 }
 
-fn frame(batch: RecordBatch) -> PolarsResult<DataFrame> {
+pub(crate) fn frame_from_batch(batch: RecordBatch) -> PolarsResult<DataFrame> {
     let rows = arrow_array::StructArray::from(batch);
     let (array, schema) = to_ffi(&rows.to_data()).map_err(|error| polars_err!(ComputeError: "{error}"))?;
     // SAFETY: the interface prescribes how both crates lay out these structs, and `arrow` has just filled them in.

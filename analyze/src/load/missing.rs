@@ -7,6 +7,7 @@ use findings::design::Factors;
 use findings::text::enumerate;
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
+use run_folder::spec::FaultSpec;
 use run_folder::sweep::LeftOut;
 use run_folder::{Part, Status, SweepManifest};
 
@@ -33,6 +34,8 @@ pub struct MissingRun {
     pub is_excluded: bool,
     /// Why it is missing, as in `the run is unfinished`.
     pub reason: String,
+    /// Its first fault, if it has one and that is known.
+    pub fault: Option<FaultSpec>,
     /// From its manifest, if it has one.
     pub(crate) factors: Option<Factors>,
 }
@@ -48,6 +51,7 @@ impl MissingRun {
             is_selected: true,
             is_excluded: false,
             reason,
+            fault: None,
             factors: None,
         }
     }
@@ -58,6 +62,7 @@ impl MissingRun {
             name: Some(entry.folder.name()),
             labels: entry.labels(),
             role: factors.as_ref().map_or(Role::Experiment, |factors| factors.role),
+            fault: entry.manifest.as_ref().and_then(|manifest| manifest.spec.fault.clone()),
             // A run that ended early may not have measured its setup.
             factors: factors.filter(|_| entry.manifest.as_ref().is_some_and(|run| run.status == Status::Finished)),
             ..Self::new(entry.sweep(), reason)
@@ -260,7 +265,12 @@ impl<'a> Inventory<'a> {
                 && self.matches.selection.of_kind.is_none_or(|kind| run.spec.workload.has(kind));
             if is_expected && !self.numbers.contains(&(id, run.number)) {
                 let absent = MissingRun::new(Some(id), format!("run {} of sweep {id} is missing", run.number));
-                self.add(MissingRun { labels: vec![run.spec.label.to_string()], role: run.role, ..absent });
+                self.add(MissingRun {
+                    labels: vec![run.spec.label.to_string()],
+                    role: run.role,
+                    fault: run.spec.fault.clone(),
+                    ..absent
+                });
             }
         }
         // Searches and --until plan each run only when the earlier ones are done.

@@ -18,10 +18,9 @@ const NOWRAP_CHARS_MAX: usize = 34;
 pub fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup {
     let spans = table.spans();
     let has_spans = spans.iter().any(|(_, above)| !above.is_empty());
-    let is_grouped = table.rows.iter().any(|(group, _)| group.is_some());
     html! {
         @for lead in &table.leads { p { (lead) } }
-        p .caption id=(id) { (caption) }
+        @if !table.columns.is_empty() { p .caption id=(id) { (caption) }
         div .scroll tabindex="0" role="group" aria-labelledby=(id) {
             table aria-labelledby=(id) {
                 @if table.has_headings() { thead {
@@ -29,25 +28,25 @@ pub fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup {
                         @for (columns, above) in &spans { (span(columns, above)) }
                     } }
                     tr {
-                        @for (at, heading) in table.headings.iter().enumerate() {
-                            th scope="col" class=[class(table.right[at], begins_span(&spans, at) && has_spans)] { (heading) }
+                        @for (at, column) in table.columns.iter().enumerate() {
+                            th scope="col" class=[class(column.is_right, begins_span(&spans, at) && has_spans)] { (column.heading) }
                         }
                     }
                 } }
-                @for rows in groups(&table.rows) {
+                @for rows in table.groups() {
                     tbody {
-                        @if let (true, Some(group)) = (is_grouped, &rows[0].0) {
-                            tr .group { th colspan=(table.headings.len()) scope="rowgroup" { (group) } }
+                        @if let Some(group) = &rows[0].group {
+                            tr .group { th colspan=(table.columns.len()) scope="rowgroup" { (group) } }
                         }
-                        @for (_, cells) in rows { tr {
-                            @for (at, text) in cells.iter().enumerate() {
-                                (cell(text, at == 0, table.right[at], has_spans && begins_span(&spans, at)))
+                        @for row in rows { tr {
+                            @for (at, text) in row.cells.iter().enumerate() {
+                                (cell(text, at == 0, table.columns[at].is_right, has_spans && begins_span(&spans, at)))
                             }
                         } }
                     }
                 }
             }
-        }
+        } }
         @if !(table.legends.is_empty() && table.notes.is_empty()) {
             ul .notes { @for note in table.legends.iter().chain(&table.notes) { li { (note) } } }
         }
@@ -56,7 +55,7 @@ pub fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup {
 
 /// Returns a table for a notebook, with its style and without references to other elements.
 pub fn standalone(table: &TextTable) -> String {
-    let rows = html! { @for part in [table].into_iter().chain(&table.appendices) { (self::table(part, "", "")) } };
+    let rows = html! { @for part in table.parts() { (self::table(part, "", "")) } };
     html! { div .laggard { style { (maud::PreEscaped(STYLE)) } (rows) } }.into_string()
 }
 
@@ -68,12 +67,7 @@ const STYLE: &str = "div.laggard.laggard .caption{display:none}div.laggard.lagga
     div.laggard.laggard table tr .num{text-align:right}div.laggard.laggard table thead tr th{border-bottom:1px solid;font-weight:bold}\
     div.laggard.laggard table tr.group th{padding-top:.8em;font-weight:bold;white-space:pre-wrap}div.laggard.laggard .notes{opacity:.75;font-size:.9em}";
 
-/// Groups neighbouring rows.
-fn groups(rows: &[(Option<String>, Vec<String>)]) -> impl Iterator<Item = &[(Option<String>, Vec<String>)]> {
-    rows.chunk_by(|a, b| a.0 == b.0)
-}
-
-fn begins_span(spans: &[(Range<usize>, String)], at: usize) -> bool {
+fn begins_span(spans: &[(Range<usize>, &str)], at: usize) -> bool {
     at > 0 && spans.iter().any(|(columns, above)| columns.start == at && !above.is_empty())
 }
 

@@ -57,7 +57,7 @@ pub(crate) fn draw_svg(
     let verdict = overall.splitn(3, ": ").take(2).collect::<Vec<_>>().join(": ");
     let heading = Heading::for_figure("Fault effects in B relative to A", description, whole, figure)
         .context(&format!("A: {a}; B: {b}"));
-    let heading = add_legend(heading, compared, !overlays.is_empty());
+    let heading = add_legend(heading, compared, [a, b], !overlays.is_empty());
     let top = heading.bottom() + 36.0;
     let has_reasons = rows.iter().flat_map(|row| &row.effects).any(|effect| effect.reason.is_some());
     let row_height = if has_reasons { ROW + 14.0 } else { ROW };
@@ -220,7 +220,7 @@ fn point_style(verdict: Verdict) -> PointStyle {
     }
 }
 
-fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) -> Heading {
+fn add_legend(mut heading: Heading, compared: &[CompareRow], names: [&str; 2], has_lines: bool) -> Heading {
     for verdict in [Verdict::Agree, Verdict::Differ, Verdict::CannotTell] {
         heading = heading.key(Swatch::Point(point_style(verdict)), verdict.as_str());
     }
@@ -232,8 +232,8 @@ fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) ->
     heading = heading
         .key(Swatch::Line((GREY, Stroke::Solid), 1.6), "95 % interval (arrow: it continues)")
         .key(Swatch::Area(MARGIN_BAND, 1.0), margin);
-    for (name, colour, width) in LINES {
-        heading = heading.key_if(has_lines, Swatch::Line((colour, Stroke::Solid), width), &format!("runs of {name}"));
+    for ((letter, colour, width), name) in LINES.into_iter().zip(names) {
+        heading = heading.key_if(has_lines, Swatch::Line((colour, Stroke::Solid), width), &format!("{letter}: {name}"));
     }
     heading.mark_if(compared.iter().any(|row| row.leader_changes_a > 0), Mark::ChangedRun, "")
 }

@@ -35,7 +35,7 @@ pub(crate) fn html(report: &Report) -> Result<String> {
     }
 
     let last: Vec<Section> = appendix::left_out(report).into_iter().chain([appendix::method(report)]).collect();
-    let title = format!("Laggard: {}", report.subject);
+    let title = report.title.clone().unwrap_or_else(|| format!("Laggard: {}", report.subject));
     let warnings = report.warnings.len() + report.unreadable.len();
     let page = html! {
         (PreEscaped("<!DOCTYPE html>"))
@@ -48,7 +48,7 @@ pub(crate) fn html(report: &Report) -> Result<String> {
             body {
                 a .skip href="#content" { "Skip to the content" }
                 header {
-                    h1 { "Laggard report" }
+                    h1 { (report.title.as_deref().unwrap_or("Laggard report")) }
                     p .subject {
                         (report.subject)
                         @if warnings > 0 { "; " a href="#left-out" { (counted(warnings, "warning")) } }

@@ -46,6 +46,7 @@ const SECTIONS: &[(&str, &str, &[Topic])] = &[
             Topic::Open("severity", "Effect by fault strength", results::severity),
             Topic::Open("requests", "Every request", results::requests),
             Topic::Open("latency", "Latency over time", results::latency),
+            Topic::Folded("overview", "Every phase of each experiment", results::overview),
             Topic::Folded("throughput", "Throughput over time", results::throughput),
             Topic::Folded("levels", "Response time before, during and after the fault", results::levels),
             Topic::Folded("distribution", "Response time distribution", results::distribution),

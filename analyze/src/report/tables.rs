@@ -1,8 +1,7 @@
 //! Computes the tables over all runs of a part once, because several sections show the same numbers.
 
-use crate::Result;
 use crate::conclusions::etcd::{self, Experiment};
-use crate::conclusions::verdict::{self, SweepVerdictRow, Verdict};
+use crate::conclusions::verdict::{self, Verdict};
 use crate::effects::delta::{self, DeltaRow};
 use crate::effects::severity::crossings::{self, CrossingRow};
 use crate::effects::severity::{self, SeverityRow};
@@ -27,12 +26,10 @@ pub(crate) struct Tables {
     pub(super) verdicts: Vec<Verdict>,
     /// [`etcd::experiments`], those with the most harmful difference first.
     pub(super) variants: Vec<Experiment>,
-    /// [`verdict::by_sweep`].
-    pub(super) verdict: Vec<SweepVerdictRow>,
 }
 
 impl Tables {
-    pub(crate) fn new(analysis: &Analysis) -> Result<Self> {
+    pub(crate) fn new(analysis: &Analysis) -> Self {
         let verdicts = verdict::by_repeats(analysis, Pooling::Repeats);
         let mut variants = etcd::experiments(analysis);
         variants.sort_by_key(|experiment| {
@@ -45,7 +42,7 @@ impl Tables {
                 .min()
                 .ok_or(())
         });
-        Ok(Self {
+        Self {
             notes: [delta::warnings(analysis), analysis.reference_warnings()]
                 .iter()
                 .flatten()
@@ -55,10 +52,9 @@ impl Tables {
             crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT),
             verdicts_by_run: verdict::by_repeats(analysis, Pooling::Run),
             variants,
-            verdict: verdict::by_sweep(&verdicts, analysis)?,
             verdicts,
             effects: delta::by_label(analysis),
             effects_by_run: delta::by_run(analysis),
-        })
+        }
     }
 }

@@ -136,7 +136,7 @@ impl Recorded {
     }
 
     /// Returns the columns of the file that these columns are, or are derived from.
-    fn file_columns<'a>(self, columns: &[&'a str]) -> Vec<&'a str> {
+    pub(super) fn file_columns<'a>(self, columns: &[&'a str]) -> Vec<&'a str> {
         let file_schema = self.file_schema();
         let mut needed = Vec::new();
         for &column in columns {
@@ -167,7 +167,6 @@ impl Recorded {
     ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
         let needs_roles = self == Self::Operations && columns.contains(&"role");
         let leadership = if needs_roles { run.leadership(&run.samples(&[])?, info)? } else { Leadership::default() };
-        let deriver = Deriver { table: self, info, run, leadership };
         let own = self.own_columns(columns);
         let file_columns = self.file_columns(&own);
         let parts: Box<dyn Iterator<Item = Result<DataFrame>>> = match self {
@@ -178,6 +177,7 @@ impl Recorded {
         };
         Ok(parts.map(move |part| {
             interruption::check()?;
+            let deriver = Deriver { table: self, info, run, leadership: &leadership };
             Ok(self.with_factors(deriver.frame(part?, &own)?, run, columns)?)
         }))
     }
@@ -203,15 +203,15 @@ impl Recorded {
 }
 
 /// Derives columns from the rows of one run's file.
-struct Deriver<'a> {
-    table: Recorded,
-    run: &'a Run,
-    info: &'a RunInfo,
-    leadership: Leadership,
+pub(super) struct Deriver<'a> {
+    pub(super) table: Recorded,
+    pub(super) run: &'a Run,
+    pub(super) info: &'a RunInfo,
+    pub(super) leadership: &'a Leadership,
 }
 
 impl Deriver<'_> {
-    fn frame(&self, mut rows: DataFrame, columns: &[&str]) -> PolarsResult<DataFrame> {
+    pub(super) fn frame(&self, mut rows: DataFrame, columns: &[&str]) -> PolarsResult<DataFrame> {
         rows.rechunk_mut();
         let columns = columns.iter().map(|&name| Ok(self.column(&rows, name)?.with_name(name.into())));
         DataFrame::new(rows.height(), columns.collect::<PolarsResult<_>>()?)

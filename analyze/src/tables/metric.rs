@@ -133,6 +133,16 @@ impl Metric {
         }
     }
 
+    /// Returns the metric that a rule calls `p99`, `throughput` or `error_rate`.
+    pub fn from_short_name(name: &str) -> Option<Self> {
+        match name {
+            "throughput" => Some(Self::Throughput),
+            "error_rate" => Some(Self::NotOkShare),
+            "median" => Some(Self::P50),
+            _ => Self::from_column(&format!("response_due_{}_ms", name.trim_end_matches("_ms").replace('.', "_"))),
+        }
+    }
+
     /// Whether it is a latency.
     pub fn is_latency(self) -> bool {
         matches!(self, Self::Latency(..))

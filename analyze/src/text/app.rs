@@ -2,7 +2,7 @@
 
 use crate::effects::app::AppSummaryRow;
 use crate::numbers::counted;
-use crate::output::text::{MISSING, TextTable};
+use crate::output::text::{Importance, MISSING, TextTable};
 
 /// Returns the printed table, with a group of rows for each run or label.
 pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
@@ -27,7 +27,8 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .count("failovers", |row| row.failovers)
         .right("inactive", |row| duration(row.inactive_s, row.inactive_censored))
         .right("overlap", |row| duration(row.overlap_s, row.overlap_censored))
-        .table();
+        .table()
+        .with_importance(Importance::Low, &["count", "p50", "max", "events"]);
     text.legend("slow requests also count as failed; a percentile with >= is among those without success, which count as the deadline");
     text.legend(
         "inactive: time with no active application copy; overlap: time with several; >=: ongoing when the run \

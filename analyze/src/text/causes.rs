@@ -3,6 +3,7 @@
 use polars::prelude::PolarsResult;
 
 use crate::numbers::{number, ratio_in_words};
+use crate::output;
 use crate::output::text::{Column as Shown, MISSING, TextTable, or_missing};
 use crate::tables::causes::{CausesRow, Judgement, RATIO_LEAST, is_lower_bound};
 use crate::tables::table_row::TableRow;
@@ -11,7 +12,7 @@ use crate::tables::table_row::TableRow;
 pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable> {
     if wide {
         let frame = CausesRow::frame(causes)?;
-        return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
+        return output::text::from_frame(&frame, &Shown::all(&frame, "run"), Some("run"));
     }
     let is_shown = |row: &&CausesRow| match row.judged {
         Some(Judgement::Raised) => true,

@@ -2,7 +2,8 @@
 
 use polars::prelude::*;
 
-use crate::output::text::TextTable;
+use crate::output;
+use crate::output::text::{Importance, TextTable};
 
 /// Returns the printed table: a few fractions, one row for each run, kind, phase and time.
 pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
@@ -21,7 +22,8 @@ pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
         cdf.get_column_names_owned().into_iter().take_while(|name| name != "fraction").map(col).collect();
     let quantiles =
         SHOWN.map(|(fraction, name)| col("value_ms").filter(col("fraction").eq(lit(fraction))).first().alias(name));
-    let mut table = TextTable::by_run(&cdf.clone().lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
+    let table = output::text::by_run(&cdf.clone().lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
+    let mut table = table.with_importance(Importance::Low, &["min", "p10", "p90", "p95", "p99.99"]);
     table.legend(
         "times are in ms; response_due covers all scheduled operations and ranks unacknowledged ones as the slowest",
     );

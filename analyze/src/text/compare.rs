@@ -1,7 +1,5 @@
 //! Describes comparisons: the overall verdict, and the table of two runs.
 
-use super::differences;
-use crate::effects::compare::differences::Difference;
 use crate::effects::compare::{CompareRow, Verdict, main_rows};
 use crate::numbers::ratio_in_words as words;
 use crate::output::text::{MISSING, TextTable};
@@ -63,7 +61,7 @@ pub fn overall(compared: &[CompareRow]) -> String {
         false => format!("margin {}", words(most)),
     };
     match (differing.len(), unclear.len()) {
-        _ if all == 0 => "cannot tell: the runs have no comparable phase".to_owned(),
+        _ if all == 0 => "cannot tell: the runs have no comparable phase, and so no effect in common".to_owned(),
         (0, 0) => format!("agree: all {all} effects match between A and B ({margins}){lost}"),
         (0, count) => {
             format!(
@@ -73,6 +71,20 @@ pub fn overall(compared: &[CompareRow]) -> String {
         }
         (count, _) => format!("differ: {count} of {all} effects differ between A and B: {}{lost}", listed(differing)),
     }
+}
+
+/// Says in one line how many effects agree and differ, if any is relative to a time without the fault.
+pub fn count_agreement(compared: &[CompareRow]) -> Option<String> {
+    let mut rows = main_rows(compared);
+    rows.retain(|row| row.compared.contains('/'));
+    let [agree, differ] =
+        [Verdict::Agree, Verdict::Differ].map(|verdict| rows.iter().filter(|row| row.verdict == verdict).count());
+    (!rows.is_empty()).then(|| {
+        format!(
+            "relative to each side's time without the fault, {agree} of {} effects agree, and {differ} differ",
+            rows.len()
+        )
+    })
 }
 
 fn described(row: &CompareRow) -> String {
@@ -91,8 +103,8 @@ fn described(row: &CompareRow) -> String {
     }
 }
 
-/// Returns the printed comparison of two runs: the verdict, the effects, and the differences between the manifests.
-pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
+/// Returns the printed comparison of two runs: the verdict and the effects.
+pub fn table(compared: &[CompareRow]) -> TextTable {
     let interval = |row: &CompareRow| {
         let ends = row.ratio_low.zip(row.ratio_high);
         ends.map_or(MISSING.to_owned(), |(low, high)| format!("{} to {}", words(low), words(high)))
@@ -128,13 +140,6 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
     text.note("the intervals come from single runs and exclude run-to-run variation");
     if compared.iter().any(|row| row.effect_a_is_at_least || row.effect_b_is_at_least) {
         text.legend(super::delta::NOTE_BOUND);
-    }
-    text.note("");
-    if differing.is_empty() {
-        text.note("the runs have the same settings and environment, as far as recorded");
-    } else {
-        text.note("differences in settings and environment:");
-        differences::lines(differing).iter().for_each(|line| text.note(line));
     }
     text
 }

@@ -2,26 +2,15 @@
 
 use super::compare::{self, Related, points};
 use super::delta::{NOTE_BOUND, percent};
-use super::differences;
-use crate::effects::compare::differences::Difference;
 use crate::effects::compare::pairing::MatchBy;
 use crate::effects::compare::sets::SetComparison;
 use crate::effects::compare::{CompareRow, main_rows};
 use crate::effects::delta::IntervalKind;
 use crate::numbers::ratio_in_words as words;
-use crate::output::text::{MISSING, TextTable};
+use crate::output::text::{Importance, MISSING, TextTable};
 
 /// The short reason for a verdict on runs that acknowledged nothing.
 const NOTHING: &str = "no successful operations";
-
-/// Returns the overall verdict on the effects in a sentence.
-pub fn overall(compared: &SetComparison) -> String {
-    if compared.rows.is_empty() {
-        "cannot tell: no effects were compared, because no run has a counterpart in the other set".to_owned()
-    } else {
-        compare::overall(&compared.rows)
-    }
-}
 
 /// Explains how experiments were paired, unless it was by their labels.
 pub fn describe_matching(match_by: MatchBy) -> Option<&'static str> {
@@ -32,36 +21,11 @@ pub fn describe_matching(match_by: MatchBy) -> Option<&'static str> {
     }
 }
 
-/// Returns the printed comparison: the verdict, the effects by label, and the differences
-/// between the manifests. `runs` is the number of runs in each set, `varying` the fields that vary in both.
-pub fn table(
-    compared: &SetComparison,
-    runs: (usize, usize),
-    differing: &[Difference],
-    varying: &[String],
-) -> TextTable {
-    let mut text = if compared.rows.is_empty() {
-        let mut text = TextTable::default();
-        text.lead(&overall(compared));
-        text
-    } else {
-        effects_table(compared, runs)
-    };
-    text.note("");
-    if differing.is_empty() {
-        text.note("the compared runs have the same settings and environment, as far as recorded");
-    } else {
-        text.note("differences in settings and environment between the compared runs:");
-        differences::lines(differing).iter().for_each(|line| text.note(line));
+/// Returns the table of effects with its legend, given the number of runs in each set.
+pub fn table(compared: &SetComparison, (runs_a, runs_b): (usize, usize)) -> TextTable {
+    if compared.rows.is_empty() {
+        return TextTable::from_sentences(vec![compare::overall(&[])]);
     }
-    if !varying.is_empty() {
-        text.note(&format!("settings that vary within the sets rather than between them: {}", varying.join(", ")));
-    }
-    text
-}
-
-/// Returns the table of effects with its legend.
-fn effects_table(compared: &SetComparison, (runs_a, runs_b): (usize, usize)) -> TextTable {
     let rows: Vec<CompareRow> = main_rows(&compared.rows).into_iter().cloned().collect();
     let group = |row: &CompareRow| {
         let has_changed = row.leader_changes_a + row.leader_changes_b > 0;
@@ -104,13 +68,14 @@ fn effects_table(compared: &SetComparison, (runs_a, runs_b): (usize, usize)) -> 
         .right("95 %", interval)
         .right("margin", margin)
         .text("verdict", verdict)
-        .table();
+        .table()
+        .with_importance(Importance::High, &["verdict"]);
     let counted = |runs: usize| if runs == 1 { "1 run".to_owned() } else { format!("{runs} runs") };
     if let Some(row) = rows.first() {
         text.lead(&format!("A: {}, {}", row.a, counted(runs_a)));
         text.lead(&format!("B: {}, {}", row.b, counted(runs_b)));
     }
-    text.lead(&overall(compared));
+    text.lead(&compare::overall(&compared.rows));
     text.lead("");
     if rows.len() < compared.rows.len() {
         text.legend("all kinds of operation are combined");

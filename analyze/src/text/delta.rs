@@ -1,239 +1,246 @@
-//! Prints the effects.
+//! Prints the effects: for each quantity, its values and their ratio side by side.
 
 use findings::text::load::FIXED_RATE_NOTE;
-use findings::text::numbers::shares_by_run;
-use findings::{Estimate, MARGIN};
+use findings::text::numbers::{self, factor, shares_by_run};
+use findings::{Answer, Finding, MARGIN, Quantity, Unit};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
-use crate::effects::delta::{
-    Compared, DeltaRow, Effect, IntervalKind, describe_correction, frame_by_label, frame_by_run,
-};
-use crate::numbers::ratio_in_words as ratio;
-use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable};
-use crate::tables::metric::Metric;
+use super::answers;
+use crate::conclusions::answers::Answers;
+use crate::effects::delta::{Compared, DeltaRow, Effect, IntervalKind, describe_correction};
+use crate::output;
+use crate::output::text::{Column as Shown, Importance, MISSING, TextTable};
+use crate::tables::metric::{Metric, Statistic};
 
-/// The metrics that fit into 120 characters.
-const SHOWN: [(Metric, &str); 3] =
-    [(Metric::Throughput, "throughput"), (Metric::P50, "response p50"), (Metric::P99, "response p99")];
+/// The sections of the table.
+const SHOWN: [(Metric, Quantity); 4] = [
+    (Metric::P50, Quantity::Median),
+    (Metric::P99, Quantity::P99),
+    (Metric::Throughput, Quantity::Throughput),
+    (Metric::NotOkShare, Quantity::Failed),
+];
 
 pub(super) const NOTE_BOUND: &str =
     ">=: lower bound; the percentile falls among operations that failed or timed out, which count as the deadline";
 pub(super) const NOTE_WITHIN_RUN: &str =
     "intervals in parentheses come from a single run; another run may fall outside them";
 
-/// Returns the printed table of [`crate::effects::delta::by_label`]: ratios with their intervals, grouped by family; all columns with
-/// `wide`.
-pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
-    if wide {
-        let has_sweeps = has_several(delta, |row| &row.sweep);
-        let groups = delta.iter().map(|row| group(row, has_sweeps)).collect();
-        return TextTable::of_all(&frame_by_label(delta)?.drop("family")?, "label", groups);
+/// One quantity of one experiment.
+struct Line<'a> {
+    metric: Metric,
+    quantity: Quantity,
+    during: &'a DeltaRow,
+    after: Option<&'a DeltaRow>,
+    finding: Option<&'a Finding>,
+}
+
+impl Line<'_> {
+    fn effect(&self) -> Effect {
+        self.during.effect(self.metric)
     }
-    let rows: Vec<DeltaRow> = delta.iter().filter(|row| row.is_total).cloned().collect();
-    let has = |is: &dyn Fn(&DeltaRow) -> bool| rows.iter().any(is);
-    let (has_sweeps, has_intervals) = (has_several(&rows, |row| &row.sweep), has(&|row| row.interval.is_some()));
-    let mut text =
-        TextTable::of_groups(&rows, |row| group(row, has_sweeps)).text("label", |row| row.experiment.within_sweep());
-    text = with_group(text, &rows)
-        .text("compared", |row| row.compared.as_str().to_owned())
-        .count("runs", |row| Some(row.runs));
-    if has_changes(&rows) {
-        text = text.count("ldr", |row| Some(row.leader_changes));
+
+    fn value(&self, row: &DeltaRow) -> String {
+        let bound = if is_lower_bound(row, self.metric) { ">= " } else { "" };
+        self.format(row.effect(self.metric).value, bound)
     }
-    for (metric, heading) in SHOWN {
-        text = text.right("ratio", |row| MarkedRatio::cell(marked_ratio(row, metric))).under(heading);
-        if has_intervals {
-            text = text.right("95 %", |row| interval(row, metric).unwrap_or(MISSING.to_owned())).under(heading);
+
+    fn format(&self, value: Option<f64>, prefix: &str) -> String {
+        value.map_or(MISSING.to_owned(), |value| format!("{prefix}{}", numbers::value(self.quantity.unit(), value)))
+    }
+
+    fn change(&self) -> String {
+        let Some(ratio) = self.effect().estimate.filter(|_| self.quantity.unit() != Unit::Share) else {
+            return MISSING.to_owned();
+        };
+        let bound = if ratio.is_lower_bound { ">= " } else { "" };
+        format!("{bound}{}{}", factor(ratio.value), if ratio.is_supported { "" } else { "?" })
+    }
+
+    fn interval(&self) -> String {
+        let interval = self.effect().ratio_interval().filter(|_| self.quantity.unit() != Unit::Share);
+        interval.map_or(MISSING.to_owned(), |interval| {
+            answers::interval(interval, self.during.interval == Some(IntervalKind::WithinRun))
+        })
+    }
+
+    fn answer(&self) -> String {
+        match self.finding {
+            Some(finding) if finding.quantity == Quantity::FellBehind => match finding.answer {
+                Answer::Worse(_) => "fell behind",
+                Answer::Unchanged { .. } => "kept up",
+                answer => answer.as_str(),
+            },
+            Some(finding) if finding.quantity == Quantity::P90 => return format!("p90 {}", finding.answer.as_str()),
+            Some(finding) => finding.answer.as_str(),
+            None => MISSING,
         }
+        .to_owned()
     }
-    let mut text = text.right("not ok", lost).table();
+}
+
+fn is_lower_bound(row: &DeltaRow, metric: Metric) -> bool {
+    let Metric::Latency(_, statistic) = metric else { return false };
+    let mut lower = Statistic::ALL[..=statistic as usize].iter();
+    lower.any(|(name, _)| row.bounds.response_due_bound_from == Some(*name))
+}
+
+/// Returns every column of the rows' frame.
+pub fn wide(rows: &[DeltaRow], frame: &DataFrame) -> PolarsResult<TextTable> {
+    if frame.column("run").is_ok() {
+        return output::text::from_frame(frame, &Shown::all(frame, "run"), Some("run"));
+    }
+    let has_sweeps = has_several(rows.iter().map(|row| &row.sweep));
+    let groups = rows.iter().map(|row| family(row, has_sweeps)).collect();
+    let mut text = output::text::in_groups(&frame.drop("family")?, "label", groups)?;
+    if let Some(correction) = describe_correction(rows) {
+        text.note(&format!("significance is after {correction}"));
+    }
+    Ok(text)
+}
+
+/// Returns the table of all requests, by label or by run.
+pub fn table(delta: &[DeltaRow], answers: &Answers) -> TextTable {
+    let rows: Vec<&DeltaRow> = delta.iter().filter(|row| row.is_total).collect();
+    let lines = lines(&rows, answers);
+    let has_sweeps = has_several(rows.iter().map(|row| &row.sweep));
+    let mut text = TextTable::of_groups(&lines, |line| line.quantity.title().to_owned())
+        .text("label", |line| name(line.during, has_sweeps));
+    if let Some(keys) = rows.first().map(|row| &row.group.keys).filter(|keys| keys.width() > 0) {
+        let names: Vec<&str> = keys.get_column_names().into_iter().map(PlSmallStr::as_str).collect();
+        text = text.text(&names.join(", "), |line| line.during.group.name.clone());
+    }
+    text = text
+        .right("no fault", |line| line.format(line.effect().reference, ""))
+        .right("during", |line| line.value(line.during))
+        .right("change", Line::change)
+        .right("95 % interval", Line::interval);
+    if lines.iter().any(|line| line.finding.is_some()) {
+        text = text.text("answer", Line::answer);
+    }
+    if lines.iter().any(|line| line.after.is_some()) {
+        text = text.right("after", |line| line.after.map_or(MISSING.to_owned(), |row| line.value(row)));
+    }
+    if has_several(rows.iter().map(|row| row.runs)) {
+        text = text.count("runs", |line| Some(line.during.runs));
+    }
+    let text = text.table().with_importance(Importance::Low, &["after", "runs"]);
+    let mut text = text.with_importance(Importance::High, &["during", "answer"]);
     if rows.len() < delta.len() {
         text.legend(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
     }
-    text.legend("ratios are relative to no fault; * marks a significant change; not ok: unacknowledged operations");
-    if let Some(correction) = describe_correction(&rows) {
-        text.note(&format!("significance is after {correction}"));
-    }
-    for row in &rows {
-        if let Some(range) = row.pool.not_ok_share_min.zip(row.pool.not_ok_share_max).and_then(shares_by_run) {
-            let part = format!("{} {}", row.compared.as_str(), row.group.name);
-            text.note(&format!("not ok in {} {}: {range}", row.experiment, part.trim_end()));
+    add_legends(&mut text, &lines);
+    add_notes(&mut text, &rows);
+    text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
+    text
+}
+
+fn lines<'a>(rows: &[&'a DeltaRow], answers: &'a Answers) -> Vec<Line<'a>> {
+    let has_failures = rows.iter().any(|row| has_failures(row));
+    let mut lines = Vec::new();
+    for (metric, quantity) in SHOWN.into_iter().filter(|(_, quantity)| has_failures || *quantity != Quantity::Failed) {
+        for (index, &during) in rows.iter().enumerate().filter(|(_, row)| row.compared != Compared::AfterBefore) {
+            let after = rows.get(index + 1).copied().filter(|next| next.compared == Compared::AfterBefore);
+            let is_rate = quantity == Quantity::Throughput && during.has_fixed_rate;
+            let finding = answers.find(during, if is_rate { Quantity::FellBehind } else { quantity });
+            // With few requests, the verdict judges this tail instead.
+            let finding = finding.or_else(|| answers.find(during, Quantity::P90).filter(|_| quantity == Quantity::P99));
+            // A verdict does not compare baselines with each other.
+            let is_judged = during.fault.is_some() || during.compared == Compared::DuringBefore;
+            lines.push(Line { metric, quantity, during, after, finding: if is_judged { finding } else { None } });
         }
     }
-    let lacks_interval = |row: &DeltaRow| {
-        let mut shown = SHOWN.into_iter().map(|(metric, _)| row.effect(metric));
-        shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())
+    lines
+}
+
+fn has_failures(row: &DeltaRow) -> bool {
+    let failures = row.effect(Metric::NotOkShare);
+    [failures.value, failures.reference].into_iter().flatten().any(|share| share > 0.0)
+}
+
+/// Names a row by its run or label, and by what sets it apart from others with that name.
+fn name(row: &DeltaRow, has_sweeps: bool) -> String {
+    let mut name = match &row.run {
+        Some(run) => run.clone(),
+        None if has_sweeps => row.experiment.to_string(),
+        None => row.experiment.within_sweep(),
     };
-    if has_intervals && has(&lacks_interval) {
-        text.legend(
-            "a dash means no interval: too little data, a lower bound, or baselines that are compared with each other",
-        );
+    if row.fault.is_none() {
+        name += if row.compared == Compared::DuringBaseline { ", among runs" } else { ", thirds" };
     }
-    for row in rows.iter().filter(|row| (1..row.runs).contains(&row.runs_ok)) {
-        text.note(&format!(
-            "{} {}: {} of {} runs had no successful operations",
-            row.experiment,
-            row.compared.as_str(),
-            row.runs - row.runs_ok,
-            row.runs,
-        ));
+    if row.leader_changes > 0 {
+        name += ", leader changed";
     }
-    if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
+    name
+}
+
+fn add_legends(text: &mut TextTable, lines: &[Line<'_>]) {
+    if lines.iter().any(|line| line.during.compared == Compared::DuringBaseline) {
+        text.legend("no fault: before the fault; for a fault that lasts the whole run, its baselines");
+    }
+    if lines.iter().any(|line| line.during.fault.is_none()) {
+        text.legend("thirds, among runs: runs without a fault, compared with their first third and with each other");
+    }
+    if lines.iter().any(|line| is_lower_bound(line.during, line.metric)) {
+        text.legend(NOTE_BOUND);
+    }
+    if lines.iter().filter_map(|line| line.effect().estimate).any(|ratio| !ratio.is_supported) {
+        text.legend("?: too few operations for this percentile, so the slowest one is used");
+    }
+    if lines.iter().any(|line| line.during.interval == Some(IntervalKind::WithinRun)) {
         text.legend(NOTE_WITHIN_RUN);
     }
-    common_notes(&mut text, &rows);
-    Ok(text)
+    answers::explain(text, lines.iter().filter_map(|line| line.finding));
 }
 
-/// Returns the printed table of [`crate::effects::delta::by_run`]: both sides and their ratio, grouped by run; all columns with `wide`.
-pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
-    if wide {
-        let frame = frame_by_run(delta)?;
-        return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
-    }
-    let mut text = TextTable::of_groups(delta, |row| row.run.clone().unwrap_or_default());
-    text = with_group(text, delta);
-    if has_several(delta, |row| &row.kind) {
-        text = text.text("kind", |row| row.kind.clone());
-    }
-    text = text.text("compared", |row| row.compared.as_str().to_owned());
-    if has_changes(delta) {
-        text = text.count("ldr", |row| Some(row.leader_changes));
-    }
-    for (metric, heading) in SHOWN {
-        let above = format!("{heading}, {}", if metric.is_latency() { "ms" } else { "ops/s" });
-        text = text
-            .number("from", |row| row.effect(metric).reference)
-            .under(&above)
-            .number("to", |row| row.effect(metric).value)
-            .under(&above)
-            .right("ratio", |row| MarkedRatio::cell(marked_ratio(row, metric)))
-            .under(&above);
-    }
-    let mut text = text.right("not ok", lost).table();
-    text.legend(
-        "from: value without the fault; to: value during or after the fault; not ok: unacknowledged operations",
-    );
-    common_notes(&mut text, delta);
-    Ok(text)
-}
-
-/// Adds a column with the names of the groups, if the rows have any.
-fn with_group<'a>(text: RowsAsText<'a, DeltaRow>, rows: &[DeltaRow]) -> RowsAsText<'a, DeltaRow> {
-    let Some(keys) = rows.first().map(|row| &row.group.keys).filter(|keys| keys.width() > 0) else { return text };
-    let names: Vec<&str> = keys.get_column_names().into_iter().map(PlSmallStr::as_str).collect();
-    text.text(&names.join(", "), |row| row.group.name.clone())
-}
-
-fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
-    let floor = |(metric, heading): (Metric, &str)| {
-        let of_main = rows.iter().filter(|row| row.is_total);
-        let floor = of_main.filter_map(|row| row.effect(metric).noise).reduce(f64::max)?;
-        Some(format!("{heading} x{}", ratio(floor)))
-    };
-    let floors: Vec<String> = SHOWN.into_iter().filter_map(floor).collect();
+fn add_notes(text: &mut TextTable, rows: &[&DeltaRow]) {
+    let floors = SHOWN.into_iter().filter(|(_, quantity)| quantity.is_ratio()).filter_map(|(metric, quantity)| {
+        let floor = rows.iter().filter_map(|row| row.effect(metric).noise).reduce(f64::max)?;
+        Some(format!("{} {}", quantity.title(), factor(floor)))
+    });
+    let floors: Vec<String> = floors.collect();
     if floors.is_empty() {
         text.note("normal variation is unknown; to measure it, record matching runs without a fault");
     } else {
-        text.legend(&format!("~: within normal variation ({})", floors.join(", ")));
+        text.legend(&format!("normal variation without a fault: {}", floors.join(", ")));
     }
-    let cells = rows.iter().flat_map(|row| SHOWN.into_iter().filter_map(|(metric, _)| marked_ratio(row, metric)));
-    note_marks(text, &cells.collect::<Vec<_>>());
+    for row in rows {
+        let part = format!("{} {} {}", row.experiment, row.compared.as_str(), row.group.name);
+        if let Some(range) = row.pool.not_ok_share_min.zip(row.pool.not_ok_share_max).and_then(shares_by_run) {
+            text.note(&format!("failed in {}: {range}", part.trim_end()));
+        }
+        if (1..row.runs).contains(&row.runs_ok) {
+            let lost = row.runs - row.runs_ok;
+            text.note(&format!("{}: {lost} of {} runs had no successful operations", part.trim_end(), row.runs));
+        }
+    }
     if rows.iter().any(|row| row.has_fixed_rate) {
         text.note(FIXED_RATE_NOTE);
     }
-    let has_backlog = rows.windows(2).any(|pair| {
-        let [during, after] = [0, 1].map(|index| pair[index].effect(Metric::Throughput).ratio.unwrap_or(1.0));
-        pair[1].compared == Compared::AfterBefore && during < 1.0 / MARGIN && after > MARGIN
-    });
-    if has_backlog {
+    if rows.windows(2).any(|pair| drains_backlog(pair[0], pair[1])) {
         text.note("at a fixed rate, higher throughput after a fault is a backlog that drains, not an improvement");
     }
-    if has_changes(rows) {
-        text.legend("ldr: number of leader changes during the runs");
-    }
-    text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
 }
 
-fn group(row: &DeltaRow, has_sweeps: bool) -> String {
-    let group = match row.role {
+fn drains_backlog(during: &DeltaRow, after: &DeltaRow) -> bool {
+    let [fall, rise] = [during, after].map(|row| row.effect(Metric::Throughput).ratio.unwrap_or(1.0));
+    after.compared == Compared::AfterBefore && fall < 1.0 / MARGIN && rise > MARGIN
+}
+
+fn family(row: &DeltaRow, has_sweeps: bool) -> String {
+    let family = match row.role {
         Role::Control => "controls (no effect expected)",
         Role::Baseline => "baselines (no fault; compared within and between runs)",
         Role::Experiment | Role::Capacity => &row.section,
     };
     match row.sweep.as_ref().filter(|_| has_sweeps) {
-        Some(sweep) => format!("{group} ({sweep})"),
-        None => group.to_owned(),
+        Some(sweep) => format!("{family} ({sweep})"),
+        None => family.to_owned(),
     }
 }
 
-fn marked_ratio(row: &DeltaRow, metric: Metric) -> Option<MarkedRatio> {
-    let Effect { estimate, within_noise, significant, .. } = row.effect(metric);
-    Some(MarkedRatio {
-        estimate: estimate?,
-        is_within_noise: within_noise == Some(true),
-        is_significant: significant == Some(true),
-    })
-}
-
-/// A ratio with what its marks say about it.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct MarkedRatio {
-    pub(super) estimate: Estimate,
-    pub(super) is_within_noise: bool,
-    pub(super) is_significant: bool,
-}
-
-impl MarkedRatio {
-    /// Formats a ratio for a table, where it may be missing.
-    pub(super) fn cell(marked: Option<Self>) -> String {
-        let Some(marked) = marked else { return MISSING.to_owned() };
-        let mark = match marked {
-            _ if !marked.estimate.is_supported => '?',
-            Self { is_within_noise: true, .. } => '~',
-            Self { is_significant: true, .. } => '*',
-            _ => ' ',
-        };
-        format!("{}{}{mark}", if marked.estimate.is_lower_bound { ">=" } else { "" }, ratio(marked.estimate.value))
-    }
-}
-
-pub(super) fn note_marks(text: &mut TextTable, ratios: &[MarkedRatio]) {
-    if ratios.iter().any(|ratio| ratio.estimate.is_lower_bound) {
-        text.legend(NOTE_BOUND);
-    }
-    if ratios.iter().any(|ratio| !ratio.estimate.is_supported) {
-        text.legend("?: too few operations for this percentile, so the slowest one is used");
-    }
-}
-
-fn interval(row: &DeltaRow, metric: Metric) -> Option<String> {
-    let (low, high) = row.effect(metric).ratio_interval()?;
-    let words = format!("{}..{}", end(low), end(high));
-    Some(if row.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { format!("{words} ") })
-}
-
-fn lost(row: &DeltaRow) -> String {
-    row.effect(Metric::NotOkShare).value.map_or(MISSING.to_owned(), percent)
-}
-
-fn has_several<T: PartialEq>(rows: &[DeltaRow], of: fn(&DeltaRow) -> &T) -> bool {
-    rows.iter().any(|row| of(row) != of(&rows[0]))
-}
-
-fn has_changes(rows: &[DeltaRow]) -> bool {
-    rows.iter().any(|row| row.leader_changes > 0)
-}
-
-/// Returns an end of an interval, with fewer digits than [`ratio`] because three intervals are printed in a row.
-fn end(value: f64) -> String {
-    match value {
-        ..0.01 => "<0.01".to_owned(),
-        999.5.. => ">999".to_owned(),
-        ..10.0 => format!("{value:.2}"),
-        value => ratio(value),
-    }
+fn has_several<T: PartialEq>(mut values: impl Iterator<Item = T>) -> bool {
+    values.next().is_some_and(|first| values.any(|value| value != first))
 }
 
 pub(super) fn percent(share: f64) -> String {

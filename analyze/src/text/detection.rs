@@ -2,7 +2,8 @@
 
 use polars::prelude::PolarsResult;
 
-use crate::output::text::{Column as Shown, MISSING, TextTable, or_missing};
+use crate::output;
+use crate::output::text::{Column as Shown, Importance, MISSING, TextTable, or_missing};
 use crate::tables::detection::{DetectionRow, NOT_LOW, NOT_SEEN};
 use crate::tables::table_row::TableRow;
 
@@ -10,7 +11,7 @@ use crate::tables::table_row::TableRow;
 pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<TextTable> {
     if wide {
         let frame = DetectionRow::frame(detection)?;
-        return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
+        return output::text::from_frame(&frame, &Shown::all(&frame, "run"), Some("run"));
     }
     let words = |text: Option<&str>| text.map_or(MISSING.to_owned(), |text| text.replace('_', " "));
     let seconds = |s: Option<f64>| s.map_or(MISSING.to_owned(), |s| format!("{s:.3}"));
@@ -43,7 +44,8 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
         .under("election")
         .right("back after, s", recovered)
         .under("throughput")
-        .table();
+        .table()
+        .with_importance(Importance::Low, &["fault", "requests", "won by"]);
     text.legend("after: seconds since the fault was injected; clients affected: most requests to a member were slow");
     text.legend("member noticed = first symptom in its log or metrics; > means not recovered when the run ended");
     let breach_reasons: Vec<&str> = detection.iter().filter_map(|row| row.client_why).collect();

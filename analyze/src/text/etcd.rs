@@ -6,7 +6,7 @@ use super::delta::percent;
 use super::recovery::time_or_bound as in_words;
 use crate::conclusions::etcd::{EtcdRow, Experiment};
 use crate::conclusions::variants;
-use crate::output::text::{TextTable, or_missing};
+use crate::output::text::{Importance, TextTable, or_missing};
 
 /// Returns the printed table below the conclusion of each experiment.
 pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
@@ -45,7 +45,7 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
             .right("members", |(_, row)| in_words(row.member_caught_up.median))
             .under("back to normal after, s");
     }
-    let mut text = text.table();
+    let mut text = text.table().with_importance(Importance::Low, &["cores", "MiB"]);
     for experiment in experiments {
         let name = if experiments.len() > 1 { format!("{}: ", title(experiment, experiments)) } else { String::new() };
         text.lead(&format!("{name}{}", experiment.headline()));
@@ -67,7 +67,7 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
             "no write, back to normal (from the end of the fault): medians; > means not recovered when the run ended",
         );
     }
-    if rows.iter().any(|(_, row)| row.sweep.is_none()) {
+    if rows.iter().any(|(experiment, row)| row.sweep.is_none() || row.sweep != experiment.rows[0].sweep) {
         text.note(
             "these runs are not from one sweep, so a change in the host's speed can look like a difference in etcd",
         );

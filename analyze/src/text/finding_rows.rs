@@ -12,6 +12,6 @@ pub(crate) fn table(rows: &[FindingRow]) -> TextTable {
     });
     text.text("quantity", |row| row.quantity.to_owned())
         .text("answer", |row| row.answer.to_owned())
-        .text("finding", |row| row.text.clone())
+        .prose("finding", |row| row.text.clone())
         .table()
 }

@@ -1,14 +1,16 @@
 //! Prints placements: a table, and a sentence for each comparison of slow and healthy members.
 
+use findings::Estimate;
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Scope, Target};
 
-use super::delta::{self, MarkedRatio};
+use super::delta::{self, NOTE_BOUND};
 use crate::effects::delta::{Compared, IntervalKind};
 use crate::effects::placement::{METRICS, Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
-use crate::output::text::{MISSING, TextTable};
+use crate::output;
+use crate::output::text::{Importance, MISSING, TextTable};
 use crate::tables::metric::Metric;
 use crate::tables::table_row::TableRow;
 
@@ -27,7 +29,7 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
     let group = |row: &Placed| row.group(has_sweeps, has_places);
     if wide {
         let groups = placements.iter().map(|row| group(&row.placed)).collect();
-        return TextTable::of_all(&PlacementRow::frame(placements)?, "label", groups);
+        return output::text::in_groups(&PlacementRow::frame(placements)?, "label", groups);
     }
     let rows: Vec<&Placed> = placements.iter().map(|row| &row.placed).filter(|row| row.is_total).collect();
     let mut text = TextTable::of_groups(&rows, |row| group(row))
@@ -47,7 +49,7 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
             .right("95 %", |row| row.interval_in_words(metric).unwrap_or(MISSING.to_owned()))
             .under(&above);
     }
-    let mut text = text.table();
+    let mut text = text.table().with_importance(Importance::Low, &["95 %"]);
     sentences(placements).iter().for_each(|sentence| text.note(sentence));
     notes(&mut text, &rows);
     if rows.len() < placements.len() {
@@ -55,6 +57,41 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
     }
     text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
     Ok(text)
+}
+
+/// A ratio with what its marks say about it.
+#[derive(Debug, Clone, Copy)]
+struct MarkedRatio {
+    estimate: Estimate,
+    is_within_noise: bool,
+    is_significant: bool,
+}
+
+impl MarkedRatio {
+    /// Formats a ratio for a table, where it may be missing.
+    fn cell(marked: Option<Self>) -> String {
+        let Some(marked) = marked else { return MISSING.to_owned() };
+        let mark = match marked {
+            _ if !marked.estimate.is_supported => '?',
+            Self { is_within_noise: true, .. } => '~',
+            Self { is_significant: true, .. } => '*',
+            _ => ' ',
+        };
+        format!(
+            "{}{}{mark}",
+            if marked.estimate.is_lower_bound { ">=" } else { "" },
+            ratio_in_words(marked.estimate.value)
+        )
+    }
+}
+
+fn note_marks(text: &mut TextTable, ratios: &[MarkedRatio]) {
+    if ratios.iter().any(|ratio| ratio.estimate.is_lower_bound) {
+        text.legend(NOTE_BOUND);
+    }
+    if ratios.iter().any(|ratio| !ratio.estimate.is_supported) {
+        text.legend("?: too few operations for this percentile, so the slowest one is used");
+    }
 }
 
 fn notes(text: &mut TextTable, rows: &[&Placed]) {
@@ -69,7 +106,7 @@ fn notes(text: &mut TextTable, rows: &[&Placed]) {
     if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.estimate.is_supported) {
         text.legend("~: within normal variation (the largest ratio in runs without a real fault)");
     }
-    delta::note_marks(text, &ratios);
+    note_marks(text, &ratios);
     if has(&|row| row.leader_changes > 0) {
         text.legend("†: the leader changed in these runs, so they are excluded from the comparisons");
     }

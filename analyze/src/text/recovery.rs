@@ -2,9 +2,13 @@
 
 use polars::prelude::PolarsResult;
 
-use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable, or_missing};
+use crate::output;
+use crate::output::text::{Column as Shown, Importance, MISSING, TableBuilder, TextTable, or_missing};
 use crate::tables::recovery::{LabelRecoveryRow, Levels, RecoveryRow, RecoveryTime, Rule};
 use crate::tables::table_row::TableRow;
+
+/// The columns that a narrow terminal loses first.
+const DISPENSABLE: [&str; 6] = ["dip", "p50", "backlog", "made up", "after", "<50 %"];
 
 const NOTE_NO_FAULT: &str =
     "runs without a fault show only normal variation; their middle third is treated as the fault";
@@ -13,7 +17,7 @@ const NOTE_NO_FAULT: &str =
 pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> PolarsResult<TextTable> {
     if wide {
         let frame = RecoveryRow::frame(recovery)?;
-        return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
+        return output::text::from_frame(&frame, &Shown::all(&frame, "run"), Some("run"));
     }
     let main = Main::new(recovery, |row| row.is_total);
     let recovered = |row: &RecoveryRow| match row.recovery {
@@ -34,6 +38,7 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
     let text = with_changes(text, &main, |row| row.leader_changes);
     let text = with_common(text, times, |row| &row.levels, gap);
     let mut text = with_other_clients(text, &main, |row| [row.watch_recovery, row.lease_recovery]).table();
+    text = text.with_importance(Importance::Low, &DISPENSABLE);
     notes(&mut text, rule, &main);
     text.legend(
         "> means ongoing when the run ended; b, d, a: the longest write stall was mostly before, during or after the \
@@ -56,7 +61,7 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
     if wide {
         let frame = LabelRecoveryRow::frame(recovery)?;
         let columns = [vec![Shown::new("label", "label")], Shown::all(&frame, "family")].concat();
-        return TextTable::new(&frame, &columns, Some("family"));
+        return output::text::from_frame(&frame, &columns, Some("family"));
     }
     let main = Main::new(recovery, |row| row.is_total);
     let came_back = |row: &&LabelRecoveryRow| match (row.recovery.runs, row.recovery.seen) {
@@ -95,6 +100,7 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
     let text = with_common(text, times, |row| &row.levels, |row| row.longest_gap_most_s.map(seconds));
     let mut text =
         with_other_clients(text, &main, |row| [row.watch_recovery.median, row.lease_recovery.median]).table();
+    text = text.with_importance(Importance::Low, &DISPENSABLE);
     notes(&mut text, rule, &main);
     text.legend("values are medians over runs (\"no write\" is the maximum); > means not recovered when the run ended");
     if recovery.iter().any(|row| row.fault.is_none()) {
@@ -117,19 +123,19 @@ impl<'a, R> Main<'a, R> {
 }
 
 fn with_changes<'a, R>(
-    text: RowsAsText<'a, &'a R>,
+    text: TableBuilder<'a, &'a R>,
     main: &Main<'a, R>,
     changes: fn(&R) -> u64,
-) -> RowsAsText<'a, &'a R> {
+) -> TableBuilder<'a, &'a R> {
     let has_changes = main.rows.iter().any(|row| changes(row) > 0);
     if has_changes { text.count("ldr", |row| Some(changes(row))) } else { text }
 }
 
 fn with_other_clients<'a, R>(
-    mut text: RowsAsText<'a, &'a R>,
+    mut text: TableBuilder<'a, &'a R>,
     main: &Main<'a, R>,
     times: fn(&R) -> [Option<RecoveryTime>; 2],
-) -> RowsAsText<'a, &'a R> {
+) -> TableBuilder<'a, &'a R> {
     for (index, heading) in ["watches", "leases"].into_iter().enumerate() {
         if main.rows.iter().any(|row| times(row)[index].is_some()) {
             text = text.right(heading, |row| time_or_bound(times(row)[index])).under("normal, s");
@@ -140,11 +146,11 @@ fn with_other_clients<'a, R>(
 
 /// Adds the columns that both tables have; `times` are in the order of the headings.
 fn with_common<'a, R>(
-    mut text: RowsAsText<'a, R>,
+    mut text: TableBuilder<'a, R>,
     times: impl Fn(&R) -> [String; 6],
     levels: fn(&R) -> &Levels,
     gap: impl Fn(&R) -> Option<String>,
-) -> RowsAsText<'a, R> {
+) -> TableBuilder<'a, R> {
     for (at, heading) in ["ops/s", "p50", "p99", "backlog", "write", "members"].into_iter().enumerate() {
         text = text.right(heading, |row| times(row)[at].clone()).under("back to normal after, s");
     }

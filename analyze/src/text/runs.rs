@@ -3,6 +3,7 @@
 use polars::prelude::*;
 use run_folder::Status;
 
+use crate::output;
 use crate::output::text::{Column as Shown, TextTable, or_missing};
 use crate::tables::runs::RunRow;
 use crate::tables::table_row::TableRow;
@@ -11,7 +12,7 @@ use crate::tables::table_row::TableRow;
 pub(crate) fn table(rows: &[RunRow], wide: bool) -> PolarsResult<TextTable> {
     if wide {
         let frame = RunRow::frame(rows)?;
-        return TextTable::new(&frame, &Shown::all(&frame, ""), None);
+        return output::text::from_frame(&frame, &Shown::all(&frame, ""), None);
     }
     let has_sweeps = rows.iter().any(|row| row.sweep.is_some());
     let text = match has_sweeps {

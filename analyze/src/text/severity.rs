@@ -7,7 +7,8 @@ use crate::effects::delta::IntervalKind;
 use crate::effects::severity::crossings::{CrossingRow, Side};
 use crate::effects::severity::{CurveName, SeverityRow, frame, is_falling};
 use crate::numbers::ratio_in_words;
-use crate::output::text::{MISSING, TextTable};
+use crate::output;
+use crate::output::text::{Importance, MISSING, TextTable};
 use crate::tables::metric::Metric;
 use crate::tables::table_row::TableRow;
 
@@ -20,7 +21,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     let has_sweeps = has_several_sweeps(severity.iter().map(|row| &row.curve));
     let group = |row: &SeverityRow| row.curve.in_words(has_sweeps);
     if wide {
-        return TextTable::of_all(&frame(severity)?, "metric", severity.iter().map(group).collect());
+        return output::text::in_groups(&frame(severity)?, "metric", severity.iter().map(group).collect());
     }
     let mut metrics: PlIndexSet<Metric> = severity.iter().map(|row| row.curve.metric).collect();
     metrics.truncate(SHOWN_MAX);
@@ -42,7 +43,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
         text = text.right("95 %", |row| cell(row, interval)).under(&above);
         text = text.right("lost", |row| cell(row, lost)).under(&above);
     }
-    let mut text = text.table();
+    let mut text = text.table().with_importance(Importance::Low, &["lost"]);
     text.legend(
         "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
     );
@@ -103,7 +104,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
     let group = |row: &CrossingRow| row.curve.in_words(has_sweeps);
     if wide {
         let groups = crossings.iter().map(group).collect();
-        return TextTable::of_all(&CrossingRow::frame(crossings)?, "metric", groups);
+        return output::text::in_groups(&CrossingRow::frame(crossings)?, "metric", groups);
     }
     let both = crossings.chunks_exact(2).map(|both| (&both[0], &both[1]));
     let rows: Vec<(&CrossingRow, &CrossingRow)> = both.filter(|(row, _)| row.curve.is_total).collect();

@@ -3,21 +3,23 @@
 use polars::prelude::*;
 
 use crate::numbers::number_or_bound;
-use crate::output::text::{Column as Shown, TextTable};
+use crate::output;
+use crate::output::text::{Column as Shown, Importance, TextTable};
 use crate::tables::summary::DueTimes;
 
 /// Returns the printed summary: the columns that fit into 120 characters, or all with `wide`.
 pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
-    let frame = with_bounds_marked(summary)?;
+    let mut frame = with_bounds_marked(summary)?;
     if wide {
-        return TextTable::by_run(&frame);
+        return output::text::by_run(&frame);
     }
     let mut columns = Shown::keys(&frame, "length_s");
+    frame.with_column((summary.column("count")? - summary.column("ok")?)?.with_name("not_ok".into()))?;
     columns.extend([
         Shown::new("count", "due"),
-        Shown::new("failed", "failed"),
-        Shown::new("unknown", "unknown"),
-        Shown::new("unsent", "unsent"),
+        Shown::new("not_ok", "failed"),
+        Shown::new("unknown", "unknown").under("of these"),
+        Shown::new("unsent", "unsent").under("of these"),
         Shown::new("ops_per_s", "ops/s"),
         Shown::new("service_p50_ms", "p50").under("service time"),
         Shown::new("service_p99_ms", "p99").under("service time"),
@@ -25,7 +27,9 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
         Shown::new("response_due_p99_ms", "p99").under("response time"),
         Shown::new("response_due_max_ms", "max").under("response time"),
     ]);
-    let mut text = TextTable::columns_by_run(&frame, &columns)?;
+    let text = output::text::columns_by_run(&frame, &columns)?.with_importance(Importance::High, &["failed"]);
+    let mut text = text.with_importance(Importance::Low, &["of these", "service time"]);
+    text.legend("failed: not acknowledged; unknown: may have been applied anyway, as after a timeout");
     text.legend("times in ms: service time of acknowledged operations, response time of all that were due");
     if summary.column("response_due_bound_from")?.is_not_null().any() {
         text.legend(super::delta::NOTE_BOUND);

@@ -9,7 +9,7 @@ use run_folder::spec::Attachment;
 /// More variants of a clause are only counted.
 const VARIANTS_MAX: usize = 3;
 
-/// Describes the load, the requests and the clients' members of some runs, with the alternatives where these differ.
+/// Describes the load, the requests, the clients' members and the standing conditions of some runs, with the alternatives where these differ.
 pub(crate) fn describe<'a>(runs: impl IntoIterator<Item = &'a Manifest>) -> String {
     let runs: Vec<&Manifest> = runs.into_iter().collect();
     // Baselines have no target, and so name the same member differently.
@@ -21,7 +21,16 @@ pub(crate) fn describe<'a>(runs: impl IntoIterator<Item = &'a Manifest>) -> Stri
         join_variants(placed.map(|run| describe_clients(run)), "placements of clients"),
     ];
     let others = group(runs.iter().map(|run| beside_the_mix(&run.spec.workload)), |a, b| a == b);
-    clauses.join("; ") + if let [equal] = &others[..] { &equal[0] } else { "; further client settings differ" }
+    let others = if let [equal] = &others[..] { &equal[0] } else { "; further client settings differ" };
+    format!("{}{others}{}", clauses.join("; "), describe_conditions(&runs).unwrap_or_default())
+}
+
+/// Returns the clause about the standing conditions, if any run has some.
+fn describe_conditions(runs: &[&Manifest]) -> Option<String> {
+    let conditions = runs.iter().map(|run| load::describe_conditions(&run.spec.cluster.conditions));
+    conditions.clone().flatten().next()?;
+    let texts = conditions.map(|own| own.unwrap_or_else(|| "no standing conditions".to_owned()));
+    Some(format!("; {}", join_variants(texts, "standing conditions")))
 }
 
 fn join_variants(clauses: impl Iterator<Item = String>, plural: &str) -> String {

@@ -2,6 +2,7 @@
 //! analyzer's rules. `CLAIM_CASES=5000` runs more cases.
 
 mod model;
+mod onsets;
 mod stalls;
 mod steady;
 
@@ -85,12 +86,15 @@ impl Trial {
     }
 
     fn form(&self) -> Vec<(&'static str, bool)> {
-        let first = self.headline.split(". ").next().unwrap();
+        let mut sentences = self.headline.split(". ").peekable();
+        // Only the outcome of a remedy precedes them.
+        sentences.next_if(|sentence| sentence.contains(" before it to "));
+        let first = sentences.next().unwrap();
         let openings: &[&str] =
             if self.case.is_closed_loop { &["throughput was"] } else { &["put failed", "acknowledg"] };
         let opening = openings.iter().filter_map(|words| first.find(words)).min();
         vec![
-            ("at most four sentences", self.headline.split(". ").count() <= 4),
+            ("at most five sentences", self.headline.split(". ").count() <= 5),
             (
                 "measurements come first",
                 opening.is_some_and(|at| first.find("median").is_none_or(|median| at < median)),
@@ -231,7 +235,11 @@ fn the_worse_experiment_is_never_listed_as_the_milder_one() {
         let times: Vec<_> = causes
             .iter()
             .enumerate()
-            .map(|(index, &cause)| percentiles(&Case::plain(1, cause).write(results.path(), &label(index))))
+            .map(|(index, &cause)| {
+                // Experiments on one curve are listed by strength, so each gets a setup of its own.
+                let case = Case { deadline_ms: 5000 + index as i64, ..Case::plain(1, cause) };
+                percentiles(&case.write(results.path(), &label(index)))
+            })
             .collect();
         let (_, overview, _) = analyze_in(results.path(), &["verdict", "--overview"]);
         let worst = &json(results.path(), &["verdict", "--by", "sweep"])[0]["worst"];

@@ -131,35 +131,24 @@ fn numbers_are_those_of_the_tables() {
         .map(|row| row.children().filter(Node::is_element).map(text).collect())
         .collect();
     let mut compared = 0;
-    for row in rows.iter().filter(|row| row["kind"] == "all") {
-        let is_it = |cells: &&Vec<String>| {
-            cells[0] == row["label"].as_str().unwrap_or_default()
-                && cells.get(1).map(String::as_str) == row["compared"].as_str()
-        };
-        let cells = shown.iter().find(is_it).unwrap_or_else(|| panic!("no row for {row}"));
-        for metric in ["ops_per_s", "response_p50_ms", "response_p99_ms"] {
-            let Some(ratio) = row[format!("{metric}_ratio")].as_f64() else { continue };
-            let is = |what: &str| row[format!("{metric}_{what}")] == true;
-            let mark = if is("within_noise") {
-                "~"
-            } else if is("significant") {
-                "*"
-            } else {
-                ""
+    for (metric, section) in [("response_p50_ms", "median"), ("response_p99_ms", "p99"), ("ops_per_s", "throughput")] {
+        for row in rows.iter().filter(|row| row["kind"] == "all" && row["compared"] != "after/before") {
+            let Some(ratio) = row[format!("{metric}_ratio")].as_f64().filter(|_| !row["fault"].is_null()) else {
+                continue;
             };
-            let is_shown = cells.iter().any(|cell| stands_for(cell, ratio, mark));
-            assert!(is_shown, "{metric} {ratio}{mark} is not in {cells:?}");
+            let mut section = shown.iter().skip_while(|cells| cells[0] != section);
+            let cells = section.find(|cells| row["label"] == cells[0]).unwrap_or_else(|| panic!("no row for {row}"));
+            assert!(cells.iter().any(|cell| stands_for(cell, ratio)), "{metric} {ratio} is not in {cells:?}");
             compared += 1;
         }
     }
     assert!(compared >= 30, "{compared} numbers compared");
 }
 
-/// Whether a cell shows a number, rounded to the digits that it has, with exactly this mark.
-fn stands_for(cell: &str, number: f64, mark: &str) -> bool {
-    let digits = cell.trim_end_matches(['~', '*']);
-    let decimals = digits.split_once('.').map_or(0, |(_, decimals)| decimals.len());
-    cell[digits.len()..] == *mark && digits == format!("{number:.decimals$}")
+/// Whether a cell shows a ratio, rounded to the digits that it has.
+fn stands_for(cell: &str, ratio: f64) -> bool {
+    let decimals = cell.split_once('.').map_or(0, |(_, decimals)| decimals.len());
+    cell == format!("x{ratio:.decimals$}")
 }
 
 #[test]

@@ -124,7 +124,9 @@ fn sweeps_patterns_and_folders_against_each_other() {
     let compare = |args: &[&str]| analyze_in(results.path(), &[&["compare"], args].concat());
     let (code, out, err) = compare(&[FIRST, SECOND]);
     assert_eq!((code, err.as_str()), (0, ""));
-    assert!(out.starts_with("No difference was found between A and B"), "{out}");
+    assert!(out.starts_with(&format!("No difference was found between {FIRST} and {SECOND}")), "{out}");
+    assert!(out.contains("\ndelay20_full (3 runs each)\nmedian ") && !out.contains("during/baseline"), "{out}");
+    let (_, out, _) = compare(&[FIRST, SECOND, "--wide"]);
     assert!(out.contains(&format!("\nA: sweep {FIRST}, ")) && out.contains(&format!("\nB: sweep {SECOND}, ")), "{out}");
     assert!(is_narrow(&out), "{out}");
     assert!(!out.contains("\ndiffer: "), "the same made twice: {out}");
@@ -142,17 +144,17 @@ fn sweeps_patterns_and_folders_against_each_other() {
     // A run against its label, and another results folder.
     let run =
         RunFolder::list(results.path()).expect("runs").into_iter().find(|run| run.label().as_str() == "delay20_mid");
-    let (code, out, err) = compare(&[&run.expect("a run").name(), "delay20_mid"]);
+    let (code, out, err) = compare(&[&run.expect("a run").name(), "delay20_mid", "--wide"]);
     assert!(code == 0 && out.contains(", 1 run\n") && out.contains("1, 6"), "{out}{err}");
-    assert!(err.contains("A and B both include 2027"), "{err}");
+    assert!(err.contains(" both include 2027"), "{err}");
     let other = tempfile::tempdir().expect("a folder");
     sweep(other.path(), FIRST, 0, 3, Some(COMPARED));
-    let (code, out, err) = compare(&[FIRST, other.path().to_str().expect("a path")]);
+    let (code, out, err) = compare(&[FIRST, other.path().to_str().expect("a path"), "--wide"]);
     assert!(code == 0 && out.contains("B: results folder "), "{out}{err}");
     assert!(!out.contains("\ndiffer: "), "{out}");
 
     // Nothing in common, nothing there, nothing finished.
-    let commands = [&["compare", "delay*_mid", "delay*_full"][..], &["compare", "delay*_mid", "speed*"]];
+    let commands = [&["compare", "delay*_mid", "baseline"][..], &["compare", "delay*_mid", "speed*"]];
     assert_snapshot!("nothing_to_compare", refusals(results.path(), &commands, 3));
     for run in RunFolder::list(other.path()).expect("runs") {
         edit(&run, |manifest| manifest.status = Status::Running);
@@ -180,12 +182,7 @@ fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
         }
     }
     let (code, out, err) = analyze_in(results.path(), &["compare", "delay20_mid", "delay5_mid"]);
-    assert_eq!(code, 0);
-    assert!(
-        err.lines().count() == 2
-            && err.lines().all(|warning| warning.contains("not compared") && out.contains(warning)),
-        "{err}"
-    );
+    assert_eq!((code, err.as_str()), (0, ""));
     assert_snapshot!("elections_on_one_side", out);
 
     let picture = results.path().join("picture.svg");
@@ -201,13 +198,13 @@ fn a_name_that_is_two_things() {
     let results = tempfile::tempdir().expect("a folder");
     sweep(results.path(), FIRST, 0, 1, Some(&["delay20_mid"]));
     sweep(&results.path().join("delay20_mid"), FIRST, 0, 2, Some(&["delay20_mid"]));
-    let (code, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mid"]);
+    let (code, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mid", "--wide"]);
     assert_eq!(code, 0);
     assert!(out.contains("B: results folder "), "{out}");
     assert_snapshot!("ambiguous_name", without_dir(&err, results.path()));
-    let (_, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mi?"]);
+    let (_, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mi?", "--wide"]);
     assert!(out.contains("B: labels delay20_mi?, 3 runs") && !err.contains("is ambiguous"), "{out}{err}");
-    assert!(err.contains("A and B both include 2027"), "{err}");
+    assert!(err.contains(" both include 2027"), "{err}");
 }
 
 #[test]
@@ -230,7 +227,7 @@ fn pictures_of_comparisons() {
     );
     analyze_in(results.path(), &["compare", "delay5_mid", "delay100_mid", "--plot", path]);
     let picture = Picture::read(&to);
-    for text in ["before the fault", "during the fault", "after the fault", "p99", "runs of A", "runs of B"] {
+    for text in ["before the fault", "during the fault", "after the fault", "p99", "A: delay5_mid", "B: delay100_mid"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     let runs = RunFolder::list(results.path()).expect("runs");
@@ -246,7 +243,7 @@ fn every_name_of_a_sweep_gives_the_same_comparison() {
     let results = tempfile::tempdir().expect("a folder");
     sweep(results.path(), FIRST, 0, 1, Some(&["delay20_mid"]));
     sweep(results.path(), SECOND, 1, 2, Some(&["delay20_mid"]));
-    let compare = |args: &[&str]| analyze_in(results.path(), &[&["compare"], args].concat());
+    let compare = |args: &[&str]| analyze_in(results.path(), &[&["compare", "--format", "csv"], args].concat());
     let (_, out, _) = compare(&[FIRST, SECOND]);
     let (_, again, _) = compare(&[FIRST, SECOND]);
     assert_eq!(out, again);
@@ -257,7 +254,7 @@ fn every_name_of_a_sweep_gives_the_same_comparison() {
     fs::write(&plan, "seed = 2\n").expect("a plan");
     let (manifest, plan) = (manifest.to_str().expect("a path"), plan.to_str().expect("a path"));
     let (code, by_file, err) = compare(&[manifest, plan]);
-    assert_eq!((code, err.as_str(), &by_file), (0, "", &out));
+    assert_eq!((code, &by_file), (0, &out), "{err}");
     assert_eq!(compare(&[FIRST, "latest"]).1, out);
     fs::write(plan, "seed = 3\n").expect("a plan");
     assert_snapshot!(refusal(results.path(), &["compare", FIRST, plan], 3), @"

@@ -205,7 +205,7 @@ fn runs_in_which_the_leader_changed_are_told_apart() {
     let counts: Vec<_> = during.iter().map(|row| (row["runs"].as_u64(), row["leader_changes"].as_u64())).collect();
     assert_eq!(counts, [(Some(1), Some(0)), (Some(1), Some(1))], "{json}");
     let (_, out, _) = analyze_in(results.path(), &["delta", "--pattern", &label]);
-    assert!(out.contains("  ldr  ") && out.contains("\nldr: "), "{out}");
+    assert!(out.contains(&format!("\n{label}  ")) && out.contains(&format!("\n{label}, leader changed  ")), "{out}");
     let to = results.path().join("picture.svg");
     let path = to.to_str().expect("a path");
     analyze_in(results.path(), &["plot", "--kind", "delta", "--pattern", &label, "--output", path]);
@@ -311,9 +311,9 @@ fn a_run_and_the_one_that_it_repeats() {
         manifest.cluster.flags.push("--pre-vote".to_owned());
         manifest.warnings = vec!["a sentence that is too long to stand in a column of a table".to_owned()];
     });
-    let (code, out, err) = analyze_in(results.path(), &["compare", &repeats[1].name()]);
+    let (code, out, err) = analyze_in(results.path(), &["compare", &repeats[1].name(), "--wide"]);
     assert!(code == 0 && err.starts_with("warning: the runs were recorded on different machines"), "{err}");
-    assert!(out.starts_with("No difference was found between A and B"), "{out}");
+    assert!(out.starts_with(&format!("No difference was found between {} and", repeats[0].name())), "{out}");
     let mut lines = out.lines().skip_while(|line| !line.starts_with("A: "));
     assert_eq!(lines.next(), Some(format!("A: {}", repeats[0].name()).as_str()));
     assert_eq!(lines.next(), Some(format!("B: {}", repeats[1].name()).as_str()));
@@ -325,9 +325,12 @@ fn a_run_and_the_one_that_it_repeats() {
     assert_eq!(flag.split_whitespace().skip(1).collect::<Vec<_>>(), ["100", "200"]);
     let switch = out.lines().find(|line| line.starts_with("flags.--pre-vote")).expect("a flag");
     assert!(switch.ends_with(" true"), "{switch}");
-    assert!(!out.contains("data-dir") && out.contains("\nwarnings:\n  A: synthetic run"), "{out}");
+    assert!(
+        !out.contains("data-dir") && out.contains(&format!("\nwarnings:\n  {}: synthetic run", repeats[0].name())),
+        "{out}"
+    );
     assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
-    let (_, again, _) = analyze_in(results.path(), &["compare", &repeats[1].name()]);
+    let (_, again, _) = analyze_in(results.path(), &["compare", &repeats[1].name(), "--wide"]);
     assert_eq!(out, again, "the same runs always give the same intervals");
 
     // By path, against another fault: the exit code is the same.

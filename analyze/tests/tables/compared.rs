@@ -104,7 +104,7 @@ fn too_short_or_too_different_to_tell() {
 
     let rows = compare(&side("a", 20, 220, true), &side("b", 20, 0, false), |_| None);
     assert!(rows.is_empty());
-    insta::assert_snapshot!(overall(&rows), @"cannot tell: the runs have no comparable phase");
+    insta::assert_snapshot!(overall(&rows), @"cannot tell: the runs have no comparable phase, and so no effect in common");
 }
 
 #[test]

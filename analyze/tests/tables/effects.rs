@@ -1,5 +1,6 @@
 //! Effects of faults in runs with known rows, for which every ratio is known.
 
+use analyze::conclusions::answers::Answers;
 use analyze::effects::delta::{self};
 use analyze::load::{Factors, RunInfo};
 use analyze::model::RunAnalysis;
@@ -111,7 +112,7 @@ fn column(table: &DataFrame, name: &str, compared: &str) -> Vec<Option<f64>> {
 }
 
 fn text(runs: &[RunAnalysis]) -> String {
-    text::delta::by_label(&delta::by_label(&model(runs)), false).expect("a table").to_string()
+    text::delta::table(&delta::by_label(&model(runs)), &Answers::default()).to_string()
 }
 
 fn texts(table: &DataFrame, name: &str) -> Vec<String> {
@@ -268,8 +269,8 @@ fn the_noise_floor_is_the_largest_ratio_of_runs_that_should_show_none() {
         [Some(true), Some(false), Some(false)]
     );
     let text = text(&runs);
-    assert!(text.contains("1.05~") && text.contains("11.0 "), "{text}");
-    assert!(text.contains("throughput x1.02, response p50 x1.15"), "{text}");
+    assert!(text.contains("x1.05") && text.contains("x11"), "{text}");
+    assert!(text.contains("normal variation without a fault: median x1.15"), "{text}");
 }
 
 #[test]
@@ -363,11 +364,6 @@ fn what_is_significant_is_corrected_over_the_experiments_of_a_sweep_and_outside_
     let significant: Vec<_> = (0..table.height()).step_by(2).map(|row| significant.get(row)).collect();
     // 2 % is sure but within the 5 % of the null fault; the double is sure; from 1.05 to 4.5 is not.
     assert_eq!(significant, [Some(false), Some(true), Some(false), None], "{p:?} {corrected:?}");
-    let text = text(&runs);
-    assert!(
-        text.contains("1.02~") && text.contains("2.02*") && text.contains("* marks a significant change"),
-        "{text}"
-    );
 }
 
 /// The run with its milliseconds taken for microseconds.

@@ -54,6 +54,15 @@ impl StatusCommand {
     pub fn format(&self) -> StatusFormat {
         self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or(StatusFormat::Table)
     }
+
+    /// Says so if the name of `--output` promises a format, but the file gets the default one.
+    pub fn describe_misleading_output(&self) -> Option<String> {
+        let output = self.output.as_deref()?;
+        if self.shortcuts.resolve(self.format, Some(output)).is_some() {
+            return None;
+        }
+        cli_help::misleading_file_name(output, "a text table")
+    }
 }
 
 /// How a status is written.

@@ -19,6 +19,7 @@ use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::signals;
 use run_folder::RunFolder;
+use terminal_text::Width;
 
 use self::report::Report;
 use self::results::Measured;
@@ -89,7 +90,7 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
     let printed = if typed.json {
         terminal::data(serde_json::to_string_pretty(&report).expect("a report has only string keys"))
     } else {
-        terminal::data(table::format(&report))
+        terminal::data(table::format(&report, Width::for_stdout()))
     };
     report.warnings.iter().for_each(|warning| terminal::line(format_args!("warning: {warning}")));
     let written = typed.hdr.as_ref().map_or(Ok(()), |file| hdr::write(file, &measured));

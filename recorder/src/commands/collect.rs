@@ -27,7 +27,7 @@ pub(crate) fn collect(args: &CollectCommand, credentials: &Credentials) -> Resul
     });
     if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
         let state = if result.is_ok() { "next" } else { "note: partial data was saved; to analyze it, run" };
-        terminal::line(format_args!("{state}: analyze diagnose {}", quoted(&folder.to_string_lossy())));
+        terminal::verbatim(format_args!("{state}: analyze diagnose {}", quoted(&folder.to_string_lossy())));
         return terminal::fail_if_unprinted(result.map(|()| 0), terminal::data(folder.display()));
     }
     if is_new {

@@ -18,6 +18,7 @@ use recorder_system::units;
 use run_folder::manifest::Role;
 use run_folder::shell::quoted;
 use run_folder::{Label, SweepManifest};
+use terminal_text::Width;
 
 use crate::cli::{ClusterKind, Places, TortureCommand};
 use crate::commands::sweep::BETWEEN_RUNS_MS;
@@ -171,7 +172,9 @@ impl RunningTimelines<'_> {
         self.series.end()?;
         let mut printed = Ok(());
         if !self.outcomes.is_empty() {
-            printed = terminal::data(report::table(self.timelines, &self.outcomes, self.commands).trim_end());
+            printed = terminal::data(
+                report::table(self.timelines, &self.outcomes, self.commands, Width::for_stdout()).trim_end(),
+            );
             terminal::line(format_args!(
                 "next: analyze check --dir {} --sweep latest",
                 quoted(&self.series.results().to_string_lossy())

@@ -58,7 +58,7 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
             );
         }
         let original = quoted(&original.dir().to_string_lossy());
-        terminal::line(format_args!("next: analyze compare {original} {}", quoted(&repeated.to_string_lossy())));
+        terminal::verbatim(format_args!("next: analyze compare {original} {}", quoted(&repeated.to_string_lossy())));
     }
     Ok(outcome.code)
 }

@@ -21,6 +21,7 @@ use run_folder::manifest::Role;
 use run_folder::shell::quoted;
 use run_folder::units::Quantity;
 use run_folder::{RunFolder, SweepManifest};
+use terminal_text::Width;
 
 use crate::cli::RunOptions;
 use crate::cli::aim::SearchTarget;
@@ -210,7 +211,7 @@ impl RunningSearch<'_> {
         self.series.end()?;
         let mut printed = Ok(());
         if !self.rows.is_empty() {
-            printed = terminal::data(report::table(self.plan, &self.search, &self.rows));
+            printed = terminal::data(report::table(self.plan, &self.search, &self.rows, Width::for_stdout()));
         }
         for surprise in self.search.surprises() {
             printed = printed.and_then(|()| terminal::data(report::surprise(self.plan.aim, &self.search, &surprise)));

@@ -18,6 +18,7 @@ use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::units;
 use run_folder::output;
 use run_folder::spec::Backend;
+use terminal_text::Width;
 
 use crate::cli::status::{StatusCommand, StatusFormat};
 use crate::cli::values::parse_option;
@@ -30,6 +31,9 @@ const INTERVAL_MS_MIN: u64 = 100;
 
 /// Shows the members' status, and returns the exit code.
 pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u8> {
+    if let Some(problem) = typed.describe_misleading_output() {
+        terminal::line(format_args!("note: {problem}; for a picture, use --format graphviz and convert it with `dot`"));
+    }
     let mut source = match &typed.endpoints {
         Some(endpoints) => Source::Endpoints(EndpointMembers::new(addresses::parse(endpoints)?, credentials)?),
         None => Source::Running(typed.cluster.clone(), credentials.clone()),
@@ -59,8 +63,15 @@ pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u
 fn print(status: &ClusterStatus, typed: &StatusCommand) -> Result<u8> {
     if typed.format() == StatusFormat::Table {
         terminal::line(&status.about);
+        // The table has no row for a leader that was not queried.
+        if let Some(leader) = &status.leader
+            && status.members.iter().all(|row| row.member != *leader)
+        {
+            terminal::line(format_args!("the leader is {leader}"));
+        }
     }
-    write(&text(status, typed.format()).join("\n"), typed.output.as_deref())?;
+    let width = if typed.output.is_some() { Width::FILE } else { Width::for_stdout() };
+    write(&text(status, typed.format(), width).join("\n"), typed.output.as_deref())?;
     for alarm in &status.other_alarms {
         terminal::line(format_args!("alarm {alarm}"));
     }
@@ -85,9 +96,9 @@ fn write(text: &str, file: Option<&Path>) -> Result<()> {
 }
 
 /// Formats the status, line by line.
-fn text(status: &ClusterStatus, format: StatusFormat) -> Vec<String> {
+fn text(status: &ClusterStatus, format: StatusFormat, width: Width) -> Vec<String> {
     match format {
-        StatusFormat::Table => table::lines(status),
+        StatusFormat::Table => table::lines(status, width),
         StatusFormat::Json => vec![serde_json::to_string_pretty(status).expect("a status has only string keys")],
         StatusFormat::Ascii => ascii::lines(status).into_iter().map(|(_, line)| line).collect(),
         StatusFormat::Mermaid => graph::mermaid(status),

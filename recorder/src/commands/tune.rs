@@ -21,6 +21,7 @@ use run_folder::operation::Outcome;
 use run_folder::sample::metric::RAFT_TERM;
 use run_folder::shell::quoted;
 use run_folder::{Label, RunFolder, SweepManifest, reader};
+use terminal_text::Width;
 
 use self::report::Report;
 use self::search::Search;
@@ -199,9 +200,9 @@ impl Tuning<'_> {
         let report = Report::new(self.plan, about, &self.series.manifest.id, &self.tried, held, is_shortest);
         let mut printed = Ok(());
         if !self.tried.is_empty() {
-            printed = terminal::data(if is_json { report.json()? } else { report.text() });
+            printed = terminal::data(if is_json { report.json()? } else { report.text(Width::for_stdout()) });
             let dir = quoted(&self.series.results().to_string_lossy());
-            terminal::line(format_args!("next: analyze plot --dir {dir} --sweep latest --kind timeouts"));
+            terminal::verbatim(format_args!("next: analyze plot --dir {dir} --sweep latest --kind timeouts"));
         }
         let outcome = match end {
             Some(End::Early(ended)) => Ok(ended.code()),

@@ -1,7 +1,9 @@
 //! Prints a description of a run before it starts, and its results afterwards.
 
+use std::io::{self, IsTerminal};
+
 use findings::Quantity;
-use findings::recording::{RunVerdict, judge_run};
+use findings::recording::{RunVerdict, describe_effect, judge_run};
 use findings::text::numbers::counted;
 use findings::text::{self, interference};
 use recorder_system::error::Result;
@@ -13,11 +15,11 @@ use run_folder::{Manifest, RunFolder, RunSpec};
 use crate::launch::progress::SweepProgress;
 use crate::ui::terminal;
 
-/// The line of a run in a sweep names each fault, unless there are more.
-const FAULTS_NAMED: usize = 4;
 /// Findings of more, in a run and its baselines together, would take seconds and over 100 MB.
 /// `analyze verdict` has them for any run.
 const OPERATIONS_MAX: u64 = 5_000_000;
+/// The line of a larger run would keep the next one waiting.
+const LINE_OPERATIONS_MAX: u64 = 4 * OPERATIONS_MAX;
 
 /// Prints what was recorded: the folder on standard output, everything else on standard error.
 pub(crate) fn print_result(folder: &RunFolder) -> Result<()> {
@@ -92,13 +94,13 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     findings.retain(|finding| {
         has_fault || finding.is_harm() || !finding.quantity.is_about_requests() || finding.quantity.is_app()
     });
-    text::aligned(&[text::lines(&findings), headline.lines].concat()).into_iter().for_each(terminal::line);
+    terminal::table(&text::titled(&[text::lines(&findings), headline.lines].concat()));
     load.into_iter().for_each(terminal::line);
     if let Some(caveat) = imitation_caveat(&manifest.spec.workload) {
         terminal::line(format_args!("  simulated clients: {caveat}"));
     }
     if has_latency {
-        terminal::line(format_args!("  run {hint} to also check consistency, elections, recovery and disks"));
+        terminal::line(format_args!("run {hint} to also check consistency, elections, recovery and disks"));
     }
     for note in notes {
         terminal::line(format_args!("note: {note}"));
@@ -118,43 +120,34 @@ fn totals(manifest: &Manifest) -> String {
     )
 }
 
-/// Prints one line about a recorded run of a sweep, on standard error.
+/// Prints one line about a recorded run of a sweep, and the warnings that no earlier run had, on standard error.
 pub(crate) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepProgress) -> Result<()> {
     let manifest = folder.manifest()?;
-    let rate = manifest.generator.as_ref().map_or(0.0, |generator| generator.achieved_rate_per_s);
-    let mut line = format!("{} {}: {rate:.0} ops/s over the whole run", sweep_progress.numbered(), manifest.spec.label);
-    let disturbed = interference::describe(&manifest).map_or(String::new(), |load| format!("; disturbed: {load}"));
-    let events = run_folder::reader::faults(folder)?;
-    let (faults, warnings) = (manifest.spec.faults().count(), manifest.warnings.len());
-    if faults > FAULTS_NAMED {
-        let warnings = if warnings > 0 {
-            format!(", {} in the run's manifest.json", counted(warnings as u64, "warning"))
-        } else {
-            String::new()
-        };
-        terminal::line(format_args!(
-            "{line}; {faults} faults confirmed{warnings}{disturbed} ({})",
-            sweep_progress.outlook()
-        ));
-        return Ok(());
+    let effect = if manifest.rows.operations <= LINE_OPERATIONS_MAX {
+        describe_effect(folder, &manifest)?
+    } else {
+        totals(&manifest)
+    };
+    let mut line = format!("{} {}: {effect}", sweep_progress.numbered(), manifest.spec.label);
+    let load = interference::describe(&manifest);
+    if load.is_some() {
+        line += "; disturbed";
     }
-    for (number, fault) in manifest.spec.faults().enumerate() {
-        let own = || events.iter().filter(|event| event.number.unwrap_or(0) == number as i64);
-        let mut targets: Vec<_> = own().map(|event| manifest.member_name(event.target as usize)).collect();
-        targets.dedup();
-        let role = own().next().map(|event| event.role.clone()).unwrap_or_default();
-        // Parts of a fault between two moves may be too short to be judged, and none of a finished run is refuted.
-        let judged = if own().any(|event| event.confirmed == Some(true)) {
-            "confirmed"
-        } else {
-            "in force without a confirmed effect"
-        };
-        line += &format!("; {} on {}{} {judged}", fault.in_words(), targets.join(", "), in_brackets(&role));
+    if !manifest.warnings.is_empty() {
+        line += &format!("; {}", counted(manifest.warnings.len() as u64, "warning"));
     }
-    for warning in &manifest.warnings {
-        line += &format!("; warning: {warning}");
+    // A terminal shows the time while the next run records.
+    if !io::stderr().is_terminal() {
+        line += &format!(" ({})", sweep_progress.outlook());
     }
-    terminal::line(format_args!("{line}{disturbed} ({})", sweep_progress.outlook()));
+    terminal::line(line);
+    let idle_fault = text::fault::idle_caveat(&run_folder::reader::faults(folder)?);
+    if let Some(caveat) = idle_fault {
+        terminal::line(format_args!("warning: {caveat}"));
+    }
+    for warning in load.iter().chain(&manifest.warnings) {
+        terminal::line_once_per_wording(&format!("warning: {warning}"));
+    }
     Ok(())
 }
 

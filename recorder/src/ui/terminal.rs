@@ -6,6 +6,9 @@ use std::path::Path;
 
 use recorder_system::error::{Error, Result};
 use recorder_system::reporter::Event;
+use terminal_text::{TextTable, Width, wrap_message};
+
+use super::once;
 
 /// Returns the columns and rows of the terminal behind `stream`, or defaults if it is not a terminal.
 pub fn size_of(stream: impl std::os::fd::AsFd) -> (usize, usize) {
@@ -13,10 +16,39 @@ pub fn size_of(stream: impl std::os::fd::AsFd) -> (usize, usize) {
         .map_or((80, 24), |(width, height)| (usize::from(width.0), usize::from(height.0)))
 }
 
-/// Prints a line on standard error.
+/// Prints a line on standard error. In a terminal, it wraps at words.
 pub fn line(text: impl std::fmt::Display) {
+    verbatim(wrap_message(&text.to_string(), Width::for_stderr()));
+}
+
+/// Prints a line on standard error without wrapping it, as a command needs.
+pub fn verbatim(text: impl std::fmt::Display) {
     // In one piece, which other output cannot come into.
     let _ = std::io::stderr().write_all(format!("{text}\n").as_bytes());
+}
+
+/// Prints a table on standard error.
+pub fn table(table: &TextTable) {
+    let text = table.render(Width::for_stderr());
+    if !text.is_empty() {
+        verbatim(text.trim_end());
+    }
+}
+
+/// As [`line`], unless an earlier run of the same series has printed it. Returns whether it is new.
+pub fn line_once(text: &str) -> bool {
+    let is_new = once::insert(text);
+    if is_new {
+        line(text);
+    }
+    is_new
+}
+
+/// As [`line_once`], for messages that differ from run to run only in their numbers. The first one stands for all.
+pub fn line_once_per_wording(text: &str) {
+    if once::insert(&text.replace(|character: char| character.is_ascii_digit() || character == '.', "")) {
+        line(text);
+    }
 }
 
 /// Prints an error on standard error, in the format of all commands.
@@ -28,8 +60,8 @@ pub fn error(error: &Error) {
 pub fn report(event: Event<'_>) {
     match event {
         Event::Status(text) => line(text),
-        Event::Note(text) => line(format_args!("note: {text}")),
-        Event::Warning(text) => line(format_args!("warning: {text}")),
+        Event::Note(text) => _ = line_once(&format!("note: {text}")),
+        Event::Warning(text) => _ = line_once(&format!("warning: {text}")),
         Event::Error(failure) => error(failure),
     }
 }

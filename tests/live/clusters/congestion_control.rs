@@ -83,7 +83,10 @@ fn runs_are_compared_only_with_the_same_algorithm() {
     }
     let [cubic, reno] = ["cubic", "reno"].map(|label| Recorded::labelled(&place.results(), label));
     let compared = run(place.analyze("compare").arg(cubic.folder.dir()).arg(reno.folder.dir())).expect_code(0);
-    assert!(compared.stdout.contains("congestion control is cubic in A, and reno in B"), "{}", compared.stdout);
+    let text = compared.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    let expected =
+        format!("congestion control is cubic in {}, and reno in {}", cubic.folder.name(), reno.folder.name());
+    assert!(text.contains(&expected), "{text}");
 
     // What was measured counts, not what was requested.
     let mut manifest = cubic.manifest;

@@ -164,7 +164,7 @@ fn a_run_is_reproduced_from_its_manifest() {
     spec.fault.as_mut().unwrap().mechanism = Some(serde_json::from_value(used.into()).unwrap());
     assert_eq!(second.spec, spec, "the same run, by the mechanism that was used");
     let compared = run(&mut place.analyze(&format!("compare {}", again.stdout.trim()))).expect_code(0);
-    for part in ["original", "agree", "response_due_p50_ms", "differences in settings", "fault.mechanism"] {
+    for part in ["original", "agree", "median", "differences in settings", "fault.mechanism"] {
         assert!(compared.stdout.contains(part), "no {part:?} in {}", compared.stdout);
     }
     assert_eq!(second.reproduces.as_deref(), Some(folders[0].name().as_str()));

@@ -1,9 +1,9 @@
-//! Chooses the statements about an experiment, and their order. Each is one sentence. The first four are the headline, and
-//! the others go into the lines below it.
+//! Chooses the statements about an experiment, and their order. The first four are the headline, and the others go into the
+//! lines below it.
 
 use std::collections::BTreeSet;
 
-use super::action::ActionEffect;
+use super::action::{ActionEffect, ActionOutcome};
 use super::caveats::{self, Caveat};
 use super::groups::WhoWasHurt;
 use super::interference::Disturbance;
@@ -11,15 +11,15 @@ use super::measurement::Measurement;
 use super::relevance::{distinct_harms, is_implied, is_part_of_recovery, undecided};
 use super::survival::Survival;
 use super::variants::{self, Comparison};
-use super::{Basis, Evidence, all_clear};
+use super::{Basis, Evidence, RunContext, all_clear};
 use crate::judge::design::group;
-use crate::judge::{Answer, Assessment, Finding, Harm, StretchFindings};
+use crate::judge::{Answer, Finding, Harm, StretchFindings};
 use crate::observe::flow::Backlog;
 use crate::observe::stretches::StretchTime;
 use crate::observe::{MARGIN, Quantity};
 
-/// The most sentences of a headline.
-pub(crate) const SENTENCES_MAX: usize = 4;
+/// The most statements of a headline.
+pub(crate) const STATEMENTS_MAX: usize = 4;
 /// The most harms in one sentence.
 const HARMS_MAX: usize = 2;
 /// A smaller share of requests that outlasted the fault is not mentioned: a constant delay moves some past its end.
@@ -42,6 +42,8 @@ pub(crate) enum Statement<'a> {
     PinnedClients(&'a Finding, Option<&'a StretchTime>),
     WhoWasHurt(WhoWasHurt<'a>),
     Action(ActionEffect<'a>),
+    /// A fault on the leader did harm, and this finding shows that no other member took over.
+    LeaderStayed(&'a Finding),
     Outage(&'a Finding),
     Disturbance(Disturbance),
     Backlog(BacklogClaim<'a>),
@@ -91,20 +93,23 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
 
     let (mut statements, later_incidents) = incidents(&findings, &harms);
     let marks_doubts = all_clear.is_none() && doubtful.is_empty();
+    let mut action = ActionEffect::find(&assessment.stretches);
+    let other_stretch = if action.is_none() { other_stretch(&assessment.stretches, &measurement) } else { None };
+    // Whether a remedy helped matters more than the short time in which it acted.
+    statements.extend(action.take_if(|action| action.outcome != ActionOutcome::Untested).map(Statement::Action));
     statements.push(Statement::Measurement { measurement: measurement.clone(), marks_doubts });
-    statements.extend(pinned_clients(assessment));
+    statements.extend(pinned_clients(evidence));
     statements.extend((!doubtful.is_empty()).then_some(Statement::Doubt(doubtful)));
     statements.extend(WhoWasHurt::find(&findings).map(Statement::WhoWasHurt));
     statements.extend(remarks(&findings, &[Quantity::Alerts]));
-    let action = ActionEffect::find(&assessment.stretches).map(Statement::Action);
-    let other_stretch = if action.is_none() { other_stretch(&assessment.stretches, &measurement) } else { None };
-    statements.extend(action);
+    statements.extend(action.map(Statement::Action));
     statements.extend(find(&harms, Quantity::GapDuring).map(Statement::Outage));
     statements.extend(find(&harms, Quantity::LongestGap).map(Statement::Outage));
     // It follows the harm that it may explain.
     let mut disturbance = Disturbance::find(evidence);
     statements.extend(disturbance.take_if(|found| found.is_about_requests()).map(Statement::Disturbance));
     statements.extend(other_stretch);
+    statements.extend(leader_stayed(evidence, &findings, &harms).map(Statement::LeaderStayed));
     let mut further = further_harms(later_incidents, &harms).into_iter();
     statements.extend(further.next());
     statements.extend(disturbance.map(Statement::Disturbance));
@@ -129,13 +134,39 @@ fn find<'a>(findings: &[&'a Finding], quantity: Quantity) -> Option<&'a Finding>
     findings.iter().copied().find(|finding| finding.quantity == quantity)
 }
 
-fn pinned_clients(assessment: &Assessment) -> Option<Statement<'_>> {
+/// Returns the finding that the leader did not change, if a fault on it harmed requests.
+fn leader_stayed<'a>(evidence: &Evidence<'_>, findings: &[&'a Finding], harms: &[&Finding]) -> Option<&'a Finding> {
+    let was_leader_hit = !evidence.runs.is_empty() && evidence.runs.iter().all(hits_leader);
+    let has_harm = harms.iter().any(|harm| harm.quantity.is_about_requests());
+    // A re-election has its own statement.
+    let has_election = find(harms, Quantity::Reelections).is_some();
+    let changes = find(findings, Quantity::LeaderChanges)?;
+    let has_stayed = matches!(changes.answer, Answer::Unchanged { .. });
+    (was_leader_hit && has_harm && has_stayed && !has_election).then_some(changes)
+}
+
+fn hits_leader(run: &RunContext<'_>) -> bool {
+    let spec = &run.manifest.spec;
+    !spec.is_control() && spec.has_fault() && run.faults.iter().any(|event| event.role == "leader")
+}
+
+/// Whether the slowest member's clients got less than half of an even share of the throughput.
+fn is_far_behind(pinned: &Finding, findings: &[&Finding], members: usize) -> bool {
+    let total = find(findings, Quantity::Throughput).and_then(|total| total.level.as_ref());
+    pinned.level.as_ref().zip(total).is_none_or(|(own, total)| 2.0 * own.value * (members as f64) < total.value)
+}
+
+fn pinned_clients<'a>(evidence: &'a Evidence<'_>) -> Option<Statement<'a>> {
+    let assessment = evidence.assessment;
     let stretch = StretchFindings::worst_pinned(&assessment.stretches).map(|(stretch, _)| stretch);
     let findings = &stretch.map_or(&assessment.findings, |stretch| &stretch.findings).iter().collect::<Vec<_>>();
     let pinned = find(findings, Quantity::PinnedThroughput)?;
     let is_like_total = find(findings, Quantity::Throughput)
         .is_some_and(|total| total.is_harm() && pinned.severity() <= MARGIN * total.severity());
-    let may_be_hurt = all_clear::points_to_harm(pinned) || pinned.reference.is_none();
+    let members = evidence.runs.first().map_or(1, |run| run.manifest.cluster.members.len());
+    // Even in a healthy cluster, some member is the slowest.
+    let stands_out = !matches!(evidence.basis, Basis::Whole(_)) || is_far_behind(pinned, findings, members);
+    let may_be_hurt = all_clear::points_to_harm(pinned) || (pinned.reference.is_none() && stands_out);
     (pinned.level.is_some() && may_be_hurt && !is_like_total)
         .then(|| Statement::PinnedClients(pinned, stretch.map(|stretch| &stretch.time)))
 }

@@ -26,6 +26,7 @@ use run_folder::phases::Phase;
 use crate::judge::NOISE_FLOOR_MIN;
 
 pub use curves::{CURVES_MAX, FEW_EXPERIMENTS, assign_sections, group_curves, is_clearest_by_strength};
+pub(crate) use factors::family;
 pub use factors::{BaselineKey, Condition, ExternalMember, Factors, Setup};
 pub use names::{
     ExperimentName, describe_differences, describe_unused_baseline, flatten_json, name_experiments, with_details,

@@ -409,6 +409,11 @@ impl Quantity {
         APP_MEASURES.iter().find(|(_, own)| *own == self).map(|(app, _)| *app)
     }
 
+    /// The inverse of [`Self::for_app`]; any other quantity stays as it is.
+    pub(crate) fn for_recorder(self) -> Self {
+        APP_MEASURES.iter().find(|(app, _)| *app == self).map_or(self, |(_, own)| *own)
+    }
+
     /// Returns the same measure of a stretch.
     pub(crate) fn for_stretch(self) -> Option<Self> {
         STRETCH_MEASURES.iter().find(|(_, whole)| *whole == self).map(|(stretch, _)| *stretch)
@@ -420,7 +425,7 @@ impl Quantity {
     }
 
     /// Whether harm in it is an incident, which matters more than any failure or slowness of the recorder's requests.
-    pub(crate) fn is_incident(self) -> bool {
+    pub fn is_incident(self) -> bool {
         self < Self::Failed
     }
 

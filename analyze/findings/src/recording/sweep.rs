@@ -4,19 +4,18 @@
 use std::collections::BTreeSet;
 
 use run_folder::Manifest;
-use run_folder::manifest::Role;
 
 use super::Recording;
-use crate::claims::{Basis, Evidence, RunContext};
+use crate::claims::{Basis, Evidence, RunContext, is_all_clear};
 use crate::judge::design::{
     Design, Elections, ExperimentName, PhaseValues, Pooling, RatioTo, RunFacts, RunId, assign_sections,
     is_clearest_by_strength, name_experiments,
 };
 use crate::judge::overview::Experiment;
-use crate::judge::variants::Variant;
-use crate::judge::{Assessment, Finding, Harm, Reference, pool_baselines};
+use crate::judge::{AbsentRun, Assessment, Finding, JudgedExperiment, Reference, pool_baselines};
 use crate::observe::{Observations, Quantity};
 use crate::text::fault::describe_faults;
+use crate::text::summary::Summary;
 use crate::text::{self, Headline, Subject, interference};
 
 /// What the recorder says about a run or an experiment.
@@ -60,26 +59,20 @@ impl Sweep {
         is_clearest_by_strength(self.runs.iter().map(|run| &run.factors))
     }
 
-    /// Returns the rows of [`text::overview::tables`].
-    pub fn experiments(&self) -> Vec<(Experiment, Harm)> {
-        let groups = self.design.groups(Pooling::Repeats);
-        groups.iter().map(|repeats| (self.experiment(repeats), Harm::new(&self.assess(repeats).findings))).collect()
-    }
-
-    /// Returns the name and the headline of each experiment with a fault that shows harm, or possible harm, the worst first.
-    /// The findings lack wrong answers and recovery, so they cannot show that there was none.
-    pub fn headlines(&self) -> Vec<(String, String)> {
-        let experiments = self.groups(Pooling::Repeats, Role::Experiment);
-        let mut verdicts: Vec<_> = experiments
-            .filter(|repeats| self.runs[repeats[0]].factors.fault.is_some())
-            .map(|repeats| {
-                let assessment = self.assess(&repeats).among_repeats(self.design.count_repeats(repeats[0]));
-                (self.experiment(&repeats).name(), self.verdict(&repeats, assessment, None))
-            })
-            .filter(|(_, verdict)| verdict.findings.iter().any(Finding::may_be_harm))
-            .collect();
-        verdicts.sort_by_key(|(_, verdict)| Harm::new(&verdict.findings));
-        verdicts.into_iter().map(|(name, verdict)| (name, verdict.headline.text)).collect()
+    /// Summarises the runs. Their findings lack wrong answers and recovery, so it speaks only of harm to requests.
+    pub fn summary(&self, absent: &[AbsentRun]) -> Summary {
+        let experiments = self.design.groups(Pooling::Repeats).into_iter().map(|repeats| {
+            let assessment = self.assess(&repeats).among_repeats(self.design.count_repeats(repeats[0]));
+            JudgedExperiment {
+                experiment: self.experiment(&repeats),
+                is_all_clear: is_all_clear(&assessment),
+                findings: assessment.findings,
+                kind: self.runs[repeats[0]].kind,
+                manifests: self.map(&repeats, |run| &run.manifest),
+                observations: self.map(&repeats, Recording::observe_as_variant),
+            }
+        });
+        Summary::new(&experiments.collect::<Vec<_>>(), absent)
     }
 
     /// Judges the run with this manifest by itself.
@@ -107,18 +100,6 @@ impl Sweep {
         }
     }
 
-    /// Compares the experiments without a fault, if there are several.
-    pub fn benchmark_headline(&self) -> Option<String> {
-        let experiments = self.groups(Pooling::Experiment, Role::Experiment);
-        let variants = experiments.filter(|runs| self.runs[runs[0]].factors.fault.is_none()).map(|runs| Variant {
-            name: self.names[runs[0]].to_string(),
-            runs: self.map(&runs, Recording::observe_as_variant),
-            is_saturated: runs.iter().any(|&run| self.runs[run].manifest.is_client_saturated()),
-            ..Variant::default()
-        });
-        text::benchmark_headline(&Vec::from_iter(variants))
-    }
-
     /// Returns what limits comparisons between the runs.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         let different_loads = text::load::describe_differences(self.runs.iter().map(|run| &run.manifest));
@@ -135,20 +116,6 @@ impl Sweep {
         self.runs.iter().enumerate().find_map(|(id, run)| {
             interference::distant_baselines(&run.manifest, &self.map(&self.used_baselines(&[id]), |run| &run.manifest))
         })
-    }
-
-    /// Returns the labels of the controls that show harm.
-    pub fn harmed_controls(&self) -> Vec<&str> {
-        let harmed = self
-            .groups(Pooling::Repeats, Role::Control)
-            .filter(|runs| self.assess(runs).findings.iter().any(Finding::is_harm));
-        let mut labels = Vec::from_iter(harmed.map(|runs| self.names[runs[0]].label.as_str()));
-        labels.dedup();
-        labels
-    }
-
-    fn groups(&self, pooling: Pooling, role: Role) -> impl Iterator<Item = Vec<RunId>> {
-        self.design.groups(pooling).into_iter().filter(move |runs| self.runs[runs[0]].factors.role == role)
     }
 
     fn map<'a, T>(&'a self, runs: &[RunId], read: impl Fn(&'a Recording) -> T) -> Vec<T> {

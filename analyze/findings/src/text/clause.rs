@@ -1,7 +1,7 @@
 //! Renders one finding as a clause: what happened, when, and why.
 
 use super::numbers::{self, counted, times};
-use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads, watchers, when};
+use super::phrases::{in_runs, main_reason, quantity_name, recorded, since_restart, stale_reads, watchers, when};
 use super::{Subject, app, enumerate};
 use crate::judge::{Finding, Level};
 use crate::observe::Quantity;
@@ -117,7 +117,10 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         Quantity::GapDuring if is_app => format!("no {request} succeeded for {longest} during the {}", subject.noun),
         Quantity::GapDuring => format!("no write was acknowledged for {longest} during the {}", subject.noun),
         measure if level.has_failed_early() => {
-            format!("too many {request}s failed{when} to give a {}", measure.title())
+            format!(
+                "too many {request}s failed{when} to give their {}",
+                quantity_name(measure).trim_start_matches("the ")
+            )
         }
         Quantity::P90 | Quantity::Median if level.count() == 1 => format!("the only {request}{when} took {change}"),
         Quantity::P90 if level.count() < FEW => format!("the slowest of {} {request}s took {change}", level.count()),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::numbers::counted;
+use super::phrases::quantity_name;
 use super::{enumerate, join};
 use crate::judge::{Answer, Doubt, Finding};
 use crate::observe::Quantity;
@@ -78,8 +79,8 @@ pub(super) fn uncertain_because(finding: &Finding) -> String {
 
 /// Qualifies measured numbers that may be harm. The first gives the reason.
 pub(super) fn doubtful_change(findings: &[&Finding]) -> String {
-    let titles: Vec<_> = findings.iter().map(|finding| finding.quantity.title()).collect();
-    let change = format!("the change in {}", enumerate(&titles, titles.len()));
+    let names: Vec<_> = findings.iter().map(|finding| quantity_name(finding.quantity)).collect();
+    let change = format!("the change in {}", enumerate(&names, names.len()));
     match findings[0].answer {
         Answer::CannotTell { doubt: doubt @ Doubt::SmallShift, .. } => doubt.as_str().to_owned(),
         Answer::CannotTell { doubt: Doubt::FailedBefore, .. } => {
@@ -121,8 +122,8 @@ pub(super) fn reason_clause(doubt: Doubt) -> &'static str {
 
 /// Returns the clause that qualifies an absence of harm. `noun` is `change` or `difference`.
 pub(super) fn not_ruled_out(noun: &str, quantities: &BTreeSet<Quantity>) -> String {
-    let titles: Vec<_> = quantities.iter().map(|quantity| quantity.title()).collect();
-    format!("there is not enough data to rule out a {noun} in {}", join(&titles, 3, "or"))
+    let names: Vec<_> = quantities.iter().copied().map(quantity_name).collect();
+    format!("there is not enough data to rule out a {noun} in {}", join(&names, 3, "or"))
 }
 
 #[cfg(test)]

@@ -8,8 +8,8 @@ use run_folder::spec::{
 };
 use run_folder::{FaultEvent, Manifest};
 
-use super::capitalized;
 use super::numbers::{counted, value};
+use super::{capitalized, stretches};
 use crate::claims::caveats::idle_fault;
 use crate::observe::Unit;
 
@@ -38,6 +38,26 @@ pub fn describe_faults(manifest: &Manifest, events: &[FaultEvent]) -> String {
         faults.push(counted(others.len() as u64, "more fault"));
     }
     faults.join(", plus ") + suffix + &time_in_force(manifest, events).unwrap_or_default()
+}
+
+/// As [`describe_faults`], for all strengths of the first fault, as in `packet loss on a follower`.
+pub(super) fn describe_without_strength(manifest: &Manifest) -> String {
+    let mut faults = manifest.spec.faults();
+    let first = faults.next().map(|fault| {
+        let relay = if fault.mechanism == Some(Mechanism::Relay) { " through a relay" } else { "" };
+        let shape = if fault.shape == Shape::Step { String::new() } else { format!(" ({})", fault.shape) };
+        let target = target(fault, manifest, None);
+        let place = narrowed_traffic(fault, &target, manifest, None).unwrap_or(target);
+        format!("{} on {place}{shape}{relay}", stretches::noun(fault.effect))
+    });
+    first.into_iter().chain(faults.map(|fault| describe(fault, manifest, None))).collect::<Vec<_>>().join(", plus ")
+}
+
+/// Whether a run's faults last from its start to its end.
+pub(super) fn is_whole_run(manifest: &Manifest) -> bool {
+    let mut faults = manifest.spec.faults();
+    manifest.imported.is_none()
+        && faults.all(|fault| fault.at_ms == 0 && fault.for_ms.is_none() && !fault.effect.is_maintenance())
 }
 
 /// Says how much of the phase `during` had a fault, if pulses or separate faults leave gaps in it.
@@ -93,8 +113,7 @@ pub(super) fn describe_idle(event: &FaultEvent) -> String {
 /// Describes one fault of a run: its strength, its target, and whatever narrows it.
 pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEvent>) -> String {
     let target = target(fault, manifest, event);
-    let link = fault.peer.as_ref().map(|peer| link(fault, &target, &describe_peer(peer, manifest, event)));
-    let traffic = link.or_else(|| traffic(fault, &target));
+    let traffic = narrowed_traffic(fault, &target, manifest, event);
     let place = traffic.as_ref().unwrap_or(&target);
     let length = fault.for_ms.map_or(String::new(), |ms| format!(" for {}", time(ms * 1000)));
     let severity = fault.effect.severity().unwrap_or(0.0);
@@ -130,6 +149,17 @@ pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEven
             time(off_ms * 1000)
         ),
     }
+}
+
+/// Describes the link or the traffic that a fault is limited to.
+fn narrowed_traffic(
+    fault: &FaultSpec,
+    target: &str,
+    manifest: &Manifest,
+    event: Option<&FaultEvent>,
+) -> Option<String> {
+    let link = fault.peer.as_ref().map(|peer| link(fault, target, &describe_peer(peer, manifest, event)));
+    link.or_else(|| traffic(fault, target))
 }
 
 /// A task may last milliseconds or minutes, which decides what a share of its requests means.

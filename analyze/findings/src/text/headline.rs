@@ -1,13 +1,14 @@
-//! Words the statements about an experiment, one in a sentence.
+//! Words the statements about an experiment. Each takes one sentence, except the measurement, which may take two.
 
 use super::clause::{clause, starts_with_name};
 use super::doubts::{doubtful_change, not_ruled_out, uncertain_because};
 use super::measurement::MeasurementWording;
 use super::numbers::{self, counted};
 use super::phrases::in_runs;
-use super::{Subject, app, capitalized, fault, interference, join_clauses, split, stretches, variants};
+use super::{Subject, app, capitalized, fault, interference, join_clauses, load, split, stretches, variants};
 use crate::claims::caveats::Caveat;
-use crate::claims::headline::{BacklogClaim, SENTENCES_MAX, Statement, statements};
+use crate::claims::headline::{BacklogClaim, STATEMENTS_MAX, Statement, statements};
+use crate::claims::measurement::Measurement;
 use crate::claims::{Basis, Evidence};
 use crate::judge::Finding;
 use crate::observe::Unit;
@@ -17,7 +18,7 @@ use crate::observe::outage::OutageContext;
 /// What is said about an experiment, besides the lines of its findings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Headline {
-    /// At most four sentences.
+    /// At most five sentences.
     pub text: String,
     /// The title and the text of each stretch, and of the statements for which the sentences have no room.
     pub lines: Vec<(&'static str, String)>,
@@ -28,8 +29,8 @@ impl Headline {
     pub fn new(evidence: &Evidence<'_>, subject: Subject<'_>) -> Self {
         let narrator = Narrator { evidence, subject };
         let statements = statements(evidence);
-        let (first, rest) = statements.split_at(statements.len().min(SENTENCES_MAX));
-        let sentences = first.iter().enumerate().map(|(index, statement)| narrator.sentence(statement, index == 0));
+        let (first, rest) = statements.split_at(statements.len().min(STATEMENTS_MAX));
+        let sentences = first.iter().enumerate().map(|(index, statement)| narrator.sentences(statement, index == 0));
         let mut lines = stretches::lines(&evidence.assessment.stretches, narrator.measurement_wording());
         lines.extend(rest.iter().filter_map(|statement| Some((line_title(statement)?, narrator.clause(statement)))));
         Self { text: sentences.collect::<Vec<_>>().join(" "), lines }
@@ -41,6 +42,7 @@ fn line_title(statement: &Statement<'_>) -> Option<&'static str> {
     Some(match statement {
         Statement::WhoWasHurt(_) => "who was hurt",
         Statement::Action(_) => "action",
+        Statement::LeaderStayed(_) => "leader",
         Statement::Outage(_) => "outage",
         Statement::Disturbance(_) => "other programs",
         Statement::Backlog(_) => "backlog",
@@ -57,8 +59,16 @@ struct Narrator<'a> {
 }
 
 impl Narrator<'_> {
-    fn sentence(&self, statement: &Statement<'_>, is_first: bool) -> String {
-        let clause = self.clause(statement);
+    fn sentences(&self, statement: &Statement<'_>, is_first: bool) -> String {
+        let (clause, rest) = match statement {
+            Statement::Measurement { measurement, marks_doubts } => self.measurement(measurement, *marks_doubts),
+            _ => (self.clause(statement), None),
+        };
+        let rest = rest.map(|rest| format!(" {}.", capitalized(&rest))).unwrap_or_default();
+        self.sentence(statement, &clause, is_first) + &rest
+    }
+
+    fn sentence(&self, statement: &Statement<'_>, clause: &str, is_first: bool) -> String {
         match statement {
             _ if is_first => format!("{}, {clause}.", self.setting()),
             Statement::Measurement { .. } if self.has_app() => format!("At etcd itself, {clause}."),
@@ -68,17 +78,34 @@ impl Narrator<'_> {
             Statement::Findings(findings) if starts_with_name(findings[0]) => format!("{clause}."),
             Statement::Suspect(finding) if starts_with_name(finding) => format!("{clause}."),
             Statement::Comparison(comparison) => variants::sentence(comparison),
-            _ => format!("{}.", capitalized(&clause)),
+            _ => format!("{}.", capitalized(clause)),
         }
     }
 
     fn setting(&self) -> String {
-        match self.evidence.basis {
+        let setting = match self.evidence.basis {
             Basis::Fault => format!("With {}", self.subject.fault),
             Basis::Thirds | Basis::Whole(None) => "Without an injected fault".to_owned(),
             Basis::Whole(Some(experiment)) => format!("In the experiment {experiment}, which had no fault"),
             Basis::Untimed => "Over the whole run".to_owned(),
+        };
+        match self
+            .evidence
+            .runs
+            .first()
+            .and_then(|run| load::describe_conditions(&run.manifest.spec.cluster.conditions))
+        {
+            Some(conditions) => format!("{setting}, on a cluster with {conditions}"),
+            None => setting,
         }
+    }
+
+    /// Returns the clauses of the first sentence of a measurement, and of the second.
+    fn measurement(&self, measurement: &Measurement<'_>, marks_doubts: bool) -> (String, Option<String>) {
+        let (first, rest) = MeasurementWording { marks_doubts, ..self.measurement_wording() }.sentences(measurement);
+        let Some(time) = measurement.stretch else { return (first, rest) };
+        let worst = if measurement.has_failures() { "failures were most frequent" } else { "clients fared worst" };
+        (format!("{worst} {}: {first}", stretches::circumstances(time)), rest)
     }
 
     fn has_fault(&self) -> bool {
@@ -104,22 +131,12 @@ impl Narrator<'_> {
         match statement {
             Statement::Findings(findings) => self.findings(findings.iter().copied()),
             Statement::AppSurvived(survival) => app::survival(survival),
-            Statement::Measurement { measurement, marks_doubts } => {
-                let numbers = MeasurementWording { marks_doubts: *marks_doubts, ..self.measurement_wording() };
-                match measurement.stretch {
-                    Some(time) => {
-                        let worst = if measurement.has_failures() {
-                            "failures were most frequent"
-                        } else {
-                            "clients fared worst"
-                        };
-                        format!("{worst} {}: {}", stretches::time(time), numbers.describe(measurement))
-                    }
-                    None => numbers.describe(measurement),
-                }
+            Statement::Measurement { measurement, .. } => self.measurement_wording().describe(measurement),
+            Statement::LeaderStayed(changes) => {
+                format!("the leader was not replaced{}", in_runs(changes.runs, changes))
             }
             Statement::PinnedClients(finding, stretch) => {
-                let when = stretch.map(|time| format!("{}, ", stretches::time(time))).unwrap_or_default();
+                let when = stretch.map(|time| format!("{}, ", stretches::circumstances(time))).unwrap_or_default();
                 let doubt = if finding.is_harm() || finding.reference.is_none() { "" } else { " (possibly by chance)" };
                 format!(
                     "{when}{}{doubt}; slow clients send fewer requests, so the totals understate their waits",
@@ -137,11 +154,9 @@ impl Narrator<'_> {
             Statement::Backlog(claim) => self.backlog(claim),
             Statement::OtherStretch(measurement) => {
                 let numbers = MeasurementWording { has_references: false, ..self.measurement_wording() };
-                format!(
-                    "{}, {}",
-                    measurement.stretch.map(stretches::time).unwrap_or_default(),
-                    numbers.describe(measurement)
-                )
+                let time = measurement.stretch.map(stretches::circumstances).unwrap_or_default();
+                // Its line has the other numbers.
+                format!("{time}, {}", numbers.sentences(measurement).0)
             }
             Statement::Suspect(finding) => {
                 format!("{}, but this may be chance, {}", self.findings([*finding]), uncertain_because(finding))

@@ -5,6 +5,7 @@ use run_folder::interference::{Episode, Interference, Resource};
 
 use super::enumerate;
 use super::numbers::counted;
+use super::phrases::quantity_name;
 use crate::claims::Evidence;
 use crate::claims::caveats::minutes_to_distant_baselines;
 use crate::claims::interference::Disturbance;
@@ -65,10 +66,10 @@ pub(super) fn clause(disturbance: &Disturbance, evidence: &Evidence<'_>) -> Stri
     let load = describe_runs(&evidence.manifests(), "run").unwrap_or_default();
     match disturbance {
         Disturbance::PossibleCause(quantities) => {
-            let titles: Vec<_> = quantities.iter().map(|quantity| quantity.title()).collect();
+            let names: Vec<_> = quantities.iter().copied().map(quantity_name).collect();
             let noun =
                 if quantities.iter().all(|quantity| quantity.is_about_requests()) { "change in" } else { "result for" };
-            format!("{load}, so the {noun} {} may come from them", enumerate(&titles, QUANTITIES_MAX))
+            format!("{load}, so the {noun} {} may come from them", enumerate(&names, QUANTITIES_MAX))
         }
         Disturbance::Distortion => format!("{load}, which may distort these times"),
         Disturbance::SlowBaselines => {

@@ -1,5 +1,7 @@
 //! Renders each finding as one line of a list.
 
+use terminal_text::{TextTable, Width};
+
 use super::doubts::{doubt, doubts, is_plain_count, shared_doubt, with_reason};
 use super::numbers::{self, factor};
 use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads, watchers, when};
@@ -33,13 +35,12 @@ pub fn lines(findings: &[Finding]) -> Vec<(&'static str, String)> {
 
 /// Returns [`lines`] indented, with their descriptions aligned.
 pub fn list(findings: &[Finding]) -> Vec<String> {
-    aligned(&lines(findings))
+    titled(&lines(findings)).render(Width::UNLIMITED).lines().map(str::to_owned).collect()
 }
 
 /// Indents titled lines, and aligns their texts.
-pub fn aligned(lines: &[(&str, String)]) -> Vec<String> {
-    let width = lines.iter().map(|(title, _)| title.len()).max().unwrap_or(0);
-    lines.iter().map(|(title, text)| format!("  {title:width$}  {text}")).collect()
+pub fn titled(lines: &[(&str, String)]) -> TextTable {
+    TextTable::of_rows(lines).text("", |(title, _)| format!("  {title}")).prose("", |(_, text)| text.clone()).table()
 }
 
 fn shown_reference(finding: &Finding) -> Option<&Level> {
@@ -88,6 +89,12 @@ fn sizes(finding: &Finding) -> String {
     }
     if finding.is_harm() && level.observations.iter().all(|run| run.onset_ms.is_none()) {
         text += &when(level, "fault");
+    }
+    if reference.is_some()
+        && quantity.is_failed_share()
+        && let Some(range) = numbers::shares_by_run(level.range())
+    {
+        text += &format!(" ({range})");
     }
     if let Some(reason) = main_reason(level) {
         text += &format!(", {reason}");

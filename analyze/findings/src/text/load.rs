@@ -2,7 +2,7 @@
 
 use run_folder::Manifest;
 use run_folder::manifest::Role;
-use run_folder::spec::{Pacing, WorkloadSpec};
+use run_folder::spec::{Conditions, Pacing, WorkloadSpec};
 
 use super::enumerate;
 use super::numbers::counted;
@@ -77,4 +77,9 @@ pub fn describe_differences<'a>(runs: impl IntoIterator<Item = &'a Manifest>) ->
         format!("{} in {}", describe(&runs[0].spec.workload), enumerate(&labels, 2))
     });
     Some(format!("the runs have different loads: {}", clauses.collect::<Vec<_>>().join("; ")))
+}
+
+/// Names the standing conditions, as in `rtt 20ms`. Which member leads matters only if the members have other conditions.
+pub fn describe_conditions(conditions: &Conditions) -> Option<String> {
+    conditions.options().iter().any(|(name, _)| *name != "leader").then(|| conditions.to_string())
 }

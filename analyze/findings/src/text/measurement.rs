@@ -21,7 +21,26 @@ pub(super) struct MeasurementWording<'a> {
 }
 
 impl MeasurementWording<'_> {
+    /// Returns all numbers in one piece, for a line.
     pub(super) fn describe(self, measurement: &Measurement<'_>) -> String {
+        join_clauses(&self.clauses(measurement)) + &self.scope(measurement)
+    }
+
+    /// Returns the clauses of one or two sentences, so that neither has more than a few numbers.
+    pub(super) fn sentences(self, measurement: &Measurement<'_>) -> (String, Option<String>) {
+        let mut clauses = self.clauses(measurement);
+        let mut findings = measurement.findings.iter();
+        let last_of_first = if measurement.has_failures() {
+            findings.position(|finding| finding.quantity == Quantity::Failed)
+        } else {
+            findings.position(|finding| finding.quantity != Quantity::Failed)
+        };
+        let rest = clauses.split_off(last_of_first.map_or(clauses.len(), |index| index + 1));
+        (join_clauses(&clauses) + &self.scope(measurement), (!rest.is_empty()).then(|| join_clauses(&rest)))
+    }
+
+    /// Returns a clause for each finding.
+    fn clauses(self, measurement: &Measurement<'_>) -> Vec<String> {
         let mut clauses = Vec::new();
         let mut is_first_ratio = true;
         for finding in &measurement.findings {
@@ -29,16 +48,20 @@ impl MeasurementWording<'_> {
             if finding.quantity == Quantity::Failed {
                 clauses.push(self.failures(finding, level, measurement));
             } else {
-                clauses.push(self.speed(finding, level, is_first_ratio, self.doubt(finding, measurement)));
+                let change = if measurement.has_failures() { None } else { throughput_change(finding) };
+                clauses.push(self.speed(finding, level, is_first_ratio, self.doubt(finding, measurement).or(change)));
                 is_first_ratio = false;
             }
         }
         if measurement.lacks_requests {
             clauses.push("latency is unknown, because no request is known to have run in that time".to_owned());
         }
+        clauses
+    }
+
+    fn scope(self, measurement: &Measurement<'_>) -> String {
         let runs = measurement.findings.first().map_or(1, |finding| finding.runs);
-        let scope = if self.gives_ranges() && runs > 1 { format!(" (over {runs} runs)") } else { String::new() };
-        join_clauses(&clauses) + &scope
+        if self.gives_ranges() && runs > 1 { format!(" (over {runs} runs)") } else { String::new() }
     }
 
     /// Runs that are compared with nothing show how much they vary instead.
@@ -60,28 +83,22 @@ impl MeasurementWording<'_> {
             }
             _ => unacknowledged(level, request),
         };
-        let mut details: Vec<String> = Vec::new();
         if level.events() > 0 {
-            details.extend(main_reason(level));
-        }
-        details.extend(match level.observations.iter().map(|run| run.applied).sum() {
-            0 => None,
-            1 if level.events() == 1 => Some("etcd applied it anyway".to_owned()),
-            applied if applied == level.events() => Some("etcd applied all of them anyway".to_owned()),
-            applied => Some(format!("of these {} {request}s, etcd applied at least {applied} anyway", level.events())),
-        });
-        details.extend(numbers::shares_by_run(level.range()));
-        if !details.is_empty() {
-            text += &format!(" ({})", details.join("; "));
+            text = with_details(&text, main_reason(level).as_slice());
         }
         if let Some(usual) = finding.reference.as_ref().filter(|usual| self.has_references && usual.events() > 0) {
             text += &format!(" against {} without the {}", numbers::level(Quantity::Failed, usual), self.subject.noun);
         }
-        text
+        match level.observations.iter().map(|run| run.applied).sum() {
+            0 => text,
+            1 if level.events() == 1 => text + ", although etcd applied it",
+            applied if applied == level.events() => text + ", although etcd applied all of them",
+            applied => format!("{text}, although etcd applied at least {applied} of these {}", level.events()),
+        }
     }
 
-    /// Describes a throughput or a percentile.
-    fn speed(self, finding: &Finding, level: &Level, is_first: bool, doubt: Option<String>) -> String {
+    /// Describes a throughput or a percentile. The `remark` follows a change.
+    fn speed(self, finding: &Finding, level: &Level, is_first: bool, remark: Option<String>) -> String {
         let request = self.subject.operation();
         let count = level.count();
         let (what, or_more) = match finding.quantity {
@@ -117,8 +134,7 @@ impl MeasurementWording<'_> {
         } else {
             text += &format!(" instead of {usual}");
         }
-        let details: Vec<_> = throughput_change(finding).into_iter().chain(doubt).collect();
-        with_details(&text, &details)
+        with_details(&text, remark.as_slice())
     }
 
     fn doubt(self, finding: &Finding, measurement: &Measurement<'_>) -> Option<String> {

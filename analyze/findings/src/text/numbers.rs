@@ -62,7 +62,7 @@ fn extra_digits(unit: Unit, (low, high): (f64, f64)) -> usize {
 }
 
 /// Formats a ratio, as in `x1.25` and `x44`.
-pub(super) fn factor(ratio: f64) -> String {
+pub fn factor(ratio: f64) -> String {
     match ratio {
         9.95.. => format!("x{ratio:.0}"),
         2.0.. => format!("x{ratio:.1}"),
@@ -99,6 +99,15 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
         }
         _ => format!("{at_least}{}", value(unit, level.value)),
     }
+}
+
+/// As [`level`], but short enough for a table, with `>` for a lower bound.
+pub fn cell(quantity: Quantity, level: &Level) -> String {
+    if level.has_failed_early() {
+        return "failed".to_owned();
+    }
+    let text = value(quantity.unit(), level.value);
+    if level.is_lower_bound() { format!("> {text}") } else { text }
 }
 
 /// Formats the range of a pooled share, as in `0 to 75 % by run`; `None` if the runs do not differ.

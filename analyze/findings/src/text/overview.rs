@@ -1,5 +1,4 @@
-//! The tables that summarise experiments: at the end of a sweep and of a verdict, at the top of a report, and as
-//! `analyze verdict --overview`.
+//! The tables of `analyze verdict --overview`, which have every phase of each experiment.
 
 mod targets;
 #[cfg(test)]
@@ -8,14 +7,17 @@ mod tests;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
+use terminal_text::{Importance, MISSING, TextTable};
 
 use crate::judge::Harm;
-use crate::judge::design::reading_order;
+use crate::judge::design::{group_curves, reading_order};
 use crate::judge::overview::Experiment;
+use crate::judge::series::strength_order;
 use crate::observe::{Quantity, Unit};
 use crate::text::{load, numbers};
 
-const MISSING: &str = "-";
+/// What the numbers leave of a line of 120 characters.
+const NAME_CHARS_MAX: usize = 30;
 
 /// A column of numbers.
 struct Column {
@@ -95,6 +97,22 @@ impl Table {
             notes: notes(experiments),
         }
     }
+
+    /// Returns it without its caption and conclusions.
+    pub fn to_text(&self) -> TextTable {
+        let rows = self.sections.concat();
+        let mut table = TextTable::of_rows(&rows).text(self.headings[0][1], |row| row[0].clone());
+        for (column, [above, heading]) in self.headings.iter().enumerate().skip(1) {
+            table = table.right(heading, |row| row[column].clone()).under(above);
+        }
+        let table = table.table().with_importance(Importance::Low, &["after", "runs"]);
+        TextTable {
+            name_chars_max: Some(NAME_CHARS_MAX),
+            legends: self.legends.clone(),
+            notes: self.notes.clone(),
+            ..table.with_importance(Importance::High, &["during", "failed"])
+        }
+    }
 }
 
 /// Returns a table of the experiments with a fault, one of those without, and one that compares a slow leader with a
@@ -108,12 +126,13 @@ pub fn tables(experiments: &[(Experiment, Harm)]) -> Vec<Table> {
             .then_with(|| reading_order(&a.label, &b.label))
             .then(a.has_leader_change.cmp(&b.has_leader_change))
     });
-    let (mut with_fault, without_fault): (Vec<_>, Vec<_>) = sorted.into_iter().partition(|(experiment, _)| {
+    let (mut with_fault, others): (Vec<_>, Vec<_>) = sorted.into_iter().partition(|(experiment, _)| {
         has_faults && (experiment.has_fault() || experiment.factors.role != Role::Experiment)
     });
     with_fault.sort_by_key(|(_, harm)| harm);
-    let [ranked, without_fault] =
-        [with_fault, without_fault].map(|rows| rows.into_iter().map(|(experiment, _)| experiment).collect::<Vec<_>>());
+    let [ranked, others] =
+        [with_fault, others].map(|rows| rows.into_iter().map(|(experiment, _)| experiment).collect::<Vec<_>>());
+    let ranked = gather_curves(&ranked);
     let mut tables = Vec::new();
     if !ranked.is_empty() {
         // Requests rarely fail before a fault, and the table is wide enough without that column.
@@ -124,20 +143,47 @@ pub fn tables(experiments: &[(Experiment, Harm)]) -> Vec<Table> {
             columns.retain(|column| column.phase != Phase::Before || column.quantity != Quantity::Failed);
         }
         tables.push(Table::new(
-            "Response time in milliseconds, failures and throughput, the worst first",
+            "Response time in milliseconds, failures and throughput; the worst series first",
             &columns,
             &ranked,
         ));
     }
-    if !without_fault.is_empty() {
-        let mut table = Table::new("Runs without a fault", &WITHOUT_FAULT, &without_fault);
-        table
-            .legends
-            .push("CPU is the time of all members together, and memory the peak of the largest one".to_owned());
-        tables.push(table);
-    }
+    tables.extend(without_fault(&others));
     tables.extend(targets::tables(experiments.iter().map(|(experiment, _)| experiment)));
     tables
+}
+
+/// Lists each curve by strength, at the place of its worst experiment.
+fn gather_curves<'a>(ranked: &[&'a Experiment]) -> Vec<&'a Experiment> {
+    let mut in_reading_order: Vec<_> = ranked.iter().copied().enumerate().collect();
+    in_reading_order.sort_by(|(_, own), (_, other)| own.factors.reading_order(&other.factors));
+    let mut places: Vec<usize> = (0..ranked.len()).collect();
+    for curve in group_curves(in_reading_order, |(_, experiment)| &experiment.factors) {
+        let worst = curve.iter().map(|&(rank, _)| rank).min().expect("a curve is not empty");
+        for (rank, _) in curve {
+            places[rank] = worst;
+        }
+    }
+    let mut rows: Vec<_> = places.into_iter().zip(ranked.iter().copied()).collect();
+    rows.sort_by(|(own_place, own), (other_place, other)| {
+        own_place.cmp(other_place).then_with(|| strength_order(&own.factors, own.factors.value, other.factors.value))
+    });
+    rows.into_iter().map(|(_, experiment)| experiment).collect()
+}
+
+/// Returns the table of experiments that have no fault, if there are any.
+pub(super) fn without_fault(experiments: &[&Experiment]) -> Option<Table> {
+    if experiments.is_empty() {
+        return None;
+    }
+    let mut table = Table::new("Runs without a fault", &WITHOUT_FAULT, experiments);
+    table.legends.push("CPU is the time of all members together, and memory the peak of the largest one".to_owned());
+    Some(table)
+}
+
+/// Says whether a slow leader or a slow follower cost a closed loop more, if the experiments compare them.
+pub(super) fn target_conclusions<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Vec<String> {
+    targets::tables(experiments).into_iter().flat_map(|table| table.conclusions).collect()
 }
 
 fn cell(experiment: &Experiment, column: &Column) -> String {

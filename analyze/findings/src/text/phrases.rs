@@ -70,18 +70,47 @@ pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
     if repeats > 1 { format!(" in {affected} of {repeats} runs") } else { String::new() }
 }
 
-/// Names a quantity in a sentence, where its title alone would be too terse.
+/// Names a quantity in a sentence. The title of its line is often no noun.
 pub(super) fn quantity_name(quantity: Quantity) -> String {
-    match quantity {
-        Quantity::PinnedThroughput => "the throughput of the slowest member's clients".to_owned(),
-        Quantity::StretchPinnedThroughput => format!("{} in one stretch", quantity_name(Quantity::PinnedThroughput)),
-        _ if quantity.is_of_stretch() => format!("{} in one stretch", quantity_name(quantity.measure())),
-        Quantity::Median | Quantity::P90 | Quantity::P99 => format!("{} latency", quantity.title()),
-        Quantity::MemberNotRecovered => "runs where a member did not recover".to_owned(),
-        Quantity::ClientsNotRecovered => "runs where clients did not recover".to_owned(),
-        Quantity::Leaderless => "time without a leader".to_owned(),
-        Quantity::FellBehind => "runs that fell behind".to_owned(),
-        Quantity::FailedAfter => "failed requests after the fault".to_owned(),
-        _ => quantity.title().to_owned(),
-    }
+    let name = match quantity {
+        Quantity::StretchPinnedThroughput => {
+            return format!("{} in one stretch", quantity_name(Quantity::PinnedThroughput));
+        }
+        _ if quantity.is_of_stretch() => return format!("{} in one stretch", quantity_name(quantity.measure())),
+        Quantity::AppOverlap => "time with several active copies",
+        Quantity::AppExits => "the application's exits",
+        Quantity::AppInactive => "time without an active copy",
+        Quantity::AppFailovers => "the application's failovers",
+        Quantity::AppEvents => "the application's events",
+        _ if quantity.is_app() => {
+            let own = quantity_name(quantity.for_recorder());
+            return format!("the application's {}", own.trim_start_matches("the "));
+        }
+        Quantity::Median => "median latency",
+        Quantity::P90 => "p90 latency",
+        Quantity::P99 => "p99 latency",
+        Quantity::GroupMedian => "the median of the slowest group",
+        Quantity::PinnedThroughput => "the throughput of the slowest member's clients",
+        Quantity::Slowest => "the longest wait",
+        Quantity::FailedAfter => "failed requests after the fault",
+        Quantity::MedianAfter => "median latency after the fault",
+        Quantity::SlowestAfter => "the longest wait after the fault",
+        Quantity::GapDuring => "time without a write during the fault",
+        Quantity::FellBehind => "runs that fell behind",
+        Quantity::MemberAway => "time that a member was away",
+        Quantity::MemberNotRecovered => "runs where a member did not recover",
+        Quantity::ClientsNotRecovered => "runs where clients did not recover",
+        Quantity::LockLost => "losses of the lock",
+        Quantity::LockFree => "time without a holder of the lock",
+        Quantity::LeasesLost => "lost leases",
+        Quantity::Leaderless => "time without a leader",
+        Quantity::CatchUp => "time to catch up",
+        Quantity::Recovery => "recovery time",
+        Quantity::WatchLate => "the lateness of watches",
+        Quantity::WatchDelay => "the delay of watches",
+        Quantity::WatchMedian => "the median lateness of watches",
+        Quantity::WatchP99 | Quantity::WatchP90 => "the lateness of the slowest watch events",
+        _ => quantity.title(),
+    };
+    name.to_owned()
 }

@@ -6,7 +6,8 @@ use run_folder::spec::{Effect, Maintenance};
 
 use super::measurement::MeasurementWording;
 use super::numbers::counted;
-use super::{enumerate, join_clauses, numbers};
+use super::phrases::quantity_name;
+use super::{enumerate, numbers};
 use crate::claims::action::{ActionEffect, ActionOutcome};
 use crate::claims::measurement::Measurement;
 use crate::judge::StretchFindings;
@@ -22,15 +23,24 @@ pub(super) fn span(span_ns: &Range<i64>) -> String {
 }
 
 /// Says when a stretch was, as in `from 5.0 to 8.0 s into the run (during both faults)`.
-pub(super) fn time(time: &StretchTime) -> String {
-    let periods = time.periods as u64;
+fn time(time: &StretchTime) -> String {
+    let periods = time.periods;
     match time.states[..] {
-        [FaultState::InForce] => format!("during the {}", counted(periods, "pulse")),
-        [FaultState::BetweenPulses] => format!("in the {} between the pulses", counted(periods, "gap")),
+        [FaultState::InForce | FaultState::BetweenPulses] => circumstances(time),
         _ => {
             let parts = if periods > 1 { format!("in {periods} periods ") } else { String::new() };
             format!("{parts}from {} into the run ({})", span(&time.span_ns), faults_in_force(time))
         }
+    }
+}
+
+/// As [`time`], without the seconds, as in `during both faults`.
+pub(super) fn circumstances(time: &StretchTime) -> String {
+    let periods = time.periods as u64;
+    match time.states[..] {
+        [FaultState::InForce] => format!("during the {}", counted(periods, "pulse")),
+        [FaultState::BetweenPulses] => format!("in the {} between the pulses", counted(periods, "gap")),
+        _ => faults_in_force(time),
     }
 }
 
@@ -64,7 +74,7 @@ fn name(effects: &[Effect], number: usize) -> String {
     }
 }
 
-fn noun(effect: Effect) -> &'static str {
+pub(super) fn noun(effect: Effect) -> &'static str {
     match effect {
         Effect::Delay { .. } => "delay",
         Effect::Loss { .. } | Effect::Gemodel { .. } => "packet loss",
@@ -101,27 +111,18 @@ pub(super) fn lines(stretches: &[StretchFindings], wording: MeasurementWording<'
     lines.collect()
 }
 
-/// Says what a task changed.
+/// Says what a task changed. The lines of the stretches have the other numbers.
 pub(super) fn action(effect: &ActionEffect<'_>) -> String {
-    let mut changes = Vec::new();
-    for [before, after] in &effect.changes {
+    // What the task did not cure says the most about its outcome.
+    let telling = effect.changes.iter().find(|[_, after]| after.is_harm()).or(effect.changes.first());
+    let change = telling.and_then(|[before, after]| {
         let quantity = before.quantity;
-        let Some((before, after)) = before.level.as_ref().zip(after.level.as_ref()) else { continue };
-        let [before, after] = [before, after].map(|level| match quantity {
+        let [before, after] = [before.level.as_ref()?, after.level.as_ref()?].map(|level| match quantity {
             Quantity::Failed => numbers::value(quantity.unit(), level.value),
             _ => numbers::level(quantity, level),
         });
-        let name = if quantity.quantile().is_some() {
-            format!("the {}", quantity.title())
-        } else {
-            quantity.title().to_owned()
-        };
-        changes.push(if changes.is_empty() {
-            format!("{name} went from {before} before it to {after} after it")
-        } else {
-            format!("{name} from {before} to {after}")
-        });
-    }
+        Some(format!(": {} went from {before} before it to {after} after it", quantity_name(quantity)))
+    });
     let task = noun(effect.task);
     let outcome = match effect.outcome {
         ActionOutcome::Untested => return format!("no request was sent after the {task}, so its effect is unknown"),
@@ -129,5 +130,5 @@ pub(super) fn action(effect: &ActionEffect<'_>) -> String {
         ActionOutcome::Remained => format!("harm remained after the {task}"),
         ActionOutcome::Unknown => format!("it is not certain that the {task} ended all harm"),
     };
-    if changes.is_empty() { outcome } else { format!("{outcome}: {}", join_clauses(&changes)) }
+    outcome + &change.unwrap_or_default()
 }

@@ -15,8 +15,10 @@ const PLAN_MIB_MAX: u64 = 16;
 
 /// The runs of a side.
 pub(super) struct Resolved {
-    /// Name in the output.
+    /// Its kind and name, for data and errors.
     pub(super) name: String,
+    /// As the user named it.
+    pub(super) short_name: String,
     pub(super) selection: Selection,
     /// The run, if the side is one run and no set.
     pub(super) run: Option<RunFolder>,
@@ -25,7 +27,7 @@ pub(super) struct Resolved {
 impl Resolved {
     pub(super) fn of_run(run: RunFolder, include_failed: bool) -> Self {
         let selection = Selection { include_failed, ..Selection::of(run.dir()) };
-        Self { name: format!("run {}", run.name()), selection, run: Some(run) }
+        Self { name: format!("run {}", run.name()), short_name: run.name(), selection, run: Some(run) }
     }
 
     /// A selection of exactly one run is that run; any other is a set with this name.
@@ -37,7 +39,24 @@ impl Resolved {
     }
 
     fn of_set(name: String, selection: Selection) -> Self {
-        Self { name, selection, run: None }
+        Self { short_name: name.clone(), name, selection, run: None }
+    }
+
+    /// Names a set by the word that selected it. A run keeps its own name, which is shorter than its path.
+    fn named(self, word: &str) -> Self {
+        if self.run.is_some() { self } else { Self { short_name: word.to_owned(), ..self } }
+    }
+}
+
+/// Returns the names of two sides in text. Of two paths, that is the last part in which they differ.
+pub(super) fn short_names(sides: [&Resolved; 2]) -> [String; 2] {
+    let [a, b] = sides.map(|side| Path::new(&side.short_name).iter().rev().collect::<Vec<_>>());
+    let shared = a.iter().zip(&b).take_while(|(a, b)| a == b).count();
+    let names = [a, b].map(|parts| parts.get(shared).map(|part| part.to_string_lossy().into_owned()));
+    match names {
+        [Some(a), Some(b)] => [a, b],
+        _ if sides[0].short_name != sides[1].short_name => sides.map(|side| side.short_name.clone()),
+        _ => ["A".to_owned(), "B".to_owned()],
     }
 }
 
@@ -75,7 +94,7 @@ pub(super) fn resolve(
             return Err(nothing(name, typed, &results));
         }
         let selection = Selection { patterns: pattern.into_iter().collect(), ..all(&results) };
-        return Ok(Resolved::of_set(format!("labels {typed}"), selection));
+        return Ok(Resolved::of_set(format!("labels {typed}"), selection).named(typed));
     };
     if labelled > 0 && !typed.contains(['*', '?']) {
         let runs = if labelled == 1 { "1 run".to_owned() } else { format!("{labelled} runs") };
@@ -87,7 +106,7 @@ pub(super) fn resolve(
             &typed[..typed.len() - 1]
         ));
     }
-    Ok(found)
+    Ok(found.named(typed))
 }
 
 /// Resolves a word to a run, results folder or sweep; `all` selects all runs of a folder.

@@ -5,6 +5,7 @@ use super::{Data, Drawn, PlotOptions, groups};
 use crate::commands::placement::no_placement;
 use crate::commands::severity::no_severity;
 use crate::commands::{acknowledged, grouped, load_ratios, metrics_of_data};
+use crate::conclusions::answers::Answers;
 use crate::effects::placement::{self, Placement, PlacementRow};
 use crate::effects::severity::crossings::{self, CrossingRow};
 use crate::effects::{delta, severity};
@@ -27,7 +28,7 @@ pub(super) fn draw_delta(
 ) -> Result<Drawn> {
     let metrics = shown_metrics(options)?;
     let grouping = &options.grouping;
-    let (analysis, opened) = grouped::load_effects(selection, grouping, messages)?;
+    let (analysis, opened) = grouped::load_effects(selection, grouping, &[], messages)?;
     let labels = delta::by_label(&analysis);
     let runs = delta::by_run(&analysis);
     let grouping_notes = grouped::notes(grouping, &opened, labels.is_empty(), true);
@@ -40,7 +41,7 @@ pub(super) fn draw_delta(
     let figure = &Figure { subject: filter.clone() + &figure.subject, filter, ..figure.clone() };
     let figure = annotate(figure, &analysis, |_| true, References::All, messages);
     let picture = figure.fit(|figure| plots::delta::draw_svg(&labels, &runs, &metrics, figure))?;
-    let text = text::delta::by_label(&labels, false)?;
+    let text = text::delta::table(&labels, &Answers::default());
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
     Ok(Drawn { picture, run: None, tables: vec![labels, runs] })

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use findings::text::fault::describe_faults;
-use findings::text::{self, Headline, Subject};
+use findings::text::{self, Headline, Subject, clients_in_words};
 use findings::variants::{Variant, Variants, count_pairs};
 use findings::{
     Assessment, Basis, Evidence, Finding, Harm, HeldBack, MARGIN, NoOps, Observations, Reference, RunContext,
@@ -15,8 +15,7 @@ use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use run_folder::spec::Loopback;
 
-use super::clients_in_words;
-use crate::conclusions::observed::{client_groups, noise, observe, observe_before, observe_requests};
+use crate::conclusions::observed::{client_groups, noise, observe, observe_before, observe_clients, observe_requests};
 use crate::conclusions::variants::observe_variant;
 use crate::model::{Analysis, Pooling, RunAnalysis};
 use crate::numbers::counted;
@@ -43,14 +42,9 @@ impl Conclusion {
     ) -> Self {
         let first = group[0];
         let name = first.experiment.within_sweep();
-        let basis = match first.factors.fault {
-            None if is_judged_whole(first) => Basis::Whole(Some(&name)),
-            None => Basis::Thirds,
-            Some(_) if lacks_fault_time(first) => Basis::Untimed,
-            Some(_) => Basis::Fault,
-        };
+        let basis = choose_basis(first, &name);
         let gaps = analysis.describe_gaps(group, pooling);
-        let mut assessment = assess(analysis, group, basis);
+        let mut assessment = assess(analysis, group, basis, observe);
         if pooling == Pooling::Repeats {
             assessment = assessment.among_repeats(analysis.design().count_repeats(first.id));
         }
@@ -95,7 +89,26 @@ fn context(run: &RunAnalysis) -> RunContext<'_> {
     RunContext { manifest: &run.listed.manifest, faults: &run.listed.faults, resources: *run.results.resources }
 }
 
-fn assess(analysis: &Analysis, group: &[&RunAnalysis], basis: Basis<'_>) -> Assessment {
+fn choose_basis<'a>(run: &RunAnalysis, name: &'a str) -> Basis<'a> {
+    match run.factors.fault {
+        None if is_judged_whole(run) => Basis::Whole(Some(name)),
+        None => Basis::Thirds,
+        Some(_) if lacks_fault_time(run) => Basis::Untimed,
+        Some(_) => Basis::Fault,
+    }
+}
+
+/// Judges the requests of repeats as their verdict does, and nothing else.
+pub(in crate::conclusions) fn assess_requests(analysis: &Analysis, group: &[&RunAnalysis]) -> Assessment {
+    assess(analysis, group, choose_basis(group[0], ""), observe_clients)
+}
+
+fn assess(
+    analysis: &Analysis,
+    group: &[&RunAnalysis],
+    basis: Basis<'_>,
+    observe: fn(&RunAnalysis, Phase) -> Observations,
+) -> Assessment {
     let is_compared = matches!(basis, Basis::Fault | Basis::Thirds);
     let runs: Vec<_> =
         group.iter().map(|run| observe(run, if is_compared { Phase::During } else { Phase::All })).collect();

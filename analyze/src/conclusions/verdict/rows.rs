@@ -66,7 +66,7 @@ table_row! {
             "longest time without an acknowledged write after the fault started";
         client_saturated: u64, "count", "runs in which the load generator was saturated, which may distort results";
         headline: Option<String>, "text",
-            "the fault, what the clients got, and what else matters most, in at most four sentences; for a sweep, the \
+            "the fault, what the clients got, and what else matters most, in at most five sentences; for a sweep, the \
              headline of its worst experiment";
         leases_lost: Option<u64>, "count",
             "leases that expired or could not be renewed within their TTL, each counted once; null without leases";

@@ -4,8 +4,9 @@ use maud::{Markup, html};
 use polars::prelude::DataFrame;
 
 use crate::check::Verdict;
+use crate::conclusions::answers::Answers;
 use crate::conclusions::check::{self, CheckRow};
-use crate::conclusions::verdict;
+use crate::conclusions::{overview, verdict};
 use crate::effects::levels;
 use crate::effects::severity::USUAL;
 use crate::effects::severity::crossings;
@@ -48,6 +49,13 @@ fn is_benchmark(part: &Part) -> bool {
     !has_faults(part) && part.runs().any(|run| run.is_benchmark())
 }
 
+pub(super) fn overview(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
+    let overviews = findings::text::overview::tables(&overview::ranked(&part.analysis, &part.tables.verdicts));
+    Ok(has_faults(part).then(|| {
+        html! { @for table in &overviews { (numbers.table(&table.to_text(), &format!("{}.", table.caption))) } }
+    }))
+}
+
 pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     if is_benchmark(part) {
         return Ok(None);
@@ -62,7 +70,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
             }
         }));
     }
-    let table = text::delta::by_label(labels, false)?;
+    let table = text::delta::table(labels, &Answers::from_verdicts(&part.tables.verdicts));
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &USUAL, &part.figure())?.svg;
     Ok(Some(html! {
         p {
@@ -206,7 +214,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let svg =
         plots::phases::draw_svg(&levels::by_label(&part.analysis), &levels::by_run(&part.analysis), &part.figure())?
             .svg;
-    let table = text::delta::by_run(by_run, false)?;
+    let table = text::delta::table(by_run, &Answers::from_verdicts(&part.tables.verdicts_by_run));
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))
         (numbers.table(&table, "Values without and with the fault, and their ratio, for each run."))

@@ -1,51 +1,54 @@
-//! The section that opens a part with its answer: one sentence, one plot and one table.
+//! The section that opens a part with its answer: sentences, plots and tables.
 
 mod figure;
 
-use findings::text::overview;
+use findings::text::summary::Summary;
 use maud::{Markup, html};
 use run_folder::manifest::Role;
 
+use crate::Result;
+use crate::conclusions::summary;
 use crate::load::warnings;
 use crate::numbers::{counted, grouped};
 use crate::report::Part;
 use crate::report::figures::Numbers;
 use crate::tables::seconds;
-use crate::{Result, conclusions, text};
 
 pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let tables = &part.tables;
     let verdicts = part.ranked_verdicts();
-    let Some(first) = verdicts.first() else { return Ok(None) };
-
-    let variants = tables.variants.first().filter(|_| first.row.factors.fault.is_some());
-    let headline = match (variants, tables.verdict.first()) {
-        (Some(experiment), _) if tables.variants.len() > 1 => {
-            format!("{}: {}", experiment.name(), experiment.headline())
-        }
-        (Some(experiment), _) => experiment.headline().to_owned(),
-        (None, Some(sweep)) if first.row.factors.role == Role::Experiment => sweep.headline.clone(),
-        _ => first.headline().to_owned(),
+    let (Some(first), Some((_, summary))) =
+        (verdicts.first(), summary::by_sweep(&part.analysis, &part.tables.verdicts).pop())
+    else {
+        return Ok(None);
     };
-    let figure = figure::draw(part, &verdicts)?;
-    let mut overviews = overview::tables(&conclusions::overview::ranked(&part.analysis, &tables.verdicts));
-    overviews.sort_by_key(|overview| overview.conclusions.is_empty());
-    let conclusions = overviews.first().and_then(|overview| overview.conclusions.split_first());
-    Ok(Some(html! {
-        @if let Some((answer, others)) = conclusions {
-            p .answer { (answer) }
-            @if !others.is_empty() { p .lead { (others.join(" ")) } }
-            p .lead { (headline) }
-        } @else {
-            p .answer { (headline) }
-        }
+    let opening = figure::draw(part, &verdicts)?;
+    let over_time = figure::draw_over_time(part, opening.as_ref())?;
+    let opening = html! { @if let Some(figure) = opening { (numbers.responsive_figure(&figure)) } };
+    let remarks = html! {
         @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
         @for note in part.analysis.limit_notes() { p .aside { "Note: " (note) "." } }
-        @if let Some(figure) = figure { (numbers.responsive_figure(&figure)) }
-        @for overview in &overviews { (numbers.table(&text::overview::table(overview), &format!("{}.", overview.caption))) }
-        @for sweep in &tables.verdict { p { (sweep.sentence.strip_prefix(&sweep.headline).unwrap_or(&sweep.sentence)) } }
+    };
+    Ok(Some(html! {
+        @if summary::has_several_experiments(&part.analysis) {
+            // The sentences begin with the doubts, so their details can follow the figure.
+            (sentences(&summary)) (opening) (remarks)
+            @if let Some(setup) = &summary.setup { p .aside { (setup) } }
+        } @else {
+            p .answer { (first.headline()) } (remarks) (opening)
+        }
+        @for section in &summary.sections { (numbers.table(&section.table, &format!("{}.", section.title))) }
+        @for legend in &summary.legends { p .aside { (legend) } }
+        @if let Some(controls) = &summary.controls { p { (controls) } }
+        @if let Some(figure) = over_time { (numbers.figure(&figure.svg, &figure.caption)) }
         (amount(part))
     }))
+}
+
+fn sentences(summary: &Summary) -> Markup {
+    html! {
+        @for sentence in summary.doubts.iter().chain(&summary.comparisons) { p .answer { (sentence) } }
+        @for section in &summary.sections { p .lead { b { (section.title) ". " } (section.sentences) } }
+    }
 }
 
 /// How much was recorded.

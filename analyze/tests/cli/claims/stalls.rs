@@ -95,7 +95,7 @@ fn a_stretch_shows_pinned_clients_that_the_whole_fault_hides() {
     let results = tempfile::tempdir().unwrap();
     Case { second: Second::StallAtFollower, ..pinned(Cause::Nothing) }.write(results.path(), "brief");
     let headline = json(results.path(), &["verdict"])[0]["headline"].to_string();
-    assert!(headline.contains("5.0 to 7.0 s into the run (during both faults), the clients of etcd2"), "{headline}");
+    assert!(headline.contains("During both faults, the clients of etcd2"), "{headline}");
     let findings = json(results.path(), &["verdict", "--findings"]);
     assert!(findings.iter().any(|row| row["quantity"] == "stretch_pinned_throughput" && row["answer"] == "worse"));
 }

@@ -345,7 +345,7 @@ async fn create_cluster(
         kept: false,
     };
     let cluster = engine.up(&spec).await?;
-    cluster.image_note.iter().for_each(reporter::status);
+    cluster.image_note.iter().for_each(reporter::note);
     Ok(cluster)
 }
 

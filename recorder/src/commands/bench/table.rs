@@ -3,28 +3,27 @@
 use std::collections::BTreeSet;
 
 use findings::text::numbers::counted;
+use terminal_text::{TextTable, Width, wrap_message};
 
 use super::ranges::Range;
 use super::report::{KindReport, Report};
 use super::results::Latency;
 use crate::plan::bench::BenchKind;
-use crate::ui::columns::aligned;
 
 /// Returns one value of a distribution.
 type Value = fn(&Latency) -> Option<f64>;
 
 /// Returns the whole page.
-pub(super) fn format(report: &Report) -> String {
-    let mut page = vec![cluster(report), workload(report), String::new()];
-    page.extend(results(report));
-    page.push(String::new());
-    page.extend(typical(report));
+pub(super) fn format(report: &Report, width: Width) -> String {
+    let setup = wrap_message(&format!("{}\n{}", cluster(report), workload(report)), width);
+    let tables = [results(report), typical(report)].map(|table| table.render(width).trim_end().to_owned());
+    let mut paragraphs = vec![setup];
+    paragraphs.extend(tables);
     let runs: Vec<_> = report.results.each().into_iter().filter_map(|(_, kind)| kind.run.as_deref()).collect();
     if !runs.is_empty() {
-        page.push(String::new());
-        page.push(format!("run folders: {}", runs.join(", ")));
+        paragraphs.push(format!("run folders: {}", runs.join(", ")));
     }
-    page.join("\n")
+    paragraphs.join("\n\n")
 }
 
 fn cluster(report: &Report) -> String {
@@ -65,7 +64,7 @@ fn workload(report: &Report) -> String {
     )
 }
 
-fn results(report: &Report) -> Vec<String> {
+fn results(report: &Report) -> TextTable {
     let kinds = report.results.each();
     let row = |name: &str, cell: &dyn Fn(&KindReport) -> String| {
         std::iter::once(name.to_owned()).chain(kinds.iter().map(|(_, kind)| cell(kind))).collect::<Vec<_>>()
@@ -107,22 +106,21 @@ fn results(report: &Report) -> Vec<String> {
     } else {
         latency("latency in ms", |kind| kind.results.latency);
     }
-    aligned(&rows, &[1, 2, 3])
+    TextTable::from_cells(&rows, &[1, 2, 3])
 }
 
-fn typical(report: &Report) -> Vec<String> {
+fn typical(report: &Report) -> TextTable {
     let cells = |range: &Range| [format!("{}-{}", range.from, range.to), range.measured.unwrap_or("-").to_owned()];
     let row = |(kind, report): (BenchKind, &KindReport)| {
         let typical = &report.typical;
         let ranges = [&typical.median_ms, &typical.p99_ms, &typical.ops_per_s];
         std::iter::once(kind.as_str().to_owned()).chain(ranges.into_iter().flat_map(cells)).collect::<Vec<_>>()
     };
-    let mut rows = vec![
-        vec!["comparison with typical ranges for 3 members in one datacenter".to_owned()],
-        ["", "median, ms", "", "p99, ms", "", "per second"].map(str::to_owned).into(),
-    ];
+    let mut rows = vec![["", "median, ms", "", "p99, ms", "", "per second", ""].map(str::to_owned).into()];
     rows.extend(report.results.each().map(row));
-    aligned(&rows, &[1, 3, 5])
+    let mut table = TextTable::from_cells(&rows, &[1, 3, 5]);
+    table.lead("comparison with typical ranges for 3 members in one datacenter");
+    table
 }
 
 fn count(value: Option<u64>) -> String {

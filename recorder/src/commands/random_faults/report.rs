@@ -1,10 +1,10 @@
 //! Formats timelines as text: the plan before the runs, and the outcomes after them.
 
 use run_folder::spec::{Direction, FaultSpec, Scope};
+use terminal_text::{TextTable, Width};
 
 use super::outcome::Outcome;
 use super::random_timeline::Timeline;
-use crate::ui::columns::aligned;
 
 const PASSED: &str = "passed";
 const FAILED: &str = "FAILED";
@@ -21,7 +21,7 @@ pub(super) fn plan(timelines: &[Timeline], commands: &[String]) -> String {
 
 /// Formats a line for each fault, with the outcome beside a timeline's first one. The problems and the commands to
 /// repeat them follow.
-pub(super) fn table(timelines: &[Timeline], outcomes: &[Outcome], commands: &[String]) -> String {
+pub(super) fn table(timelines: &[Timeline], outcomes: &[Outcome], commands: &[String], width: Width) -> String {
     let mut rows = vec![["timeline", "verdict", "recovery time", "faults"].map(str::to_owned)];
     for (timeline, outcome) in timelines.iter().zip(outcomes) {
         let back = outcome.back_ns.map_or_else(|| "-".to_owned(), |ns| format!("{:.1} s", ns as f64 / 1e9));
@@ -32,7 +32,7 @@ pub(super) fn table(timelines: &[Timeline], outcomes: &[Outcome], commands: &[St
             rows.push([label, verdict, back, in_words(fault)]);
         }
     }
-    let mut text = aligned(&rows, &[2]).join("\n") + "\n";
+    let mut text = TextTable::from_cells(&rows, &[2]).render(width);
     for ((timeline, outcome), command) in timelines.iter().zip(outcomes).zip(commands) {
         if outcome.is_well() {
             continue;

@@ -3,12 +3,12 @@
 use recorder_system::error::exit_code;
 use run_folder::message::with_hints;
 use run_folder::units::Quantity;
+use terminal_text::{TextTable, Width};
 
 use super::bisect::{Bracket, Estimate, Search, Stop, Surprise, Verdict};
 use super::measured::Measured;
 use crate::cli::aim::SearchTarget;
 use crate::plan::find::SearchPlan;
-use crate::ui::columns::aligned;
 
 /// A value with the results of its runs.
 #[derive(Debug)]
@@ -74,7 +74,7 @@ pub(super) fn line(aim: SearchTarget, row: &Row) -> String {
 }
 
 /// Formats a line for each value, from mild to severe.
-pub(super) fn table(plan: &SearchPlan, search: &Search, rows: &[Row]) -> String {
+pub(super) fn table(plan: &SearchPlan, search: &Search, rows: &[Row], width: Width) -> String {
     let aim = plan.aim;
     let heading = ["value", "runs", "before", "during", aim.heading(), "95 % interval", ""];
     let mut cells = vec![heading.map(str::to_owned)];
@@ -97,7 +97,7 @@ pub(super) fn table(plan: &SearchPlan, search: &Search, rows: &[Row]) -> String 
             format!("{side} {}", aim.level()),
         ]);
     }
-    let mut text = aligned(&cells, &[1, 2, 3, 4, 5]).join("\n") + "\n";
+    let mut text = TextTable::from_cells(&cells, &[1, 2, 3, 4, 5]).render(width);
     if !marks.is_empty() {
         text += &format!("* the leader changed in a run with fault value {}\n", marks.join(", "));
     }

@@ -1,8 +1,7 @@
 //! Formats a status as a table with a line for each member.
 
 use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
-
-use crate::ui::columns::aligned;
+use terminal_text::{Importance, TextTable, Width};
 
 /// A column: its name, and its value for a member.
 type Column = (&'static str, fn(&MemberStatusRow) -> Option<String>);
@@ -24,23 +23,24 @@ const COLUMNS: [Column; 11] = [
 const OPTIONAL: [&str; 2] = ["listener", "alarms"];
 
 /// Returns the header and a line for each member; empty cells contain `-`.
-pub(super) fn lines(status: &ClusterStatus) -> Vec<String> {
-    lines_without(status, &[])
+pub(super) fn lines(status: &ClusterStatus, width: Width) -> Vec<String> {
+    lines_without(status, &[], width)
 }
 
 /// Columns that are left out first if the terminal is too narrow.
 const DISPENSABLE: [&str; 5] = ["address", "etcd", "db", "applied", "listener"];
 
-/// As [`lines`], with as many columns as fit into `width`. The essential ones are always shown.
+/// For `--watch`: exactly one line for each member, with as many columns as fit. The essential ones are always shown.
 pub(super) fn lines_within(status: &ClusterStatus, width: usize) -> Vec<String> {
     // If there are listeners, users do not need the addresses behind them.
     let first = usize::from(status.members.iter().any(|row| row.listener.is_some()));
     let fits = |lines: &Vec<String>| lines.iter().all(|line| line.chars().count() <= width);
-    let mut choices = (first..=DISPENSABLE.len()).map(|count| lines_without(status, &DISPENSABLE[..count]));
-    choices.find(fits).unwrap_or_else(|| lines_without(status, &DISPENSABLE))
+    let mut choices =
+        (first..=DISPENSABLE.len()).map(|count| lines_without(status, &DISPENSABLE[..count], Width::UNLIMITED));
+    choices.find(fits).unwrap_or_else(|| lines_without(status, &DISPENSABLE, Width::UNLIMITED))
 }
 
-fn lines_without(status: &ClusterStatus, left_out: &[&str]) -> Vec<String> {
+fn lines_without(status: &ClusterStatus, left_out: &[&str], width: Width) -> Vec<String> {
     let members = &status.members;
     let is_shown = |(name, of): &&Column| {
         !left_out.contains(name) && (!OPTIONAL.contains(name) || members.iter().any(|row| of(row).is_some()))
@@ -49,7 +49,8 @@ fn lines_without(status: &ClusterStatus, left_out: &[&str]) -> Vec<String> {
     let header = columns.iter().map(|(name, _)| (*name).to_owned()).collect();
     let cells = |row| columns.iter().map(|(_, of)| of(row).unwrap_or_else(|| "-".into())).collect();
     let lines: Vec<Vec<String>> = std::iter::once(header).chain(members.iter().map(cells)).collect();
-    aligned(&lines, &[])
+    let table = TextTable::from_cells(&lines, &[]).with_importance(Importance::Low, &DISPENSABLE);
+    table.with_importance(Importance::High, &["role", "alarms"]).render(width).lines().map(str::to_owned).collect()
 }
 
 /// Formats a size in bytes.
@@ -73,7 +74,7 @@ member  address         listener        role         term  index  lag  applied  
 etcd0   10.77.0.2:2379  127.0.0.1:2379  leader       2     1234   0    1234     20 kB  3.4.23
 etcd1   10.77.1.2:2379  127.0.0.1:2380  follower     2     1200   34   1199     20 kB  3.4.23
 etcd2   10.77.2.2:2379  -               unreachable  -     -      -    -        -      -";
-        assert_eq!(lines(&status(rows())).join("\n"), expected);
+        assert_eq!(lines(&status(rows()), Width::FILE).join("\n"), expected);
     }
 
     #[test]
@@ -81,7 +82,7 @@ etcd2   10.77.2.2:2379  -               unreachable  -     -      -    -        
         let mut rows = rows();
         rows[0].alarms = vec!["NOSPACE".into()];
         rows.iter_mut().for_each(|row| row.listener = None);
-        let header = lines(&status(rows))[0].clone();
+        let header = lines(&status(rows), Width::FILE)[0].clone();
         assert!(header.ends_with("alarms") && !header.contains("listener"), "{header}");
     }
 

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use recorder_cluster::discovery::member_status::ClusterStatus;
 use recorder_system::error::{Error, Result};
 use recorder_system::signals;
+use terminal_text::Width;
 
 use super::changes::{Change, Observer};
 use super::source::Source;
@@ -72,7 +73,7 @@ async fn request_status(source: &mut Source) -> Result<Option<ClusterStatus>> {
 fn print(typed: &StatusCommand, status: &ClusterStatus, changes: &[Change], is_first: bool) -> Result<bool> {
     let lines = changes.iter().map(|change| format!("{}  {}", change.time, change.text));
     if typed.output.is_some() {
-        super::write(&super::text(status, typed.format()).join("\n"), typed.output.as_deref())?;
+        super::write(&super::text(status, typed.format(), Width::FILE).join("\n"), typed.output.as_deref())?;
         lines.for_each(terminal::line);
         return Ok(true);
     }
@@ -86,7 +87,7 @@ fn print(typed: &StatusCommand, status: &ClusterStatus, changes: &[Change], is_f
         let json = serde_json::to_string(&StatusWithChanges { status, changes });
         return terminal::data_if_open(json.expect("a status has only string keys"));
     }
-    let first = if is_first { super::text(status, typed.format()) } else { Vec::new() };
+    let first = if is_first { super::text(status, typed.format(), Width::FILE) } else { Vec::new() };
     let lines: Vec<_> = first.into_iter().chain(lines).collect();
     if lines.is_empty() { Ok(true) } else { terminal::data_if_open(lines.join("\n")) }
 }

@@ -8,8 +8,6 @@ use std::path::{Path, PathBuf};
 
 use findings::text::interference::describe_load;
 use findings::text::numbers::counted;
-use findings::text::{enumerate, interference};
-use itertools::Itertools;
 use recorder_system::interference::measure_now;
 use run_folder::Manifest;
 use run_folder::interference::Interference;
@@ -19,7 +17,6 @@ use crate::ui::terminal;
 
 /// Second attempts may add this share to the time of the first ones.
 const EXTRA_TIME_SHARE: f64 = 0.25;
-const LABELS_NAMED_MAX: usize = 5;
 
 /// The first attempt at a run.
 #[derive(Debug, Clone, Copy)]
@@ -64,7 +61,8 @@ impl Reruns {
 
     fn current_load(&self) -> Option<String> {
         let Interference { cpus, episodes, .. } = measure_now(Some(&self.data))?;
-        let mut loads = episodes.iter().map(|episode| describe_load(episode.resource, episode.mean, cpus));
+        let loads: Vec<_> =
+            episodes.iter().map(|episode| describe_load(episode.resource, episode.mean, cpus)).collect();
         (!episodes.is_empty()).then(|| loads.join(", and "))
     }
 
@@ -120,10 +118,10 @@ impl Reruns {
                 attempts_folder.display()
             ));
         }
-        let Some(load) = interference::describe_runs(&Vec::from_iter(finished), "run") else { return lines };
-        let disturbed = finished.iter().filter(|run| run.disturbed_by().is_some());
-        let labels: Vec<_> = disturbed.map(|run| run.spec.label.as_str()).unique().collect();
-        lines.push(format!("warning: {load}; this may distort {}", enumerate(&labels, LABELS_NAMED_MAX)));
+        // The summary names them.
+        if finished.iter().all(|run| run.disturbed_by().is_none()) {
+            return lines;
+        }
         if self.repeated.is_empty() && self.was_always_busy() {
             lines.push("warning: this machine was busy throughout the sweep, so no run was recorded again".to_owned());
         } else if self.is_still_busy {

@@ -5,10 +5,8 @@ use std::path::Path;
 use recorder_system::clock;
 use run_folder::{Manifest, RunFolder, SweepManifest};
 
-use crate::ui::terminal;
-
-/// Prints the gaps between the runs that began at or after `since_unix_ns`, superseded attempts included.
-pub(super) fn print(sweep: &SweepManifest, results: &Path, since_unix_ns: i64) {
+/// Describes the gaps between the runs that began at or after `since_unix_ns`, superseded attempts included.
+pub(super) fn describe(sweep: &SweepManifest, results: &Path, since_unix_ns: i64) -> Option<String> {
     let superseded = sweep.superseded_attempts(results).unwrap_or_default();
     let attempts = sweep.runs.iter().flat_map(|run| &run.attempts);
     let folders = attempts.filter_map(|attempt| RunFolder::open(&results.join(&attempt.run)).ok()).chain(superseded);
@@ -19,10 +17,8 @@ pub(super) fn print(sweep: &SweepManifest, results: &Path, since_unix_ns: i64) {
     spans.sort_unstable();
     let mut gaps_s: Vec<_> = spans.windows(2).map(|pair| (pair[1].0 - pair[0].1) as f64 / 1e9).collect();
     gaps_s.sort_by(f64::total_cmp);
-    if let Some(longest_s) = gaps_s.last() {
-        let median_s = gaps_s[gaps_s.len() / 2];
-        terminal::line(format_args!("time between runs: median {median_s:.1} s, max {longest_s:.1} s"));
-    }
+    let longest_s = gaps_s.last()?;
+    Some(format!("between runs: median {:.1} s, max {longest_s:.1} s", gaps_s[gaps_s.len() / 2]))
 }
 
 /// Returns the start of a run's warm-up, and the run's end.

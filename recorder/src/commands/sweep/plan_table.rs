@@ -4,13 +4,13 @@ use run_folder::in_words::counted;
 use run_folder::spec::Pacing;
 use run_folder::sweep::SweepRun;
 use run_folder::{RunSpec, SweepManifest};
+use terminal_text::{Importance, TextTable, Width};
 
 use crate::launch::progress::Estimate;
 use crate::plan::sweep::length_ms;
-use crate::ui::columns::aligned;
 
 /// Returns a line for each run, and the total time.
-pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {
+pub(super) fn table(sweep: &SweepManifest, total: Estimate, width: Width) -> String {
     let runs = &sweep.runs;
     let heading = [
         "run",
@@ -27,7 +27,8 @@ pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {
     ];
     let mut rows = vec![heading.map(str::to_owned)];
     rows.extend(runs.iter().enumerate().map(|(at, run)| row(at, run)));
-    let mut text = aligned(&rows, &[]).join("\n") + "\n";
+    let table = TextTable::from_cells(&rows, &[]).with_importance(Importance::Low, &["repeat", "role", "seconds"]);
+    let mut text = table.with_importance(Importance::High, &[""]).render(width);
     let left: Vec<_> = runs.iter().filter(|run| run.finished().is_none()).collect();
     let unknown = left.iter().filter(|run| run.spec.planned_ms().is_none()).count();
     text += &format!("\n{} to record, about {total}", counted(left.len() as u64, "run"));

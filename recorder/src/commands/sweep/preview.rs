@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal};
 use recorder_system::error::{Error, Result};
 use run_folder::in_words::counted;
 use run_folder::{RunSpec, SweepManifest};
+use terminal_text::Width;
 
 use super::estimate::Estimator;
 use super::plan_table;
@@ -21,7 +22,7 @@ fn unfinished(sweep: &SweepManifest) -> impl Iterator<Item = &RunSpec> {
 
 pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, results: &Path) -> Result<()> {
     let estimator = Estimator::default();
-    terminal::data(plan_table::table(sweep, estimator.total(unfinished(sweep))))?;
+    terminal::data(plan_table::table(sweep, estimator.total(unfinished(sweep)), Width::for_stdout()))?;
     terminal::data_lines(until.map(|until| until.outlook(sweep, results, estimator.repeat_ms(sweep))))
 }
 

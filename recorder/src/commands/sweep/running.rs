@@ -275,8 +275,8 @@ impl<'a> RunningSweep<'a> {
         let left = self.series.count_unfinished();
         let elapsed = units::in_words(self.start.elapsed().as_secs());
         let runs = counted(total as u64, "run");
-        terminal::line(format_args!("{} of {runs} finished; elapsed time {elapsed}", total - left));
-        gaps::print(manifest, results, self.start_unix_ns);
+        let gaps = gaps::describe(manifest, results, self.start_unix_ns).map(|gaps| format!("; {gaps}"));
+        terminal::line(format_args!("{} of {runs} finished in {elapsed}{}", total - left, gaps.unwrap_or_default()));
         if stop.is_none() {
             let finished: Vec<_> = manifest.runs.iter().filter_map(|run| self.read_manifest(run.finished()?)).collect();
             summary::print(manifest, results, &self.reruns.report(&finished, &manifest.attempts_folder(results)));

@@ -1,10 +1,9 @@
-//! Prints what a sweep found: the tables at the top of its report, and the commands to type next.
+//! Prints what a sweep found, and the commands to type next.
 
 use std::path::Path;
 
+use findings::AbsentRun;
 use findings::recording::{Recording, Sweep};
-use findings::text;
-use findings::text::overview::{self, Table};
 use itertools::Itertools;
 use recorder_system::error::Error;
 use recorder_system::shell;
@@ -13,50 +12,24 @@ use run_folder::shell::dir_option;
 use run_folder::spec::FaultSpec;
 use run_folder::{RunFolder, SweepManifest};
 
-use crate::ui::columns::aligned;
 use crate::ui::terminal;
 
-/// A sweep with at most this many experiments gets a sentence for each.
-const SENTENCES_MAX: usize = 4;
-/// Most rows of experiments, and most rows of controls and baselines.
-const ROWS_MAX: [usize; 2] = [24, 6];
-
-/// Prints the results of the finished runs, if there are any, and below them the `caveats`.
+/// Prints the summary of the finished runs, if there are any, and below it the `caveats`.
 pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]) {
     let mut runs = Vec::new();
-    for name in manifest.runs.iter().filter(|run| run.role != Role::Capacity).filter_map(|run| run.finished()) {
-        match RunFolder::open(&results.join(name)).and_then(|folder| Recording::read(&folder)) {
-            Ok(run) => runs.push(run),
-            Err(error) => {
-                terminal::line(format_args!(
-                    "warning: {name} is missing from the table: {}",
-                    Error::from(error).one_line()
-                ));
-            }
+    let mut absent = find_left_out(manifest);
+    for planned in manifest.runs.iter().filter(|run| run.role != Role::Capacity) {
+        match planned.finished().and_then(|name| read(results, name)) {
+            Some(run) => runs.push(run),
+            None => absent
+                .push(AbsentRun { label: Some(planned.spec.label.to_string()), fault: planned.spec.fault.clone() }),
         }
     }
     if runs.is_empty() {
         return;
     }
     let sweep = Sweep::new(runs);
-    let experiments = manifest.runs.iter().filter(|run| run.role == Role::Experiment);
-    if experiments.map(|run| run.spec.label.as_str()).unique().count() <= SENTENCES_MAX {
-        for (name, headline) in sweep.headlines() {
-            terminal::line(format_args!("\n{name}: {headline}"));
-        }
-    }
-    if let Some(headline) = sweep.benchmark_headline() {
-        terminal::line(format_args!("\n{headline}"));
-    }
-    for table in overview::tables(&sweep.experiments()) {
-        terminal::line(format_args!("\n{}:", table.caption));
-        table_lines(&table).iter().for_each(terminal::line);
-        table.legends.iter().chain(&table.conclusions).chain(&table.notes).for_each(terminal::line);
-    }
-    let harmed = sweep.harmed_controls();
-    if !harmed.is_empty() {
-        terminal::line(text::harmed_controls(&harmed));
-    }
+    terminal::table(&sweep.summary(&absent).to_text());
     for note in sweep.notes() {
         terminal::line(format_args!("note: {note}"));
     }
@@ -65,19 +38,25 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
     }
     caveats.iter().for_each(terminal::line);
     let commands = next_commands(manifest, sweep.is_clearest_by_strength(), results);
-    terminal::line(format_args!("\nnext: {}", commands.join("\n      ")));
+    terminal::verbatim(format_args!("next: {}", commands.join("\n      ")));
 }
 
-fn table_lines(table: &Table) -> Vec<String> {
-    let mut lines: Vec<Vec<String>> =
-        [0, 1].map(|line| table.headings.iter().map(|heading| heading[line].to_owned()).collect()).into();
-    for (rows, limit) in table.sections.iter().zip(ROWS_MAX) {
-        lines.extend(rows.iter().take(limit).cloned());
-        if rows.len() > limit {
-            lines.push(vec![format!("and {} more", rows.len() - limit)]);
+fn read(results: &Path, name: &str) -> Option<Recording> {
+    match RunFolder::open(&results.join(name)).and_then(|folder| Recording::read(&folder)) {
+        Ok(run) => Some(run),
+        Err(error) => {
+            let reason = Error::from(error).one_line();
+            terminal::line(format_args!("warning: {name} is missing from the summary: {reason}"));
+            None
         }
     }
-    aligned(&lines, &Vec::from_iter(1..table.headings.len()))
+}
+
+/// Returns each repeat of the experiments that this machine could not record.
+fn find_left_out(manifest: &SweepManifest) -> Vec<AbsentRun> {
+    let repeats = manifest.runs.iter().map(|run| run.repeat).unique().count();
+    let labels = manifest.left_out.iter().flat_map(|left_out| &left_out.labels);
+    labels.flat_map(|label| vec![AbsentRun { label: Some(label.to_string()), fault: None }; repeats]).collect()
 }
 
 /// The first one draws the clearest plot of the sweep.
@@ -96,32 +75,10 @@ fn next_commands(sweep: &SweepManifest, is_clearest_by_strength: bool, results: 
     } else if has_app {
         &["plot --kind app", "verdict", "report"]
     } else if is_clearest_by_strength {
-        &["plot --kind overview", "plot", "verdict", "severity", "report"]
+        &["plot --kind overview", "verdict", "report"]
     } else {
         &["plot", "verdict", "report"]
     };
     let selection = format!("--sweep {}{}", shell::quoted(&sweep.id), dir_option(results));
     commands.iter().map(|command| format!("analyze {command} {selection}")).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn long_table_keeps_the_first_experiments_and_the_baseline() {
-        let experiments = (1..=30).map(|number| vec![format!("delay{number}"), "1".to_owned()]).collect();
-        let sections = [experiments, vec![vec!["baseline".to_owned(), "1".to_owned()]]];
-        let table = Table {
-            caption: "",
-            headings: vec![["", "experiment"], ["", "runs"]],
-            sections,
-            legends: Vec::new(),
-            conclusions: Vec::new(),
-            notes: Vec::new(),
-        };
-        let lines = table_lines(&table);
-        let names = [2, 25, 26, 27].map(|line| lines[line].split("  ").next().unwrap());
-        assert_eq!(names, ["delay1", "delay24", "and 6 more", "baseline"]);
-    }
 }

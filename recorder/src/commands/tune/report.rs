@@ -4,10 +4,10 @@ use recorder_system::error::{Error, Result};
 use serde::Serialize;
 use stats::intervals::Bounded;
 use stats::{probability_at_least, probability_at_most};
+use terminal_text::{TextTable, Width};
 
 use super::Tried;
 use crate::plan::tune::{ETCD_DEFAULTS, Timeouts, TunePlan};
-use crate::ui::columns::aligned;
 
 /// The result of all trials. The field names are those of `--json`.
 #[derive(Debug, Serialize)]
@@ -132,7 +132,7 @@ impl Report {
             .map_err(|error| Error::run(format!("cannot format the result as JSON: {error}")))
     }
 
-    pub(super) fn text(&self) -> String {
+    pub(super) fn text(&self, width: Width) -> String {
         let heading = ["election", "heartbeat", "needless elections (probability)", "write stall on failover", ""];
         let mut cells = vec![heading.map(str::to_owned)];
         let recommended = self.recommended.as_ref().map(|row| row.timeouts);
@@ -152,7 +152,7 @@ impl Report {
                 notes.join(", "),
             ]);
         }
-        format!("{}\n\n{}", aligned(&cells, &[0, 1]).join("\n"), self.conclusion())
+        format!("{}\n{}", TextTable::from_cells(&cells, &[0, 1]).render(width), self.conclusion())
     }
 
     fn conclusion(&self) -> String {
@@ -230,7 +230,7 @@ mod tests {
             rule_of_thumb: timeouts,
             tried: Vec::new(),
         };
-        insta::assert_snapshot!(report.text().lines().last().unwrap(), @"With this election timeout, etcd's minimum lease TTL is 8 s and its request timeout is 15.0 s (by default 2 s and 7.0 s).");
+        insta::assert_snapshot!(report.text(Width::FILE).lines().last().unwrap(), @"With this election timeout, etcd's minimum lease TTL is 8 s and its request timeout is 15.0 s (by default 2 s and 7.0 s).");
     }
 
     #[test]

@@ -231,7 +231,7 @@ fn role(spec: &RunSpec) -> Role {
 /// Returns the label with the number that is the fault's value replaced, or the unchanged label without such a number.
 /// The value may be written in a thousandth or a thousand times its unit. Of several matching numbers, the one after
 /// the name of the fault's kind is used.
-fn family(label: &str, fault: Option<&FaultSpec>) -> String {
+pub(crate) fn family(label: &str, fault: Option<&FaultSpec>) -> String {
     let Some((effect, value)) = fault.and_then(|fault| Some((fault.effect, fault.effect.severity()?))) else {
         return label.to_owned();
     };

@@ -1,6 +1,8 @@
 //! Lays out the comparison of a slow leader with a slow follower.
 
-use super::{MISSING, Table};
+use terminal_text::MISSING;
+
+use super::Table;
 use crate::claims::targets::{self, Cell, LeaderCost, Row, SlowMember};
 use crate::judge::design::{group, with_details};
 use crate::judge::overview::Experiment;

@@ -1,6 +1,6 @@
 //! Chooses and draws the figure that opens a part.
 
-use findings::design::{CURVES_MAX, is_clearest_by_strength};
+use findings::design::{CURVES_MAX, FEW_EXPERIMENTS, is_clearest_by_strength};
 use findings::{Finding, Quantity};
 use run_folder::phases::Phase;
 
@@ -22,6 +22,17 @@ pub(super) fn draw(part: &Part, verdicts: &[&Verdict]) -> Result<Option<[Caption
     Ok(wide?.zip(narrow?).map(Into::into))
 }
 
+/// Draws the default plot, unless it is the `opening` figure already.
+pub(super) fn draw_over_time(part: &Part, opening: Option<&[CaptionedSvg; 2]>) -> Result<Option<CaptionedSvg>> {
+    if part.over_time.is_empty() {
+        return Ok(None);
+    }
+    let Picture { svg, caption, .. } =
+        plots::over_time::draw_svg(&part.over_time, &part.figure().embedded(LAPTOP_WIDTH))?;
+    let is_shown = opening.is_some_and(|[wide, _]| wide.svg == svg);
+    Ok((!is_shown).then_some(CaptionedSvg { svg, caption }))
+}
+
 /// Draws the clearest plot that shows what the headline is about.
 fn draw_at(part: &Part, verdicts: &[&Verdict], width: f64) -> Result<Option<CaptionedSvg>> {
     let figure = part.figure().embedded(width);
@@ -34,14 +45,15 @@ fn draw_at(part: &Part, verdicts: &[&Verdict], width: f64) -> Result<Option<Capt
     }
     let rows = select_rows(part, verdicts);
     let has_before = part.first_run(first).is_some_and(|run| run.summary_rows().any(|row| row.phase == Phase::Before));
-    let has_split = part.over_time.iter().any(|run| run.table.split.is_some());
+    let is_over_time = !part.over_time.is_empty() && part.count_panels() <= FEW_EXPERIMENTS;
+    let has_split = is_over_time && part.over_time.iter().any(|run| run.table.split.is_some());
     let prefers_rows = match rows.len() {
         0 => false,
         // A whole-run fault does not change over time.
         1 => !has_before && !has_split,
         _ => !has_before || is_about_others || width == PHONE_WIDTH,
     };
-    if !part.over_time.is_empty() && !prefers_rows {
+    if is_over_time && !prefers_rows {
         let Picture { svg, caption, .. } = plots::over_time::draw_svg(&part.over_time, &figure)?;
         return Ok(Some(CaptionedSvg { svg, caption }));
     }

@@ -1,0 +1,100 @@
+//! Chooses the experiments of a sweep that its summary compares: those with the same fault on another target, or under
+//! another setting.
+
+use crate::judge::Finding;
+use crate::judge::design::{Condition, Factors, group};
+use crate::judge::series::{AbsentRun, JudgedExperiment, Series, Step, have_same_faults, strength_order};
+use crate::judge::variants::{Variant, Variants, compare_all};
+use crate::observe::{MARGIN, Quantity};
+
+/// Steps with the same faults, which differ in one respect if possible.
+type Rivals<'a> = Vec<&'a Step<'a>>;
+
+/// Returns each comparison with its pairs in both orders, those with a certain difference first. Curves are compared at
+/// the strongest level at which they differ, and again where another one of them is the worst.
+pub(crate) fn compare(all: &[Series<'_>], absent: &[AbsentRun]) -> Vec<Vec<Variants>> {
+    let steps = all.iter().flat_map(|series| &series.steps).filter(|step| !step.parts.is_empty());
+    let rivals = group(steps, |a, b| have_same_faults(factors(a), factors(b))).into_iter().flat_map(split);
+    let mut comparisons = Vec::new();
+    for mut levels in group(rivals, |a, b| curves(a) == curves(b)) {
+        levels.sort_by(|a, b| strength_order(factors(a[0]), factors(b[0]).value, factors(a[0]).value));
+        let mut judged: Vec<_> = levels.iter().map(|rivals| (rivals, judge(rivals, levels.len(), absent))).collect();
+        judged.sort_by_key(|(rivals, pairs)| find_loser(rivals, pairs).is_none());
+        let mut losers = Vec::new();
+        for (rivals, pairs) in judged {
+            let loser = find_loser(rivals, &pairs);
+            if losers.is_empty() || (loser.is_some() && !losers.contains(&loser)) {
+                losers.push(loser);
+                comparisons.push(pairs);
+            }
+        }
+    }
+    comparisons.sort_by_key(|pairs| worst_harm(pairs).is_none());
+    comparisons
+}
+
+fn first<'a>(step: &Step<'a>) -> &'a JudgedExperiment<'a> {
+    step.parts[0]
+}
+
+fn factors<'a>(step: &Step<'a>) -> &'a Factors {
+    first(step).factors()
+}
+
+fn curves(rivals: &Rivals<'_>) -> Vec<Condition> {
+    rivals.iter().map(|step| factors(step).condition.without_strength()).collect()
+}
+
+/// Prefers rivals that differ only in where the fault is, and then those that differ only in their setup.
+fn split<'a>(steps: Vec<&'a Step<'a>>) -> Vec<Rivals<'a>> {
+    let by_setup = group(steps.iter().copied(), |a, b| have_same_setup(first(a), first(b)));
+    let by_place = group(steps.iter().copied(), |a, b| factors(a).condition.has_same_faults(&factors(b).condition));
+    let mut chosen: Vec<Rivals<'a>> = Vec::new();
+    for rivals in by_setup.into_iter().chain(by_place).chain([steps]) {
+        let is_new = |step: &&Step<'_>| !chosen.iter().flatten().any(|known| std::ptr::eq(*known, *step));
+        if rivals.len() > 1 && rivals.iter().any(is_new) {
+            chosen.push(rivals);
+        }
+    }
+    chosen
+}
+
+/// Unlike in a cohort, clients at the fault's target count as one setup, whichever member that is.
+fn have_same_setup(a: &JudgedExperiment<'_>, b: &JudgedExperiment<'_>) -> bool {
+    let [own, other] = [a, b].map(|judged| &judged.experiment.manifest.spec);
+    own.workload == other.workload && own.cluster == other.cluster && a.factors().etcd == b.factors().etcd
+}
+
+fn judge(rivals: &Rivals<'_>, levels: usize, absent: &[AbsentRun]) -> Vec<Variants> {
+    let variants: Vec<_> = rivals.iter().map(|step| to_variant(&step.parts, absent)).collect();
+    let mut pairs = compare_all(&variants, levels, MARGIN);
+    // The variant that serves more requests uses more of these.
+    let resources = [Quantity::Cpu, Quantity::CpuPerRequest, Quantity::PeakMemory];
+    for pair in &mut pairs {
+        pair.findings.retain(|finding| !resources.contains(&finding.quantity));
+    }
+    pairs
+}
+
+/// Pools the repeats with and without a leader change, because that may be the difference.
+pub(crate) fn to_variant(parts: &[&JudgedExperiment<'_>], absent: &[AbsentRun]) -> Variant {
+    let factors = parts[0].factors();
+    Variant {
+        name: parts[0].experiment.label.clone(),
+        runs: parts.iter().flat_map(|part| part.observations.clone()).collect(),
+        faults: factors.condition.faults.clone(),
+        is_incomplete: absent.iter().any(|run| run.may_repeat(factors)),
+        is_saturated: parts.iter().flat_map(|part| &part.manifests).any(|run| run.is_client_saturated()),
+    }
+}
+
+fn worst_harm(pairs: &[Variants]) -> Option<(&Variants, &Finding)> {
+    let findings = pairs.iter().flat_map(|pair| pair.findings.iter().map(move |finding| (pair, finding)));
+    findings.filter(|(_, finding)| finding.is_harm()).min_by(|(_, a), (_, b)| a.reading_order(b))
+}
+
+/// Returns the position of the rival that is worse in the most serious quantity.
+fn find_loser(rivals: &Rivals<'_>, pairs: &[Variants]) -> Option<usize> {
+    let (pair, _) = worst_harm(pairs)?;
+    rivals.iter().position(|step| first(step).experiment.label == pair.name)
+}

@@ -1,0 +1,101 @@
+//! Words what precedes the series of a summary: incidents, missing runs, and doubts about the machine.
+
+use run_folder::Manifest;
+use run_folder::manifest::Role;
+
+use crate::judge::Finding;
+use crate::judge::design::{group, reading_order};
+use crate::judge::series::{AbsentRun, JudgedExperiment};
+use crate::text::clause::clause;
+use crate::text::numbers::counted;
+use crate::text::{Subject, enumerate, harmed_controls, interference};
+
+/// The most labels that a sentence names.
+const NAMED_MAX: usize = 4;
+
+pub(super) fn describe(experiments: &[JudgedExperiment<'_>], absent: &[AbsentRun]) -> Vec<String> {
+    let runs: Vec<&Manifest> = experiments.iter().flat_map(|judged| judged.manifests.iter().copied()).collect();
+    let harmed: Vec<_> = controls(experiments).filter(|control| has_harm(control)).collect();
+    let mut sentences = describe_incidents(experiments);
+    sentences.extend(describe_absent(absent));
+    sentences.extend(describe_disturbed(&runs));
+    sentences.extend(describe_saturated(&runs));
+    if !harmed.is_empty() {
+        sentences.push(harmed_controls(&distinct(harmed.iter().map(|control| control.experiment.label.as_str()))));
+    }
+    sentences
+}
+
+/// Returns one line for the controls, unless there are none, or they show harm.
+pub(super) fn describe_controls(experiments: &[JudgedExperiment<'_>], absent: &[AbsentRun]) -> Option<String> {
+    let labels = distinct(controls(experiments).map(|control| control.experiment.label.as_str()));
+    if labels.is_empty() || controls(experiments).any(has_harm) {
+        return None;
+    }
+    let are_clear = controls(experiments)
+        .all(|control| control.is_all_clear && !absent.iter().any(|run| run.may_repeat(control.factors())));
+    let result = if are_clear { "No harm to requests was found" } else { "No harm is certain" };
+    let faults = if labels.len() == 1 { "fault" } else { "faults" };
+    Some(format!("{result} in {}, whose {faults} should do nothing.", counted(labels.len() as u64, "control")))
+}
+
+fn controls<'a>(experiments: &'a [JudgedExperiment<'a>]) -> impl Iterator<Item = &'a JudgedExperiment<'a>> {
+    experiments.iter().filter(|judged| judged.factors().role == Role::Control)
+}
+
+fn has_harm(judged: &JudgedExperiment<'_>) -> bool {
+    judged.findings.iter().any(Finding::is_harm)
+}
+
+/// Returns an experiment's most serious incident. Without a fault, any harm is one.
+fn find_incident<'a>(judged: &'a JudgedExperiment<'_>) -> Option<&'a Finding> {
+    let mut harms = judged.findings.iter().filter(|finding| finding.is_harm() && !finding.compares_variants);
+    harms.find(|harm| harm.quantity.is_incident() || !judged.experiment.has_fault())
+}
+
+/// Returns a sentence for each kind of incident, about the experiment in which it was worst.
+fn describe_incidents(experiments: &[JudgedExperiment<'_>]) -> Vec<String> {
+    let mut incidents: Vec<_> =
+        experiments.iter().filter_map(|judged| Some((judged, find_incident(judged)?))).collect();
+    incidents.sort_by_key(|(judged, incident)| (incident.quantity, judged.harm()));
+    let sentences = group(incidents, |(_, a), (_, b)| a.quantity == b.quantity).into_iter().filter_map(|alike| {
+        let (worst, incident) = alike[0];
+        let clause = clause(incident, Subject::new(worst.kind, "", &worst.experiment.manifest.spec))?;
+        let mut others = distinct(alike.iter().map(|(judged, _)| judged.experiment.label.as_str()));
+        others.retain(|label| *label != worst.experiment.label);
+        let also = if others.is_empty() {
+            String::new()
+        } else {
+            format!(" That kind of harm is also in {}.", enumerate(&others, NAMED_MAX))
+        };
+        Some(format!("In {}, {clause}.{also}", worst.experiment.label))
+    });
+    sentences.collect()
+}
+
+fn describe_absent(absent: &[AbsentRun]) -> Option<String> {
+    let labels = distinct(absent.iter().filter_map(|run| run.label.as_deref()));
+    let which = if labels.is_empty() { String::new() } else { format!(", of {}", enumerate(&labels, NAMED_MAX)) };
+    (!absent.is_empty()).then(|| format!("The sweep is missing {}{which}.", counted(absent.len() as u64, "run")))
+}
+
+fn describe_disturbed(runs: &[&Manifest]) -> Option<String> {
+    let load = interference::describe_runs(runs, "run")?;
+    let disturbed = runs.iter().filter(|run| run.disturbed_by().is_some());
+    let labels = distinct(disturbed.map(|run| run.spec.label.as_str()));
+    Some(format!("warning: {load}; this may distort {}", enumerate(&labels, NAMED_MAX)))
+}
+
+fn describe_saturated(runs: &[&Manifest]) -> Option<String> {
+    let labels = distinct(runs.iter().filter(|run| run.is_client_saturated()).map(|run| run.spec.label.as_str()));
+    (!labels.is_empty())
+        .then(|| format!("warning: a saturated load generator may distort {}", enumerate(&labels, NAMED_MAX)))
+}
+
+/// Returns each label once, in reading order.
+fn distinct<'a>(labels: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+    let mut labels: Vec<_> = labels.collect();
+    labels.sort_by(|a, b| reading_order(a, b));
+    labels.dedup();
+    labels
+}

@@ -1,0 +1,156 @@
+//! Lays out the values of a series, below those without the fault.
+
+use run_folder::phases::Phase;
+use run_folder::spec::Pacing;
+use terminal_text::{Importance, MISSING, TextTable};
+
+use crate::judge::Level;
+use crate::judge::series::{JudgedExperiment, Series, scale};
+use crate::observe::{MARGIN, Quantity, Unit};
+use crate::text::numbers;
+
+/// Healthy tails differ by this factor.
+const TAIL_MARGIN: f64 = 2.0;
+const KEPT: &str = "kept";
+const WORST_MEMBER: &str = "worst member";
+
+enum Row<'a> {
+    /// The references of all steps.
+    Reference,
+    Recorded(usize, &'a JudgedExperiment<'a>),
+    Missing(usize),
+}
+
+/// Names a step by its strength, or else by its label.
+pub(super) fn step_name(series: &Series<'_>, index: usize) -> String {
+    let step = &series.steps[index];
+    let Some(strength) = step.strength else { return step.parts[0].experiment.label.clone() };
+    let unit = match scale(series.first().factors()).map(|scale| scale.unit) {
+        Some("percent") => "%",
+        Some("mbit_per_s") => "Mbit/s",
+        _ => "ms",
+    };
+    format!("{} {unit}", (strength * 1e4).round() / 1e4)
+}
+
+pub(super) fn build(series: &Series<'_>) -> TextTable {
+    let rows = rows(series);
+    let first = series.first();
+    let heading = match first.factors().condition.faults.first() {
+        Some(fault) if series.is_curve() => fault.effect.kind(),
+        _ => "experiment",
+    };
+    let mut table = TextTable::of_rows(&rows).text(heading, |row| row_name(series, row));
+    for (heading, quantity) in [
+        ("median", Quantity::Median),
+        ("p99", Quantity::P99),
+        ("failed", Quantity::Failed),
+        ("ops/s", Quantity::Throughput),
+    ] {
+        table = table.right(heading, |row| cell(series, row, quantity));
+    }
+    if series.parts().any(is_closed_loop) {
+        table = table.right(KEPT, |row| kept_share(row, Quantity::Throughput));
+    }
+    if series.parts().any(is_pinned) {
+        table = table.right(WORST_MEMBER, |row| kept_share(row, Quantity::PinnedThroughput));
+    }
+    if series.parts().any(|part| part.manifests.len() != first.manifests.len()) {
+        table = table.right("runs", |row| match row {
+            Row::Recorded(_, part) => part.manifests.len().to_string(),
+            Row::Reference | Row::Missing(_) => String::new(),
+        });
+    }
+    table.table().with_importance(Importance::High, &["failed", WORST_MEMBER])
+}
+
+/// Returns what a reader must know about the tables of these series.
+pub(super) fn legends(all: &[Series<'_>]) -> Vec<String> {
+    let parts = all.iter().flat_map(Series::parts);
+    let mut tails = parts.clone().filter_map(|part| part.experiment.level(Phase::During, Quantity::P99));
+    let mut workloads = parts.clone().map(|part| part.experiment.workload());
+    let legends = [
+        (
+            tails.any(|tail| tail.is_lower_bound() && !tail.has_failed_early()),
+            "> marks a lower bound: the percentile falls among requests that timed out",
+        ),
+        (parts.clone().any(is_closed_loop), "kept: the share of the throughput without the fault"),
+        (parts.clone().any(is_pinned), "worst member: the same for the pinned clients that lost the most"),
+        (
+            workloads.any(|workload| workload.app.is_some() || workload.has_others()),
+            "the tables omit applications, leases, locks and watches; the verdict has them",
+        ),
+    ];
+    legends.into_iter().filter(|(applies, _)| *applies).map(|(_, legend)| legend.to_owned()).collect()
+}
+
+fn is_closed_loop(part: &JudgedExperiment<'_>) -> bool {
+    part.experiment.workload().pacing == Pacing::Closed
+}
+
+fn is_pinned(part: &JudgedExperiment<'_>) -> bool {
+    part.experiment.workload().is_pinned_closed_loop()
+}
+
+fn rows<'a>(series: &Series<'a>) -> Vec<Row<'a>> {
+    let mut rows = Vec::new();
+    if !references(series, Quantity::Median).is_empty() {
+        rows.push(Row::Reference);
+    }
+    for (index, step) in series.steps.iter().enumerate() {
+        rows.extend(step.parts.iter().map(|part| Row::Recorded(index, part)));
+        if step.parts.is_empty() {
+            rows.push(Row::Missing(index));
+        }
+    }
+    rows
+}
+
+fn row_name(series: &Series<'_>, row: &Row<'_>) -> String {
+    match *row {
+        Row::Reference if series.is_curve() => "none".to_owned(),
+        Row::Reference => "no fault".to_owned(),
+        Row::Recorded(step, part) if part.experiment.has_leader_change => {
+            format!("{}, leader changed", step_name(series, step))
+        }
+        Row::Recorded(step, _) => step_name(series, step),
+        Row::Missing(step) => format!("{}, missing", step_name(series, step)),
+    }
+}
+
+fn cell(series: &Series<'_>, row: &Row<'_>, quantity: Quantity) -> String {
+    let text = match row {
+        Row::Reference => reference_cell(&references(series, quantity), quantity),
+        Row::Recorded(_, part) => {
+            part.experiment.level(Phase::During, quantity).map(|level| numbers::cell(quantity, &level))
+        }
+        Row::Missing(_) => None,
+    };
+    // The heading has this unit.
+    text.map_or(MISSING.to_owned(), |text| text.replace("/s", ""))
+}
+
+fn references(series: &Series<'_>, quantity: Quantity) -> Vec<Level> {
+    series.parts().filter_map(|part| part.experiment.level(Phase::Before, quantity)).collect()
+}
+
+/// Returns one value if the references of the steps agree, and otherwise their range.
+fn reference_cell(references: &[Level], quantity: Quantity) -> Option<String> {
+    let lowest = references.iter().min_by(|a, b| a.value.total_cmp(&b.value))?;
+    let highest = references.iter().max_by(|a, b| a.value.total_cmp(&b.value))?;
+    let margin = if quantity == Quantity::P99 { TAIL_MARGIN } else { MARGIN };
+    if highest.value <= margin * lowest.value {
+        let pooled = Level::new(quantity, references.iter().flat_map(|level| level.observations.clone()).collect())?;
+        Some(numbers::cell(quantity, &pooled))
+    } else if highest.is_lower_bound() {
+        Some(format!("{} to {}", numbers::cell(quantity, lowest), numbers::cell(quantity, highest)))
+    } else {
+        Some(numbers::range(quantity.unit(), (lowest.value, highest.value)))
+    }
+}
+
+fn kept_share(row: &Row<'_>, quantity: Quantity) -> String {
+    let Row::Recorded(_, part) = row else { return String::new() };
+    let ratio = part.findings.iter().find(|finding| finding.quantity == quantity).and_then(|finding| finding.ratio);
+    ratio.map_or(MISSING.to_owned(), |ratio| numbers::value(Unit::Share, ratio.value))
+}

@@ -1,0 +1,98 @@
+//! Holds the summary of a sweep against planted thresholds.
+
+use std::path::Path;
+
+use run_folder::RunFolder;
+use run_folder::spec::Effect;
+
+use super::model::{Case, Cause};
+use crate::planted::analyze_in;
+
+const LEVELS_MS: [u64; 5] = [10, 20, 30, 40, 50];
+const HARMLESS: Cause = Cause::Nothing;
+const SLOW: Cause = Cause::Delay(200);
+const OVERLOADED: Cause = Cause::Capacity(30);
+const FAILING: Cause = Cause::Drops(0.3);
+
+fn plant_level(results: &Path, label: &str, level_ms: u64, case: Case) {
+    case.write(results, label);
+    for folder in RunFolder::list(results).unwrap() {
+        let mut manifest = folder.manifest().unwrap();
+        if manifest.spec.label.as_str() == label {
+            manifest.spec.fault.as_mut().unwrap().effect = Effect::delay(level_ms * 1000);
+            manifest.write(&folder.manifest_json()).unwrap();
+        }
+    }
+}
+
+/// Plants a curve whose levels have these causes, whatever their faults are called.
+fn plant_curve(results: &Path, name: &str, causes: &[Cause], is_closed_loop: bool) {
+    for (level_ms, &cause) in LEVELS_MS.into_iter().zip(causes) {
+        let case = Case { is_closed_loop, deadline_ms: 20_000, repeats: 3, ..Case::plain(level_ms, cause) };
+        plant_level(results, &format!("{name}{level_ms}"), level_ms, case);
+    }
+}
+
+/// Returns the summary in lower case, with single spaces.
+fn summary(results: &Path) -> String {
+    let (code, out, err) = analyze_in(results, &["verdict", "--by", "sweep"]);
+    assert_eq!(code, 0, "{err}");
+    out.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
+}
+
+fn summarize(causes: &[Cause], is_closed_loop: bool) -> String {
+    let results = tempfile::tempdir().unwrap();
+    plant_curve(results.path(), "delay", causes, is_closed_loop);
+    summary(results.path())
+}
+
+#[test]
+fn latency_rises_from_the_planted_level() {
+    for threshold_ms in [20, 30, 40] {
+        let causes = LEVELS_MS.map(|level_ms| if level_ms < threshold_ms { HARMLESS } else { SLOW });
+        let summary = summarize(&causes, false);
+        assert!(summary.contains(&format!("from {threshold_ms} ms, latency rose. no put failed.")), "{summary}");
+    }
+}
+
+#[test]
+fn each_kind_of_harm_has_its_own_beginning() {
+    let summary = summarize(&[HARMLESS, SLOW, OVERLOADED, FAILING, FAILING], false);
+    for claim in ["from 20 ms, latency rose", "from 30 ms, throughput fell", "from 40 ms, puts failed"] {
+        assert!(summary.contains(claim), "{claim}: {summary}");
+    }
+    assert!(!summary.contains("no put failed"), "{summary}");
+}
+
+#[test]
+fn a_closed_loop_loses_throughput_where_its_latency_rises() {
+    let summary = summarize(&[HARMLESS, HARMLESS, SLOW, SLOW], true);
+    assert!(summary.contains("from 30 ms, latency rose and throughput fell"), "{summary}");
+}
+
+#[test]
+fn harm_at_the_mildest_level_has_no_known_beginning() {
+    let summary = summarize(&[SLOW, SLOW], false);
+    assert!(summary.contains("already at 10 ms, the median rose to 2"), "{summary}");
+}
+
+#[test]
+fn harm_that_stops_is_not_said_to_continue() {
+    let summary = summarize(&[HARMLESS, SLOW, HARMLESS, SLOW], false);
+    assert!(summary.contains("at 20 ms and 40 ms, latency rose, but that was not found at 30 ms"), "{summary}");
+}
+
+#[test]
+fn a_harmless_curve_has_no_beginning() {
+    let summary = summarize(&[HARMLESS; 3], false);
+    assert!(summary.contains("no harm to requests was found") && !summary.contains("rose"), "{summary}");
+}
+
+#[test]
+fn the_worse_target_is_named_at_a_fixed_rate() {
+    let results = tempfile::tempdir().unwrap();
+    plant_curve(results.path(), "leader", &[SLOW, SLOW], false);
+    plant_curve(results.path(), "follower", &[Cause::DelayAtFollower(40); 2], false);
+    let summary = summary(results.path());
+    assert!(summary.contains("leader20 is worse than follower20"), "{summary}");
+}
