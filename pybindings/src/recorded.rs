@@ -1,12 +1,18 @@
-//! Gives access to the rows of recorded tables, as they are in the files.
+//! Gives access to the rows of recorded tables, as they are in the files. Operations also get the columns that SQL derives.
 
-use std::path::PathBuf;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use analyze::Messages;
 use analyze::bundle::Unpacked;
-use arrow::array::RecordBatchReader;
-use arrow::datatypes::SchemaRef;
+use analyze::load::{self, CapacityRuns, Entry, Terms};
+use analyze::sql::derived::DerivedColumns;
+use arrow::array::{RecordBatch, RecordBatchReader};
+use arrow::datatypes::{Schema, SchemaRef};
+use arrow::error::ArrowError;
 use arrow::ffi_stream::FFI_ArrowArrayStream;
+use itertools::Itertools;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
 use run_folder::RunFolder;
@@ -17,29 +23,121 @@ use crate::selection::Place;
 use crate::tables::{Answer, STREAM};
 use crate::work::{apart, not_forked};
 
-/// Rows of a recorded table. They are decoded each time they are read, and not kept in memory. The second field keeps a
-/// bundle unpacked.
+/// Rows of a recorded table. They are decoded each time they are read, and not kept in memory.
+#[derive(Clone)]
 #[pyclass(frozen, module = "laggard._core")]
-pub(crate) struct Rows(Source, Option<Arc<Unpacked>>);
-
-/// A stream that keeps its bundle unpacked, since files are opened while it is read.
-struct Kept {
-    stream: Stream,
+pub(crate) struct Rows {
+    source: Source,
+    extension: Option<Arc<Extension>>,
+    /// Keeps a bundle unpacked, since files are opened while they are read.
     _unpacked: Option<Arc<Unpacked>>,
+    /// Why the derived columns are missing, if they are.
+    #[pyo3(get)]
+    warning: Option<String>,
 }
 
-impl Iterator for Kept {
-    type Item = <Stream as Iterator>::Item;
+/// The derived columns that follow the recorded ones.
+struct Extension {
+    columns: DerivedColumns,
+    /// The columns of the source that were requested. The others are only inputs.
+    requested: Vec<usize>,
+    schema: SchemaRef,
+}
+
+impl Extension {
+    fn new(columns: DerivedColumns, source: &Source, requested: Vec<usize>) -> analyze::Result<Self> {
+        let derived = columns.derive(&RecordBatch::new_empty(source.schema()))?;
+        let schema = source.schema();
+        let recorded = requested.iter().map(|&index| schema.field(index).clone());
+        let fields: Vec<_> = recorded.chain(derived.into_iter().map(|(field, _)| field)).collect();
+        Ok(Self { columns, requested, schema: Arc::new(Schema::new_with_metadata(fields, schema.metadata().clone())) })
+    }
+
+    fn apply(&self, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
+        let derived = self.columns.derive(batch).map_err(|error| ArrowError::ComputeError(error.to_string()))?;
+        let recorded = self.requested.iter().map(|&index| batch.column(index).clone());
+        RecordBatch::try_new(self.schema.clone(), recorded.chain(derived.into_iter().map(|(_, array)| array)).collect())
+    }
+}
+
+/// One pass over the rows.
+struct Batches {
+    stream: Stream,
+    rows: Rows,
+}
+
+impl Iterator for Batches {
+    type Item = Result<RecordBatch, ArrowError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.stream.next()
+        let batch = self.stream.next()?;
+        Some(match &self.rows.extension {
+            Some(extension) => batch.and_then(|batch| extension.apply(&batch)),
+            None => batch,
+        })
     }
 }
 
-impl RecordBatchReader for Kept {
+impl RecordBatchReader for Batches {
     fn schema(&self) -> SchemaRef {
-        self.stream.schema()
+        self.rows.schema()
     }
+}
+
+impl Rows {
+    /// Opens `columns`, or all of them if none is named.
+    fn open(path: &Path, table: RecordedTable, columns: &[String], range: Range<u64>) -> Result<Self, Failure> {
+        let folder = RunFolder::open(path)?;
+        let in_file = names(&Source::open(&folder, table, &[], 0..0)?.schema());
+        let mut derived: Vec<_> = DerivedColumns::names().collect();
+        derived.retain(|name| table == RecordedTable::Operations && !in_file.iter().any(|column| column == name));
+        let known: Vec<&str> = in_file.iter().map(String::as_str).chain(derived.iter().copied()).collect();
+        if let Some(unknown) = columns.iter().find(|column| !known.contains(&column.as_str())) {
+            let message = format!("unknown column {unknown:?}\nhint: the columns are {}", known.join(", "));
+            return Err(Failure { class: "ArgumentError", message });
+        }
+        let is_requested = |name: &str| columns.is_empty() || columns.iter().any(|column| column == name);
+        derived.retain(|name| is_requested(name));
+        let mut recorded: Vec<String> = in_file.into_iter().filter(|name| is_requested(name)).collect();
+        let source = Source::open(&folder, table, &recorded, range.clone())?;
+        let plain = Self { source, extension: None, _unpacked: None, warning: None };
+        if derived.is_empty() {
+            return Ok(plain);
+        }
+        let derived = match open_run(path).and_then(|run| DerivedColumns::new(run, derived)) {
+            Ok(derived) => derived,
+            // The rows of a damaged run may be what shows the damage.
+            Err(error) if columns.is_empty() => {
+                let warning = format!("only the recorded columns can be read: {}", errors::error_text(&error));
+                return Ok(Self { warning: Some(warning), ..plain });
+            }
+            Err(error) => return Err(error.into()),
+        };
+        recorded.extend(derived.inputs().into_iter().map(str::to_owned));
+        let source = Source::open(&folder, table, &recorded, range)?;
+        let requested = names(&source.schema()).into_iter().positions(|name| is_requested(&name)).collect();
+        let extension = Some(Arc::new(Extension::new(derived, &source, requested)?));
+        Ok(Self { source, extension, ..plain })
+    }
+
+    fn schema(&self) -> SchemaRef {
+        self.extension.as_ref().map_or_else(|| self.source.schema(), |extension| extension.schema.clone())
+    }
+
+    fn batches(&self) -> Batches {
+        Batches { stream: self.source.stream(), rows: self.clone() }
+    }
+}
+
+fn names(schema: &Schema) -> Vec<String> {
+    schema.fields().iter().map(|field| field.name().clone()).collect()
+}
+
+fn open_run(path: &Path) -> analyze::Result<load::Run> {
+    let terms = Terms { include_failed: true, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind: None };
+    let mut messages = Messages::default();
+    let run = load::open(Entry::read(path).as_slice(), terms, &mut messages).pop();
+    run.ok_or_else(|| messages.errors.pop().unwrap_or_else(|| analyze::Error::nothing("the run is not finished")))
 }
 
 #[pymethods]
@@ -69,39 +167,30 @@ impl Rows {
                 ));
             }
         };
-        let source = apart(py, move || {
-            let folder = RunFolder::open(&path)?;
-            let whole = Source::open(&folder, table, &[], 0..0)?;
-            let there: Vec<String> = whole.schema().fields().iter().map(|field| field.name().clone()).collect();
-            if let Some(unknown) = columns.iter().find(|column| !there.contains(column)) {
-                let message = format!("unknown column {unknown:?}\nhint: the columns are {}", there.join(", "));
-                return Err(Failure { class: "ArgumentError", message });
-            }
-            Ok(Source::open(&folder, table, &columns, start..stop.unwrap_or(u64::MAX))?)
-        })?;
-        Ok(Self(source, place.unpacked.clone()))
+        let rows = apart(py, move || Self::open(&path, table, &columns, start..stop.unwrap_or(u64::MAX)))?;
+        Ok(Self { _unpacked: place.unpacked.clone(), ..rows })
     }
 
     /// Number of rows.
     fn __len__(&self) -> usize {
-        usize::try_from(self.0.rows()).unwrap_or(usize::MAX)
+        usize::try_from(self.source.rows()).unwrap_or(usize::MAX)
     }
 
     /// The first rows.
     fn head(&self, count: u64) -> Self {
-        Self(self.0.head(count), self.1.clone())
+        Self { source: self.source.head(count), ..self.clone() }
     }
 
     /// Decodes all rows.
     fn read(&self, py: Python<'_>) -> PyResult<Answer> {
-        let source = self.0.clone();
-        apart(py, move || Answer::from_frame(analyze::load::read_source(&source)?))
+        let rows = self.clone();
+        apart(py, move || Answer::from_frame(load::read_batches(rows.batches(), rows.source.path())?))
     }
 
     /// Names of the columns.
     #[getter]
     fn columns(&self) -> Vec<String> {
-        self.0.schema().fields().iter().map(|field| field.name().clone()).collect()
+        names(&self.schema())
     }
 
     /// The rows, by the Arrow PyCapsule interface; a requested schema is ignored, as the interface allows.
@@ -113,8 +202,7 @@ impl Rows {
     ) -> PyResult<Bound<'py, PyCapsule>> {
         drop(requested_schema);
         not_forked(py)?;
-        let kept = Kept { stream: self.0.stream(), _unpacked: self.1.clone() };
-        let reader: Box<dyn RecordBatchReader + Send> = Box::new(kept);
+        let reader: Box<dyn RecordBatchReader + Send> = Box::new(self.batches());
         PyCapsule::new_with_value(py, FFI_ArrowArrayStream::new(reader), STREAM)
     }
 }

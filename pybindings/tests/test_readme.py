@@ -23,6 +23,12 @@ def type_line(start, more=""):
     return finished
 
 
+def find_row(summary, series, level):
+    """Returns the cells of a level in the table of a series."""
+    table = summary.split(f"\n{series}: ")[1]
+    return re.split("  +", re.search(rf"^{level}(?:, leader changed)? +(.*)", table, re.MULTILINE)[1])
+
+
 @pytest.mark.live
 def test_readme_lines_work_as_typed(tmp_path, monkeypatch):
     programs = Path(sys.executable).parent
@@ -49,14 +55,13 @@ def test_readme_lines_work_as_typed(tmp_path, monkeypatch):
     fault = pandas.read_parquet(run / "faults.parquet").iloc[0]
     operations = pandas.read_parquet(run / "operations.parquet").query("outcome == 'ok'")
     during = operations[operations.intended_ns.between(fault.applied_ns, fault.cleared_ns)]
-    cells = re.search(r"^delay100_mid(?:, leader changed)? (.*)", output, re.MULTILINE)[1].split()
-    assert float(cells[4]) == pytest.approx((during.end_ns - during.intended_ns).median() / 1e6, rel=0.1)
-    assert float(cells[4]) >= 100
+    median_ms = float(find_row(output, "delay*_mid", "100 ms")[0].split()[0])
+    assert median_ms == pytest.approx((during.end_ns - during.intended_ns).median() / 1e6, rel=0.1)
+    assert median_ms >= 100
 
-    overview = subprocess.check_output(["analyze", "verdict", "--overview"], text=True)
-    for label in ["delay100_mid", "delay100_full", "loss50_mid", "baseline"]:
-        recorded, analyzed = (re.search(rf"^{label}[ ,].*", text, re.MULTILINE)[0].split() for text in (output, overview))
-        assert recorded == analyzed
+    summary = subprocess.check_output(["analyze", "verdict", "--by", "sweep"], text=True)
+    for series, level in [("delay*_mid", "100 ms"), ("delay*_full", "100 ms"), ("loss*_mid", "50 %"), ("loss*_mid", "none")]:
+        assert find_row(output, series, level) == find_row(summary, series, level)
 
     run_notebook("1_quick_start.ipynb", tmp_path / "etcd_bench_results")
 

@@ -22,7 +22,8 @@ from laggard import errors
 def test_operations_are_those_of_the_file(runs: laggard.Runs) -> None:
     run = runs[0]
     there = pyarrow.parquet.read_table(run.path / "operations.parquet")
-    table = run.operations()
+    assert run.operations().columns[: there.num_columns] == there.column_names
+    table = run.operations(there.column_names)
     assert table.columns == there.column_names and len(table) == there.num_rows
     assert table.to_arrow().to_pylist() == there.to_pylist()
     assert polars.DataFrame(table).rows() == polars.DataFrame(there).rows()
@@ -30,6 +31,16 @@ def test_operations_are_those_of_the_file(runs: laggard.Runs) -> None:
     assert {"mod_revision", "version"} <= set(run.final_state().columns)
     fault = runs.filter(label="delay20_mid")[0].faults.to_polars()
     assert fault["kind"].to_list() == ["delay"] and fault["confirmed"].to_list() == [True]
+
+
+def test_one_run_has_the_columns_of_several(runs):
+    selected = runs.filter(label="delay20_mid")[:1]
+    expected = selected.operations().to_polars()
+    found = selected[0].operations().to_polars()
+    assert set(expected.columns) <= set(found.columns)
+    for name in expected.columns:
+        assert found[name].to_list() == expected[name].to_list(), name
+    assert selected[0].operations(["response_ms", "op_id"]).columns == ["op_id", "response_ms"]
 
 
 def test_columns_and_rows_can_be_chosen(generated) -> None:
@@ -106,7 +117,7 @@ def test_other_readers_take_every_table(tmp_path, recorder):
 def test_recorded_tables_show_their_first_rows(runs):
     operations = runs[0].operations(rows=slice(100, None))
     expected = pyarrow.parquet.read_table(runs[0].path / "operations.parquet").slice(100)
-    assert operations.head(7).to_arrow().equals(expected.slice(0, 7))
+    assert operations.head(7).to_arrow().select(expected.column_names).equals(expected.slice(0, 7))
     assert len(operations.head(10**30)) == len(expected) and operations.head(0).to_arrow().num_rows == 0
     times = [str(time) for time in expected["end_ns"].to_pylist()]
     for shown in (repr(operations), operations._repr_html_()):

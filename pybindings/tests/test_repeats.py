@@ -55,7 +55,7 @@ def test_pooled_failures_show_their_range(analyze, copy, tmp_path):
     for command in ["delta", "verdict", "report"]:
         analyze(command, "--dir", tmp_path, "--output", tmp_path / "out")
         assert "0 to 80 % by run" in " ".join((tmp_path / "out").read_text("utf-8").split()), command
-    assert "B may be worse than A in failed" in " ".join(analyze("compare", *runs[1:]).split())
+    assert f"{runs[2].name} may be worse than {runs[1].name} in failed" in " ".join(analyze("compare", *runs[1:]).split())
 
 
 def test_plot_singles_out_clients_only_if_the_verdict_does(analyze, copy, tmp_path):

@@ -130,7 +130,7 @@ def test_compare_opens_with_effects_that_differ(analyze, builder, tmp_path):
         rows.loc[rows.intended_ns < Run(run).spans["before"][1], "end_ns"] += 20_000_000
         replace_rows(run / "operations.parquet", rows)
     text = analyze("compare", "first", "second", "--dir", tmp_path)
-    assert text.startswith("A and B differ in") and "\ndiffer:" in text and "No difference" not in text, text
+    assert text.startswith("first and second differ in") and "effects agree" in text and "No difference" not in text, text
     rows = json.loads(analyze("compare", "first", "second", "--dir", tmp_path, "--findings", "--json"))
     assert {(row["subject"], row["against"]) for row in rows} == {("B, second", "A, first")}
 

@@ -60,14 +60,14 @@ def columns(table: str | None = None) -> Table:
     return Table("columns", _core.columns(table))
 
 
-def report(runs: Runs | Run, path: str | os.PathLike[str] = "report.html") -> Path:
-    """Writes a report of the runs to one self-contained HTML file, and returns its path.
+def report(runs: Runs | Run, path: str | os.PathLike[str] = "report.html", *, title: str | None = None) -> Path:
+    """Writes a report of the runs to one self-contained HTML file, and returns its path. ``title`` heads the page.
 
     Raises:
         NoRunsError: None of the runs is usable.
         OutputError: The file cannot be written.
     """
-    return write_report(runs, path)
+    return write_report(runs, path, title)
 
 
 # Type checkers would accept every attribute.

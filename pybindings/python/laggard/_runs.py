@@ -182,11 +182,11 @@ class Run(Tables):
     def operations(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
         """One row for each scheduled operation, including failed and unsent ones, in order of completion.
 
-        Times are nanoseconds since the end of the warm-up. :meth:`Runs.operations` adds the phase, the member's name and
-        latencies in milliseconds; for one run, use ``runs[:1].operations()``.
+        Times are nanoseconds since the end of the warm-up. The recorded columns are followed by those that
+        :meth:`Runs.operations` adds, such as ``phase`` and ``response_ms``.
 
         Args:
-            columns: The columns to read, returned in file order. Default: all.
+            columns: The columns to read, returned in the order of the whole table. Default: all.
             rows: The rows to read, such as ``slice(0, 1_000_000)``. Only these are decoded.
 
         Raises:
@@ -233,7 +233,10 @@ class Run(Tables):
 
     def _recorded(self, table: str, columns: Iterable[str] | None, rows: slice | None) -> Table:
         start, stop = _bounds(rows)
-        return Table(table, _core.Rows(self._source.find_place(self.path), self.path, table, words("columns", columns), start, stop))
+        recorded = _core.Rows(self._source.find_place(self.path), self.path, table, words("columns", columns), start, stop)
+        if recorded.warning:
+            warnings.warn(recorded.warning, LaggardWarning, stacklevel=3)
+        return Table(table, recorded)
 
     def __repr__(self) -> str:
         return f"<laggard.Run {self.name}>"
@@ -427,9 +430,9 @@ class Runs(Tables, Sequence["Run"]):
             raise errors.UnreadableRunError(answer.unreadable[0])
         return computed_table("operations", answer)
 
-    def report(self, path: _StrPath) -> Path:
+    def report(self, path: _StrPath, *, title: str | None = None) -> Path:
         """Writes a report of these runs to one HTML file; see :func:`laggard.report`."""
-        return write_report(self, path)
+        return write_report(self, path, title)
 
     def __repr__(self) -> str:
         runs = "1 run" if len(self) == 1 else f"{len(self)} runs"
@@ -437,7 +440,25 @@ class Runs(Tables, Sequence["Run"]):
 
     def _repr_html_(self) -> str:
         left_out = "".join(f"<li>{escape(message)}</li>" for message in self.left_out)
-        return _core.list_runs(self._selected()).html + (f"<p>Skipped:</p><ul>{left_out}</ul>" if left_out else "")
+        html = _core.list_runs(self._selected()).html
+        if self._is_sweep():
+            html = f"{self._summary_html()}<details><summary>{len(self)} runs</summary>{html}</details>"
+        return html + (f"<p>Skipped:</p><ul>{left_out}</ul>" if left_out else "")
+
+    def _is_sweep(self) -> bool:
+        """Whether these are several experiments of one sweep."""
+        places = [run.manifest.get("sweep") or {} for run in self]
+        labels = {run.label for run, place in zip(self, places, strict=True) if place.get("role") == "experiment"}
+        return len(labels) > 1 and len({place.get("sweep") for place in places}) == 1
+
+    def _summary_html(self) -> str:
+        try:
+            # The summary has the warnings itself.
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore", LaggardWarning)
+                return self.verdict("sweep")._repr_html_()
+        except errors.LaggardError as error:
+            return f"<p>cannot show the summary: {escape(str(error))}</p>"
 
 
 def _some(names: Sequence[str], shown: int = 3) -> str:
@@ -456,9 +477,9 @@ def _flattened(fields: Mapping[str, Any], before: str = "") -> Iterator[tuple[st
             yield from _flattened(value, f"{before}{name}.")
 
 
-def write_report(runs: Run | Runs, path: _StrPath) -> Path:
+def write_report(runs: Run | Runs, path: _StrPath, title: str | None = None) -> Path:
     """Writes a report; a warning of it is about the line that called who calls this."""
-    page, _, caveats = _core.report(runs._selected())
+    page, _, caveats = _core.report(runs._selected(), title or None)
     for message in caveats:
         warnings.warn(message, LaggardWarning, stacklevel=3)
     return write_text(path, page)
