@@ -46,7 +46,8 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
 
 fn sentences(summary: &Summary) -> Markup {
     html! {
-        @for sentence in summary.doubts.iter().chain(&summary.comparisons) { p .answer { (sentence) } }
+        @for doubt in &summary.doubts { p .lead { (doubt) } }
+        @for comparison in &summary.comparisons { p .answer { (comparison) } }
         @for section in &summary.sections { p .lead { b { (section.title) ". " } (section.sentences) } }
     }
 }
