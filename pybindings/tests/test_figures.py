@@ -184,7 +184,7 @@ def test_limits_give_the_same_axis_and_mark_the_rest(folder, kind, by):
         ("throughput", {"y_min": 5, "y_max": 5}, "y_max must be above y_min"),
         ("throughput", {"y_max": float("nan")}, "expected 0, or a number"),
         ("cdf", {"metric": "ops_per_s"}, "metric only applies to kind overview"),
-        ("latency", {"metric": "p99"}, "use one of .*response_due_p99_ms"),
+        ("latency", {"metric": "tail"}, "use one of .*response_due_p99_ms"),
     ],
 )
 def test_mistakes_get_advice(runs, kind, options, message):
@@ -238,7 +238,7 @@ def test_recovery_has_a_tick_after_the_fault(runs):
 
 def test_comparison_gives_the_reason_of_a_verdict(analyze, tmp_path):
     path = tmp_path / "compare.svg"
-    table = analyze("compare", "delay50_mid", "slowleader_mid50ms", "--dir", WORKSPACE / "tests/fixtures/studies/three-sweeps.tar.zst", "--plot", path)
+    table = analyze("compare", "delay50_mid", "slowleader_mid50ms", "--dir", WORKSPACE / "tests/fixtures/studies/three-sweeps.tar.zst", "--wide", "--plot", path)
     assert re.search(r"agree: fault added .*", table)[0] in texts(ElementTree.parse(path))
 
 

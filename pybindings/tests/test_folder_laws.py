@@ -194,7 +194,7 @@ def test_selecting_labels_is_filtering(cached, rows, command):
 def test_correction_says_how_many_tests_it_covers(cached, rows):
     for command, tests in [("delta", 4), ("delta --pattern lossy", 2)]:
         assert {row["holm_tests"] for row in rows(command, "sweep")} - {None} == {tests}
-        assert f"correction over {tests} selected" in cached(command, "sweep").text
+        assert f"correction over {tests} selected" in cached(f"{command} --wide", "sweep").text
 
 
 def test_compare_is_symmetric(cached, rows, root):
@@ -210,9 +210,9 @@ def test_compare_is_symmetric(cached, rows, root):
         assert forth and forth.keys() == back.keys()
         for key, row in forth.items():
             assert (row["verdict"], row["margin"], row["effect_a"]) == (back[key]["verdict"], back[key]["margin"], back[key]["effect_b"])
-    for command, side in [("compare 'sweep' 'used_loose'", "B"), ("compare 'used_loose' 'sweep'", "A")]:
+    for command in ["compare 'sweep' 'used_loose'", "compare 'used_loose' 'sweep'"]:
         [left_out] = [warning for warning in cached(f"{command} --format json", "sweep").warnings if "not compared" in warning]
-        assert left_out.startswith(f"only in {side}") and "lossy (cluster staging0:2379" in left_out and f"slow (sweep {EARLIER_SWEEP})" in left_out
+        assert left_out.startswith("only in used_loose") and "lossy (cluster staging0:2379" in left_out and f"slow (sweep {EARLIER_SWEEP})" in left_out
 
 
 def move(run, name):

@@ -55,7 +55,7 @@ def test_paths_take_the_home_sign_and_messages_repeat_them(tmp_path, monkeypatch
 
 def test_comparison_names_its_sides(runs):
     text = str(runs.filter(label="delay20_mid").compare(runs.filter(label="slowleader_mid20ms")))
-    assert "A: labels delay20_mid" in text and "B: labels slowleader_mid20ms" in text
+    assert "between labels delay20_mid and labels slowleader_mid20ms" in text
 
 
 def test_labels_are_ordered_by_their_numbers(study):

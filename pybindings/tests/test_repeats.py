@@ -30,10 +30,10 @@ def test_single_runs_under_loss_are_not_ranked(analyze, copy, tmp_path):
     medians = [Run(run).measure(50, "during")[0] for run in repeats]
     assert max(medians) > 4 * min(medians)
     for a, b in itertools.combinations(repeats, 2):
-        text = analyze("compare", a, b)
+        text = analyze("compare", a, b, "--wide")
         assert text.startswith("No difference") and "\ndiffer:" not in text, text
     text = analyze("compare", repeats[0], copy("delay1_mid", tmp_path)[0])
-    assert text.startswith("A is worse"), text
+    assert text.startswith(f"{repeats[0].name} is worse"), text
 
 
 def test_effects_on_two_machines_agree_if_a_delay_added_the_same_time(analyze, copy, tmp_path):

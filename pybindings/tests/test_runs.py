@@ -191,6 +191,11 @@ def test_what_runs_look_like(runs: laggard.Runs) -> None:
     assert runs[0].manifest["spec"]["label"] == runs[0].label
 
 
+def test_a_sweep_is_shown_as_its_summary(runs):
+    page = runs.filter(label=["delay20_mid", "delay50_mid"])._repr_html_()
+    assert page.index("Already at 20 ms") < page.index("<details>")
+
+
 def test_what_is_not_there(tmp_path: Path, runs: laggard.Runs) -> None:
     with pytest.raises(FileNotFoundError, match="nowhere does not exist\nhint: "):
         laggard.open(tmp_path / "nowhere")

@@ -49,10 +49,10 @@ def test_overview_is_small_and_counts_timeouts(loss):
     assert frame.iloc[-1].during_response_due_bound_from == "p50"
 
 
-def test_verdict_of_many_experiments_ends_with_the_overview(analyze, loss):
-    overview = analyze("verdict", "--overview", loss.folder)
-    assert analyze("verdict", loss.folder).endswith(overview)
-    assert overview.splitlines()[0] not in analyze("verdict", loss.folder, "loss5_mid")
+def test_verdict_of_many_experiments_ends_with_the_summary(analyze, loss):
+    summary = analyze("verdict", "--by", "sweep", loss.folder)
+    assert analyze("verdict", loss.folder).endswith(summary)
+    assert summary.splitlines()[0] not in analyze("verdict", loss.folder, "loss5_mid")
 
 
 def test_overview_does_not_invent_failures_of_an_import(analyze, tmp_path):
@@ -130,7 +130,7 @@ def test_compare_opens_with_effects_that_differ(analyze, builder, tmp_path):
         rows.loc[rows.intended_ns < Run(run).spans["before"][1], "end_ns"] += 20_000_000
         replace_rows(run / "operations.parquet", rows)
     text = analyze("compare", "first", "second", "--dir", tmp_path)
-    assert text.startswith("first and second differ in") and "effects agree" in text and "No difference" not in text, text
+    assert "first and second differ in 4 of 8 effects" in text.splitlines()[0] and "No difference" not in text, text
     rows = json.loads(analyze("compare", "first", "second", "--dir", tmp_path, "--findings", "--json"))
     assert {(row["subject"], row["against"]) for row in rows} == {("B, second", "A, first")}
 

@@ -161,8 +161,9 @@ def test_comparisons(runs: laggard.Runs) -> None:
     assert single.to_arrow().to_pylist()[0]["a"] == follower[0].name
     with pytest.raises(errors.ArgumentError, match="margin=0.5"):
         follower.compare(leader, margin=0.5)
-    with pytest.raises(errors.ArgumentError, match='metric="p99": unknown metric\nhint: '):
-        follower.compare(leader, metric="p99")
+    with pytest.raises(errors.ArgumentError, match='metric="tail": unknown metric\nhint: '):
+        follower.compare(leader, metric="tail")
+    assert set(follower.compare(leader, metric="p99").to_polars()["metric"]) == {"response_due_p99_ms"}
 
 
 def test_gates_and_checks(runs: laggard.Runs) -> None:
@@ -184,7 +185,7 @@ def test_what_cannot_be_asked(runs: laggard.Runs) -> None:
         (lambda: runs.verdict(hold_s=0.0), "^hold_s=0: expected a duration"),
         (lambda: runs.severity(certain=math.nan), "^certain=NaN: expected a percentage"),
         (lambda: runs.gate(), "^no rules.*\nhint: .* the rules argument"),
-        (lambda: runs.severity("p99"), "metric="),
+        (lambda: runs.severity("tail"), "metric="),
         (lambda: runs.severity(begins=60.0), "begins 60 must be less than certain 50"),
         (lambda: runs.recovery(share=20.0), "share=20: expected a percentage from 50 to 100"),
         (lambda: runs.member_samples("nothing"), "unknown metric"),
@@ -216,7 +217,7 @@ def test_versions_of_etcd_are_compared_where_only_they_differ(generate, tmp_path
 def test_what_a_table_looks_like(runs: laggard.Runs) -> None:
     few = runs.filter(label=["delay20_mid", "delay50_mid", "delay20_full"])
     delta = few.delta()
-    assert repr(delta).startswith("<laggard.Table delta: ") and "delay#_mid" in repr(delta)
+    assert repr(delta).startswith("<laggard.Table delta: ") and "\nmedian\ndelay20_" in repr(delta)
     page = delta._repr_html_()
     assert "<table" in page and "delay20_mid" in page
     # What is said of the command line is not said here.
