@@ -73,8 +73,9 @@ def test_end_of_a_sweep_with_until(record, tmp_path):
     else:
         assert "slow ±1000% or more" in output
     median_ms, rate = (statistics.geometric_mean(run.measure(of, "during")[0] for run in runs) for of in (50, "throughput"))
-    assert_printed(r"^slow(?: +\S+){4} +([\d.]+)", output, median_ms)
-    assert_printed(r"^slow .* ([\d.]+) +- +5$", output, rate)
+    is_in_seconds = re.search(r"^slow +[\d.]+ s ", output, re.MULTILINE)
+    assert_printed(r"^slow +([\d.]+) m?s ", output, median_ms / 1000 if is_in_seconds else median_ms)
+    assert_printed(r"^slow .* % +([\d.]+)$", output, rate)
 
 
 def test_find_counts_responses_when_they_arrive(record):
