@@ -15,7 +15,7 @@ pub fn has_several_experiments(analysis: &Analysis) -> bool {
     analysis.repeats(Pooling::Experiment).iter().filter(|runs| runs[0].factors.role == Role::Experiment).count() > 1
 }
 
-/// Returns each sweep's id and summary; runs outside of sweeps count as one. `verdicts` are those of [`Pooling::Repeats`].
+/// Returns each sweep's id and summary; runs outside of sweeps count as one. `verdicts` use [`Pooling::Repeats`].
 pub fn by_sweep(analysis: &Analysis, verdicts: &[Verdict]) -> Vec<(Option<String>, Summary)> {
     let experiments = overview::experiments(analysis).into_iter().zip(analysis.repeats(Pooling::Repeats));
     let judged = experiments.zip(verdicts).map(|(((mut experiment, first), runs), verdict)| {

@@ -24,7 +24,7 @@ pub struct JudgedExperiment<'a> {
     pub kind: &'a str,
     /// One for each run.
     pub manifests: Vec<&'a Manifest>,
-    /// One for each run, as they are compared with those of another variant.
+    /// One for each run, for comparisons with another variant.
     pub observations: Vec<Observations>,
 }
 
