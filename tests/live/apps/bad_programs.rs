@@ -71,7 +71,10 @@ fn programs_end_with_a_killed_recorder_and_their_rows_are_recovered() {
         folder = run_folder::RunFolder::list(&place.results()).unwrap_or_default().pop();
         folder.as_ref().is_some_and(|folder| folder.app_journal().metadata().is_ok_and(|journal| journal.len() > 0))
     });
-    assert!(mentioning(place.path(), "sleep 600").len() >= 2);
+    // They start in the background, so the first event can precede them.
+    wait_until("both detached processes run", Duration::from_secs(30), || {
+        mentioning(place.path(), "sleep 600").len() >= 2
+    });
     child.kill().and_then(|()| child.wait()).unwrap();
     assert_all_ended(&place);
 
