@@ -8,7 +8,7 @@ use crate::commands::{
     severity_search, status, sweep, tune, up,
 };
 use crate::plan;
-use crate::ui::{debug_log, terminal};
+use crate::ui::{debug_log, stderr, terminal};
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::agent;
 use recorder_cluster::etcd::action::MemberAction;
@@ -23,6 +23,7 @@ use run_folder::RunFolder;
 pub fn main() -> ExitCode {
     let Cli { credentials, mut command } = HELP.parse();
     reporter::install(terminal::report);
+    stderr::remember_job();
     app::launcher::remember_user();
     // Helper processes inherit the variable from a recorder that has warned already.
     if let Err(warning) = debug_log::init()

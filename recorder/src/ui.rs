@@ -3,4 +3,5 @@
 pub mod debug_log;
 pub(crate) mod once;
 pub mod prompt;
+pub(crate) mod stderr;
 pub mod terminal;

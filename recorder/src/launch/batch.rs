@@ -15,6 +15,7 @@ use super::keys;
 use super::progress::{self, Progress, SweepProgress};
 use super::report;
 use crate::cli::Places;
+use crate::ui::stderr::BackgroundWriter;
 use crate::ui::terminal;
 use run_folder::spec::FaultSpec;
 
@@ -113,7 +114,9 @@ impl Batch {
                 show_progress: &|run| Box::new(Progress::start(&planned.spec, run, sweep_progress)),
                 keeps_cluster,
             };
+            let writer = BackgroundWriter::start()?;
             let result = run::run(planned, &setting, kept).await;
+            drop(writer);
             if sweep_progress.is_some() {
                 progress::clear_line();
             }

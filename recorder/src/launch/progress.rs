@@ -1,6 +1,6 @@
 //! Shows progress on standard error: one line that is redrawn on a terminal, plain lines elsewhere.
 
-use std::io::{IsTerminal, Write};
+use std::io::IsTerminal;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use recorder_system::units;
 use run_folder::in_words::counted;
 use run_folder::{Label, RunSpec};
 
-use crate::ui::terminal;
+use crate::ui::{stderr, terminal};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Without a terminal, a line is printed at the end of each phase, and after this many intervals without one.
@@ -152,9 +152,9 @@ impl Display {
             return;
         }
         let line = self.line(phase);
-        if self.on_terminal {
+        if self.on_terminal && !stderr::is_behind() {
             show_line(&line);
-        } else if self.sweep_progress.is_none() {
+        } else if !self.on_terminal && self.sweep_progress.is_none() {
             terminal::line(line);
         }
     }
@@ -201,9 +201,12 @@ impl Display {
 
 /// Replaces the current line of the terminal. Text beyond its width is cut off, because only a single row can be erased.
 fn show_line(line: &str) {
+    if stderr::is_in_background() {
+        return;
+    }
     let (columns, _) = terminal::size_of(std::io::stderr());
     let fitting: String = line.chars().take(columns.saturating_sub(1)).collect();
-    let _ = write!(std::io::stderr(), "\r\x1b[2K{fitting}");
+    stderr::write(format!("\r\x1b[2K{fitting}").into_bytes());
 }
 
 /// Erases the line on the terminal, if there is one.

@@ -1,7 +1,7 @@
 //! Prints the debug log that `RUST_LOG` selects on standard error.
 //!
-//! Writing an event blocks when standard error does. Fault processes and fsync supervisors therefore log nothing while
-//! a fault is in force; the recorder logs their requests and reports instead.
+//! In fault processes and fsync supervisors, writing an event blocks when standard error does. They therefore log nothing
+//! while a fault is in force; the recorder logs their requests and reports instead.
 
 use std::io::{self, IsTerminal, Write};
 use std::{env, fmt};
@@ -12,6 +12,8 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields, format};
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::registry::LookupSpan;
+
+use super::stderr;
 
 const PROGRAM: &str = "recorder";
 
@@ -73,8 +75,7 @@ struct EventWriter;
 impl Write for EventWriter {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let erase_line: &[u8] = if io::stderr().is_terminal() { b"\r\x1b[2K" } else { b"" };
-        // A closed terminal must not stop a run.
-        let _ = io::stderr().write_all(&[erase_line, event].concat());
+        stderr::write([erase_line, event].concat());
         Ok(event.len())
     }
 

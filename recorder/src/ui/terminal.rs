@@ -1,14 +1,12 @@
-//! Prints messages on standard error and results on standard output. Write errors on standard error are ignored,
-//! because a closed terminal must not stop a run. Those on standard output are returned.
+//! Prints messages on standard error and results on standard output. Only write errors of the latter are returned.
 
-use std::io::Write;
 use std::path::Path;
 
 use recorder_system::error::{Error, Result};
 use recorder_system::reporter::Event;
 use terminal_text::{TextTable, Width, wrap_message};
 
-use super::once;
+use super::{once, stderr};
 
 /// Returns the columns and rows of the terminal behind `stream`, or defaults if it is not a terminal.
 pub fn size_of(stream: impl std::os::fd::AsFd) -> (usize, usize) {
@@ -23,8 +21,7 @@ pub fn line(text: impl std::fmt::Display) {
 
 /// Prints a line on standard error without wrapping it, as a command needs.
 pub fn verbatim(text: impl std::fmt::Display) {
-    // In one piece, which other output cannot come into.
-    let _ = std::io::stderr().write_all(format!("{text}\n").as_bytes());
+    stderr::write(format!("{text}\n").into_bytes());
 }
 
 /// Prints a table on standard error.
