@@ -10,8 +10,12 @@ pub mod source;
 pub mod start;
 pub mod timeline;
 
+use std::time::Duration;
+
 use recorder_cluster::cluster::Cluster;
+use recorder_system::clock::RunClock;
 use recorder_system::error::Result;
+use recorder_system::stall_detector::StallDetector;
 use run_folder::{Manifest, RunFolder};
 use tracing::debug;
 
@@ -24,11 +28,16 @@ use crate::app::App;
 
 /// Records a planned run on the kept cluster or on a new one, and writes its folder. Must be called inside the sandbox.
 pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<Cluster>) -> Result<RunFolder> {
+    // The run's observers watch only its workload, but a stall can also make the cluster's start time out.
+    let stall_detector = StallDetector::start(RunClock::starting_in(Duration::ZERO))?;
     let (folder, recording, mut manifest) = output::create(planned)?;
     debug!(folder = %folder.dir().display(), seed = planned.spec.seed, "starting a run");
     let (mut cluster, faults) = match start::start(planned, setting, kept.take(), &folder).await {
         Ok(started) => started,
-        Err(error) => return Err(output::abandon(planned, &folder, recording, manifest, error)),
+        Err(error) => {
+            manifest.was_stalled = stall_detector.has_found_stall();
+            return Err(output::abandon(planned, &folder, recording, manifest, error));
+        }
     };
     manifest::cluster(&mut manifest, &cluster);
     manifest::congestion_control(&mut manifest, &cluster).await;
@@ -43,6 +52,7 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
         is_benchmark: planned.benchmark_bytes.is_some(),
     };
     let result = execute(planned, &scenario, faults, &mut manifest).await;
+    manifest.was_stalled |= result.is_err() && stall_detector.has_found_stall();
     let sink = recording.sink().clone();
     let tables = recording.finish();
     // A lease that expires later writes too.

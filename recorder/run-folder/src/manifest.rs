@@ -53,6 +53,9 @@ pub struct Manifest {
     /// The machine's other load during the run; absent where it was not measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interference: Option<Interference>,
+    /// Whether the run failed while the machine slept, or while the recorder was frozen.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_stalled: bool,
     /// How well the recorder kept up with its schedule.
     pub generator: Option<Generator>,
     /// Number of rows in each table.

@@ -65,6 +65,11 @@ impl StallDetector {
         self.trouble.clone()
     }
 
+    /// Stops the detector, and returns whether there was a sleep or a pause.
+    pub fn has_found_stall(self) -> bool {
+        self.finish().0.is_some()
+    }
+
     /// Stops the detector. Returns an error if the run cannot be trusted, and a warning if its times of day are wrong.
     pub fn finish(mut self) -> (Option<Error>, Option<String>) {
         self.end = None;

@@ -40,6 +40,7 @@ pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
         fault_targets: Vec::new(),
         host: host_info::facts(),
         interference: None,
+        was_stalled: false,
         generator: None,
         rows: Rows::default(),
         store: None,

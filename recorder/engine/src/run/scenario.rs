@@ -203,6 +203,7 @@ impl Scenario<'_> {
         manifest::faults(manifest, injected);
         manifest::generator(manifest, &observers.usage_at_start, self.recording);
         let (stall, wall_clock_set) = observers.stall_detector.finish();
+        manifest.was_stalled = stall.is_some();
         manifest.warnings.extend(wall_clock_set);
         // What ended the run comes first, because the other errors follow from it.
         trouble.or(stall).map_or(Ok(()), Err)?;

@@ -61,6 +61,7 @@ pub(super) fn new(run: &Shape, now: DateTime<Utc>) -> Manifest {
         rows: Rows::default(),
         store: None,
         interference: None,
+        was_stalled: false,
         silent_programs: Vec::new(),
         alert_rules: Vec::new(),
         warnings: vec!["synthetic run, not recorded from a cluster".to_owned()],
