@@ -49,6 +49,7 @@ pub(crate) fn planned_run(command: &str, spec: RunSpec, places: &Places) -> Plan
         filled_databases: None,
         is_temporary: false,
         requires_congestion_control: false,
+        has_independent_faults: false,
     }
 }
 

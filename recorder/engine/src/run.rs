@@ -49,6 +49,7 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
         recording: &recording,
         setting,
         keep_raw: planned.keep_raw,
+        has_independent_faults: planned.has_independent_faults,
         is_benchmark: planned.benchmark_bytes.is_some(),
     };
     let result = execute(planned, &scenario, faults, &mut manifest).await;

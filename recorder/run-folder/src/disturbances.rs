@@ -4,6 +4,8 @@
 //! A follower draws its random election timeout when the term changes, and keeps it for the whole term. Two pauses in one
 //! term meet the same timeouts, so the second says nothing new. Therefore terms are counted, not faults.
 
+use std::mem;
+
 use crate::FaultEvent;
 use crate::spec::Effect;
 
@@ -14,6 +16,8 @@ enum Event {
     Elected,
     /// A fault began.
     Disturbed,
+    /// A fault began that was not confirmed, so surviving it shows nothing.
+    Unconfirmed,
     /// The leader was killed.
     Died,
 }
@@ -41,6 +45,23 @@ pub struct Resilience {
     pub failovers_ns: Vec<Option<i64>>,
 }
 
+/// What has happened in one term of a leader.
+#[derive(Debug, Clone, Copy, Default)]
+struct Term {
+    is_disturbed: bool,
+    /// Whether a fault was not confirmed.
+    is_doubtful: bool,
+    /// Whether it ended in a needless election.
+    is_lost: bool,
+}
+
+impl Resilience {
+    fn add(&mut self, term: Term) {
+        self.disturbed += u64::from(term.is_lost || (term.is_disturbed && !term.is_doubtful));
+        self.needless += u64::from(term.is_lost);
+    }
+}
+
 impl Disturbances {
     /// Takes the faults of a run. One during which another fault begins is a condition, such as a slow network, and not a
     /// disturbance. Controls disturb nothing.
@@ -55,7 +76,9 @@ impl Disturbances {
         let mut found = Self::default();
         for fault in faults.iter().filter(|fault| fault.kind != pass && fault.kind != null) {
             let Some(from_ns) = fault.applied_ns else { continue };
-            if fault.kind != kill && !is_condition(fault) {
+            if fault.kind != kill && fault.confirmed == Some(false) {
+                found.events.push((from_ns, Event::Unconfirmed));
+            } else if fault.kind != kill && !is_condition(fault) {
                 found.events.push((from_ns, Event::Disturbed));
             } else if fault.kind == kill && fault.role == "leader" {
                 found.events.push((from_ns, Event::Died));
@@ -99,30 +122,27 @@ impl Disturbances {
         }
         self.events.sort_unstable();
         let mut resilience = Resilience::default();
-        let (mut is_disturbed, mut is_lost, mut is_leader_dead) = (false, false, false);
-        let mut end_term = |is_disturbed: &mut bool, is_lost: &mut bool| {
-            resilience.disturbed += u64::from(*is_disturbed || *is_lost);
-            resilience.needless += u64::from(*is_lost);
-            (*is_disturbed, *is_lost) = (false, false);
-        };
+        let mut term = Term::default();
+        let mut is_leader_dead = false;
         for (_, event) in self.events {
             match event {
                 // The election that a death requires.
                 Event::Elected if is_leader_dead => is_leader_dead = false,
-                Event::Elected => is_lost = true,
+                Event::Elected => term.is_lost = true,
                 Event::Disturbed => {
-                    if is_disturbed && is_lost {
-                        end_term(&mut is_disturbed, &mut is_lost);
+                    if term.is_disturbed && term.is_lost {
+                        resilience.add(mem::take(&mut term));
                     }
-                    is_disturbed = true;
+                    term.is_disturbed = true;
                 }
+                Event::Unconfirmed => term.is_doubtful = true,
                 Event::Died => {
-                    end_term(&mut is_disturbed, &mut is_lost);
+                    resilience.add(mem::take(&mut term));
                     is_leader_dead = true;
                 }
             }
         }
-        end_term(&mut is_disturbed, &mut is_lost);
+        resilience.add(term);
         let wait_ns = |(died_ns, first_ns): (i64, Option<i64>)| first_ns.map(|first_ns| first_ns - died_ns);
         resilience.failovers_ns = self.deaths.into_iter().map(wait_ns).collect();
         resilience
@@ -164,6 +184,14 @@ mod tests {
         assert_eq!(judged(&rounds, &[(-3, 1), (-1, 2), (6, 3)]), (2, 0), "the warm-up is not judged");
         assert_eq!(judged(&rounds[..1], &[(1, 2), (6, 3)]), (1, 1), "alone, a slow network is a disturbance");
         assert_eq!(judged(&[fault(0, "null", 1, 2)], &[(1, 2)]), (0, 0));
+    }
+
+    #[test]
+    fn unconfirmed_fault_counts_only_if_it_cost_the_leader() {
+        let unconfirmed = FaultEvent { confirmed: Some(false), ..fault(0, "pause", 2, 3) };
+        let rounds = [unconfirmed, fault(1, "kill", 5, 7), fault(2, "pause", 9, 10)];
+        assert_eq!(judged(&rounds, &[(1, 2), (6, 3)]), (1, 0));
+        assert_eq!(judged(&rounds, &[(1, 2), (3, 3), (6, 4)]), (2, 1));
     }
 
     #[test]

@@ -191,6 +191,7 @@ impl TunePlan {
         options.shared.places = self.places.clone();
         let mut planned = super::run(&Label::new(format!("election{election_ms}_heartbeat{heartbeat_ms}"))?, &options)?;
         planned.command = "tune".to_owned();
+        planned.has_independent_faults = true;
         planned.spec.also = faults.split_off(1);
         planned.spec.fault = faults.pop();
         for (name, value) in [("election-timeout", election_ms), ("heartbeat-interval", heartbeat_ms)] {

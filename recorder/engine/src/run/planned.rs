@@ -28,6 +28,8 @@ pub struct PlannedRun {
     pub is_temporary: bool,
     /// Whether the user chose the congestion control, so that the run must not start with another one.
     pub requires_congestion_control: bool,
+    /// Whether its faults are independent trials, so that one that is not confirmed does not spoil the others.
+    pub has_independent_faults: bool,
     /// The bytes that it will write, if it is one of the runs of `recorder bench`.
     pub benchmark_bytes: Option<u64>,
 }

@@ -9,7 +9,7 @@ use recorder_system::error::{Error, Result};
 use recorder_system::signals::unless_interrupted;
 use run_folder::RunFolder;
 use run_folder::manifest::{Manifest, Store};
-use run_folder::spec::{Attachment, RunSpec};
+use run_folder::spec::{Attachment, Effect, RunSpec};
 use tokio::sync::watch;
 use tracing::debug;
 
@@ -35,6 +35,7 @@ pub(super) struct Scenario<'a> {
     pub(super) recording: &'a Recording,
     pub(super) setting: &'a Setting<'a>,
     pub(super) keep_raw: bool,
+    pub(super) has_independent_faults: bool,
     pub(super) is_benchmark: bool,
 }
 
@@ -199,7 +200,16 @@ impl Scenario<'_> {
         }
         manifest.clock.workload_end_ns = *workload_end_ns.as_ref().unwrap_or(&clock.now_ns());
         manifest.clock.ended_unix_ns = clock::unix_ns();
-        let unconfirmed = injected.iter_mut().find_map(|injected| injected.unconfirmed.take());
+        let mut unconfirmed = None;
+        for (fault, injected) in self.spec.faults().zip(&mut injected) {
+            let Some(problem) = injected.unconfirmed.take() else { continue };
+            // Kills separate the trials.
+            if self.has_independent_faults && fault.effect != Effect::Kill {
+                manifest.warnings.push(format!("{problem}; its round does not count as survived"));
+            } else {
+                unconfirmed.get_or_insert(problem);
+            }
+        }
         manifest::faults(manifest, injected);
         manifest::generator(manifest, &observers.usage_at_start, self.recording);
         let (stall, wall_clock_set) = observers.stall_detector.finish();
