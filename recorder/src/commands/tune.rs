@@ -10,6 +10,7 @@ mod surroundings;
 
 use std::time::{Duration, Instant};
 
+use findings::text::interference;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use recorder_engine::run::PlannedRun;
@@ -20,7 +21,7 @@ use run_folder::manifest::Role;
 use run_folder::operation::Outcome;
 use run_folder::sample::metric::RAFT_TERM;
 use run_folder::shell::quoted;
-use run_folder::{Label, RunFolder, SweepManifest, reader};
+use run_folder::{Label, Manifest, RunFolder, SweepManifest, reader};
 use terminal_text::Width;
 
 use self::report::Report;
@@ -96,6 +97,7 @@ pub(crate) fn record(typed: &TuneCommand) -> Result<u8> {
         ends: Instant::now() + budget,
         rounds,
         tried: Vec::new(),
+        finished: Vec::new(),
     };
     let about = [found.network, found.disk, format!("etcd {etcd_version}")];
     tuning.execute(budget, typed.json, about)
@@ -173,6 +175,7 @@ struct Tuning<'a> {
     /// Rounds that timeouts get.
     rounds: u64,
     tried: Vec<Tried>,
+    finished: Vec<Manifest>,
 }
 
 impl Tuning<'_> {
@@ -197,7 +200,8 @@ impl Tuning<'_> {
             end = self.compare(held);
         }
         self.series.end()?;
-        let report = Report::new(self.plan, about, &self.series.manifest.id, &self.tried, held, is_shortest);
+        let mut report = Report::new(self.plan, about, &self.series.manifest.id, &self.tried, held, is_shortest);
+        report.interference = interference::describe_runs(&self.finished.iter().collect::<Vec<_>>(), "run");
         let mut printed = Ok(());
         if !self.tried.is_empty() {
             printed = terminal::data(if is_json { report.json()? } else { report.text(Width::for_stdout()) });
@@ -287,6 +291,7 @@ impl Tuning<'_> {
             }
             runs += 1;
             let (ended, folder) = self.make(timeouts, of_run, runs)?;
+            self.finished.extend(folder.as_ref().map(RunFolder::manifest).transpose()?);
             match folder.map(|folder| measured(&folder)).transpose()? {
                 Some(run) if run.disturbed > 0 => {
                     sum.disturbed += run.disturbed;

@@ -40,13 +40,19 @@ fn seconds(ns: i64) -> f64 {
 }
 
 /// Describes a load, as in `other programs used 1.6 of 2 CPUs`.
-pub fn describe_load(resource: Resource, mean: f64, cpus: usize) -> String {
+fn describe_load(resource: Resource, mean: f64, cpus: usize) -> String {
     let cpus = counted(cpus as u64, "CPU");
     match resource {
         Resource::Cpu => format!("other programs used {mean:.1} of {cpus}"),
         Resource::Steal => format!("other virtual machines took {mean:.1} of {cpus}"),
         Resource::Disk => format!("other programs moved {:.0} MB/s on etcd's disk", mean / 1e6),
     }
+}
+
+/// Describes the mean loads of a short measurement; `None` if none was high.
+pub fn describe_loads(Interference { cpus, episodes, .. }: &Interference) -> Option<String> {
+    let loads: Vec<_> = episodes.iter().map(|episode| describe_load(episode.resource, episode.mean, *cpus)).collect();
+    (!loads.is_empty()).then(|| loads.join(", and "))
 }
 
 /// Describes the longest interference among runs, and how many of them were disturbed if there are several.

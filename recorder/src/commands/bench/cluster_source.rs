@@ -5,6 +5,7 @@
 
 use std::net::SocketAddr;
 
+use findings::text::interference::describe_loads;
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::endpoints;
 use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
@@ -12,6 +13,7 @@ use recorder_cluster::transport::addresses::{self, Endpoint};
 use recorder_engine::run::source::RunningMembers;
 use recorder_faults::sandbox::ParentDeathSignal;
 use recorder_system::error::{Error, Result};
+use recorder_system::interference::measure_now;
 use recorder_system::subprocess;
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, ClientPlace};
@@ -48,7 +50,7 @@ pub(super) fn choose(
             status.members.iter().filter(is_noted).filter_map(|row| {
                 row.problem.as_ref().map(|problem| format!("{} is not healthy: {problem}", row.member))
             });
-        (status.backend, members, problems.collect())
+        (status.backend, members, problems.chain(note_on_other_programs()).collect())
     } else {
         let cluster = resolve::cluster(&Request::new(places, Purpose::Record), &[])?;
         if cluster.backend() == Backend::Sandbox {
@@ -66,6 +68,13 @@ pub(super) fn choose(
         spec.workload.client_at = if members.enter.is_some() { ClientPlace::Own } else { ClientPlace::Host };
     }
     Ok((Some(members), notes))
+}
+
+/// Returns a warning if the machine is busy. It is measured beforehand, because the run cannot tell the load of running
+/// members from the load of other programs.
+fn note_on_other_programs() -> Option<String> {
+    let load = describe_loads(&measure_now(None)?)?;
+    Some(format!("results may be distorted: {load} just before the benchmark"))
 }
 
 /// Returns a warning when endpoints are the listeners of a sandbox, which distort measurements.

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use findings::text::interference::describe_load;
+use findings::text::interference::describe_loads;
 use findings::text::numbers::counted;
 use recorder_system::interference::measure_now;
 use run_folder::Manifest;
@@ -60,10 +60,7 @@ impl Reruns {
     }
 
     fn current_load(&self) -> Option<String> {
-        let Interference { cpus, episodes, .. } = measure_now(Some(&self.data))?;
-        let loads: Vec<_> =
-            episodes.iter().map(|episode| describe_load(episode.resource, episode.mean, cpus)).collect();
-        (!episodes.is_empty()).then(|| loads.join(", and "))
+        describe_loads(&measure_now(Some(&self.data))?)
     }
 
     /// Adds an attempt at a run.

@@ -4,7 +4,7 @@ use recorder_system::error::{Error, Result};
 use serde::Serialize;
 use stats::intervals::Bounded;
 use stats::{probability_at_least, probability_at_most};
-use terminal_text::{TextTable, Width};
+use terminal_text::{TextTable, Width, wrap_message};
 
 use super::Tried;
 use crate::plan::tune::{ETCD_DEFAULTS, Timeouts, TunePlan};
@@ -27,6 +27,8 @@ pub(super) struct Report {
     rule_of_thumb: Timeouts,
     /// All timeouts that were tried, the shortest first.
     tried: Vec<Row>,
+    /// The load of other programs that disturbed the runs, if any.
+    pub(super) interference: Option<String>,
 }
 
 /// Timeouts with their results.
@@ -124,6 +126,7 @@ impl Report {
             is_shortest,
             rule_of_thumb: plan.rule_of_thumb(),
             tried: rows,
+            interference: None,
         }
     }
 
@@ -152,7 +155,12 @@ impl Report {
                 notes.join(", "),
             ]);
         }
-        format!("{}\n{}", TextTable::from_cells(&cells, &[0, 1]).render(width), self.conclusion())
+        let mut table = TextTable::from_cells(&cells, &[0, 1]).render(width);
+        if let Some(load) = &self.interference {
+            let warning = format!("warning: {load}, which can cause needless elections and longer stalls");
+            table += &format!("{}\n", wrap_message(&warning, width));
+        }
+        format!("{table}\n{}", self.conclusion())
     }
 
     fn conclusion(&self) -> String {
@@ -229,7 +237,9 @@ mod tests {
             is_shortest: true,
             rule_of_thumb: timeouts,
             tried: Vec::new(),
+            interference: Some("other programs used 1.9 of 2 CPUs".to_owned()),
         };
+        assert!(report.text(Width::FILE).contains("\nwarning: other programs used 1.9 of 2 CPUs, which can cause"));
         insta::assert_snapshot!(report.text(Width::FILE).lines().last().unwrap(), @"With this election timeout, etcd's minimum lease TTL is 8 s and its request timeout is 15.0 s (by default 2 s and 7.0 s).");
     }
 
