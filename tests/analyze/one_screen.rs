@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use end_to_end::{Workplace, binaries, run, workspace};
-use findings::recording::describe_effect;
+use findings::recording::RunLine;
 use run_folder::RunFolder;
 
 const LEVELS: &str = "docs/pictures/levels.tar.zst";
@@ -88,7 +88,7 @@ fn line_of_a_finished_run_has_the_values_of_the_overview() {
     let place = Workplace::with_runs(LOSS, &["loss5_mid", "loss30_mid"]);
     let folders = RunFolder::list(&place.results()).unwrap();
     let mut lines: Vec<_> =
-        folders.iter().map(|folder| describe_effect(folder, &folder.manifest().unwrap()).unwrap()).collect();
+        folders.iter().map(|folder| RunLine::read(folder, &folder.manifest().unwrap()).unwrap().effect).collect();
     lines.sort();
     let expected = [
         "median 1.6 -> 4.7 ms, p99 2.8 -> 481 ms, 0 failed",

@@ -11,6 +11,7 @@
 //! | fell behind | `observe::flow` |
 //! | all clients were waiting; there was a leader again | `observe::outage` |
 //! | etcd applied writes that timed out | `observe::revisions` |
+//! | the fault did this | [`reference::FailingReference::find`] |
 //! | other programs may be the cause | [`interference::Disturbance::find`] |
 //! | busy CPUs explain a gain; there is no baseline | [`caveats`] |
 //! | the setup limited a run | [`SetupLimit::find`] |
@@ -27,6 +28,7 @@ pub(crate) mod interference;
 mod limits;
 pub(crate) mod measurement;
 pub(crate) mod onset;
+pub(crate) mod reference;
 pub(crate) mod relevance;
 pub(crate) mod rivals;
 pub(crate) mod survival;

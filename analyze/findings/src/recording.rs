@@ -12,6 +12,7 @@ use run_folder::sample::metric;
 use run_folder::spec::Pacing;
 use run_folder::{FaultEvent, Manifest, Operation, Result, RunFolder, leaders, reader};
 
+use crate::claims::reference::FailingReference;
 use crate::claims::{RunContext, SetupLimit};
 use crate::judge::design::{Elections, Factors, RunFacts};
 use crate::judge::overview::RunLevels;
@@ -25,7 +26,7 @@ use crate::observe::resources::{ResourceCollector, Resources};
 use crate::observe::stretches::StretchCollector;
 use crate::observe::summary::{PhaseSummary, Summarizer, Timing};
 use crate::observe::{Estimate, Observation, Observations, PhaseLevels, Quantity, watches};
-use crate::text::run_line;
+use crate::text::{Subject, reference, run_line};
 
 pub use references::judge_run;
 pub use sweep::{RunVerdict, Sweep};
@@ -186,14 +187,42 @@ pub fn read_facts(folder: &RunFolder, manifest: &Manifest) -> Result<RunFacts> {
     Ok(RunFacts { factors: Factors::new(manifest, &reader::faults(folder)?), elections, is_selected: true })
 }
 
-/// Returns in one line what the requests of a finished run got before and during its fault.
-///
-/// # Errors
-/// When the folder cannot be read.
-pub fn describe_effect(folder: &RunFolder, manifest: &Manifest) -> Result<String> {
-    let summary = RunSummary::read(folder, manifest)?;
-    let levels = RunLevels::new(manifest, |phase| summary.plain_levels(phase), Resources::default());
-    Ok(run_line::describe(&levels, manifest.spec.workload.pacing == Pacing::Closed))
+/// What is said about a run as soon as it has finished.
+#[derive(Debug)]
+pub struct RunLine {
+    /// What its requests got before and during its fault.
+    pub effect: String,
+    /// Present if the run missed its rate or had failures without a fault.
+    pub overload: Option<Overload>,
+}
+
+/// A time without a fault in which the cluster missed its rate or had failures.
+#[derive(Debug)]
+pub struct Overload {
+    /// A clause that says so.
+    pub description: String,
+    /// The throughput in that time.
+    pub ops_per_s: f64,
+}
+
+impl RunLine {
+    /// Reads a finished run.
+    ///
+    /// # Errors
+    /// When the folder cannot be read.
+    pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
+        let summary = RunSummary::read(folder, manifest)?;
+        let is_closed_loop = manifest.spec.workload.pacing == Pacing::Closed;
+        let levels = RunLevels::new(manifest, |phase| summary.plain_levels(phase), Resources::default());
+        let healthy_phase = if manifest.spec.fault.is_some() { Phase::Before } else { Phase::All };
+        let overload = summary.plain_levels(healthy_phase).and_then(|healthy| {
+            let failing = FailingReference::from_observations(&Observations::from_phase(&healthy, is_closed_loop))?;
+            let subject = Subject::new(summary.kind, "", &manifest.spec);
+            let description = reference::clause(&failing, subject.noun, subject.operation());
+            Some(Overload { description, ops_per_s: healthy.ops_per_s? })
+        });
+        Ok(Self { effect: run_line::describe(&levels, is_closed_loop), overload })
+    }
 }
 
 /// The quantities that have a noise floor.

@@ -15,6 +15,7 @@ mod measurement;
 pub mod numbers;
 pub mod overview;
 mod phrases;
+pub(crate) mod reference;
 pub(crate) mod run_line;
 mod split;
 mod stretches;
@@ -64,7 +65,7 @@ impl<'a> Subject<'a> {
         Self { kind, fault, responder, noun }
     }
 
-    fn operation(&self) -> &'static str {
+    pub(crate) fn operation(&self) -> &'static str {
         operation_noun(Kind::named(self.kind))
     }
 }

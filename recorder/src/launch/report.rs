@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal};
 
 use findings::Quantity;
-use findings::recording::{RunVerdict, describe_effect, judge_run};
+use findings::recording::{RunLine, RunVerdict, judge_run};
 use findings::text::numbers::counted;
 use findings::text::{self, interference};
 use recorder_system::error::Result;
@@ -123,10 +123,10 @@ fn totals(manifest: &Manifest) -> String {
 /// Prints one line about a recorded run of a sweep, and the warnings that no earlier run had, on standard error.
 pub(crate) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepProgress) -> Result<()> {
     let manifest = folder.manifest()?;
-    let effect = if manifest.rows.operations <= LINE_OPERATIONS_MAX {
-        describe_effect(folder, &manifest)?
+    let RunLine { effect, overload } = if manifest.rows.operations <= LINE_OPERATIONS_MAX {
+        RunLine::read(folder, &manifest)?
     } else {
-        totals(&manifest)
+        RunLine { effect: totals(&manifest), overload: None }
     };
     let mut line = format!("{} {}: {effect}", sweep_progress.numbered(), manifest.spec.label);
     let load = interference::describe(&manifest);

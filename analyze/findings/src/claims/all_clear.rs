@@ -1,9 +1,10 @@
 //! The condition for saying that no harm was found.
 
+use super::reference::FailingReference;
 use crate::judge::{Assessment, Finding};
 use crate::observe::{MARGIN, Quantity};
 
-/// Whether requests were compared with a time without the fault, and nothing points to harm, in any stretch.
+/// Whether requests were compared with a healthy time without the fault, and nothing points to harm, in any stretch.
 pub fn is_all_clear(assessment: &Assessment) -> bool {
     holds(&assessment.findings.iter().collect::<Vec<_>>(), assessment)
 }
@@ -11,7 +12,9 @@ pub fn is_all_clear(assessment: &Assessment) -> bool {
 /// As [`is_all_clear`], for some of the findings.
 pub(super) fn holds(findings: &[&Finding], assessment: &Assessment) -> bool {
     let stretches = assessment.stretches.iter().flat_map(|stretch| &stretch.findings);
-    is_compared(findings.iter().copied()) && !findings.iter().copied().chain(stretches).any(points_to_harm)
+    is_compared(findings.iter().copied())
+        && FailingReference::find(findings.iter().copied()).is_none()
+        && !findings.iter().copied().chain(stretches).any(points_to_harm)
 }
 
 pub(super) fn is_compared<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> bool {

@@ -8,6 +8,7 @@ use super::caveats::{self, Caveat};
 use super::groups::WhoWasHurt;
 use super::interference::Disturbance;
 use super::measurement::Measurement;
+use super::reference::FailingReference;
 use super::relevance::{distinct_harms, is_implied, is_part_of_recovery, undecided};
 use super::survival::Survival;
 use super::variants::{self, Comparison};
@@ -28,6 +29,7 @@ const AFTER_FAULT_SHARE_MIN: f64 = 0.2;
 /// One thing that is said about an experiment.
 #[derive(Debug)]
 pub(crate) enum Statement<'a> {
+    FailingReference(FailingReference),
     /// Findings that speak for themselves.
     Findings(Vec<&'a Finding>),
     AppSurvived(Survival<'a>),
@@ -92,6 +94,11 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     let doubtful = if measurement.shows_harm() { Vec::new() } else { measurement.doubtful() };
 
     let (mut statements, later_incidents) = incidents(&findings, &harms);
+    if evidence.basis == Basis::Fault
+        && let Some(reference) = FailingReference::find(&assessment.findings)
+    {
+        statements.insert(0, Statement::FailingReference(reference));
+    }
     let marks_doubts = all_clear.is_none() && doubtful.is_empty();
     let mut action = ActionEffect::find(&assessment.stretches);
     let other_stretch = if action.is_none() { other_stretch(&assessment.stretches, &measurement) } else { None };

@@ -16,6 +16,9 @@ const DELAYS_MAX: f64 = 4.0;
 const TAIL_MARGIN: f64 = 2.0;
 /// Delays that add up to this can cause elections and outages.
 const ELECTION_TIMEOUT_MS: f64 = 1000.0;
+/// Milder packet loss only delays some requests, by about TCP's shortest retransmission timeout each time.
+const HEAVY_LOSS_PERCENT: f64 = 15.0;
+const RETRANSMISSION_MS: f64 = 200.0;
 
 /// What the load of other programs means for a conclusion.
 #[derive(Debug, PartialEq)]
@@ -116,12 +119,14 @@ fn may_be_due_to_fault(harm: &Finding, run: &RunContext<'_>, findings: &[&Findin
     let mut delay_ms = 0.0;
     let faults = run.manifest.spec.faults().zip(0..).filter(|(fault, number)| can_reach_clients(fault, *number, run));
     for (fault, _) in faults {
-        let (Effect::Delay { delay_us, jitter_us, .. } | Effect::Fsync { delay_us, jitter_us, .. }) = fault.effect
-        else {
-            return true;
-        };
         let directions = if fault.direction == Direction::Both { 2.0 } else { 1.0 };
-        delay_ms += directions * (delay_us + jitter_us) as f64 / 1e3;
+        delay_ms += match fault.effect {
+            Effect::Delay { delay_us, jitter_us, .. } | Effect::Fsync { delay_us, jitter_us, .. } => {
+                directions * (delay_us + jitter_us) as f64 / 1e3
+            }
+            Effect::Loss { loss_percent } if directions * loss_percent < HEAVY_LOSS_PERCENT => RETRANSMISSION_MS,
+            _ => return true,
+        };
     }
     let most_ms = DELAYS_MAX * delay_ms;
     match harm.quantity.measure() {

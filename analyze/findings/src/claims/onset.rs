@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::all_clear::points_to_harm;
+use super::reference::FailingReference;
 use super::relevance::{distinct_harms, undecided};
 use crate::judge::series::{Series, Step};
 use crate::judge::{Finding, Level};
@@ -107,8 +108,8 @@ impl<'a> Onset<'a> {
 /// What is said about a series.
 #[derive(Debug)]
 pub(crate) struct SeriesClaims<'a> {
-    /// Whether the harm cannot all be blamed on the fault.
-    pub(crate) has_failing_reference: bool,
+    /// Present if the harm cannot be blamed on the fault.
+    pub(crate) failing_reference: Option<FailingReference>,
     /// The symptoms that were found, the earliest first.
     pub(crate) onsets: Vec<Onset<'a>>,
     /// Those that are only suspected, as far as they add something.
@@ -145,9 +146,8 @@ impl<'a> SeriesClaims<'a> {
             .enumerate()
             .find_map(|(index, step)| Some((index, *distinct_harms(&step.findings().collect::<Vec<_>>()).first()?)));
         let has_harm = !onsets.is_empty() || other_harm.is_some();
-        let mut references = failures(series).filter_map(|finding| finding.reference.as_ref());
         Self {
-            has_failing_reference: references.any(|reference| reference.events() > 0),
+            failing_reference: FailingReference::find(series.parts().flat_map(|part| &part.findings)),
             reassurance: Reassurance::find(series, has_harm, !suspicions.is_empty()),
             onsets,
             suspicions,

@@ -20,6 +20,7 @@ use std::collections::BTreeSet;
 use stats::intervals::{Bounded, Tested};
 
 use crate::judge::{Against, Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
+use crate::observe::flow::Backlog;
 use crate::observe::quantity::{OUTAGE_MS_MIN, Scale};
 use crate::observe::{MARGIN, Observation, Observations, Quantity, Unit};
 
@@ -60,6 +61,7 @@ pub fn pool_baselines(baselines: &[Observations]) -> Observations {
             count: if quantity.unit() == Unit::Share { level.count() } else { level.count() / level.runs() as u64 },
             is_lower_bound: level.is_lower_bound(),
             has_failed_early: level.has_failed_early(),
+            backlog: Backlog::mean(level.observations.iter().filter_map(|baseline| baseline.backlog)),
             ..Observation::new(level.value)
         });
         pooled.try_set(quantity, observation, "no baseline measured it");

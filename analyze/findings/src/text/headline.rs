@@ -5,7 +5,9 @@ use super::doubts::{doubtful_change, not_ruled_out, uncertain_because};
 use super::measurement::MeasurementWording;
 use super::numbers::{self, counted};
 use super::phrases::in_runs;
-use super::{Subject, app, capitalized, fault, interference, join_clauses, load, split, stretches, variants};
+use super::{
+    Subject, app, capitalized, fault, interference, join_clauses, load, reference, split, stretches, variants,
+};
 use crate::claims::caveats::Caveat;
 use crate::claims::headline::{BacklogClaim, STATEMENTS_MAX, Statement, statements};
 use crate::claims::measurement::Measurement;
@@ -30,7 +32,9 @@ impl Headline {
         let narrator = Narrator { evidence, subject };
         let statements = statements(evidence);
         let (first, rest) = statements.split_at(statements.len().min(STATEMENTS_MAX));
-        let sentences = first.iter().enumerate().map(|(index, statement)| narrator.sentences(statement, index == 0));
+        let opening = first.iter().position(|statement| !matches!(statement, Statement::FailingReference(_)));
+        let sentences =
+            first.iter().enumerate().map(|(index, statement)| narrator.sentences(statement, Some(index) == opening));
         let mut lines = stretches::lines(&evidence.assessment.stretches, narrator.measurement_wording());
         lines.extend(rest.iter().filter_map(|statement| Some((line_title(statement)?, narrator.clause(statement)))));
         Self { text: sentences.collect::<Vec<_>>().join(" "), lines }
@@ -129,6 +133,9 @@ impl Narrator<'_> {
     fn clause(&self, statement: &Statement<'_>) -> String {
         let noun = self.subject.noun;
         match statement {
+            Statement::FailingReference(failing) => {
+                reference::with_consequence(failing, noun, self.subject.operation())
+            }
             Statement::Findings(findings) => self.findings(findings.iter().copied()),
             Statement::AppSurvived(survival) => app::survival(survival),
             Statement::Measurement { measurement, .. } => self.measurement_wording().describe(measurement),

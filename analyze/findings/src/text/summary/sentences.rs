@@ -7,7 +7,7 @@ use crate::judge::series::Series;
 use crate::observe::{Quantity, Unit};
 use crate::text::clause::{clause, starts_with_name};
 use crate::text::doubts::not_ruled_out;
-use crate::text::{Subject, capitalized, enumerate, numbers};
+use crate::text::{Subject, capitalized, enumerate, numbers, reference};
 
 /// The most steps that a clause names.
 const NAMED_MAX: usize = 3;
@@ -29,8 +29,9 @@ pub(super) fn describe(series: &Series<'_>) -> String {
     clauses.extend(claims.reassurance.iter().map(|reassurance| wording.reassurance(reassurance)));
 
     let mut sentences = Vec::new();
-    if claims.has_failing_reference {
-        sentences.push(capitalized(&format!("{}s failed without the fault too.", wording.subject.operation())));
+    if let Some(failing) = &claims.failing_reference {
+        let subject = wording.subject;
+        sentences.push(capitalized(&reference::with_consequence(failing, subject.noun, subject.operation())) + ".");
     }
     if let Some((earliest, rest)) = clauses.split_first() {
         sentences.push(if keeps_case { earliest.clone() } else { capitalized(earliest) } + ".");
