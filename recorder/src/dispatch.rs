@@ -7,7 +7,7 @@ use crate::commands::{
     self, bench, client_host, cluster_test, collect, doctor, hosts, like, random_faults, reproduce, run,
     severity_search, status, sweep, tune, up,
 };
-use crate::plan;
+use crate::plan::{self, ignored};
 use crate::ui::{debug_log, stderr, terminal};
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::agent;
@@ -62,6 +62,9 @@ fn execute(command: &mut Command, credentials: &Credentials) -> Result<u8> {
     match command {
         Command::Run(args) => {
             let options = like::complete(&args.options)?;
+            for warning in [ignored::without_effect(&options), ignored::not_inherited(&options)].concat() {
+                terminal::line(format_args!("warning: {warning}"));
+            }
             match options.find {
                 Some(aim) => severity_search::record(&args.label, aim, &options),
                 None => run::record(plan::run(&args.label, &options)?, &options.shared, options.repeat.unwrap_or(1)),

@@ -7,6 +7,7 @@ pub(crate) mod etcd;
 mod fault;
 pub(crate) mod file;
 pub(crate) mod find;
+pub(crate) mod ignored;
 pub(crate) mod load;
 mod other_clients;
 mod parts;
@@ -26,7 +27,8 @@ use recorder_system::units::{Millis, Percent};
 use run_folder::Label;
 
 use run_folder::spec::{
-    Attachment, ClientPlace, ClusterSpec, FaultSpec, Load, Loopback, Mechanism, Pacing, RunSpec, Target, WorkloadSpec,
+    Attachment, ClientPlace, ClusterSpec, Effect, FaultSpec, Load, Loopback, Mechanism, Pacing, RunSpec, Target,
+    WorkloadSpec,
 };
 
 use crate::cli::fault::FaultArgs;
@@ -69,13 +71,17 @@ const RATE_PER_S_MIN: f64 = 0.01;
 pub(crate) fn run(label: &Label, options: &RunOptions) -> Result<PlannedRun, OptionError> {
     find::refuse_range(options)?;
     let shared = &options.shared;
-    let workload = run_workload(options)?;
+    let mut workload = run_workload(options)?;
     let args = FaultArgs::from_cli(options.fault, options.value.as_ref(), "--value", options.target.clone(), shared);
     let at_ms = options.at.unwrap_or_default().0;
     let for_ms = options.lasting.map(|lasting| lasting.0);
     let first = first_fault(&args, shared)?.map(|fault| FaultSpec { at_ms, for_ms, ..fault });
     if first.is_none() {
         check_without_fault(options)?;
+        // Without --fault, the first task has the target.
+        if options.fault != FaultKind::None || options.tasks.is_empty() {
+            place_clients_at(&options.target, &mut workload, shared)?;
+        }
     }
     let names = WindowOptions { first: first.is_some().then_some(["--at", "--for"]), duration: "--duration" };
     let faults = first.into_iter().chain(fault::additional(options)?).collect();
@@ -273,7 +279,7 @@ fn planned(
     let nodes = shared.nodes.unwrap_or_default().0;
     let conditions = conditions::spec(&shared.conditions, nodes)?;
     fault::check_conflicts(&faults, conditions.leader.as_deref(), shared)?;
-    if conditions.places_clients() && matches!(workload.client_at, ClientPlace::Target | ClientPlace::Member(_)) {
+    if conditions.places_clients() && workload.client_at.is_in_member() {
         return Err(OptionError::invalid(
             "--client-at",
             "the location of the clients is already set by --zone or --rtt",
@@ -329,11 +335,6 @@ fn check_without_fault(options: &RunOptions) -> Result<(), OptionError> {
             OptionError::new(option, "requires a fault").hint("add a fault, for example --fault delay --value 100ms")
         );
     }
-    if options.target != Target::Follower && shared.attach == Some(Attachment::Target) {
-        return Err(OptionError::new("--attach", "requires a fault, because --target is ignored without one")
-            .value(Attachment::Target)
-            .hint("choose the member directly, for example --attach leader or --attach etcd2"));
-    }
     if !options.also.is_empty() {
         return Err(OptionError::new("--also", "requires --fault")
             .hint("set the first fault with --fault, for example --fault delay --value 100ms"));
@@ -341,7 +342,29 @@ fn check_without_fault(options: &RunOptions) -> Result<(), OptionError> {
     Ok(())
 }
 
+/// Puts the clients of a run without a fault where they would be with a fault on `target`. Nothing needs to change for
+/// a follower, which the engine assumes, and which also stands for several targets.
+fn place_clients_at(target: &Target, workload: &mut WorkloadSpec, shared: &SharedOptions) -> Result<(), OptionError> {
+    if workload.attachment != Attachment::Target && workload.client_at != ClientPlace::Target {
+        return Ok(());
+    }
+    let fault = fault::resolve_names(FaultSpec::new(Effect::Null, target.clone()), ["--target", "--peer"], shared)?;
+    let attachment = match &fault.target {
+        Target::Leader => Attachment::Leader,
+        Target::Member(name) => Attachment::Member(name.clone()),
+        Target::Zone { members, .. } => Attachment::Member(members[0].clone()),
+        Target::Follower | Target::OtherFollower | Target::All | Target::AllButLeader | Target::Used => return Ok(()),
+    };
+    if workload.attachment == Attachment::Target {
+        workload.attachment = attachment;
+    }
+    if workload.client_at == ClientPlace::Target {
+        workload.client_at = ClientPlace::AssumedTarget(fault.target);
+    }
+    Ok(())
+}
+
 /// Returns the first of these options that is given.
-fn first_given<const N: usize>(options: [(&'static str, bool); N]) -> Option<&'static str> {
+pub(crate) fn first_given<const N: usize>(options: [(&'static str, bool); N]) -> Option<&'static str> {
     options.into_iter().find_map(|(option, is_given)| is_given.then_some(option))
 }

@@ -9,6 +9,7 @@ mod consent;
 mod containers;
 mod external;
 mod fit;
+mod ignored;
 mod in_use;
 mod keys;
 pub(crate) mod machine;

@@ -59,7 +59,7 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if self.cluster.loopback.is_some() {
+        if self.cluster.loopback.is_some() || matches!(workload.client_at, ClientPlace::AssumedTarget(_)) {
             14
         } else if workload.attachment == Attachment::Pinned
             || self.faults().any(|fault| fault.target == Target::OtherFollower)
@@ -141,6 +141,21 @@ impl RunSpec {
             (Attachment::Follower, _) => Attachment::Target,
             (attachment, _) => attachment.clone(),
         }
+    }
+
+    /// Returns the target whose network namespace the clients share, if that is their place.
+    pub fn target_with_clients_inside(&self) -> Option<&Target> {
+        match &self.workload.client_at {
+            ClientPlace::Target => Some(self.fault.as_ref().map_or(&Target::Follower, |fault| &fault.target)),
+            ClientPlace::AssumedTarget(target) => Some(target),
+            _ => None,
+        }
+    }
+
+    /// Returns the workload in the terms that a run shares with its baselines.
+    pub fn workload_without_fault(&self) -> WorkloadSpec {
+        let client_at = self.workload.client_at.as_written();
+        WorkloadSpec { attachment: self.attachment_without_fault(), client_at, ..self.workload.clone() }
     }
 
     /// Whether clients send requests to the target of the main fault; `None` unless the roles alone tell.
@@ -274,9 +289,24 @@ pub enum ClientPlace {
     /// The network namespace of the fault's target, as in the older scripts; without a fault, that of the follower that
     /// would be hit by default.
     Target,
+    /// In a run without a fault: the network namespace of the member that a fault with this target would hit.
+    #[strum(to_string = "target")]
+    AssumedTarget(Target),
     /// The network namespace of the member with this name.
     #[strum(transparent)]
     Member(String),
+}
+
+impl ClientPlace {
+    /// Whether the clients share a member's network namespace.
+    pub fn is_in_member(&self) -> bool {
+        matches!(self, Self::Target | Self::AssumedTarget(_) | Self::Member(_))
+    }
+
+    /// Returns the place as the user wrote it, which is the same for an experiment and its baseline.
+    pub fn as_written(&self) -> Self {
+        if matches!(self, Self::AssumedTarget(_)) { Self::Target } else { self.clone() }
+    }
 }
 
 /// The clients' workload.

@@ -154,28 +154,45 @@ impl FaultArgs {
 
 /// A fault of `--also`.
 #[derive(Debug, Clone, PartialEq)]
-pub struct ExtraFault(pub FaultSpec);
+pub struct ExtraFault {
+    /// The fault, with defaults for the settings that it lacks.
+    pub spec: FaultSpec,
+    /// As the user wrote it.
+    pub text: String,
+    /// Whether it has `target=`.
+    pub has_target: bool,
+    /// Whether it has `at=`.
+    pub has_start: bool,
+}
 
 impl FromStr for ExtraFault {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
-        let fault = parse_fault(text, Target::Follower);
-        fault.map(Self).map_err(|error| with_example(error, "delay 20ms target=etcd2 at=5s for=10s"))
+        parse_fault(text, Target::Follower)
+            .map_err(|error| with_example(error, "delay 20ms target=etcd2 at=5s for=10s"))
     }
 }
 
 /// Maintenance of `--do`.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Task(pub FaultSpec);
+pub struct Task(pub ExtraFault);
+
+impl Task {
+    /// Returns the task on `target`, unless it has a target already, or cannot have this one.
+    pub fn on_target(&self, target: &Target) -> Option<FaultSpec> {
+        let task = parse_fault(&self.0.text, target.clone()).ok()?;
+        (!task.has_target).then_some(task.spec)
+    }
+}
 
 impl FromStr for Task {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
         let error = match parse_fault(text, Target::Follower) {
-            Ok(fault) if fault.effect.is_maintenance() => return Ok(Self(fault)),
-            Ok(fault) => Error::new(format!("{} is a fault, not a maintenance task", fault.effect.kind()))
+            Ok(fault) if fault.spec.effect.is_maintenance() => return Ok(Self(fault)),
+            Ok(fault) => Error::new(format!("{} is a fault, not a maintenance task", fault.spec.effect.kind()))
                 .hint("use --fault or --also to inject it"),
             Err(error) => error,
         };
@@ -185,7 +202,7 @@ impl FromStr for Task {
 
 /// Parses a fault of `recorder tune --survive`, which hits the leader by default.
 pub fn parse_disturbance(text: &str) -> Result<FaultSpec, Error> {
-    parse_fault(text, Target::Leader).map_err(|error| with_example(error, "pause for=1s"))
+    parse_fault(text, Target::Leader).map(|fault| fault.spec).map_err(|error| with_example(error, "pause for=1s"))
 }
 
 /// The message quotes the whole argument already, so it needs no `value:` in front.
@@ -202,7 +219,7 @@ fn with_example(error: Error, example: &str) -> Error {
 }
 
 /// Parses `KIND [VALUE] [OPTION=VALUE ...]`.
-fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, Error> {
+fn parse_fault(text: &str, default_target: Target) -> Result<ExtraFault, Error> {
     let mut words = text.split_whitespace();
     let kind = words.next().ok_or_else(|| Error::new("the value is empty"))?;
     let mut args = FaultArgs {
@@ -220,7 +237,8 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, Error> {
         value_name: "value",
         prefix: "",
     };
-    let mut at = Millis(0);
+    let mut has_target = false;
+    let mut at: Option<Millis> = None;
     let mut lasting: Option<Millis> = None;
     for word in words {
         let (name, value) = match word.split_once('=') {
@@ -231,8 +249,11 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, Error> {
         };
         match name {
             "value" => args.value = Some(value.into()),
-            "target" => args.target = parse_option(name, value)?,
-            "at" => at = parse_option(name, value)?,
+            "target" => {
+                args.target = parse_option(name, value)?;
+                has_target = true;
+            }
+            "at" => at = Some(parse_option(name, value)?),
             "for" => lasting = Some(parse_option(name, value)?),
             "jitter" => args.jitter = parse_option(name, value)?,
             "distribution" => args.distribution = choice(name, value)?,
@@ -257,7 +278,8 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, Error> {
         .spec()
         .map_err(without_value_name)?
         .ok_or_else(|| Error::new("a fault with this value would have no effect"))?;
-    Ok(FaultSpec { at_ms: at.0, for_ms: lasting.map(|lasting| lasting.0), ..fault })
+    let spec = FaultSpec { at_ms: at.unwrap_or_default().0, for_ms: lasting.map(|lasting| lasting.0), ..fault };
+    Ok(ExtraFault { spec, text: text.trim().to_owned(), has_target, has_start: at.is_some() })
 }
 
 fn choice<T: ValueEnum>(name: &str, value: &str) -> Result<T, Error> {

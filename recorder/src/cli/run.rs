@@ -94,7 +94,7 @@ options! {
         ///
         /// The tasks are defrag, compact, snapshot, move-leader, restart, upgrade VERSION and replace, with optional
         /// 'target=' and 'at='. write-burst and read-burst take a number of clients, as in 'write-burst 200 at=10s
-        /// for=10s'. Repeat the option or separate values with ';'.
+        /// for=10s'. Repeat the option or separate values with ';'. Without --fault, --target is the default target.
         #[arg(long = "do", value_name = "TASK", value_delimiter = ';', help_heading = "Fault")]
         pub tasks: Vec<Task>,
         /// Length of the run, excluding the warm-up [default: 30s]

@@ -16,6 +16,7 @@ pub(crate) fn record(mut planned: PlannedRun, options: &SharedOptions, repeats: 
     let request = Request { sets_nodes: options.nodes.is_some(), ..Request::new(&options.places, Purpose::Record) };
     let cluster = resolve::cluster(&request, &[&planned.spec])?;
     cluster.fit([&mut planned.spec])?;
+    cluster.warn_of_ignored(&options.places, &[&planned.spec]);
     let places = &cluster.pin(&options.places);
     if repeats > 1 {
         return record_repeats(planned, places, repeats);

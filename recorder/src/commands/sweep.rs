@@ -50,6 +50,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
     let lock = lock_earlier_sweeps(args)?;
     let draft = Draft::new(source, args)?;
     let cluster = resolve_cluster(&draft, source, args)?;
+    cluster.warn_of_ignored(&args.places, &draft.specs());
     let (mut manifest, mut until) = draft.finish(&cluster, args)?;
     let whole = args.part.map(|part| parts::Whole::split(&mut manifest, part)).transpose()?;
     if results.is_dir() && hosts::is_client_host() {

@@ -235,7 +235,7 @@ pub(crate) fn in_words(spec: &RunSpec, version: &str) -> String {
         ClientPlace::Auto | ClientPlace::Own => String::new(),
         ClientPlace::Host if spec.cluster.backend != Backend::Docker => String::new(),
         ClientPlace::Host => " from the host".to_owned(),
-        ClientPlace::Target => " from the target's network".to_owned(),
+        ClientPlace::Target | ClientPlace::AssumedTarget(_) => " from the target's network".to_owned(),
         ClientPlace::Member(name) => format!(" from {name}'s network"),
     };
     format!(

@@ -5,7 +5,7 @@ use recorder_faults::faults::conflicts;
 use recorder_faults::faults::netem::FAULTS_MAX;
 use recorder_system::error::OptionError;
 use recorder_system::units::Millis;
-use run_folder::spec::{Effect, FaultSpec, Peer, Target, us_as_typed};
+use run_folder::spec::{Effect, FaultKind, FaultSpec, Peer, Target, us_as_typed};
 
 use super::conditions;
 use super::parts::{check_member, named_members};
@@ -26,14 +26,18 @@ pub(super) fn additional(options: &RunOptions) -> Result<Vec<FaultSpec>, OptionE
     if options.also.len() >= usize::from(FAULTS_MAX) {
         return Err(OptionError::invalid("--also", format!("a run can have at most {FAULTS_MAX} faults")));
     }
-    let also = options.also.iter().map(|fault| ("--also", &fault.0));
-    let tasks = options.tasks.iter().map(|task| ("--do", &task.0));
+    let also = options.also.iter().map(|fault| ("--also", fault.spec.clone()));
+    let tasks = options.tasks.iter().map(|task| {
+        // With --fault, --target belongs to that.
+        let inherited = if options.fault == FaultKind::None { task.on_target(&options.target) } else { None };
+        ("--do", inherited.unwrap_or_else(|| task.0.spec.clone()))
+    });
     let mut faults = Vec::new();
     for (option, fault) in also.chain(tasks) {
         let is_role = matches!(&fault.target, Target::Member(name) if OTHER_FOLLOWER.contains(&name.as_str())
             && options.shared.conditions.zones.iter().all(|zone| zone.name != *name));
         let target = if is_role { Target::OtherFollower } else { fault.target.clone() };
-        let fault = resolve_names(FaultSpec { target, ..fault.clone() }, ["target", "peer"], &options.shared);
+        let fault = resolve_names(FaultSpec { target, ..fault }, ["target", "peer"], &options.shared);
         faults.push(fault.map_err(|error| OptionError::invalid(option, error))?);
     }
     Ok(faults)

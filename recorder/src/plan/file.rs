@@ -103,6 +103,8 @@ pub(crate) struct PlanFile {
     pub etcd_label_texts: BTreeMap<String, String>,
     /// Whether experiments without a fault get baselines too, as in a resumed sweep that began with them.
     pub has_baselines_for_all: bool,
+    /// Whether `target` reaches neither tasks nor a baseline's `client-at`, as in a resumed sweep that began so.
+    pub has_older_targets: bool,
     /// Replaces the default of `baselines`, which would otherwise change as a resumed sweep grows.
     pub earlier_baselines: Option<usize>,
 }
@@ -173,6 +175,7 @@ impl PlanFile {
             blocks: Vec::new(),
             etcd_label_texts: BTreeMap::new(),
             has_baselines_for_all: false,
+            has_older_targets: false,
             earlier_baselines: None,
         };
         for (key, value) in in_order(table.get_ref()) {

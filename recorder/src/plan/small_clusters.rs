@@ -1,7 +1,7 @@
 //! Refuses what needs more members than a cluster has.
 
 use recorder_system::error::{Error, OptionError, Result};
-use run_folder::spec::{Attachment, ClientPlace, Effect, FaultSpec, Maintenance, Peer, RunSpec, Scope, Target};
+use run_folder::spec::{Attachment, Effect, FaultSpec, Maintenance, Peer, RunSpec, Scope, Target};
 
 /// Refuses a fault that needs a second member.
 pub(crate) fn check_partners(fault: &FaultSpec, members: u8) -> Result<()> {
@@ -27,7 +27,7 @@ pub(crate) fn check(spec: &RunSpec) -> Result<()> {
     let members = spec.cluster.nodes;
     let too_few = format!("use --nodes {} or more", members + 1);
     for fault in spec.faults() {
-        let is_in_member = matches!(spec.workload.client_at, ClientPlace::Target | ClientPlace::Member(_));
+        let is_in_member = spec.workload.client_at.is_in_member();
         let (option, cause) = match (members, fault.effect) {
             (1, Effect::Maintain { task: Maintenance::MoveLeader }) => {
                 ("--do", "cannot move leadership in a single-member cluster")

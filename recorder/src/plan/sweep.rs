@@ -15,6 +15,7 @@ mod tests;
 
 use std::collections::{BTreeSet, HashSet};
 
+use itertools::Itertools;
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
@@ -24,9 +25,10 @@ use run_folder::manifest::Role;
 use run_folder::spec::{ClusterSpec, KeyDistribution, Pacing, RunSpec, WorkloadSpec};
 use run_folder::sweep::Asked;
 
-use self::combination::Combination;
+use self::combination::Baseline;
 use self::expansion::Expansion;
 use super::file::{Block, PlanFile};
+use super::ignored;
 
 /// Number of runs between two baselines if a plan does not set the number of baselines.
 const RUNS_PER_BASELINE: usize = 6;
@@ -78,21 +80,18 @@ impl SweepPlan {
             let experiment = combination.experiment(&expansion.etcd_keys)?;
             // The baseline of an experiment without a fault would be that experiment again, so it is only added on request.
             let needs_baseline = experiment.fault.is_some() || file.baselines.is_some() || file.has_baselines_for_all;
-            let base = combination.without_fault(&experiment);
+            let baseline = needs_baseline.then(|| combination.baseline(&baseline_label, &experiment)).transpose()?;
             kinds.push((experiment, combination.block));
-            if !needs_baseline {
-                continue;
-            }
-            let base_spec = RunSpec { seed: 0, ..base.plan(&baseline_label, &base.options()?)? };
+            let Some(baseline) = baseline else { continue };
             // Specs contain floats, so they are compared as they are stored.
-            if workloads.insert(serde_json::to_string(&base_spec).expect("a spec can be stored")) {
-                bases.push((base, base_spec));
+            if workloads.insert(serde_json::to_string(&baseline.spec).expect("a spec can be stored")) {
+                bases.push(baseline);
                 check_size(file, expansion.count, bases.len(), repeat)?;
             }
         }
         let default_count = file.earlier_baselines.unwrap_or(default_rounds(kinds.len(), bases.len()));
         let count = file.baselines.map_or(default_count, |count| count as usize);
-        let baselines = if count == 0 { Vec::new() } else { labelled(file, bases)? };
+        let baselines = if count == 0 { Vec::new() } else { labelled(file, &bases)? };
         check_labels(file, &kinds, &baselines)?;
         check_total(file, kinds.len() + count * baselines.len(), repeat)?;
         let experiments: Vec<_> = kinds.into_iter().map(|(spec, block)| (block.role, spec)).collect();
@@ -112,6 +111,25 @@ impl SweepPlan {
         let capacities = capacity_runs(&runs, &mut Xoshiro256PlusPlus::seed_from_u64(!seed));
         Ok(Self { seed, repeat, runs: [capacities, runs].concat() })
     }
+}
+
+/// Returns a warning for each key that has no effect in any of its runs, and for faults that seem to inherit settings.
+pub(crate) fn warnings(file: &PlanFile, overrides: &Asked) -> Result<Vec<Error>> {
+    let mut warnings = Vec::new();
+    let mut ignored = Vec::new();
+    let mut used = HashSet::new();
+    for combination in Expansion::new(file, overrides.duration.as_deref())?.combinations() {
+        let options = combination.options_with_window()?;
+        warnings.extend(ignored::not_inherited(&options).iter().map(|warning| combination.locate(warning)));
+        let mut acting = combination.settings.clone();
+        for warning in ignored::without_effect(&options) {
+            let causes = acting.extract_if(.., |setting| setting.is_cause_of(&warning));
+            ignored.extend(causes.map(|setting| (setting, combination.locate(&warning))));
+        }
+        used.extend(acting);
+    }
+    warnings.extend(ignored.into_iter().filter(|(setting, _)| !used.contains(setting)).map(|(_, warning)| warning));
+    Ok(warnings.into_iter().unique_by(Error::message).collect())
 }
 
 /// Returns how often each baseline is recorded in a repeat, unless the plan sets that.
@@ -159,9 +177,8 @@ pub(crate) fn capacity_run(spec: &RunSpec) -> RunSpec {
             rate_per_s: None,
             load: None,
             warm_up_ms: CAPACITY_WARM_UP_MS,
-            attachment: spec.attachment_without_fault(),
             app: None,
-            ..spec.workload.clone()
+            ..spec.workload_without_fault()
         },
         fault: None,
         also: Vec::new(),
@@ -232,13 +249,14 @@ fn check_labels(file: &PlanFile, kinds: &[(RunSpec, &Block)], baselines: &[(Role
 }
 
 /// Returns the baselines, with labels that show their differences.
-fn labelled(file: &PlanFile, bases: Vec<(Combination<'_>, RunSpec)>) -> Result<Vec<(Role, RunSpec)>> {
-    let differing = labels::differing_keys(bases.iter().map(|(base, _)| &base.settings[..]));
+fn labelled(file: &PlanFile, bases: &[Baseline<'_>]) -> Result<Vec<(Role, RunSpec)>> {
+    let settings: Vec<_> = bases.iter().map(Baseline::settings_for_label).collect();
+    let differing = labels::differing_keys(settings.iter().map(Vec::as_slice));
     let mut baselines = Vec::new();
-    for (base, spec) in bases {
-        let label = Label::new(BASELINE.to_owned() + &labels::suffix(file, &base.settings, &differing))
+    for (base, settings) in bases.iter().zip(&settings) {
+        let label = Label::new(BASELINE.to_owned() + &labels::suffix(file, settings, &differing))
             .map_err(|error| Error::usage(format!("{}: cannot generate a label for a baseline: {error}", file.name)))?;
-        baselines.push((Role::Baseline, RunSpec { label, ..spec }));
+        baselines.push((Role::Baseline, RunSpec { label, ..base.spec.clone() }));
     }
     Ok(baselines)
 }

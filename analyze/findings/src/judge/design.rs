@@ -150,11 +150,13 @@ impl Design {
 
     /// Returns the other runs that a run is compared with.
     pub fn baselines(&self, run: RunId) -> impl Iterator<Item = RunId> {
-        self.quiet_runs[self.cohort_ids[run]].iter().copied().filter(move |&other| {
-            other != run
-                && self.is_baseline(other)
-                && self.factors(other).baseline_key() == self.factors(run).baseline_key()
-        })
+        let factors = self.factors(run);
+        let candidates = self.quiet_runs[self.cohort_ids[run]].iter().copied().filter(move |&other| {
+            other != run && self.is_baseline(other) && self.factors(other).baseline_key() == factors.baseline_key()
+        });
+        // Earlier versions put the clients of all baselines into a follower's network.
+        let has_same_place = candidates.clone().any(|other| self.factors(other).client_target == factors.client_target);
+        candidates.filter(move |&other| !has_same_place || self.factors(other).client_target == factors.client_target)
     }
 
     /// Groups the selected runs, in the order of each experiment's first run. No group is empty.

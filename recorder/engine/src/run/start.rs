@@ -233,17 +233,15 @@ pub async fn end_cluster(cluster: Cluster) -> Vec<String> {
 /// Returns the member in whose network namespace the clients run, if they run in one.
 async fn client_member(spec: &RunSpec, cluster: &Cluster) -> Result<Option<usize>> {
     let names = cluster.names();
-    Ok(match &spec.workload.client_at {
-        ClientPlace::Member(name) => names.iter().position(|known| known == name),
-        ClientPlace::Target => {
-            let leader = cluster.leader().await?.ok_or_else(|| {
-                Error::run("the cluster lost its leader before the run started")
-                    .hint("check that the cluster is healthy, then try again")
-            })?;
-            first_targets(spec, &names, leader).first().copied()
-        }
-        ClientPlace::Auto | ClientPlace::Own | ClientPlace::Host => None,
-    })
+    if let ClientPlace::Member(name) = &spec.workload.client_at {
+        return Ok(names.iter().position(|known| known == name));
+    }
+    let Some(target) = spec.target_with_clients_inside() else { return Ok(None) };
+    let leader = cluster.leader().await?.ok_or_else(|| {
+        Error::run("the cluster lost its leader before the run started")
+            .hint("check that the cluster is healthy, then try again")
+    })?;
+    Ok(target::resolve(target, &names, Some(leader)).unwrap_or_default().first().copied())
 }
 
 /// Returns the members that the first fault would hit now; without a fault, those that one would hit by default.

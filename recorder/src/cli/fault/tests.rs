@@ -6,7 +6,7 @@ use run_folder::spec::us_as_typed;
 use super::*;
 
 fn parse(text: &str) -> Result<FaultSpec, Error> {
-    text.parse().map(|ExtraFault(fault)| fault)
+    text.parse().map(|fault: ExtraFault| fault.spec)
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn invalid_faults_are_refused_with_the_reason() {
 #[test]
 fn maintenance_has_no_planned_end() {
     for text in ["compact", "restart target=etcd1 at=5s", "move-leader at=6s"] {
-        let Task(task) = text.parse().unwrap();
+        let Task(ExtraFault { spec: task, .. }) = text.parse().unwrap();
         assert!(task.effect.is_maintenance() && task.for_ms.is_none(), "{text}");
     }
 }

@@ -12,9 +12,10 @@ use super::until::{self, Until};
 use super::{left_out, parts, resume, sweep_run};
 use crate::cli::SweepCommand;
 use crate::plan::precision::Precision;
-use crate::plan::sweep::SweepPlan;
+use crate::plan::sweep::{self, SweepPlan};
 use crate::plan::value_size;
 use crate::resolve::{ResolvedCluster, requirements};
+use crate::ui::terminal;
 
 /// The runs of a sweep before they are fitted to a cluster.
 pub(super) struct Draft {
@@ -53,6 +54,9 @@ impl Draft {
         let from_other_parts = shared_id.as_ref().and_then(|id| SweepManifest::read(results, id).ok());
         let begun = earlier.as_ref().or(from_other_parts.as_ref());
         let mut plan = resume::plan(&source.file, &effective, begun)?;
+        for warning in sweep::warnings(&source.file, &effective)? {
+            terminal::line(format_args!("warning: {warning}"));
+        }
         resume::keep_default_concurrency(&mut plan, begun);
         resume::keep_keys_unfilled(&mut plan, begun);
         let keeps_host_congestion_control = resume::predates_congestion_control(&plan, begun);

@@ -1,7 +1,7 @@
 //! Formats a plan as a table, for `--dry-run`.
 
 use run_folder::in_words::counted;
-use run_folder::spec::Pacing;
+use run_folder::spec::{FaultSpec, Pacing};
 use run_folder::sweep::SweepRun;
 use run_folder::{RunSpec, SweepManifest};
 use terminal_text::{Importance, TextTable, Width};
@@ -9,7 +9,7 @@ use terminal_text::{Importance, TextTable, Width};
 use crate::launch::progress::Estimate;
 use crate::plan::sweep::length_ms;
 
-/// Returns a line for each run, and the total time.
+/// Returns a line for each run and each further fault, and the total time.
 pub(super) fn table(sweep: &SweepManifest, total: Estimate, width: Width) -> String {
     let runs = &sweep.runs;
     let heading = [
@@ -26,9 +26,12 @@ pub(super) fn table(sweep: &SweepManifest, total: Estimate, width: Width) -> Str
         "",
     ];
     let mut rows = vec![heading.map(str::to_owned)];
-    rows.extend(runs.iter().enumerate().map(|(at, run)| row(at, run)));
+    for (index, run) in runs.iter().enumerate() {
+        rows.push(row(index, run));
+        rows.extend(run.spec.also.iter().map(further_row));
+    }
     let table = TextTable::from_cells(&rows, &[]).with_importance(Importance::Low, &["repeat", "role", "seconds"]);
-    let mut text = table.with_importance(Importance::High, &[""]).render(width);
+    let mut text = table.with_importance(Importance::High, &["", "label", "fault", "target"]).render(width);
     let left: Vec<_> = runs.iter().filter(|run| run.finished().is_none()).collect();
     let unknown = left.iter().filter(|run| run.spec.planned_ms().is_none()).count();
     text += &format!("\n{} to record, about {total}", counted(left.len() as u64, "run"));
@@ -39,36 +42,43 @@ pub(super) fn table(sweep: &SweepManifest, total: Estimate, width: Width) -> Str
     text
 }
 
-fn row(at: usize, run: &SweepRun) -> [String; 11] {
-    let (spec, seconds) = (&run.spec, |ms: u64| ms as f64 / 1000.0);
-    let fault = spec.fault.as_ref();
-    let on = fault.map_or(String::new(), |fault| {
-        let peer = fault.peer.as_ref().map(|peer| format!(" to {}", peer));
-        fault.target.to_string() + &peer.unwrap_or_default()
-    });
-    let window = fault.map_or(String::new(), |fault| {
-        let end = fault.for_ms.map_or("end".to_owned(), |for_ms| seconds(fault.at_ms + for_ms).to_string());
-        let end = if fault.effect.is_maintenance() && fault.for_ms.is_none() { String::new() } else { end };
-        format!("{}..{end}", seconds(fault.at_ms))
-    });
+fn row(index: usize, run: &SweepRun) -> [String; 11] {
+    let spec = &run.spec;
+    let [fault, target, window] = spec.fault.as_ref().map_or(["-", "", ""].map(str::to_owned), fault_cells);
     [
-        (at + 1).to_string(),
+        (index + 1).to_string(),
         run.repeat.to_string(),
         run.role.as_str().to_owned(),
         spec.label.to_string(),
-        fault.map_or("-".to_owned(), |fault| fault.effect.to_string() + &also(spec)),
-        on,
+        fault,
+        target,
         window,
         workload(spec),
         spec.workload.attachment.to_string(),
-        seconds(length_ms(spec)).to_string(),
+        seconds(length_ms(spec)),
         if run.finished().is_some() { "finished".to_owned() } else { String::new() },
     ]
 }
 
-/// Returns the number of additional faults.
-fn also(spec: &RunSpec) -> String {
-    if spec.also.is_empty() { String::new() } else { format!(" and {} more", spec.also.len()) }
+/// Returns the row of a fault that follows a run's first one.
+fn further_row(fault: &FaultSpec) -> [String; 11] {
+    let [fault, target, window] = fault_cells(fault);
+    ["", "", "", "", &format!("and {fault}"), &target, &window, "", "", "", ""].map(str::to_owned)
+}
+
+/// Returns a fault's kind and strength, its members, and its time.
+fn fault_cells(fault: &FaultSpec) -> [String; 3] {
+    let peer = fault.peer.as_ref().map(|peer| format!(" to {peer}")).unwrap_or_default();
+    let end = match fault.for_ms {
+        Some(for_ms) => seconds(fault.at_ms + for_ms),
+        None if fault.effect.is_maintenance() => String::new(),
+        None => "end".to_owned(),
+    };
+    [fault.effect.to_string(), format!("{}{peer}", fault.target), format!("{}..{end}", seconds(fault.at_ms))]
+}
+
+fn seconds(ms: u64) -> String {
+    (ms as f64 / 1000.0).to_string()
 }
 
 fn workload(spec: &RunSpec) -> String {

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::units::Millis;
 use run_folder::Label;
-use run_folder::spec::{FaultKind, Mechanism, RunSpec};
+use run_folder::spec::{Attachment, ClientPlace, FaultKind, Mechanism, RunSpec, Target};
 
 use super::labels;
 use crate::cli::RunOptions;
-use crate::plan::file::{Block, PlanFile, WINDOW};
+use crate::plan::file::{Block, CLIENT_AT, PlanFile, WINDOW};
 use crate::plan::{self, etcd};
 
 /// A key of a plan with one of its values. Labels show the value as it is written.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Setting<'a> {
     pub(super) key: &'a str,
     pub(super) text: &'a str,
@@ -28,7 +28,7 @@ impl Setting<'_> {
         self.is_etcd_flag.then(|| format!("{}={}", self.key, self.text))
     }
 
-    fn is_cause_of(&self, error: &OptionError) -> bool {
+    pub(super) fn is_cause_of(&self, error: &OptionError) -> bool {
         match error.option.strip_prefix("--") {
             Some("etcd-flag") if self.is_etcd_flag => error.value == self.etcd_flag(),
             Some("etcd-flag") => self.key == "etcd-flag" && error.value.as_deref() == Some(self.text),
@@ -53,12 +53,10 @@ impl<'a> Combination<'a> {
 
     /// Plans the run with its fault. Its label ends with those of `etcd_keys` that the template does not name.
     pub(super) fn experiment(&self, etcd_keys: &BTreeSet<&str>) -> Result<RunSpec> {
-        let mut options = self.options()?;
+        let options = self.options_with_window()?;
         let mut settings = self.settings.clone();
         let texts;
-        if let Some((at, lasting)) = self.window(&options)? {
-            options.at = Some(at);
-            options.lasting = Some(lasting);
+        if let (Some(_), Some(at), Some(lasting)) = (self.get(WINDOW), options.at, options.lasting) {
             // For `{at}` and `{for}` in the label.
             texts = [("at", at), ("for", lasting)].map(|(key, time)| (key, format!("{}ms", time.0)));
             let line = self.block.line;
@@ -67,8 +65,21 @@ impl<'a> Combination<'a> {
         self.plan(&labels::fill(self.file, &self.block.label, &settings, etcd_keys)?, &options)
     }
 
+    /// Parses all settings.
+    pub(super) fn options_with_window(&self) -> Result<RunOptions> {
+        let mut options = self.options()?;
+        if let Some((at, lasting)) = self.window(&options)? {
+            options.at = Some(at);
+            options.lasting = Some(lasting);
+        }
+        if self.file.has_older_targets && options.fault == FaultKind::None {
+            options.target = Target::Follower;
+        }
+        Ok(options)
+    }
+
     /// Parses the settings, except for `window`.
-    pub(super) fn options(&self) -> Result<RunOptions> {
+    fn options(&self) -> Result<RunOptions> {
         let flags: Vec<_> = self.settings.iter().map(Setting::etcd_flag).collect();
         let values = self.settings.iter().zip(&flags).map(|(setting, flag)| match flag {
             Some(flag) => ("etcd-flag", flag.as_str()),
@@ -113,7 +124,7 @@ impl<'a> Combination<'a> {
     }
 
     /// Plans the run as `recorder run` would.
-    pub(super) fn plan(&self, label: &Label, options: &RunOptions) -> Result<RunSpec> {
+    fn plan(&self, label: &Label, options: &RunOptions) -> Result<RunSpec> {
         let mut spec = plan::run(label, options).map_err(|error| self.locate(&error))?.spec;
         let requested = &options.shared.places.etcd;
         spec.cluster.etcd = etcd::spec(requested).map_err(|error| self.locate(&error))?;
@@ -125,13 +136,13 @@ impl<'a> Combination<'a> {
     }
 
     /// Adds the line of the error's option, or of the block if the plan does not set that option.
-    fn locate(&self, error: &OptionError) -> Error {
+    pub(super) fn locate(&self, error: &OptionError) -> Error {
         let setting = self.settings.iter().find(|setting| setting.is_cause_of(error));
         self.file.error(setting.map_or(self.block.line, |setting| setting.line), error.clone())
     }
 
-    /// Returns the baseline: the settings without those of the fault, with the clients at the same members.
-    pub(super) fn without_fault(&self, experiment: &RunSpec) -> Self {
+    /// Returns the baseline: the settings without the fault's, with the clients at the same members.
+    pub(super) fn baseline(&self, label: &Label, experiment: &RunSpec) -> Result<Baseline<'a>> {
         let mut settings = self.settings.clone();
         settings.retain(|setting| !RunOptions::is_fault_key(setting.key) && setting.key != WINDOW);
         // The relay is part of the cluster.
@@ -143,16 +154,44 @@ impl<'a> Combination<'a> {
                 is_etcd_flag: false,
             });
         }
-        // Without a fault, the target is the follower that a fault would affect by default. With several targets, the
-        // clients use that one too.
-        if let Some(target) =
-            self.get("target").filter(|target| !["follower", "all", "all-but-leader"].contains(&target.text))
-            && let Some(attach) =
-                settings.iter_mut().find(|setting| setting.key == "attach" && setting.text == "target")
-        {
-            attach.text = target.text;
-        }
         settings.sort_by_key(|setting| setting.key);
-        Self { settings, ..*self }
+        let base = Self { settings, ..*self };
+
+        let own = self.options_with_window()?;
+        let target = match &experiment.fault {
+            Some(task) if own.fault == FaultKind::None && !self.file.has_older_targets => task.target.clone(),
+            _ => own.target,
+        };
+        let options = RunOptions { target: target.clone(), ..base.options()? };
+        let mut spec = RunSpec { seed: 0, ..base.plan(label, &options)? };
+        if self.file.has_older_targets {
+            spec.workload.client_at = spec.workload.client_at.as_written();
+        }
+        Ok(Baseline { spec, settings: base.settings, target: target.to_string() })
+    }
+}
+
+/// A run without the fault of an experiment.
+#[derive(Debug)]
+pub(super) struct Baseline<'a> {
+    pub(super) spec: RunSpec,
+    settings: Vec<Setting<'a>>,
+    /// The target of that fault.
+    target: String,
+}
+
+impl Baseline<'_> {
+    /// Returns its settings, with the member that `target` stands for unless that is the default one.
+    pub(super) fn settings_for_label(&self) -> Vec<Setting<'_>> {
+        let workload = &self.spec.workload;
+        let mut settings: Vec<Setting<'_>> = self.settings.clone();
+        for setting in settings.iter_mut().filter(|setting| setting.text == "target") {
+            match setting.key {
+                "attach" if workload.attachment != Attachment::Target => setting.text = &self.target,
+                CLIENT_AT if workload.client_at != ClientPlace::Target => setting.text = &self.target,
+                _ => {}
+            }
+        }
+        settings
     }
 }

@@ -10,7 +10,7 @@ use itertools::Itertools;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::manifest::Role;
-use run_folder::spec::{RunSpec, WorkloadSpec};
+use run_folder::spec::RunSpec;
 use run_folder::sweep::SweepRun;
 
 use super::{Planned, SweepPlan, default_rounds, interleaved};
@@ -63,7 +63,5 @@ fn arrange_repeat(repeat: &[Planned]) -> Vec<Planned> {
 }
 
 fn is_baseline_of(baseline: &RunSpec, run: &RunSpec) -> bool {
-    let [baseline_workload, workload] = [baseline, run]
-        .map(|spec| WorkloadSpec { attachment: spec.attachment_without_fault(), ..spec.workload.clone() });
-    baseline.cluster == run.cluster && baseline_workload == workload
+    baseline.cluster == run.cluster && baseline.workload_without_fault() == run.workload_without_fault()
 }

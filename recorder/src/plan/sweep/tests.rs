@@ -489,3 +489,38 @@ fn long_commands_need_no_baseline_label_without_baselines() {
     };
     assert_eq!(labels(&plan(&format!("baselines = 0\nshuffle = false\n{}{}", block("1"), block("2")))), ["1", "2"]);
 }
+
+#[test]
+fn target_reaches_tasks_and_baselines() {
+    let block = "baselines = 1\nshuffle = false\n[[experiment]]\nlabel = 'x{target}'\ntarget = ['leader', 'follower']\n\
+                 attach = 'target'\nclient-at = 'target'\n";
+    for fault in ["do = 'defrag at=1s'", "fault = 'pause'", "fault = 'delay'\nvalue = '0ms'"] {
+        let runs = plan(&format!("{block}{fault}")).runs;
+        let [leader_baseline, follower_baseline, leader, follower] = &runs[..] else { panic!("{fault}: {runs:?}") };
+        for (baseline, experiment, target) in
+            [(leader_baseline, leader, Target::Leader), (follower_baseline, follower, Target::Follower)]
+        {
+            assert!(experiment.spec.faults().all(|fault| fault.target == target), "{fault}");
+            assert_eq!(baseline.spec.workload_without_fault(), experiment.spec.workload_without_fault(), "{fault}");
+            assert_eq!(baseline.spec.target_with_clients_inside(), Some(&target), "{fault}");
+            assert_eq!(experiment.spec.target_with_clients_inside(), Some(&target), "{fault}");
+        }
+    }
+}
+
+#[test]
+fn baseline_of_a_task_has_its_clients_at_the_tasks_member() {
+    let runs = plan("baselines = 1\n[[experiment]]\nlabel = 'x'\nattach = 'target'\ndo = 'defrag target=leader'").runs;
+    assert_eq!(runs[0].spec.workload.attachment, Attachment::Leader);
+}
+
+#[test]
+fn key_gets_a_warning_only_if_it_acts_in_no_run() {
+    let warned = |text: &str| {
+        let warnings = warnings(&PlanFile::parse("plan.toml", text).unwrap(), &Asked::default()).unwrap();
+        warnings.iter().map(Error::message).collect::<Vec<_>>()
+    };
+    let idle = "[run]\ntarget = 'leader'\n[[experiment]]\nlabel = 'idle{keys}'\nkeys = [1, 2]\n";
+    assert_eq!(warned(idle), ["plan.toml:2: --target leader is ignored without a fault"]);
+    assert!(warned(&format!("{idle}[[experiment]]\nlabel = 'x'\nfault = 'pause'")).is_empty());
+}

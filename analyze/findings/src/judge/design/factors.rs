@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use run_folder::manifest::{Role, Status};
-use run_folder::spec::{Backend, ClusterSpec, FaultSpec, RunSpec, WorkloadSpec};
+use run_folder::spec::{Backend, ClusterSpec, FaultSpec, RunSpec, Target, WorkloadSpec};
 use run_folder::{FaultEvent, Manifest};
 use serde_json::json;
 
@@ -38,7 +38,7 @@ impl Setup {
         let Manifest { spec, cluster, .. } = manifest;
         // Each machine of a sweep in parts has measured its own capacity.
         let is_part = manifest.sweep.as_ref().is_some_and(|place| place.part.is_some());
-        let workload = if is_part { spec.as_planned().workload } else { spec.workload.clone() };
+        let workload = if is_part { spec.as_planned().workload_without_fault() } else { spec.workload_without_fault() };
         let mut external_members = Vec::new();
         if spec.cluster.backend == Backend::Endpoints || manifest.imported.is_some() {
             external_members.extend(cluster.members.iter().enumerate().map(|(index, member)| ExternalMember {
@@ -48,7 +48,7 @@ impl Setup {
             external_members.sort();
         }
         Self {
-            workload: WorkloadSpec { attachment: spec.attachment_without_fault(), ..workload },
+            workload,
             cluster: spec.cluster.clone(),
             etcd_version: cluster.etcd_version.clone(),
             // The runs that complete an older sweep measured it, but belong with its runs that did not.
@@ -126,6 +126,8 @@ pub struct Factors {
     pub block: Option<(u32, String)>,
     /// Only baselines of the same [extension](run_folder::manifest::SweepPlace::extension) are references.
     pub extension: Option<u32>,
+    /// The target whose network the clients share, with `--client-at target`.
+    pub(super) client_target: Option<Target>,
     /// Its setup and faults.
     pub condition: Arc<Condition>,
 }
@@ -157,6 +159,7 @@ impl Factors {
             repeat: place.map(|place| place.repeat),
             block: place.filter(|place| place.part.is_some()).map(|place| (place.repeat, manifest.host.id.clone())),
             extension: place.and_then(|place| place.extension),
+            client_target: manifest.spec.target_with_clients_inside().cloned(),
             condition: Arc::new(Condition { setup: Setup::new(manifest), faults: spec.faults().cloned().collect() }),
             sweep: place.map(|place| place.sweep.clone()),
         }
