@@ -28,7 +28,7 @@ use clap::{Parser, Subcommand, ValueEnum};
 use recorder_engine::app::definition::SHIPPED;
 use run_folder::DEFAULT_RESULTS_DIR;
 
-use self::credentials::CredentialOptions;
+pub use self::credentials::CredentialOptions;
 use bench::BenchCommand;
 pub use cluster_kind::{ClusterKind, ClusterParser};
 use cluster_test::TestCommand;

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use crate::cli::{Cli, Command, HELP, HostsCommand};
+use crate::cli::{Cli, Command, CredentialOptions, HELP, HostsCommand};
 use crate::commands::{
     self, bench, client_host, cluster_test, collect, doctor, hosts, like, random_faults, reproduce, run,
     severity_search, status, sweep, tune, up,
@@ -31,12 +31,7 @@ pub fn main() -> ExitCode {
     {
         terminal::line(format_args!("warning: {warning}"));
     }
-    // etcd's credentials must not go to Prometheus.
-    let prefix = match &command {
-        Command::Collect(args) if args.prometheus.is_some() => "PROMETHEUS",
-        _ => "ETCDCTL",
-    };
-    match credentials.resolve(prefix).and_then(|credentials| execute(&mut command, &credentials)) {
+    match complete(&mut command, credentials).and_then(|credentials| execute(&command, &credentials)) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
             if !matches!(error.kind(), ErrorKind::AlreadyReported(_)) {
@@ -47,15 +42,26 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn execute(command: &mut Command, credentials: &Credentials) -> Result<u8> {
-    app::register_credentials(credentials);
+/// Adds what the command line leaves to the environment or to an earlier sweep, and returns the credentials.
+fn complete(command: &mut Command, mut options: CredentialOptions) -> Result<Credentials> {
+    if let Command::Sweep(args) = command {
+        sweep::earlier::complete(args, &mut options)?;
+        args.resolve_preset()?;
+    }
+    // etcd's credentials must not go to Prometheus.
+    let prefix = match &command {
+        Command::Collect(args) if args.prometheus.is_some() => "PROMETHEUS",
+        _ => "ETCDCTL",
+    };
+    let credentials = options.resolve(prefix)?;
+    app::register_credentials(&credentials);
     if let Some(places) = command.places_mut() {
         places.credentials = credentials.clone();
     }
-    if let Command::Sweep(args) = command {
-        args.resolve_preset()?;
-    }
-    let command = &*command;
+    Ok(credentials)
+}
+
+fn execute(command: &Command, credentials: &Credentials) -> Result<u8> {
     if let Some(code) = client_host::record(command)? {
         return Ok(code);
     }

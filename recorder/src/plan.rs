@@ -2,6 +2,7 @@
 
 mod app;
 pub(crate) mod bench;
+pub(crate) mod changes;
 pub(crate) mod conditions;
 pub(crate) mod etcd;
 mod fault;

@@ -308,17 +308,20 @@ impl<'a> Inventory<'a> {
 
     /// `--resume` continues only the newest sweep of a plan.
     fn next_step(&self, plan: &SweepManifest, dir: &Path) -> Message {
+        let completion = match plan.command_to_resume(dir) {
+            Some(command) => format!("complete it with `{command}`"),
+            None if plan.parts.is_some() => "run its unfinished parts again".to_owned(),
+            None => "record it again".to_owned(),
+        };
         match SweepManifest::newest(dir, &plan.name) {
             Ok(Some(newest)) if newest.id != plan.id && plan.parts.is_none() => {
                 Message::from(format!("its plan was recorded again as {}; select that with ", newest.id))
                     + OptionName::Sweep
             }
-            _ if self.numbers.iter().all(|(sweep, _)| *sweep != plan.id) => format!(
-                "repeat its `recorder sweep` command with --resume to complete it, or move sweeps/{}.json away",
-                plan.id
-            )
-            .into(),
-            _ => "repeat its `recorder sweep` command with --resume to complete it".into(),
+            _ if self.numbers.iter().all(|(sweep, _)| *sweep != plan.id) => {
+                format!("{completion}, or move sweeps/{}.json away", plan.id).into()
+            }
+            _ => completion.into(),
         }
     }
 }

@@ -56,6 +56,7 @@ pub(super) fn measured(experiment: usize, run: usize, label: &str, summary: Summ
         repeat: None,
         block: None,
         extension: None,
+        client_target: None,
         condition: super::condition("a"),
     };
     RunAnalysis { is_selected: !is_baseline, ..analysed(&name, factors, 0, summary) }

@@ -93,6 +93,7 @@ fn measured_of(planted: Planted, rows: &[Row]) -> RunAnalysis {
         repeat: None,
         block: None,
         extension: None,
+        client_target: None,
         condition: super::condition(planted.cohort),
     };
     let summary = summarise(&operations(rows), &facts, planted.fault.is_none());

@@ -26,6 +26,7 @@ fn summarised(run: &str, label: &str, phases: &[(Phase, u64, f64)], leader_chang
         repeat: None,
         block: None,
         extension: None,
+        client_target: None,
         condition: super::condition("a"),
     };
     let times = |ms: f64| Times {

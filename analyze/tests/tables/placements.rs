@@ -87,6 +87,7 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
             repeat: None,
             block: None,
             extension: None,
+            client_target: None,
             condition: super::condition("a"),
             label,
         };

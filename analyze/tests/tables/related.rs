@@ -43,6 +43,7 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Run
         repeat: None,
         block: None,
         extension: None,
+        client_target: None,
         condition: super::condition("a"),
     };
     let summary = summarise(&operations(&rows), &facts, false);

@@ -40,6 +40,7 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
         repeat: Some(repeat),
         block: None,
         extension: None,
+        client_target: None,
     };
     let summary = summarise(&operations(&rows), &facts, false);
     analysed(&name, factors, leader_changes, summary)

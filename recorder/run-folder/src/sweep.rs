@@ -6,8 +6,9 @@
 //! records of one fact differ after the first `kill -9`.
 
 mod attempts;
+mod definition;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,6 +16,7 @@ use std::path::{Path, PathBuf};
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+pub use self::definition::{Asked, ClusterChoice, PlanChanges, PlanOrigin, SweepOptions};
 use crate::lock::LockAttempt;
 use crate::manifest::{Role, Status, format_version, read_json, replace_json};
 use crate::{BASE_FORMAT_VERSION, Error, Label, Part, Result, RunSpec, folder, lock};
@@ -50,6 +52,9 @@ pub struct SweepManifest {
     pub until: Option<String>,
     /// Options that replaced values of the plan.
     pub asked: Asked,
+    /// The other options; absent in searches, and in sweeps of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub options: Option<SweepOptions>,
     /// Version of etcd that the runs use.
     pub etcd_version: String,
     /// Whether runs share a cluster instead of having a fresh one each.
@@ -92,17 +97,6 @@ impl LeftOut {
     pub fn describe(&self, id: &str, what: &str) -> String {
         format!("sweep {id} could not record {what}: {}", crate::message::one_line(&self.reason))
     }
-}
-
-/// Options of the command line that replaced values of the plan.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Asked {
-    /// Length of each run, as typed.
-    pub duration: Option<String>,
-    /// Number of repeats.
-    pub repeat: Option<u32>,
-    /// Seed of the order and of the runs' seeds.
-    pub seed: Option<u64>,
 }
 
 /// A run of a sweep.
@@ -180,6 +174,7 @@ impl SweepManifest {
             repeat: 1,
             until: None,
             asked: Asked::default(),
+            options: None,
             etcd_version: String::new(),
             reuse_cluster: false,
             parts: None,
@@ -250,6 +245,11 @@ impl SweepManifest {
         }
         ids.sort();
         Ok(ids)
+    }
+
+    /// Returns the names of all sweeps in a results folder, each once.
+    pub fn names(results: &Path) -> Result<BTreeSet<Label>> {
+        Ok(Self::ids(results)?.iter().filter_map(|id| Some(folder::split_name(id)?.1)).collect())
     }
 
     /// Reads all sweeps of a results folder, ordered by time.
@@ -391,6 +391,7 @@ mod tests {
         let folder = write_run(results, &shape, DateTime::from_timestamp(second, 0).unwrap()).unwrap();
         let mut manifest = folder.manifest().unwrap();
         manifest.host.id = host.to_owned();
+        manifest.spec = sweep.runs[number - 1].spec.clone();
         manifest.write(&folder.manifest_json()).unwrap();
     }
 

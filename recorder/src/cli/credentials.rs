@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use recorder_cluster::access::credentials::{Credentials, Secret};
 use recorder_system::error::{Error, Result};
+use run_folder::sweep::SweepOptions;
 
 use crate::ui::terminal;
 
@@ -36,6 +37,18 @@ pub struct CredentialOptions {
 }
 
 impl CredentialOptions {
+    /// Takes what neither an option nor a variable sets from the sweep that is resumed.
+    pub(crate) fn inherit(&mut self, earlier: &SweepOptions) {
+        let variables = Credentials::default().with_variables("ETCDCTL");
+        self.cacert = self.cacert.take().or(variables.cacert).or_else(|| earlier.cacert.clone());
+        self.cert = self.cert.take().or(variables.cert).or_else(|| earlier.cert.clone());
+        self.key = self.key.take().or(variables.key).or_else(|| earlier.key.clone());
+        self.insecure_skip_tls_verify |= earlier.insecure_skip_tls_verify;
+        if self.user.is_none() && variables.user.is_none() {
+            self.user = earlier.user.clone().map(Secret);
+        }
+    }
+
     /// Completes the options from the variables that begin with `prefix`, and prompts for a missing password.
     pub fn resolve(self, prefix: &str) -> Result<Credentials> {
         let Self { cacert, cert, key, insecure_skip_tls_verify, user, password } = self;

@@ -69,6 +69,7 @@ const START: &[Page] = &[
             "recorder sweep --preset quick",
             "analyze verdict --sweep latest",
             "recorder sweep leader-or-follower  # which is worse?",
+            "recorder sweep --fault loss --value 5%,10%,20%",
             "# Compare etcd versions; `recorder doctor` lists the installed ones",
             "recorder sweep --preset versions --print-plan > plan.toml  # then edit the list under [[etcd]]",
             "recorder sweep plan.toml --repeat 3",

@@ -64,7 +64,7 @@ pub struct ExternalOptions {
     /// Addresses at which the members of --endpoints serve /metrics, in any order [default: the client port, or the
     /// address in a local member's configuration]
     #[arg(long, value_name = "HOST:PORT,...", requires = "endpoints", help_heading = "Cluster")]
-    metrics_endpoints: Option<String>,
+    pub metrics_endpoints: Option<String>,
     /// Storage quota of the external cluster, such as 8GiB, if its members do not report it
     #[arg(long, value_name = "SIZE", value_parser = parse_quota, requires = "endpoints", help_heading = "Cluster")]
     pub quota: Option<u64>,

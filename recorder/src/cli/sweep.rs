@@ -6,12 +6,16 @@ use clap::{Args, ValueEnum};
 use recorder_system::error::{Error, Result};
 use run_folder::Part;
 use run_folder::part::PARTS_MAX;
+use run_folder::spec::{FaultKind, Target};
+use run_folder::sweep::PlanChanges;
 
+use super::values::FromText;
 use super::{Places, name_of};
 
 pub(super) const SWEEP_HELP: &str = "\
 Advanced examples:
   recorder sweep --preset slow-follower --duration 30 --dry-run
+  recorder sweep quick --target leader,follower --rate 50
   recorder sweep plan.toml --repeat 5 --resume
   recorder sweep plan.toml --until 'p99 ±10%'
   recorder sweep plan.toml --repeat 10 --part 3/10
@@ -51,6 +55,9 @@ pub struct SweepCommand {
     /// Length of each run; overrides the plan
     #[arg(long, value_name = "TIME")]
     pub duration: Option<String>,
+    /// Options that replace the plan's faults and load.
+    #[command(flatten)]
+    pub changes: ChangeOptions,
     /// Seed for the order of the runs and their random numbers [default: from the plan, or random]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
@@ -59,14 +66,14 @@ pub struct SweepCommand {
     pub reuse_cluster: bool,
     /// Do not record a run again when other programs have disturbed it
     ///
-    /// By default such runs get a second attempt, which adds at most a quarter to the sweep's time.
+    /// By default such runs get a second attempt, for up to a quarter of the sweep's time; --resume records the rest.
     #[arg(long, env = "LAGGARD_KEEP_DISTURBED", value_parser = clap::builder::FalseyValueParser::new())]
     pub keep_disturbed: bool,
     /// List the runs and the estimated time without recording
     #[arg(long)]
     pub dry_run: bool,
     /// Print the plan as TOML, to save and edit, without recording
-    #[arg(long, conflicts_with_all = ["dry_run", "duration", "repeat", "until", "seed", "resume", "reuse_cluster"])]
+    #[arg(long, conflicts_with_all = ["dry_run", "duration", "repeat", "until", "seed", "resume", "reuse_cluster", "ChangeOptions"])]
     pub print_plan: bool,
     /// Record only part of the repeats: 3/10 is part 3 of 10
     ///
@@ -80,9 +87,10 @@ pub struct SweepCommand {
     /// Print a job file that splits the sweep into --parts jobs, without recording
     #[arg(long, value_enum, value_name = "SCHEDULER", requires = "parts", conflicts_with_all = ["part", "dry_run", "until", "print_plan", "resume"])]
     pub print: Option<Scheduler>,
-    /// Continue the latest sweep of this plan, keeping its finished runs
+    /// Continue a sweep with its options, keeping its finished runs
     ///
-    /// Also records added repeats and values, and replaces runs that failed, were excluded or cannot be read.
+    /// Without a plan or a sweep's name, it continues the unfinished one. It also records added repeats and values, and
+    /// replaces runs that failed, were disturbed, were excluded or cannot be read.
     #[arg(long)]
     pub resume: bool,
     /// Start a new sweep even if this plan has an unfinished one; with --resume, continue even if runs of the plan were
@@ -95,6 +103,61 @@ pub struct SweepCommand {
     /// Places that the runs need on this machine.
     #[command(flatten)]
     pub places: Places,
+    /// With --resume: the sweep's own copy of the plan, if that is used instead of `plan` or `preset`.
+    #[arg(skip)]
+    pub recorded_plan: Option<String>,
+}
+
+/// Options that replace keys of the plan. Each takes a list, and every combination is recorded.
+#[derive(Debug, Clone, Default, Args)]
+pub struct ChangeOptions {
+    /// Record only these faults: delay, loss, fsync, ...
+    ///
+    /// A kind that the plan lacks gets the timing and the clients of the plan's first fault.
+    #[arg(long, value_enum, value_name = "KIND,...", value_delimiter = ',', help_heading = "Changes to the plan")]
+    fault: Vec<FaultKind>,
+    /// Fault strengths, as in 5%,10%,20%
+    ///
+    /// The values of reorder and gemodel contain commas, so separate these with ';'.
+    #[arg(long, value_name = "VALUE,...", help_heading = "Changes to the plan")]
+    value: Vec<String>,
+    /// Fault targets, as in leader,follower
+    #[arg(long, value_name = "MEMBER,...", value_delimiter = ',', value_parser = Target::from_text, help_heading = "Changes to the plan")]
+    target: Vec<Target>,
+    /// Requests per second, instead of the plan's load
+    #[arg(long, value_name = "N,...", value_delimiter = ',', help_heading = "Changes to the plan")]
+    rate: Vec<f64>,
+    /// Clients of a closed loop, instead of the plan's load
+    ///
+    /// With --rate, it is the maximum number of requests in flight.
+    #[arg(long, value_name = "N,...", value_delimiter = ',', help_heading = "Changes to the plan")]
+    concurrency: Vec<u32>,
+}
+
+impl From<ChangeOptions> for PlanChanges {
+    fn from(ChangeOptions { fault, value, target, rate, concurrency }: ChangeOptions) -> Self {
+        Self { fault, value, target, rate, concurrency }
+    }
+}
+
+impl ChangeOptions {
+    /// Completes the options from the sweep that is resumed. New kinds do not get the earlier strengths, and a
+    /// new load replaces the earlier one as a whole.
+    pub(crate) fn inherit(&mut self, earlier: PlanChanges) {
+        if self.value.is_empty() && (self.fault.is_empty() || self.fault == earlier.fault) {
+            self.value = earlier.value;
+        }
+        if self.fault.is_empty() {
+            self.fault = earlier.fault;
+        }
+        if self.target.is_empty() {
+            self.target = earlier.target;
+        }
+        if self.rate.is_empty() && self.concurrency.is_empty() {
+            self.rate = earlier.rate;
+            self.concurrency = earlier.concurrency;
+        }
+    }
 }
 
 impl SweepCommand {
@@ -141,6 +204,9 @@ pub enum Preset {
     /// The same delays on the leader and on a follower, with closed-loop clients that use all members, avoid the slow one,
     /// or each stay with one: four repeats in under 8 minutes
     LeaderOrFollower,
+    /// leader-or-follower as in version 0.2: ten clients, no round trip, delays from 1 ms, and baselines
+    #[value(name = "leader-or-follower-0.2")]
+    EarlierLeaderOrFollower,
     /// A fixed delay, varying the target, affected traffic and client location: 18 runs, plus baselines and controls
     Placement,
     /// A follower that pauses for 10 s, with etcd 3.5, 3.6 and 3.7, which must be installed: 3 runs

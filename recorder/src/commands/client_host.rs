@@ -6,12 +6,15 @@ use recorder_cluster::access::credentials;
 use recorder_cluster::etcd::{self, member_name};
 use recorder_cluster::hosts;
 use recorder_cluster::hosts::clients::{OutputLine, RemoteCommand};
-use recorder_system::error::{Error, Result};
+use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::shell::without;
+use run_folder::SweepManifest;
 use run_folder::spec::ClientPlace;
+use run_folder::sweep::SweepOptions;
 
-use crate::cli::Command;
+use super::sweep::definition;
 use crate::cli::values::parse_option;
+use crate::cli::{Command, SweepCommand};
 use crate::plan::file::PlanFile;
 use crate::ui::terminal;
 use crate::{launch, plan};
@@ -30,11 +33,12 @@ pub(crate) fn record(command: &Command) -> Result<Option<u8>> {
         Command::SlowLeader(typed) => (&typed.shared.places, typed.shared.client_at.clone(), None),
         Command::SlowFollower(typed) => (&typed.shared.places, typed.shared.client_at.clone(), None),
         Command::Sweep(typed) if typed.dry_run || typed.print_plan || typed.print.is_some() => return Ok(None),
+        Command::Sweep(typed) if typed.recorded_plan.is_some() => return Ok(None),
         // A plan from a pipe can be read only once.
         Command::Sweep(typed) if !typed.plan.as_ref().is_some_and(|plan| plan.is_file()) => return Ok(None),
         Command::Sweep(typed) => {
             let path = typed.plan.clone().unwrap_or_default();
-            let (file, _) = PlanFile::read(&path)?;
+            let file = PlanFile::parse(&path.display().to_string(), &PlanFile::read_text(&path)?)?;
             let places = file.places(&typed.places);
             (&places.clone(), file.client_at().map(|text| parse_option("client-at", text)).transpose()?, Some(path))
         }
@@ -60,12 +64,49 @@ pub(crate) fn record(command: &Command) -> Result<Option<u8>> {
         client: member.map_or(client, |member| places.hosts[member].clone()),
         hosts: places.hosts.clone(),
         etcd: etcd::Program::find(program.as_deref().map(Path::new), options.version.as_deref())?,
-        arguments: without(credentials::arguments(), &OF_HERE),
+        arguments: without(arguments(command)?, &OF_HERE),
         plan,
         results: places.dir.clone(),
         data: places.data_dir.clone(),
     };
-    launch::in_own_process_group(|| execute(&remote)).map(Some)
+    let code = launch::in_own_process_group(|| execute(&remote))?;
+    if let Command::Sweep(args) = command {
+        complete_sweep(args, code)?;
+    }
+    Ok(Some(code))
+}
+
+/// Returns the arguments of this process, with those that a resumed sweep has inherited.
+fn arguments(command: &Command) -> Result<Vec<String>> {
+    let args = match command {
+        Command::Sweep(args) if args.resume && args.part.is_none() => args,
+        _ => return Ok(credentials::arguments()),
+    };
+    let flags = [("--resume", true), ("--force", args.force), ("--yes", args.yes)];
+    let mut arguments = definition::from_args(args)?.arguments(&args.places.dir);
+    arguments.extend(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
+    Ok(arguments)
+}
+
+/// Stores the options that the clients' host did not get, and prints how to continue an unfinished sweep from here.
+fn complete_sweep(args: &SweepCommand, code: u8) -> Result<()> {
+    // After a refusal, the newest sweep is not this command's.
+    if code == exit_code::USAGE || args.part.is_some() {
+        return Ok(());
+    }
+    let results = &args.places.dir;
+    let local = definition::from_args(args)?;
+    let Some(mut sweep) = SweepManifest::newest(results, &local.name)? else { return Ok(()) };
+    if let Some((remote, local)) = sweep.options.as_mut().zip(local.options) {
+        *remote = SweepOptions { are_inferred: remote.are_inferred, ..definition::without_credentials(local) };
+        sweep.write(results)?;
+    }
+    if code != 0
+        && let Some(command) = sweep.command_to_resume(results)
+    {
+        terminal::line(format_args!("hint: continue with `{command}`"));
+    }
+    Ok(())
 }
 
 fn execute(remote: &RemoteCommand) -> Result<u8> {

@@ -8,7 +8,7 @@ use recorder_system::error::{Error, Result};
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
 use run_folder::spec::{AppSpec, Backend, ClientPlace, ClusterSpec, CongestionControl, EtcdSpec, Mechanism};
-use run_folder::{Manifest, RunFolder, RunSpec, Status, reader};
+use run_folder::{Manifest, RunFolder, RunSpec, Status, SweepManifest, reader};
 
 use super::run;
 use crate::cli::values::Nodes;
@@ -51,11 +51,10 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
     cluster.fit([&mut planned.spec])?;
     let outcome = run::record_fitted(planned, places)?;
     if let (0, Some(repeated)) = (outcome.code, outcome.finished.first()) {
-        if manifest.sweep.is_some() {
-            terminal::line(
-                "note: this run is not part of the original's sweep; to add repeats there, repeat its `recorder sweep` \
-                 command with --resume --repeat N",
-            );
+        if let Some(command) = command_to_resume(&original, &manifest) {
+            terminal::line(format_args!(
+                "note: this run is not part of the original's sweep; to add repeats there, use `{command} --repeat N`"
+            ));
         }
         let original = quoted(&original.dir().to_string_lossy());
         terminal::verbatim(format_args!("next: analyze compare {original} {}", quoted(&repeated.to_string_lossy())));
@@ -209,4 +208,12 @@ fn move_from_containers_to_sandbox(spec: &mut RunSpec) {
     for fault in spec.fault.iter_mut().chain(&mut spec.also) {
         fault.mechanism.take_if(|mechanism| *mechanism == Mechanism::Engine);
     }
+}
+
+/// Returns the command that continues the original's sweep, if that is the newest one of its name.
+fn command_to_resume(original: &RunFolder, manifest: &Manifest) -> Option<String> {
+    let results = original.dir().parent()?;
+    let sweep = SweepManifest::read(results, &manifest.sweep.as_ref()?.sweep).ok()?;
+    let newest = SweepManifest::newest(results, &sweep.name).ok()??;
+    if newest.id == sweep.id { sweep.command_to_resume(results) } else { None }
 }

@@ -1,8 +1,10 @@
 //! `recorder sweep`: records the runs of a plan, each in a child process, so that a failed run cannot affect the others.
 
 mod default_plan;
+pub(crate) mod definition;
 mod disturbed;
 mod draft;
+pub(crate) mod earlier;
 mod estimate;
 mod gaps;
 mod job_file;
@@ -15,12 +17,14 @@ mod round_trip;
 mod running;
 mod source;
 mod summary;
+#[cfg(test)]
+mod tests;
 mod until;
 
 use recorder_cluster::hosts;
 use recorder_system::error::Result;
 use run_folder::SweepManifest;
-use run_folder::sweep::{SweepLock, SweepRun};
+use run_folder::sweep::{PlanChanges, SweepLock, SweepRun};
 
 use self::draft::Draft;
 use self::running::RunningSweep;
@@ -65,7 +69,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
 
     left_out::print(&manifest);
     if args.dry_run {
-        return preview::print_dry_run(&manifest, until.as_mut(), results).map(|()| 0);
+        return preview::print_dry_run(&manifest, until.as_mut(), args).map(|()| 0);
     }
     if !args.yes {
         preview::confirm_if_long(&manifest, until.as_ref())?;
@@ -77,7 +81,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
         (None, None) => SweepLock::take(results)?,
     };
     let series = Series::open(&cluster.pin(&args.places), manifest, lock)?;
-    RunningSweep::new(args, &source.file, series, until).record()
+    RunningSweep::new(args, &source.file, series, until)?.record()
 }
 
 fn print_job_file(source: &PlanSource, args: &SweepCommand, scheduler: Scheduler, parts: u32) -> Result<()> {
@@ -97,7 +101,9 @@ fn lock_earlier_sweeps(args: &SweepCommand) -> Result<Option<SweepLock>> {
 
 fn resolve_cluster(draft: &Draft, source: &PlanSource, args: &SweepCommand) -> Result<ResolvedCluster> {
     let purpose = if args.plan.is_none() && args.preset.is_none() {
-        default_plan::announce(&draft.plan);
+        if !args.resume && PlanChanges::from(args.changes.clone()).is_empty() {
+            default_plan::announce(&draft.plan);
+        }
         Purpose::DefaultSweep
     } else {
         Purpose::Record

@@ -33,6 +33,8 @@ const TOP_WORDS: [&str; 9] =
 pub(crate) const CLIENT_AT: &str = "client-at";
 /// The factor that places a fault relative to the length of the run.
 pub(crate) const WINDOW: &str = "window";
+/// The line of a value that an option has replaced.
+pub(super) const COMMAND_LINE: usize = 0;
 /// The label of the options in `[run]`, which are the experiment of a plan with only `[[etcd]]` blocks.
 const LABEL_OF_RUN: &str = "run";
 
@@ -110,14 +112,13 @@ pub(crate) struct PlanFile {
 }
 
 impl PlanFile {
-    /// Reads a plan file.
-    pub(crate) fn read(path: &Path) -> Result<(Self, String)> {
-        let text = run_folder::input::read_text(path, PLAN_MAX_MIB).map_err(|error| {
+    /// Reads the text of a plan file.
+    pub(crate) fn read_text(path: &Path) -> Result<String> {
+        run_folder::input::read_text(path, PLAN_MAX_MIB).map_err(|error| {
             let is_too_large = error.kind() == ErrorKind::FileTooLarge;
             Error::usage(format!("cannot read the plan {}: {error}", path.display()))
                 .hints(is_too_large.then_some("use ranges instead of long lists, or split the plan"))
-        })?;
-        Ok((Self::parse(&path.display().to_string(), &text)?, text))
+        })
     }
 
     /// Returns the places with the plan's hosts, unless another cluster was typed.
@@ -145,7 +146,8 @@ impl PlanFile {
 
     /// Returns an error at a line of the plan.
     pub(super) fn error(&self, line: usize, problem: impl Into<Error>) -> Error {
-        Error::usage(problem).context(format_args!("{}:{line}", self.name))
+        let error = Error::usage(problem);
+        if line == COMMAND_LINE { error } else { error.context(format_args!("{}:{line}", self.name)) }
     }
 
     /// Returns the place of all runs' clients.

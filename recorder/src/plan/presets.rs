@@ -16,6 +16,7 @@ impl Preset {
             Self::SlowFollowerStudy => include_str!("presets/slow-follower-study.toml"),
             Self::SlowLeaderStudy => include_str!("presets/slow-leader-study.toml"),
             Self::LeaderOrFollower => include_str!("presets/leader-or-follower.toml"),
+            Self::EarlierLeaderOrFollower => include_str!("presets/leader-or-follower-0.2.toml"),
             Self::Placement => include_str!("presets/placement.toml"),
             Self::Maintenance => include_str!("presets/maintenance.toml"),
             Self::Versions => include_str!("presets/versions.toml"),
@@ -42,7 +43,7 @@ impl Preset {
             Self::SlowFollowerShort => {
                 Some(Self::SlowFollower.text().replace("duration = \"120s\"", "duration = \"15s\"\nwarm-up = \"1s\""))
             }
-            Self::LeaderOrFollower => Some(include_str!("presets/earlier/leader-or-follower.toml").to_owned()),
+            Self::LeaderOrFollower => Some(Self::EarlierLeaderOrFollower.text().to_owned()),
             _ => None,
         }
     }

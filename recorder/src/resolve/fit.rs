@@ -183,6 +183,12 @@ impl ResolvedCluster {
         }
     }
 
+    /// Refuses the faults that are impossible because the members are external processes.
+    pub(crate) fn check_external_faults(&self, spec: &RunSpec) -> Result<()> {
+        let Location::Endpoints(cluster) = &self.location else { return Ok(()) };
+        spec.faults().try_for_each(|fault| capabilities::check_at_endpoints(fault, cluster))
+    }
+
     fn check_faults(&self, spec: &RunSpec) -> Result<()> {
         let running = self.location.running_members();
         if self.location.size().is_none() {

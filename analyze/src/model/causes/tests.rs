@@ -88,6 +88,7 @@ pub(crate) fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) 
         repeat: None,
         block: None,
         extension: None,
+        client_target: None,
         condition: crate::load::test_condition(),
     };
     let scene = Scene {

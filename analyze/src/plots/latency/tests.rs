@@ -44,6 +44,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         repeat: None,
         block: None,
         extension: None,
+        client_target: None,
         condition: crate::load::test_condition(),
     };
     let run = PlottedRun {

@@ -43,6 +43,7 @@ fn factors() -> Factors {
         repeat: None,
         block: None,
         extension: None,
+        client_target: None,
         condition: crate::load::test_condition(),
     }
 }

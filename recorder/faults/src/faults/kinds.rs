@@ -13,7 +13,7 @@ use recorder_system::error::OptionError;
 use run_folder::FaultEvent;
 use run_folder::spec::Effect;
 
-pub use self::parse::parse;
+pub use self::parse::{example, parse};
 pub use self::random::random_effect;
 use super::Mechanism;
 

@@ -10,7 +10,11 @@ use strum::IntoStaticStr;
 use super::etcd::Version;
 
 /// The kinds of faults as typed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, strum::VariantArray)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ValueEnum, strum::Display, strum::VariantArray,
+)]
+#[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum FaultKind {
     /// No fault
     None,

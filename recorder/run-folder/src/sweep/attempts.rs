@@ -1,14 +1,14 @@
 //! Finds the folders that hold attempts at a sweep's runs. As in the analyzer, a run is identified by its manifest, so its
 //! folder may have been renamed or copied.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::{Attempt, SWEEPS, SweepManifest, SweepRun};
 use crate::folder::{MANIFEST, subfolders};
-use crate::manifest::{Role, Status};
-use crate::{Error, Manifest, Result, RunFolder, reader};
+use crate::manifest::{Role, Status, SweepPlace};
+use crate::{Error, Manifest, Result, RunFolder, RunSpec, reader};
 
 impl SweepManifest {
     /// Returns the folder for superseded attempts.
@@ -57,10 +57,45 @@ impl SweepManifest {
         self.find_attempts(results)
     }
 
-    /// Returns the index of the run that a recording is an attempt at.
+    /// Returns the index of the run that a recording is an attempt at. Its number is not enough, because earlier
+    /// versions gave the number of a dropped run to the next one that was added.
     fn position(&self, manifest: &Manifest) -> Option<usize> {
-        let place = manifest.sweep.as_ref().filter(|place| place.sweep == self.id && place.part == self.part)?;
-        self.runs.iter().position(|run| run.number == place.number)
+        let place = self.place(manifest)?;
+        self.runs.iter().position(|run| {
+            (run.number, run.repeat, run.role, run.extension)
+                == (place.number, place.repeat, place.role, place.extension)
+                && settings(&run.spec) == settings(&manifest.spec)
+        })
+    }
+
+    fn place<'a>(&self, manifest: &'a Manifest) -> Option<&'a SweepPlace> {
+        manifest.sweep.as_ref().filter(|place| place.sweep == self.id && place.part == self.part)
+    }
+
+    /// Returns the runs that have a folder, but were dropped from the plan later.
+    pub fn find_dropped(&self, results: &Path) -> Result<Vec<SweepRun>> {
+        let mut dropped = BTreeMap::new();
+        for (_, manifest) in [read_manifests(results)?, self.read_superseded(results)?].concat() {
+            let Some(&SweepPlace { number, repeat, role, extension, .. }) = self.place(&manifest) else { continue };
+            let spec = RunSpec { seed: manifest.spec.seed, ..manifest.spec.as_planned() };
+            dropped.insert(number, SweepRun { number, repeat, role, extension, spec, attempts: Vec::new() });
+        }
+        for run in &self.runs {
+            dropped.remove(&run.number);
+        }
+        Ok(dropped.into_values().collect())
+    }
+
+    /// Returns the numbers of the runs whose finished first attempt has been replaced.
+    pub fn find_repeated(&self, results: &Path) -> Result<BTreeSet<usize>> {
+        let superseded = self.read_superseded(results)?.into_iter().map(|(_, manifest)| manifest);
+        let finished = superseded.filter(|manifest| manifest.status == Status::Finished);
+        Ok(finished.filter_map(|manifest| Some(self.runs[self.position(&manifest)?].number)).collect())
+    }
+
+    fn read_superseded(&self, results: &Path) -> Result<Vec<(RunFolder, Manifest)>> {
+        let aside = self.attempts_folder(results);
+        if aside.is_dir() { read_manifests(&aside) } else { Ok(Vec::new()) }
     }
 
     /// Finds the attempts at each run among the run folders in `results`, ordered by time.
@@ -68,8 +103,7 @@ impl SweepManifest {
         for run in &mut self.runs {
             run.attempts.retain(|attempt| self.unreadable.contains_key(&attempt.run));
         }
-        let aside = self.attempts_folder(results);
-        let mut recordings = if aside.is_dir() { read_manifests(&aside)? } else { Vec::new() };
+        let mut recordings = self.read_superseded(results)?;
         // Finished, and yet replaced: by a run on another machine, or because it was disturbed or damaged.
         recordings.retain(|(_, manifest)| manifest.status != Status::Finished);
         recordings.extend(read_manifests(results)?);
@@ -121,6 +155,14 @@ impl SweepManifest {
             any_remains |= run.finished().is_none();
         }
     }
+}
+
+/// Returns what must be equal in a planned run and its recording. An application counts by its name, because earlier
+/// versions recorded its passwords.
+fn settings(spec: &RunSpec) -> (RunSpec, Option<String>) {
+    let mut planned = spec.as_planned();
+    let app = planned.workload.app.take().map(|app| app.name);
+    (planned, app)
 }
 
 /// Reads the manifests in the subfolders of `dir`, and skips those that have none.

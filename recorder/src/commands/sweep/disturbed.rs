@@ -1,4 +1,4 @@
-//! Decides which disturbed runs of a sweep are recorded again, and reports on them.
+//! Decides which runs of a sweep are recorded again because the machine spoilt them, and reports on them.
 //!
 //! The decisions never look at a run's result, because keeping the nicer of two results would bias the sweep.
 
@@ -8,10 +8,13 @@ use std::path::{Path, PathBuf};
 
 use findings::text::interference::describe_loads;
 use findings::text::numbers::counted;
+use recorder_cluster::hosts;
+use recorder_system::error::Result;
 use recorder_system::interference::measure_now;
-use run_folder::Manifest;
 use run_folder::interference::Interference;
+use run_folder::manifest::{Role, Status};
 use run_folder::message::with_hints;
+use run_folder::{Manifest, RunFolder, SweepManifest};
 
 use crate::ui::terminal;
 
@@ -26,13 +29,18 @@ struct FirstAttempt {
     disturbed_ns: i64,
 }
 
-/// The runs that this process has recorded, by their numbers.
+/// The attempts at the runs, by their numbers.
 #[derive(Debug)]
 pub(super) struct Reruns {
     is_enabled: bool,
     /// A path on the disk with the members' data.
     data: PathBuf,
     first_attempts: BTreeMap<usize, FirstAttempt>,
+    /// The first attempts that failed while the machine stalled or was busy. There is always time for these.
+    failed: BTreeSet<usize>,
+    /// For how long each run of an earlier process was disturbed. There is time for these too, since the user resumed.
+    inherited: BTreeMap<usize, i64>,
+    /// The runs that have had their second attempt.
     repeated: BTreeSet<usize>,
     extra_ms: u64,
     /// Whether a second attempt was left out because the machine was still busy.
@@ -45,6 +53,8 @@ impl Reruns {
             is_enabled,
             data,
             first_attempts: BTreeMap::new(),
+            failed: BTreeSet::new(),
+            inherited: BTreeMap::new(),
             repeated: BTreeSet::new(),
             extra_ms: 0,
             is_still_busy: false,
@@ -63,26 +73,53 @@ impl Reruns {
         describe_loads(&measure_now(Some(&self.data))?)
     }
 
+    /// Adds the finished runs of the sweep that is resumed, unless they have had a second attempt.
+    pub(super) fn inherit(&mut self, sweep: &SweepManifest, results: &Path) -> Result<()> {
+        if self.is_enabled {
+            self.inherited = find_disturbed(sweep, results)?;
+        }
+        Ok(())
+    }
+
     /// Adds an attempt at a run.
-    pub(super) fn add(&mut self, number: usize, interference: Option<&Interference>, took_ms: u64) {
-        if self.repeated.contains(&number) {
-            self.extra_ms += took_ms;
-        } else {
-            let disturbed_ns = interference.map_or(0, Interference::length_ns);
+    pub(super) fn add(&mut self, number: usize, manifest: &Manifest, took_ms: u64) {
+        let disturbed_ns = manifest.interference.as_ref().map_or(0, Interference::length_ns);
+        let has_failed = manifest.status != Status::Finished;
+        if !self.repeated.contains(&number)
+            && (manifest.was_stalled || (has_failed && self.is_enabled && disturbed_ns > 0))
+        {
+            self.failed.insert(number);
+        }
+        self.add_time(number, disturbed_ns, took_ms);
+    }
+
+    fn add_time(&mut self, number: usize, disturbed_ns: i64, took_ms: u64) {
+        if !self.repeated.contains(&number) {
             self.first_attempts.insert(number, FirstAttempt { took_ms, disturbed_ns });
+        } else if !self.failed.contains(&number) && !self.inherited.contains_key(&number) {
+            self.extra_ms += took_ms;
         }
     }
 
     /// Returns one of `candidates` to record again now, if any. `pending_ms` is the expected time of the runs that have
     /// had no attempt yet.
     pub(super) fn next(&mut self, candidates: &BTreeSet<usize>, pending_ms: u64) -> Option<usize> {
-        let number = self.choose(candidates, pending_ms)?;
-        self.is_still_busy = self.current_load().is_some();
-        if self.is_still_busy {
-            return None;
-        }
+        let candidates = candidates - &self.repeated;
+        let number = match self.failed.intersection(&candidates).next() {
+            Some(&failed) => failed,
+            None => {
+                let disturbed = self.choose_inherited(&candidates).or_else(|| self.choose(&candidates, pending_ms))?;
+                self.is_still_busy = self.current_load().is_some();
+                (!self.is_still_busy).then_some(disturbed)?
+            }
+        };
         self.repeated.insert(number);
         Some(number)
+    }
+
+    fn choose_inherited(&self, candidates: &BTreeSet<usize>) -> Option<usize> {
+        let eligible = self.inherited.iter().filter(|(number, _)| candidates.contains(number));
+        eligible.min_by_key(|(_, disturbed_ns)| Reverse(**disturbed_ns)).map(|(number, _)| *number)
     }
 
     /// Returns the run that was disturbed the longest among those for which there is time.
@@ -105,8 +142,8 @@ impl Reruns {
         self.first_attempts.len() > 1 && self.first_attempts.values().all(|attempt| attempt.disturbed_ns > 0)
     }
 
-    /// Returns the closing lines, given the sweep's finished runs and the folder of superseded attempts.
-    pub(super) fn report(&self, finished: &[Manifest], attempts_folder: &Path) -> Vec<String> {
+    /// Returns the closing lines, given the sweep's finished runs and the command that records disturbed ones again.
+    pub(super) fn report(&self, finished: &[Manifest], attempts_folder: &Path, resume: Option<&str>) -> Vec<String> {
         let mut lines = Vec::new();
         if !self.repeated.is_empty() {
             lines.push(format!(
@@ -124,9 +161,30 @@ impl Reruns {
         } else if self.is_still_busy {
             lines.push("warning: this machine is still busy, so the sweep stopped recording runs again".to_owned());
         }
-        lines.push("hint: record the sweep again on an idle machine".to_owned());
+        lines.push(match resume {
+            Some(command) if self.is_enabled => format!("hint: on an idle machine, `{command}` records them again"),
+            _ => "hint: record the sweep again on an idle machine".to_owned(),
+        });
         lines
     }
+}
+
+/// Returns for how long each finished run was disturbed, if it was, and has not had a second attempt.
+pub(super) fn find_disturbed(sweep: &SweepManifest, results: &Path) -> Result<BTreeMap<usize, i64>> {
+    let mut disturbed = BTreeMap::new();
+    // A part may have been begun on another machine, and the clients' host has only the manifests of earlier runs.
+    if sweep.part.is_some() || hosts::is_client_host() || !results.is_dir() {
+        return Ok(disturbed);
+    }
+    let repeated = sweep.find_repeated(results)?;
+    // Later runs have their rates from the measured capacity.
+    for run in sweep.runs.iter().filter(|run| run.role != Role::Capacity && !repeated.contains(&run.number)) {
+        let Some(folder) = run.finished() else { continue };
+        if let Some(interference) = RunFolder::open(&results.join(folder))?.manifest()?.disturbed_by() {
+            disturbed.insert(run.number, interference.length_ns());
+        }
+    }
+    Ok(disturbed)
 }
 
 #[cfg(test)]
@@ -142,7 +200,7 @@ mod tests {
         let mut order = Vec::new();
         while let Some(number) = reruns.choose(&all, 0) {
             reruns.repeated.insert(number);
-            reruns.add(number, None, 10_000);
+            reruns.add_time(number, 0, 10_000);
             order.push(number);
         }
         order

@@ -3,13 +3,13 @@
 use recorder_engine::app::secrets;
 use recorder_system::error::Result;
 use run_folder::spec::{Backend, Loopback};
-use run_folder::sweep::{Asked, LeftOut};
+use run_folder::sweep::{Asked, ClusterChoice, LeftOut, SweepOptions};
 use run_folder::{Label, RunSpec, SweepManifest};
 
 use super::resume::Network;
 use super::source::PlanSource;
 use super::until::{self, Until};
-use super::{left_out, parts, resume, sweep_run};
+use super::{definition, earlier, left_out, parts, resume, sweep_run};
 use crate::cli::SweepCommand;
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{self, SweepPlan};
@@ -22,6 +22,7 @@ pub(super) struct Draft {
     pub(super) plan: SweepPlan,
     name: Label,
     text: String,
+    options: SweepOptions,
     /// The options that replace values of the plan, including the earlier sweep's.
     overrides: Asked,
     /// `--until` as written, and parsed.
@@ -46,6 +47,9 @@ impl Draft {
         let common = args.part.map(|part| parts::Common::of(&text, &overrides, part));
         let shared_id = common.as_ref().map(|common| common.id(&source.name));
         let seed = overrides.seed.or(source.file.seed).or_else(|| Some(earlier.as_ref()?.seed));
+        if until.is_some() && source.file.repeat.is_some() && args.plan.is_some() {
+            terminal::line("warning: --until ignores `repeat` in the plan\nhint: use --repeat to limit the repeats");
+        }
         let repeat = match until {
             Some(_) => Some(until::most(overrides.repeat)?.max(earlier.as_ref().map_or(0, |earlier| earlier.repeat))),
             None => overrides.repeat,
@@ -66,6 +70,7 @@ impl Draft {
             plan,
             name,
             text,
+            options: source.options.clone(),
             overrides,
             until,
             earlier,
@@ -90,17 +95,39 @@ impl Draft {
         if self.keeps_host_congestion_control {
             self.plan.runs.iter_mut().for_each(|run| run.spec.cluster.congestion_control = None);
         }
-        if let Some(earlier) = &mut self.earlier {
+        if let Some(earlier) = &self.earlier {
             resume::check_cluster(earlier, cluster, args)?;
+        }
+        if matches!(cluster.backend(), Backend::Sandbox | Backend::Hosts) {
+            self.options = definition::without_credentials(self.options);
+        }
+        // Containers that are started later must not take its place.
+        if cluster.backend() == Backend::Sandbox {
+            self.options.cluster = Some(ClusterChoice::Sandbox);
+        }
+        let etcd_version = self.check_requirements(args)?;
+        let (manifest, until) = self.into_manifest(args, etcd_version)?;
+        Ok((SweepManifest { left_out, ..manifest }, until))
+    }
+
+    /// Merges the fitted runs with the sweep that is resumed.
+    pub(super) fn into_manifest(
+        mut self,
+        args: &SweepCommand,
+        etcd_version: Option<String>,
+    ) -> Result<(SweepManifest, Option<Until>)> {
+        let mut dropped = Vec::new();
+        if let Some(earlier) = &mut self.earlier {
             resume::hide_passwords(earlier);
-            self.plan.assign_extensions(&earlier.runs);
+            dropped = earlier.find_dropped(&args.places.dir)?;
+            self.plan.assign_extensions(&[&earlier.runs[..], &dropped].concat());
+            self.options.are_inferred = earlier::options(earlier).are_inferred;
         }
         let mut until =
             self.until.as_ref().map(|(_, precision)| Until::new(*precision, &mut self.plan, self.earlier.as_ref()));
-        let etcd_version = self.check_requirements(args)?;
         let plan = &self.plan;
         let manifest = match self.earlier {
-            Some(earlier) => resume::merge(earlier, plan, args, etcd_version.as_deref())?,
+            Some(earlier) => resume::merge(earlier, &dropped, plan, args, etcd_version.as_deref())?,
             None => SweepManifest {
                 runs: (1..).zip(&plan.runs).map(|(number, run)| sweep_run(number, run)).collect(),
                 ..SweepManifest::new(&args.places.dir, self.name, chrono::Utc::now())
@@ -116,7 +143,7 @@ impl Draft {
             asked: self.overrides,
             reuse_cluster: args.reuse_cluster || manifest.reuse_cluster,
             etcd_version: etcd_version.unwrap_or_default(),
-            left_out,
+            options: Some(self.options),
             ..manifest
         };
         if let Some(until) = &mut until {
@@ -128,6 +155,9 @@ impl Draft {
     /// Fits the runs to the cluster, and returns the experiments that it leaves out. A sweep keeps the network that it
     /// began with, because its later runs must be comparable with the finished ones.
     fn fit(&mut self, cluster: &ResolvedCluster, args: &SweepCommand) -> Result<Option<LeftOut>> {
+        if args.plan.is_none() {
+            left_out::remove_unsupported_controls(&mut self.plan, cluster);
+        }
         let mut specs: Vec<_> = self.plan.runs.iter_mut().map(|run| &mut run.spec).collect();
         if cluster.backend() != Backend::Sandbox {
             return cluster.fit(specs).map(|()| None);

@@ -2,19 +2,16 @@
 
 use std::path::Path;
 
-use recorder_cluster::access::credentials;
 use recorder_system::error::{OptionError, Result};
-use recorder_system::shell::{quoted, without};
+use recorder_system::shell::quoted;
 use run_folder::manifest::Role;
 use run_folder::{Label, Part};
 use serde_json::json;
 
-use super::BETWEEN_RUNS_MS;
+use super::{BETWEEN_RUNS_MS, definition};
 use crate::cli::{Scheduler, SweepCommand};
 use crate::plan::sweep::{SweepPlan, length_ms};
 
-/// Options that concern the file, not the parts; both have a value.
-const OF_FILE: [&str; 2] = ["--parts", "--print"];
 /// How many times its expected time a part may take before Slurm ends it.
 const PATIENCE: u64 = 2;
 
@@ -36,7 +33,7 @@ pub(super) fn text(
         .hint(format!("run `cd {folder}` and pass only the plan's file name"))
         .into());
     }
-    let words = words(credentials::arguments());
+    let words = words(typed)?;
     let command = words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
     Ok(match scheduler {
         Scheduler::Slurm => {
@@ -52,10 +49,10 @@ pub(super) fn text(
     })
 }
 
-/// Returns the command of a part, without its number, from the arguments of this process.
-fn words(arguments: Vec<String>) -> Vec<String> {
-    let kept = without(arguments, &OF_FILE).into_iter().filter(|word| word != "--yes");
-    ["recorder".to_owned()].into_iter().chain(kept).chain(["--yes".to_owned()]).collect()
+/// Returns the command of a part, without its number.
+fn words(args: &SweepCommand) -> Result<Vec<String>> {
+    let arguments = definition::from_args(args)?.arguments(&args.places.dir);
+    Ok([vec!["recorder".to_owned()], arguments, vec!["--yes".to_owned()]].concat())
 }
 
 /// Returns the time after which a part has certainly failed; `None` where a run is limited by its operations alone.
@@ -155,16 +152,4 @@ fn job_name(name: &Label) -> String {
     const CHARS_MAX: usize = 50;
     let name = name.as_str().to_ascii_lowercase().replace(|c: char| !c.is_ascii_alphanumeric(), "-");
     format!("laggard-{name}").chars().take(CHARS_MAX).collect::<String>().trim_end_matches('-').to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn parts_get_the_options_of_the_sweep() {
-        let typed = ["sweep", "my plan.toml", "--parts", "3", "--repeat", "9", "--print=slurm", "--yes"];
-        let expected = ["recorder", "sweep", "my plan.toml", "--repeat", "9", "--yes"];
-        assert_eq!(words(typed.map(str::to_owned).into()), expected);
-    }
 }

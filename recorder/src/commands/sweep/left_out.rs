@@ -8,7 +8,7 @@ use run_folder::manifest::Role;
 use run_folder::sweep::LeftOut;
 
 use crate::plan::sweep::SweepPlan;
-use crate::resolve::sandbox;
+use crate::resolve::{ResolvedCluster, sandbox};
 use crate::ui::terminal;
 
 /// Removes the runs that a sandbox cannot record here. If no experiment would remain, keeps all for the refusal.
@@ -34,6 +34,23 @@ pub(super) fn remove_impossible(plan: &mut SweepPlan) -> Result<Option<LeftOut>>
     labels.sort_by_key(|label| (label.as_str().len(), label.clone()));
     labels.dedup();
     Ok(Some(LeftOut { labels, reason: problems.iter().map(Error::message).unique().join("; ") }))
+}
+
+/// Removes the controls whose faults are impossible on an external cluster, since the user did not ask for them.
+pub(super) fn remove_unsupported_controls(plan: &mut SweepPlan, cluster: &ResolvedCluster) {
+    let (controls, others): (Vec<_>, Vec<_>) = plan.runs.iter().partition(|run| run.role == Role::Control);
+    // The refusal of an experiment says more.
+    if others.iter().any(|run| cluster.check_external_faults(&run.spec).is_err()) {
+        return;
+    }
+    let mut unsupported = Vec::new();
+    for control in controls.into_iter().map(|run| &run.spec).unique_by(|spec| &spec.label) {
+        if let Err(error) = cluster.check_external_faults(control) {
+            terminal::line(format_args!("note: the control {} is left out: {}", control.label, error.message()));
+            unsupported.push(control.label.clone());
+        }
+    }
+    plan.runs.retain(|run| !unsupported.contains(&run.spec.label));
 }
 
 /// Names the experiments that a sweep leaves out, if any.

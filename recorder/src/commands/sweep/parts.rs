@@ -19,8 +19,9 @@ pub(super) struct Common {
 impl Common {
     /// Derives it from what determines the runs.
     pub(super) fn of(plan: &str, asked: &Asked, part: Part) -> Self {
-        let Asked { duration, repeat, seed } = asked;
-        let text = format!("{plan}\n{duration:?} {repeat:?} {seed:?} {}", part.of);
+        let Asked { duration, repeat, seed, changes } = asked;
+        let changes = changes.arguments().join(" ");
+        let text = format!("{plan}\n{duration:?} {repeat:?} {seed:?} {}{changes}", part.of);
         let hash = Sha256::digest(text);
         let number = |from: usize| u32::from_le_bytes([hash[from], hash[from + 1], hash[from + 2], hash[from + 3]]);
         Self {

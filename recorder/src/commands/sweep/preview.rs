@@ -8,10 +8,10 @@ use run_folder::{RunSpec, SweepManifest};
 use terminal_text::Width;
 
 use super::estimate::Estimator;
-use super::plan_table;
 use super::until::Until;
+use super::{disturbed, plan_table};
+use crate::cli::SweepCommand;
 use crate::ui::terminal;
-use std::path::Path;
 
 /// Sweeps that take longer need a confirmation.
 const CONFIRM_ABOVE_S: u64 = 12 * 3600;
@@ -20,9 +20,17 @@ fn unfinished(sweep: &SweepManifest) -> impl Iterator<Item = &RunSpec> {
     sweep.runs.iter().filter(|run| run.finished().is_none()).map(|run| &run.spec)
 }
 
-pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, results: &Path) -> Result<()> {
+pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, args: &SweepCommand) -> Result<()> {
+    let results = &args.places.dir;
     let estimator = Estimator::default();
     terminal::data(plan_table::table(sweep, estimator.total(unfinished(sweep)), Width::for_stdout()))?;
+    let disturbed = if args.keep_disturbed { 0 } else { disturbed::find_disturbed(sweep, results)?.len() };
+    if disturbed > 0 {
+        terminal::data(format_args!(
+            "{} to record again, if the machine is idle",
+            counted(disturbed as u64, "disturbed run")
+        ))?;
+    }
     terminal::data_lines(until.map(|until| until.outlook(sweep, results, estimator.repeat_ms(sweep))))
 }
 

@@ -1,8 +1,8 @@
 //! Merges a plan with an earlier sweep, to resume it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
-use itertools::Itertools;
+use itertools::{Itertools, iproduct};
 use recorder_engine::app::secrets;
 use recorder_system::error::{Error, OptionError, Result};
 use run_folder::manifest::Role;
@@ -11,8 +11,8 @@ use run_folder::sweep::{Asked, SweepRun};
 use run_folder::{Label, RunFolder, SweepManifest};
 use serde_json::Value;
 
-use super::parts;
-use crate::cli::{Preset, SweepCommand};
+use super::earlier;
+use crate::cli::SweepCommand;
 use crate::plan::OPEN_CONCURRENCY;
 use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
@@ -38,8 +38,10 @@ pub(super) fn find_earlier(args: &SweepCommand, name: &Label) -> Result<Option<S
         }
         Some(earlier) if args.resume => Ok(Some(earlier)),
         Some(earlier) if earlier.ended_unix_ns.is_none() && !args.force && !args.dry_run => {
+            let resume = earlier.command_to_resume(results).map(|command| format!("continue it with `{command}`"));
             Err(Error::usage(format!("found unfinished sweep {} in {}", earlier.id, results.display()))
-                .hint("use --resume to continue it, --force to start a new one, or a different --dir"))
+                .hints(resume)
+                .hint("to start a new sweep, add --force, or use another --dir"))
         }
         _ => Ok(None),
     }
@@ -93,25 +95,47 @@ pub(super) fn overrides(args: &SweepCommand, earlier: Option<&SweepManifest>) ->
         duration: args.duration.clone().or_else(|| earlier?.asked.duration.clone()),
         repeat: args.repeat.or_else(|| with_same_repeat?.asked.repeat),
         seed: args.seed.or_else(|| earlier?.asked.seed),
+        changes: args.changes.clone().into(),
     }
 }
 
-/// Plans the sweep. Earlier releases put the paths of etcd binaries into labels, and added baselines to experiments
-/// without a fault. A sweep that began so continues so, because its remaining runs must be repeats of the finished ones.
+/// Plans the sweep. Earlier releases put the paths of etcd binaries into labels, added baselines to experiments without a
+/// fault, and ignored `target` in places. A sweep that began so continues so, because its remaining runs must be repeats
+/// of the finished ones.
 pub(super) fn plan(file: &PlanFile, asked: &Asked, earlier: Option<&SweepManifest>) -> Result<SweepPlan> {
     let file = &PlanFile { earlier_baselines: earlier.and_then(count_baselines), ..file.clone() };
     let with_versions = file.with_versions_in_labels();
-    let current = SweepPlan::new(&with_versions, asked)?;
-    let Some(earlier) = earlier else { return Ok(current) };
-    let labels: BTreeSet<_> = earlier.runs.iter().map(|run| &run.spec.label).collect();
-    let older_files = [(&with_versions, true), (file, false), (file, true)]
-        .map(|(file, has_baselines_for_all)| PlanFile { has_baselines_for_all, ..file.clone() });
-    let older = older_files.iter().filter_map(|file| SweepPlan::new(file, asked).ok());
-    let closest = [current]
-        .into_iter()
-        .chain(older)
-        .min_by_key(|plan| labels.difference(&plan.runs.iter().map(|run| &run.spec.label).collect()).count());
-    Ok(closest.expect("there is the current plan"))
+    let mut closest = SweepPlan::new(&with_versions, asked)?;
+    let Some(earlier) = earlier.filter(|earlier| earlier::options(earlier).are_inferred) else { return Ok(closest) };
+    let mut ignores_targets = false;
+    for (has_older_targets, file, has_baselines_for_all) in
+        iproduct!([false, true], [&with_versions, file], [false, true])
+    {
+        let older = SweepPlan::new(&PlanFile { has_older_targets, has_baselines_for_all, ..file.clone() }, asked);
+        if let Some(older) = older.ok().filter(|older| count_lacking(older, earlier) < count_lacking(&closest, earlier))
+        {
+            closest = older;
+            ignores_targets = has_older_targets;
+        }
+    }
+    if ignores_targets {
+        terminal::line(
+            "warning: the version that began this sweep ignored `target` for tasks or baselines, and the sweep continues \
+             so\nhint: record a new sweep, and check its members with --dry-run",
+        );
+    }
+    Ok(closest)
+}
+
+/// Returns how many runs of the earlier sweep have no planned run with their label and their members.
+fn count_lacking(plan: &SweepPlan, earlier: &SweepManifest) -> usize {
+    let planned: HashSet<_> = plan.runs.iter().map(|run| label_and_members(&run.spec)).collect();
+    earlier.runs.iter().filter(|run| !planned.contains(&label_and_members(&run.spec))).count()
+}
+
+fn label_and_members(spec: &RunSpec) -> String {
+    let targets = spec.faults().map(|fault| &fault.target).chain(spec.target_with_clients_inside()).join(" ");
+    format!("{} {} {targets}", spec.label, spec.workload.attachment)
 }
 
 /// Returns how often a sweep records each baseline in a repeat; `None` if it has none.
@@ -151,38 +175,26 @@ pub(super) fn keep_keys_unfilled(plan: &mut SweepPlan, earlier: Option<&SweepMan
     }
 }
 
-/// Returns the text that a preset had when the sweep that is continued began.
-pub(super) fn preset_as_recorded(args: &SweepCommand, preset: Preset, name: &Label) -> Result<Option<String>> {
-    let results = &args.places.dir;
-    let earlier = if args.part.is_some() {
-        parts::begun_sweep(results, name)?
-    } else if args.resume {
-        SweepManifest::newest(results, name)?
-    } else {
-        None
-    };
-    // A plan file can have a preset's name.
-    Ok(earlier.map(|sweep| sweep.plan).filter(|plan| preset.has_had(plan)))
-}
-
 /// Earlier releases recorded passwords within URLs, which the planned runs no longer have.
 pub(super) fn hide_passwords(earlier: &mut SweepManifest) {
     let apps = earlier.runs.iter_mut().filter_map(|run| run.spec.workload.app.as_deref_mut());
     apps.for_each(secrets::hide_in_definition);
 }
 
-/// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders.
-/// `etcd_version` is the installed version, if it matters. Runs may be added; any other difference needs `--force`.
+/// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders, and
+/// so do `dropped` ones that return. `etcd_version` is the installed version, if it matters. Runs may be added; any other
+/// difference needs `--force`.
 pub(super) fn merge(
     earlier: SweepManifest,
+    dropped: &[SweepRun],
     plan: &SweepPlan,
-    typed: &SweepCommand,
+    args: &SweepCommand,
     etcd_version: Option<&str>,
 ) -> Result<SweepManifest> {
-    let mut old: Vec<Option<&SweepRun>> = earlier.runs.iter().map(Some).collect();
+    let mut old: Vec<Option<&SweepRun>> = earlier.runs.iter().chain(dropped).map(Some).collect();
     let mut runs = Vec::new();
     let mut added = Vec::new();
-    let mut next_number = earlier.runs.iter().map(|run| run.number).max().unwrap_or(0) + 1;
+    let mut next_number = earlier.runs.iter().chain(dropped).map(|run| run.number).max().unwrap_or(0) + 1;
     for planned in &plan.runs {
         let same = old.iter_mut().find(|run| run.is_some_and(|run| is_same(run, planned)));
         if let Some(run) = same.and_then(Option::take) {
@@ -193,7 +205,7 @@ pub(super) fn merge(
         runs.push(super::sweep_run(next_number, planned));
         next_number += 1;
     }
-    let removed: Vec<_> = old.into_iter().flatten().collect();
+    let removed: Vec<_> = old.into_iter().take(earlier.runs.len()).flatten().collect();
     let mut lines = Vec::new();
     let mut differ = |what: &str, was: &dyn std::fmt::Display, is: &dyn std::fmt::Display| {
         lines.push(format!("{what} changed from {was} to {is}"));
@@ -201,7 +213,7 @@ pub(super) fn merge(
     if plan.seed != earlier.seed {
         differ("seed", &earlier.seed, &plan.seed);
     }
-    if typed.reuse_cluster && !earlier.reuse_cluster {
+    if args.reuse_cluster && !earlier.reuse_cluster {
         differ("reuse-cluster", &false, &true);
     }
     if let Some(version) = etcd_version.filter(|version| *version != earlier.etcd_version) {
@@ -214,7 +226,7 @@ pub(super) fn merge(
     if !removed.is_empty() {
         lines.extend(differences(&removed, &added));
     }
-    if !lines.is_empty() && !typed.force {
+    if !lines.is_empty() && !args.force {
         let count = lines.len();
         lines.truncate(LISTED_MAX);
         if count > LISTED_MAX {
@@ -224,6 +236,9 @@ pub(super) fn merge(
             "--resume: the plan has changed since sweep {} started:\n  {}",
             earlier.id,
             lines.join("\n  ")
+        ))
+        .hints(earlier::options(&earlier).are_inferred.then_some(
+            "an earlier version began this sweep, and did not save its options; repeat them, such as --tls or --etcd-flag",
         ))
         .hint("use --force to resume anyway, or omit --resume and use another --dir to start a new sweep"));
     }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use recorder_cluster::hosts;
 use recorder_engine::run::PlannedRun;
 use recorder_system::data_dir::{self, DataDir};
 use recorder_system::error::{Error, Result, exit_code};
@@ -14,7 +15,7 @@ use run_folder::spec::Backend;
 use run_folder::sweep::SweepRun;
 use run_folder::{Manifest, RunFolder};
 
-use super::disturbed::Reruns;
+use super::disturbed::{self, Reruns};
 use super::estimate::Estimator;
 use super::until::Until;
 use super::{COMMAND, gaps, left_out, summary};
@@ -46,9 +47,11 @@ pub(super) struct RunningSweep<'a> {
 }
 
 impl<'a> RunningSweep<'a> {
-    pub(super) fn new(args: &'a SweepCommand, file: &PlanFile, series: Series, until: Option<Until>) -> Self {
+    pub(super) fn new(args: &'a SweepCommand, file: &PlanFile, series: Series, until: Option<Until>) -> Result<Self> {
         let places = &args.places;
-        Self {
+        let mut reruns = Reruns::new(!args.keep_disturbed, places.data_folder());
+        reruns.inherit(&series.manifest, &places.dir)?;
+        Ok(Self {
             places,
             filled_databases: None,
             series,
@@ -58,8 +61,8 @@ impl<'a> RunningSweep<'a> {
             start_unix_ns: clock::unix_ns(),
             estimator: Estimator::default(),
             requires_congestion_control: file.sets("congestion-control"),
-            reruns: Reruns::new(!args.keep_disturbed, places.data_folder()),
-        }
+            reruns,
+        })
     }
 
     /// Records every unfinished run and returns the exit code.
@@ -248,9 +251,10 @@ impl<'a> RunningSweep<'a> {
                 return;
             };
             self.tried.insert(run.number, String::new());
-            let interference = self.read_manifest(&attempt.run).and_then(|manifest| manifest.interference);
             let share = length_ms(&planned.spec).max(1) as f64 / planned_ms as f64;
-            self.reruns.add(run.number, interference.as_ref(), elapsed.mul_f64(share).as_millis() as u64);
+            if let Some(manifest) = self.read_manifest(&attempt.run) {
+                self.reruns.add(run.number, &manifest, elapsed.mul_f64(share).as_millis() as u64);
+            }
             if attempt.status != Status::Finished {
                 return;
             }
@@ -277,9 +281,17 @@ impl<'a> RunningSweep<'a> {
         let runs = counted(total as u64, "run");
         let gaps = gaps::describe(manifest, results, self.start_unix_ns).map(|gaps| format!("; {gaps}"));
         terminal::line(format_args!("{} of {runs} finished in {elapsed}{}", total - left, gaps.unwrap_or_default()));
+        // The clients' host does not know the results folder of the machine that started it.
+        let resume = if hosts::is_client_host() { None } else { manifest.command_to_resume(results) };
         if stop.is_none() {
             let finished: Vec<_> = manifest.runs.iter().filter_map(|run| self.read_manifest(run.finished()?)).collect();
-            summary::print(manifest, results, &self.reruns.report(&finished, &manifest.attempts_folder(results)));
+            let can_repeat = !disturbed::find_disturbed(manifest, results)?.is_empty();
+            let command = if can_repeat { resume.as_deref() } else { None };
+            summary::print(
+                manifest,
+                results,
+                &self.reruns.report(&finished, &manifest.attempts_folder(results), command),
+            );
         }
         left_out::print(manifest);
         for run in self.failed() {
@@ -289,15 +301,19 @@ impl<'a> RunningSweep<'a> {
             };
             terminal::line(format_args!("  {}: {} ({folder})", run.spec.label, one_line(&reason)));
         }
-        match stop {
+        let purpose = match stop {
             Some(Stop::Interrupted) => {
-                terminal::line(format_args!("interrupted with {left} of {runs} remaining; use --resume to continue"))
+                terminal::line(format_args!("interrupted with {left} of {runs} remaining"));
+                Some("continue with")
             }
-            Some(Stop::Environment) => terminal::line(format_args!(
-                "stopped with {left} of {runs} remaining; fix the error above, then use --resume to continue"
-            )),
-            None if left > 0 => terminal::line("hint: use --resume to retry the failed runs"),
-            None => {}
+            Some(Stop::Environment) => {
+                terminal::line(format_args!("stopped with {left} of {runs} remaining"));
+                Some("fix the error above, then continue with")
+            }
+            None => (left > 0).then_some("retry the failed runs with"),
+        };
+        if let Some((purpose, command)) = purpose.zip(resume) {
+            terminal::line(format_args!("hint: {purpose} `{command}`"));
         }
         let code = match stop {
             Some(stop) => stop.code(),

@@ -1,23 +1,27 @@
 //! Reads the plan that `recorder sweep` is given: a file or a preset.
 
-use std::path::Path;
-
 use recorder_cluster::hosts;
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::units::Millis;
-use run_folder::Label;
+use run_folder::sweep::{Asked, PlanChanges, SweepOptions};
+use run_folder::{Label, SweepManifest};
 
-use super::{default_plan, resume, round_trip};
+use super::{default_plan, definition, parts, round_trip};
+use crate::cli::SweepCommand;
 use crate::cli::values::parse_option;
-use crate::cli::{SweepCommand, name_of};
+use crate::plan::changes::{self, UnclearChange};
 use crate::plan::file::{CLIENT_AT, PlanFile};
+use crate::plan::sweep::SweepPlan;
 
 /// A plan as the user wrote it.
 pub(super) struct PlanSource {
     /// The name of the sweep.
     pub(super) name: Label,
+    /// With the changes that options make.
     pub(super) file: PlanFile,
     pub(super) text: String,
+    /// Without what the plan adds to them.
+    pub(super) options: SweepOptions,
 }
 
 /// Returns the plan, and the arguments completed by its hosts.
@@ -29,21 +33,11 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
     if args.repeat == Some(0) {
         return Err(OptionError::new("--repeat", "is 0").hint("use 1 or more").into());
     }
-    let mut source = match &args.plan {
-        Some(path) => {
-            let (file, text) = PlanFile::read(path)?;
-            PlanSource { name: name_from_path(path)?, file, text }
-        }
-        None => {
-            let preset = args.preset.unwrap_or(default_plan::PRESET);
-            let name = Label::new(name_of(&preset))?;
-            let text = match resume::preset_as_recorded(args, preset, &name)? {
-                Some(text) => text,
-                None => round_trip::fit_preset(preset, args),
-            };
-            PlanSource { file: PlanFile::parse(&format!("preset {name}"), &text)?, name, text }
-        }
-    };
+    let name = definition::name(args)?;
+    let text = read_text(args, &name)?;
+    let file_name = args.plan.as_ref().map_or(format!("preset {name}"), |path| path.display().to_string());
+    let file = change(PlanFile::parse(&file_name, &text)?, args)?;
+    let mut source = PlanSource { name, file, text, options: definition::options(args) };
     let args = SweepCommand { places: source.file.places(&args.places), ..args.clone() };
     if !args.places.hosts.is_empty() {
         check_for_hosts(&args, &source.file)?;
@@ -53,17 +47,53 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
     Ok((source, args))
 }
 
-fn name_from_path(path: &Path) -> Result<Label> {
-    let stem = path.file_stem().and_then(|stem| stem.to_str()).unwrap_or_default();
-    let name: String = stem.chars().map(|c| if Label::may_hold(c) { c } else { '-' }).collect();
-    Label::new(name).map_err(|_| {
-        Error::usage(format!("cannot derive a sweep name from the file name {}", path.display()))
-            .hint("rename the file, for example to plan.toml")
-    })
+fn read_text(args: &SweepCommand, name: &Label) -> Result<String> {
+    if let Some(text) = &args.recorded_plan {
+        return Ok(text.clone());
+    }
+    if let Some(path) = &args.plan {
+        return PlanFile::read_text(path);
+    }
+    let preset = args.preset.unwrap_or(default_plan::PRESET);
+    let begun = if args.part.is_some() { parts::begun_sweep(&args.places.dir, name)? } else { None };
+    // A plan file can have a preset's name.
+    let recorded = begun.map(|sweep| sweep.plan).filter(|plan| preset.has_had(plan));
+    Ok(recorded.unwrap_or_else(|| round_trip::fit_preset(preset, args)))
+}
+
+/// Applies the options that replace keys of the plan.
+fn change(file: PlanFile, args: &SweepCommand) -> Result<PlanFile> {
+    let sweep = definition::from_args(args)?;
+    if sweep.asked.changes.is_empty() {
+        return Ok(file);
+    }
+    let file = changes::apply(file, &sweep.asked.changes).map_err(|unclear| explain(unclear, &sweep, args))?;
+    match SweepPlan::new(&file, &sweep.asked) {
+        Err(error) if !error.has_hints() => Err(explain(UnclearChange { error, instead: None }, &sweep, args)),
+        _ => Ok(file),
+    }
+}
+
+/// Adds a command that works to the error.
+fn explain(UnclearChange { error, instead }: UnclearChange, sweep: &SweepManifest, args: &SweepCommand) -> Error {
+    let hint = match (instead, &args.plan) {
+        (Some(changes), _) => format!("try `{}`", command_with(sweep, *changes, args)),
+        (None, Some(path)) => format!("correct the option, or edit {} instead", path.display()),
+        (None, None) => format!(
+            "correct the option, or save the plan with `recorder sweep {} --print-plan > plan.toml` and edit it",
+            sweep.name
+        ),
+    };
+    Error::usage(error).hint(hint)
+}
+
+fn command_with(sweep: &SweepManifest, changes: PlanChanges, args: &SweepCommand) -> String {
+    SweepManifest { asked: Asked { changes, ..sweep.asked.clone() }, ..sweep.clone() }
+        .command_to_start(&args.places.dir)
 }
 
 fn check_for_hosts(args: &SweepCommand, file: &PlanFile) -> Result<()> {
-    let is_file = args.plan.as_ref().is_some_and(|plan| plan.is_file());
+    let is_file = args.recorded_plan.is_none() && args.plan.as_ref().is_some_and(|plan| plan.is_file());
     if !(is_file || hosts::is_client_host()) && file.client_at().is_some() {
         return Err(Error::usage("client-at: running clients on another host requires the plan to be a regular file")
             .hint("save the plan to a file and pass its path to `recorder sweep`"));

@@ -149,7 +149,7 @@ fn repeats_have_an_order_of_their_own_and_the_seed_tells_it() {
     seeds.sort_unstable();
     seeds.dedup();
     assert_eq!(seeds.len(), first.runs.len(), "each run has a seed of its own");
-    let other = plan_with(text, &Asked { seed: Some(2), repeat: Some(1), duration: None }).unwrap();
+    let other = plan_with(text, &Asked { seed: Some(2), repeat: Some(1), ..Asked::default() }).unwrap();
     assert_eq!((other.repeat, other.runs.len()), (1, 8));
 }
 
@@ -157,7 +157,7 @@ fn repeats_have_an_order_of_their_own_and_the_seed_tells_it() {
 fn the_first_repeats_do_not_depend_on_how_many_follow() {
     let text = "[[experiment]]\nlabel = \"l{load}\"\nfault = \"delay\"\nvalue = \"1ms\"\nload = [\"50%\", \"70%\"]";
     let repeated =
-        |repeat| plan_with(text, &Asked { seed: Some(3), repeat: Some(repeat), duration: None }).unwrap().runs;
+        |repeat| plan_with(text, &Asked { seed: Some(3), repeat: Some(repeat), ..Asked::default() }).unwrap().runs;
     let (few, many) = (repeated(2), repeated(9));
     assert_eq!(few[..], many[..few.len()]);
     assert_eq!(many[few.len()].repeat, 3);

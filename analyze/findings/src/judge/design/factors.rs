@@ -127,7 +127,7 @@ pub struct Factors {
     /// Only baselines of the same [extension](run_folder::manifest::SweepPlace::extension) are references.
     pub extension: Option<u32>,
     /// The target whose network the clients share, with `--client-at target`.
-    pub(super) client_target: Option<Target>,
+    pub client_target: Option<Target>,
     /// Its setup and faults.
     pub condition: Arc<Condition>,
 }

@@ -13,7 +13,7 @@ pub fn parse(
     jitter_us: u64,
     distribution: Distribution,
 ) -> Result<Option<Effect>, OptionError> {
-    let strength = Strength { name, value };
+    let strength = Strength { kind, name, value };
     let effect = match kind {
         FaultKind::None => return Ok(None),
         FaultKind::Partition => strength.absent(Effect::Partition)?,
@@ -28,31 +28,47 @@ pub fn parse(
         FaultKind::Restart => strength.absent(Effect::Maintain { task: Maintenance::Restart })?,
         FaultKind::Replace => strength.absent(Effect::Maintain { task: Maintenance::Replace })?,
         FaultKind::Upgrade => {
-            let to = strength.parse("3.7", |value| value.as_str().parse().map_err(Error::new))?;
+            let to = strength.parse(|value| value.as_str().parse().map_err(Error::new))?;
             Effect::Maintain { task: Maintenance::Upgrade { to } }
         }
         _ if strength.is_zero() => return Ok(None),
-        FaultKind::WriteBurst => strength.parse("200", |value| parse_burst(value.as_str(), BurstKind::Write))?,
-        FaultKind::ReadBurst => strength.parse("4", |value| parse_burst(value.as_str(), BurstKind::Read))?,
-        FaultKind::Delay => {
-            Effect::Delay { delay_us: strength.parse("100ms", Amount::time_us)?, jitter_us, distribution }
-        }
-        FaultKind::Fsync => {
-            Effect::Fsync { delay_us: strength.parse("20ms", Amount::time_us)?, jitter_us, distribution }
-        }
-        FaultKind::Loss => Effect::Loss { loss_percent: strength.parse("20%", Amount::percent)? },
-        FaultKind::Gemodel => strength.parse("1%,10%", |value| parse_gemodel(value.as_str()))?,
-        FaultKind::Rate => Effect::Rate { bit_per_s: strength.parse("1mbit", Amount::bit_per_s)? },
-        FaultKind::Duplicate => Effect::Duplicate { duplicate_percent: strength.parse("5%", Amount::percent)? },
-        FaultKind::Corrupt => Effect::Corrupt { corrupt_percent: strength.parse("1%", Amount::percent)? },
-        FaultKind::Reorder => strength.parse("25%,10ms", |value| parse_reorder(value.as_str()))?,
-        FaultKind::Cpu => Effect::Cpu { cpu_percent: strength.parse("10%", Amount::percent)? },
+        FaultKind::WriteBurst => strength.parse(|value| parse_burst(value.as_str(), BurstKind::Write))?,
+        FaultKind::ReadBurst => strength.parse(|value| parse_burst(value.as_str(), BurstKind::Read))?,
+        FaultKind::Delay => Effect::Delay { delay_us: strength.parse(Amount::time_us)?, jitter_us, distribution },
+        FaultKind::Fsync => Effect::Fsync { delay_us: strength.parse(Amount::time_us)?, jitter_us, distribution },
+        FaultKind::Loss => Effect::Loss { loss_percent: strength.parse(Amount::percent)? },
+        FaultKind::Gemodel => strength.parse(|value| parse_gemodel(value.as_str()))?,
+        FaultKind::Rate => Effect::Rate { bit_per_s: strength.parse(Amount::bit_per_s)? },
+        FaultKind::Duplicate => Effect::Duplicate { duplicate_percent: strength.parse(Amount::percent)? },
+        FaultKind::Corrupt => Effect::Corrupt { corrupt_percent: strength.parse(Amount::percent)? },
+        FaultKind::Reorder => strength.parse(|value| parse_reorder(value.as_str()))?,
+        FaultKind::Cpu => Effect::Cpu { cpu_percent: strength.parse(Amount::percent)? },
     };
     Ok(Some(effect))
 }
 
+/// Returns a typical value of a kind of fault; `None` if it takes no value.
+pub fn example(kind: FaultKind) -> Option<&'static str> {
+    Some(match kind {
+        FaultKind::Delay => "100ms",
+        FaultKind::Fsync => "20ms",
+        FaultKind::Loss => "20%",
+        FaultKind::Gemodel => "1%,10%",
+        FaultKind::Rate => "1mbit",
+        FaultKind::Duplicate => "5%",
+        FaultKind::Corrupt => "1%",
+        FaultKind::Reorder => "25%,10ms",
+        FaultKind::Cpu => "10%",
+        FaultKind::Upgrade => "3.7",
+        FaultKind::WriteBurst => "200",
+        FaultKind::ReadBurst => "4",
+        _ => return None,
+    })
+}
+
 /// The option that gives a fault's strength.
 struct Strength<'a> {
+    kind: FaultKind,
     name: &'a str,
     value: Option<&'a Amount>,
 }
@@ -62,9 +78,10 @@ impl Strength<'_> {
         self.value.is_some_and(|value| value.as_str() == "none" || value.is_zero())
     }
 
-    /// Parses the value, and suggests `example` if it is missing.
-    fn parse<T>(&self, example: &str, parse: impl Fn(&Amount) -> Result<T, Error>) -> Result<T, OptionError> {
+    /// Parses the value, and suggests one if it is missing.
+    fn parse<T>(&self, parse: impl Fn(&Amount) -> Result<T, Error>) -> Result<T, OptionError> {
         let Some(value) = self.value else {
+            let example = example(self.kind).unwrap_or_default();
             return Err(OptionError::new(self.name, "is missing").hint(format!("add a value such as {example}")));
         };
         parse(value).map_err(|error| OptionError::invalid(self.name, error))
