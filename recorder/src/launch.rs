@@ -7,6 +7,7 @@ mod batch;
 mod finished_log;
 mod host_guard;
 mod keys;
+mod outlook;
 pub(crate) mod progress;
 mod report;
 

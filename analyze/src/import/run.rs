@@ -134,6 +134,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
         store: None,
         interference: None,
         was_stalled: false,
+        space: None,
         silent_programs: Vec::new(),
         alert_rules: Vec::new(),
         status: match metadata.get("status").and_then(|status| status.strip_prefix("failed")) {

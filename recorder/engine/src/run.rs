@@ -13,9 +13,11 @@ pub mod timeline;
 use std::time::Duration;
 
 use recorder_cluster::cluster::Cluster;
+use recorder_cluster::etcd::quota::Quota;
 use recorder_system::clock::RunClock;
 use recorder_system::error::Result;
 use recorder_system::stall_detector::StallDetector;
+use run_folder::manifest::Space;
 use run_folder::{Manifest, RunFolder};
 use tracing::debug;
 
@@ -49,10 +51,17 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
         recording: &recording,
         setting,
         keep_raw: planned.keep_raw,
+        is_in_series: planned.sweep.is_some(),
         has_independent_faults: planned.has_independent_faults,
         is_benchmark: planned.benchmark_bytes.is_some(),
     };
+    let before_bytes = watched_db_bytes(planned, &cluster).await;
     let result = execute(planned, &scenario, faults, &mut manifest).await;
+    if let (Some(before_bytes), Ok(())) = (before_bytes, &result) {
+        let allowed_bytes = cluster.quota.allowed_bytes();
+        manifest.space =
+            cluster.largest_db_bytes().await.map(|after_bytes| Space { before_bytes, after_bytes, allowed_bytes });
+    }
     manifest.was_stalled |= result.is_err() && stall_detector.has_found_stall();
     let sink = recording.sink().clone();
     let tables = recording.finish();
@@ -71,6 +80,12 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
     }
     output::close(planned, &folder, manifest, tables, result)?;
     Ok(folder)
+}
+
+/// Returns the size of the database if further runs of a series may fill it.
+async fn watched_db_bytes(planned: &PlannedRun, cluster: &Cluster) -> Option<u64> {
+    let is_watched = planned.sweep.is_some() && start::is_quota_watched(&planned.spec, cluster);
+    if is_watched && cluster.quota != Quota::Disabled { cluster.largest_db_bytes().await } else { None }
 }
 
 /// Runs the scenario, between the start and the end of its application.

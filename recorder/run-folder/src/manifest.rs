@@ -63,6 +63,9 @@ pub struct Manifest {
     /// The key-value store before the first operation and after the last; absent in folders of older recorders.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<Store>,
+    /// The size of the database, where its quota was watched.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub space: Option<Space>,
     /// Programs of the application that printed nothing during the run, so that their events are unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub silent_programs: Vec<String>,
@@ -411,6 +414,17 @@ pub struct Store {
     /// The state of each member at `revision_after`, in the members' order; empty for external clusters.
     #[serde(default)]
     pub members: Vec<MemberHash>,
+}
+
+/// The size of the members' largest database.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Space {
+    /// Before the run wrote anything.
+    pub before_bytes: u64,
+    /// After its last operation.
+    pub after_bytes: u64,
+    /// The size at which the recorder stops writing.
+    pub allowed_bytes: u64,
 }
 
 /// The state of one member, as it reports it.

@@ -12,6 +12,7 @@ use run_folder::shell::dir_option;
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Loopback, Mechanism, Pacing};
 use run_folder::{Manifest, RunFolder, RunSpec};
 
+use crate::launch::outlook;
 use crate::launch::progress::SweepProgress;
 use crate::ui::terminal;
 
@@ -148,6 +149,10 @@ pub(crate) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepPro
     for warning in load.iter().chain(&manifest.warnings) {
         terminal::line_once_per_wording(&format!("warning: {warning}"));
     }
+    if let Some((overload, results)) = overload.zip(folder.dir().parent()) {
+        outlook::warn_of_overload(&manifest, &overload, results);
+    }
+    outlook::warn_of_quota(&manifest, sweep_progress);
     Ok(())
 }
 

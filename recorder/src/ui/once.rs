@@ -18,7 +18,7 @@ pub(crate) fn enable() -> io::Result<()> {
 }
 
 /// Adds a message, and returns whether it is new. In doubt it is, since a repetition does less harm than a loss.
-pub(super) fn insert(message: &str) -> bool {
+pub(crate) fn insert(message: &str) -> bool {
     MESSAGES.get().is_none_or(|file| insert_into(file, message).unwrap_or(true))
 }
 

@@ -36,6 +36,7 @@ use crate::access::Access;
 use crate::access::credentials::Credentials;
 use crate::agent::Agent;
 use crate::etcd::action::{ForcedKill, MemberAction};
+use crate::etcd::quota::DEFAULT_QUOTA_BYTES;
 use crate::transport::sockets::Sockets;
 
 /// Time limit for a container to accept a connection from the host.
@@ -431,6 +432,18 @@ impl Platform for Containers {
         let members = self.cluster.members.iter().map(|member| member.state.pid);
         let agents = self.sidecars.iter().map(|sidecar| sidecar.pid);
         Some(Footprint { processes: members.chain(agents).collect::<Option<_>>()?, data: self.data_path() })
+    }
+
+    fn belongs_to_user(&self) -> bool {
+        self.adopted && !self.cluster.made_by_us
+    }
+
+    fn etcdctl(&self) -> String {
+        format!("docker exec {} etcdctl", self.cluster.members[0].name)
+    }
+
+    fn assumed_quota_bytes(&self) -> Option<u64> {
+        Some(DEFAULT_QUOTA_BYTES)
     }
 
     fn may_be_misconfigured(&self) -> bool {

@@ -94,6 +94,14 @@ impl Cluster {
         self.quota = match smallest {
             Some(bytes) => Quota::Known(bytes),
             None if !reported.is_empty() && unreported.is_empty() => Quota::Disabled,
+            None if let Some(bytes) = self.platform.assumed_quota_bytes() => {
+                self.warn(format!(
+                    "the storage quota is unknown; assuming etcd's default of {}",
+                    bytes_in_words(bytes)
+                ));
+                self.quota = Quota::Known(bytes);
+                return;
+            }
             None => Quota::unknown(statuses.iter().flatten().map(db_size).max().unwrap_or(0)),
         };
         match self.quota {
@@ -109,6 +117,12 @@ impl Cluster {
             )),
             Quota::Known(_) | Quota::Disabled => {}
         }
+    }
+
+    /// Returns the size of the largest database among the members that respond.
+    pub async fn largest_db_bytes(&self) -> Option<u64> {
+        let statuses = join_all(self.members.iter().map(|member| member.status(STATUS_TIMEOUT))).await;
+        statuses.iter().flatten().map(db_size).max()
     }
 
     fn has_responded(&self, index: usize) -> bool {

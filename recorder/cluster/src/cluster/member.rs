@@ -76,6 +76,11 @@ impl Member {
         answer.await.unwrap_or_else(|error| Err(error.one_line()))
     }
 
+    /// The URL of [`Member::own_address`].
+    pub(super) fn own_url(&self) -> String {
+        self.location.sockets().access().url(self.own_address, self.own_address)
+    }
+
     /// The URL of [`Member::client_address`].
     pub fn client_url(&self) -> String {
         self.location.sockets().access().url(self.client_address, self.client_address)

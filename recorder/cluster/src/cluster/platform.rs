@@ -104,6 +104,21 @@ pub trait Platform: Debug + Send + Sync {
         false
     }
 
+    /// Whether the recorder did not create the cluster, and so must leave it fit for use.
+    fn belongs_to_user(&self) -> bool {
+        self.may_have_other_users()
+    }
+
+    /// Returns the command that runs etcdctl where it reaches the members' own addresses.
+    fn etcdctl(&self) -> String {
+        "etcdctl".to_owned()
+    }
+
+    /// Returns the quota to assume if no member reports one.
+    fn assumed_quota_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// Whether the addresses at which members reach each other are certain.
     fn knows_peer_addresses(&self) -> bool {
         true

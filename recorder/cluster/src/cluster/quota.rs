@@ -3,13 +3,14 @@
 
 use std::time::Duration;
 
-use etcd_client::{Client, StatusResponse};
+use etcd_client::{Client, ResponseHeader, StatusResponse};
+use itertools::Itertools;
 use recorder_system::error::{Error, Result};
 use recorder_system::units::bytes_in_words;
 use tokio::task::JoinSet;
 
-use super::Cluster;
-use crate::etcd::quota::{FULL_NEXT_STEP, Quota};
+use super::{Cluster, Member};
+use crate::etcd::quota::{Quota, UNKNOWN_NEXT_STEP};
 use crate::transport::client;
 
 /// Pause between two checks.
@@ -28,21 +29,30 @@ struct WatchedMember {
     name: String,
     client: Client,
     quota: Quota,
+    /// The command for etcdctl, with the endpoints of all members.
+    etcdctl: String,
 }
 
 /// Why nothing more may be written.
 struct Shortage {
     problem: String,
-    next_step: &'static str,
+    next_step: String,
 }
 
 impl QuotaWatch {
     /// Returns a watch of the cluster's members, by the quota that [`Cluster::read_quota`] has found.
     pub async fn new(cluster: &Cluster) -> Result<Self> {
+        let urls = cluster.members.iter().map(Member::own_url).join(",");
+        let etcdctl = format!("{} --endpoints {urls}", cluster.platform.etcdctl());
         let mut members = Vec::new();
         for member in &cluster.members {
             let client = client(cluster.client.sockets(), member.client_address).await?;
-            members.push(WatchedMember { name: member.name.clone(), client, quota: cluster.quota });
+            members.push(WatchedMember {
+                name: member.name.clone(),
+                client,
+                quota: cluster.quota,
+                etcdctl: etcdctl.clone(),
+            });
         }
         Ok(Self(members))
     }
@@ -62,7 +72,7 @@ impl QuotaWatch {
                     bytes_in_words(db_size(&status)),
                     member.quota.reason()
                 ))
-                .hint(format!("reduce the amount of data written, or {}", member.quota.next_step())));
+                .hint(format!("reduce the amount of data written, or {}", member.next_step(&status))));
             }
         }
         Ok(())
@@ -102,16 +112,38 @@ impl WatchedMember {
     }
 
     fn shortage(&self, status: &StatusResponse) -> Option<Shortage> {
-        if status.errors().iter().any(|error| error.contains(ALARM)) {
+        if has_alarm(status) {
             let problem = format!("the cluster rejects all writes ({} reports a NOSPACE alarm)", self.name);
-            return Some(Shortage { problem, next_step: FULL_NEXT_STEP });
+            return Some(Shortage { problem, next_step: self.commands_to_make_room(status) });
         }
         (db_size(status) > self.quota.allowed_bytes()).then(|| {
             let size = bytes_in_words(db_size(status));
             let problem = format!("the database on {} has reached {size}; {}", self.name, self.quota.reason());
-            Shortage { problem, next_step: self.quota.next_step() }
+            Shortage { problem, next_step: self.next_step(status) }
         })
     }
+
+    fn next_step(&self, status: &StatusResponse) -> String {
+        match self.quota {
+            Quota::Unknown { .. } => UNKNOWN_NEXT_STEP.to_owned(),
+            Quota::Known(_) | Quota::Disabled => self.commands_to_make_room(status),
+        }
+    }
+
+    fn commands_to_make_room(&self, status: &StatusResponse) -> String {
+        let revision = status.header().map_or(0, ResponseHeader::revision);
+        let mut commands = vec![format!("compact --physical {revision}"), "defrag".to_owned()];
+        commands.extend(has_alarm(status).then(|| "alarm disarm".to_owned()));
+        format!(
+            "raise the quota, or make room as follows, with your options for TLS and users.\n  \
+             This keeps all keys, but deletes their older values for good, and stalls each member briefly:\n  {}",
+            commands.iter().map(|command| format!("{} {command}", self.etcdctl)).join("\n  ")
+        )
+    }
+}
+
+fn has_alarm(status: &StatusResponse) -> bool {
+    status.errors().iter().any(|error| error.contains(ALARM))
 }
 
 pub(super) fn db_size(status: &StatusResponse) -> u64 {

@@ -11,8 +11,6 @@ const UNKNOWN_GROWTH: u64 = 16;
 const UNKNOWN_GROWTH_BYTES: u64 = 8 << 20;
 /// The smallest quota that is reckoned with.
 const UNKNOWN_QUOTA_BYTES_MIN: u64 = 16 << 20;
-pub(crate) const FULL_NEXT_STEP: &str = "free up space with `etcdctl compact REVISION` and \
-     `etcdctl defrag --cluster`, then clear any NOSPACE alarm with `etcdctl alarm disarm`";
 pub(crate) const UNKNOWN_NEXT_STEP: &str =
     "set --metrics-endpoints to the members' --listen-metrics-urls, or --quota to their --quota-backend-bytes";
 
@@ -44,7 +42,8 @@ impl Quota {
         Self::Unknown { allowed_bytes: grown.min(usable(likely_quota)) }
     }
 
-    pub(crate) fn allowed_bytes(self) -> u64 {
+    /// Returns the size at which the recorder stops writing.
+    pub fn allowed_bytes(self) -> u64 {
         match self {
             Self::Known(bytes) => usable(bytes),
             Self::Unknown { allowed_bytes } => allowed_bytes,
@@ -68,10 +67,6 @@ impl Quota {
                 bytes_in_words(self.allowed_bytes())
             ),
         }
-    }
-
-    pub(crate) fn next_step(self) -> &'static str {
-        if matches!(self, Self::Unknown { .. }) { UNKNOWN_NEXT_STEP } else { FULL_NEXT_STEP }
     }
 }
 

@@ -44,6 +44,7 @@ pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
         generator: None,
         rows: Rows::default(),
         store: None,
+        space: None,
         silent_programs: Vec::new(),
         alert_rules: Vec::new(),
         warnings: Vec::new(),

@@ -9,19 +9,19 @@ use recorder_cluster::cluster::quota::QuotaWatch;
 use recorder_faults::faults::{placement, target};
 use recorder_system::clock::RunClock;
 use recorder_system::error::{Error, Result};
-use recorder_system::signals::{Signals, first_signal};
+use recorder_system::signals::first_signal;
 use recorder_system::stall_detector::StallDetector;
 use run_folder::spec::{FaultSpec, RunSpec, Scope};
 use tokio::sync::watch;
 
 use super::manifest::Usage;
-
+use super::scenario::Scenario;
 use super::start::is_quota_watched;
 use super::timeline::probe::Probes;
 use crate::app::App;
+use crate::recording::RowSink;
 use crate::recording::samplers::Samplers;
 use crate::recording::samplers::raw::MemberFiles;
-use crate::recording::{Recording, RowSink};
 
 /// Interval between checks of the members' processes.
 const PROCESS_POLL: Duration = Duration::from_millis(100);
@@ -86,21 +86,18 @@ impl Observers {
     }
 
     /// Waits for the first event that ends the run early.
-    pub(super) async fn first_trouble(
-        &self,
-        spec: &RunSpec,
-        cluster: &Cluster,
-        app: Option<&App>,
-        recording: &Recording,
-        signals: Signals,
-    ) -> Error {
+    pub(super) async fn first_trouble(&self, scenario: &Scenario<'_>, app: Option<&App>) -> Error {
+        let Scenario { spec, cluster, recording, setting, is_in_series, .. } = *scenario;
         tokio::select! {
             error = member_failure(cluster) => error,
-            error = quota_exhaustion(cluster), if is_quota_watched(spec, cluster) => error,
+            error = quota_exhaustion(cluster), if is_quota_watched(spec, cluster) => {
+                // No further run has room either.
+                if is_in_series { Error::environment(error) } else { error }
+            }
             error = reported(recording.failure()) => error,
             Some(error) = OptionFuture::from(app.map(|app| reported(app.failure()))) => error,
             error = reported(self.stall_detector.trouble()) => error,
-            signal = first_signal(signals) => Error::interrupted(format!("interrupted by {signal}")),
+            signal = first_signal(setting.signals.clone()) => Error::interrupted(format!("interrupted by {signal}")),
         }
     }
 }

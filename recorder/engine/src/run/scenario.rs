@@ -35,6 +35,7 @@ pub(super) struct Scenario<'a> {
     pub(super) recording: &'a Recording,
     pub(super) setting: &'a Setting<'a>,
     pub(super) keep_raw: bool,
+    pub(super) is_in_series: bool,
     pub(super) has_independent_faults: bool,
     pub(super) is_benchmark: bool,
 }
@@ -134,7 +135,7 @@ impl Scenario<'_> {
         observers: &Observers,
         clock: RunClock,
     ) -> Outcome {
-        let Self { spec, cluster, recording, setting, .. } = *self;
+        let Self { spec, cluster, recording, .. } = *self;
         let Clients { workload, route } = clients;
         let (stop, stopped) = watch::channel(false);
         let (end_workload, workload_ended) = watch::channel(false);
@@ -173,7 +174,7 @@ impl Scenario<'_> {
         let mut running = std::pin::pin!(async { tokio::join!(load, faults) });
         let (trouble, (workload_end_ns, (injected, healed))) = tokio::select! {
             ended = &mut running => (None, ended),
-            trouble = observers.first_trouble(spec, cluster, app, recording, setting.signals.clone()) => {
+            trouble = observers.first_trouble(self, app) => {
                 stop.send_replace(true);
                 debug!(%trouble, "stopping the run early");
                 (Some(trouble), running.await)

@@ -170,7 +170,7 @@ async fn inspect(planned: &PlannedRun, options: &ClusterOptions, cluster: &mut C
         let bytes = 2 * u64::from(workload.keys) * workload.stored_key_bytes();
         QuotaWatch::new(cluster).await?.check("--fill-keys, --keys and --value-size", bytes).await?;
     }
-    if cluster.platform.may_have_other_users() {
+    if cluster.platform.belongs_to_user() {
         // Only a benchmark knows how much it will write.
         let bytes = planned.benchmark_bytes.unwrap_or(0);
         QuotaWatch::new(cluster).await?.check("--operations, --duration and --value-size", bytes).await?;
@@ -180,7 +180,7 @@ async fn inspect(planned: &PlannedRun, options: &ClusterOptions, cluster: &mut C
 
 /// Whether a run has to end before the quota is used up, which would stop the writes of the cluster's other users too.
 pub(super) fn is_quota_watched(spec: &RunSpec, cluster: &Cluster) -> bool {
-    cluster.platform.may_have_other_users() || cluster.adopted && !spec.workload.key_prefix.is_empty()
+    cluster.platform.belongs_to_user() || cluster.adopted && !spec.workload.key_prefix.is_empty()
 }
 
 /// Returns where the run's filled database is kept for others, if it is.

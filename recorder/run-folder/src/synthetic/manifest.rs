@@ -62,6 +62,7 @@ pub(super) fn new(run: &Shape, now: DateTime<Utc>) -> Manifest {
         store: None,
         interference: None,
         was_stalled: false,
+        space: None,
         silent_programs: Vec::new(),
         alert_rules: Vec::new(),
         warnings: vec!["synthetic run, not recorded from a cluster".to_owned()],
