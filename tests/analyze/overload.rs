@@ -69,3 +69,13 @@ fn the_end_of_a_run_has_the_outage_of_the_verdict() {
     let outage_s = outage.unwrap().level.as_ref().unwrap().value / 1e3;
     assert!((outage_s - place.table("verdict")[0]["longest_gap_s"].as_f64().unwrap()).abs() < 1e-6);
 }
+
+/// The fixture has two runs of the preset `quick`, next to programs that used 1.7 of 2 CPUs.
+#[test]
+fn reference_that_missed_its_rate_comes_before_the_fault() {
+    let place = Workplace::with_runs("tests/fixtures/busy-machine.tar.zst", &["loss5_mid"]);
+    let headline = place.table("verdict")[0]["headline"].as_str().unwrap().to_owned();
+    let opening = "Even without the fault, the cluster answered only 151 of 200 puts a second, so the fault's own effect is \
+                   unknown. With 5 % packet loss";
+    assert!(headline.starts_with(opening), "{headline}");
+}

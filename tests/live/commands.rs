@@ -6,6 +6,7 @@ mod find;
 pub(crate) mod parts;
 mod recorder_test;
 mod resume;
+mod spoilt_runs;
 mod sweep;
 mod torture;
 mod tune;

@@ -89,3 +89,31 @@ fn resumed_sweep_keeps_its_kind_of_sandbox() {
     let refused = run(&mut without_namespaces(in_namespaces.recorder(&format!("{RESUME} --repeat 2")))).expect_code(3);
     assert!(refused.error().contains("began in the full sandbox"), "{refused:?}");
 }
+
+#[test]
+fn every_fault_and_task_is_shown_with_its_member() {
+    let plan = "[[experiment]]\nlabel = 'x'\ntarget = 'leader'\ndo = 'defrag at=1s; compact target=etcd2 at=2s'";
+    let table = dry_run(&Workplace::new(), plan, "").expect_code(0).stdout;
+    let words = table.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(words.contains("defrag leader 1..") && words.contains("and compact etcd2 2.."), "{table}");
+}
+
+#[test]
+fn unclear_changes_are_refused_with_a_command_that_works() {
+    let place = Workplace::new();
+    for options in
+        ["--value 5ms,10ms", "quick --fault fsync", "quick --fault pause --value 3", "--fault delay --value 5%"]
+    {
+        let refused = run(&mut place.recorder(&format!("sweep {options} --cluster sandbox"))).expect_code(2).stderr;
+        let command =
+            refused.split_once("try `recorder ").and_then(|(_, rest)| rest.split_once('`')).expect(&refused).0;
+        run(place.recorder(command).arg("--dry-run")).expect_code(0);
+    }
+}
+
+#[test]
+fn sweep_of_an_earlier_version_resumes_without_its_plan_file() {
+    let place = Workplace::with_runs(FORMAT_12, &["baseline", "delay10ms", "delay20ms"]);
+    let planned = run(&mut place.recorder("sweep --resume --repeat 2 --dry-run")).expect_code(0);
+    assert!(planned.stdout.contains("\n5 runs to record"), "{planned:?}");
+}

@@ -188,3 +188,27 @@ fn assert_commands_work(place: &Workplace, options: &str) {
         recorder(place, &format!("{command} {options}")).expect_code(0);
     }
 }
+
+#[test]
+fn sweep_stops_below_the_quota_and_its_commands_make_room() {
+    let Some(place) = ready() else { return };
+    let _up = Project::up("small-quota");
+    // Each run writes 4.8 MB.
+    let plan = "repeat = 2\n[[experiment]]\nlabel = 'x'\nduration = 3\nwarm-up = 0\nrate = 100\nkeys = 10\n\
+                value-size = 16000\nclient-at = 'host'";
+    std::fs::write(place.path().join("plan.toml"), plan).unwrap();
+    let stopped = recorder(&place, "sweep plan.toml --cluster docker:small").expect_code(3).stderr;
+    for part in ["will probably not fit into etcd's quota", "stopped with 1 of 2", "`recorder sweep plan --resume`"] {
+        assert!(stopped.contains(part), "no {part:?} in {stopped}");
+    }
+    assert_eq!(lines_of("exec small etcdctl alarm list"), [""; 0]);
+    // Revision 2 is the first write, which a compaction would have deleted.
+    lines_of("exec small etcdctl get any --rev 2");
+
+    let commands: Vec<_> = stopped.lines().filter_map(|line| line.strip_prefix("  docker ")).collect();
+    assert_eq!(commands.len(), 2, "{stopped}");
+    for command in commands {
+        lines_of(command);
+    }
+    recorder(&place, "sweep --resume").expect_code(0);
+}
