@@ -70,7 +70,6 @@ fn kinds_and_names() {
         "run x --rate 100 --pacing even --operations 5",
         "run x --rate 100 --operations 5",
         "run x --mix put=1,put=2",
-        "run x --attach target --target leader",
         "run x --fault loss --value 1% --target all --attach healthy-follower",
         "run x --rate 5 --load 5%",
         "run x --db-history 5%"

@@ -35,7 +35,10 @@ fn preset_omits_its_round_trip_outside_a_sandbox_and_says_so() {
     {
         let plan = run(&mut place.recorder(&format!("sweep leader-or-follower --print-plan {cluster}"))).expect_code(0);
         assert_eq!(plan.stdout.contains("rtt = "), has_round_trip, "{}", plan.stdout);
-        assert_eq!(plan.stderr.contains("`recorder sweep leader-or-follower --cluster sandbox`"), !has_round_trip);
+        assert_eq!(
+            plan.stderr.contains("`recorder sweep --preset leader-or-follower --cluster sandbox"),
+            !has_round_trip
+        );
         assert!(dry_run(&place, &plan.stdout, "").expect_code(0).stdout.contains("pinned-follower_100ms"));
     }
 }

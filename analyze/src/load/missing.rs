@@ -308,8 +308,9 @@ impl<'a> Inventory<'a> {
 
     /// `--resume` continues only the newest sweep of a plan.
     fn next_step(&self, plan: &SweepManifest, dir: &Path) -> Message {
-        let completion = match plan.command_to_resume(dir) {
-            Some(command) => format!("complete it with `{command}`"),
+        // Without the folder, which is a temporary one for a bundle.
+        let completion = match plan.command_to_resume(Path::new(run_folder::DEFAULT_RESULTS_DIR)) {
+            Some(command) => format!("complete it with `{command}` and the sweep's --dir"),
             None if plan.parts.is_some() => "run its unfinished parts again".to_owned(),
             None => "record it again".to_owned(),
         };

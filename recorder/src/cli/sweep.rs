@@ -163,6 +163,9 @@ impl ChangeOptions {
 impl SweepCommand {
     /// Takes the name of a plan that does not exist for that of a preset.
     pub(crate) fn resolve_preset(&mut self) -> Result<()> {
+        if self.recorded_plan.is_some() {
+            return Ok(());
+        }
         let Some(plan) = self.plan.take_if(|plan| plan.is_dir() || plan.try_exists().is_ok_and(|exists| !exists))
         else {
             return Ok(());

@@ -9,8 +9,6 @@ use run_folder::manifest::Role;
 use run_folder::{Manifest, SweepManifest};
 
 use super::progress::SweepProgress;
-use crate::commands::sweep::BETWEEN_RUNS_MS;
-use crate::plan::sweep::length_ms;
 use crate::ui::{once, terminal};
 
 /// Warns once in a sweep that the cluster fails without a fault, and suggests a lower rate.
@@ -48,7 +46,8 @@ pub(super) fn warn_of_quota(manifest: &Manifest, progress: SweepProgress) {
     let Some(space) = manifest.space else { return };
     let grown_bytes = space.after_bytes.saturating_sub(space.before_bytes);
     let free_bytes = space.allowed_bytes.saturating_sub(space.after_bytes);
-    let later_runs = progress.after.ms as f64 / (length_ms(&manifest.spec) + BETWEEN_RUNS_MS) as f64;
+    let own_ms = progress.left.ms.saturating_sub(progress.after.ms).max(1);
+    let later_runs = progress.after.ms as f64 / own_ms as f64;
     if grown_bytes as f64 * later_runs > free_bytes as f64 && once::insert("quota") {
         terminal::line(format_args!(
             "warning: the sweep will probably not fit into etcd's quota, and then stop early: this run added {} to the \

@@ -79,6 +79,11 @@ fn select_faults(file: &mut PlanFile, changes: &PlanChanges) -> Result<()> {
     let mut blocks = Vec::new();
     for &kind in changes.fault.iter().unique() {
         let is_new = experiments_with_fault(file).all(|block| !block.fault_kinds().contains(&kind));
+        if is_new && is_task(kind) {
+            let cause =
+                format!("{kind} is a maintenance task, which has no duration, unlike the faults of {}", file.name);
+            return Err(UnclearChange::new(OptionError::invalid("--fault", cause), None));
+        }
         if is_new
             && changes.value.is_empty()
             && let Some(example) = kinds::example(kind)
@@ -97,7 +102,9 @@ fn select_faults(file: &mut PlanFile, changes: &PlanChanges) -> Result<()> {
             blocks.push(block);
         }
     }
-    file.blocks.retain(|block| block.role == Role::Control);
+    // A null fault that was asked for takes the place of its control.
+    let has_null = changes.fault.contains(&FaultKind::Null);
+    file.blocks.retain(|block| block.role == Role::Control && !(has_null && block.fault_kinds() == [FaultKind::Null]));
     file.blocks.splice(..0, blocks);
     Ok(())
 }
@@ -117,6 +124,10 @@ fn adapt_to_kind(block: &mut Block, old: FaultKind, new: FaultKind) {
     if !parse(new, example).is_ok_and(|effect| effect.is_some_and(Effect::is_on_packets)) {
         NETWORK_KEYS.into_iter().for_each(|key| block.remove(key));
     }
+}
+
+fn is_task(kind: FaultKind) -> bool {
+    matches!(parse(kind, kinds::example(kind)), Ok(Some(effect)) if effect.is_maintenance() && !effect.is_burst())
 }
 
 fn parse(kind: FaultKind, value: Option<&str>) -> std::result::Result<Option<Effect>, OptionError> {

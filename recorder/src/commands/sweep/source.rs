@@ -58,7 +58,7 @@ fn read_text(args: &SweepCommand, name: &Label) -> Result<String> {
     let begun = if args.part.is_some() { parts::begun_sweep(&args.places.dir, name)? } else { None };
     // A plan file can have a preset's name.
     let recorded = begun.map(|sweep| sweep.plan).filter(|plan| preset.has_had(plan));
-    Ok(recorded.unwrap_or_else(|| round_trip::fit_preset(preset, args)))
+    recorded.map_or_else(|| round_trip::fit_preset(preset, args), Ok)
 }
 
 /// Applies the options that replace keys of the plan.

@@ -64,6 +64,10 @@ impl Study {
         Ok(sweep)
     }
 
+    fn resumed_name(&self) -> Result<String> {
+        Ok(self.plan("--resume")?.name.to_string())
+    }
+
     /// Records so many runs, and is interrupted in the next one.
     fn record(&mut self, options: &str, runs: usize) -> SweepManifest {
         let mut sweep = self.plan(options).unwrap();
@@ -163,20 +167,32 @@ fn folder_with_the_number_of_another_run_does_not_count() {
 #[test]
 fn bare_resume_prefers_the_unfinished_default_sweep_and_otherwise_needs_a_single_one() {
     let mut study = Study::new();
-    let resumed = |study: &Study| study.plan("--resume").map(|sweep| sweep.name.to_string());
-    assert!(resumed(&study).unwrap_err().message().contains("no sweep found"));
+    assert!(study.resumed_name().unwrap_err().message().contains("no sweep found"));
     study.record("--fault loss --value 5%", 1);
     study.record("quick", 1);
-    assert_eq!(resumed(&study).unwrap(), "slow-follower-short");
+    assert_eq!(study.resumed_name().unwrap(), "slow-follower-short");
     study.record("--resume", 100);
-    assert_eq!(resumed(&study).unwrap(), "quick");
+    assert_eq!(study.resumed_name().unwrap(), "quick");
     assert_eq!(study.plan("--resume --repeat 2").unwrap().name.as_str(), "slow-follower-short");
     study.record("placement", 0);
-    let error = resumed(&study).unwrap_err().to_string();
+    let error = study.resumed_name().unwrap_err().to_string();
     assert!(
         error.contains("recorder sweep placement --resume --dir") && error.contains("sweep quick --resume"),
         "{error}"
     );
+}
+
+fn stored(words: &[String]) -> SweepManifest {
+    let Cli { command: Command::Sweep(mut args), credentials } = Cli::parse_from([&split("recorder"), words].concat())
+    else {
+        panic!("not a sweep: {words:?}")
+    };
+    args.places.credentials = credentials.resolve("NO_VARIABLES").unwrap();
+    definition::from_args(&args).unwrap()
+}
+
+fn option_names(words: &[String]) -> Vec<&String> {
+    words.iter().filter(|word| word.starts_with("--")).sorted().collect()
 }
 
 #[test]
@@ -189,24 +205,13 @@ fn every_option_comes_back_from_the_manifest_except_the_password() {
         "--endpoints a:1 --allow-remote --metrics-endpoints a:2 --quota 8GiB --cacert a --cert b --key c \
          --insecure-skip-tls-verify --user root:hunter2",
     ];
-    let stored = |words: &[String]| {
-        let Cli { command: Command::Sweep(mut args), credentials } =
-            Cli::parse_from([&split("recorder"), words].concat())
-        else {
-            panic!("not a sweep")
-        };
-        args.places.credentials = credentials.resolve("NO_VARIABLES").unwrap();
-        definition::from_args(&args).unwrap()
-    };
     for cluster in clusters {
         let typed = split(&format!("sweep --preset quick {common} {cluster} --dir results"));
         let json = serde_json::to_string(&stored(&typed)).unwrap();
         assert!(!json.contains("hunter2"));
         let sweep: SweepManifest = serde_json::from_str(&json).unwrap();
         let printed = sweep.arguments(Path::new("results"));
-        let options =
-            |words: &[String]| words.iter().filter(|word| word.starts_with("--")).cloned().sorted().collect_vec();
-        assert_eq!(options(&printed), options(&typed));
+        assert_eq!(option_names(&printed), option_names(&typed));
         let again = stored(&[printed, split("--password secret")].concat());
         assert_eq!((again.asked, again.options), (sweep.asked, sweep.options));
     }

@@ -66,15 +66,9 @@ fn every_change_to_every_preset_is_planned_or_refused_with_one_that_is() {
     all.push(faults(&[FaultKind::Delay, FaultKind::Loss], "5%"));
     all.push(PlanChanges { target: vec![Target::Leader, Target::Follower], ..PlanChanges::default() });
     all.push(PlanChanges { rate: vec![10.0, 20.0], concurrency: vec![4], ..PlanChanges::default() });
-    // Maintenance has no length, and so does not fit a window.
-    all.retain(|changes| changes.fault.iter().all(|kind| !is_maintenance(*kind)));
     for (preset, changes) in Preset::value_variants().iter().cartesian_product(&all) {
         if let Err(UnclearChange { instead: Some(instead), .. }) = change(*preset, changes) {
             assert!(change(*preset, &instead).is_ok(), "{preset:?} {changes:?}");
         }
     }
-}
-
-fn is_maintenance(kind: FaultKind) -> bool {
-    parse(kind, kinds::example(kind)).unwrap().is_some_and(Effect::is_maintenance)
 }

@@ -514,12 +514,13 @@ fn baseline_of_a_task_has_its_clients_at_the_tasks_member() {
     assert_eq!(runs[0].spec.workload.attachment, Attachment::Leader);
 }
 
+fn warned(text: &str) -> Vec<String> {
+    let warnings = warnings(&PlanFile::parse("plan.toml", text).unwrap(), &Asked::default()).unwrap();
+    warnings.iter().map(Error::message).collect()
+}
+
 #[test]
 fn key_gets_a_warning_only_if_it_acts_in_no_run() {
-    let warned = |text: &str| {
-        let warnings = warnings(&PlanFile::parse("plan.toml", text).unwrap(), &Asked::default()).unwrap();
-        warnings.iter().map(Error::message).collect::<Vec<_>>()
-    };
     let idle = "[run]\ntarget = 'leader'\n[[experiment]]\nlabel = 'idle{keys}'\nkeys = [1, 2]\n";
     assert_eq!(warned(idle), ["plan.toml:2: --target leader is ignored without a fault"]);
     assert!(warned(&format!("{idle}[[experiment]]\nlabel = 'x'\nfault = 'pause'")).is_empty());
