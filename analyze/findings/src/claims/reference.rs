@@ -34,9 +34,7 @@ impl FailingReference {
         Self::new(backlog.into_iter().collect(), reference.get(Quantity::Failed).cloned().into_iter().collect())
     }
 
-    fn new(mut backlogs: Vec<Backlog>, failed_shares: Vec<Observation>) -> Option<Self> {
-        // A long round trip alone also leaves the responses of a short phase below the rate.
-        backlogs.retain(|backlog| backlog.have_waits_grown);
+    fn new(backlogs: Vec<Backlog>, failed_shares: Vec<Observation>) -> Option<Self> {
         let backlog = Backlog::mean(backlogs.into_iter());
         let failures = Level::new(Quantity::Failed, failed_shares).filter(|failures| failures.events() > 0);
         (backlog.is_some() || failures.is_some()).then_some(Self { backlog, failures })
