@@ -144,7 +144,7 @@ pub fn table(tables: &[&DocumentedTable]) -> PolarsResult<DataFrame> {
 /// Returns the documentation as a printed table, with placeholders.
 pub fn text(tables: &[&DocumentedTable]) -> TextTable {
     let rows: Vec<_> = tables.iter().flat_map(|table| table.patterns().map(move |column| (table, column))).collect();
-    let mut text = TextTable::of_groups(&rows, |(table, _)| format!("{} ({})", table.name, table.from))
+    let mut text = TextTable::for_groups(&rows, |(table, _)| format!("{} ({})", table.name, table.from))
         .text("column", |(_, column)| column.name.to_owned())
         .text("unit", |(_, column)| column.unit.to_owned())
         .prose("meaning", |(_, column)| column.meaning.to_owned())

@@ -121,7 +121,7 @@ mod tests {
             ("first", "b\"><script>", 2.5, Some("1.02~")),
             ("<b>second</b>", "c", 1234.5, None),
         ];
-        let text = TextTable::of_groups(&rows, |row| row.0.to_owned()).text("label", |row| row.1.to_owned());
+        let text = TextTable::for_groups(&rows, |row| row.0.to_owned()).text("label", |row| row.1.to_owned());
         let text = text.number("from", |row| Some(row.2)).under("p99, ms");
         let mut text = text.right("ratio", |row| or_missing(row.3)).under("p99, ms").table();
         edit(&mut text);

@@ -93,7 +93,7 @@ mod tests {
     #[test]
     fn page_has_groups_shared_headings_and_notes_but_no_hints() {
         let rows = [("loss*", "loss5_mid", 481.0)];
-        let text = TextTable::of_groups(&rows, |row| row.0.to_owned()).text("label", |row| row.1.to_owned());
+        let text = TextTable::for_groups(&rows, |row| row.0.to_owned()).text("label", |row| row.1.to_owned());
         let mut text = text.number("during", |row| Some(row.2)).under("p99").table();
         text.lead("Latency rose.");
         text.note("warning: <disturbed>");

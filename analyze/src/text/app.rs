@@ -6,7 +6,7 @@ use crate::output::text::{Importance, MISSING, TextTable};
 
 /// Returns the printed table, with a group of rows for each run or label.
 pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
-    let mut text = TextTable::of_groups(rows, title)
+    let mut text = TextTable::for_groups(rows, title)
         .text("name", |row| row.name.clone().unwrap_or_else(|| "(all)".to_owned()))
         .text("phase", |row| row.phase.to_owned())
         .count("count", |row| row.requests)

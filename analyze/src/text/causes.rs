@@ -23,7 +23,7 @@ pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable>
     let shown: Vec<&CausesRow> = causes.iter().filter(is_shown).collect();
     let value = |value: Option<f64>| value.map_or(MISSING.to_owned(), number);
     let ratio = |ratio: Option<f64>| ratio.map_or(MISSING.to_owned(), |ratio| format!("x{}", ratio_in_words(ratio)));
-    let mut text = TextTable::of_groups(&shown, |row| row.run.clone())
+    let mut text = TextTable::for_groups(&shown, |row| row.run.clone())
         .text("metric", |row| row.metric.to_owned())
         .text("member", |row| or_missing(row.member.as_deref()))
         .text("role", |row| or_missing(row.member_role))

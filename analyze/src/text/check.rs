@@ -10,7 +10,7 @@ use crate::output::text::{MISSING, TextTable};
 /// Returns the printed table, followed by contradictions and undecided checks; with `wide` also by each guarantee and
 /// detail.
 pub(crate) fn table(rows: &[CheckRow], wide: bool) -> TextTable {
-    let mut text = TextTable::of_groups(rows, |row| row.run.clone())
+    let mut text = TextTable::for_groups(rows, |row| row.run.clone())
         .text("check", |row| row.check.as_str().to_owned())
         .text("result", |row| row.result.as_str().to_owned())
         .count("violations", |row| Some(row.violations))

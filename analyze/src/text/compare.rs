@@ -109,7 +109,7 @@ pub fn table(compared: &[CompareRow]) -> TextTable {
         let ends = row.ratio_low.zip(row.ratio_high);
         ends.map_or(MISSING.to_owned(), |(low, high)| format!("{} to {}", words(low), words(high)))
     };
-    let mut text = TextTable::of_rows(compared)
+    let mut text = TextTable::for_rows(compared)
         .text("kind", |row| row.kind.clone())
         .text("compared", |row| row.compared.to_owned())
         .text("metric", |row| row.metric.to_string())

@@ -56,7 +56,7 @@ pub fn table(compared: &SetComparison, (runs_a, runs_b): (usize, usize)) -> Text
         Some(_) if row.lost_a + row.lost_b > 0 => format!("{}: {NOTHING}", row.verdict.as_str()),
         Some(why) => format!("{}: {why}", row.verdict.as_str()),
     };
-    let mut text = TextTable::of_groups(&rows, group)
+    let mut text = TextTable::for_groups(&rows, group)
         .text("compared", |row| row.compared.to_owned())
         .text("metric", |row| if row.metric.is_latency() { row.metric.title() } else { row.metric.to_string() })
         .right("runs", |row| format!("{}, {}", row.runs_a, row.runs_b))

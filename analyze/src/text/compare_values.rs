@@ -24,9 +24,9 @@ pub(crate) fn table(conclusion: &Conclusion) -> TextTable {
         conclusion.labels.iter().flat_map(|label| shown(label).map(move |finding| (label, finding))).collect();
     let [a, b] = &conclusion.sides;
     let text = if conclusion.labels.len() > 1 {
-        TextTable::of_groups(&rows, |(label, _)| title(label))
+        TextTable::for_groups(&rows, |(label, _)| title(label))
     } else {
-        TextTable::of_rows(&rows)
+        TextTable::for_rows(&rows)
     };
     let text = text
         .text("", |(_, finding)| finding.quantity.title().to_owned())

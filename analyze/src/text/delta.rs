@@ -50,16 +50,19 @@ impl Line<'_> {
     }
 
     fn change(&self) -> String {
-        let Some(ratio) = self.effect().estimate.filter(|_| self.quantity.unit() != Unit::Share) else {
-            return MISSING.to_owned();
+        let ratio = match self.effect().estimate {
+            Some(ratio) if self.quantity.unit() != Unit::Share => ratio,
+            _ => return MISSING.to_owned(),
         };
         let bound = if ratio.is_lower_bound { ">= " } else { "" };
         format!("{bound}{}{}", factor(ratio.value), if ratio.is_supported { "" } else { "?" })
     }
 
     fn interval(&self) -> String {
-        let interval = self.effect().ratio_interval().filter(|_| self.quantity.unit() != Unit::Share);
-        interval.map_or(MISSING.to_owned(), |interval| {
+        if self.quantity.unit() == Unit::Share {
+            return MISSING.to_owned();
+        }
+        self.effect().ratio_interval().map_or(MISSING.to_owned(), |interval| {
             answers::interval(interval, self.during.interval == Some(IntervalKind::WithinRun))
         })
     }
@@ -104,7 +107,7 @@ pub fn table(delta: &[DeltaRow], answers: &Answers) -> TextTable {
     let rows: Vec<&DeltaRow> = delta.iter().filter(|row| row.is_total).collect();
     let lines = lines(&rows, answers);
     let has_sweeps = has_several(rows.iter().map(|row| &row.sweep));
-    let mut text = TextTable::of_groups(&lines, |line| line.quantity.title().to_owned())
+    let mut text = TextTable::for_groups(&lines, |line| line.quantity.title().to_owned())
         .text("label", |line| name(line.during, has_sweeps));
     if let Some(keys) = rows.first().map(|row| &row.group.keys).filter(|keys| keys.width() > 0) {
         let names: Vec<&str> = keys.get_column_names().into_iter().map(PlSmallStr::as_str).collect();
@@ -142,9 +145,11 @@ fn lines<'a>(rows: &[&'a DeltaRow], answers: &'a Answers) -> Vec<Line<'a>> {
         for (index, &during) in rows.iter().enumerate().filter(|(_, row)| row.compared != Compared::AfterBefore) {
             let after = rows.get(index + 1).copied().filter(|next| next.compared == Compared::AfterBefore);
             let is_rate = quantity == Quantity::Throughput && during.has_fixed_rate;
-            let finding = answers.find(during, if is_rate { Quantity::FellBehind } else { quantity });
+            let mut finding = answers.find(during, if is_rate { Quantity::FellBehind } else { quantity });
             // With few requests, the verdict judges this tail instead.
-            let finding = finding.or_else(|| answers.find(during, Quantity::P90).filter(|_| quantity == Quantity::P99));
+            if finding.is_none() && quantity == Quantity::P99 {
+                finding = answers.find(during, Quantity::P90);
+            }
             // A verdict does not compare baselines with each other.
             let is_judged = during.fault.is_some() || during.compared == Compared::DuringBefore;
             lines.push(Line { metric, quantity, during, after, finding: if is_judged { finding } else { None } });
@@ -233,9 +238,9 @@ fn family(row: &DeltaRow, has_sweeps: bool) -> String {
         Role::Baseline => "baselines (no fault; compared within and between runs)",
         Role::Experiment | Role::Capacity => &row.section,
     };
-    match row.sweep.as_ref().filter(|_| has_sweeps) {
-        Some(sweep) => format!("{family} ({sweep})"),
-        None => family.to_owned(),
+    match &row.sweep {
+        Some(sweep) if has_sweeps => format!("{family} ({sweep})"),
+        _ => family.to_owned(),
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
         (None, None) if row.recovered_why == Some(NOT_LOW) => "no lasting drop".to_owned(),
         (s, _) => seconds(s),
     };
-    let mut text = TextTable::of_rows(detection)
+    let mut text = TextTable::for_rows(detection)
         .text("run", |row| row.run.clone())
         .text("fault", |row| or_missing(row.factors.fault.as_deref()))
         .right("after, s", |row| seconds(row.client_breach_s))

@@ -15,7 +15,7 @@ pub(crate) fn describe(differences: &[Difference], [a, b]: &[String; 2]) -> Vec<
     let mut lines = vec![String::new(), "differences in settings and environment:".to_owned()];
     let value = |value: &Option<String>| value.clone().unwrap_or(MISSING.to_owned());
     if !short.is_empty() {
-        let table = TextTable::of_rows(&short)
+        let table = TextTable::for_rows(&short)
             .text("field", |row| row.field.clone())
             .text(a, |row| value(&row.a))
             .text(b, |row| value(&row.b));

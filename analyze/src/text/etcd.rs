@@ -12,7 +12,7 @@ use crate::output::text::{Importance, TextTable, or_missing};
 pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     let rows: Vec<(&Experiment, &EtcdRow)> =
         experiments.iter().flat_map(|experiment| experiment.rows.iter().map(move |row| (experiment, row))).collect();
-    let mut text = TextTable::of_groups(&rows, |(experiment, _)| title(experiment, experiments))
+    let mut text = TextTable::for_groups(&rows, |(experiment, _)| title(experiment, experiments))
         .text("etcd", |(_, row)| row.etcd.clone())
         .count("runs", |(_, row)| Some(row.runs))
         .right("new leader", |(_, row)| format!("{} of {}", row.runs_with_election, row.runs));

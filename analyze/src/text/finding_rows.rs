@@ -6,7 +6,7 @@ use crate::output::text::TextTable;
 /// Returns the printed table.
 pub(crate) fn table(rows: &[FindingRow]) -> TextTable {
     let has_sweeps = rows.iter().any(|row| row.sweep != rows[0].sweep);
-    let text = TextTable::of_groups(rows, |row| {
+    let text = TextTable::for_groups(rows, |row| {
         let against = row.against.as_ref().map_or(String::new(), |other| format!(" against {other}"));
         format!("{}{against}{}", row.subject, super::sweep_suffix(row.sweep.as_deref(), has_sweeps))
     });

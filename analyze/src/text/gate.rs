@@ -108,7 +108,7 @@ impl GateRow {
 /// Returns the verdicts as a printed table, grouped by rule.
 pub(crate) fn table(rows: &[GateRow]) -> TextTable {
     let is_within_run = |row: &GateRow| row.interval == Some(IntervalKind::WithinRun);
-    let mut text = TextTable::of_groups(rows, GateRow::heading)
+    let mut text = TextTable::for_groups(rows, GateRow::heading)
         .text("verdict", |row| row.verdict.as_str().to_owned())
         .text("run or label", |row| format!("{}{}", row.subject(), if row.leader_changes > 0 { " *" } else { "" }))
         .right("observed", GateRow::observed_in_words);

@@ -32,7 +32,7 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
         return output::text::in_groups(&PlacementRow::frame(placements)?, "label", groups);
     }
     let rows: Vec<&Placed> = placements.iter().map(|row| &row.placed).filter(|row| row.is_total).collect();
-    let mut text = TextTable::of_groups(&rows, |row| group(row))
+    let mut text = TextTable::for_groups(&rows, |row| group(row))
         .text("slow", |row| row.target.to_string())
         .text("traffic", |row| row.traffic())
         .text("clients at", |row| row.attachment.to_string())

@@ -34,7 +34,7 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
         let initial = row.longest_gap_phase.unwrap_or_default().get(..1).unwrap_or_default();
         row.levels.longest_gap_s.map(|s| format!("{mark}{} {initial}", seconds(s)))
     };
-    let text = TextTable::of_rows(&main.rows).text("run", |row| row.run.clone());
+    let text = TextTable::for_rows(&main.rows).text("run", |row| row.run.clone());
     let text = with_changes(text, &main, |row| row.leader_changes);
     let text = with_common(text, times, |row| &row.levels, gap);
     let mut text = with_other_clients(text, &main, |row| [row.watch_recovery, row.lease_recovery]).table();
@@ -85,9 +85,9 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
         .map(|pooled| time_or_bound(pooled.median))
     };
     let text = if recovery.iter().all(|row| row.sweep == recovery[0].sweep) {
-        TextTable::of_rows(&main.rows)
+        TextTable::for_rows(&main.rows)
     } else {
-        TextTable::of_groups(&main.rows, |row| {
+        TextTable::for_groups(&main.rows, |row| {
             row.sweep.as_ref().map_or("no sweep".to_owned(), |id| format!("sweep {id}"))
         })
     };

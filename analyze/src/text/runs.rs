@@ -16,10 +16,10 @@ pub(crate) fn table(rows: &[RunRow], wide: bool) -> PolarsResult<TextTable> {
     }
     let has_sweeps = rows.iter().any(|row| row.sweep.is_some());
     let text = match has_sweeps {
-        true => TextTable::of_groups(rows, |row| {
+        true => TextTable::for_groups(rows, |row| {
             row.sweep.as_ref().map_or("no sweep".to_owned(), |sweep| format!("sweep {sweep}"))
         }),
-        false => TextTable::of_rows(rows),
+        false => TextTable::for_rows(rows),
     };
     let text = text
         .text("run", |row| row.run.clone())

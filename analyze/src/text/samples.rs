@@ -5,7 +5,7 @@ use crate::tables::samples::{METRICS, MemberSecond, chosen};
 
 /// Returns the printed table, a row for each second and member: the given metrics, or a few for an empty list.
 pub(crate) fn table(rows: &[MemberSecond], metrics: &[String]) -> TextTable {
-    let mut text = TextTable::of_groups(rows, |row| row.run.clone())
+    let mut text = TextTable::for_groups(rows, |row| row.run.clone())
         .right("second", |row| row.second.to_string())
         .text("member", |row| row.member.clone());
     for at in chosen(metrics) {

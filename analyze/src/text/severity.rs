@@ -28,7 +28,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     // Each point is found by its row of the first metric; the other metrics are looked up.
     let is_point = |row: &&SeverityRow| row.curve.metric == metrics[0] && row.curve.is_total;
     let points: Vec<&SeverityRow> = severity.iter().filter(is_point).collect();
-    let mut text = TextTable::of_groups(&points, |row| group(row))
+    let mut text = TextTable::for_groups(&points, |row| group(row))
         .right("fault", |row| row.curve.with_unit(&row.fault_value.to_string()))
         .right("runs", |row| format!("{}{}", row.runs, if row.leader_changes > 0 { "*" } else { " " }));
     for metric in metrics {
@@ -117,7 +117,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         (Some(from), Some(to)) => row.curve.with_unit(&format!("{from} to {to}")),
         _ => MISSING.to_owned(),
     };
-    let mut text = TextTable::of_groups(&rows, |(row, _)| group(row))
+    let mut text = TextTable::for_groups(&rows, |(row, _)| group(row))
         .text("metric", |(row, _)| row.curve.metric.title())
         .right("at", |(begins, _)| begins.in_words())
         .under(&begins)

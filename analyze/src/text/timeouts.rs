@@ -9,7 +9,7 @@ use crate::tables::timeouts::TimeoutsRow;
 pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
     let percent = |share: f64| format!("{:.0}", 100.0 * share);
     let wait = |wait_s: Option<f64>| wait_s.map_or(MISSING.to_owned(), |wait_s| format!("{wait_s:.2}"));
-    let mut text = TextTable::of_groups(rows, |row| row.sweep.clone().unwrap_or_default())
+    let mut text = TextTable::for_groups(rows, |row| row.sweep.clone().unwrap_or_default())
         .text("fault", |row| with_details(&row.fault, &row.setting))
         .right("election, ms", |row| row.election_timeout_ms.to_string())
         .right("heartbeat, ms", |row| row.heartbeat_interval_ms.to_string())

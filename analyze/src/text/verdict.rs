@@ -17,7 +17,7 @@ pub(crate) fn table(verdicts: &[Verdict]) -> TextTable {
         let heading = format!("{}\n{}", verdict.title(), verdict.headline());
         lines.extend(verdict.lines.iter().map(|(title, text)| (heading.clone(), *title, text.as_str())));
     }
-    let mut text = TextTable::of_groups(&lines, |(heading, ..)| heading.clone())
+    let mut text = TextTable::for_groups(&lines, |(heading, ..)| heading.clone())
         .text("", |(_, title, _)| format!("  {title}"))
         .prose("", |(.., text)| (*text).to_owned())
         .table();

@@ -34,13 +34,13 @@ pub struct TableBuilder<'a, R> {
 
 impl TextTable {
     /// Begins a table of rows, to which columns are added one by one.
-    pub fn of_rows<R>(rows: &[R]) -> TableBuilder<'_, R> {
+    pub fn for_rows<R>(rows: &[R]) -> TableBuilder<'_, R> {
         TableBuilder { rows, table: Self { rows: vec![TextRow::default(); rows.len()], ..Self::default() } }
     }
 
-    /// As [`Self::of_rows`]. Rows with the same group must be neighbours.
-    pub fn of_groups<R>(rows: &[R], group: impl Fn(&R) -> String) -> TableBuilder<'_, R> {
-        let mut builder = Self::of_rows(rows);
+    /// As [`Self::for_rows`]. Rows with the same group must be neighbours.
+    pub fn for_groups<R>(rows: &[R], group: impl Fn(&R) -> String) -> TableBuilder<'_, R> {
+        let mut builder = Self::for_rows(rows);
         for (text, row) in builder.table.rows.iter_mut().zip(rows) {
             text.group = Some(group(row));
         }

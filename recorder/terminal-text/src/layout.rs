@@ -183,7 +183,7 @@ mod tests {
 
     fn latencies() -> TextTable {
         let rows = [("loss5", 1.6, 4.7, "0 %"), ("loss30", 1.7, 5000.0, "57 %")];
-        let table = TextTable::of_rows(&rows).text("label", |row| row.0.to_owned());
+        let table = TextTable::for_rows(&rows).text("label", |row| row.0.to_owned());
         let table = table.number("before", |row| Some(row.1)).under("median");
         let table = table.number("during", |row| Some(row.2)).under("median");
         let table = table.right("failed", |row| row.3.to_owned()).table();
@@ -213,7 +213,7 @@ mod tests {
     #[test]
     fn last_column_wraps_instead_of_being_lost() {
         let rows = [("p99", "206 ms against 2.9 ms without a fault")];
-        let table = TextTable::of_groups(&rows, |_| "loss5".to_owned());
+        let table = TextTable::for_groups(&rows, |_| "loss5".to_owned());
         let table = table.text("", |row| row.0.to_owned()).prose("", |row| row.1.to_owned()).table();
         let expected = "loss5\np99  206 ms against 2.9 ms\n       without a fault\n";
         assert_eq!(table.render(Width::from_columns(30)), expected);

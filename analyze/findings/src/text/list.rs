@@ -40,7 +40,7 @@ pub fn list(findings: &[Finding]) -> Vec<String> {
 
 /// Indents titled lines, and aligns their texts.
 pub fn titled(lines: &[(&str, String)]) -> TextTable {
-    TextTable::of_rows(lines).text("", |(title, _)| format!("  {title}")).prose("", |(_, text)| text.clone()).table()
+    TextTable::for_rows(lines).text("", |(title, _)| format!("  {title}")).prose("", |(_, text)| text.clone()).table()
 }
 
 fn shown_reference(finding: &Finding) -> Option<&Level> {

@@ -101,7 +101,7 @@ impl Table {
     /// Returns it without its caption and conclusions.
     pub fn to_text(&self) -> TextTable {
         let rows = self.sections.concat();
-        let mut table = TextTable::of_rows(&rows).text(self.headings[0][1], |row| row[0].clone());
+        let mut table = TextTable::for_rows(&rows).text(self.headings[0][1], |row| row[0].clone());
         for (column, [above, heading]) in self.headings.iter().enumerate().skip(1) {
             table = table.right(heading, |row| row[column].clone()).under(above);
         }

@@ -197,7 +197,7 @@ fn by_check(checks: &[CheckRow]) -> TextTable {
             first.push(row);
         }
     }
-    let text = TextTable::of_rows(&first)
+    let text = TextTable::for_rows(&first)
         .text("check", |row| row.check.as_str().to_owned())
         .text("guarantee", |row| row.guarantee.to_owned());
     let count = |check, result| checks.iter().filter(|row| (row.check, row.result) == (check, result)).count() as u64;

@@ -40,7 +40,7 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
         Some(fault) if series.is_curve() => fault.effect.kind(),
         _ => "experiment",
     };
-    let mut table = TextTable::of_rows(&rows).text(heading, |row| row_name(series, row));
+    let mut table = TextTable::for_rows(&rows).text(heading, |row| row_name(series, row));
     for (heading, quantity) in [
         ("median", Quantity::Median),
         ("p99", Quantity::P99),
