@@ -43,7 +43,8 @@ impl QuotaWatch {
     /// Returns a watch of the cluster's members, by the quota that [`Cluster::read_quota`] has found.
     pub async fn new(cluster: &Cluster) -> Result<Self> {
         let urls = cluster.members.iter().map(Member::own_url).join(",");
-        let etcdctl = format!("{} --endpoints {urls}", cluster.platform.etcdctl());
+        // etcdctl's own time limit of 5 s is too short for a full database.
+        let etcdctl = format!("{} --endpoints {urls} --command-timeout 10m", cluster.platform.etcdctl());
         let mut members = Vec::new();
         for member in &cluster.members {
             let client = client(cluster.client.sockets(), member.client_address).await?;

@@ -294,7 +294,9 @@ impl<'a> RunningSweep<'a> {
             );
         }
         left_out::print(manifest);
-        for run in self.failed() {
+        // The error that stopped the sweep is right above.
+        let failed = if stop == Some(Stop::Environment) { Vec::new() } else { self.failed().collect() };
+        for run in failed {
             let (reason, folder) = match run.attempts.last() {
                 Some(attempt) => (attempt.status.to_string(), attempt.run.as_str()),
                 None => (self.tried[&run.number].clone(), "no run folder"),
