@@ -95,6 +95,9 @@ pub(crate) struct PlanFile {
     pub shuffle: bool,
     /// The hosts of `--hosts`, if it is not typed.
     pub hosts: Vec<String>,
+    /// `--cluster` and `--endpoints`, which decide whether the names of the members are known in advance.
+    pub cluster: ClusterKind,
+    pub endpoints: Option<String>,
     /// Options of every run.
     pub common: Vec<Factor>,
     /// The etcd versions and flags of its `[[etcd]]` blocks; every run is made with each.
@@ -172,6 +175,8 @@ impl PlanFile {
             baselines: None,
             shuffle: true,
             hosts: Vec::new(),
+            cluster: ClusterKind::Auto,
+            endpoints: None,
             common: Vec::new(),
             etcd: Vec::new(),
             blocks: Vec::new(),

@@ -7,8 +7,8 @@ use run_folder::sweep::{Asked, PlanChanges, SweepOptions};
 use run_folder::{Label, SweepManifest};
 
 use super::{default_plan, definition, parts, round_trip};
-use crate::cli::SweepCommand;
 use crate::cli::values::parse_option;
+use crate::cli::{Places, SweepCommand};
 use crate::plan::changes::{self, UnclearChange};
 use crate::plan::file::{CLIENT_AT, PlanFile};
 use crate::plan::sweep::SweepPlan;
@@ -36,7 +36,8 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
     let name = definition::name(args)?;
     let text = read_text(args, &name)?;
     let file_name = args.plan.as_ref().map_or(format!("preset {name}"), |path| path.display().to_string());
-    let file = change(PlanFile::parse(&file_name, &text)?, args)?;
+    let Places { cluster, endpoints, .. } = args.places.clone();
+    let file = change(PlanFile { cluster, endpoints, ..PlanFile::parse(&file_name, &text)? }, args)?;
     let mut source = PlanSource { name, file, text, options: definition::options(args) };
     let args = SweepCommand { places: source.file.places(&args.places), ..args.clone() };
     if !args.places.hosts.is_empty() {

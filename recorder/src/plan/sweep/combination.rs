@@ -85,7 +85,10 @@ impl<'a> Combination<'a> {
             Some(flag) => ("etcd-flag", flag.as_str()),
             None => (setting.key, setting.text),
         });
-        RunOptions::from_keys(&values.collect::<Vec<_>>()).map_err(|error| self.locate(&error))
+        let mut options = RunOptions::from_keys(&values.collect::<Vec<_>>()).map_err(|error| self.locate(&error))?;
+        options.shared.places.cluster = self.file.cluster.clone();
+        options.shared.places.endpoints.clone_from(&self.file.endpoints);
+        Ok(options)
     }
 
     /// Checks `window`. Returns the start and the length of a fault in the middle of the run.

@@ -195,7 +195,7 @@ fn sweep_stops_below_the_quota_and_its_commands_make_room() {
     let _up = Project::up("small-quota");
     // Each run writes 4.8 MB.
     let plan = "repeat = 2\n[[experiment]]\nlabel = 'x'\nduration = 3\nwarm-up = 0\nrate = 100\nkeys = 10\n\
-                value-size = 16000\nclient-at = 'host'";
+                value-size = 16000\nclient-at = 'host'\nattach = 'small'";
     std::fs::write(place.path().join("plan.toml"), plan).unwrap();
     let stopped = recorder(&place, "sweep plan.toml --cluster docker:small").expect_code(3).stderr;
     for part in ["will probably not fit into etcd's quota", "stopped with 1 of 2", "`recorder sweep plan --resume`"] {
