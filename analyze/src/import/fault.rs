@@ -85,9 +85,16 @@ pub(super) fn decide(
             "metadata.txt: the fault is not a plain delay, loss or fsync with a unit; name it with --fault".to_owned(),
         );
     }
+    let name = RunName::parse(name);
+    // Only what is certain exempts a run from the options, and a guess from a name's words is not.
+    let is_uniform = if name.is_exact {
+        stated.or(name.fault) == Some(Fault::None) || name.is_full
+    } else {
+        stated == Some(Fault::None)
+    };
     let name = Statement::from_name(name, stated.is_some(), notes);
     let is_baseline = stated.or(name.fault) == Some(Fault::None);
-    let options = Statement::from_options(options, is_baseline || name.start_ns.is_some(), span, notes)?;
+    let options = Statement::from_options(options, is_uniform, span, notes)?;
     let mut statements = [options, phases, metadata, name];
     if is_baseline {
         // A start implies a fault, except in metadata.txt, where scripts write one for their baselines too.
@@ -279,8 +286,8 @@ impl Statement {
         statement
     }
 
-    fn from_name(name: &str, is_overruled: bool, notes: &mut Vec<String>) -> Self {
-        let RunName { fault, target, is_full, is_exact } = RunName::parse(name);
+    fn from_name(name: RunName, is_overruled: bool, notes: &mut Vec<String>) -> Self {
+        let RunName { fault, target, is_full, is_exact } = name;
         let fault = fault.filter(|fault| *fault != Fault::Unknown);
         if !is_exact && !is_overruled && (fault.is_some() || is_full) {
             let extent = if is_full { " for the whole run" } else { "" };

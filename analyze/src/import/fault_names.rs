@@ -1,6 +1,8 @@
 //! Parses faults in options and in metadata.
 
-use run_folder::spec::{Distribution, Effect, Target};
+use clap::ValueEnum;
+use run_folder::spec::{BurstKind, Distribution, Effect, FaultKind, Maintenance, Target};
+use run_folder::units;
 
 use super::number::Unit;
 use super::texts::number_and_rest;
@@ -61,13 +63,67 @@ impl std::fmt::Display for Fault {
 }
 
 pub(super) fn parse_option(text: &str) -> Result<Fault, &'static str> {
-    match Fault::from_words(text) {
+    let (kind, value) = text.split_once([' ', '=']).unwrap_or((text, ""));
+    let effect = FaultKind::from_str(kind, true).ok().and_then(|kind| parse_effect(kind, value.trim()));
+    match effect.map_or_else(|| Fault::from_words(text), Fault::Known) {
         _ if text == "none" => Ok(Fault::None),
-        Fault::Unknown if text != "unknown" => {
-            Err(r#"expected "delay 20ms", "loss 5%", "fsync 100ms", none or unknown"#)
-        }
+        Fault::Unknown if text != "unknown" => Err(
+            r#"expected a kind of `recorder run --fault` and any value, as in kill or "delay 20ms"; none; or unknown"#,
+        ),
         fault => Ok(fault),
     }
+}
+
+/// Parses the recorder's kinds that the older scripts lack.
+fn parse_effect(kind: FaultKind, value: &str) -> Option<Effect> {
+    let shares: Option<Vec<f64>> = value.split(',').map(parse_percent).collect();
+    Some(match (kind, value, shares.as_deref()) {
+        (FaultKind::Partition, "", _) => Effect::Partition,
+        (FaultKind::Pause, "", _) => Effect::Pause,
+        (FaultKind::Kill, "", _) => Effect::Kill,
+        (FaultKind::Pass, "", _) => Effect::Pass,
+        (FaultKind::Null, "", _) => Effect::Null,
+        (FaultKind::Cpu, _, Some(&[cpu_percent])) => Effect::Cpu { cpu_percent },
+        (FaultKind::Corrupt, _, Some(&[corrupt_percent])) => Effect::Corrupt { corrupt_percent },
+        (FaultKind::Duplicate, _, Some(&[duplicate_percent])) => Effect::Duplicate { duplicate_percent },
+        (FaultKind::Gemodel, _, Some(&[enter_percent, leave_percent, ref losses @ ..]))
+            if losses.len() <= 2 && enter_percent.min(leave_percent) > 0.0 =>
+        {
+            let bad_loss_percent = losses.first().copied().unwrap_or(100.0);
+            let good_loss_percent = losses.get(1).copied().unwrap_or(0.0);
+            Effect::Gemodel { enter_percent, leave_percent, bad_loss_percent, good_loss_percent }
+        }
+        (FaultKind::Rate, ..) => Effect::Rate { bit_per_s: parse_positive(value, units::Unit::BIT_PER_SECOND)? as u64 },
+        (FaultKind::Reorder, ..) => {
+            let (share, delay) = value.split_once(',')?;
+            let delay_ms = parse_positive(delay, units::Unit::MILLISECOND)?;
+            Effect::Reorder { reorder_percent: parse_percent(share)?, delay_us: (delay_ms * 1e3).round() as u64 }
+        }
+        _ => Effect::Maintain { task: parse_task(kind, value)? },
+    })
+}
+
+fn parse_task(kind: FaultKind, value: &str) -> Option<Maintenance> {
+    Some(match (kind, value) {
+        (FaultKind::Defrag, "") => Maintenance::Defrag,
+        (FaultKind::Compact, "") => Maintenance::Compact,
+        (FaultKind::Snapshot, "") => Maintenance::Snapshot,
+        (FaultKind::MoveLeader, "") => Maintenance::MoveLeader,
+        (FaultKind::Restart, "") => Maintenance::Restart,
+        (FaultKind::Replace, "") => Maintenance::Replace,
+        (FaultKind::Upgrade, _) => Maintenance::Upgrade { to: value.parse().ok()? },
+        (FaultKind::WriteBurst, _) => Maintenance::Burst { kind: BurstKind::Write, clients: value.parse().ok()? },
+        (FaultKind::ReadBurst, _) => Maintenance::Burst { kind: BurstKind::Read, clients: value.parse().ok()? },
+        _ => return None,
+    })
+}
+
+fn parse_percent(text: &str) -> Option<f64> {
+    units::parse_in(text.trim(), units::Unit::PERCENT).ok().filter(|percent| (0.0..=100.0).contains(percent))
+}
+
+fn parse_positive(text: &str, unit: units::Unit) -> Option<f64> {
+    units::parse_in(text.trim(), unit).ok().filter(|value| *value > 0.0)
 }
 
 pub(super) fn parse_target(text: &str) -> Result<Target, &'static str> {

@@ -1,6 +1,7 @@
 //! The options of `analyze import`, which take precedence over everything in the files.
 
 use clap::Args;
+use run_folder::Label;
 use run_folder::spec::Target;
 use run_folder::units::{self, Unit};
 
@@ -24,7 +25,7 @@ pub(crate) struct Options {
     pub(super) decimal: Option<DecimalMark>,
     /// The fault, as in "delay 20ms"; none for a baseline
     ///
-    /// Also "loss 5%", "fsync 100ms", or `unknown` for any other fault.
+    /// Also the recorder's other kinds, as in kill, "loss 5%" or "rate 1mbit"; or `unknown` for any other fault.
     #[arg(long, value_parser = fault_names::parse_option)]
     pub(super) fault: Option<Fault>,
     /// Target of the fault: leader, follower, all, or a member's name
@@ -38,6 +39,11 @@ pub(crate) struct Options {
     /// [default: what the files say, or else `end` if --inject-at is set]
     #[arg(long = "inject-for", value_name = "SECONDS", value_parser = parse_end)]
     pub(super) end: Option<FaultEnd>,
+    /// Label of the runs, which makes several logs repeats of one experiment
+    ///
+    /// [default: the name of each log or folder]
+    #[arg(long)]
+    pub(super) label: Option<Label>,
     /// Whether the options are for several recordings.
     #[arg(skip)]
     pub(crate) is_batch: bool,
@@ -56,6 +62,7 @@ impl Options {
         self.has_window()
             || self.fault.is_some()
             || self.target.is_some()
+            || self.label.is_some()
             || self.decimal.is_some()
             || !self.columns.is_empty()
     }

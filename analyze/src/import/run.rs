@@ -71,7 +71,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
     let (stamp, rest) = folder::split_stamp(&source.name).unzip();
     let names =
         [metadata.get("label"), rest.filter(|rest| !rest.is_empty()), Some(source.name.as_str()), Some("imported")];
-    let label = names.into_iter().flatten().find_map(texts::label).expect("the last one is valid");
+    let name = names.into_iter().flatten().find_map(texts::label).expect("the last one is valid");
     let is_epoch = first_ns >= EPOCH_FROM_NS;
     let mut unknown = Unknown(Vec::new());
     unknown.extend("operations", "intended_ns worker key value_bytes");
@@ -85,7 +85,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
     let span = RunSpan { zero_ns, end_ns, is_timed: requests.are_timed };
     let warm_up_end_ns = warm_up::end_ns(&requests.all, &mut notes).map_err(|problem| Error::import(&log, problem))?;
     let warm_up_ns = warm_up_end_ns.map_or(0, |ns| (ns - zero_ns).max(0));
-    let fault = fault::decide(options, &requests.all, metadata, label.as_str(), &span, &mut notes)
+    let fault = fault::decide(options, &requests.all, metadata, name.as_str(), &span, &mut notes)
         .and_then(|fault| fault.after_warm_up(warm_up_ns))
         .map_err(|problem| Error::import(&log, problem))?;
     let zero_ns = zero_ns + warm_up_ns;
@@ -93,7 +93,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
     let warm_up_ms = warm_up_end_ns.map(|_| (warm_up_ns as u64).div_ceil(NS_PER_MS as u64));
     let (fault, faults) = faults(&fault, &mut unknown);
     let spec = RunSpec {
-        label,
+        label: options.label.clone().unwrap_or(name),
         seed: unknown.unless(metadata.whole("seed"), "spec.seed"),
         cluster: ClusterSpec {
             // Of such members nothing but their addresses is known either.
