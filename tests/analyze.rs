@@ -16,6 +16,7 @@ mod grouping;
 mod hidden_harm;
 mod import;
 mod import_own_logs;
+mod import_round_trip;
 mod interference;
 mod known_bugs;
 mod limits;

@@ -50,7 +50,7 @@ fn each_question_names_the_option_that_answers_it() {
     for (text, answer, max_ms) in [
         (probe("timeStamp,elapsed,Latency", |_| "90,20".into()), "--column elapsed=latency", 90.0),
         (probe("end_ms,latency_ms,latency_ms", |_| "90,20".into()), "--column 3=latency", 20.0),
-        (probe("timestamp,time,latency_ms", |_| "3,20".into()), "--column timestamp=time", 20.0),
+        (probe("timestamp,time,latency_ms", |row| format!("{},20", 3 * row)), "--column timestamp=time", 20.0),
         (probe("timestamp,latency", |_| "1.5".into()), "--column latency=latency_ms", 1.5),
         (probe("timestamp,latency", |_| "1.5".into()), "--column latency=latency_s", 1500.0),
         (log("time,latency_ms", |second| format!("{second}.5,20")), "--column time=time_s", 20.0),
@@ -79,25 +79,117 @@ fn each_question_names_the_option_that_answers_it() {
     }
 }
 
+/// Returns the arguments of the commands that a refusal offers.
+fn offers(error: &str) -> Vec<&str> {
+    error.lines().filter_map(|line| line.strip_prefix("    analyze import ")).collect()
+}
+
 #[test]
-fn one_error_has_all_questions_and_a_command_that_answers_them() {
-    for (text, questions, max_ms) in [
-        (probe("when,user,took,status", |row| format!("user_{row},1.5,0")), 3, 1500.0),
+fn one_error_has_all_readings_and_a_command_for_each() {
+    for (text, readings, max_ms) in [
+        (probe("when,user,took,status", |row| format!("user_{row},1.5,0")), 4, 1500.0),
         (probe("at,latency,bytes", |_| "1.5,512".into()), 2, 1500.0),
         (probe("", |_| "20,ok".into()), 1, 20.0),
-        (probe("", |_| "200,20,0,512".into()), 1, 20.0),
-        (probe("", |_| "20,0".into()), 2, 20.0),
+        (probe("", |row| format!("200,{},0,512", 20 - row % 3)), 1, 20.0),
+        (probe("", |_| "20,0".into()), 1, 20.0),
         (log(",t,rtt_ms", |row| format!("{row},{row}.5,20")), 3, 20.0),
     ] {
         let place = place_with("own.csv", &text);
         let error = import(&place, "own.csv --fault none", 1);
-        assert_eq!(error.matches("\nalso: ").count() + 1, questions, "{error}");
-        let (_, args) = error.split_once("\n  analyze import ").expect(&error);
-        import(&place, args.trim(), 0);
+        let offers = offers(&error);
+        assert_eq!(offers.len(), readings, "{error}");
+        for (position, args) in offers.iter().enumerate().skip(1) {
+            import(&place, &format!("{args} --dir other{position}"), 0);
+        }
+        import(&place, offers[0], 0);
         assert_minute_of_successes(&place, max_ms);
     }
     let words = log("user,latency_ms,region", |row| format!("user_{row},20,west"));
     import(&place_with("own.csv", &words), "own.csv", 0);
+}
+
+#[test]
+fn summaries_and_counters_get_no_command() {
+    for (text, problem) in [
+        (probe("unix_ts,avg_latency_ms,throughput", |row| format!("2.{row},500")), "not single requests"),
+        (probe("timestamp,latency_ms,rps", |row| format!("2.{row},500")), "not single requests"),
+        (probe("timestamp,elapsed_seconds", |row| row.to_string()), "no column fits as a latency"),
+        (probe("", |row| row.to_string()), "no column fits as a latency"),
+    ] {
+        let error = import(&place_with("own.csv", &text), "own.csv", 1);
+        assert!(error.contains(problem) && error.contains("a log needs") && offers(&error).is_empty(), "{error}");
+    }
+}
+
+#[test]
+fn no_advice_drops_failures() {
+    for (header, success, failure) in [
+        ("end_ms,latency_ms,status", "ok", "NOT_LEADER"),
+        ("end_ms,latency_ms,reply", "OK", "NOT_LEADER"),
+        ("end_ms,took_ms,reply", "200", "503"),
+        ("", "0", "14"),
+        ("", "200", "0"),
+        ("", "", "dial tcp: connection refused"),
+    ] {
+        let text = probe(header, |row| format!("7.{row},{}", if row < 50 { success } else { failure }));
+        let place = place_with("own.csv", &text);
+        let error = import(&place, "own.csv", 1);
+        assert!(!error.contains("unused") && error.contains("10 failed"), "{error}");
+        import(&place, offers(&error).last().unwrap(), 0);
+        assert_eq!(place.table("summary")[0]["ok"], 50, "{error}");
+    }
+    let kinds = probe("end_ms,latency_ms,op", |row| format!("7,{}", ["CLEANUP", "READ-FAILED"][row as usize % 2]));
+    for text in [kinds.replacen("op", "step", 1), kinds] {
+        assert!(!import(&place_with("own.csv", &text), "own.csv", 1).contains("unused"));
+    }
+}
+
+#[test]
+fn late_stall_tells_starts_from_ends() {
+    // One client, whose first 1,500 requests fit both.
+    let mut text = "timestamp,latency_ms\n".to_owned();
+    for row in 0..2000 {
+        let start_ms = EPOCH_MS + 10 * row + if row > 1500 { 3995 } else { 0 };
+        text += &format!("{start_ms},{}\n", if row == 1500 { 4000 } else { 5 });
+    }
+    let place = place_with("own.csv", &text);
+    assert!(import(&place, "own.csv --inject-at 14", 0).contains("has the start of each request"));
+    assert_eq!(place.table("summary")[1]["service_max_ms"], 4000.0);
+
+    let probes = probe("timestamp,latency_ms", |row| if row == 30 { "4000" } else { "5" }.into());
+    let error = import(&place_with("own.csv", &probes), "own.csv", 1);
+    assert!(error.contains("(sent at 26.0s)") && error.contains("(sent at 30.0s)"), "{error}");
+}
+
+#[test]
+fn start_and_end_give_the_latency() {
+    for (header, latency) in [("start,end", ""), ("start_ms,end_ms,bytes", ",512"), ("", ",20")] {
+        let text = probe(header, |row| format!("{}{latency}", EPOCH_MS + 1000 * row + 20));
+        let place = place_with("own.csv", &text);
+        import(&place, "own.csv", 0);
+        assert_minute_of_successes(&place, 20.0);
+    }
+}
+
+#[test]
+fn label_makes_repeats_and_fault_takes_the_recorders_kinds() {
+    let place = Workplace::new();
+    for repeat in 1..=3 {
+        fs::write(place.path().join(format!("{repeat}.csv")), plain_log(repeat)).unwrap();
+    }
+    import(&place, "1.csv 2.csv 3.csv --label failover --fault kill --target leader --inject-at 30", 0);
+    assert!(run(&mut place.analyze("verdict")).expect_code(0).stdout.contains("(3 runs)"));
+    for text in ["pause", "move-leader", "cpu 10%", "rate 1mbit", "reorder 25%,10ms", "write-burst 200"] {
+        let option = text.replace(' ', "=");
+        let label = text.split(' ').next().unwrap();
+        let place = place_with("own.csv", &plain_log(5));
+        import(&place, &format!("own.csv --label {label} --fault {option} --inject-at 30"), 0);
+        assert_eq!(fault(&place, label), json!([text, 30, 59]));
+        run(&mut place.analyze("verdict")).expect_code(0);
+    }
+    for option in ["kill=5", "cpu", "cpu=200%"] {
+        assert!(import(&place, &format!("1.csv --fault {option}"), 2).contains("recorder run --fault"));
+    }
 }
 
 #[test]
@@ -217,13 +309,18 @@ fn options_overrule_phases_and_phases_overrule_metadata() {
 #[test]
 fn window_for_a_study_skips_its_baseline_and_whole_run_faults() {
     let place = Workplace::new();
-    for (name, latency_ms) in [("baseline", 5), ("loss5_full", 6), ("loss5_mid", 7)] {
+    for (name, latency_ms) in
+        [("baseline", 5), ("loss5_full", 6), ("loss5_mid", 7), ("healthy_1", 8), ("delay9_full_2", 9)]
+    {
         fs::write(place.path().join(format!("latency_{name}.log")), plain_log(latency_ms)).unwrap();
     }
     assert_eq!(import(&place, ". --inject-at 30", 0).matches("ignored --inject-at").count(), 2);
     assert_eq!(fault(&place, "baseline"), json!([null, null, null]));
     assert_eq!(fault(&place, "loss5_full"), json!(["loss 5%", 0, 59]));
     assert_eq!(fault(&place, "loss5_mid"), json!(["loss 5%", 30, 59]));
+    // These names are only read by their words.
+    assert_eq!(fault(&place, "healthy_1"), json!(["unknown", 30, 59]));
+    assert_eq!(fault(&place, "delay9_full_2"), json!(["delay 9ms", 30, 59]));
 }
 
 #[test]

@@ -21,13 +21,14 @@ A header or --column gives the meanings of the columns. Other columns are named 
   latency    with a unit: latency_s, latency_ms, latency_us or latency_ns
   start, end the time of a request, with a unit likewise; `time` if you do not know which
   status     ok, success, failed, timeout and similar words, or an HTTP status
-  success    true or 1 for a success
+  success    true, 1 or HTTP's 200 for a success
   exit_code  0 for a success
   error      empty for a success
   operation  put, get, txn, delete, list, or YCSB's names such as READ and UPDATE-FAILED
   phase      during or fault; before, baseline or after; warmup
   unused     ignored
-A latency of NaN is a failure. Without such a column or anomaly.log, failed requests count as not measured.
+A start and an end also give the latency. What is left open is tested on all rows; if several readings fit, the error \
+has a command for each. A latency of NaN is a failure. Without such a column or anomaly.log, failed requests count as not measured.
 
 Each folder becomes a run folder, named after its label and the time in its name (or the time of its first operation). \
 Source folders are never modified, and the same files are imported only once. Unreadable or inconsistent data is \
@@ -42,7 +43,8 @@ The fault and its times come from the options, else from the column of phases, e
 name. Conflicts are reported. The older scripts' names have the forms baseline, delay100, loss20_mid, \
 loss20_full, slowleader_mid20ms, slowfollower_full, 20ms, fs-delay-100ms and etcd_fsdelay_delay_etcd2_300us. \
 Other names, such as baseline_2 or delay_100ms, are read by their words, with a note. If you import \
-several recordings at once, --inject-at and --inject-for skip baselines and _full runs. Because the times were not \
+several recordings at once, --inject-at and --inject-for skip baselines and _full runs, unless only the words of \
+a name say so. Because the times were not \
 measured, half a second on each side of the fault's start and end is excluded from the phases.
 
 A folder is rejected if it has lines that cannot be parsed or fall outside the run's time range. Use --lenient to skip \

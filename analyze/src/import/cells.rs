@@ -18,6 +18,8 @@ pub(super) struct Splitter {
     /// Reused, because building it takes longer than parsing a line.
     reader: Reader<Cursor<String>>,
     record: StringRecord,
+    /// Number of cells in the line that was split last, including empty ones at its end.
+    pub(super) width: usize,
 }
 
 impl Splitter {
@@ -27,12 +29,7 @@ impl Splitter {
         let mut reader = builder.from_reader(Cursor::default());
         // Otherwise the first seek would read a header.
         reader.set_headers(StringRecord::new());
-        Self { delimiter, reader, record: StringRecord::new() }
-    }
-
-    /// Returns the number of cells in the line that was split last, including empty ones at its end.
-    pub(super) fn width(&self) -> usize {
-        self.record.iter().filter(|cell| self.delimiter != ' ' || !cell.is_empty()).count()
+        Self { delimiter, reader, record: StringRecord::new(), width: 0 }
     }
 
     /// Returns the cells without quotes and blanks around them; `None` if the last one lacks its closing quote.
@@ -40,15 +37,22 @@ impl Splitter {
         // Tables in Markdown have a border.
         let has_border = self.delimiter == '|' && line.ends_with('|');
         let line = line.strip_prefix('|').filter(|_| has_border).unwrap_or(line);
-        *self.reader.get_mut().get_mut() = format!("{line}\n");
-        self.reader.seek_raw(SeekFrom::Start(0), Position::new()).ok()?;
-        self.reader.read_record(&mut self.record).ok()?;
-        if self.record.as_slice().ends_with('\n') {
-            return None;
+        let mut cells: Vec<String> = if line.contains('"') {
+            *self.reader.get_mut().get_mut() = format!("{line}\n");
+            self.reader.seek_raw(SeekFrom::Start(0), Position::new()).ok()?;
+            self.reader.read_record(&mut self.record).ok()?;
+            if self.record.as_slice().ends_with('\n') {
+                return None;
+            }
+            // After a blank, quotes are ordinary characters in CSV.
+            self.record.iter().map(|cell| cell.trim().trim_matches('"').to_owned()).collect()
+        } else {
+            line.split(self.delimiter).map(|cell| cell.trim().to_owned()).collect()
+        };
+        if self.delimiter == ' ' {
+            cells.retain(|cell| !cell.is_empty());
         }
-        // After a blank, quotes are ordinary characters in CSV.
-        let cells = self.record.iter().map(|cell| cell.trim().trim_matches('"').to_owned());
-        let mut cells = Vec::from_iter(cells.filter(|cell| self.delimiter != ' ' || !cell.is_empty()));
+        self.width = cells.len();
         // Spreadsheets fill every row up to the longest one, so absent and empty cells are the same.
         while cells.pop_if(|cell| cell.is_empty()).is_some() {}
         Some(cells)
@@ -94,7 +98,7 @@ impl Rows {
     fn complete(&mut self, mut line: Line) -> Result<Row> {
         for joined in 0..CELL_LINES_MAX {
             if let Some(cells) = self.splitter.split(&line.text) {
-                return Ok(Row { line, cells, width: self.splitter.width() });
+                return Ok(Row { line, cells, width: self.splitter.width });
             }
             match self.lines.next()? {
                 Some(next) => line = Line { text: format!("{} {}", line.text, next.text), number: line.number, ..next },

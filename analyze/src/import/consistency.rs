@@ -2,9 +2,9 @@
 
 use super::logs;
 use super::operations::Request;
+use super::reading::SHELL_OPS_PER_S_MAX;
 use super::source::Source;
 use super::texts::Pairs;
-use super::units::SHELL_OPS_PER_S_MAX;
 use crate::Result;
 
 /// The files with a name for each value.

@@ -15,8 +15,9 @@ const S_PER_REQUEST_MAX: f64 = 600.0;
 /// by start. A time with `anomalies` is an outage, and no gap.
 pub(super) fn check(requests: &[Request], anomalies: &[Request]) -> Result<Option<String>, String> {
     let [first, _, ..] = requests else { return Ok(None) };
-    let step_s = requests.windows(2).take(1000).map(|pair| in_seconds(pair[1].start_ns - pair[0].start_ns));
-    let gap_s_min = GAP_S_MIN.max(10.0 * super::units::median(step_s.collect()));
+    let mut steps_ns: Vec<i64> = requests.windows(2).map(|pair| pair[1].start_ns - pair[0].start_ns).collect();
+    let (_, step_ns, _) = steps_ns.select_nth_unstable((requests.len() - 2) / 2);
+    let gap_s_min = GAP_S_MIN.max(10.0 * in_seconds(*step_ns));
     let mut busy_until_ns = first.end_ns;
     let mut gaps = Vec::new();
     for (position, request) in requests.iter().enumerate() {

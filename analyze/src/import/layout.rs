@@ -1,35 +1,31 @@
 //! Finds the delimiter and the header of a latency log. People edit such files with other programs, and add titles.
 
+use std::cmp::Reverse;
 use std::path::Path;
 
 use super::cells::{DELIMITERS, Rows, Splitter, is_separator};
-use super::columns::{ColumnMeaning, Header, is_number, propose};
+use super::header::{self, Column, ColumnMeaning, Role};
 use super::lines::{Line, Lines};
-use super::questions::{Answer, Question};
+use super::number::is_number;
 use crate::Result;
 
 /// Limit on the lines above the header.
 const TITLE_LINES_MAX: usize = 20;
-pub(super) const COLUMNS_HINT: &str =
-    "hint: say what the columns hold, as in --column 1=end_ms --column 2=latency_ms --column 3=status";
 
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) delimiter: char,
-    pub(super) header: Header,
-    /// Number of cells in the header or else the first row, including empty ones at its end.
+    /// Empty if the file has no header.
+    pub(super) names: Vec<String>,
+    /// The header, or else the first row.
+    pub(super) first: Line,
+    /// Number of cells in that line, including empty ones at its end.
     pub(super) width: usize,
-    /// Number of the last line before the requests.
-    above: usize,
 }
 
 impl Layout {
     /// Returns `None` for a file without lines.
-    pub(super) fn detect(
-        path: &Path,
-        meanings: &[ColumnMeaning],
-        notes: &mut Vec<String>,
-    ) -> Result<Option<Self>, Question> {
+    pub(super) fn detect(path: &Path, meanings: &[ColumnMeaning], notes: &mut Vec<String>) -> Result<Option<Self>> {
         let mut lines = Lines::open(path)?;
         let mut head = Vec::new();
         while head.len() < TITLE_LINES_MAX
@@ -40,73 +36,77 @@ impl Layout {
         if head.is_empty() {
             return Ok(None);
         }
-        Self::from_head(&head, meanings, notes).map(Some).map_err(|line| {
-            let problem = format!("line {} is not a recognized header: {:?}", line.number, shortened(&line.text));
-            let proposal = head.last().and_then(|row| propose_meanings(line, row)).unwrap_or_default();
-            Question::new(format!("{problem}\n{COLUMNS_HINT}"), proposal)
-        })
+        let (titles, layout) = Self::find_header(&head, meanings).unwrap_or_else(|| Self::find_rows(&head));
+        for line in &head[..titles] {
+            notes.push(format!("skipped line {}, which is not an operation: {:?}", line.number, shortened(&line.text)));
+        }
+        Ok(Some(layout))
     }
 
-    /// The error is the line that should have been a header.
-    fn from_head<'a>(head: &'a [Line], meanings: &[ColumnMeaning], notes: &mut Vec<String>) -> Result<Self, &'a Line> {
-        let mut candidates = Vec::new();
-        for mut splitter in DELIMITERS.map(Splitter::new) {
-            for (position, line) in head.iter().enumerate() {
-                let cells = splitter.split(&line.text).unwrap_or_default();
-                let Some(header) = Header::new(&cells, meanings) else { continue };
+    /// Finds a header of several columns that names a latency, and returns the number of lines above it too.
+    fn find_header(head: &[Line], meanings: &[ColumnMeaning]) -> Option<(usize, Self)> {
+        let mut splitters = DELIMITERS.map(Splitter::new);
+        for (position, line) in head.iter().enumerate() {
+            for splitter in &mut splitters {
+                let names = splitter.split(&line.text).unwrap_or_default();
+                if names.len() > 1 && names.iter().all(|name| is_number(name)) {
+                    return None;
+                }
+                let mut columns = header::parse(&names);
+                header::apply(&mut columns, meanings);
                 // Words between blanks are a title, unless they also name a time.
-                if splitter.delimiter != ' ' || header.cells.is_empty() || header.times().next().is_some() {
-                    let layout =
-                        Self { delimiter: splitter.delimiter, header, width: splitter.width(), above: line.number };
-                    candidates.push((position, cells.len(), layout));
+                let is_title = splitter.delimiter == ' ' && !columns.iter().any(Column::is_time);
+                let has_latency = columns.iter().any(|column| column.role == Role::Latency);
+                if has_latency && names.len() > 1 && !is_title && !names.iter().any(|name| is_number(name)) {
+                    let width = splitter.width;
+                    return Some((position, Self { delimiter: splitter.delimiter, names, width, first: line.clone() }));
                 }
             }
         }
-        // A single column comes last, because `Latency` may be a title.
-        let best = candidates.into_iter().min_by_key(|(position, cells, _)| (*cells == 1, *position));
-        let (position, cells, mut layout) = best.ok_or(&head[0])?;
-        let mut titles = &head[..position];
-        if !layout.has_header() {
-            // Lines that begin like requests are invalid rows, which must not be skipped as titles.
-            let mut splitter = Splitter::new(layout.delimiter);
-            let rows: Vec<_> = titles.iter().map(|line| splitter.split(&line.text).unwrap_or_default()).collect();
-            let count = rows.iter().take_while(|cells| !cells.first().is_some_and(|cell| is_number(cell))).count();
-            titles = &titles[..count];
-            if let Some(last) = titles.last()
-                && [layout.count(), cells].contains(&rows[count - 1].len())
-            {
-                return Err(last);
-            }
-            layout.above = titles.last().map_or(0, |line| line.number);
-        }
-        for line in titles {
-            notes.push(format!("skipped line {}, which is not an operation: {:?}", line.number, shortened(&line.text)));
-        }
-        Ok(layout)
+        None
+    }
+
+    /// Splits at the delimiter that gives the most numbers. A line of words directly above the rows is their header.
+    fn find_rows(head: &[Line]) -> (usize, Self) {
+        let tables = DELIMITERS.map(|delimiter| {
+            let mut splitter = Splitter::new(delimiter);
+            let rows: Vec<_> = head.iter().map(|line| splitter.split(&line.text).unwrap_or_default()).collect();
+            (splitter, rows)
+        });
+        let best = tables.into_iter().min_by_key(|(_, rows)| {
+            // Titles may have numbers too.
+            (
+                Reverse(rows[rows.len() / 2..].iter().map(|cells| count_numbers(cells)).sum::<usize>()),
+                rows.concat().len(),
+            )
+        });
+        let (mut splitter, rows) = best.expect("there are delimiters");
+        let mut counts: Vec<usize> = rows.iter().map(|cells| count_numbers(cells)).filter(|count| *count > 0).collect();
+        counts.sort_unstable();
+        let usual = counts.get(counts.len() / 2).copied().unwrap_or(1);
+        // Lines that begin like requests are invalid rows, which must not be skipped as titles.
+        let first = rows.iter().position(|cells| {
+            count_numbers(cells) >= usual.min(2) || (cells.len() >= usual && count_numbers(&cells[..1]) == 1)
+        });
+        let above = &rows[..first.unwrap_or(1)];
+        let names = above.last().filter(|names| count_numbers(names) == 0 && names.len() >= usual.min(2)).cloned();
+        let titles = above.len() - usize::from(names.is_some());
+        let first = head[titles.min(head.len() - 1)].clone();
+        splitter.split(&first.text);
+        (titles, Self { delimiter: splitter.delimiter, names: names.unwrap_or_default(), width: splitter.width, first })
     }
 
     pub(super) fn rows(&self, path: &Path) -> Result<Rows> {
-        Rows::open(path, self.delimiter, self.above)
+        Rows::open(path, self.delimiter, self.first.number - usize::from(!self.has_header()))
     }
 
     pub(super) fn has_header(&self) -> bool {
-        !self.header.cells.is_empty()
-    }
-
-    /// Returns the number of columns.
-    pub(super) fn count(&self) -> usize {
-        self.header.columns.len()
+        !self.names.is_empty()
     }
 }
 
-/// Proposes meanings for the columns, split at the delimiter that gives the most numbers.
-fn propose_meanings(first: &Line, row: &Line) -> Option<Vec<Answer>> {
-    let splits = DELIMITERS
-        .map(|delimiter| [first, row].map(|line| Splitter::new(delimiter).split(&line.text).unwrap_or_default()));
-    let fitting = splits.into_iter().filter(|[names, cells]| names.len() >= cells.len());
-    let [names, cells] = fitting.max_by_key(|[_, cells]| cells.iter().filter(|cell| is_number(cell)).count())?;
-    let is_header = !names.iter().any(|name| is_number(name));
-    Some(propose(if is_header { &names } else { &[] }, &cells))
+fn count_numbers(cells: &[String]) -> usize {
+    cells.iter().filter(|cell| is_number(cell)).count()
 }
 
 pub(super) fn shortened(text: &str) -> String {

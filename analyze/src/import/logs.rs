@@ -5,19 +5,23 @@ use std::path::Path;
 
 use run_folder::operation::Kind;
 
-use super::Options;
 use super::cells::{Row, Rows};
+use super::layout::Layout;
 use super::lines::name;
-use super::log_format::{Conventions, LogFormat, RowError};
 use super::number::{DecimalMark, Time, Unit};
 use super::operations::{Request, Status};
-use super::questions::{self, Question};
+use super::reading::Conventions;
+use super::row_parser::RowParser;
+use super::table::{RowError, Table};
+use super::{Options, choice, survey};
 use crate::numbers::counted;
 use crate::{Error, Result};
 
 const NS_PER_S: f64 = 1e9;
 /// Number of invalid lines that are named.
 const NAMED_MAX: usize = 3;
+/// Number of rows that show how a log writes its numbers.
+const HEAD_ROWS: usize = 1000;
 /// Whole milliseconds are often the same by chance.
 const DOUBLED_SHARE: usize = 20;
 
@@ -40,7 +44,7 @@ pub(super) struct Log {
 
 impl Log {
     /// Adds a row, or returns why the file is refused.
-    fn add(&mut self, row: &Row, request: Result<Request, RowError>) -> Result<(), Question> {
+    fn add(&mut self, row: &Row, request: Result<Request, RowError>) -> Result<(), String> {
         let number = row.line.number;
         match request {
             Ok(request) => self.requests.push(request),
@@ -49,7 +53,7 @@ impl Log {
                 self.notes.push(format!("skipped line {number}, which is truncated"));
                 self.may_lack_failures = self.has_statuses;
             }
-            Err(RowError::Ambiguous(question)) => return Err(question.at_line(number)),
+            Err(RowError::Ambiguous(problem)) => return Err(format!("line {number} {problem}")),
             Err(RowError::Malformed(problem)) => {
                 self.may_lack_failures = true;
                 self.invalid_lines += 1;
@@ -87,39 +91,46 @@ impl Log {
 
 /// Reads `latency.log`.
 pub(super) fn latency(path: &Path, conventions: Conventions, options: &Options) -> Result<Log> {
-    questions::ask_all(path, options, |options| read_latency(path, conventions, options))
-}
-
-fn read_latency(path: &Path, conventions: Conventions, options: &Options) -> Result<Log, Question> {
     let mut log = Log::default();
-    let Some(format) = LogFormat::detect(path, conventions, options, &mut log.notes)? else { return Ok(log) };
-    let columns = &format.columns;
+    let Some(layout) = Layout::detect(path, &options.columns, &mut log.notes)? else { return Ok(log) };
+    let mut rows = layout.rows(path)?;
+    let head: Vec<Row> = std::iter::from_fn(|| rows.next().transpose()).take(HEAD_ROWS).collect::<Result<_>>()?;
+    let Some(first) = head.first() else { return Ok(log) };
+    let table =
+        Table::new(layout, &head, conventions.has_script_name, options, &mut log.notes).map_err(refuse(path))?;
+    let profiles = survey::survey(&table, path)?;
+    let choice = choice::choose(&table, &profiles, conventions, &options.command).map_err(refuse(path))?;
+    let parser = RowParser::new(&table, &profiles, choice).map_err(refuse(path))?;
+    log.notes.extend(parser.notes(first));
     // The script for disk delays has NaN for every failure.
-    log.has_statuses = !columns.statuses.is_empty() || format.layout.header.cells == ["op", "seconds"];
-    let mut rows = format.layout.rows(path)?;
+    log.has_statuses = !parser.statuses.is_empty() || table.layout.names == ["op", "seconds"];
+    let mut rows = table.layout.rows(path)?;
     let mut first_ragged = None;
     while let Some(row) = rows.next()? {
         // Concatenated files repeat their header.
-        if row.cells == format.layout.header.cells {
+        if row.cells == table.layout.names {
             continue;
         }
-        let request = format.parse(&row);
-        if request.is_ok() && format.is_ragged(&row) {
+        let request = parser.parse(&row);
+        if request.is_ok() && table.is_ragged(&row) {
             first_ragged.get_or_insert(row.line.number);
         }
         if request.is_ok() && !row.line.is_ended {
             log.notes.push(format!("line {} has no trailing newline and may be truncated", row.line.number));
         }
-        log.add(&row, request)?;
+        log.add(&row, request).map_err(refuse(path))?;
+    }
+    if let (Some(problem), []) = (log.first_problems.first(), &log.requests[..]) {
+        return Err(Error::import(path, format!("{problem}, and no other line is valid")));
     }
     if let Some(line) = first_ragged {
         log.notes.push(format!(
             "line {line} is the first with more or fewer cells than the header; assuming that none has shifted"
         ));
     }
-    log.time_unit = columns.time.as_ref().map(|_| format.time_unit);
+    log.time_unit = parser.time_unit();
     log.has_statuses |= log.requests.iter().any(|request| request.status == Status::Failed);
-    log.has_kinds = columns.kind.is_some();
+    log.has_kinds = parser.kind.is_some();
     if log.time_unit.is_some() {
         log.requests.sort_unstable_by_key(|request| (request.start_ns, request.end_ns));
         let doubled =
@@ -128,7 +139,11 @@ fn read_latency(path: &Path, conventions: Conventions, options: &Options) -> Res
             log.notes.push(format!("found duplicate lines ({doubled}); each is imported as a separate operation"));
         }
     }
-    Ok(log.finish(path, options.is_lenient)?)
+    log.finish(path, options.is_lenient)
+}
+
+fn refuse(path: &Path) -> impl Fn(String) -> Error {
+    move |problem| Error::import(path, problem)
 }
 
 /// Reads `anomaly.log`, whose times have the unit of `latency.log`, and must lie in `run_ns`.
@@ -145,7 +160,7 @@ pub(super) fn anomalies(path: &Path, unit: Unit, run_ns: &RangeInclusive<i64>, i
             None => Err("is malformed (expected a line such as 1700000000000.5,PUT_FAILED)"),
         };
         let failure = failure.map_err(|problem| RowError::Malformed(problem.to_owned()));
-        log.add(&row, failure).map_err(|question| question.into_error(path))?;
+        log.add(&row, failure).map_err(refuse(path))?;
     }
     log.finish(path, is_lenient)
 }
@@ -259,7 +274,9 @@ mod tests {
             log(|end, took| format!("{};{}", grouped(end), comma(took))),
             log(|end, took| format!("{:e},{took:e}", end as f64)),
             log(|end, took| format!("{},{}", end as f64 / 1e3, took / 1e3)),
+            log(|end, took| format!("{},{took}", end as f64 / 1e3)),
             log(|end, took| format!("{},{}", end * 1000, took * 1e3)),
+            log(|end, took| format!("{end},{}", took * 1e3)),
             "end_ms,latency_ms\n".to_owned() + &log(|end, took| format!("{end},{}", took / 1e3)),
         ] {
             let found = latency_of(&text, false).unwrap_or_else(|error| panic!("{error}\n{}", &text[..80]));
@@ -269,7 +286,8 @@ mod tests {
             notes.push(found.notes.join("\n"));
         }
         insta::assert_snapshot!(notes.join("\n\n"));
-        let maybe_seconds = log(|end, took| format!("{},{took}", end as f64 / 1e3));
+        // As seconds, these requests would end within the log.
+        let maybe_seconds = log(|end, took| format!("{},{}", end as f64 / 1e3, took / 4.0));
         assert!(latency_of(&maybe_seconds, false).unwrap_err().contains("--column 2=latency_s"));
     }
 
@@ -337,7 +355,6 @@ mod tests {
             log(|end, took| format!("{end};{took};0")),
             log(|end, took| format!("{end},{took},FAILED")),
             log(|end, took| format!("{end},{}", took / 20.0)),
-            log(|end, took| format!("{end},{}", took * 1e3)),
             log(|end, took| format!("{},{took}", end % 10_000 / 20)),
             "1,400\n2,400\n3,400\n".to_owned(),
             "0.4\n0.5\n".to_owned(),
@@ -359,7 +376,9 @@ mod tests {
 
     #[test]
     fn numbers_alone_are_latencies() {
-        let parsed = latency_of("52\n48\n", false).expect("lines");
-        assert_eq!((parsed.requests[0].end_ns, parsed.time_unit), (52 * NS_PER_MS, None));
+        for text in ["52\n48\n", "Run 3\nlatency_ms\n52\n48\n"] {
+            let parsed = latency_of(text, false).expect("lines");
+            assert_eq!((parsed.requests[0].end_ns, parsed.time_unit), (52 * NS_PER_MS, None));
+        }
     }
 }

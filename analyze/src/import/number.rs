@@ -5,7 +5,7 @@ use clap::ValueEnum;
 use run_folder::units;
 
 const DIGITS_MAX: usize = 30;
-const EXPONENT_MAX: i32 = 30;
+const EXPONENT_MAX: u32 = 30;
 /// Limit on times, so that their sums and differences cannot overflow. As an epoch time it is in the year 2116.
 pub(super) const NS_MAX: i64 = i64::MAX / 2;
 /// Numbers below this have at most six significant digits, which is too inexact for an epoch time.
@@ -69,6 +69,15 @@ impl Time {
     }
 }
 
+/// Whether a cell is a number, a duration or a timestamp.
+pub(super) fn is_number(cell: &str) -> bool {
+    cell.starts_with(|c: char| c.is_ascii_digit() || c == '.')
+        && (cell.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b',' | b'e' | b'E' | b'+' | b'\''))
+            || [DecimalMark::Point, DecimalMark::Comma]
+                .into_iter()
+                .any(|mark| Time::parse_timestamp(cell, mark).is_some()))
+}
+
 /// Parses a time in ISO 8601 that has a zone, or that lacks one.
 pub(super) fn parse_iso(cell: &str, has_zone: bool) -> Option<NaiveDateTime> {
     let mut text = cell.replace(',', ".");
@@ -121,14 +130,14 @@ impl Number {
         };
         let (whole, decimals) = mantissa.split_once(mark.character()).unwrap_or((mantissa, ""));
         let whole = if whole.bytes().all(|byte| byte.is_ascii_digit()) { whole } else { &ungroup(whole)? };
-        let digits = || whole.bytes().chain(decimals.bytes());
-        let is_number = (1..=DIGITS_MAX).contains(&digits().count())
-            && digits().all(|byte| byte.is_ascii_digit())
-            && (-EXPONENT_MAX..=EXPONENT_MAX).contains(&power);
-        is_number.then(|| Self {
-            digits: digits().fold(0, |sum, byte| sum * 10 + i128::from(byte - b'0')),
-            exponent: power - decimals.len() as i32,
-        })
+        if !(1..=DIGITS_MAX).contains(&(whole.len() + decimals.len())) || power.unsigned_abs() > EXPONENT_MAX {
+            return None;
+        }
+        let mut digits = 0;
+        for byte in whole.bytes().chain(decimals.bytes()) {
+            digits = digits * 10 + i128::from(char::from(byte).to_digit(10)?);
+        }
+        Some(Self { digits, exponent: power - decimals.len() as i32 })
     }
 
     /// Converts the number from this unit to nanoseconds. Further digits are truncated.
@@ -142,6 +151,16 @@ impl Number {
     /// Whether digits before the decimal point are missing: spreadsheets show a time as `1.72E+12`.
     pub(super) fn is_rounded(self) -> bool {
         self.exponent > 0 && (1..ROUNDED_BELOW).contains(&self.digits)
+    }
+
+    /// Returns the place value of the last digit that is not 0, up to a second in nanoseconds.
+    pub(super) fn resolution(self) -> f64 {
+        let Self { mut digits, mut exponent } = self;
+        while digits % 10 == 0 && exponent < 9 {
+            digits /= 10;
+            exponent += 1;
+        }
+        10_f64.powi(exponent)
     }
 
     pub(super) fn value(self) -> f64 {
@@ -158,7 +177,7 @@ pub(super) enum Unit {
 }
 
 impl Unit {
-    pub(super) const ALL: [Self; 4] = [Self::Milliseconds, Self::Seconds, Self::Microseconds, Self::Nanoseconds];
+    pub(super) const ALL: [Self; 4] = [Self::Seconds, Self::Milliseconds, Self::Microseconds, Self::Nanoseconds];
 
     /// Returns the unit in nanoseconds as a power of ten, its suffix in column names, and its name.
     fn parts(self) -> (i32, &'static str, &'static str) {

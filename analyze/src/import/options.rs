@@ -5,9 +5,9 @@ use run_folder::Label;
 use run_folder::spec::Target;
 use run_folder::units::{self, Unit};
 
-use super::columns::ColumnMeaning;
 use super::fault::FaultEnd;
 use super::fault_names::{self, Fault};
+use super::header::ColumnMeaning;
 use super::number::DecimalMark;
 
 #[derive(Debug, Clone, Default, Args)]

@@ -5,11 +5,12 @@ use std::path::Path;
 use run_folder::operation::Kind;
 
 use super::consistency::Texts;
+use super::header::Anchor;
 use super::lines::name;
-use super::log_format::Conventions;
 use super::logs::{self, Log};
 use super::number::{NS_MAX, Unit};
 use super::operations::Request;
+use super::reading::Conventions;
 use super::source::Source;
 use super::{Options, gaps};
 use crate::{Error, Result};
@@ -37,8 +38,9 @@ pub(super) fn read(
     let metadata = &texts.metadata;
     let is_slow_leader_script = metadata.is_of_script() && metadata.get("follower").is_none();
     let is_in_ms = metadata.is_of_script() || metadata.is_recorded() || source.file("latency.log").is_none();
+    let anchor = if is_slow_leader_script { Anchor::Start } else { Anchor::End };
     let conventions = Conventions {
-        is_end: metadata.is_of_script().then_some(!is_slow_leader_script),
+        anchor: (metadata.is_of_script() || metadata.is_recorded()).then_some(anchor),
         latency_unit: is_in_ms.then_some(Unit::Milliseconds),
         has_script_name: name(path).to_ascii_lowercase().starts_with("latency"),
     };

@@ -44,6 +44,17 @@ impl StatusColumn {
         names.into_iter().find(|(_, names)| is_among(name, names)).map(|(column, _)| column)
     }
 
+    /// Returns its meaning for `--column`.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Status => "status",
+            Self::Success => "success",
+            Self::Failed => "failed",
+            Self::ExitCode => "exit_code",
+            Self::Error => "error",
+        }
+    }
+
     /// Returns whether a cell reports a failure, or else what it should hold.
     pub(super) fn is_failure(self, cell: &str) -> Result<bool, &'static str> {
         let word = snake_case(cell);
@@ -51,7 +62,8 @@ impl StatusColumn {
         match (self, cell.strip_suffix(".0").unwrap_or(cell).parse::<i64>()) {
             (Self::Error | Self::ExitCode, Ok(code)) => Ok(code != 0),
             (Self::Error, _) => Ok(!(cell.is_empty() || cell == "-" || is_among(&word, NO_ERROR))),
-            (Self::Success, Ok(flag @ (0 | 1))) => Ok(flag == 0),
+            // curl and vegeta write the HTTP status 0 if no response came.
+            (Self::Success, Ok(code @ (0 | 1 | 200..300 | 400..600))) => Ok(code == 0 || code >= 400),
             (Self::Failed, _) if is_among(&word, "0 0_0 false no") => Ok(false),
             (Self::Failed, _) if is_among(&word, "1 1_0 true yes") => Ok(true),
             (Self::Failed, _) => Err("write true or false in that column"),
@@ -69,6 +81,16 @@ pub(super) fn check_ignored(cell: &str) -> Result<(), &'static str> {
     let is_failure =
         ["error", "fail", "failed", "failure", "timeout"].iter().any(|word| cell.eq_ignore_ascii_case(word));
     if is_failure { Err("use --column to call it status if it says which requests failed") } else { Ok(()) }
+}
+
+/// Whether a cell could be an error message, such as `connection refused`.
+pub(super) fn mentions_failure(cell: &str) -> bool {
+    snake_case(cell).split('_').any(|part| is_among(part, FAILURE))
+}
+
+/// Whether a cell names a failure, as `timeout` and `READ-FAILED` do.
+pub(super) fn names_failure(cell: &str) -> bool {
+    check_ignored(cell).is_err() || parse_kind(cell).is_ok_and(|(_, has_failed)| has_failed)
 }
 
 /// Returns the kind of a request, and whether its name reports a failure, as YCSB's `UPDATE-FAILED` does.

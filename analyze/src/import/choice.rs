@@ -1,0 +1,262 @@
+//! Chooses the reading of a latency log that fits its rows, or offers those that fit, each with its command.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use super::header::{Anchor, Column, ColumnMeaning, Role};
+use super::layout::shortened;
+use super::lines::Line;
+use super::number::{Unit, is_number};
+use super::reading::{self, Conventions, Measure, Reading, has_times_of_day, keep_best};
+use super::rules::{self, CLIENTS_MAX};
+use super::survey::Profile;
+use super::table::Table;
+use super::words::StatusColumn;
+
+/// Starts and ends agree if they place each request within this time of each other, counted from the first request.
+/// The edges of an imported fault are no more exact.
+const TOLERANCE_S: f64 = 0.5;
+/// Each reading is tested against all rows, so their number limits the time that an import takes.
+const READINGS_MAX: usize = 100;
+const COLUMNS_HINT: &str = "say what the columns hold, as in --column 1=end_ms --column 2=latency_ms --column 3=status";
+const NEEDS_HINT: &str = "hint: a log needs a row for each request, with its latency or with its start and end";
+
+/// A meaning for a column that may tell failures from successes; `None` to ignore it.
+type StatusChoice<'a> = (&'a Profile<'a>, Option<StatusColumn>);
+
+#[derive(Debug)]
+pub(super) struct Choice<'a> {
+    pub(super) reading: Reading<'a>,
+    /// A status that only its cells identify.
+    pub(super) status: Option<&'a Column>,
+    /// The first rule that confirms the reading, as an index of [`rules::SIGNS_OF_STARTS`].
+    pub(super) evidence: Option<usize>,
+    pub(super) has_script_form: bool,
+}
+
+/// Returns the reading to import, or the message that refuses the log.
+pub(super) fn choose<'a>(
+    table: &Table,
+    profiles: &'a [Profile<'a>],
+    conventions: Conventions,
+    command: &str,
+) -> Result<Choice<'a>, String> {
+    let readings = reading::list(profiles, table.layout.has_header(), conventions)?;
+    check_is_log(&readings, profiles, &table.layout.first)?;
+    if readings[0].time.as_ref().is_some_and(|time| time.series.count == 0) {
+        // The parser says what is wrong with the timestamps.
+        return Ok(Choice::new(readings[0].clone(), None));
+    }
+    let is_bare = !table.layout.has_header() && table.columns.len() <= 2;
+    let is_script_log = is_bare && conventions.has_script_name;
+    let mut choices = weigh_evidence(readings);
+    keep_best(&mut choices, |choice| Reverse(rules::doubts(&choice.reading, is_script_log).len()));
+    for choice in &mut choices {
+        choice.has_script_form = is_bare && has_script_form(&choice.reading, is_script_log);
+    }
+    if choices.iter().all(|choice| choice.reading.latency.unit != Unit::Seconds || is_whole(&choice.reading.latency)) {
+        keep_best(&mut choices, |choice| choice.has_script_form);
+    }
+    // Ends are listed first, and are the usual reading.
+    choices.dedup_by(|later, first| later.reading.has_same_measures(&first.reading) && anchors_agree(&first.reading));
+
+    let mut statuses = status_choices(profiles, Profile::has_outcomes);
+    if statuses.is_empty() {
+        check_no_failures_are_ignored(profiles)?;
+    }
+    if statuses.is_empty() && (choices.len() > 1 || choices[0].reading.is_guess || !table.layout.has_header()) {
+        statuses = status_choices(profiles, Profile::has_flags);
+    }
+    let doubt = rules::doubts(&choices[0].reading, is_script_log).pop();
+    let is_sure = choices[0].evidence.is_some() || (doubt.is_none() && !choices[0].reading.is_guess);
+    let is_status_clear = match statuses[..] {
+        // Numbers such as 200 and 500 could also be sizes.
+        [(profile, Some(StatusColumn::Status))] => !profile.words.keys().all(|word| is_number(word)),
+        _ => statuses.is_empty(),
+    };
+    if choices.len() == 1 && is_sure && is_status_clear && !table.may_have_decimals {
+        return Ok(Choice { status: statuses.first().map(|(profile, _)| profile.column), ..choices.remove(0) });
+    }
+
+    let mut text = match (choices.len() * statuses.len().max(1), doubt) {
+        (1, Some(doubt)) => format!("only this reading is possible, but {doubt}; if it is right, run its command:"),
+        (1, None) => {
+            "this reading fits the rows, but they do not prove it; if it is right, run its command:".to_owned()
+        }
+        (count, _) => format!("{count} readings fit the rows; run the command of the right one:"),
+    };
+    for Choice { reading, .. } in &choices {
+        for position in 0..statuses.len().max(1) {
+            let status = statuses.get(position);
+            let options = options(reading, status, table, profiles);
+            let options: Vec<String> = options.iter().map(ColumnMeaning::to_string).collect();
+            text += &format!("\n  {}:\n    {command} {}", describe(reading, status), options.join(" "));
+        }
+    }
+    if !statuses.is_empty() || choices.iter().any(|choice| choice.reading.is_guess) {
+        let decimals = if table.may_have_decimals { ", or use --decimal comma" } else { "" };
+        text += &format!("\nhint: otherwise {COLUMNS_HINT}{decimals}");
+    }
+    Err(text)
+}
+
+/// Refuses a file that has no reading, too many, or a row for each interval.
+fn check_is_log(readings: &[Reading<'_>], profiles: &[Profile<'_>], first: &Line) -> Result<(), String> {
+    if readings.len() > READINGS_MAX {
+        return Err(format!("too many columns could have the latencies\nhint: {COLUMNS_HINT}"));
+    }
+    let summary = profiles.iter().find(|profile| match profile.column.role {
+        Role::Rate => readings.iter().all(|reading| {
+            let has_fewer_rows = reading.rate().is_some_and(|rate| rate < 1.1 && profile.series.median > 2.0);
+            reading.latency.column.role == Role::Unknown || (has_fewer_rows && !reading.latency.column.is_stated)
+        }),
+        Role::Average => readings.iter().all(|reading| reading.latency.column.role == Role::Unknown),
+        _ => false,
+    });
+    let problem = match summary {
+        Some(summary) => format!("the column {:?} suggests that its rows are not single requests", summary.column.name),
+        None if readings.is_empty() => format!(
+            "line {} is not a recognized header, or no column fits as a latency: {:?}",
+            first.number,
+            shortened(&first.text)
+        ),
+        None => return Ok(()),
+    };
+    Err(format!("{problem}\n{NEEDS_HINT}; if this one has that, name the columns with --column"))
+}
+
+/// Refuses a log whose only sign of failures is in a column that no status fits.
+fn check_no_failures_are_ignored(profiles: &[Profile<'_>]) -> Result<(), String> {
+    let has_status = profiles.iter().any(|profile| matches!(profile.column.role, Role::Status(_)));
+    match profiles.iter().find(|profile| profile.column.role == Role::Unknown && profile.has_outcomes()) {
+        Some(Profile { column, .. }) if !has_status => Err(format!(
+            "the column {:?} seems to say which requests failed, but has unknown words\n\
+             hint: write ok or failed in that column, or name its meaning with --column",
+            column.name
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Drops each reading that leaves twice as much of a pattern unexplained as a rival does.
+fn weigh_evidence(readings: Vec<Reading<'_>>) -> Vec<Choice<'_>> {
+    let is_settled = matches!(&readings[..], [only] if !only.is_guess);
+    let misfits: Vec<[f64; 4]> =
+        readings.iter().map(|reading| if is_settled { [1.0; 4] } else { rules::misfits(reading) }).collect();
+    let mut choices = Vec::new();
+    for (reading, own) in readings.iter().zip(&misfits) {
+        // Of two named latencies, one may include a wait that the timestamps do not show.
+        let column = reading.latency.column;
+        let mut rivals = readings.iter().zip(&misfits).filter(|(rival, _)| {
+            let may_replace = column.role != Role::Latency && rules::doubts(rival, false).is_empty();
+            may_replace || rival.latency.column.index == column.index
+        });
+        if !rivals.any(|(_, other)| own.iter().zip(other).any(|(own, other)| *own > 2.0 * other)) {
+            choices.push(Choice::new(reading.clone(), own.iter().position(|misfit| *misfit < 0.5)));
+        }
+    }
+    // Rules that contradict each other decide nothing.
+    if choices.is_empty() { readings.into_iter().map(|reading| Choice::new(reading, None)).collect() } else { choices }
+}
+
+impl<'a> Choice<'a> {
+    fn new(reading: Reading<'a>, evidence: Option<usize>) -> Self {
+        Self { reading, status: None, evidence, has_script_form: false }
+    }
+}
+
+fn is_whole(measure: &Measure<'_>) -> bool {
+    measure.series.resolution >= 1.0
+}
+
+/// Whether a log without a header is read as the older scripts write it, in milliseconds.
+fn has_script_form(reading: &Reading<'_>, is_script_log: bool) -> bool {
+    let has_script_clock = reading.time.as_ref().is_none_or(|time| {
+        let counts_from_start = is_whole(time) && reading.rate().is_none_or(|rate| (2.0..200.0).contains(&rate));
+        time.unit == Unit::Milliseconds && (time.series.epoch_unit().is_some() || (is_script_log && counts_from_start))
+    });
+    let is_ordinary = reading.median_s() < 1.0 || (is_script_log && is_whole(&reading.latency));
+    let has_few_clients = reading.rate().unwrap_or(0.0) * reading.median_s() < CLIENTS_MAX;
+    !reading.is_guess
+        && reading.latency.unit == Unit::Milliseconds
+        && has_script_clock
+        && is_ordinary
+        && has_few_clients
+}
+
+fn anchors_agree(reading: &Reading<'_>) -> bool {
+    let series = &reading.latency.series;
+    let min = series.values.iter().copied().fold(series.low, f64::min);
+    (series.max - min) * reading.latency.unit.seconds() <= TOLERANCE_S
+}
+
+/// Returns the meanings that fit a status with unknown words, or else the columns that `may_be_status`.
+fn status_choices<'a>(profiles: &'a [Profile<'a>], may_be_status: fn(&Profile<'a>) -> bool) -> Vec<StatusChoice<'a>> {
+    let named: Vec<_> = profiles.iter().filter(|profile| matches!(profile.column.role, Role::Status(_))).collect();
+    let suspects = profiles.iter().filter(|profile| match profile.column.role {
+        Role::Status(status) => named.len() == 1 && profile.count_failures(status).is_none(),
+        Role::Unknown => named.is_empty() && may_be_status(profile),
+        _ => false,
+    });
+    let mut choices = Vec::new();
+    let are_all_clients = suspects.clone().all(|profile| profile.has_flags() && profile.alternates());
+    for profile in suspects {
+        choices.extend(profile.status_types().into_iter().map(|status| (profile, Some(status))));
+        if profile.column.role == Role::Unknown && are_all_clients {
+            choices.push((profile, None));
+        }
+    }
+    choices
+}
+
+/// Returns the options that leave only this reading.
+fn options(
+    reading: &Reading<'_>,
+    status: Option<&StatusChoice<'_>>,
+    table: &Table,
+    profiles: &[Profile<'_>],
+) -> Vec<ColumnMeaning> {
+    let mut options = Vec::new();
+    for profile in profiles {
+        let column = profile.column;
+        let is_rival = column.is_stated && (column.is_time() || column.role == Role::Latency);
+        let is_clock = profile.series.is_clock() || profile.has_distinct_numbers() || has_times_of_day(profile);
+        if let Some(time) = reading.time.as_ref().filter(|time| time.column.index == column.index) {
+            let is_open = !matches!(column.role, Role::Time(Some(_)));
+            let role = match reading.anchor {
+                _ if is_open && !reading.is_difference && anchors_agree(reading) => "time",
+                Anchor::Start => "start",
+                Anchor::End => "end",
+            };
+            options.push(column.option(&format!("{role}_{}", time.unit.symbol())));
+        } else if column.index == reading.latency.column.index {
+            let role = if reading.is_difference { "end" } else { "latency" };
+            options.push(column.option(&format!("{role}_{}", reading.latency.unit.symbol())));
+        } else if let Some((_, status)) = status.filter(|(other, _)| other.column.index == column.index) {
+            options.push(column.option(status.map_or("unused", StatusColumn::name)));
+        } else if is_rival || table.may_have_decimals || (reading.time.is_none() && is_clock) {
+            options.push(column.option("unused"));
+        }
+    }
+    options
+}
+
+/// Says what a reading would mean.
+fn describe(reading: &Reading<'_>, status: Option<&StatusChoice<'_>>) -> String {
+    let max_s = reading.latency.series.max * reading.latency.unit.seconds();
+    let [median, max] = [reading.median_s(), max_s].map(|s| Duration::try_from_secs_f64(s).unwrap_or(Duration::MAX));
+    let points = rules::points(reading);
+    let first_s = points.iter().map(|point| point.start).fold(f64::INFINITY, f64::min);
+    let mut text = format!("median {median:.1?}, slowest {max:.1?}");
+    text += &match points.iter().max_by(|one, other| one.latency.total_cmp(&other.latency)) {
+        Some(slowest) => format!(" (sent at {:.1}s)", slowest.start - first_s),
+        None => ", no timestamps".to_owned(),
+    };
+    if let Some(rate) = reading.rate() {
+        text += &format!(", {rate:.*} requests a second", if rate < 0.5 { 4 } else { 1 });
+    }
+    if let Some(failures) = status.and_then(|(profile, status)| profile.count_failures((*status)?)) {
+        text += &format!(", {failures} failed");
+    }
+    text
+}

@@ -1,0 +1,322 @@
+//! Lists the readings of a latency log that its header and the options allow.
+
+use std::ops::Range;
+use std::rc::Rc;
+
+use super::header::{Anchor, Column, Role};
+use super::number::Unit;
+use super::survey::{Profile, ROWS_MIN, Series};
+
+/// Medians in seconds: no response comes over a network in less time, and no client waits longer.
+const POSSIBLE_LATENCY_S: Range<f64> = 20e-6..600.0;
+/// From a probe that runs every ten minutes.
+const POSSIBLE_OPS_PER_S: Range<f64> = 1.0 / 601.0..1e6;
+/// Limit on the unnamed columns that are tried in pairs, as starts and ends.
+const CLOCKS_MAX: usize = 4;
+/// A loop in a shell starts a program for each operation, and reaches some hundred per second.
+pub(super) const SHELL_OPS_PER_S_MAX: f64 = 5000.0;
+
+/// What other files, or the log's name, say about it. Its header takes precedence.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Conventions {
+    pub(super) anchor: Option<Anchor>,
+    pub(super) latency_unit: Option<Unit>,
+    pub(super) has_script_name: bool,
+}
+
+/// A column of times or latencies, in one unit.
+#[derive(Debug, Clone)]
+pub(super) struct Measure<'a> {
+    pub(super) column: &'a Column,
+    pub(super) series: Rc<Series>,
+    pub(super) unit: Unit,
+    /// Whether nothing but the size of its numbers gives the unit.
+    pub(super) is_inferred: bool,
+}
+
+impl Measure<'_> {
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        self.column.index == other.column.index && self.unit == other.unit
+    }
+}
+
+/// Which column has which role and unit, and whether times are starts or ends.
+#[derive(Debug, Clone)]
+pub(super) struct Reading<'a> {
+    pub(super) time: Option<Measure<'a>>,
+    pub(super) anchor: Anchor,
+    /// With `is_difference`, its column has the ends, and its series their distance from the starts.
+    pub(super) latency: Measure<'a>,
+    pub(super) is_difference: bool,
+    /// Whether it gives a column a role that no name, option or form of the older scripts gives it.
+    pub(super) is_guess: bool,
+}
+
+impl<'a> Reading<'a> {
+    /// Returns `None` unless the distance between the two columns could be a latency.
+    fn from_span(start: &Measure<'a>, end: Measure<'a>) -> Option<Self> {
+        if start.unit != end.unit && start.is_inferred && end.is_inferred {
+            return None;
+        }
+        let scale = start.unit.seconds() / end.unit.seconds();
+        let values = start.series.values.iter().zip(&end.series.values).map(|(start, end)| end - start * scale);
+        let series =
+            Series { values: values.collect(), resolution: end.series.resolution, ..Series::default() }.summarize();
+        let is_guess = [start, &end].iter().any(|measure| !matches!(measure.column.role, Role::Time(Some(_))));
+        let is_latency = series.low >= 0.0 && !(is_guess && only_counts_up(&series));
+        let latency = Measure { series: Rc::new(series), is_inferred: false, ..end };
+        let reading = Self { time: Some(start.clone()), anchor: Anchor::Start, latency, is_difference: true, is_guess };
+        (is_latency && reading.median_s() < POSSIBLE_LATENCY_S.end).then_some(reading)
+    }
+
+    pub(super) fn median_s(&self) -> f64 {
+        self.latency.series.median * self.latency.unit.seconds()
+    }
+
+    pub(super) fn rate(&self) -> Option<f64> {
+        self.time.as_ref().and_then(|time| time.series.rate(time.unit))
+    }
+
+    /// Whether they differ at most in the anchor.
+    pub(super) fn has_same_measures(&self, other: &Self) -> bool {
+        let times = self.time.as_ref().zip(other.time.as_ref());
+        self.latency.is_same(&other.latency)
+            && times.map_or(self.time.is_none() && other.time.is_none(), |(one, other)| one.is_same(other))
+    }
+}
+
+/// Returns the readings in which the latencies and the rate are possible.
+pub(super) fn list<'a>(
+    profiles: &[Profile<'a>],
+    has_header: bool,
+    conventions: Conventions,
+) -> Result<Vec<Reading<'a>>, String> {
+    let times = time_columns(profiles, has_header);
+    let latencies = latency_columns(profiles, has_header);
+    let mut readings = Vec::new();
+    for latency in latencies {
+        let is_guess = latency.column.role != Role::Latency || may_be_clock(latency);
+        let mut clocks = times.clone();
+        clocks.retain(|time| time.column.index != latency.column.index);
+        let is_sure = clocks.iter().any(|time| is_sure_time(time, has_header));
+        for measure in latency_measures(latency, conventions) {
+            let untimed =
+                Reading { time: None, anchor: Anchor::Start, latency: measure, is_difference: false, is_guess };
+            for clock in &clocks {
+                for time in time_measures(clock, has_header)? {
+                    let reading = Reading { time: Some(time), is_guess: is_guess || !is_sure, ..untimed.clone() };
+                    readings.extend(anchors(clock, conventions).map(|anchor| Reading { anchor, ..reading.clone() }));
+                }
+            }
+            if !is_sure && clocks.iter().all(|time| time.series.epoch_unit().is_none()) {
+                let may_have_times = !clocks.is_empty() || profiles.iter().any(has_times_of_day);
+                readings.push(Reading { is_guess: is_guess || may_have_times, ..untimed });
+            }
+        }
+    }
+    Ok(compare_with_differences(readings, differences(profiles, has_header)?, has_header, profiles.len()))
+}
+
+/// Prefers a column that repeats the time from start to end, and else takes that time if no column is named a latency.
+fn compare_with_differences<'a>(
+    mut readings: Vec<Reading<'a>>,
+    differences: Vec<Reading<'a>>,
+    has_header: bool,
+    columns: usize,
+) -> Vec<Reading<'a>> {
+    let is_named = readings
+        .iter()
+        .map(|reading| reading.latency.column)
+        .any(|column| column.role == Role::Latency && (has_header || column.is_stated));
+    let mut similar = readings.clone();
+    similar.retain(|reading| differences.iter().any(|difference| repeats(reading, difference, 1.0)));
+    let mut certain = similar.clone();
+    certain.retain(|reading| {
+        // The older form `start,end,latency` has one unit.
+        let has_one_unit = reading.time.as_ref().is_some_and(|time| time.unit == reading.latency.unit);
+        let has_older_form = !has_header && columns == 3 && has_one_unit;
+        is_named || has_older_form || differences.iter().any(|difference| repeats(reading, difference, 0.0))
+    });
+    if !certain.is_empty() {
+        return certain.into_iter().map(|reading| Reading { is_guess: false, ..reading }).collect();
+    }
+    if !is_named {
+        if differences.iter().any(|difference| !difference.is_guess) {
+            readings = similar;
+        }
+        readings.extend(differences);
+    }
+    readings
+}
+
+/// Returns the named columns that have times, ends before starts; or else those that could have any.
+fn time_columns<'a, 'b>(profiles: &'b [Profile<'a>], has_header: bool) -> Vec<&'b Profile<'a>> {
+    if may_be_swapped(profiles, has_header) {
+        return profiles.iter().filter(|profile| profile.series.low < profile.series.max).collect();
+    }
+    let mut times: Vec<_> = profiles.iter().filter(|profile| profile.column.is_time()).collect();
+    keep_best(&mut times, |time| (time.column.is_stated, time.series.is_clock()));
+    keep_best(&mut times, |time| if let Role::Time(anchor) = time.column.role { anchor } else { None });
+    if times.iter().all(|time| !time.column.is_stated && !time.series.is_clock()) {
+        let mut others: Vec<_> = profiles.iter().filter(|profile| could_have_times(profile, has_header)).collect();
+        keep_best(&mut others, |time| (time.series.epoch_unit().is_some(), !time.series.has_row_numbers()));
+        // A long stall can leave most lines out of order.
+        if others.iter().all(|time| time.series.has_row_numbers() || !only_counts_up(&time.series)) {
+            others
+                .extend(profiles.iter().filter(|profile| profile.has_distinct_numbers() && !profile.series.is_clock()));
+        }
+        if times.is_empty() || others.iter().any(|time| time.series.epoch_unit().is_some()) {
+            return others;
+        }
+    }
+    times
+}
+
+/// Whether two columns without a header lack the older scripts' form, which begins with a clock.
+fn may_be_swapped(profiles: &[Profile<'_>], has_header: bool) -> bool {
+    let [first, second] = profiles else { return false };
+    let is_open = !has_header && !first.column.is_stated && !second.column.is_stated;
+    is_open && first.column.is_time() && first.series.count >= ROWS_MIN && !only_counts_up(&first.series)
+}
+
+fn could_have_times(profile: &Profile<'_>, has_header: bool) -> bool {
+    let Profile { column, series, .. } = profile;
+    let is_open = column.role == Role::Unknown || column.stem == "elapsed" || !has_header;
+    // pandas saves its index without a name.
+    let is_index = has_header && column.name == "1" && series.has_row_numbers();
+    is_open && !column.is_stated && !is_index && series.is_clock()
+}
+
+fn is_sure_time(time: &Profile<'_>, has_header: bool) -> bool {
+    time.column.is_time() && (has_header || time.column.is_stated || !time.series.has_row_numbers())
+}
+
+/// Whether a column without a role has times in a format that cannot be read.
+pub(super) fn has_times_of_day(profile: &Profile<'_>) -> bool {
+    let cell = profile.words.keys().next_back().map_or("", String::as_str);
+    let has_time =
+        cell.as_bytes().windows(5).any(|text| matches!(text, [b'0'..=b'9', b':', b'0'..=b'5', _, b':' | b'.']));
+    profile.column.role == Role::Unknown && has_time
+}
+
+/// `elapsed` is also a name for the run's clock.
+fn may_be_clock(profile: &Profile<'_>) -> bool {
+    profile.column.stem == "elapsed" && !profile.column.is_stated && profile.series.counts_up
+}
+
+/// Returns the named columns that have latencies, or else those that could have any.
+fn latency_columns<'a, 'b>(profiles: &'b [Profile<'a>], has_header: bool) -> Vec<&'b Profile<'a>> {
+    if may_be_swapped(profiles, has_header) {
+        return profiles.iter().filter(|profile| !only_counts_up(&profile.series)).collect();
+    }
+    let mut named: Vec<_> = profiles.iter().filter(|profile| profile.column.role == Role::Latency).collect();
+    keep_best(&mut named, |latency| latency.column.is_stated);
+    if profiles.len() > 1 {
+        named.retain(|latency| {
+            latency.column.is_stated || (has_header && !may_be_clock(latency)) || !only_counts_up(&latency.series)
+        });
+    }
+    if !named.is_empty() {
+        return named;
+    }
+    let others = profiles.iter().filter(|profile| {
+        let Profile { column, series, .. } = profile;
+        let is_open = column.role == Role::Unknown || (column.role == Role::Time(None) && !column.is_stated);
+        let is_status = profile.has_outcomes() || profile.has_flags() || profile.words.keys().eq(["200"]);
+        is_open && !is_status && 2 * series.count > series.values.len() && series.max > 0.0 && !only_counts_up(series)
+    });
+    others.collect()
+}
+
+/// Whether a column is a clock or a counter.
+fn only_counts_up(series: &Series) -> bool {
+    series.epoch_unit().is_some() || (series.counts_up && series.count >= ROWS_MIN)
+}
+
+/// Keeps the items with the highest rank.
+pub(super) fn keep_best<T, R: Ord>(items: &mut Vec<T>, rank: impl Fn(&T) -> R) {
+    let best = items.iter().map(&rank).max();
+    items.retain(|item| Some(rank(item)) == best);
+}
+
+fn anchors(time: &Profile<'_>, conventions: Conventions) -> impl Iterator<Item = Anchor> {
+    let known = if let Role::Time(Some(anchor)) = time.column.role { Some(anchor) } else { conventions.anchor };
+    [Anchor::End, Anchor::Start].into_iter().filter(move |anchor| known.is_none_or(|known| known == *anchor))
+}
+
+/// Returns the column in its known unit, or else in each possible one, from the longest.
+fn measures<'a>(profile: &Profile<'a>, known: Option<Unit>, is_possible: impl Fn(Unit) -> bool) -> Vec<Measure<'a>> {
+    let Profile { column, series, .. } = profile;
+    let is_settled = series.has_units || column.is_unit_stated || series.max == 0.0;
+    let known = if is_settled { Some(column.base_unit()) } else { known };
+    let units = Unit::ALL.into_iter().filter(|unit| known.map_or_else(|| is_possible(*unit), |known| known == *unit));
+    units.map(|unit| Measure { column, series: Rc::clone(series), unit, is_inferred: known.is_none() }).collect()
+}
+
+/// The header's unit counts unless it is impossible.
+fn latency_measures<'a>(latency: &Profile<'a>, conventions: Conventions) -> Vec<Measure<'a>> {
+    let median = latency.series.median;
+    let named = latency.column.unit.or(conventions.latency_unit);
+    let known = named.filter(|unit| POSSIBLE_LATENCY_S.contains(&(median * unit.seconds())));
+    measures(latency, known, |unit| POSSIBLE_LATENCY_S.contains(&(median * unit.seconds())))
+}
+
+fn time_measures<'a>(time: &Profile<'a>, has_header: bool) -> Result<Vec<Measure<'a>>, String> {
+    let Profile { column, series, .. } = time;
+    if series.count >= ROWS_MIN && series.low == series.max && !series.has_units && !column.is_unit_stated {
+        return Err(format!(
+            "every line has the same timestamp ({}), probably because of an overflow in the program that wrote the file",
+            series.max
+        ));
+    }
+    let epoch = series.epoch_unit();
+    let known = column.unit.filter(|named| {
+        epoch.is_none_or(|unit| unit == *named) || series.rate(*named).is_none_or(|rate| rate <= SHELL_OPS_PER_S_MAX)
+    });
+    // A clock that began at boot may look like an epoch time in a longer unit.
+    let epoch = epoch.filter(|unit| series.rate(*unit).is_none_or(|rate| rate >= POSSIBLE_OPS_PER_S.start));
+    let only = epoch.or((!has_header && series.has_row_numbers()).then_some(Unit::Seconds));
+    Ok(measures(time, known, |unit| match only {
+        Some(only) => unit == only,
+        None => series.rate(unit).is_none_or(|rate| POSSIBLE_OPS_PER_S.contains(&rate)),
+    }))
+}
+
+/// Returns the readings in which the latency is the time between two columns.
+fn differences<'a>(profiles: &[Profile<'a>], has_header: bool) -> Result<Vec<Reading<'a>>, String> {
+    let [starts, ends] = [Anchor::Start, Anchor::End].map(|anchor| {
+        let mut clocks: Vec<_> =
+            profiles.iter().filter(|profile| profile.column.role == Role::Time(Some(anchor))).collect();
+        if clocks.is_empty() {
+            clocks.extend(profiles.iter().filter(|profile| could_have_times(profile, has_header)).take(CLOCKS_MAX));
+        }
+        keep_best(&mut clocks, |clock| (clock.column.is_stated, !clock.series.has_row_numbers()));
+        clocks
+    });
+    let mut readings = Vec::new();
+    for start in starts {
+        for end in ends.iter().filter(|end| end.column.index != start.column.index) {
+            for time in time_measures(start, has_header)? {
+                readings.extend(
+                    time_measures(end, has_header)?.into_iter().filter_map(|end| Reading::from_span(&time, end)),
+                );
+            }
+        }
+    }
+    Ok(readings)
+}
+
+/// Whether a reading's latencies are the times from start to end, within a tenth and some `ticks` of the clock,
+/// in nine of ten rows.
+fn repeats(reading: &Reading<'_>, difference: &Reading<'_>, ticks: f64) -> bool {
+    let Measure { series, unit, .. } = &difference.latency;
+    let has_same_ends = reading.time.as_ref().is_some_and(|time| time.is_same(&difference.latency));
+    if !has_same_ends || reading.anchor != Anchor::End {
+        return false;
+    }
+    let scale = reading.latency.unit.seconds() / unit.seconds();
+    let pairs = reading.latency.series.values.iter().zip(&series.values);
+    let equal =
+        pairs.filter(|(latency, span)| (*latency * scale - *span).abs() <= ticks * series.resolution + *span / 10.0);
+    10 * equal.count() >= 9 * series.count
+}

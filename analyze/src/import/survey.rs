@@ -1,0 +1,213 @@
+//! Collects what each column of a latency log holds, over all rows.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::rc::Rc;
+
+use super::header::{Column, Role};
+use super::number::{DecimalMark, Time, Unit, is_number};
+use super::table::{RowError, Table};
+use super::words::{self, StatusColumn, is_among};
+use crate::{Error, Result};
+
+/// Fewer rows have no meaningful rate or trend.
+pub(super) const ROWS_MIN: usize = 20;
+/// Limit on the distinct cells that are kept of a column.
+const WORDS_MAX: usize = 100;
+
+/// The numbers of a column.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Series {
+    /// One for each row, in the column's unit, or else in milliseconds if cells have units; NaN for other cells.
+    pub(super) values: Vec<f64>,
+    pub(super) has_units: bool,
+    /// The power of ten of the last digit that any cell uses.
+    pub(super) resolution: f64,
+    pub(super) count: usize,
+    /// The range of the values without the outer hundredths, which may be stray.
+    pub(super) low: f64,
+    pub(super) high: f64,
+    /// The median of the values above 0, since whole milliseconds may be 0.
+    pub(super) median: f64,
+    pub(super) max: f64,
+    /// Whether it moves forward as a clock does, which concurrent requests log a little out of order.
+    pub(super) rises: bool,
+    /// Whether it rises throughout, unlike a latency that a fault raises.
+    pub(super) counts_up: bool,
+}
+
+impl Series {
+    fn add(&mut self, column: &Column, cell: &str, mark: DecimalMark) {
+        let time = if cell.starts_with(char::is_alphabetic) { None } else { Time::parse_timestamp(cell, mark) };
+        let Some(time) = time.filter(|time| !column.is_time() || !time.number.is_rounded()) else {
+            return self.values.push(f64::NAN);
+        };
+        let scale = time.unit.map_or(1.0, |unit| unit.seconds() / column.base_unit().seconds());
+        self.has_units |= time.unit.is_some();
+        self.resolution = self.resolution.min(time.number.resolution() * scale);
+        self.values.push(time.number.value() * scale);
+    }
+
+    pub(super) fn summarize(mut self) -> Self {
+        let mut valid: Vec<f64> = self.values.iter().copied().filter(|value| !value.is_nan()).collect();
+        self.count = valid.len();
+        if valid.is_empty() {
+            return self;
+        }
+        self.rises = share(&valid, self.count.div_ceil(2), f64::lt) >= 0.9;
+        let lag = self.count.div_ceil(ROWS_MIN);
+        self.counts_up = self.rises && share(&valid, lag, f64::le) >= 0.99 && share(&valid, lag, f64::lt) >= 0.5;
+        let stray = if self.count < ROWS_MIN { 0 } else { self.count.div_ceil(100) };
+        let zeros = valid.iter().filter(|value| **value == 0.0).count();
+        let last = self.count - 1;
+        [self.low, self.median, self.high, self.max] = [stray, zeros.midpoint(last).min(last), last - stray, last]
+            .map(|rank| *valid.select_nth_unstable_by(rank, f64::total_cmp).1);
+        self
+    }
+
+    /// Returns the requests a second if these are times in `unit`.
+    pub(super) fn rate(&self, unit: Unit) -> Option<f64> {
+        let steps = self.count.saturating_sub(1 + 2 * self.count.div_ceil(100));
+        (self.count >= ROWS_MIN).then(|| steps as f64 / ((self.high - self.low) * unit.seconds()))
+    }
+
+    /// Returns the unit in which these are times since the Unix epoch.
+    pub(super) fn epoch_unit(&self) -> Option<Unit> {
+        if self.count < ROWS_MIN || self.low > 0.98 * self.high { Unit::of_epoch(self.median) } else { None }
+    }
+
+    pub(super) fn is_clock(&self) -> bool {
+        self.count > 0 && (self.rises || self.epoch_unit().is_some())
+    }
+
+    pub(super) fn has_row_numbers(&self) -> bool {
+        self.count > 2
+            && [0.0, 1.0].contains(&self.values[0])
+            && self.values.windows(2).all(|pair| pair[1] == pair[0] + 1.0)
+    }
+}
+
+/// Returns the share of the values for which `holds` with the one `lag` rows later; 1 if there is no such pair.
+fn share(values: &[f64], lag: usize, holds: fn(&f64, &f64) -> bool) -> f64 {
+    let later = &values[lag..];
+    let misses = values.iter().zip(later).filter(|(earlier, later)| !holds(earlier, later)).count();
+    1.0 - misses as f64 / later.len().max(1) as f64
+}
+
+/// The contents of a column.
+#[derive(Debug)]
+pub(super) struct Profile<'a> {
+    pub(super) column: &'a Column,
+    pub(super) series: Rc<Series>,
+    /// How often each cell occurs, unless the column has times or latencies.
+    pub(super) words: BTreeMap<String, usize>,
+    /// How often a cell differs from the one above it.
+    changes: usize,
+    previous: String,
+}
+
+impl<'a> Profile<'a> {
+    fn new(column: &'a Column) -> Self {
+        Self { column, series: Rc::default(), words: BTreeMap::new(), changes: 0, previous: String::new() }
+    }
+
+    fn add_word(&mut self, cell: &str) {
+        if let Some(count) = self.words.get_mut(cell) {
+            *count += 1;
+        } else if self.words.len() < WORDS_MAX {
+            self.words.insert(cell.to_owned(), 1);
+        }
+        if cell != self.previous {
+            self.changes += 1;
+            cell.clone_into(&mut self.previous);
+        }
+    }
+
+    /// Returns the number of failures if the column is of this type; `None` if it cannot be.
+    pub(super) fn count_failures(&self, status: StatusColumn) -> Option<usize> {
+        self.words.iter().map(|(word, count)| Some(usize::from(status.is_failure(word).ok()?) * count)).sum()
+    }
+
+    fn has_word(&self, wanted: &str) -> bool {
+        self.words.keys().any(|word| is_among(&word.to_lowercase(), wanted))
+    }
+
+    /// Whether it has words or HTTP codes for successes or failures.
+    pub(super) fn has_outcomes(&self) -> bool {
+        let mut cells = self.words.keys();
+        let has_codes = self.has_word("200 503") && self.count_failures(StatusColumn::Success) > Some(0);
+        let has_errors = self.words.contains_key("") && cells.clone().any(|cell| words::mentions_failure(cell));
+        has_codes || has_errors || self.has_word("ok success") || cells.any(|cell| words::names_failure(cell))
+    }
+
+    /// Whether it has two truth values, or mostly 0 as exit codes do.
+    pub(super) fn has_flags(&self) -> bool {
+        let is_mostly_zero = self.words.get("0").is_some_and(|zeros| 2 * zeros > self.words.values().sum());
+        let is_boolean = self.words.keys().all(|word| is_among(&word.to_lowercase(), "0 1 false true no yes"));
+        (2..WORDS_MAX).contains(&self.words.len()) && (is_boolean || is_mostly_zero)
+    }
+
+    /// Whether most of its cells differ, as times do in any order.
+    pub(super) fn has_distinct_numbers(&self) -> bool {
+        self.series.count > 0 && 2 * self.words.len() > self.series.count.min(WORDS_MAX)
+    }
+
+    /// Whether its values take turns, as the numbers of two clients do.
+    pub(super) fn alternates(&self) -> bool {
+        3 * self.changes > self.words.values().sum()
+    }
+
+    /// Returns the types of status that fit all its cells.
+    pub(super) fn status_types(&self) -> Vec<StatusColumn> {
+        let has_numbers = self.words.keys().all(|word| is_number(word));
+        let fitting: &[StatusColumn] = if !self.has_flags() && self.count_failures(StatusColumn::Status).is_some() {
+            &[StatusColumn::Status]
+        } else if has_numbers && self.has_word("200") {
+            &[StatusColumn::Success]
+        } else if has_numbers && self.has_word("0 0.0 1 1.0") {
+            &[StatusColumn::ExitCode, StatusColumn::Success]
+        } else if self.has_flags() {
+            &[StatusColumn::Error, StatusColumn::Success]
+        } else if self.words.len() > 1 && self.has_word("0 ok success") != self.words.contains_key("") {
+            // One cell means a success, and all others name errors.
+            &[StatusColumn::Error]
+        } else {
+            &[]
+        };
+        fitting.iter().copied().filter(|status| self.count_failures(*status).is_some()).collect()
+    }
+}
+
+/// Reads all rows, and returns a profile for each column. Invalid rows are reported when the requests are parsed.
+pub(super) fn survey<'a>(table: &'a Table, path: &Path) -> Result<Vec<Profile<'a>>> {
+    let mut profiles: Vec<Profile<'_>> = table.columns.iter().map(Profile::new).collect();
+    let mut numbers = vec![Series { resolution: f64::INFINITY, ..Series::default() }; profiles.len()];
+    let time = table.columns.iter().find(|column| column.is_time());
+    let has_latency = table.columns.iter().any(|column| column.role == Role::Latency && column.stem != "elapsed");
+    let is_named = table.layout.has_header() && time.is_some() && has_latency;
+    let mut rows = table.layout.rows(path)?;
+    while let Some(row) = rows.next()? {
+        let cells = match table.align(&row) {
+            Ok(cells) if *cells != table.layout.names => cells,
+            Err(RowError::Ambiguous(problem)) if row.line.is_ended => {
+                return Err(Error::import(path, format!("line {} {problem}", row.line.number)));
+            }
+            _ => continue,
+        };
+        let is_complete = row.line.is_ended && time.is_none_or(|time| is_number(time.cell(&cells)));
+        for (profile, series) in profiles.iter_mut().zip(&mut numbers) {
+            let Column { role, index, .. } = *profile.column;
+            let cell = profile.column.cell(&cells);
+            if matches!(role, Role::Latency | Role::Time(_) | Role::Rate) || (role == Role::Unknown && !is_named) {
+                series.add(profile.column, cell, table.marks[index].unwrap_or(DecimalMark::Point));
+            }
+            if is_complete && matches!(role, Role::Status(_) | Role::Operation | Role::Unknown) {
+                profile.add_word(cell);
+            }
+        }
+    }
+    for (profile, series) in profiles.iter_mut().zip(numbers) {
+        profile.series = Rc::new(series.summarize());
+    }
+    Ok(profiles)
+}

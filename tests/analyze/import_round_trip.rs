@@ -1,0 +1,229 @@
+//! Writes simulated requests as logs in many forms. The import must return them, or offer a command that does.
+
+use std::fs;
+
+use end_to_end::recorded::Recorded;
+use end_to_end::{Workplace, run};
+use rand::seq::{IndexedRandom, SliceRandom};
+use rand::{RngExt, SeedableRng};
+use rand_xoshiro::Xoshiro256PlusPlus as Random;
+use run_folder::operation::Outcome;
+
+const EPOCH_US: i64 = 1_760_000_000_000_000;
+/// The manual's tolerance for starts that are read as ends.
+const TOLERANCE_US: i64 = 500_000;
+const UNITS: [&str; 4] = ["s", "ms", "us", "ns"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Request {
+    latency_us: i64,
+    has_failed: bool,
+    start_us: i64,
+}
+
+impl Request {
+    fn end_us(self) -> i64 {
+        self.start_us + self.latency_us
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Pacing {
+    Closed,
+    Fixed,
+    Poisson,
+}
+
+/// Returns each request with its client. Most runs stall late, for all clients or for the first one.
+fn simulate(random: &mut Random, has_failures: bool) -> Vec<(Request, i64)> {
+    let clients = 2_f64.powf(random.random_range(0.0..6.02)) as i64;
+    let pacing = *[Pacing::Closed, Pacing::Closed, Pacing::Fixed, Pacing::Poisson].choose(random).unwrap();
+    let usual_us = 10_f64.powf(random.random_range(3.0..5.5));
+    let tick_us = *[1, 1, 1000].choose(random).unwrap();
+    let noise: f64 = random.random_range(0.1..1.0);
+    let pause_us = usual_us * [0.0, 0.02, 0.2, 3.0].choose(random).unwrap();
+    let step_us = if pacing == Pacing::Closed { usual_us + pause_us } else { random.random_range(2e5..1e6) };
+    let length_us = step_us * 2_f64.powf(random.random_range(7.0..10.6)) / clients as f64;
+    let stall_from_us = length_us * random.random_range(0.7..0.95);
+    let stall_us = stall_from_us..stall_from_us + random.random_range(1e6..5e6);
+    let stalled_clients = *[0, 1, clients, clients].choose(random).unwrap();
+    let end_us = if stalled_clients == clients { length_us + stall_us.end - stall_us.start } else { length_us };
+    let mut requests = Vec::new();
+    for client in 0..clients {
+        let mut now_us = step_us * client as f64 / clients as f64;
+        while now_us < end_us {
+            let mut latency_us = usual_us * (noise * random.random_range(-1.0..1.0)).exp();
+            if client < stalled_clients && stall_us.contains(&now_us) {
+                latency_us += stall_us.end - now_us;
+            }
+            let [start, end] = [now_us, now_us + latency_us].map(|us| us as i64 / tick_us * tick_us);
+            let has_failed = has_failures && now_us > stall_from_us && random.random_bool(0.3);
+            requests.push((Request { latency_us: end - start, has_failed, start_us: start }, client));
+            now_us += match pacing {
+                Pacing::Closed => latency_us + pause_us * random.random_range(0.8..1.2),
+                Pacing::Fixed => step_us,
+                Pacing::Poisson => -step_us * random.random_range(1e-9..1.0_f64).ln(),
+            };
+        }
+    }
+    let is_ordered_by_end = random.random_bool(0.7);
+    requests.sort_by_key(|(request, _)| if is_ordered_by_end { request.end_us() } else { request.start_us });
+    requests
+}
+
+fn format_in(unit: &str, us: i64) -> String {
+    match unit {
+        "s" => format!("{}.{:06}", us / 1_000_000, us % 1_000_000),
+        "ms" if us % 1000 == 0 => (us / 1000).to_string(),
+        "ms" => format!("{}.{:03}", us / 1000, us % 1000),
+        "us" => us.to_string(),
+        _ => (us * 1000).to_string(),
+    }
+}
+
+struct Case {
+    text: String,
+    planted: Vec<Request>,
+    /// Parts of the true command: the unit of the times, and the meaning of the latency's column.
+    answers: [String; 2],
+    has_known_names: bool,
+}
+
+impl Case {
+    fn new(seed: u64) -> Self {
+        let random = &mut Random::seed_from_u64(seed);
+        let has_status = random.random_bool(0.3);
+        let requests = simulate(random, has_status);
+        let time_unit = *UNITS.choose(random).unwrap();
+        let latency_unit = if random.random_bool(0.5) { time_unit } else { *UNITS.choose(random).unwrap() };
+        let zero_us = if random.random_bool(0.8) { EPOCH_US } else { 0 };
+        let logs_starts = random.random_bool(0.5);
+        let logs_both = random.random_bool(0.1);
+        let with_units = [format!("time_{time_unit}"), format!("latency_{latency_unit}")];
+        let headers = [["", ""], ["t", "took"], ["timestamp", "latency"], [&with_units[0], &with_units[1]]];
+        let names = if logs_both { &[["", ""], ["start", "end"]][..] } else { &headers };
+        let [time_name, latency_name] = *names.choose(random).unwrap();
+
+        let mut columns = [vec![time_name.to_owned()], vec![latency_name.to_owned()]].to_vec();
+        let mut others = ["number", "bytes", "connection", "state"].map(|name| vec![name.to_owned()]);
+        let states = *[["ok", "failed"], ["200", "503"], ["0", "1"], ["ok", "NOT_LEADER"]].choose(random).unwrap();
+        for (row, (request, client)) in requests.iter().enumerate() {
+            let time_us = if logs_starts || logs_both { request.start_us } else { request.end_us() };
+            columns[0].push(format_in(time_unit, zero_us + time_us));
+            columns[1].push(if logs_both {
+                format_in(time_unit, zero_us + request.end_us())
+            } else {
+                format_in(latency_unit, request.latency_us)
+            });
+            others[0].push(row.to_string());
+            others[1].push(random.random_range(100..2000).to_string());
+            others[2].push(client.to_string());
+            others[3].push(states[usize::from(request.has_failed)].to_owned());
+        }
+        let [number, bytes, connection, mut state] = others;
+        if random.random_bool(0.4) {
+            for decoy in [number, bytes, connection] {
+                if random.random_bool(0.5) {
+                    columns.push(decoy);
+                }
+            }
+            if !logs_both {
+                columns.shuffle(random);
+            }
+        }
+        if has_status {
+            // Under another name, a column of 0 and 1 next to a named latency could be anything.
+            if states[0] == "0" || random.random_bool(0.5) {
+                "status".clone_into(&mut state[0]);
+            }
+            columns.push(state);
+        }
+        let rows = usize::from(time_name.is_empty())..=requests.len();
+        let lines = rows.map(|row| columns.iter().map(|cells| &*cells[row]).collect::<Vec<_>>().join(",") + "\n");
+        Self {
+            text: lines.collect(),
+            planted: requests.iter().map(|(request, _)| *request).collect(),
+            answers: [
+                format!("_{time_unit}"),
+                if logs_both { format!("=end_{time_unit}") } else { format!("=latency_{latency_unit}") },
+            ],
+            has_known_names: !["", "t"].contains(&time_name),
+        }
+    }
+
+    /// Removes the imported run, and returns whether it had the planted requests.
+    fn take_run(&self, place: &Workplace) -> bool {
+        let rows = Recorded::only_one_in(&place.results()).rows();
+        fs::remove_dir_all(place.results()).unwrap();
+        let imported = rows.iter().map(|row| {
+            let start_ns = row.start_ns.unwrap_or(row.end_ns);
+            let has_failed = row.outcome != Outcome::Ok;
+            Request { latency_us: (row.end_ns - start_ns) / 1000, has_failed, start_us: start_ns / 1000 }
+        });
+        let [imported, planted] = [imported.collect(), self.planted.clone()].map(normalize);
+        imported.len() == planted.len()
+            && imported.iter().zip(planted).all(|(one, other)| {
+                (one.start_us - other.start_us).abs() <= TOLERANCE_US
+                    && *one == Request { start_us: one.start_us, ..other }
+            })
+    }
+
+    /// Returns the number of offered commands, or why the import is wrong.
+    fn import(&self) -> Result<usize, String> {
+        let place = Workplace::new();
+        fs::write(place.path().join("own.csv"), &self.text).unwrap();
+        let first = run(&mut place.analyze("import own.csv --fault none"));
+        if first.code == Some(0) {
+            return if self.take_run(&place) { Ok(0) } else { Err(format!("other requests: {}", first.stderr)) };
+        }
+        let commands: Vec<_> = first.stderr.lines().filter_map(|line| line.strip_prefix("    analyze ")).collect();
+        for command in commands.iter().filter(|command| self.answers.iter().all(|answer| command.contains(answer))) {
+            let second = run(&mut place.analyze(command));
+            if second.code != Some(0) {
+                return Err(format!("`{command}` fails: {}", second.stderr));
+            } else if self.take_run(&place) {
+                return Ok(commands.len());
+            }
+        }
+        Err(format!("the true reading is not offered: {}", first.stderr))
+    }
+}
+
+fn normalize(mut requests: Vec<Request>) -> Vec<Request> {
+    let first_us = requests.iter().map(|request| request.start_us).min().unwrap();
+    for request in &mut requests {
+        request.start_us -= first_us;
+    }
+    requests.sort_unstable();
+    requests
+}
+
+/// `ROUND_TRIP_SEEDS=0..5000` runs other cases, and `--nocapture` shows how often the import asks.
+#[test]
+fn import_returns_or_offers_the_planted_requests() {
+    let seeds = std::env::var("ROUND_TRIP_SEEDS").unwrap_or_else(|_| "0..20".to_owned());
+    let (first, end) = seeds.split_once("..").expect("ROUND_TRIP_SEEDS is a range");
+    let mut failures = Vec::new();
+    // For each case that is right, whether its header has known names, and the number of offered commands.
+    let mut results = Vec::new();
+    for seed in first.parse().unwrap()..end.parse().unwrap() {
+        let case = Case::new(seed);
+        match case.import() {
+            Ok(commands) => results.push((case.has_known_names, commands)),
+            Err(problem) => {
+                let head: Vec<_> = case.text.lines().take(3).collect();
+                println!("seed {seed}, {:?}, {head:?}: {problem}", case.answers);
+                failures.push(seed);
+            }
+        }
+    }
+    for (has_known_names, group) in [(true, "known"), (false, "unknown or no")] {
+        let offers = results.iter().filter(|(known, _)| *known == has_known_names).map(|(_, commands)| *commands);
+        let asked = offers.clone().filter(|commands| *commands > 0).count();
+        let total = offers.clone().count();
+        println!("{group} names: asked in {asked} of {total} cases, with {} commands", offers.sum::<usize>());
+    }
+    assert!(failures.is_empty(), "wrong for the seeds {failures:?}");
+    let asked = results.iter().filter(|(_, commands)| *commands > 0).count();
+    assert!(3 * asked < 2 * results.len(), "asked in {asked} of {} cases", results.len());
+}
