@@ -148,7 +148,9 @@ fn weigh_evidence(readings: Vec<Reading<'_>>) -> Vec<Choice<'_>> {
         // Of two named latencies, one may include a wait that the timestamps do not show.
         let column = reading.latency.column;
         let mut rivals = readings.iter().zip(&misfits).filter(|(rival, _)| {
-            let may_replace = column.role != Role::Latency && rules::doubts(rival, false).is_empty();
+            // Swapped columns have other patterns to explain, so their misfits cannot be compared.
+            let is_swapped = rival.time.as_ref().is_some_and(|time| time.column.index == column.index);
+            let may_replace = column.role != Role::Latency && !is_swapped && rules::doubts(rival, false).is_empty();
             may_replace || rival.latency.column.index == column.index
         });
         if !rivals.any(|(_, other)| own.iter().zip(other).any(|(own, other)| *own > 2.0 * other)) {
