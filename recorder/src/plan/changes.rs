@@ -80,8 +80,7 @@ fn select_faults(file: &mut PlanFile, changes: &PlanChanges) -> Result<()> {
     for &kind in changes.fault.iter().unique() {
         let is_new = experiments_with_fault(file).all(|block| !block.fault_kinds().contains(&kind));
         if is_new && is_task(kind) {
-            let cause =
-                format!("{kind} is a maintenance task, which has no duration, unlike the faults of {}", file.name);
+            let cause = format!("{kind} is a task, which cannot have the timing of the faults in {}", file.name);
             return Err(UnclearChange::new(OptionError::invalid("--fault", cause), None));
         }
         if is_new
@@ -127,7 +126,7 @@ fn adapt_to_kind(block: &mut Block, old: FaultKind, new: FaultKind) {
 }
 
 fn is_task(kind: FaultKind) -> bool {
-    matches!(parse(kind, kinds::example(kind)), Ok(Some(effect)) if effect.is_maintenance() && !effect.is_burst())
+    matches!(parse(kind, kinds::example(kind)), Ok(Some(effect)) if effect.is_maintenance())
 }
 
 fn parse(kind: FaultKind, value: Option<&str>) -> std::result::Result<Option<Effect>, OptionError> {
