@@ -36,7 +36,16 @@ impl UnclearChange {
 type Result<T> = std::result::Result<T, UnclearChange>;
 
 /// Returns the plan with the changes.
-pub(crate) fn apply(mut file: PlanFile, changes: &PlanChanges) -> Result<PlanFile> {
+pub(crate) fn apply(file: PlanFile, changes: &PlanChanges) -> Result<PlanFile> {
+    let result = set_keys(file.clone(), changes);
+    // If the suggestion does not fit either, its problem is the one to solve first.
+    if let Err(UnclearChange { instead: Some(instead), .. }) = &result {
+        apply(file, instead)?;
+    }
+    result
+}
+
+fn set_keys(mut file: PlanFile, changes: &PlanChanges) -> Result<PlanFile> {
     let keys = ["fault", "value", "target", "attach", "pacing"];
     for key in keys.into_iter().chain(LOAD_KEYS).chain(NETWORK_KEYS) {
         move_into_blocks(&mut file, key);
@@ -78,6 +87,11 @@ fn select_faults(file: &mut PlanFile, changes: &PlanChanges) -> Result<()> {
     let first_kind = first_kind.ok_or_else(|| lacks_fault("--fault", file))?;
     let mut blocks = Vec::new();
     for &kind in changes.fault.iter().unique() {
+        if kind == FaultKind::None {
+            let error = OptionError::invalid("--fault", "a sweep adds its runs without a fault as baselines");
+            let fault = changes.fault.iter().copied().filter(|other| *other != kind).collect();
+            return Err(UnclearChange::new(error.value(kind), Some(PlanChanges { fault, ..changes.clone() })));
+        }
         let is_new = experiments_with_fault(file).all(|block| !block.fault_kinds().contains(&kind));
         if is_new && is_task(kind) {
             let cause = format!("{kind} is a task, which cannot have the timing of the faults in {}", file.name);
@@ -96,7 +110,7 @@ fn select_faults(file: &mut PlanFile, changes: &PlanChanges) -> Result<()> {
             let mut block = model.clone();
             block.set("fault", &[kind])?;
             if is_new {
-                adapt_to_kind(&mut block, model_kind, kind);
+                adapt_to_kind(&mut block, model_kind, kind)?;
             }
             blocks.push(block);
         }
@@ -109,7 +123,7 @@ fn select_faults(file: &mut PlanFile, changes: &PlanChanges) -> Result<()> {
 }
 
 /// Names a copied block after its new kind of fault, and removes the keys that only the old kind has.
-fn adapt_to_kind(block: &mut Block, old: FaultKind, new: FaultKind) {
+fn adapt_to_kind(block: &mut Block, old: FaultKind, new: FaultKind) -> Result<()> {
     let label = &mut block.label.text;
     if label.contains(&old.to_string()) {
         *label = label.replace(&old.to_string(), "{fault}");
@@ -120,9 +134,17 @@ fn adapt_to_kind(block: &mut Block, old: FaultKind, new: FaultKind) {
     if example.is_none() {
         block.remove("value");
     }
-    if !parse(new, example).is_ok_and(|effect| effect.is_some_and(Effect::is_on_packets)) {
-        NETWORK_KEYS.into_iter().for_each(|key| block.remove(key));
+    if parse(new, example).is_ok_and(|effect| effect.is_some_and(Effect::is_on_packets)) {
+        return Ok(());
     }
+    for key in NETWORK_KEYS {
+        if block.values(key).len() > 1 {
+            let cause = format!("the plan varies `{key}`, which only network faults have, and {new} is not one");
+            return Err(UnclearChange::new(OptionError::invalid("--fault", cause), None));
+        }
+        block.remove(key);
+    }
+    Ok(())
 }
 
 fn is_task(kind: FaultKind) -> bool {
