@@ -6,7 +6,7 @@ use recorder_cluster::access::credentials;
 use recorder_cluster::etcd::{self, member_name};
 use recorder_cluster::hosts;
 use recorder_cluster::hosts::clients::{OutputLine, RemoteCommand};
-use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::error::{Error, Result};
 use recorder_system::shell::without;
 use run_folder::SweepManifest;
 use run_folder::spec::ClientPlace;
@@ -69,11 +69,20 @@ pub(crate) fn record(command: &Command) -> Result<Option<u8>> {
         results: places.dir.clone(),
         data: places.data_dir.clone(),
     };
+    let Command::Sweep(args) = command else {
+        return launch::in_own_process_group(|| execute(&remote)).map(Some);
+    };
+    let before = newest_sweep(args)?;
     let code = launch::in_own_process_group(|| execute(&remote))?;
-    if let Command::Sweep(args) = command {
-        complete_sweep(args, code)?;
+    // After a refusal, the newest sweep is still an earlier command's.
+    if let Some(sweep) = newest_sweep(args)?.filter(|sweep| before.as_ref() != Some(sweep)) {
+        complete_sweep(sweep, args, code)?;
     }
     Ok(Some(code))
+}
+
+fn newest_sweep(args: &SweepCommand) -> Result<Option<SweepManifest>> {
+    Ok(SweepManifest::newest(&args.places.dir, &definition::name(args)?)?)
 }
 
 /// Returns the arguments of this process, with those that a resumed sweep has inherited.
@@ -89,16 +98,11 @@ fn arguments(command: &Command) -> Result<Vec<String>> {
 }
 
 /// Stores the options that the clients' host did not get, and prints how to continue an unfinished sweep from here.
-fn complete_sweep(args: &SweepCommand, code: u8) -> Result<()> {
-    // After a refusal, the newest sweep is not this command's.
-    if code == exit_code::USAGE || args.part.is_some() {
-        return Ok(());
-    }
+fn complete_sweep(mut sweep: SweepManifest, args: &SweepCommand, code: u8) -> Result<()> {
     let results = &args.places.dir;
-    let local = definition::from_args(args)?;
-    let Some(mut sweep) = SweepManifest::newest(results, &local.name)? else { return Ok(()) };
-    if let Some((remote, local)) = sweep.options.as_mut().zip(local.options) {
-        *remote = SweepOptions { are_inferred: remote.are_inferred, ..definition::without_credentials(local) };
+    if let Some(remote) = &mut sweep.options {
+        let local = definition::without_credentials(definition::options(args));
+        *remote = SweepOptions { are_inferred: remote.are_inferred, ..local };
         sweep.write(results)?;
     }
     if code != 0

@@ -17,7 +17,7 @@ pub mod exit_code {
     /// The run failed, or its folder could not be written.
     pub const RUN_FAILED: u8 = 1;
     /// A wrong argument; nothing was started.
-    pub const USAGE: u8 = 2;
+    pub(crate) const USAGE: u8 = 2;
     /// The machine lacks something; nothing was recorded.
     pub const ENVIRONMENT: u8 = 3;
     /// The runs are finished and do not answer what `--find` or `--until` asked.

@@ -23,7 +23,7 @@ pub(crate) fn from_args(args: &SweepCommand) -> Result<SweepManifest> {
 }
 
 /// Returns the name of the sweep, which is the name of its plan.
-pub(super) fn name(args: &SweepCommand) -> Result<Label> {
+pub(crate) fn name(args: &SweepCommand) -> Result<Label> {
     match &args.plan {
         Some(path) => name_from_path(path),
         None => Ok(Label::new(name_of(&args.preset.unwrap_or(default_plan::PRESET)))?),
@@ -39,7 +39,8 @@ fn name_from_path(path: &Path) -> Result<Label> {
     })
 }
 
-pub(super) fn options(args: &SweepCommand) -> SweepOptions {
+/// Returns the options that are not part of the plan.
+pub(crate) fn options(args: &SweepCommand) -> SweepOptions {
     // Every field is named, so that a new option cannot be forgotten.
     let Places {
         dir: _,
