@@ -3,6 +3,7 @@
 
 mod app;
 mod attachment;
+mod client_place;
 mod conditions;
 mod effect;
 mod etcd;
@@ -14,10 +15,11 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
-use strum::{Display, IntoStaticStr};
+use strum::IntoStaticStr;
 
 pub use self::app::{AppSpec, Copies, Election, ProbeSpec, ProgramSpec, Time};
 pub use self::attachment::Attachment;
+pub use self::client_place::ClientPlace;
 pub use self::conditions::{CLIENTS, Conditions, CongestionControl, DiskLatency, RoundTrip, Zone};
 pub use self::effect::{BurstKind, Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
 pub use self::etcd::{EtcdSpec, Version, is_version};
@@ -271,41 +273,6 @@ impl Backend {
     /// The name in options, manifests and tables.
     pub fn as_str(self) -> &'static str {
         self.into()
-    }
-}
-
-/// The place in the network where the clients' connections start.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Display)]
-#[serde(rename_all = "snake_case")]
-#[strum(serialize_all = "kebab-case")]
-pub enum ClientPlace {
-    /// The backend's default; resolved before a run begins, so never in a manifest.
-    Auto,
-    /// A separate place on the cluster's network: a namespace of the sandbox, or a container.
-    #[default]
-    Own,
-    /// The machine that runs the recorder and any containers.
-    Host,
-    /// The network namespace of the fault's target, as in the older scripts; without a fault, that of the follower that
-    /// would be hit by default.
-    Target,
-    /// In a run without a fault: the network namespace of the member that a fault with this target would hit.
-    #[strum(to_string = "target")]
-    AssumedTarget(Target),
-    /// The network namespace of the member with this name.
-    #[strum(transparent)]
-    Member(String),
-}
-
-impl ClientPlace {
-    /// Whether the clients share a member's network namespace.
-    pub fn is_in_member(&self) -> bool {
-        matches!(self, Self::Target | Self::AssumedTarget(_) | Self::Member(_))
-    }
-
-    /// Returns the place as the user wrote it, which is the same for an experiment and its baseline.
-    pub fn as_written(&self) -> Self {
-        if matches!(self, Self::AssumedTarget(_)) { Self::Target } else { self.clone() }
     }
 }
 
