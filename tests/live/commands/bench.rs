@@ -543,7 +543,7 @@ fn a_cluster_of_other_users_is_not_filled_up() {
     }
     // A closed loop writes what it can: it is ended before the cluster refuses anything.
     let stopped = bench("--duration 10m --value-size 10000 --concurrency 1").expect_code(1);
-    for part in ["its quota of 33.6 MB", "etcdctl compact", "etcdctl defrag", "alarm disarm"] {
+    for part in ["its quota of 33.6 MB", " compact --physical ", " defrag\n", "alarm disarm"] {
         assert!(stopped.stderr.contains(part), "{part} in: {}", stopped.stderr);
     }
     assert_eq!(etcdctl(listener, "alarm list").expect_code(0).stdout, "");
@@ -559,7 +559,7 @@ fn a_cluster_that_is_full_is_told_how_to_go_on() {
     let listener = &foreign.endpoints[0];
     put_users_keys(listener);
     let bench = |options: &str| home.recorder(&format!("bench --endpoints {listener} --value-size 1000000 {options}"));
-    let next_step = ["rejects all writes", "etcdctl compact", "etcdctl defrag", "alarm disarm"];
+    let next_step = ["rejects all writes", " compact --physical ", " defrag\n", "alarm disarm"];
     // The second finds it full.
     for (options, code) in [("--duration 60", 1), ("--duration 60", 3), ("--operations 1", 3)] {
         let ended = bench(options).expect_code(code);

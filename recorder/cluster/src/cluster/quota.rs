@@ -113,7 +113,7 @@ impl WatchedMember {
     }
 
     fn shortage(&self, status: &StatusResponse) -> Option<Shortage> {
-        if has_alarm(status) {
+        if status.errors().iter().any(|error| error.contains(ALARM)) {
             let problem = format!("the cluster rejects all writes ({} reports a NOSPACE alarm)", self.name);
             return Some(Shortage { problem, next_step: self.commands_to_make_room(status) });
         }
@@ -133,18 +133,16 @@ impl WatchedMember {
 
     fn commands_to_make_room(&self, status: &StatusResponse) -> String {
         let revision = status.header().map_or(0, ResponseHeader::revision);
-        let mut commands = vec![format!("compact --physical {revision}"), "defrag".to_owned()];
-        commands.extend(has_alarm(status).then(|| "alarm disarm".to_owned()));
+        let etcdctl = &self.etcdctl;
+        // An alarm can still follow this status. Disarming is not a plain step, since it also clears a corruption alarm.
         format!(
             "raise the quota, or make room as follows, with your options for TLS and users.\n  \
-             This keeps all keys, but deletes their older values for good, and stalls each member briefly:\n  {}",
-            commands.iter().map(|command| format!("{} {command}", self.etcdctl)).join("\n  ")
+             This keeps all keys, but deletes their older values for good, and stalls each member briefly:\n  \
+             {etcdctl} compact --physical {revision}\n  \
+             {etcdctl} defrag\n  \
+             If etcdctl's `alarm list` then shows only NOSPACE, clear that with `alarm disarm`."
         )
     }
-}
-
-fn has_alarm(status: &StatusResponse) -> bool {
-    status.errors().iter().any(|error| error.contains(ALARM))
 }
 
 pub(super) fn db_size(status: &StatusResponse) -> u64 {
