@@ -15,11 +15,12 @@ pub(crate) fn table(rows: &[RunRow], wide: bool) -> PolarsResult<TextTable> {
         return output::text::from_frame(&frame, &Shown::all(&frame, ""), None);
     }
     let has_sweeps = rows.iter().any(|row| row.sweep.is_some());
-    let text = match has_sweeps {
-        true => TextTable::for_groups(rows, |row| {
+    let text = if has_sweeps {
+        TextTable::for_groups(rows, |row| {
             row.sweep.as_ref().map_or("no sweep".to_owned(), |sweep| format!("sweep {sweep}"))
-        }),
-        false => TextTable::for_rows(rows),
+        })
+    } else {
+        TextTable::for_rows(rows)
     };
     let text = text
         .text("run", |row| row.run.clone())

@@ -17,8 +17,8 @@ pub enum ClientPlace {
     Own,
     /// The machine that runs the recorder and any containers.
     Host,
-    /// The network namespace of the fault's target, as in the older scripts; without a fault, that of the follower that
-    /// would be hit by default.
+    /// The network namespace of the fault's target, as in the older scripts. Without a fault, the target is the follower
+    /// that would be hit by default.
     Target,
     /// In a run without a fault: the network namespace of the member that a fault with this target would hit.
     #[strum(to_string = "target")]
