@@ -2,11 +2,11 @@
 
 mod help;
 
+use analyze_read::Messages;
 use clap::Parser;
-
-use crate::Messages;
-use crate::commands::{self, Command, EXIT_CODES};
 pub use help::HELP;
+
+use crate::commands::{self, Command, EXIT_CODES};
 
 /// Analyze the runs recorded by `recorder`, or diagnose an etcd cluster from its logs and metrics.
 #[derive(Debug, Parser)]

@@ -32,26 +32,23 @@ mod verdict;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use clap::{Args, Subcommand};
-use cli_help::FormatShortcuts;
-use polars::prelude::DataFrame;
-
-use crate::bundle::Session;
-use crate::columns::{DocumentedTable, other_tables};
-use crate::conclusions::finding_rows::FindingRow;
-use crate::load::Selection;
-use crate::model::{Analysis, Needs};
-use crate::output::text::TextTable;
-use crate::output::{self, Destination, Format};
-use crate::tables::metric::Metric;
-use crate::tables::table_row::TableRow;
-use crate::{Error, Message, Messages, OptionName, Result, text};
-use run_args::RunArgs;
-
-pub use crate::gate::rule::Rule as GateRule;
+use analyze_judge::conclusions::finding_rows::FindingRow;
+pub use analyze_judge::gate::rule::Rule as GateRule;
+use analyze_measure::model::{Analysis, Needs};
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::table_row::TableRow;
+use analyze_read::bundle::Session;
+use analyze_read::load::Selection;
+use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::columns::{DocumentedTable, other_tables};
+use analyze_render::output::text::TextTable;
+use analyze_render::output::{self, Destination, Format};
+use analyze_render::text;
 pub use app::{App, AppBy};
 pub use causes::Causes;
 pub use check::Check;
+use clap::{Args, Subcommand};
+use cli_help::FormatShortcuts;
 pub use columns::describe_columns;
 pub use compare::Compare;
 pub use delta::Delta;
@@ -62,9 +59,11 @@ pub use gate::Gate;
 pub use per_run::{Cdf, List, Summary, Throughput};
 pub use placement::Placements;
 pub use plot::{Data, Drawn, PlotKind, PlotOptions, ValueEnum, draw, parse_time_ns, parse_y_limit};
+use polars::prelude::DataFrame;
 pub use query::Sql;
 pub use recovery::{Recovery, RecoveryBy, RecoveryOptions};
 pub use report::page;
+use run_args::RunArgs;
 pub use run_args::select_paths;
 pub use samples::Samples;
 pub use severity::Severity;
@@ -332,7 +331,7 @@ impl Answer {
 /// Loads what the ratios of the selected runs are computed from, and warns of runs that have none.
 fn load_ratios(selection: &Selection, needs: &Needs, messages: &mut Messages) -> Result<Analysis> {
     let analysis = Analysis::load(selection, needs, messages)?;
-    messages.warn_all(crate::effects::delta::warnings(&analysis));
+    messages.warn_all(analyze_judge::effects::delta::warnings(&analysis));
     Ok(analysis)
 }
 

@@ -2,26 +2,28 @@
 
 use std::sync::LazyLock;
 
-use analyze::effects::delta;
-use analyze::load::{Factors, Listed, RunInfo};
-use analyze::model::{Analysis, RunAnalysis};
-use analyze::tables::summary::Summary;
-use analyze::tables::time_bins::Bins;
-use analyze::tables::{latency, throughput};
+use analyze_judge::effects::delta;
+use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::per_run::summary::Summary;
+use analyze_measure::per_run::time_bins::Bins;
+use analyze_measure::per_run::{latency, throughput};
+use analyze_read::load::{Factors, Listed, RunInfo};
 use findings::design::Condition;
 use polars::prelude::*;
-use run_folder::FaultEvent;
-use run_folder::Manifest;
 use run_folder::leaders::LeaderChange;
 use run_folder::phases::Phases;
-use run_folder::spec::Pacing;
-use run_folder::spec::{Effect, FaultSpec, Target};
+use run_folder::spec::{Effect, FaultSpec, Pacing, Target};
 use run_folder::synthetic::{Shape, write_run};
+use run_folder::{FaultEvent, Manifest};
 
+#[path = "tables/causes.rs"]
+mod causes;
 #[path = "tables/compared.rs"]
 mod compared;
 #[path = "tables/coverage.rs"]
 mod coverage;
+#[path = "tables/detection.rs"]
+mod detection;
 #[path = "tables/distributions.rs"]
 mod distributions;
 #[path = "tables/effects.rs"]
@@ -32,16 +34,20 @@ mod levels;
 mod machines;
 #[path = "tables/placements.rs"]
 mod placements;
+#[path = "tables/recovery.rs"]
+mod recovery;
 #[path = "tables/related.rs"]
 mod related;
+#[path = "tables/samples.rs"]
+mod samples;
 #[path = "tables/severities.rs"]
 mod severities;
 
 /// The summary as a frame.
 mod summary {
-    use analyze::load::RunInfo;
-    use analyze::tables::summary::{SummaryRow, rows};
-    use analyze::tables::table_row::TableRow;
+    use analyze_measure::per_run::summary::{SummaryRow, rows};
+    use analyze_measure::table_row::TableRow;
+    use analyze_read::load::RunInfo;
     use polars::prelude::*;
 
     pub(crate) fn table(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<DataFrame> {

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use analyze::commands::ValueEnum;
-use analyze::grouped::Grouping;
+use analyze_measure::grouped::Grouping;
 use pyo3::prelude::*;
 
 use crate::errors;

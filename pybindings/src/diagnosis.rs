@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use analyze::{Error, commands};
+use analyze::commands;
+use analyze_read::Error;
 use pyo3::prelude::*;
 
 use crate::errors::Failure;

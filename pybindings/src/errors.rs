@@ -5,7 +5,7 @@
 
 use std::any::Any;
 
-use analyze::{Error, Message, Messages, OptionName};
+use analyze_read::{Error, Message, Messages, OptionName};
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
 use run_folder::message::one_line;

@@ -31,13 +31,29 @@ mod _core {
     #[pymodule_export]
     use crate::diagnosis::diagnose;
     #[pymodule_export]
-    use crate::pictures::{Picture, draw, report, write_file, write_image};
+    use crate::pictures::Picture;
+    #[pymodule_export]
+    use crate::pictures::draw;
+    #[pymodule_export]
+    use crate::pictures::report;
+    #[pymodule_export]
+    use crate::pictures::write_file;
+    #[pymodule_export]
+    use crate::pictures::write_image;
     #[pymodule_export]
     use crate::recorded::Rows;
     #[pymodule_export]
-    use crate::selection::{FoundRun, Place, Selection, matching};
+    use crate::selection::FoundRun;
     #[pymodule_export]
-    use crate::tables::{Answer, column_units};
+    use crate::selection::Place;
+    #[pymodule_export]
+    use crate::selection::Selection;
+    #[pymodule_export]
+    use crate::selection::matching;
+    #[pymodule_export]
+    use crate::tables::Answer;
+    #[pymodule_export]
+    use crate::tables::column_units;
 
     /// Returns the known name that an unknown one was probably meant to be.
     #[pyo3::pyfunction]
@@ -48,7 +64,7 @@ mod _core {
     /// Returns the column of `factors` that has this name, here or in sweep plans.
     #[pyo3::pyfunction]
     fn find_factor(name: &str) -> Option<&'static str> {
-        analyze::sql::factors::Factor::find(&name.replace('_', "-")).map(|factor| factor.name)
+        analyze_measure::sql::factors::Factor::find(&name.replace('_', "-")).map(|factor| factor.name)
     }
 
     #[pymodule_init]

@@ -3,10 +3,10 @@
 use std::io;
 use std::path::PathBuf;
 
-use analyze::Messages;
 use analyze::commands;
-use analyze::output::image::ImageFile;
-use analyze::plots::Rename;
+use analyze_read::Messages;
+use analyze_render::output::image::ImageFile;
+use analyze_render::plots::Rename;
 use pyo3::prelude::*;
 use run_folder::units::Quantity;
 
@@ -41,7 +41,7 @@ impl Picture {
 }
 
 /// A picture before its conversion to Python objects.
-type Drawn = (analyze::plots::Picture, Option<String>, Vec<(&'static str, Answer)>);
+type Drawn = (analyze_render::plots::Picture, Option<String>, Vec<(&'static str, Answer)>);
 
 /// Further arguments of `plot`, as a dictionary.
 #[derive(Default, FromPyObject)]
@@ -113,7 +113,7 @@ pub(crate) fn draw(
         let mut pictures: Vec<Drawn> = Vec::with_capacity(drawn.len());
         for drawn in drawn {
             let tables = drawn.tables.iter().map(|data| Ok((data.name, Answer::of_data(data)?)));
-            let tables = tables.collect::<analyze::Result<Vec<_>>>()?;
+            let tables = tables.collect::<analyze_read::Result<Vec<_>>>()?;
             pictures.push((drawn.picture, drawn.run, tables));
         }
         Ok::<_, Failure>((pictures, notes, warning_texts(&messages)))

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use analyze::Messages;
 use analyze::commands::{self, Query, RecoveryOptions};
+use analyze_read::Messages;
 use pyo3::prelude::*;
 
 use crate::arguments::{choice, grouping, parse};
@@ -45,7 +45,7 @@ pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
 
 fn compute(
     py: Python<'_>,
-    work: impl FnOnce(&mut Messages) -> analyze::Result<commands::Answer> + Send + 'static,
+    work: impl FnOnce(&mut Messages) -> analyze_read::Result<commands::Answer> + Send + 'static,
 ) -> PyResult<Answer> {
     apart(py, move || {
         let mut messages = Messages::default();

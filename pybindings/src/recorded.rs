@@ -4,10 +4,10 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use analyze::Messages;
-use analyze::bundle::Unpacked;
-use analyze::load::{self, CapacityRuns, Entry, Terms};
-use analyze::sql::derived::DerivedColumns;
+use analyze_measure::sql::derived::DerivedColumns;
+use analyze_read::Messages;
+use analyze_read::bundle::Unpacked;
+use analyze_read::load::{self, CapacityRuns, Entry, Terms};
 use arrow::array::{RecordBatch, RecordBatchReader};
 use arrow::datatypes::{Schema, SchemaRef};
 use arrow::error::ArrowError;
@@ -45,7 +45,7 @@ struct Extension {
 }
 
 impl Extension {
-    fn new(columns: DerivedColumns, source: &Source, requested: Vec<usize>) -> analyze::Result<Self> {
+    fn new(columns: DerivedColumns, source: &Source, requested: Vec<usize>) -> analyze_read::Result<Self> {
         let derived = columns.derive(&RecordBatch::new_empty(source.schema()))?;
         let schema = source.schema();
         let recorded = requested.iter().map(|&index| schema.field(index).clone());
@@ -133,11 +133,11 @@ fn names(schema: &Schema) -> Vec<String> {
     schema.fields().iter().map(|field| field.name().clone()).collect()
 }
 
-fn open_run(path: &Path) -> analyze::Result<load::Run> {
+fn open_run(path: &Path) -> analyze_read::Result<load::Run> {
     let terms = Terms { include_failed: true, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind: None };
     let mut messages = Messages::default();
     let run = load::open(Entry::read(path).as_slice(), terms, &mut messages).pop();
-    run.ok_or_else(|| messages.errors.pop().unwrap_or_else(|| analyze::Error::nothing("the run is not finished")))
+    run.ok_or_else(|| messages.errors.pop().unwrap_or_else(|| analyze_read::Error::nothing("the run is not finished")))
 }
 
 #[pymethods]

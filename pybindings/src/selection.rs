@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use analyze::Messages;
-use analyze::bundle::Unpacked;
-use analyze::load::{self, CapacityRuns, Pattern, Terms};
+use analyze_read::Messages;
+use analyze_read::bundle::Unpacked;
+use analyze_read::load::{self, CapacityRuns, Pattern, Terms};
 use pyo3::prelude::*;
 use run_folder::Status;
 
@@ -35,7 +35,7 @@ impl Place {
             load::check_file(&path)?;
             let unpacked = Unpacked::new(&path)?;
             given_paths::remember(&unpacked.results(), &path);
-            Ok::<_, analyze::Error>(Self { path: unpacked.results(), unpacked: Some(Arc::new(unpacked)) })
+            Ok::<_, analyze_read::Error>(Self { path: unpacked.results(), unpacked: Some(Arc::new(unpacked)) })
         })
     }
 }
@@ -115,7 +115,7 @@ impl Selection {
             let mut messages = Messages::default();
             let opened = load::open_as(&matches.entries, terms, &mut messages, |folder, _| {
                 let path = folder.manifest_json();
-                let manifest = std::fs::read_to_string(&path).map_err(analyze::Error::unreadable(&path))?;
+                let manifest = std::fs::read_to_string(&path).map_err(analyze_read::Error::unreadable(&path))?;
                 let (name, label) = (folder.name(), folder.label().to_string());
                 Ok(FoundRun { name, label, path: folder.dir().to_path_buf(), manifest })
             });

@@ -3,10 +3,11 @@
 use std::ffi::CStr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use analyze::output::arrow::{Frame, stream};
-use analyze::output::html;
-use analyze::output::text::TextTable;
-use analyze::{Messages, Result, commands};
+use analyze::commands;
+use analyze_measure::export::arrow::{Frame, stream};
+use analyze_read::{Messages, Result};
+use analyze_render::output::html;
+use analyze_render::output::text::TextTable;
 use itertools::Itertools;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
@@ -105,7 +106,7 @@ impl Answer {
     /// The rows as JSON, which Python can read without a library.
     fn to_json(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
         let mut json = Vec::new();
-        analyze::output::json::write(&self.frame, &mut json).map_err(|error| raised(py, error.into()))?;
+        analyze_measure::export::json::write(&self.frame, &mut json).map_err(|error| raised(py, error.into()))?;
         Ok(json)
     }
 

@@ -1,14 +1,14 @@
 //! Runs work on a separate thread, so that Ctrl-C works while Python waits for the result.
 //!
 //! The calling thread polls for signals, because the module has no signal handler of its own. After Ctrl-C it returns
-//! at once, and the work stops at its next check of [`analyze::interruption`].
+//! at once, and the work stops at its next check of [`analyze_read::interruption`].
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use analyze::interruption::Interruption;
+use analyze_read::interruption::Interruption;
 use pyo3::prelude::*;
 
 use crate::errors::{self, Failure};

@@ -160,7 +160,9 @@ fn recorder_libraries_neither_parse_options_nor_print() {
 
 #[test]
 fn analyzer_modules_use_only_those_below_them() {
-    check_module_order("analyze/src");
+    for folder in ["src", "render/src", "judge/src", "measure/src", "read/src"] {
+        check_module_order(&format!("analyze/{folder}"));
+    }
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! Warns readers of data whose latencies of acknowledged requests hide failures. Printed tables show `response_due_*`, but
 //! data also have `response_*`, which falls when the slowest requests time out.
 
+use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::per_run::metric::{Metric, Statistic, Time};
 use polars::prelude::{Column, DataFrame};
 
 use super::Answer;
-use crate::model::{Analysis, RunAnalysis};
-use crate::tables::metric::{Metric, Statistic, Time};
 
 const WARNING: &str = "response_p50_ms and the other `response` and `service` latencies are too low here, because \
     they leave out the requests that were not acknowledged; use response_due_p50_ms and the other `response_due` ones. \

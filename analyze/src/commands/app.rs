@@ -1,16 +1,17 @@
 //! `analyze app`: shows what the applications of runs did.
 
+use analyze_judge::effects::app;
+use analyze_measure::model::select::{OpenRuns, select};
+use analyze_measure::model::{Analysis, Need, Needs, Pooling};
+use analyze_measure::table_row::Cells;
+use analyze_read::load::{CapacityRuns, Run, Selection};
+use analyze_read::numbers::counted;
+use analyze_read::{Error, Message, Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::{Args, ValueEnum};
 
 use super::{Answer, Query};
-use crate::columns::DocumentedTable;
-use crate::effects::app;
-use crate::load::{CapacityRuns, Run, Selection};
-use crate::model::select::{OpenRuns, select};
-use crate::model::{Analysis, Need, Needs, Pooling};
-use crate::numbers::counted;
-use crate::tables::table_row::Cells;
-use crate::{Error, Message, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 Requests are the recorder's probes and the operations that the application's programs reported. A request counts as \

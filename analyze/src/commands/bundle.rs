@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use analyze_measure::model::select;
+use analyze_read::bundle::{self, Parts, Reason};
+use analyze_read::load::{self, CapacityRuns, Catalog, Run, Selection, Terms};
+use analyze_read::{Error, Messages, Result};
+use analyze_render::output::{self, Destination};
 use clap::Args;
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, Status};
 
 use super::RunArgs;
-use crate::bundle::{self, Parts, Reason};
-use crate::load::{self, CapacityRuns, Catalog, Run, Selection, Terms};
-use crate::model::select;
-use crate::output::{self, Destination};
-use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
 A bundle is a single file that contains runs, their sweep's plan, machine and version details, a report, and a SHA-256 \

@@ -1,15 +1,16 @@
 //! `analyze causes`: shows what the members' samples reveal during a fault.
 
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::per_run::causes::CausesRow;
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::Selection;
+use analyze_read::load::imported::{Input, warn_missing};
+use analyze_read::{Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::Args;
 
 use super::{Answer, Query};
-use crate::columns::DocumentedTable;
-use crate::load::Selection;
-use crate::load::imported::{Input, warn_missing};
-use crate::model::{Analysis, Need, Needs};
-use crate::tables::causes::CausesRow;
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 `from` is the value before the fault, or in the baselines if the fault lasts the whole run. `to` is the value during \

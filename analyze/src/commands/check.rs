@@ -2,17 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use analyze_judge::conclusions;
+use analyze_judge::conclusions::check::CheckRow;
+use analyze_measure::check::{Verdict, check_run};
+use analyze_measure::model::select::{map, open_with};
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::{self, CapacityRuns, Selection, Terms};
+use analyze_read::{Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::Args;
 use run_folder::known_faults;
 
 use super::{Answer, CANNOT_TELL, FAILED, Query};
-use crate::check::Verdict;
-use crate::columns::DocumentedTable;
-use crate::conclusions::check::CheckRow;
-use crate::load::{self, CapacityRuns, Selection, Terms};
-use crate::model::select::{map, open_with};
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Messages, Result, conclusions, text};
 
 pub(super) const HELP: &str = "\
 etcd guarantees that operations occur in a total order that is consistent with real time, and numbers that order with \
@@ -54,7 +56,7 @@ impl Query for Check {
         let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind: None };
         let runs = open_with(load::find(selection)?, terms, messages)?;
         let found = map(&runs, messages, |run| {
-            Ok(conclusions::check::rows(&run.listed.run, &run.listed.label, &run.check(&run.samples(&[])?)?))
+            Ok(conclusions::check::rows(&run.listed.run, &run.listed.label, &check_run(run, &run.samples(&[])?)?))
         })?;
         let rows = found.concat();
         let has = |verdict| rows.iter().any(|row| row.result == verdict);

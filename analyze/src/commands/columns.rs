@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
+use analyze_read::load::sort_by_likeness;
+use analyze_read::{Error, Result};
+use analyze_render::columns::{self, DocumentedTable};
+use analyze_render::output::{self, Destination, Format};
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 
 use super::{Answer, SQL_TABLES, TABLES};
-use crate::columns::{self, DocumentedTable};
-use crate::load::sort_by_likeness;
-use crate::output::{self, Destination, Format};
-use crate::{Error, Result};
 
 #[derive(Debug, Args)]
 pub(crate) struct Columns {

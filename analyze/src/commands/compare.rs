@@ -4,29 +4,28 @@ mod side;
 
 use std::path::{Path, PathBuf};
 
+use analyze_judge::conclusions::compare::Conclusion;
+use analyze_judge::effects::compare::pairing::Pairing;
+use analyze_judge::effects::compare::{self, CompareRow, differences, sets};
+use analyze_judge::effects::delta::METRICS;
+use analyze_measure::model::select::one;
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::per_run::KindDetail;
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::per_run::recovery::Rule;
+use analyze_measure::table_row::TableRow;
+use analyze_read::load::{Catalog, Selection};
+use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::output::image::ImageFile;
+use analyze_render::output::text::TextTable;
+use analyze_render::{output, plots, text};
 use clap::Args;
 use findings::text::load;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
+use side::Resolved;
 
 use super::{Answer, TableOutput, acknowledged, find_metrics, metrics_of_data};
-use crate::conclusions::compare::Conclusion;
-use crate::effects::compare::pairing::Pairing;
-use crate::effects::compare::{self, CompareRow, differences, sets};
-use crate::effects::delta::METRICS;
-use crate::load::{Catalog, Selection};
-use crate::model::select::one;
-use crate::model::{Analysis, Need, Needs};
-use crate::output;
-use crate::output::text::TextTable;
-use crate::tables::KindDetail;
-use crate::tables::metric::Metric;
-use crate::tables::recovery::Rule;
-use crate::tables::table_row::TableRow;
-use crate::{Error, Message, Messages, OptionName, Result, plots, text};
-
-use crate::output::image::ImageFile;
-use side::Resolved;
 
 pub(super) const HELP: &str = "\
 A and B can each be any of the following. The first match is used, and a note is printed if the name is ambiguous.

@@ -1,17 +1,18 @@
 //! `analyze delta`: shows the effects of faults.
 
+use analyze_judge::conclusions::answers::Answers;
+use analyze_judge::effects::delta;
+use analyze_measure::grouped::Grouping;
+use analyze_measure::model::Pooling;
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::table_row::Cells;
+use analyze_read::load::Selection;
+use analyze_read::{Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::Args;
 
 use super::{Answer, Query, grouped};
-use crate::columns::DocumentedTable;
-use crate::conclusions::answers::Answers;
-use crate::effects::delta;
-use crate::grouped::Grouping;
-use crate::load::Selection;
-use crate::model::Pooling;
-use crate::tables::metric::Metric;
-use crate::tables::table_row::Cells;
-use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 Each ratio is the value during (or after) the fault divided by the value before it. If the fault lasts the whole run, \

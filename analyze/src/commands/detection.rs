@@ -1,15 +1,16 @@
 //! `analyze detection`: shows when clients felt a fault and when members noticed it.
 
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::per_run::detection::DetectionRow;
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::Selection;
+use analyze_read::load::imported::{Input, warn_missing};
+use analyze_read::{Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::Args;
 
 use super::{Answer, Query};
-use crate::columns::DocumentedTable;
-use crate::load::Selection;
-use crate::load::imported::{Input, warn_missing};
-use crate::model::{Analysis, Need, Needs};
-use crate::tables::detection::DetectionRow;
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 All times are measured from the injection of the fault. Clients count as affected when most requests of one kind to \
@@ -41,7 +42,7 @@ impl Query for Detection {
                 "how soon clients and members noticed the first fault after its injection; one row per run",
                 &[&DetectionRow::describe()],
             )
-            .with(&[("{sign}", &crate::tables::detection::SIGNS)]),
+            .with(&[("{sign}", &analyze_measure::per_run::detection::SIGNS)]),
         ]
     }
 

@@ -3,15 +3,15 @@
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
+use analyze_read::{Error, Messages, Result, import, interruption, load};
+use analyze_render::output::image::ImageFile;
+use analyze_render::output::text::Width;
+use analyze_render::output::{self, Destination};
+use analyze_render::{plots, report, text};
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use diagnosis::Diagnosis;
 use run_folder::shell::quoted;
-
-use crate::output::image::ImageFile;
-use crate::output::text::Width;
-use crate::output::{self, Destination};
-use crate::{Error, Messages, Result, import, interruption, load, plots, report, text};
 
 pub(super) const HELP: &str = "\
 Reads logs of etcd 3.3 to 3.7 with any prefix or JSON envelope, saved /metrics pages, raw Prometheus samples, etcdctl \

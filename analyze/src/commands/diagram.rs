@@ -2,19 +2,19 @@
 
 use std::path::PathBuf;
 
+use analyze_measure::model::select;
+use analyze_measure::per_run::leadership::find_leadership;
+use analyze_measure::per_run::{replication, runs, writes};
+use analyze_read::load::Run;
+use analyze_read::{Error, Messages, Result};
+use analyze_render::diagrams::recorded::{self, Recorded};
+use analyze_render::diagrams::{Drawing, Form, Subject, ascii, graphviz, mermaid, textbook};
+use analyze_render::output::image::ImageFile;
+use analyze_render::output::{self, Destination};
+use analyze_render::plots;
+use analyze_render::text::workload;
 use clap::builder::{EnumValueParser, TypedValueParser as _};
 use clap::{Args, ValueEnum};
-
-use crate::diagrams::recorded::{self, Recorded};
-use crate::diagrams::{Drawing, Form, Subject, ascii, graphviz, mermaid, textbook};
-use crate::load::Run;
-use crate::model::select;
-use crate::output::image::ImageFile;
-use crate::output::{self, Destination};
-use crate::plots;
-use crate::tables::{replication, runs, writes};
-use crate::text::workload;
-use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
 Without --run, the diagram shows textbook Raft. With --run, it shows the leader and log position that each member \
@@ -115,7 +115,7 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
         None => textbook::drawing(asked.subject),
         Some(run) => {
             let run = select::one(&select::named(run, &asked.dir)?, asked.include_failed)?;
-            messages.warn_all(crate::load::warnings::about_runs([&run.listed]));
+            messages.warn_all(analyze_read::load::warnings::about_runs([&run.listed]));
             recorded::drawing(asked.subject, &recorded_of(&run)?)
         }
     };
@@ -149,7 +149,7 @@ fn written(drawing: &Drawing, language: Language) -> Result<String> {
 fn recorded_of(run: &Run) -> Result<Recorded> {
     let operations = run.operations(&writes::COLUMNS_NEEDED)?;
     let facts = run.facts(&operations)?;
-    let leadership = run.leadership(&run.samples(&[])?, &facts)?;
+    let leadership = find_leadership(run, &run.samples(&[])?, &facts)?;
     let manifest = &run.listed.manifest;
     Ok(Recorded {
         fault: runs::fault_in_words(&run.listed),

@@ -1,17 +1,18 @@
 //! `analyze etcd`: compares etcd's versions and flags under the same fault.
 
+use analyze_judge::conclusions::etcd::{self, EtcdRow};
+use analyze_judge::conclusions::finding_rows;
+use analyze_measure::model::{Analysis, Needs};
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::Selection;
+use analyze_read::load::imported::{Input, MissingInputs};
+use analyze_read::{Error, Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::Args;
 
 use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
-use crate::columns::DocumentedTable;
-use crate::conclusions::etcd::{self, EtcdRow};
-use crate::conclusions::finding_rows;
-use crate::load::Selection;
-use crate::load::imported::{Input, MissingInputs};
-use crate::model::{Analysis, Needs};
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 Uses runs that differ only in etcd's version or flags, such as a sweep whose plan has an [[etcd]] block. The variants \

@@ -3,21 +3,22 @@
 use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 
+use analyze_judge::gate::evaluate::{self, GateRow, Verdict};
+use analyze_judge::gate::file;
+use analyze_judge::gate::rule::{Limit, RULES_MAX, Rule, Unit};
+use analyze_measure::model::Analysis;
+use analyze_measure::model::select::select;
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::{self, CapacityRuns, Entry, Matches, Selection};
+use analyze_read::{Error, Message, Messages, OptionName, Result, bundle};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::output::{self, Destination, Format};
+use analyze_render::text;
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use run_folder::message::one_line;
 
 use super::{Answer, CANNOT_TELL, FAILED, Query, RunArgs, TableOutput};
-use crate::columns::DocumentedTable;
-use crate::gate::evaluate::{self, GateRow, Verdict};
-use crate::gate::file;
-use crate::gate::rule::{Limit, RULES_MAX, Rule, Unit};
-use crate::load::{self, CapacityRuns, Entry, Matches, Selection};
-use crate::model::Analysis;
-use crate::model::select::select;
-use crate::output::{self, Destination, Format};
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Error, Message, Messages, OptionName, Result, bundle, text};
 
 pub(super) const HELP: &str = "\
 A rule is QUANTITY OP LIMIT:

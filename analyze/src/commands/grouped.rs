@@ -2,18 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use analyze_measure::grouped::{self, Grouping, Pool, PooledRun};
+use analyze_measure::model::select::{OpenRuns, all, map, select};
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::sql::Condition;
+use analyze_read::load::{CapacityRuns, Run, Selection};
+use analyze_read::{Message, Messages, OptionName, Result, Topic};
 use findings::text::enumerate;
 use polars::prelude::DataFrame;
 
 use super::Answer;
-use crate::error::Topic;
-use crate::grouped::{self, Grouping, Pool, PooledRun};
-use crate::load::CapacityRuns;
-use crate::load::{Run, Selection};
-use crate::model::select::{OpenRuns, all, map, select};
-use crate::model::{Analysis, Need, Needs};
-use crate::sql::Condition;
-use crate::{Message, Messages, OptionName, Result};
 
 /// Computes a table for each pool of runs, and concatenates them.
 pub(super) fn table(
@@ -76,7 +74,7 @@ pub(super) fn load_effects(
         Needs { grouping: Some(grouping), ..Needs::new(&[Need::References, Need::SetupLimit]) }
     };
     let analysis = Analysis::from_runs(&runs, &needs, messages)?;
-    messages.warn_all(crate::effects::delta::warnings(&analysis));
+    messages.warn_all(analyze_judge::effects::delta::warnings(&analysis));
     Ok((analysis, runs.runs))
 }
 

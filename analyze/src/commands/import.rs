@@ -2,12 +2,11 @@
 
 use std::path::PathBuf;
 
+use analyze_read::import::{self, Imported, Known, Options};
+use analyze_read::{Error, Messages, Result};
+use analyze_render::output::{self, Destination};
 use clap::Args;
 use run_folder::shell::quoted;
-
-use crate::import::{self, Imported, Known, Options};
-use crate::output::{self, Destination};
-use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
 A folder written by the older scripts must contain latency.log (`end_ms,latency_ms` or `start_ms,latency_ms`, header \

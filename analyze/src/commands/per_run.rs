@@ -1,21 +1,21 @@
 //! `analyze list`, `summary`, `throughput` and `cdf`: tables of each run by itself.
 
+use analyze_measure::grouped::{self, Grouping};
+use analyze_measure::model::select::{all, map};
+use analyze_measure::per_run::runs::{self, RunRow};
+use analyze_measure::per_run::summary::{self, SummaryRow};
+use analyze_measure::per_run::time_bins::Bins;
+use analyze_measure::per_run::{cdf, throughput};
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::{self, CapacityRuns, Run, Selection, warnings};
+use analyze_read::{Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::{output, text};
 use clap::Args;
 use polars::prelude::DataFrame;
 
 use super::grouped::select_runs;
 use super::{Answer, Query};
-use crate::columns::DocumentedTable;
-use crate::grouped::{self, Grouping};
-use crate::load::{self, CapacityRuns, Run, Selection, warnings};
-use crate::model::select::{all, map};
-use crate::output;
-use crate::tables::runs::{self, RunRow};
-use crate::tables::summary::{self, SummaryRow};
-use crate::tables::table_row::{Cells, TableRow};
-use crate::tables::time_bins::Bins;
-use crate::tables::{cdf, throughput};
-use crate::{Messages, Result, text};
 
 pub(super) const SUMMARY_HELP: &str = "\
 An operation belongs to the phase in which it was due (scheduled to start). Near the fault's start or end, it \

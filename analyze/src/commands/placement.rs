@@ -1,17 +1,18 @@
 //! `analyze placement`: shows the effect of a slow member by the location of the fault and of the clients.
 
+use analyze_judge::effects::placement::{self, PlacementRow};
+use analyze_measure::model::{Analysis, Need, Needs, RunAnalysis};
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::Selection;
+use analyze_read::load::imported::{Input, MissingInputs};
+use analyze_read::{Error, Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::Args;
 use findings::text::load::FIXED_RATE_NOTE;
 
 use super::{Answer, Query};
-use crate::columns::DocumentedTable;
-use crate::effects::placement::{self, PlacementRow};
-use crate::load::Selection;
-use crate::load::imported::{Input, MissingInputs};
-use crate::model::{Analysis, Need, Needs, RunAnalysis};
-use crate::tables::metric::Metric;
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 A placement combines a fault (with its target, scope, peer and direction) with the clients' position: which members \

@@ -18,26 +18,25 @@ mod trends;
 
 use std::path::{Path, PathBuf};
 
+use analyze_measure::model::RunAnalysis;
+use analyze_measure::model::select::all;
+use analyze_read::load::{Listed, Run, Selection, SweepChoice};
+use analyze_read::{Error, Messages, Result};
+use analyze_render::output::image::ImageFile;
+use analyze_render::output::text::TextTable;
+use analyze_render::output::{self, Destination, Format};
+use analyze_render::plots::{Figure, Picture, Wording, YLimits};
 use clap::Args;
-use cli_help::FormatShortcuts;
-use polars::prelude::*;
-
-use super::{Answer, RunArgs, TableOutput, check_file_name};
-use crate::load::{Listed, Run, Selection, SweepChoice};
-use crate::model::RunAnalysis;
-use crate::model::select::all;
-use crate::output::text::TextTable;
-use crate::output::{self, Destination, Format};
-use crate::plots::{Figure, Picture, Wording, YLimits};
-use crate::{Error, Messages, Result};
-
-use crate::output::image::ImageFile;
 /// Lists and parses the kinds of plots.
 pub use clap::ValueEnum;
+use cli_help::FormatShortcuts;
 pub(super) use files::{file_name, path_beside};
 pub use kinds::PlotKind;
 pub(super) use kinds::latency_bin_ns;
 pub use options::{PlotOptions, parse_time_ns, parse_y_limit};
+use polars::prelude::*;
+
+use super::{Answer, RunArgs, TableOutput, check_file_name};
 
 #[derive(Debug, Args)]
 pub(crate) struct Plot {

@@ -1,16 +1,16 @@
 //! `analyze query`: runs SQL over the selected runs.
 
+use analyze_measure::model::select::select;
+use analyze_measure::sql::{self, factors};
+use analyze_read::load::{CapacityRuns, Run, Selection};
+use analyze_read::{Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::output;
+use analyze_render::output::text::Column;
 use clap::Args;
 use polars::prelude::DataFrame;
 
 use super::{Answer, Query, SQL_TABLES, Verdict, acknowledged};
-use crate::columns::DocumentedTable;
-use crate::load::{CapacityRuns, Run, Selection};
-use crate::model::select::select;
-use crate::output;
-use crate::output::text::Column;
-use crate::sql::{self, factors};
-use crate::{Messages, Result};
 
 pub(super) const HELP: &str = "\
 Recorded tables: operations, samples, faults and app, with the columns of their files and derived ones such as run, \
@@ -50,7 +50,7 @@ impl Query for Sql {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let query: sql::Query = self.sql.parse().map_err(crate::Error::Sql)?;
+        let query: sql::Query = self.sql.parse().map_err(analyze_read::Error::Sql)?;
         query.check_tables(
             &SQL_TABLES.iter().map(|table| table.name).chain(["factors", "findings", "overview"]).collect::<Vec<_>>(),
         )?;

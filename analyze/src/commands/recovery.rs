@@ -1,16 +1,17 @@
 //! `analyze recovery`: shows how runs recovered after their faults.
 
+use analyze_judge::effects::recovery_by_label;
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::per_run::recovery::{self, LabelRecoveryRow, RecoveryRow, Rule};
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::Selection;
+use analyze_read::load::imported::{Input, warn_missing};
+use analyze_read::{Error, Messages, OptionName, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::{Args, ValueEnum};
 
 use super::{Answer, Query, options};
-use crate::columns::DocumentedTable;
-use crate::effects::recovery_by_label;
-use crate::load::Selection;
-use crate::load::imported::{Input, warn_missing};
-use crate::model::{Analysis, Need, Needs};
-use crate::tables::recovery::{self, LabelRecoveryRow, RecoveryRow, Rule};
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
 Recovery times are measured from the end of the fault until:

@@ -2,6 +2,15 @@
 
 use std::path::PathBuf;
 
+use analyze_judge::effects::delta;
+use analyze_measure::model::select::open;
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::per_run::KindDetail;
+use analyze_measure::per_run::recovery::Rule;
+use analyze_measure::per_run::time_bins::TimeRange;
+use analyze_read::load::{self, CapacityRuns, Matches, Selection};
+use analyze_read::{Messages, Result};
+use analyze_render::report::{self, Part, Tables};
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use run_folder::SweepManifest;
@@ -10,15 +19,6 @@ use run_folder::message::one_line;
 
 use super::plot::{self, PlotOptions};
 use super::{RunArgs, check_file_name};
-use crate::effects::delta;
-use crate::load::{self, CapacityRuns, Matches, Selection};
-use crate::model::select::open;
-use crate::model::{Analysis, Need, Needs};
-use crate::report::{self, Part, Tables};
-use crate::tables::KindDetail;
-use crate::tables::recovery::Rule;
-use crate::tables::time_bins::TimeRange;
-use crate::{Messages, Result};
 
 /// Text below the options in `--help`.
 pub(super) const HELP: &str = "\
@@ -63,7 +63,7 @@ impl Report {
 /// page.
 ///
 /// # Errors
-/// [`crate::Error::Nothing`] when no run is valid, and errors of making tables and figures.
+/// [`analyze_read::Error::Nothing`] when no run is valid, and errors of making tables and figures.
 pub fn page(selection: &Selection, title: Option<&str>, messages: &mut Messages) -> Result<String> {
     page_of(load::find(selection)?, selection, title, messages)
 }

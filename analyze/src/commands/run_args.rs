@@ -2,6 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use analyze_measure::model::select;
+use analyze_read::load::{
+    self, Catalog, Entry, Pattern, Selection, SweepChoice, is_run_folder, open_catalog, parent_dir,
+};
+use analyze_read::{Error, Messages, Result, bundle};
 use clap::{Args, ValueEnum};
 use run_folder::folder::split_stamp;
 use run_folder::operation::Kind;
@@ -9,9 +14,6 @@ use run_folder::shell::dir_option;
 use run_folder::{DEFAULT_RESULTS_DIR, RunFolder};
 
 use super::PlotKind;
-use crate::load::{self, Catalog, Entry, Pattern, Selection, SweepChoice, is_run_folder, open_catalog, parent_dir};
-use crate::model::select;
-use crate::{Error, Messages, Result, bundle};
 
 /// The folders next to the runs, which the shell includes in `RESULTS/*`.
 const OUTPUT_FOLDERS: [&str; 4] = ["plots", "reports", "sweeps", load::EXCLUDED];

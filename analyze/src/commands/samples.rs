@@ -1,14 +1,18 @@
 //! `analyze samples`: tabulates the members' samples by second.
 
+use analyze_measure::model::select::{map, select};
+use analyze_measure::per_run::leadership::find_leadership;
+use analyze_measure::per_run::samples::{
+    METRICS, Metric, {self as members},
+};
+use analyze_read::load::imported::{Input, warn_missing};
+use analyze_read::load::{CapacityRuns, Selection};
+use analyze_read::{Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::Args;
 
 use super::{Answer, Query, find_metrics};
-use crate::columns::DocumentedTable;
-use crate::load::imported::{Input, warn_missing};
-use crate::load::{CapacityRuns, Selection};
-use crate::model::select::{map, select};
-use crate::tables::samples::{self as members, METRICS, Metric};
-use crate::{Messages, Result, text};
 
 /// Returns the explanation of the columns and metrics, below the options in `--help`.
 pub(super) fn help() -> String {
@@ -55,7 +59,12 @@ impl Query for Samples {
         let rows = map(&runs, messages, |run| {
             let info = run.facts_beforehand()?;
             let samples = run.samples(&members::COLUMNS_NEEDED)?;
-            Ok(members::rows(&samples, &run.leadership(&samples, &info)?, &info, &run.listed.manifest.cluster.members)?)
+            Ok(members::rows(
+                &samples,
+                &find_leadership(run, &samples, &info)?,
+                &info,
+                &run.listed.manifest.cluster.members,
+            )?)
         })?
         .concat();
         Ok(Answer::new(members::frame(&rows, &self.metrics)?, text::samples::table(&rows, &self.metrics)))

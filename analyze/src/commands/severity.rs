@@ -1,16 +1,17 @@
 //! `analyze severity`: shows the loss of performance at each value of a fault, and the value from which it is too high.
 
+use analyze_judge::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
+use analyze_judge::effects::severity::{self, USUAL};
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::Selection;
+use analyze_read::load::imported::{Input, MissingInputs};
+use analyze_read::{Error, Messages, OptionName, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::Args;
 
 use super::{Answer, Query, acknowledged, find_metrics, options};
-use crate::columns::DocumentedTable;
-use crate::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
-use crate::effects::severity::{self, USUAL};
-use crate::load::Selection;
-use crate::load::imported::{Input, MissingInputs};
-use crate::model::{Analysis, Need, Needs};
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
 Runs that differ only in fault strength form a curve. It is named after their family (the label without the \

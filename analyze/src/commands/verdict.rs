@@ -1,18 +1,19 @@
 //! `analyze verdict`: states the findings of a run, a label or a sweep.
 
+use analyze_judge::conclusions::finding_rows::{self, FindingRow};
+use analyze_judge::conclusions::overview::{self, OverviewRow};
+use analyze_judge::conclusions::summary;
+use analyze_judge::conclusions::verdict::{self, SweepVerdictRow};
+use analyze_measure::model::{Analysis, Needs, Pooling};
+use analyze_measure::table_row::{Cells, TableRow};
+use analyze_read::load::Selection;
+use analyze_read::{Messages, Result};
+use analyze_render::columns::DocumentedTable;
+use analyze_render::text;
 use clap::{Args, ValueEnum};
 
 use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
-use crate::columns::DocumentedTable;
-use crate::conclusions::finding_rows::{self, FindingRow};
-use crate::conclusions::overview::{self, OverviewRow};
-use crate::conclusions::summary;
-use crate::conclusions::verdict::{self, SweepVerdictRow};
-use crate::load::Selection;
-use crate::model::{Analysis, Needs, Pooling};
-use crate::tables::table_row::{Cells, TableRow};
-use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 The headline has at most five sentences. After incidents such as incorrect responses or lost leases, it gives what the \

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use analyze::cli::Cli;
-use analyze::columns::markdown;
 use analyze::commands::TABLES;
+use analyze_render::columns::markdown;
 use clap::CommandFactory;
 
 use crate::planted::{analyze, analyze_in, delays, plant_sweep};

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use analyze::effects::compare::{CompareRow, compare_runs};
-use analyze::load::RunInfo;
-use analyze::model::{Ratio, RunAnalysis};
-use analyze::tables::metric::Metric;
-use analyze::text::compare::overall;
+use analyze_judge::effects::compare::{CompareRow, compare_runs};
+use analyze_measure::model::{Ratio, RunAnalysis};
+use analyze_measure::per_run::metric::Metric;
+use analyze_read::load::RunInfo;
+use analyze_render::text::compare::overall;
 use findings::design::RatioTo;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;

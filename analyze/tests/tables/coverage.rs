@@ -3,9 +3,9 @@
 
 use std::sync::LazyLock;
 
-use analyze::load::{Factors, RunInfo};
-use analyze::model::RunAnalysis;
-use analyze::tables::summary::Summary;
+use analyze_measure::model::RunAnalysis;
+use analyze_measure::per_run::summary::Summary;
+use analyze_read::load::{Factors, RunInfo};
 use findings::Estimate;
 use polars::prelude::*;
 use run_folder::FaultEvent;

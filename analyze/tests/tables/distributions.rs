@@ -1,6 +1,6 @@
 //! Distributions of runs with known rows, for which every quantile is known.
 
-use analyze::tables::cdf;
+use analyze_measure::per_run::cdf;
 use polars::prelude::*;
 
 use super::{Row, facts, operations};

@@ -1,10 +1,10 @@
 //! Effects of faults in runs with known rows, for which every ratio is known.
 
-use analyze::conclusions::answers::Answers;
-use analyze::effects::delta::{self};
-use analyze::load::{Factors, RunInfo};
-use analyze::model::RunAnalysis;
-use analyze::text;
+use analyze_judge::conclusions::answers::Answers;
+use analyze_judge::effects::delta;
+use analyze_measure::model::RunAnalysis;
+use analyze_read::load::{Factors, RunInfo};
+use analyze_render::text;
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::phases::Phases;

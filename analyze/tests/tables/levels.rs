@@ -1,9 +1,9 @@
 //! Latencies by phase, pooled over repeats.
 
-use analyze::effects::levels::{LevelRow, by_label, by_run};
-use analyze::load::Factors;
-use analyze::model::RunAnalysis;
-use analyze::tables::summary::{DueTimes, Summary, SummaryRow, Times};
+use analyze_judge::effects::levels::{LevelRow, by_label, by_run};
+use analyze_measure::model::RunAnalysis;
+use analyze_measure::per_run::summary::{DueTimes, Summary, SummaryRow, Times};
+use analyze_read::load::Factors;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 

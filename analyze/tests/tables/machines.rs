@@ -1,12 +1,11 @@
 //! A sweep in parts, by two machines of which one is twice as slow: no table compares runs of different machines.
 
-use analyze::effects::compare::pairing::Pairing;
-use analyze::effects::compare::sets;
-use analyze::effects::delta::{self, IntervalKind};
-use analyze::effects::placement;
-use analyze::effects::severity;
-use analyze::model::RunAnalysis;
-use analyze::tables::metric::Metric;
+use analyze_judge::effects::compare::pairing::Pairing;
+use analyze_judge::effects::compare::sets;
+use analyze_judge::effects::delta::{self, IntervalKind};
+use analyze_judge::effects::{placement, severity};
+use analyze_measure::model::RunAnalysis;
+use analyze_measure::per_run::metric::Metric;
 use run_folder::leaders::LeaderChange;
 
 use super::coverage::{measured, planted};

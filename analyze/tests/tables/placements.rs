@@ -1,10 +1,10 @@
 //! Runs with known rows and clients at different locations, for which every factor is known.
 
-use analyze::effects::placement::{self, PlacementRow};
-use analyze::load::{Factors, RunInfo};
-use analyze::model::RunAnalysis;
-use analyze::tables::table_row::TableRow;
-use analyze::text;
+use analyze_judge::effects::placement::{self, PlacementRow};
+use analyze_measure::model::RunAnalysis;
+use analyze_measure::table_row::TableRow;
+use analyze_read::load::{Factors, RunInfo};
+use analyze_render::text;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;

@@ -1,13 +1,13 @@
 //! Comparison of two sets of runs with known rows.
 
-use analyze::effects::compare::pairing::{MatchBy, Pairing};
-use analyze::effects::compare::sets::{self, SetComparison};
-use analyze::effects::compare::{CompareRow, Verdict};
-use analyze::effects::delta::IntervalKind;
-use analyze::load::{Factors, RunInfo};
-use analyze::model::{Analysis, RunAnalysis};
-use analyze::tables::metric::Metric;
-use analyze::text::compare::overall;
+use analyze_judge::effects::compare::pairing::{MatchBy, Pairing};
+use analyze_judge::effects::compare::sets::{self, SetComparison};
+use analyze_judge::effects::compare::{CompareRow, Verdict};
+use analyze_judge::effects::delta::IntervalKind;
+use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::per_run::metric::Metric;
+use analyze_read::load::{Factors, RunInfo};
+use analyze_render::text::compare::overall;
 use run_folder::manifest::Role;
 
 use super::{Row, analysed, facts, model, operations, summarise};

@@ -1,12 +1,12 @@
 //! Sweeps with a known danger zone, for which every loss is known.
 
-use analyze::effects::delta::{self, IntervalKind};
-use analyze::effects::severity::crossings::{self, CrossingRow, Side};
-use analyze::effects::severity::{self, SeverityRow};
-use analyze::load::{Factors, RunInfo};
-use analyze::model::RunAnalysis;
-use analyze::tables::metric::Metric;
-use analyze::{plots, text};
+use analyze_judge::effects::delta::{self, IntervalKind};
+use analyze_judge::effects::severity::crossings::{self, CrossingRow, Side};
+use analyze_judge::effects::severity::{self, SeverityRow};
+use analyze_measure::model::RunAnalysis;
+use analyze_measure::per_run::metric::Metric;
+use analyze_read::load::{Factors, RunInfo};
+use analyze_render::{plots, text};
 use run_folder::manifest::Role;
 use run_folder::spec::Target;
 

@@ -2,13 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use analyze_measure::model::select::named;
+use analyze_read::load::{self, Catalog, Pattern, Selection, SweepChoice};
+use analyze_read::{Error, Messages, Result, bundle, import};
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, SweepManifest, input};
-
-use crate::load::{self, Catalog, Pattern, Selection, SweepChoice};
-use crate::model::select::named;
-use crate::{Error, Messages, Result, bundle, import};
 
 /// Far more than any plan that a sweep was recorded from.
 const PLAN_MIB_MAX: u64 = 16;

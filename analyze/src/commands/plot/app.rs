@@ -1,19 +1,20 @@
 //! The plots of applications, and the tables that they draw.
 
+use analyze_judge::effects::app;
+use analyze_judge::effects::app::severity::{self, AppSeverityRow};
+use analyze_measure::model::select::{all, map};
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::sql::recorded::Recorded;
+use analyze_measure::table_row::TableRow;
+use analyze_read::load::{Kinds, Selection};
+use analyze_read::{Error, Messages, OptionName, Result};
+use analyze_render::plots::{Figure, PlottedRun};
+use analyze_render::{plots, text};
+
 use super::context::{References, annotate};
 use super::kinds::check_picture_count;
 use super::{Data, Drawn, PlotKind, render_run};
 use crate::commands::app::select_with_app;
-use crate::effects::app;
-use crate::effects::app::severity::{self, AppSeverityRow};
-use crate::load::{Kinds, Selection};
-use crate::model::select::{all, map};
-use crate::model::{Analysis, Need, Needs};
-use crate::plots::Figure;
-use crate::plots::PlottedRun;
-use crate::sql::recorded::Recorded;
-use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, OptionName, Result, plots, text};
 
 const ROW_COLUMNS: [&str; 11] =
     ["run", "kind", "name", "program", "copy", "intended_ns", "end_ns", "outcome", "detail", "phase", "response_ms"];

@@ -1,13 +1,12 @@
 //! Finds the baselines that a plot adds to the selected runs.
 
+use analyze_measure::grouped::Grouping;
+use analyze_measure::model::select::OpenRuns;
+use analyze_read::load::Run;
+use analyze_read::load::warnings::{about_references, distant_baselines};
+use analyze_read::{Messages, Result};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
-
-use crate::grouped::Grouping;
-use crate::load::Run;
-use crate::load::warnings::{about_references, distant_baselines};
-use crate::model::select::OpenRuns;
-use crate::{Messages, Result};
 
 /// Whether a run has no time before its fault, so that only a baseline can show what the fault did.
 pub(super) fn has_whole_run_fault(runs: &[Run]) -> bool {

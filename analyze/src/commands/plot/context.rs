@@ -2,15 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_read::load::{Listed, warnings};
+use analyze_read::{Message, Messages, OptionName, Topic};
+use analyze_render::plots::Figure;
 use findings::design::RatioTo;
 use run_folder::Status;
 use run_folder::message::one_line;
-
-use crate::error::Topic;
-use crate::load::{Listed, warnings};
-use crate::model::{Analysis, RunAnalysis};
-use crate::plots::Figure;
-use crate::{Message, Messages, OptionName};
 
 /// Which other runs contribute to what is drawn of a run.
 #[derive(Clone, Copy, PartialEq, Eq)]

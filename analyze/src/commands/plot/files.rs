@@ -3,13 +3,13 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use analyze_measure::grouped::Grouping;
+use analyze_read::load::{self, Selection, SweepChoice};
+use analyze_read::{Error, Result};
 use run_folder::RunFolder;
 use sha2::{Digest, Sha256};
 
 use super::{Drawn, PlotOptions};
-use crate::grouped::Grouping;
-use crate::load::{self, Selection, SweepChoice};
-use crate::{Error, Result};
 
 /// Returns the default path of a picture, and stamps the picture with a hash of what it shows. Names are short, so
 /// different selections can have the same one: if another's picture is there, the hash becomes part of the name.

@@ -1,23 +1,23 @@
 //! Plots with `--by` or `--where`: a line for each group.
 
+use analyze_measure::grouped::{Grouping, Pool, PooledRun, cdf, latency, throughput};
+use analyze_measure::model::select::all;
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::per_run::latency::bin_ns;
+use analyze_measure::per_run::metric::{Metric, Statistic, Time};
+use analyze_measure::per_run::time_bins::{Bins, longest_ns};
+use analyze_measure::per_run::{ALL_KINDS, NS_PER_S, seconds};
+use analyze_read::load::{CapacityRuns, Run, Selection};
+use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::plots::grouped::{Chart, GroupedPlot};
+use analyze_render::plots::legend::{LineKey, Series};
+use analyze_render::plots::{Figure, PlottedRun, shared};
 use polars::prelude::*;
 
 use super::baselines::{has_whole_run_fault, open_missing_baselines};
 use super::context::annotate_runs;
 use super::{Data, Drawn, PlotKind, PlotOptions};
 use crate::commands::grouped::{notes, pool_tables, select_runs};
-use crate::grouped::{Grouping, Pool, PooledRun, cdf, latency, throughput};
-use crate::load::{CapacityRuns, Run, Selection};
-use crate::model::select::all;
-use crate::model::{Analysis, Need, Needs};
-use crate::plots::grouped::{Chart, GroupedPlot};
-use crate::plots::legend::{LineKey, Series};
-use crate::plots::{Figure, PlottedRun, shared};
-use crate::tables::latency::bin_ns;
-use crate::tables::metric::{Metric, Statistic, Time};
-use crate::tables::time_bins::{Bins, longest_ns};
-use crate::tables::{ALL_KINDS, NS_PER_S, seconds};
-use crate::{Error, Message, Messages, OptionName, Result};
 
 /// Fewer bins than for a whole run, since each group has only a share of the operations.
 const BINS: usize = 60;

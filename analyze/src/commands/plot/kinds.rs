@@ -2,6 +2,30 @@
 
 use std::fmt;
 
+use analyze_judge::effects::levels::{self, LevelRow, RunLevelRow};
+use analyze_judge::effects::reference_cdf;
+use analyze_measure::grouped::Grouping;
+use analyze_measure::model::select::{all, map, select};
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::per_run::latency::{self, LatencyRow};
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::per_run::recovery::curve::CurveRow;
+use analyze_measure::per_run::recovery::{RecoveryRow, Rule};
+use analyze_measure::per_run::samples::{
+    MemberPhaseRow, RoleRow, {self as members},
+};
+use analyze_measure::per_run::summary::SummaryRow;
+use analyze_measure::per_run::throughput;
+use analyze_measure::per_run::time_bins::longest_ns;
+use analyze_measure::per_run::timeouts::{self, TimeoutsOfRun, TimeoutsRow};
+use analyze_measure::table_row::TableRow;
+use analyze_read::load::imported::{Input, MissingInputs, warn_missing};
+use analyze_read::load::{CapacityRuns, Run, Selection};
+use analyze_read::numbers::counted;
+use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::plots::cdf::Scale;
+use analyze_render::plots::{self, Figure, PlottedRun};
+use analyze_render::text;
 use clap::ValueEnum;
 use polars::prelude::*;
 
@@ -10,28 +34,6 @@ use super::context::{References, annotate, annotate_runs};
 use super::size::select_panels;
 use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render_run, requests, trends};
 use crate::commands::acknowledged;
-use crate::effects::levels::{self, LevelRow, RunLevelRow};
-use crate::effects::reference_cdf;
-use crate::grouped::Grouping;
-use crate::load::imported::{Input, MissingInputs, warn_missing};
-use crate::load::{CapacityRuns, Run, Selection};
-use crate::model::select::{all, map, select};
-use crate::model::{Analysis, Need, Needs};
-use crate::numbers::counted;
-use crate::plots::Figure;
-use crate::plots::cdf::Scale;
-use crate::plots::{self, PlottedRun};
-use crate::tables::latency::{self, LatencyRow};
-use crate::tables::metric::Metric;
-use crate::tables::recovery::curve::CurveRow;
-use crate::tables::recovery::{RecoveryRow, Rule};
-use crate::tables::samples::{self as members, MemberPhaseRow, RoleRow};
-use crate::tables::summary::SummaryRow;
-use crate::tables::table_row::TableRow;
-use crate::tables::throughput;
-use crate::tables::time_bins::longest_ns;
-use crate::tables::timeouts::{self, TimeoutsOfRun, TimeoutsRow};
-use crate::{Error, Message, Messages, OptionName, Result, text};
 
 /// The kinds of plots.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -273,7 +275,7 @@ fn draw_recovery(
         Analysis::from_runs(&opened, &Needs::new(&[Need::Rates, Need::Recovery, Need::RecoveryCurve]), messages)?;
     let mut runs = PlottedRun::all(&analysis, |results| (results.recovery_curve.to_vec(), results.recovery.to_vec()));
     for (plotted, run) in runs.iter_mut().zip(analysis.selected()) {
-        plotted.windows_s = crate::tables::runs::windows_s(&run.listed, &run.compared_info().phases);
+        plotted.windows_s = analyze_measure::per_run::runs::windows_s(&run.listed, &run.compared_info().phases);
     }
     let count = runs.len();
     runs.retain(|run| !run.table.0.is_empty());

@@ -1,16 +1,16 @@
 //! The options that choose a plot, on the command line and in Python.
 
+use analyze_measure::grouped::Grouping;
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::per_run::time_bins::TimeRange;
+use analyze_read::{Error, Message, OptionName, Result};
+use analyze_render::plots::cdf::Scale;
+use analyze_render::plots::{AxisScale, Rename, Width};
 use clap::Args;
 use run_folder::units::{self, Quantity, Unit};
 
 use super::PlotKind;
 use crate::commands::find_metrics;
-use crate::grouped::Grouping;
-use crate::plots::cdf::Scale;
-use crate::plots::{AxisScale, Rename, Width};
-use crate::tables::metric::Metric;
-use crate::tables::time_bins::TimeRange;
-use crate::{Error, Message, OptionName, Result};
 
 /// What is plotted of the selected runs, and how.
 #[derive(Debug, Clone, Default, Args)]

@@ -2,6 +2,20 @@
 
 use std::collections::HashMap;
 
+use analyze_judge::conclusions::observed::find_split;
+use analyze_judge::conclusions::overview;
+use analyze_measure::model::select::all;
+use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
+use analyze_measure::per_run::latency::{LatencyRow, SplitLatency};
+use analyze_measure::per_run::throughput;
+use analyze_measure::per_run::time_bins::TimeRange;
+use analyze_measure::table_row::TableRow;
+use analyze_read::load::{Run, Selection};
+use analyze_read::{Messages, OptionName, Result, load};
+use analyze_render::plots;
+use analyze_render::plots::over_time::Series;
+use analyze_render::plots::{Figure, PlottedRun};
+use analyze_render::text::workload::describe_clients;
 use findings::overview::Experiment;
 use findings::text::enumerate;
 use findings::{Level, Quantity};
@@ -15,19 +29,6 @@ use super::context::{References, annotate};
 use super::kinds::draw_distributions;
 use super::size::select_panels;
 use super::{Data, Drawn, PlotOptions, find_run};
-use crate::conclusions::observed::find_split;
-use crate::conclusions::overview;
-use crate::load::{Run, Selection};
-use crate::model::select::all;
-use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
-use crate::plots::over_time::Series;
-use crate::plots::{Figure, PlottedRun};
-use crate::tables::latency::{LatencyRow, SplitLatency};
-use crate::tables::table_row::TableRow;
-use crate::tables::throughput;
-use crate::tables::time_bins::TimeRange;
-use crate::text::workload::describe_clients;
-use crate::{Messages, OptionName, Result, load, plots};
 
 #[derive(Clone, Copy)]
 enum View {

@@ -1,20 +1,22 @@
 //! The plots of effects relative to a reference: `delta`, `severity` and `placement`.
 
+use analyze_judge::conclusions::answers::Answers;
+use analyze_judge::effects::placement::{self, Placement, PlacementRow};
+use analyze_judge::effects::severity::crossings::{self, CrossingRow};
+use analyze_judge::effects::{delta, severity};
+use analyze_measure::model::{Need, Needs};
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::table_row::TableRow;
+use analyze_read::load::Selection;
+use analyze_read::{Error, Message, Messages, Result};
+use analyze_render::plots::{self, Figure};
+use analyze_render::text;
+
 use super::context::{References, annotate};
 use super::{Data, Drawn, PlotOptions, groups};
 use crate::commands::placement::no_placement;
 use crate::commands::severity::no_severity;
 use crate::commands::{acknowledged, grouped, load_ratios, metrics_of_data};
-use crate::conclusions::answers::Answers;
-use crate::effects::placement::{self, Placement, PlacementRow};
-use crate::effects::severity::crossings::{self, CrossingRow};
-use crate::effects::{delta, severity};
-use crate::load::Selection;
-use crate::model::{Need, Needs};
-use crate::plots::{self, Figure};
-use crate::tables::metric::Metric;
-use crate::tables::table_row::TableRow;
-use crate::{Error, Message, Messages, Result, text};
 
 fn shown_metrics(options: &PlotOptions) -> Result<Vec<Metric>> {
     options.choose_metrics(&severity::metrics().collect::<Vec<_>>(), &severity::USUAL)

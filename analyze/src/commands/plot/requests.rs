@@ -1,5 +1,15 @@
 //! The plots of single requests: `requests` and `histogram`.
 
+use analyze_measure::grouped::requests::{self, APP_COLUMNS, Grid};
+use analyze_measure::grouped::{Grouping, Key, OperationKey, PooledRun};
+use analyze_measure::model::select::{all, map, select};
+use analyze_measure::model::{Analysis, Needs, Pooling, RunAnalysis};
+use analyze_measure::per_run::seconds;
+use analyze_measure::per_run::time_bins::longest_ns;
+use analyze_read::load::{CapacityRuns, Run, Selection};
+use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::plots::requests::{COLOURS, RequestCounts, RequestPanel, histogram, scatter};
+use analyze_render::plots::{Figure, PlottedRun};
 use findings::design::group_order;
 use polars::prelude::*;
 
@@ -8,16 +18,6 @@ use super::context::{References, annotate};
 use super::{Data, Drawn, PlotKind, PlotOptions, find_run};
 use crate::commands::app::select_with_app;
 use crate::commands::grouped::notes;
-use crate::grouped::requests::{self, APP_COLUMNS, Grid};
-use crate::grouped::{Grouping, Key, OperationKey, PooledRun};
-use crate::load::{CapacityRuns, Run, Selection};
-use crate::model::select::{all, map, select};
-use crate::model::{Analysis, Needs, Pooling, RunAnalysis};
-use crate::plots::requests::{COLOURS, RequestCounts, RequestPanel, histogram, scatter};
-use crate::plots::{Figure, PlottedRun};
-use crate::tables::seconds;
-use crate::tables::time_bins::longest_ns;
-use crate::{Error, Message, Messages, OptionName, Result};
 
 const PANELS_MAX: usize = 100;
 

@@ -2,11 +2,12 @@
 
 use std::collections::HashSet;
 
+use analyze_measure::model::select::{OpenRuns, select};
+use analyze_read::load::{CapacityRuns, Selection};
+use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::plots::{PANELS_MAX, Picture, Width};
+
 use super::{PlotKind, PlotOptions};
-use crate::load::{CapacityRuns, Selection};
-use crate::model::select::{OpenRuns, select};
-use crate::plots::{PANELS_MAX, Picture, Width};
-use crate::{Error, Message, Messages, OptionName, Result};
 
 const PAGE_MM: f64 = 260.0;
 

@@ -1,18 +1,19 @@
 //! The plots of performance against what a sweep varied: `overview` and `settings`.
 
+use analyze_judge::conclusions::overview;
+use analyze_judge::conclusions::trends::{self, STRENGTH_METRICS, SettingRow, StrengthRow, StrengthRunRow};
+use analyze_judge::effects::severity::describe_skipped;
+use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::table_row::TableRow;
+use analyze_read::load::Selection;
+use analyze_read::load::imported::{Input, MissingInputs, warn_missing};
+use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::plots::grouped::LINES_MAX;
+use analyze_render::plots::{self, Figure};
+
 use super::context::{References, annotate};
 use super::{Data, Drawn, PlotOptions};
 use crate::commands::severity::no_severity;
-use crate::conclusions::overview;
-use crate::conclusions::trends::{self, STRENGTH_METRICS, SettingRow, StrengthRow, StrengthRunRow};
-use crate::effects::severity::describe_skipped;
-use crate::load::Selection;
-use crate::load::imported::{Input, MissingInputs, warn_missing};
-use crate::model::{Analysis, Need, Needs};
-use crate::plots::grouped::LINES_MAX;
-use crate::plots::{self, Figure};
-use crate::tables::table_row::TableRow;
-use crate::{Error, Message, Messages, OptionName, Result};
 
 pub(super) fn draw_overview(
     selection: &Selection,

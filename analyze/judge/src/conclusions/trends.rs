@@ -1,0 +1,288 @@
+//! Arranges the experiments of a sweep along what it varied: the strength of its faults, or a setting.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::per_run::factors::ExperimentColumns;
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::sql::factors::Setting;
+use analyze_measure::table_row::table_row;
+use findings::design::{ExperimentName, reading_order};
+use findings::overview::Experiment;
+use findings::{Level, Quantity};
+use run_folder::phases::Phase;
+
+use super::overview::run_levels;
+use crate::effects::curves::{find_strengths, strength_label};
+
+/// What can be drawn against the strength of a fault.
+pub const STRENGTH_METRICS: [(Metric, Quantity); 4] = [
+    (Metric::Throughput, Quantity::Throughput),
+    (Metric::P50, Quantity::Median),
+    (Metric::P99, Quantity::P99),
+    (Metric::NotOkShare, Quantity::Failed),
+];
+
+/// Experiments with one x axis.
+#[derive(Debug, Clone)]
+pub struct Trend {
+    /// What was varied: a kind of fault, or a setting.
+    pub varied: String,
+    /// The same in words, with its unit.
+    pub axis_label: String,
+    /// Along the axis.
+    pub points: Vec<Point>,
+}
+
+/// One experiment of a trend.
+#[derive(Debug, Clone)]
+pub struct Point {
+    /// Points with the same text differ only in what was varied.
+    pub curve: String,
+    /// The same for a legend.
+    pub legend: String,
+    /// The varied value.
+    pub value: String,
+    /// The same as a number, if it is one.
+    pub number: Option<f64>,
+    /// Its name.
+    pub name: ExperimentName,
+    /// Its runs.
+    pub experiment: Experiment,
+}
+
+impl Trend {
+    fn new(varied: String, axis_label: String, mut points: Vec<Point>) -> Self {
+        points.sort_by(|a, b| {
+            a.number.unwrap_or(0.0).total_cmp(&b.number.unwrap_or(0.0)).then_with(|| reading_order(&a.value, &b.value))
+        });
+        Self { varied, axis_label, points }
+    }
+}
+
+/// Returns a trend for each kind of fault that has a strength.
+pub fn by_strength(experiments: &[(Experiment, &RunAnalysis)]) -> Vec<Trend> {
+    let strengths = find_strengths(experiments.iter().map(|(_, run)| *run));
+    let mut points_by_kind: BTreeMap<&str, Vec<Point>> = BTreeMap::new();
+    for (experiment, run) in experiments {
+        let Some(strength) = strengths.get(run.name()) else { continue };
+        points_by_kind.entry(strength.fault_kind).or_default().push(Point {
+            curve: strength.curve.clone(),
+            legend: strength.curve.clone(),
+            value: strength.value.to_string(),
+            number: Some(strength.value),
+            name: run.experiment.clone(),
+            experiment: experiment.clone(),
+        });
+    }
+    points_by_kind.into_iter().map(|(kind, points)| Trend::new(kind.to_owned(), strength_label(kind), points)).collect()
+}
+
+/// Returns the runs without a fault along the setting that has the most values; `None` with fewer than two labels.
+/// Baselines of a sweep are left out if it has enough other such runs.
+pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
+    let mut chosen: Vec<_> = experiments.iter().filter(|(experiment, _)| !experiment.has_fault()).collect();
+    if count_labels(chosen.iter().copied().filter(|(_, run)| run.is_benchmark())) > 1 {
+        chosen.retain(|(_, run)| run.is_benchmark());
+    }
+    let label_count = Some(count_labels(chosen.iter().copied())).filter(|count| *count > 1)?;
+    let rows = Vec::from_iter(chosen.iter().map(|(_, run)| &run.results.settings[..]));
+    let varied = (0..rows[0].len()).rev().max_by_key(|&column| {
+        let Setting { name, number, .. } = &rows[0][column];
+        let values = count_values(&rows, &[column]);
+        // The default number of keys can follow from the size of values.
+        (values > 1 && *name != "sweep", values, *name != "keys", number.is_some())
+    })?;
+    // A setting that follows from the varied one, as the kind of watcher does from their number, distinguishes nothing.
+    let mut columns = vec![varied];
+    for column in 0..rows[0].len() {
+        if count_values(&rows, &[&columns[..], &[column]].concat()) > count_values(&rows, &columns) {
+            columns.push(column);
+        }
+    }
+    let is_explained = count_values(&rows, &columns) >= label_count;
+    let points = chosen.iter().zip(&rows).map(|((experiment, run), settings)| {
+        let name = run.experiment.clone();
+        let experiment = experiment.clone();
+        if !is_explained {
+            return Point {
+                curve: String::new(),
+                legend: String::new(),
+                value: experiment.label.clone(),
+                number: None,
+                name,
+                experiment,
+            };
+        }
+        let others = columns[1..].iter().map(|&column| format!("{} {}", settings[column].name, settings[column].text));
+        let Setting { text, number, .. } = &settings[varied];
+        let legend: Vec<_> = columns[1..].iter().map(|&column| settings[column].describe()).collect();
+        Point {
+            curve: others.collect::<Vec<_>>().join(", "),
+            legend: legend.join(", "),
+            value: text.clone(),
+            number: *number,
+            name,
+            experiment,
+        }
+    });
+    let setting = &rows[0][varied];
+    Some(if is_explained {
+        Trend::new(setting.name.to_owned(), setting.axis_label(), points.collect())
+    } else {
+        Trend::new("label".to_owned(), "label".to_owned(), points.collect())
+    })
+}
+
+fn count_labels<'a>(experiments: impl Iterator<Item = &'a (Experiment, &'a RunAnalysis)>) -> usize {
+    BTreeSet::from_iter(experiments.map(|(experiment, _)| &experiment.label)).len()
+}
+
+/// Counts the distinct combinations of these settings.
+fn count_values(rows: &[&[Setting]], columns: &[usize]) -> usize {
+    BTreeSet::from_iter(rows.iter().map(|row| Vec::from_iter(columns.iter().map(|&column| &row[column].text)))).len()
+}
+
+table_row! {
+    /// The runs of a label without a fault.
+    pub struct SettingRow {
+        label: String, "text", "the runs' label";
+        setting: String, "text", "the setting on the x axis: a column of the factors table";
+        value: String, "text", "its value";
+        curve: String, "text", "the other settings that differ; empty if there are none";
+        leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
+        runs: u64, "count", "number of repeats";
+        ops_per_s: Option<f64>, "ops/s", "acknowledged operations per second; geometric mean over the runs";
+        not_ok_share: Option<f64>, "share", "share of operations that were not acknowledged";
+        response_p50_ms: Option<f64>, "ms", "median response time; as response_due_p50_ms of the summary";
+        response_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
+        cpu_cores: Option<f64>, "cores", "CPU time per second of all members together; null unless all reported it";
+        memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member; null unless all reported it";
+        experiment: ExperimentColumns;
+    }
+}
+
+impl SettingRow {
+    /// Returns a row for each point.
+    pub fn from_trend(trend: &Trend) -> Vec<Self> {
+        let rows = trend.points.iter().map(|Point { curve, value, name, experiment, .. }| {
+            use Quantity::{Cpu, Failed, Median, P99, PeakMemory, Throughput};
+            let [ops_per_s, not_ok_share, response_p50_ms, response_p99_ms, cpu_cores, memory_peak_mib] =
+                [Throughput, Failed, Median, P99, Cpu, PeakMemory]
+                    .map(|quantity| Some(experiment.level(Phase::During, quantity)?.value));
+            Self {
+                label: name.label.clone(),
+                experiment: name.into(),
+                setting: trend.varied.clone(),
+                value: value.clone(),
+                curve: curve.clone(),
+                leader_changed: experiment.has_leader_change,
+                runs: experiment.runs.len() as u64,
+                ops_per_s,
+                not_ok_share,
+                response_p50_ms,
+                response_p99_ms,
+                cpu_cores,
+                memory_peak_mib,
+            }
+        });
+        rows.collect()
+    }
+}
+
+table_row! {
+    /// A metric of the repeats of an experiment.
+    pub struct StrengthRow {
+        label: String, "text", "the runs' label";
+        fault_kind: String, "text", "kind of the first fault, such as delay or loss";
+        fault_value: Option<f64>, "number", "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent";
+        curve: String, "text", "the fault's target, and whatever else tells the curve from the others";
+        leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
+        metric: Metric, "text", "ops_per_s, response_due_p50_ms, response_due_p99_ms or not_ok_share";
+        runs: u64, "count", "repeats that measured the metric";
+        value: Option<f64>, "number", "the metric during the fault, as in the overview table; null if not measured";
+        low: Option<f64>, "number",
+            "lower 95 % confidence limit over repeats; null for a single run, a lower bound, a run with the value 0, \
+             and not_ok_share";
+        high: Option<f64>, "number", "upper 95 % confidence limit over repeats";
+        is_at_least: bool, "yes/no", "whether value is a lower bound";
+        reference: Option<f64>, "number", "the metric before the fault, or in the baselines of a whole-run fault";
+        experiment: ExperimentColumns;
+    }
+}
+
+impl StrengthRow {
+    /// Returns a row for each point and metric.
+    pub fn from_trend(trend: &Trend, metrics: &[(Metric, Quantity)]) -> Vec<Self> {
+        let mut rows = Vec::new();
+        for Point { curve, number, name, experiment, .. } in &trend.points {
+            for &(metric, quantity) in metrics {
+                let level = experiment.level(Phase::During, quantity);
+                let (low, high) = level.as_ref().and_then(interval_over_repeats).unzip();
+                rows.push(Self {
+                    label: name.label.clone(),
+                    fault_kind: trend.varied.clone(),
+                    fault_value: *number,
+                    curve: curve.clone(),
+                    leader_changed: experiment.has_leader_change,
+                    metric,
+                    runs: level.as_ref().map_or(0, Level::runs) as u64,
+                    value: level.as_ref().map(|level| level.value),
+                    low,
+                    high,
+                    is_at_least: level.as_ref().is_some_and(Level::is_lower_bound),
+                    reference: experiment.level(Phase::Before, quantity).map(|level| level.value),
+                    experiment: name.into(),
+                });
+            }
+        }
+        rows
+    }
+}
+
+table_row! {
+    /// A metric of a single run behind a [`StrengthRow`].
+    pub struct StrengthRunRow {
+        run: String, "text", "run folder name";
+        label: String, "text", "the run's label";
+        fault_kind: &'static str, "text", "kind of the first fault, such as delay or loss";
+        fault_value: f64, "number", "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent";
+        curve: String, "text", "the fault's target, and whatever else tells the curve from the others";
+        leader_changed: bool, "yes/no", "whether the leader changed in the run";
+        metric: Metric, "text", "ops_per_s, response_due_p50_ms, response_due_p99_ms or not_ok_share";
+        value: Option<f64>, "number", "the metric during the fault; null if not measured";
+        is_at_least: bool, "yes/no", "whether value is a lower bound";
+    }
+}
+
+impl StrengthRunRow {
+    /// Returns a row for each metric of each run that is on a curve.
+    pub fn from_analysis(analysis: &Analysis, metrics: &[(Metric, Quantity)]) -> Vec<Self> {
+        let strengths = find_strengths(analysis.selected());
+        let mut rows = Vec::new();
+        for run in analysis.selected() {
+            let Some(strength) = strengths.get(run.name()) else { continue };
+            let levels = run_levels(run);
+            for &(metric, quantity) in metrics {
+                let observation = levels.observe(Phase::During, quantity);
+                rows.push(Self {
+                    run: run.name().to_owned(),
+                    label: run.factors.label.clone(),
+                    fault_kind: strength.fault_kind,
+                    fault_value: strength.value,
+                    curve: strength.curve.clone(),
+                    leader_changed: run.has_leader_change(),
+                    metric,
+                    value: observation.as_ref().map(|observation| observation.value),
+                    is_at_least: observation.is_some_and(|observation| observation.is_lower_bound),
+                });
+            }
+        }
+        rows
+    }
+}
+
+/// Returns a level's interval, unless it comes from within a single run.
+pub fn interval_over_repeats(level: &Level) -> Option<(f64, f64)> {
+    if level.runs() > 1 { level.interval } else { None }
+}

@@ -1,0 +1,159 @@
+//! Tabulates what the applications of runs did, by phase and name.
+
+pub mod severity;
+
+use std::collections::BTreeSet;
+
+use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
+use analyze_measure::per_run::{ms, seconds};
+use analyze_measure::table_row::{TableRow, table_row};
+use analyze_read::load::Factors;
+use findings::ResponseTimes;
+use findings::app::{AppSummary, AppTotals, Requests};
+use findings::design::ExperimentName;
+use polars::prelude::*;
+use run_folder::phases::Phase;
+
+table_row! {
+    /// What an application, or one of its names, did in a phase.
+    pub struct AppSummaryRow {
+        run: Option<String>;
+        label: String;
+        factors: Factors;
+        leader_changes: u64;
+        app: String, "text", "name of the application";
+        runs: u64, "count", "number of runs in the row; counts are summed over them";
+        name: Option<String>, "text", "probe, operation, program or event name; null for the whole application";
+        phase: &'static str, "text", "before, during or after the fault; 'all' for fault-free runs";
+        requests: Option<u64>, "count",
+            "application requests (probes and reported operations); null in rows for programs and events";
+        failed: Option<u64>, "count", "requests that failed or were too slow";
+        too_slow: Option<u64>, "count",
+            "requests that failed only by exceeding the application's too-slow limit";
+        interrupted: Option<u64>, "count", "requests whose outcome is unknown because the run was interrupted";
+        failed_share: Option<f64>, "share", "failed / requests";
+        p50_ms: Option<f64>, "ms", "median latency of successful requests, including those that were too slow";
+        p99_ms: Option<f64>, "ms", "99th percentile latency of successful requests";
+        max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
+        exits: Option<u64>, "count", "program exits; in per-program rows, null means 0";
+        restarts: Option<u64>, "count", "program restarts; in per-program rows, null means 0";
+        events: Option<u64>, "count",
+            "application log lines matching an event pattern; null if not measured. In per-event rows, null means 0";
+        failovers: Option<u64>, "count",
+            "failovers between application copies; null without leader election. In per-program rows, null means 0";
+        inactive_s: Option<f64>, "s",
+            "time with no active application copy, in the worst run; only in whole-application rows, for \
+             applications with leader election";
+        inactive_censored: Option<bool>, "yes/no",
+            "whether no copy of the application was active when recording ended, making inactive_s a lower bound";
+        overlap_s: Option<f64>, "s",
+            "time during which several copies of the application claimed to be active, in the worst run";
+        overlap_censored: Option<bool>, "yes/no",
+            "whether several copies of the application were active when recording ended, making overlap_s a lower bound";
+        response_due_p50_ms: Option<f64>, "ms", "median latency of all requests; those without success rank as the slowest";
+        response_due_p99_ms: Option<f64>, "ms", "99th percentile latency of all requests";
+        response_due_bound_from: Option<&'static str>, "text",
+            "lowest percentile, such as p99, that falls among requests without success. From it on, the value is a lower \
+             bound: the longest latency, or the application's deadline if that is longer";
+        response_times: ResponseTimes;
+        experiment: ExperimentName;
+    }
+}
+
+/// Returns the rows of each run or label that has an application.
+pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> Vec<AppSummaryRow> {
+    analysis
+        .repeats(pooling)
+        .iter()
+        .flat_map(|runs| rows(runs, (pooling == Pooling::Run).then(|| runs[0].name())))
+        .collect()
+}
+
+fn summaries<'a>(runs: &[&'a RunAnalysis]) -> impl Iterator<Item = &'a AppSummary> {
+    runs.iter().filter_map(|run| run.results.app.as_ref())
+}
+
+/// Returns rows as a frame; rows by label have no columns for a single run.
+pub fn frame(rows: &[AppSummaryRow], is_by_run: bool) -> PolarsResult<DataFrame> {
+    let frame = AppSummaryRow::frame(rows)?;
+    Ok(if is_by_run { frame } else { frame.drop_many(["run", "repeat"]) })
+}
+
+/// Returns the rows of repeats, or of the single `run`.
+pub fn rows(repeats: &[&RunAnalysis], run: Option<&str>) -> Vec<AppSummaryRow> {
+    let names: BTreeSet<&str> = summaries(repeats).flat_map(AppSummary::names).collect();
+    let mut rows = Vec::new();
+    for name in std::iter::once(None).chain(names.into_iter().map(Some)) {
+        for phase in [Phase::Before, Phase::During, Phase::After, Phase::All] {
+            let totals: Vec<AppTotals> = summaries(repeats).filter_map(|app| phase_totals(app, phase, name)).collect();
+            if totals.iter().any(|totals| name.is_none() || !is_empty(totals)) {
+                rows.push(row(repeats, run, name, phase, &totals));
+            }
+        }
+    }
+    rows
+}
+
+/// Returns `None` for a phase that the run lacks. One without a length still has the incidents of the warm-up.
+fn phase_totals(summary: &AppSummary, phase: Phase, name: Option<&str>) -> Option<AppTotals> {
+    if (phase == Phase::All) == summary.phases.window().is_some() {
+        return None;
+    }
+    let totals = name.map_or_else(|| summary.totals(phase), |name| summary.totals_by_name(phase, name));
+    (summary.phases.parts().contains(&phase) || !is_empty(&totals)).then_some(totals)
+}
+
+fn is_empty(totals: &AppTotals) -> bool {
+    let incidents = totals.exits + totals.restarts + totals.events.unwrap_or(0) + totals.failovers.unwrap_or(0);
+    totals.requests.count + incidents == 0
+}
+
+fn row(
+    repeats: &[&RunAnalysis],
+    run: Option<&str>,
+    name: Option<&str>,
+    phase: Phase,
+    totals: &[AppTotals],
+) -> AppSummaryRow {
+    let first = repeats[0];
+    let mut requests = Requests::default();
+    totals.iter().for_each(|totals| requests.add(&totals.requests));
+    let has_requests = name.is_none() || requests.count > 0;
+    let sum = |count: fn(&AppTotals) -> Option<u64>| {
+        totals.iter().map(count).sum::<Option<u64>>().filter(|&sum| name.is_none() || sum > 0)
+    };
+    let inactive_ns = totals.iter().filter_map(|totals| totals.inactive_ns).max();
+    let overlap_ns = totals.iter().filter_map(|totals| totals.overlap_ns).max();
+    let response_times = requests.response_times();
+    AppSummaryRow {
+        run: run.map(str::to_owned),
+        label: first.factors.label.clone(),
+        factors: first.factors.clone(),
+        leader_changes: repeats.iter().map(|run| run.leader_changes.len() as u64).sum(),
+        app: summaries(repeats).next().map(|app| app.spec.name.clone()).unwrap_or_default(),
+        runs: repeats.len() as u64,
+        name: name.map(str::to_owned),
+        phase: phase.as_str(),
+        requests: has_requests.then_some(requests.count),
+        failed: has_requests.then_some(requests.failed),
+        too_slow: has_requests.then_some(requests.too_slow),
+        interrupted: has_requests.then_some(requests.interrupted),
+        failed_share: requests.failed_share(),
+        p50_ms: requests.quantile_ms(0.5),
+        p99_ms: requests.quantile_ms(0.99),
+        max_ms: requests.max_ns.map(ms),
+        exits: sum(|totals| Some(totals.exits)),
+        restarts: sum(|totals| Some(totals.restarts)),
+        events: sum(|totals| totals.events),
+        failovers: sum(|totals| totals.failovers),
+        inactive_s: inactive_ns.map(seconds),
+        inactive_censored: inactive_ns.map(|_| totals.iter().any(|totals| totals.ends_inactive)),
+        overlap_s: overlap_ns.map(seconds),
+        overlap_censored: overlap_ns.map(|_| totals.iter().any(|totals| totals.ends_overlapping)),
+        response_due_p50_ms: response_times.percentile(0.5).map(|percentile| percentile.value),
+        response_due_p99_ms: response_times.percentile(0.99).map(|percentile| percentile.value),
+        response_due_bound_from: response_times.first_bound(),
+        response_times,
+        experiment: first.experiment.clone(),
+    }
+}

@@ -1,0 +1,96 @@
+//! Tabulates an application's outcome at each value of a fault.
+
+use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::per_run::seconds;
+use analyze_measure::table_row::table_row;
+use findings::app::{AppSummary, AppTotals};
+use run_folder::phases::Phase;
+use stats::intervals::mean;
+
+use super::summaries;
+use crate::effects::curves::{FaultCurve, find_curves};
+
+table_row! {
+    /// The outcome of the runs with one value of a fault.
+    pub struct AppSeverityRow {
+        curve: u64, "number", "number of the plotted curve, from 0; a curve's runs differ only in fault strength";
+        app: String, "text", "name of the application";
+        role: Option<String>, "text", "what the application calls its active copy; null without leader election";
+        sweep: Option<String>, "text", "sweep id; null outside a sweep";
+        family: String, "text", "the label with the fault strength replaced by #";
+        fault_kind: &'static str, "text", "fault kind";
+        target: String, "text", "the fault's target and the affected traffic";
+        fault_value: Option<f64>, "number",
+            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for baselines";
+        runs: u64, "count", "number of runs; runs with a fault are included even if the leader changed";
+        failed_share: Option<f64>, "share",
+            "mean share of application requests that failed or were too slow during the fault; null without requests";
+        failed_share_min: Option<f64>, "share", "lowest failed_share of any run";
+        failed_share_max: Option<f64>, "share", "highest failed_share of any run";
+        exits: f64, "number", "mean program exits per run after the fault started";
+        failovers: Option<f64>, "number",
+            "mean failovers per run after the fault started; null without application leader election";
+        inactive_s: Option<f64>, "s",
+            "mean time with no active application copy after the fault started; null without application leader \
+             election";
+        inactive_min_s: Option<f64>, "s", "shortest time with no active application copy in any run";
+        inactive_max_s: Option<f64>, "s", "longest time with no active application copy in any run";
+        inactive_censored: Option<bool>, "yes/no",
+            "whether no copy of the application was active when recording ended, making the inactive times lower bounds";
+    }
+    unprinted {
+        family_name: String,
+    }
+}
+
+/// Returns the rows of every fault that was recorded at several values, its baselines first and then from mild to severe.
+pub fn rows(analysis: &Analysis) -> Vec<AppSeverityRow> {
+    let runs = analysis.selected().filter(|run| run.results.app.is_some() && run.info.phases.window().is_some());
+    let mut curves = find_curves(runs);
+    curves.retain(|curve| curve.runs.iter().any(|run| run.factors.value != curve.runs[0].factors.value));
+    let mut rows = Vec::new();
+    for (curve, number) in curves.iter().zip(0..) {
+        rows.extend(row(number, curve, &analysis.all_baselines(&curve.runs)));
+        for repeats in curve.runs.chunk_by(|a, b| a.factors.value == b.factors.value) {
+            rows.extend(row(number, curve, repeats));
+        }
+    }
+    rows
+}
+
+fn row(number: u64, curve: &FaultCurve<'_>, repeats: &[&RunAnalysis]) -> Option<AppSeverityRow> {
+    let first = curve.namesake();
+    let spec = &summaries(repeats).next()?.spec;
+    let fault_value = repeats[0].factors.value;
+    let phase = if fault_value.is_some() { Phase::During } else { Phase::All };
+    let failed: Vec<f64> = summaries(repeats).filter_map(|app| app.totals(phase).requests.failed_share()).collect();
+    let totals: Vec<AppTotals> = summaries(repeats).map(AppSummary::since_fault).collect();
+    let exits: Vec<f64> = totals.iter().map(|totals| totals.exits as f64).collect();
+    let failovers: Vec<f64> = totals.iter().filter_map(|totals| Some(totals.failovers? as f64)).collect();
+    let inactive_s: Vec<f64> = totals.iter().filter_map(|totals| totals.inactive_ns.map(seconds)).collect();
+    Some(AppSeverityRow {
+        curve: number,
+        app: spec.name.clone(),
+        role: spec.elected().map(|(_, election)| election.role.clone()),
+        sweep: first.factors.sweep.clone(),
+        family: first.factors.family.clone(),
+        family_name: first.family_name.clone(),
+        fault_kind: curve.fault_kind,
+        target: curve.target.clone(),
+        fault_value,
+        runs: repeats.len() as u64,
+        failed_share: mean_if_any(&failed),
+        failed_share_min: failed.iter().copied().reduce(f64::min),
+        failed_share_max: failed.iter().copied().reduce(f64::max),
+        exits: mean(&exits),
+        failovers: mean_if_any(&failovers),
+        inactive_s: mean_if_any(&inactive_s),
+        inactive_min_s: inactive_s.iter().copied().reduce(f64::min),
+        inactive_max_s: inactive_s.iter().copied().reduce(f64::max),
+        inactive_censored: spec.elected().map(|_| totals.iter().any(|totals| totals.ends_inactive)),
+    })
+}
+
+fn mean_if_any(values: &[f64]) -> Option<f64> {
+    (!values.is_empty()).then(|| mean(values))
+}

@@ -1,0 +1,467 @@
+//! Applies rules to runs: reads the observed values, resolves the limits and decides.
+//!
+//! Every value is treated as a range: a lower bound, which results from operations without an answer, as everything
+//! from there on, and an interval that has to keep the limit as everything within it. A rule passes where all values of
+//! the range keep the limit, fails where none does, and otherwise cannot be decided. Neither can a rule without a
+//! value. So one rule serves exact values, bounds and intervals.
+//!
+//! A rule passes only if the data cover it: every run that it applies to or compares with is there, and was recorded for
+//! long enough.
+
+mod app;
+mod clients;
+mod health;
+mod recovery;
+mod requests;
+
+use std::collections::HashMap;
+
+use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
+use analyze_measure::per_run::factors::ExperimentColumns;
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::table_row::{enum_cells, table_row};
+use analyze_read::load::Entry;
+use analyze_read::numbers::number;
+use findings::HeldBack;
+use findings::text::interference::describe_runs;
+use run_folder::Manifest;
+use run_folder::manifest::Role;
+use run_folder::operation::Outcome;
+use run_folder::phases::Phase;
+
+use super::rule::{HealthMetric, Limit, Of, Op, Reference, Rule, Source, Unit};
+use crate::effects::delta::IntervalKind;
+
+/// A value, or the reason why there is none.
+type Reading<T> = Result<T, String>;
+
+/// The result of a rule for a run, or for several repeats.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Verdict {
+    /// The rule holds.
+    Pass,
+    /// The data do not decide.
+    CannotTell,
+    /// The rule is broken.
+    Fail,
+}
+
+impl Verdict {
+    /// Returns the name in tables.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Pass => "pass",
+            Self::CannotTell => "cannot tell",
+            Self::Fail => "fail",
+        }
+    }
+
+    /// Combines several verdicts: `fail` where one fails, `pass` where all pass.
+    pub fn overall(verdicts: impl IntoIterator<Item = Self>) -> Self {
+        verdicts.into_iter().max().unwrap_or(Self::CannotTell)
+    }
+}
+
+enum_cells!(Verdict);
+
+table_row! {
+    /// The result of a rule for a run, or for the repeats of a label.
+    pub struct GateRow {
+        rule: String, "text", "the rule's name, or its text if it has no name";
+        text: String, "text", "the rule's text";
+        of: Of, "text", "what the rule was evaluated on: run (a single run) or label (all its repeats together)";
+        run: Option<String>, "text",
+            "name of the run folder; null if repeats were evaluated together, or no run matched";
+        label: Option<String>, "text", "the label; null if no run matched";
+        runs: u64, "count", "number of runs evaluated together";
+        leader_changes: u64, "count", "leader changes after the warm-up, over all runs in the row";
+        kind: Option<&'static str>, "text", "operation kind that the rule applies to; null for all kinds combined";
+        phase: &'static str, "text", "phase that the rule applies to: before, during or after the fault, or all";
+        observed: Option<f64>, "number",
+            "the observed value, in the row's unit. Repeats are combined by geometric mean, except that counts are \
+             averaged, shares are pooled, and cluster health uses the worst run";
+        observed_is_bound: Option<bool>, "yes/no", "whether the observed value is only a lower bound";
+        observed_low: Option<f64>, "number",
+            "lower bound of the observed value's 95 % interval; null if there is no interval";
+        observed_high: Option<f64>, "number",
+            "upper bound of the observed value's 95 % interval; null if there is no interval";
+        interval: Option<IntervalKind>, "text",
+            "type of the 95 % interval: between-run (over repeats) or within-run (from one run)";
+        op: Op, "text", "the rule's comparison operator: <=, <, >=, > or ==";
+        limit: Option<f64>, "number",
+            "the rule's limit, in the row's unit; null if it is relative to a value that was not measured";
+        limit_factor: Option<f64>, "factor",
+            "multiplier of a relative limit, such as 3 in \"3 * before\"; null for an absolute limit";
+        limit_of: Option<Reference>, "text",
+            "what the limit is relative to: a phase (before, during, after or all), or \"baseline\" for the baseline \
+             runs";
+        unit: Unit, "text", "unit of the observed value and the limit: ms, s, ops/s, share, operations or events";
+        sure: bool, "yes/no", "whether the whole confidence interval must satisfy the limit";
+        verdict: Verdict, "text", "result of the rule: \"pass\", \"fail\" or \"cannot tell\"";
+        why: Option<String>, "text", "explanation of the verdict";
+        observed_at_most: Option<f64>, "number",
+            "upper bound of the observed value if only a range is known, such as a histogram bucket";
+        interference: Option<String>, "text",
+            "load of other programs that may have distorted the runs or their baselines; it never changes the verdict";
+        held_back: Option<String>, "text",
+            "how the recorder's limit on requests in flight delayed requests, if it did; it never changes the verdict";
+        experiment: ExperimentColumns;
+        member: Option<String>, "text",
+            "the member whose pinned clients the row's numbers describe, because their verdict is worse than that of \
+             all clients; otherwise null";
+    }
+}
+
+impl Rule {
+    /// Whether the rule applies to a run. Without labels, a rule about the effect of a fault applies to experiments, and
+    /// any other rule to every run.
+    fn takes(&self, labels: &[String], role: Role) -> bool {
+        if self.runs.is_empty() {
+            role == Role::Experiment || (role != Role::Capacity && !self.condition.needs_fault())
+        } else {
+            self.runs.iter().any(|pattern| pattern.matches_any(labels))
+        }
+    }
+}
+
+/// Returns what the rules need of the model.
+pub fn needs(rules: &[Rule]) -> Needs {
+    let mut needs = Needs::new(&[Need::MissingRuns, Need::Summary]);
+    for rule in rules {
+        let by_source = match rule.condition.quantity.source {
+            Source::Summary(_) if matches!(rule.condition.limit, Limit::Relative { .. }) => Need::Intervals,
+            Source::Summary(_) => Need::Summary,
+            Source::Recovery(_) => Need::Recovery,
+            Source::Health(HealthMetric::App(_) | HealthMetric::Alerts) => Need::App,
+            Source::Health(HealthMetric::FsyncP99 | HealthMetric::CommitP99) => Need::Disks,
+            Source::Health(HealthMetric::LeaderChanges | HealthMetric::Elections | HealthMetric::Leaderless) => {
+                Need::Causes
+            }
+            Source::Health(_) => Need::OtherClients,
+        };
+        needs.parts.push(by_source);
+        if let Source::Summary(_) = rule.condition.quantity.source {
+            needs.parts.push(Need::ClosedLoop);
+        }
+        if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
+            needs.parts.push(Need::References);
+        }
+    }
+    needs.parts.sort_unstable();
+    needs.parts.dedup();
+    needs
+}
+
+/// Applies every rule to the selected runs. A missing run gets "cannot tell", because it may be the one that fails.
+pub fn judge(rules: &[Rule], analysis: &Analysis, entries: &[Entry]) -> Vec<GateRow> {
+    let labels: HashMap<_, _> = entries.iter().map(|entry| (entry.folder.name(), entry.labels())).collect();
+    let by_run = analysis.repeats(Pooling::Run);
+    let by_label = analysis.repeats(Pooling::Repeats);
+    let mut rows = Vec::new();
+    for rule in rules {
+        let earlier = rows.len();
+        for group in if rule.of == Of::Run { &by_run } else { &by_label } {
+            let factors = &group[0].factors;
+            let is_healthy = factors.role == Role::Experiment && factors.fault.is_none();
+            let role = if is_healthy { Role::Baseline } else { factors.role };
+            if group.iter().any(|run| rule.takes(&labels[run.name()], role)) {
+                rows.push(judge_group(rule, group, analysis));
+            }
+        }
+        let missing = analysis.missing().iter().filter(|run| run.is_selected);
+        for run in missing.filter(|run| run.labels.is_empty() || rule.takes(&run.labels, run.role)) {
+            rows.push(GateRow {
+                run: run.name.clone(),
+                label: run.labels.first().cloned(),
+                runs: 1,
+                experiment: ExperimentColumns { sweep: run.sweep.clone(), ..ExperimentColumns::default() },
+                ..nothing(rule, run.reason.clone())
+            });
+        }
+        if rows.len() == earlier {
+            rows.push(nothing(rule, no_run(rule, analysis)));
+        }
+    }
+    rows
+}
+
+/// Returns the row of a rule that could not be applied.
+pub fn nothing(rule: &Rule, why: String) -> GateRow {
+    let quantity = &rule.condition.quantity;
+    let (limit_factor, limit_of) = match rule.condition.limit {
+        Limit::Number(_) => (None, None),
+        Limit::Relative { factor, to } => (Some(factor), Some(to)),
+    };
+    GateRow {
+        rule: rule.name.clone(),
+        text: rule.text.clone(),
+        of: rule.of,
+        run: None,
+        label: None,
+        runs: 0,
+        leader_changes: 0,
+        kind: quantity.kind,
+        phase: quantity.phase.as_str(),
+        observed: None,
+        observed_is_bound: None,
+        observed_at_most: None,
+        observed_low: None,
+        observed_high: None,
+        interval: None,
+        op: rule.condition.op,
+        limit: None,
+        limit_factor,
+        limit_of,
+        unit: quantity.unit,
+        sure: rule.is_sure,
+        verdict: Verdict::CannotTell,
+        why: Some(why),
+        interference: None,
+        held_back: None,
+        member: None,
+        experiment: ExperimentColumns::default(),
+    }
+}
+
+fn no_baseline(run: &RunAnalysis) -> String {
+    format!(
+        "no baseline{}: record a run without a fault, with the same workload and cluster, in the same sweep (or the same \
+         folder if there is no sweep); runs with an election are not used",
+        run.describe_unused_baseline()
+    )
+}
+
+/// Explains why there is no run to apply a rule to.
+fn no_run(rule: &Rule, analysis: &Analysis) -> String {
+    const LABELS: usize = 5;
+    let mut labels: Vec<&str> = analysis.selected().map(|run| run.factors.label.as_str()).collect();
+    labels.dedup();
+    let more = if labels.len() > LABELS { ", ..." } else { "" };
+    labels.truncate(LABELS);
+    let there = match labels.is_empty() {
+        true => "the selection is empty".to_owned(),
+        false => format!("selected labels: {}{more}", labels.join(", ")),
+    };
+    match rule.runs.is_empty() {
+        true => format!("no selected run has a fault that is expected to have an effect; {there}"),
+        false => {
+            let patterns: Vec<&str> = rule.runs.iter().map(|pattern| pattern.as_str()).collect();
+            format!("no selected run has a label that matches runs = {}; {there}", patterns.join(", "))
+        }
+    }
+}
+
+fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> GateRow {
+    let mut used = group.to_vec();
+    if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
+        used.extend(analysis.all_baselines(group));
+    }
+    let blank = GateRow {
+        run: (rule.of == Of::Run).then(|| group[0].name().to_owned()),
+        label: Some(group[0].factors.label.clone()),
+        experiment: (&group[0].experiment).into(),
+        runs: group.len() as u64,
+        leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),
+        interference: describe_runs(&Vec::from_iter(used.iter().map(|run| &run.listed.manifest)), "run"),
+        held_back: HeldBack::sum(used.iter().filter_map(|run| run.listed.held_back)).map(|held| held.to_string()),
+        ..nothing(rule, String::new())
+    };
+    let judged = match rule.condition.quantity.source {
+        Source::Health(metric) => health::judge(rule, metric, group, analysis, blank.clone()),
+        Source::Recovery(metric) => recovery::pool(rule, metric, group).map(|pooled| pooled.judge(rule, blank.clone())),
+        Source::Summary(metric) => requests::judge(rule, metric, group, analysis, &blank),
+    };
+    let judged = match used.iter().find_map(|run| find_unmeasured(rule, &run.listed.manifest)) {
+        // The failures that were recorded can still break a limit.
+        Some(_) if judged.as_ref().is_ok_and(|row| has_too_many_failures(rule, row)) => judged,
+        Some(what) => Err(format!("not measured: the imported files do not record {what}")),
+        None => judged,
+    };
+    let row = judged.unwrap_or_else(|why| GateRow { why: Some(why), ..blank });
+    match find_gap(rule, group, analysis) {
+        Some(gap) if row.verdict == Verdict::Pass => GateRow { verdict: Verdict::CannotTell, why: Some(gap), ..row },
+        _ => row,
+    }
+}
+
+/// Returns what a rule needs, but the files of an imported run lack.
+fn find_unmeasured(rule: &Rule, manifest: &Manifest) -> Option<&'static str> {
+    let is_about_phases = rule.condition.quantity.phase != Phase::All
+        || matches!(rule.condition.limit, Limit::Relative { to: Reference::Phase(_), .. });
+    match rule.condition.quantity.source {
+        Source::Summary(Metric::NotOkShare | Metric::Count(Some(_))) if !manifest.has_all_failures() => {
+            Some("all failed requests")
+        }
+        Source::Summary(Metric::Count(Some(Outcome::Failed | Outcome::Unsent))) if manifest.imported.is_some() => {
+            Some("how requests failed; use error_rate")
+        }
+        Source::Summary(Metric::Throughput) if !manifest.knows("clock.workload_end_ns") => {
+            Some("the length of the run")
+        }
+        Source::Summary(Metric::Throughput) if is_about_phases && !manifest.knows("operations.end_ns") => {
+            Some("the times of requests")
+        }
+        Source::Recovery(_) if !manifest.knows("operations.end_ns") => Some("the times of requests"),
+        _ => None,
+    }
+}
+
+fn has_too_many_failures(rule: &Rule, row: &GateRow) -> bool {
+    let is_about_failures = matches!(
+        rule.condition.quantity.source,
+        Source::Summary(Metric::NotOkShare | Metric::Count(Some(Outcome::Unknown)))
+    );
+    is_about_failures && row.verdict == Verdict::Fail && row.limit_of.is_none() && row.observed > row.limit
+}
+
+/// Returns missing data that could change the result of a rule for these runs.
+fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<String> {
+    let mut used: Vec<_> = group.iter().map(|&run| (run, rule.condition.quantity.phase)).collect();
+    match rule.condition.limit {
+        Limit::Number(_) => {}
+        Limit::Relative { to: Reference::Phase(phase), .. } => used.extend(group.iter().map(|&run| (run, phase))),
+        Limit::Relative { to: Reference::Baseline, .. } => {
+            if let Some(baseline) = analysis.missing().iter().find(|run| run.may_be_baseline_of(&group[0].factors)) {
+                return Some(format!("a baseline run that the limit depends on is missing ({})", baseline.reason));
+            }
+            used.extend(analysis.all_baselines(group).into_iter().map(|run| (run, Phase::All)));
+        }
+    }
+    if let Some((run, _)) = used.into_iter().find(|(run, phase)| !run.covers(*phase)) {
+        return analysis.describe_gaps(&[run], Pooling::Run);
+    }
+    let unsampled = group.iter().find(|run| run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()));
+    if let Some(run) = unsampled.filter(|run| group.len() > 1 && !run.has_leader_change()) {
+        return Some(format!(
+            "{} has gaps in its metrics that could hide an election, so the repeats cannot be pooled",
+            run.name()
+        ));
+    }
+    if rule.of == Of::Run {
+        return None;
+    }
+    // A rule on a label is about all its planned repeats, even if only some were named.
+    analysis.describe_missing_repeats(group).or_else(|| {
+        let mut planned = analysis.missing().iter().filter(|run| run.sweep.is_some() && !run.is_excluded);
+        let repeat = planned.find(|run| run.may_repeat(&group[0].factors))?;
+        Some(format!("a repeat is missing ({})", repeat.reason))
+    })
+}
+
+/// Reads each run. Returns the values that exist, and why the others do not; fails if there is none.
+fn read_each<'a, T>(
+    group: &[&'a RunAnalysis],
+    read: impl Fn(&'a RunAnalysis) -> Reading<T>,
+) -> Reading<(Vec<T>, Option<String>)> {
+    let mut values = Vec::new();
+    let mut reasons = Vec::new();
+    for run in group {
+        match read(run) {
+            Ok(value) => values.push(value),
+            Err(why) => reasons.push(if group.len() > 1 { format!("{}: {why}", run.name()) } else { why }),
+        }
+    }
+    if values.is_empty() {
+        return Err(reasons.swap_remove(0));
+    }
+    Ok((
+        values,
+        reasons.first().map(|first| format!("{} of {} runs cannot be evaluated: {first}", reasons.len(), group.len())),
+    ))
+}
+
+/// The value of a run, or of repeats together, and its limit. Each is a range that contains the true number.
+struct Pooled {
+    value: (f64, f64),
+    limit: (f64, f64),
+    /// The 95 % interval of the value.
+    interval: Option<((f64, f64), IntervalKind)>,
+    /// Why the rule must not pass, even if the value keeps the limit.
+    doubt: Option<String>,
+    /// Why the value or the limit may be a range.
+    why_inexact: String,
+    /// For the throughput of runs that kept their rate: the factor by which it rises if their last responses count too.
+    rate_factor: Option<f64>,
+}
+
+impl Pooled {
+    /// Completes `row`.
+    fn judge(self, rule: &Rule, row: GateRow) -> GateRow {
+        let Self { value: (low, high), limit, doubt, .. } = self;
+        let op = rule.condition.op;
+        let (interval, kind) = self.interval.unzip();
+        let value = interval.filter(|_| rule.is_sure).map_or((low, high), |(from, to)| (from, to + (high - low)));
+        let is_unsure = rule.is_sure && kind != Some(IntervalKind::BetweenRun);
+        let plain = decide(op, value, limit);
+        let factor = if op.is_upper() { 1.0 } else { self.rate_factor.unwrap_or(1.0) };
+        let decided = plain.min(decide(op, (value.0 * factor, value.1 * factor), limit));
+        let (verdict, why) = match decided {
+            _ if is_unsure && row.runs == 1 => (
+                Verdict::CannotTell,
+                Some("\"sure = true\" needs repeats for a confidence interval, but there is only one run".to_owned()),
+            ),
+            _ if is_unsure => {
+                (Verdict::CannotTell, Some("no confidence interval could be computed from the repeats".to_owned()))
+            }
+            Verdict::Fail => {
+                let excess = (limit.0 > 0.0 && low > 0.0).then(|| how_far(op, low / limit.0, low < high));
+                let cause = if high.is_finite() { String::new() } else { format!("; {}", self.why_inexact) };
+                (Verdict::Fail, excess.map(|excess| excess + &cause))
+            }
+            _ if doubt.is_some() => (Verdict::CannotTell, doubt),
+            Verdict::Pass if plain != Verdict::Pass => {
+                (Verdict::Pass, Some("kept the rate; only its last responses arrived too late to count".to_owned()))
+            }
+            Verdict::Pass => (Verdict::Pass, None),
+            Verdict::CannotTell if low < high || limit.0 < limit.1 => {
+                (Verdict::CannotTell, Some(format!("{}, so only a lower bound is known", self.why_inexact)))
+            }
+            Verdict::CannotTell => (
+                Verdict::CannotTell,
+                Some("the limit is inside the measured value's 95 % confidence interval".to_owned()),
+            ),
+        };
+        let (interval, kind) = self.interval.filter(|_| high.is_finite() && limit.1.is_finite()).unzip();
+        let (observed_low, observed_high) = interval.unzip();
+        GateRow {
+            observed: Some(low),
+            observed_is_bound: Some(low < high),
+            observed_at_most: (low < high && high.is_finite()).then_some(high),
+            observed_low,
+            observed_high,
+            interval: kind,
+            limit: Some(limit.0),
+            verdict,
+            why,
+            ..row
+        }
+    }
+}
+
+fn how_far(op: Op, ratio: f64, is_bound: bool) -> String {
+    let times = number(ratio);
+    let at_least = if is_bound { "at least " } else { "" };
+    match op {
+        Op::AtMost | Op::Below => format!("{at_least}{times} times the limit"),
+        Op::AtLeast | Op::Above => format!("{times} times the required minimum"),
+        Op::Equal => format!("{at_least}{times} times the expected value"),
+    }
+}
+
+/// Decides a rule; `value` and `limit` are ranges that contain the true values.
+fn decide(op: Op, value: (f64, f64), limit: (f64, f64)) -> Verdict {
+    if op == Op::Equal {
+        return decide(Op::AtMost, value, limit).max(decide(Op::AtLeast, value, limit));
+    }
+    let (best, worst) = match op.is_upper() {
+        true => ((value.0, limit.1), (value.1, limit.0)),
+        false => ((value.1, limit.0), (value.0, limit.1)),
+    };
+    if op.holds(worst.0, worst.1) {
+        Verdict::Pass
+    } else if op.holds(best.0, best.1) {
+        Verdict::CannotTell
+    } else {
+        Verdict::Fail
+    }
+}

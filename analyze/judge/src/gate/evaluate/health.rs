@@ -1,0 +1,265 @@
+//! Rules about the health of the cluster: its leader, its disks, its clients' leases, lock and watches, and its
+//! application.
+//!
+//! A label is as healthy as its worst repeat, and a disk metric is that of the slowest member.
+
+use std::ops::Range;
+
+use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::per_run::disk_latency::DiskHistogram;
+use analyze_measure::per_run::seconds;
+use analyze_read::numbers::number;
+use run_folder::operation::Kind;
+use run_folder::phases::Phase;
+
+use super::requests::mean_of_ranges;
+use super::{GateRow, Reading, Verdict, app, decide, no_baseline, read_each};
+use crate::gate::rule::{HealthMetric, Limit, Reference, Rule};
+
+/// A shorter fault may fall between the scrapes of the members' metrics, which are a second apart.
+const SCRAPED_FAULT_MIN_NS: i64 = 2_500_000_000;
+
+/// The range that contains a true value.
+#[derive(Debug, Clone)]
+pub(crate) struct Bounds {
+    low: f64,
+    high: f64,
+    /// Where the lower bound comes from.
+    origin: Option<String>,
+    /// The missing data that leaves the range without an upper bound.
+    why_open: Option<String>,
+}
+
+impl Bounds {
+    pub(super) fn exact(value: f64) -> Self {
+        Self { low: value, high: value, origin: None, why_open: None }
+    }
+
+    pub(super) fn at_least(low: f64, why: String) -> Self {
+        Self { low, high: f64::INFINITY, origin: Some(why.clone()), why_open: Some(why) }
+    }
+
+    /// Returns the bounds of the larger of two values.
+    fn max(self, other: Self) -> Self {
+        let (higher, lower) = if other.low > self.low { (other, self) } else { (self, other) };
+        Self { high: higher.high.max(lower.high), why_open: higher.why_open.or(lower.why_open), ..higher }
+    }
+}
+
+fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bounds> {
+    const NO_LEASES: &str = "the run has no leases";
+    const NO_LOCK: &str = "the run has no clients competing for a lock";
+    const NO_WATCHERS: &str = "the run has no watchers";
+    let span_ns = span_ns(run, phase)?;
+    let value = match metric {
+        HealthMetric::App(metric) => return app::measure(metric, phase, run),
+        HealthMetric::Alerts => return app::count_alerts(None, phase, run),
+        HealthMetric::FsyncP99 => return disk_p99(run, &run.results.fsyncs, "fsyncs", phase),
+        HealthMetric::CommitP99 => return disk_p99(run, &run.results.commits, "commits", phase),
+        HealthMetric::LeaderChanges | HealthMetric::Elections => {
+            let reelections_ns = run.reelections_ns().filter(|_| metric == HealthMetric::Elections);
+            let times_ns = run.leader_changes.iter().map(|change| change.time_ns).chain(reelections_ns);
+            let count = times_ns.filter(|time_ns| span_ns.contains(time_ns)).count() as f64;
+            match leadership(run, "elections", phase) {
+                Ok(_) => count,
+                Err(why) if count > 0.0 => return Ok(Bounds::at_least(count, why)),
+                Err(why) => return Err(why),
+            }
+        }
+        HealthMetric::Leaderless => leadership(run, "leaderless_s", phase)?,
+        HealthMetric::LeasesLost => run.results.other_clients.leases.ok_or(NO_LEASES)?.lost as f64,
+        HealthMetric::LockLost => run.results.other_clients.lock.ok_or(NO_LOCK)?.lost as f64,
+        HealthMetric::LockFree => seconds(run.results.other_clients.lock.ok_or(NO_LOCK)?.free_ns),
+        HealthMetric::WatchMissed => {
+            let missed = run.results.other_clients.watches.ok_or(NO_WATCHERS)?.missed;
+            require_watch_events(run)?;
+            missed as f64
+        }
+        HealthMetric::WatchLate => {
+            let watches = run.results.other_clients.watches.ok_or(NO_WATCHERS)?;
+            require_watch_events(run)?;
+            if watches.missed > 0 {
+                let why = format!("{} watch events never arrived", watches.missed);
+                return Ok(Bounds::at_least(seconds(watches.late_ns), why));
+            }
+            seconds(watches.late_ns)
+        }
+    };
+    Ok(Bounds::exact(value))
+}
+
+fn span_ns(run: &RunAnalysis, phase: Phase) -> Reading<Range<i64>> {
+    let end_ns = run.info.phases.end_ns();
+    let span_ns = match (phase, run.info.phases.window()) {
+        (Phase::Before, Some(window)) => 0..window.from_ns,
+        (Phase::During, Some(window)) => window.from_ns..window.to_ns,
+        (Phase::After, Some(window)) => window.to_ns..end_ns,
+        (Phase::All, _) => 0..end_ns,
+        _ => 0..0,
+    };
+    if span_ns.is_empty() {
+        return Err(format!("the run has no {:?} phase", phase.as_str()));
+    }
+    Ok(span_ns)
+}
+
+/// Returns a metric of the causes table, which has it only if leadership was measured.
+fn leadership(run: &RunAnalysis, metric: &str, phase: Phase) -> Reading<f64> {
+    let value = run.results.causes.iter().find(|row| row.metric == metric).and_then(|row| match phase {
+        Phase::Before => row.before,
+        Phase::During => row.during,
+        Phase::After => row.after,
+        _ => row.all,
+    });
+    Ok(value.ok_or("leadership was not measured: the members were not sampled throughout that time")?)
+}
+
+fn disk_p99(run: &RunAnalysis, histograms: &[DiskHistogram], calls: &str, phase: Phase) -> Reading<Bounds> {
+    let in_phase = slowest_member(run, histograms, calls, phase)?;
+    // A stalled disk completes so few calls that they vanish in the percentile of the whole run.
+    let Some(window) = run.info.phases.window().filter(|_| phase == Phase::All) else { return Ok(in_phase) };
+    let mut during =
+        slowest_member(run, histograms, calls, Phase::During).unwrap_or_else(|why| Bounds::at_least(0.0, why));
+    if window.to_ns - window.from_ns < SCRAPED_FAULT_MIN_NS && during.high.is_infinite() {
+        during = Bounds { high: during.low, why_open: None, ..during };
+    }
+    Ok(in_phase.max(during))
+}
+
+fn slowest_member(run: &RunAnalysis, histograms: &[DiskHistogram], calls: &str, phase: Phase) -> Reading<Bounds> {
+    let span_ns = span_ns(run, phase)?;
+    let when = if phase == Phase::All { String::new() } else { format!(" {} the fault", phase.as_str()) };
+    let members = run.info.members.iter().zip(histograms).map(|(member, histogram)| {
+        let sampled = histogram.calls(&span_ns).and_then(|sampled| Some((sampled.p99_bounds_ms()?, sampled)));
+        match sampled {
+            None => Bounds::at_least(0.0, format!("no {calls} were measured on {member}{when}")),
+            Some(((low, _), sampled)) if sampled.are_few() => Bounds::at_least(
+                low,
+                format!("{member} completed too few {calls}{when} for a reliable p99 (only {})", sampled.count()),
+            ),
+            Some(((low, _), _))
+                if !histogram.covers(&span_ns) || run.gaps.unsampled.overlaps(span_ns.start, span_ns.end) =>
+            {
+                Bounds::at_least(low, format!("the metrics of {member} have gaps{when}"))
+            }
+            Some(((low, high), _)) => {
+                Bounds { low, high, origin: Some(format!("{member} was the slowest{when}")), why_open: None }
+            }
+        }
+    });
+    let slowest = members.reduce(Bounds::max).filter(|bounds| bounds.low > 0.0);
+    slowest.ok_or_else(|| format!("no {calls} were measured{when}"))
+}
+
+/// Watchers of a run without writes show neither a delay nor a loss.
+fn require_watch_events(run: &RunAnalysis) -> Reading<()> {
+    run.results
+        .summary
+        .get(Kind::Watch.as_str(), Phase::All)
+        .map(drop)
+        .ok_or("the watchers received no events; check that the workload has writes".to_owned())
+}
+
+/// A run's value and the limit that applies to it.
+struct Comparison {
+    value: Bounds,
+    limit: Bounds,
+    verdict: Verdict,
+}
+
+fn compare(rule: &Rule, metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Reading<Comparison> {
+    let condition = &rule.condition;
+    let phase = condition.quantity.phase;
+    let value = match &condition.quantity.alert {
+        Some(name) => span_ns(run, phase).and_then(|_| app::count_alerts(Some(name), phase, run))?,
+        None => measure(run, metric, phase)?,
+    };
+    let limit = match condition.limit {
+        Limit::Number(limit) => Bounds::exact(limit),
+        Limit::Relative { factor, to } => {
+            let reference = match to {
+                Reference::Phase(phase) => measure(run, metric, phase)?,
+                Reference::Baseline => baseline(metric, run, analysis)?,
+            };
+            Bounds { low: factor * reference.low, high: factor * reference.high, ..reference }
+        }
+    };
+    let verdict = decide(condition.op, (value.low, value.high), (limit.low, limit.high));
+    Ok(Comparison { value, limit, verdict })
+}
+
+/// Returns the bounds of the geometric mean over the baselines of a run.
+fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Reading<Bounds> {
+    let baselines: Vec<_> = analysis.baselines(run).collect();
+    if baselines.is_empty() {
+        return Err(no_baseline(run));
+    }
+    let (values, doubt) = read_each(&baselines, |baseline| measure(baseline, metric, Phase::All))?;
+    let (low, high) = mean_of_ranges(values.iter().map(|bounds| (bounds.low, bounds.high)));
+    doubt.map_or(Ok(Bounds { low, high, origin: None, why_open: None }), |why| Err(format!("baselines: {why}")))
+}
+
+/// Completes `row` with the worst run of `group`.
+pub(super) fn judge(
+    rule: &Rule,
+    metric: HealthMetric,
+    group: &[&RunAnalysis],
+    analysis: &Analysis,
+    row: GateRow,
+) -> Reading<GateRow> {
+    let op = rule.condition.op;
+    let (comparisons, unjudged) = read_each(group, |run| Ok((run, compare(rule, metric, run, analysis)?)))?;
+    let (run, Comparison { value, limit, verdict }) = comparisons
+        .into_iter()
+        .max_by(|(_, a), (_, b)| {
+            let by_excess = op.excess(a.value.low, a.limit.low).total_cmp(&op.excess(b.value.low, b.limit.low));
+            a.verdict.cmp(&b.verdict).then(by_excess)
+        })
+        .expect("`read_each` fails without values");
+    let doubt = match verdict {
+        Verdict::Fail => None,
+        _ if rule.is_sure => Some(
+            "this metric uses the worst repeat, which has no confidence interval; set sure = false for this rule"
+                .to_owned(),
+        ),
+        _ => unjudged,
+    };
+    let verdict = if doubt.is_some() { Verdict::CannotTell } else { verdict };
+    let mut notes = Vec::new();
+    if verdict == Verdict::CannotTell {
+        notes.push(doubt.unwrap_or_else(|| explain_overlap(&value, &limit)));
+    }
+    if verdict != Verdict::Pass {
+        notes.extend(if verdict == Verdict::Fail { value.origin } else { value.why_open.or(value.origin) });
+        notes.extend((group.len() > 1).then(|| format!("worst run: {}", run.name())));
+    }
+    let is_bound = value.low < value.high;
+    Ok(GateRow {
+        observed: Some(value.low),
+        observed_is_bound: Some(is_bound),
+        observed_at_most: Some(value.high).filter(|high| is_bound && high.is_finite()),
+        limit: Some(limit.low),
+        verdict,
+        why: (!notes.is_empty()).then(|| notes.join("; ")),
+        ..row
+    })
+}
+
+/// Explains why the ranges of a value and its limit do not decide.
+fn explain_overlap(value: &Bounds, limit: &Bounds) -> String {
+    if value.high.is_infinite() {
+        "the true value may be higher than measured".to_owned()
+    } else if limit.high.is_infinite() {
+        let note = limit.why_open.as_ref().map_or(String::new(), |note| format!(" ({note})"));
+        format!("the limit is relative to a value that may be higher than measured{note}")
+    } else if limit.low < limit.high {
+        format!(
+            "the limit is derived from a p99 in etcd's coarse histogram and could be anywhere from {} to {} ms",
+            number(limit.low),
+            number(limit.high)
+        )
+    } else {
+        "etcd's histogram is too coarse: the p99 and the limit are in the same bucket (1-2, 2-4, 4-8, ... ms)"
+            .to_owned()
+    }
+}

@@ -1,0 +1,92 @@
+//! Tables for `--by` and `--where`, computed by polars expressions. The single pass of [`crate::per_run`] gives the same
+//! numbers faster, but only for whole runs.
+
+pub mod cdf;
+pub mod delta;
+mod expressions;
+mod key;
+pub mod latency;
+mod pool;
+pub mod requests;
+pub mod summary;
+pub mod throughput;
+mod times;
+
+use analyze_read::load::Run;
+use clap::Args;
+pub use key::{COLUMNS, Key, OperationKey};
+pub use pool::{Pool, PooledRun, cell_text};
+
+use crate::sql::Condition;
+use crate::sql::factors::Factor;
+
+/// Which operations a table is about, and how it groups them.
+#[derive(Debug, Clone, Default, PartialEq, Args)]
+pub struct Grouping {
+    /// Group by these comma-separated keys, such as member or role
+    ///
+    /// - member: the member that the request was sent to
+    /// - role: slow or healthy, leader or follower
+    /// - kind, phase, outcome, error, worker: see `analyze columns operations`
+    /// - run: show each run separately
+    /// - label: pool repeats
+    /// - value, load and other factors of the plan: see `analyze columns factors`
+    #[arg(long, value_name = "KEYS", value_delimiter = ',', verbatim_doc_comment)]
+    pub by: Vec<Key>,
+    /// Use only operations that match this SQL condition
+    ///
+    /// For example, "member = 'etcd1' AND kind = 'put'". See `analyze columns operations` for the columns.
+    #[arg(long = "where", value_name = "SQL", allow_hyphen_values = true)]
+    pub condition: Option<Condition>,
+}
+
+impl Grouping {
+    /// Applies the condition's terms about factors to `runs`, and returns the grouping for the operations of the
+    /// remaining runs and their baselines. If no run meets them, nothing changes, which gives an empty table.
+    pub fn select_runs(&self, runs: &mut Vec<Run>) -> analyze_read::Result<Self> {
+        let Some(condition) = &self.condition else { return Ok(self.clone()) };
+        let matching = condition.matching_runs(runs)?;
+        if matching.is_empty() {
+            return Ok(self.clone());
+        }
+        *runs = matching;
+        Ok(Self { by: self.by.clone(), condition: condition.for_operations() })
+    }
+
+    /// Adds the label to the keys.
+    pub fn with_label(&self) -> Self {
+        let mut grouping = self.clone();
+        grouping.by.extend(Factor::find("label").map(Key::Factor));
+        grouping
+    }
+
+    /// Whether this is the default grouping: all operations of each run together.
+    pub fn is_default(&self) -> bool {
+        let is_named_by_run = self.factors().iter().all(|factor| ["run", "label"].contains(&factor.name));
+        self.condition.is_none() && self.operation_keys().is_empty() && is_named_by_run && !self.pools_runs()
+    }
+
+    /// Whether a row may cover several runs: there is a factor among the keys, and the run is not.
+    pub fn pools_runs(&self) -> bool {
+        !self.factors().is_empty() && !self.has("run")
+    }
+
+    /// Whether the key with this column is among the keys.
+    pub fn has(&self, column: &str) -> bool {
+        self.by.iter().any(|key| key.column() == column)
+    }
+
+    /// Returns the keys that split a run, each once.
+    pub fn operation_keys(&self) -> Vec<OperationKey> {
+        self.distinct_keys().filter_map(|key| if let Key::Operation(key) = key { Some(key) } else { None }).collect()
+    }
+
+    /// Returns the keys that are properties of whole runs, each once.
+    pub fn factors(&self) -> Vec<&'static Factor> {
+        self.distinct_keys().filter_map(|key| if let Key::Factor(factor) = key { Some(factor) } else { None }).collect()
+    }
+
+    fn distinct_keys(&self) -> impl Iterator<Item = Key> {
+        self.by.iter().enumerate().filter(|(index, key)| !self.by[..*index].contains(key)).map(|(_, key)| *key)
+    }
+}

@@ -1,0 +1,84 @@
+//! Summarises the groups of a run for [`analyze_judge::effects::delta`], which compares each with the same group before the fault,
+//! or in the baselines.
+
+use analyze_read::Result;
+use analyze_read::load::{Kinds, reading_order};
+use polars::prelude::*;
+
+use super::expressions::columns;
+use super::pool::first_row_text;
+use super::summary::{is_of_mix, kind_order};
+use super::{Grouping, OperationKey, PooledRun};
+use crate::per_run::summary::{self, Group, Summary, SummaryRow};
+use crate::per_run::{ALL_KINDS, KindDetail, group_by};
+
+/// The column of `--by role`, since the table has a column `role`.
+const MEMBER_ROLE: &str = "member_role";
+
+/// Factors that are columns of the table, and never differ within one of its rows.
+const OWN_FACTORS: [&str; 8] = ["run", "label", "experiment", "family", "sweep", "fault", "fault_value", "etcd"];
+
+/// Whether the table of whole runs is the table of this grouping.
+pub fn is_default(grouping: &Grouping) -> bool {
+    grouping.condition.is_none() && grouping.by.iter().all(|key| OWN_FACTORS.contains(&key.column()))
+}
+
+/// Summarises each group of a run in which operations were due.
+pub(crate) fn summarise(run: &PooledRun<'_>, grouping: &Grouping) -> Result<Vec<Summary>> {
+    let keys = grouping.key_columns(&["phase"]);
+    let needed = &summary::COLUMNS_NEEDED;
+    let selected: Vec<&str> = keys.iter().filter(|key| !needed.contains(key)).chain(needed).copied().collect();
+    let operations = grouping
+        .read(std::slice::from_ref(run), Kinds::All, needed, |rows, _| rows.select(columns(&selected)).collect())?;
+    let kinds = operations.column("kind")?.unique()?;
+    let has_total = kinds.str()?.iter().flatten().filter(|kind| is_of_mix(kind)).count() > 1;
+
+    let mut summaries = Vec::new();
+    for operations in group_by::split(&operations, &keys)? {
+        let is_in_mix: BooleanChunked =
+            operations.column("kind")?.str()?.iter().map(|kind| kind.is_none_or(is_of_mix)).collect();
+        let mix = operations.filter(&is_in_mix)?;
+        let mut summary = if mix.height() > 0 { Summary::new(&mix, &run.info)? } else { Summary::default() };
+        let pacing = run.run.listed.manifest.spec.workload.pacing;
+        summary.add_intervals(&mix, &run.info, run.run.factors.fault.is_none(), pacing, KindDetail::Each)?;
+        let others = summary::rows_without_total(&operations.filter(&!is_in_mix)?, &run.info)?;
+        // Only totals are tested and printed, so the only kind of a group is also its total.
+        if keys.contains(&"kind") {
+            summary.rows = as_total(&[summary.rows, others].concat());
+        } else {
+            if has_total && summary.main_kind() != ALL_KINDS {
+                summary.rows.extend(as_total(&summary.rows));
+            }
+            summary.rows.extend(others);
+        }
+        // Taking the row copies it. A slice would keep the run's operations in memory.
+        let first = operations.select(keys.iter().copied())?.take(&IdxCa::from_vec(PlSmallStr::EMPTY, vec![0]))?;
+        summary.group = group(run, grouping, first)?;
+        summaries.push(summary);
+    }
+    summaries.sort_by(|a, b| reading_order(&a.group.name, &b.group.name));
+    summaries.sort_by_key(|summary| {
+        let kind = summary.group.keys.column("kind").ok()?.str().ok()?.get(0)?;
+        Some(kind_order().take_while(|known| *known != kind).count())
+    });
+    Ok(summaries)
+}
+
+fn as_total(rows: &[SummaryRow]) -> Vec<SummaryRow> {
+    rows.iter().map(|row| SummaryRow { kind: ALL_KINDS.to_owned(), ..row.clone() }).collect()
+}
+
+fn group(run: &PooledRun<'_>, grouping: &Grouping, mut keys: DataFrame) -> PolarsResult<Group> {
+    let mut baseline_keys = keys.clone();
+    let by_role = grouping.operation_keys().contains(&OperationKey::Role);
+    if by_role {
+        // Baselines have no slow member: it is compared with the healthy ones that lead, or follow, as it does.
+        let role = keys.column("role")?.str()?.get(0).map(|role| role.replace("slow", "healthy"));
+        baseline_keys.with_column(Column::new("role".into(), [role]))?;
+        keys.rename("role", MEMBER_ROLE.into())?;
+    }
+    let factors = grouping.factors().into_iter().filter(|factor| !OWN_FACTORS.contains(&factor.name));
+    let factors = factors.map(|factor| factor.column(run.run, 1).take_materialized_series().into());
+    let keys = DataFrame::new(1, factors.chain(keys.into_columns()).collect())?;
+    Ok(Group { name: first_row_text(&keys), keys, baseline: first_row_text(&baseline_keys), has_other_size: by_role })
+}

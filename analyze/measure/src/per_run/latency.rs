@@ -1,0 +1,230 @@
+//! Computes latency over time: quantiles of service and response time in time bins.
+
+use analyze_read::load::RunInfo;
+use findings::design::ExperimentName;
+use findings::{Estimate, Split};
+use polars::prelude::*;
+use run_folder::operation::Kind;
+use stats::sorted::{Sorted, Values};
+
+use super::factors::ExperimentColumns;
+use super::repeats::{self, Repeats};
+use super::time_bins::RunBins;
+use super::{Counts, Operation, seconds};
+use crate::table_row::table_row;
+
+/// Columns of `operations` that the table reads.
+pub(crate) const COLUMNS_NEEDED: [&str; 4] = ["intended_ns", "start_ns", "end_ns", "outcome"];
+
+table_row! {
+    /// Operations that were due in a bin of time.
+    pub struct LatencyRow {
+        run: String, "text", "run folder name";
+        label: String, "text", "the run's label, shared by its repeats";
+        from_s: f64, "s", "start of the time bin, from the end of the warm-up";
+        length_s: f64, "s", "length of the time bin";
+        ok: u64, "count", "acknowledged operations scheduled in the time bin";
+        not_ok: u64, "count", "unacknowledged operations scheduled in the time bin";
+        ..times: [Quantiles; "{time}" in ["response", "service", "response_due"]];
+    }
+}
+
+table_row! {
+    /// Quantiles of a time in a bin. Minimum and maximum are included so that no outlier is lost.
+    #[derive(Copy)]
+    pub struct Quantiles {
+        min_ms as "{time}_min_ms": Option<f64>, "ms",
+            "shortest latency; null if the bin has none. response and service cover acknowledged operations. response_due \
+             covers all, and is the request timeout where it falls among the others";
+        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency";
+        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency";
+        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency";
+        max_ms as "{time}_max_ms": Option<f64>, "ms", "maximum latency";
+    }
+}
+
+impl LatencyRow {
+    /// Returns the start and the end of the bin.
+    pub fn span_s(&self) -> (f64, f64) {
+        (self.from_s, self.from_s + self.length_s)
+    }
+
+    /// Returns the response times of acknowledged operations.
+    pub fn response(&self) -> &Quantiles {
+        &self.times[0]
+    }
+
+    /// Returns the quantiles of service time.
+    pub fn service(&self) -> &Quantiles {
+        &self.times[1]
+    }
+
+    /// Returns the response times of all operations.
+    pub fn response_due(&self) -> &Quantiles {
+        &self.times[2]
+    }
+}
+
+impl Quantiles {
+    /// Returns the quantiles of `count` operations, given the times of the acknowledged ones.
+    fn new(ok_ns: &Sorted, count: usize, deadline_ms: f64) -> Self {
+        let [min_ms, p50_ms, p90_ms, p99_ms, max_ms] = [0.0, 0.5, 0.9, 0.99, 1.0]
+            .map(|quantile| Some(Estimate::percentile(ok_ns, count, quantile, deadline_ms)?.value));
+        Self { min_ms, p50_ms, p90_ms, p99_ms, max_ms }
+    }
+}
+
+/// Returns a bin length in nanoseconds that divides a workload of `length_ns` into at most `bins` bins: 1, 2 or 5 times
+/// a power of ten.
+pub fn bin_ns(length_ns: i64, bins: usize) -> i64 {
+    let least_ns = length_ns.max(1) as f64 / bins.max(1) as f64;
+    let decade_ns = 10_f64.powf(least_ns.log10().floor());
+    let step = [1.0, 2.0, 5.0, 10.0].into_iter().find(|step| step * decade_ns >= least_ns * (1.0 - 1e-9));
+    ((step.unwrap_or(10.0) * decade_ns).round() as i64).max(1_000_000)
+}
+
+/// The operations of a bin, and the times of ok ones.
+#[derive(Clone, Default)]
+struct Bin {
+    counts: Counts,
+    response_ns: Values,
+    service_ns: Values,
+}
+
+/// Returns quantiles of latency in each bin. An operation belongs to the bin of its intended start, unless a fault
+/// caught it in flight and the bins are cut there. `operations` has the columns [`COLUMNS_NEEDED`].
+pub fn rows(operations: &DataFrame, info: &RunInfo, bins: &RunBins) -> PolarsResult<Vec<LatencyRow>> {
+    rows_where(operations, info, bins, |_| true)
+}
+
+/// Latency over time of the requests that were hurt, and of the others.
+#[derive(Debug, Clone)]
+pub struct SplitLatency {
+    /// What each side consists of.
+    pub names: [String; 2],
+    /// Whether the sides differ only in their slowest requests.
+    pub is_in_tail: bool,
+    /// Its bins.
+    pub bins: [Vec<LatencyRow>; 2],
+}
+
+impl SplitLatency {
+    /// Columns of `operations` that are read.
+    pub const COLUMNS_NEEDED: [&str; 6] = ["kind", "endpoint", "intended_ns", "start_ns", "end_ns", "outcome"];
+
+    /// Bins the operations of the split's repeat with the index `repeat`.
+    pub fn new(
+        operations: &DataFrame,
+        info: &RunInfo,
+        bins: &RunBins,
+        split: &Split,
+        repeat: usize,
+        has_leader_change: bool,
+    ) -> PolarsResult<Self> {
+        let [hurt, others] = [true, false].map(|is_hurt| {
+            rows_where(operations, info, bins, |operation| {
+                let member = operation.asked(info.members.len()).unwrap_or(usize::MAX);
+                Kind::named(operation.kind).is_some_and(|kind| split.is_hurt(repeat, member, kind)) == is_hurt
+            })
+        });
+        Ok(Self {
+            names: split.names_by_role(has_leader_change),
+            is_in_tail: split.is_in_tail(),
+            bins: [hurt?, others?],
+        })
+    }
+}
+
+fn rows_where(
+    operations: &DataFrame,
+    facts: &RunInfo,
+    bins: &RunBins,
+    is_wanted: impl Fn(&Operation<'_>) -> bool,
+) -> PolarsResult<Vec<LatencyRow>> {
+    let slowest_ns = slowest_within_bins(operations, bins)?;
+    let mut contents = vec![Bin::default(); bins.spans_ns().len()];
+    for operation in super::operations(operations)?.filter(is_wanted) {
+        let Some(index) = find_bin(&operation, bins, &slowest_ns) else { continue };
+        let bin = &mut contents[index];
+        bin.counts.add(operation.outcome);
+        if operation.is_ok() {
+            bin.response_ns.push(operation.response_ns());
+            if operation.start_ns.is_some() {
+                bin.service_ns.push(operation.service_ns());
+            }
+        }
+    }
+    let rows = bins.spans_ns().zip(contents).map(|(span_ns, Bin { counts, response_ns, service_ns })| {
+        let [response_ns, service_ns] = [response_ns, service_ns].map(Sorted::new);
+        let times =
+            [(&response_ns, response_ns.len()), (&service_ns, service_ns.len()), (&response_ns, counts.due() as usize)];
+        LatencyRow {
+            run: facts.run.clone(),
+            label: facts.label.clone(),
+            from_s: seconds(span_ns.start),
+            length_s: seconds(span_ns.end - span_ns.start),
+            ok: counts.ok,
+            not_ok: counts.due() - counts.ok,
+            times: times.map(|(ok_ns, count)| Quantiles::new(ok_ns, count, facts.deadline_ms)),
+        }
+    });
+    Ok(rows.collect())
+}
+
+/// Returns for each bin the longest response time of the requests that both began and ended in it.
+fn slowest_within_bins(operations: &DataFrame, bins: &RunBins) -> PolarsResult<Vec<i64>> {
+    let mut slowest_ns = vec![0; bins.spans_ns().len()];
+    if !bins.onsets_ns.is_empty() {
+        for operation in super::operations(operations)? {
+            if let Some(index) = bins.index(operation.intended_ns)
+                && operation.end_ns < bins.end_ns(index)
+            {
+                slowest_ns[index] = slowest_ns[index].max(operation.response_ns());
+            }
+        }
+    }
+    Ok(slowest_ns)
+}
+
+/// A request that a fault caught in flight counts from the fault's start, or else latency would rise before its cause.
+fn find_bin(operation: &Operation<'_>, bins: &RunBins, slowest_ns: &[i64]) -> Option<usize> {
+    let &Operation { intended_ns, end_ns, .. } = operation;
+    let own = bins.index(intended_ns)?;
+    // One that was already late has another cause.
+    let in_time_ns = intended_ns + 1..end_ns.min(intended_ns + 2 * slowest_ns[own]);
+    let onset_ns = bins.onsets_ns.iter().find(|onset_ns| in_time_ns.contains(onset_ns));
+    onset_ns.map_or(Some(own), |&onset_ns| bins.index(onset_ns))
+}
+
+table_row! {
+    /// The repeats of a label in a bin of time.
+    pub struct RepeatsRow {
+        label: String, "text", "label name";
+        leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
+        from_s: f64, "s", "start of the time bin, from the end of the warm-up";
+        runs: u64, "count", "runs that cover this time bin";
+        ..columns: [Repeats; "{column}" in [
+            "response_p50_ms", "response_p99_ms", "response_max_ms", "not_ok",
+            "response_due_p50_ms", "response_due_p99_ms", "response_due_max_ms",
+        ]];
+        ..experiment: ExperimentColumns;
+    }
+}
+
+/// Combines repeats bin by bin; all must have bins of one length.
+pub fn across(name: &ExperimentName, leader_changed: bool, runs: &[&Vec<LatencyRow>]) -> Vec<RepeatsRow> {
+    let values = |row: &LatencyRow| {
+        let [ok, _, due] = row.times;
+        (row.from_s, [ok.p50_ms, ok.p99_ms, ok.max_ms, Some(row.not_ok as f64), due.p50_ms, due.p99_ms, due.max_ms])
+    };
+    let found = repeats::across(runs.iter().flat_map(|rows| rows.iter()).map(values));
+    let row = |(from_s, runs, columns)| RepeatsRow {
+        label: name.label.clone(),
+        experiment: name.into(),
+        leader_changed,
+        from_s,
+        runs,
+        columns,
+    };
+    found.into_iter().map(row).collect()
+}

@@ -1,0 +1,269 @@
+//! Summarises runs: one row for each run, kind of operation and phase.
+
+use analyze_read::load::RunInfo;
+use findings::bootstrap::{Bootstrap, PhaseIntervals};
+use findings::flow::Backlog;
+use findings::summary::PhaseSummary;
+use findings::{Estimate, ResponseTimes};
+use polars::prelude::*;
+use run_folder::operation::Kind;
+use run_folder::phases::Phase;
+use run_folder::spec::Pacing;
+use stats::sorted::Sorted;
+
+pub use super::groups::Parts;
+use super::groups::{self, KindKey};
+use super::{ALL_KINDS, KindDetail, fold_by_kind, ms};
+use crate::table_row::{Cells, enum_cells, table_row};
+
+enum_cells!(Phase);
+
+impl Cells for PhaseIntervals {}
+impl Cells for ResponseTimes {}
+impl Cells for Option<Backlog> {}
+impl Cells for Option<Estimate> {}
+
+/// Columns of `operations` that the summary reads.
+pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;
+
+table_row! {
+    /// The operations of a kind and phase of a run.
+    pub struct SummaryRow {
+        run: String, "text", "run folder name";
+        label: String, "text", "the run's label, shared by its repeats";
+        kind: String, "text",
+            "operation kind, such as put. 'all' is the total of a mixed workload. It excludes lease (renewals), lock \
+             (time with no holder), watch (event delay) and single attempts such as put_attempt. A lost lease or lock \
+             counts as failed";
+        phase: Phase, "text",
+            "warm_up; before, during or after the fault; edge (successful operations that may or may not have met the fault); or all \
+             (everything but the warm-up)";
+        length_s: Option<f64>, "s",
+            "length of the phase; null if unknown. Time near the fault's start or end belongs to phase 'edge'";
+        count: u64, "count", "scheduled operations: ok + failed + unknown + unsent";
+        ok: u64, "count", "acknowledged operations";
+        failed: u64, "count", "operations that were definitely not applied";
+        unknown: u64, "count", "operations that may have been applied, such as those that timed out";
+        unsent: u64, "count", "operations that were never sent";
+        in_flight: Option<u64>, "count",
+            "operations that were due in the time of the phase and still in flight at its end; null in phase 'edge'";
+        ops_per_s: Option<f64>, "ops/s",
+            "acknowledgements that arrived in the phase, per second; null in phase 'edge'";
+        intervals: PhaseIntervals;
+        response_times: ResponseTimes;
+        backlog: Option<Backlog>;
+        ..times: [Times; "{time}" in ["service", "response"]];
+        ..due: DueTimes;
+    }
+}
+
+table_row! {
+    /// A time of ok operations.
+    pub struct Times {
+        mean_ms as "{time}_mean_ms": Option<f64>, "ms",
+            "mean latency of acknowledged operations; service time counts from sending, response time from the \
+             scheduled start";
+        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency of acknowledged operations; all percentiles are nearest-rank";
+        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency of acknowledged operations";
+        p95_ms as "{time}_p95_ms": Option<f64>, "ms", "p95 latency of acknowledged operations";
+        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency of acknowledged operations";
+        p99_9_ms as "{time}_p99_9_ms": Option<f64>, "ms", "p99.9 latency of acknowledged operations";
+        max_ms as "{time}_max_ms": Option<f64>, "ms", "longest latency of acknowledged operations";
+    }
+}
+
+table_row! {
+    /// Response time over all operations due.
+    #[derive(Default)]
+    pub struct DueTimes {
+        p50_ms as "response_due_p50_ms": Option<f64>, "ms",
+            "median response time over all scheduled operations; those without a response rank as the slowest";
+        p90_ms as "response_due_p90_ms": Option<f64>, "ms",
+            "p90 response time over all scheduled operations. If over 10 % got no response, a lower bound: the \
+             request timeout, or the slowest response if that took over 5 % longer";
+        p95_ms as "response_due_p95_ms": Option<f64>, "ms", "p95 response time over all scheduled operations";
+        p99_ms as "response_due_p99_ms": Option<f64>, "ms", "p99 response time over all scheduled operations";
+        p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "p99.9 response time over all scheduled operations";
+        max_ms as "response_due_max_ms": Option<f64>, "ms", "longest response time over all scheduled operations";
+        bound_from as "response_due_bound_from": Option<&'static str>, "text",
+            "lowest percentile, such as p99, that is only a lower bound because operations got no response; otherwise \
+             null";
+    }
+}
+
+/// Summarises one run: a row for each kind that occurs and each phase of the run, and a kind `all` when several occur.
+/// `operations` has the columns [`COLUMNS_NEEDED`] and one row for each operation that was due.
+pub fn rows(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<SummaryRow>> {
+    let mut parts = Parts::new(facts);
+    parts.add(operations)?;
+    Ok(parts.rows())
+}
+
+impl Parts<'_> {
+    /// Returns the summary, as [`rows`] does.
+    pub fn rows(self) -> Vec<SummaryRow> {
+        let facts = self.facts;
+        self.groups().iter().map(|((kind, phase), group)| row(kind, *phase, group, facts)).collect()
+    }
+}
+
+fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> SummaryRow {
+    let length_s = facts.phases.length_s(phase);
+    let response_times = group.response_times(facts.deadline_ms);
+    SummaryRow {
+        run: facts.run.clone(),
+        label: facts.label.clone(),
+        kind: kind.1.clone(),
+        phase,
+        length_s,
+        count: group.counts.due(),
+        ok: group.counts.ok,
+        failed: group.counts.failed,
+        unknown: group.counts.unknown,
+        unsent: group.counts.unsent,
+        in_flight: group.flow.in_flight(phase),
+        ops_per_s: group.flow.ops_per_s(&facts.phases, phase),
+        intervals: PhaseIntervals::default(),
+        response_times,
+        backlog: group.flow.backlog(&facts.phases, phase),
+        times: [Times::of(&group.service_ns), Times::of(&group.response_ns)],
+        due: DueTimes::new(&response_times),
+    }
+}
+
+/// Summarises leases, locks, watches and attempts, which have no total.
+pub fn rows_without_total(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Vec<SummaryRow>> {
+    Ok(rows(operations, info)?.into_iter().filter(|row| row.kind != ALL_KINDS).collect())
+}
+
+/// Returns the kind that represents all operations of a run: `all`, or the only one.
+pub(crate) fn main_kind_of<'a>(kinds: impl Iterator<Item = &'a str>) -> &'a str {
+    kinds.reduce(|first, kind| if kind == ALL_KINDS { kind } else { first }).unwrap_or_default()
+}
+
+/// A group of a run's operations.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Group {
+    /// The values of its keys as text; equal for the groups of repeats that are pooled.
+    pub name: String,
+    /// One row with its keys.
+    pub keys: DataFrame,
+    /// Groups of baselines with the same text here are its references.
+    pub baseline: String,
+    /// Whether these groups may consist of another number of members, so that throughput cannot be compared.
+    pub has_other_size: bool,
+}
+
+impl Cells for Group {}
+
+/// The summary of a run, or of one group of its operations.
+#[derive(Debug, Clone, Default)]
+pub struct Summary {
+    /// The operations that it covers; by default all.
+    pub group: Group,
+    /// One for each kind and phase.
+    pub rows: Vec<SummaryRow>,
+}
+
+impl Summary {
+    /// Summarises operations, without intervals.
+    pub fn new(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
+        Ok(Self { group: Group::default(), rows: rows(operations, info)? })
+    }
+
+    /// Adds the intervals of [`Bootstrap`], for [`Phase::All`] only in a baseline. The draws are not kept, because they
+    /// would take 56 kB for each row.
+    pub fn add_intervals(
+        &mut self,
+        operations: &DataFrame,
+        info: &RunInfo,
+        is_baseline: bool,
+        pacing: Pacing,
+        detail: KindDetail,
+    ) -> PolarsResult<()> {
+        let bootstrap = Bootstrap::new(info.phases, is_baseline, pacing);
+        let tallies = fold_by_kind(operations, detail, &bootstrap.tally(), |tally, operation| {
+            bootstrap.add(tally, operation.timing())
+        })?;
+        for (kind, tally) in tallies {
+            for (phase, intervals) in bootstrap.intervals(&tally, info.deadline_ms) {
+                if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
+                    row.intervals = intervals;
+                    row.response_times = row.response_times.with_intervals(intervals.response_due);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the kind that represents all operations.
+    pub fn main_kind(&self) -> &str {
+        main_kind_of(self.rows.iter().map(|row| row.kind.as_str()))
+    }
+
+    /// Returns the row of a kind and phase.
+    pub fn get(&self, kind: &str, phase: Phase) -> Option<&SummaryRow> {
+        self.rows.iter().find(|row| row.phase == phase && row.kind == kind)
+    }
+
+    /// Returns a phase of the main kind.
+    pub fn total(&self, phase: Phase) -> Option<&SummaryRow> {
+        self.get(self.main_kind(), phase)
+    }
+}
+
+impl SummaryRow {
+    /// Whether the row is about requests of the mix, not leases, locks, watches or attempts.
+    pub fn is_of_mix(&self) -> bool {
+        Kind::named(&self.kind).is_none_or(Kind::is_of_mix)
+    }
+
+    /// Whether 99 % of an open loop's requests were acknowledged within their phase, or only moved past its end by a
+    /// steady delay.
+    pub fn has_kept_rate(&self) -> bool {
+        const SHARE_MIN: f64 = 0.99;
+        let (Some(ops_per_s), Some(length_s), Some(mean_ms)) = (self.ops_per_s, self.length_s, self.response().mean_ms)
+        else {
+            return false;
+        };
+        let required = SHARE_MIN * self.count as f64;
+        // By Little's law, a steady delay keeps this many requests in flight. A growing backlog has twice as many.
+        let in_flight = (self.count as f64 / length_s * mean_ms / 1e3).ceil();
+        self.backlog.is_none() && self.ok as f64 >= required && ops_per_s * length_s + in_flight >= required
+    }
+
+    /// Returns end - start.
+    pub(crate) fn service(&self) -> &Times {
+        &self.times[0]
+    }
+
+    /// Returns end - intended.
+    pub(crate) fn response(&self) -> &Times {
+        &self.times[1]
+    }
+}
+
+impl Times {
+    fn of(times_ns: &Sorted) -> Self {
+        let quantile = |q| times_ns.quantile(q).map(ms);
+        Self {
+            mean_ms: times_ns.mean().map(|mean_ns| mean_ns / 1e6),
+            p50_ms: quantile(0.5),
+            p90_ms: quantile(0.9),
+            p95_ms: quantile(0.95),
+            p99_ms: quantile(0.99),
+            p99_9_ms: quantile(0.999),
+            max_ms: times_ns.max().map(ms),
+        }
+    }
+}
+
+impl DueTimes {
+    /// Names of the columns, as `bound_from` has them.
+    pub const NAMES: [&'static str; 6] = ["p50", "p90", "p95", "p99", "p99_9", "max"];
+
+    fn new(times: &ResponseTimes) -> Self {
+        let [p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms] = times.percentiles.map(|found| Some(found?.value));
+        Self { p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms, bound_from: times.first_bound() }
+    }
+}

@@ -1,0 +1,137 @@
+//! The part of a run that a plot shows, and its division into bins of time.
+
+mod run_bins;
+
+use std::ops::Range;
+
+use analyze_read::load::Run;
+pub(crate) use run_bins::RunBins;
+
+use super::latency::bin_ns;
+use super::{NS_PER_S, seconds};
+
+const DAY_S: i64 = 86_400;
+
+/// A range of time after the warm-up. The default is the whole run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct TimeRange {
+    /// Its start.
+    pub from_ns: Option<i64>,
+    /// Its end, which is excluded.
+    pub to_ns: Option<i64>,
+}
+
+impl TimeRange {
+    /// Whether either end was given.
+    pub fn is_zoomed(self) -> bool {
+        self != Self::default()
+    }
+
+    /// Whether any of this span is shown.
+    pub fn overlaps(self, (from_s, to_s): (f64, f64)) -> bool {
+        self.from_ns.is_none_or(|ns| seconds(ns) <= to_s) && self.to_ns.is_none_or(|ns| from_s <= seconds(ns))
+    }
+
+    /// Returns the part of the range that lies before `end_ns`.
+    pub fn until(self, end_ns: i64) -> Range<i64> {
+        self.from_ns.unwrap_or(0)..self.to_ns.unwrap_or(end_ns).min(end_ns)
+    }
+
+    /// Returns the bins of latency, whose length for whole runs is `whole_ns`.
+    pub fn latency_bins(self, whole_ns: i64, runs: &[Run]) -> Bins {
+        self.bins(whole_ns, 125, runs)
+    }
+
+    /// Returns the bins of a plot's table of throughput: seconds, unless there would be too many to hold in memory.
+    pub fn throughput_bins(self, runs: &[Run]) -> Bins {
+        if self.shown_ns(runs) > DAY_S * NS_PER_S {
+            self.throughput_line_bins(runs)
+        } else {
+            self.bins(NS_PER_S, 25, runs)
+        }
+    }
+
+    pub(crate) fn throughput_line_bins(self, runs: &[Run]) -> Bins {
+        self.bins(self.line_bin_ns(NS_PER_S, runs), 25, runs)
+    }
+
+    /// At 200 requests a second, a p99 needs half a second.
+    pub fn latency_line_bins(self, runs: &[Run]) -> Bins {
+        self.latency_bins(self.line_bin_ns(NS_PER_S / 2, runs), runs)
+    }
+
+    /// Returns `usual_ns`, or a round time that gives a long or sparse recording a readable line.
+    fn line_bin_ns(self, usual_ns: i64, runs: &[Run]) -> i64 {
+        const BINS: Range<i64> = 10..150;
+        const REQUESTS_MIN: i64 = 5;
+        const ROUND_S: [i64; 17] =
+            [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200];
+        let end_ns = longest_ns(runs.iter());
+        if end_ns < 2 * usual_ns {
+            return bin_ns(end_ns, BINS.start as usize);
+        }
+        let shown_ns = self.shown_ns(runs);
+        let filled_ns = REQUESTS_MIN.saturating_mul(request_intervals_ns(runs).min().unwrap_or(0));
+        let least_ns = filled_ns.clamp(shown_ns / BINS.end, shown_ns / BINS.start);
+        let round_ns = ROUND_S.into_iter().chain((1..).map(|days| days * DAY_S)).map(|round_s| round_s * NS_PER_S);
+        [usual_ns].into_iter().chain(round_ns).find(|&length_ns| length_ns >= least_ns).expect("days have no end")
+    }
+
+    fn shown_ns(self, runs: &[Run]) -> i64 {
+        let Range { start, end } = self.until(longest_ns(runs.iter()));
+        (end - start).max(0)
+    }
+
+    /// Zooming shortens the bins towards `count` of them, as long as they hold enough requests to form a line.
+    fn bins(self, whole_ns: i64, count: usize, runs: &[Run]) -> Bins {
+        const REQUESTS_MIN: i64 = 20;
+        if !self.is_zoomed() {
+            return Bins::new(whole_ns);
+        }
+        let shortest_ns = bin_ns(REQUESTS_MIN.saturating_mul(request_intervals_ns(runs).max().unwrap_or(0)), 1);
+        Bins { length_ns: bin_ns(self.shown_ns(runs), count).max(shortest_ns).min(whole_ns), range: self }
+    }
+}
+
+/// Returns the mean time between two requests of each run.
+fn request_intervals_ns(runs: &[Run]) -> impl Iterator<Item = i64> {
+    let manifests = runs.iter().map(|run| &run.listed.manifest);
+    manifests.map(|run| run.clock.workload_end_ns / (run.rows.operations as i64).max(1))
+}
+
+/// Returns the duration of the longest workload.
+pub fn longest_ns<'a>(runs: impl Iterator<Item = &'a Run>) -> i64 {
+    runs.filter_map(|run| Some(run.facts_beforehand().ok()?.phases.end_ns())).max().unwrap_or(0)
+}
+
+/// The bins that overlap a range of time. They start at multiples of their length.
+#[derive(Debug, Clone, Copy)]
+pub struct Bins {
+    pub(crate) length_ns: i64,
+    pub(crate) range: TimeRange,
+}
+
+impl Bins {
+    /// The seconds of a whole run.
+    pub const SECONDS: Self = Self::new(NS_PER_S);
+
+    /// Divides a whole run.
+    pub const fn new(length_ns: i64) -> Self {
+        Self { length_ns, range: TimeRange { from_ns: None, to_ns: None } }
+    }
+
+    /// Returns the length of a bin.
+    pub fn length_s(self) -> f64 {
+        seconds(self.length_ns)
+    }
+
+    /// Returns the time that the bins cover in a workload that ends at `end_ns`.
+    pub(crate) fn span_ns(self, end_ns: i64) -> Range<i64> {
+        let Range { start, end } = self.range.until(end_ns);
+        start - start % self.length_ns..(end + (-end).rem_euclid(self.length_ns)).min(end_ns)
+    }
+
+    pub(crate) fn starts_ns(self, end_ns: i64) -> impl Iterator<Item = i64> {
+        self.span_ns(end_ns).step_by(self.length_ns as usize)
+    }
+}

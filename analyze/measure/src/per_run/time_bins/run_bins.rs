@@ -1,0 +1,97 @@
+//! The bins of one run, which may be cut where its faults start and end.
+
+use std::ops::Range;
+
+use analyze_read::load::{Listed, RunInfo};
+use run_folder::FaultEvent;
+use run_folder::phases::{Window, own_windows};
+
+use super::Bins;
+
+/// A shorter bin would hold too few requests to give a rate.
+const CUT_DISTANCE_MIN_NS: i64 = 100_000_000;
+/// More pulses than this cannot be told apart in a panel.
+const PULSES_MAX: usize = 75;
+
+/// Adjacent bins of time.
+#[derive(Debug, Clone)]
+pub struct RunBins {
+    /// The start of each bin, and the end of the last one.
+    bounds_ns: Vec<i64>,
+    /// The length of a bin that is not cut.
+    pub(crate) length_ns: i64,
+    /// The bounds at which a fault starts.
+    pub(crate) onsets_ns: Vec<i64>,
+}
+
+impl Bins {
+    /// Divides a run evenly.
+    pub fn divide(self, run: &RunInfo) -> RunBins {
+        let end_ns = run.phases.end_ns();
+        let bounds_ns = self.starts_ns(end_ns).chain([self.span_ns(end_ns).end]).collect();
+        RunBins { bounds_ns, length_ns: self.length_ns, onsets_ns: Vec::new() }
+    }
+
+    /// Moves the nearest bound to each start and end of a fault, so that no bin mixes the times with and without it.
+    pub fn cut_at_faults(self, listed: &Listed, run: &RunInfo) -> RunBins {
+        let mut bins = self.divide(run);
+        let span_ns = self.span_ns(run.phases.end_ns());
+        let windows = scheduled_windows(listed, run);
+        let mut cuts_ns: Vec<i64> = Vec::new();
+        for edge_ns in windows.iter().map(|window| window.from_ns).chain(windows.iter().map(|window| window.to_ns)) {
+            let mut others_ns = cuts_ns.iter().copied().chain([span_ns.start, span_ns.end]);
+            if span_ns.contains(&edge_ns) && others_ns.all(|ns| (ns - edge_ns).abs() >= CUT_DISTANCE_MIN_NS) {
+                cuts_ns.push(edge_ns);
+            }
+        }
+        bins.bounds_ns.retain(|bound_ns| {
+            [span_ns.start, span_ns.end].contains(bound_ns)
+                || cuts_ns.iter().all(|cut_ns| (cut_ns - bound_ns).abs() >= self.length_ns / 2)
+        });
+        bins.bounds_ns.extend(cuts_ns);
+        bins.bounds_ns.sort_unstable();
+        let onsets_ns = bins.bounds_ns.iter().filter(|&&ns| windows.iter().any(|window| window.from_ns == ns));
+        RunBins { onsets_ns: onsets_ns.copied().collect(), ..bins }
+    }
+}
+
+/// Unlike the measured times, these are the same in all repeats, and imported runs have them too.
+fn scheduled_windows(listed: &Listed, run: &RunInfo) -> Vec<Window> {
+    let mut windows = Vec::new();
+    for fault in &listed.faults {
+        let cleared_ns = fault.asked_clear_ns.or(fault.cleared_ns);
+        let scheduled = FaultEvent { applied_ns: Some(fault.asked_ns), cleared_ns, ..fault.clone() };
+        match &own_windows(&scheduled, run.phases.end_ns())[..] {
+            pulses @ [first, .., last] if pulses.len() > PULSES_MAX => {
+                windows.push(Window { to_ns: last.to_ns, ..*first })
+            }
+            own => windows.extend(own),
+        }
+    }
+    windows
+}
+
+impl RunBins {
+    pub(crate) fn spans_ns(&self) -> impl ExactSizeIterator<Item = Range<i64>> {
+        self.bounds_ns.windows(2).map(|bounds| bounds[0]..bounds[1])
+    }
+
+    pub(crate) fn end_ns(&self, index: usize) -> i64 {
+        self.bounds_ns[index + 1]
+    }
+
+    /// Returns the bin that contains a time.
+    #[inline]
+    pub(crate) fn index(&self, time_ns: i64) -> Option<usize> {
+        let bounds_ns = &self.bounds_ns[..];
+        if time_ns < bounds_ns[0] || time_ns >= bounds_ns[bounds_ns.len() - 1] {
+            return None;
+        }
+        // Unless bins are cut, this saves a search for each request.
+        let uncut = ((time_ns - bounds_ns[0]) / self.length_ns) as usize;
+        if uncut + 1 < bounds_ns.len() && bounds_ns[uncut] <= time_ns && time_ns < bounds_ns[uncut + 1] {
+            return Some(uncut);
+        }
+        Some(bounds_ns.partition_point(|&bound_ns| bound_ns <= time_ns) - 1)
+    }
+}

@@ -1,0 +1,20 @@
+//! Finds and opens recordings: run folders, bundles and older files. It never changes a recording, and opens no
+//! unfinished run without a note.
+//!
+//! Its modules, each of which uses only those below it:
+//!
+//! - [`load`]: finds, reads and describes runs
+//! - [`import`]: converts files of the older scripts to run folders
+//! - [`bundle`]: archives of runs
+//! - [`numbers`]: rounds and formats numbers
+//! - [`interruption`]: cancels long work
+//! - `error`: the errors and notes of all stages
+
+pub mod bundle;
+mod error;
+pub mod import;
+pub mod interruption;
+pub mod load;
+pub mod numbers;
+
+pub use crate::error::{Error, Message, Messages, OptionName, Result, Topic};

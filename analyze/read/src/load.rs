@@ -1,0 +1,424 @@
+//! Finds and reads runs: `catalog` lists a folder, [`find`] applies a selection to it, and [`open`] checks the files.
+
+mod app;
+mod catalog;
+mod for_checks;
+mod frames;
+pub mod imported;
+mod listed;
+mod location;
+mod matches;
+mod missing;
+mod parts;
+mod run_info;
+mod selection;
+pub mod warnings;
+
+use std::iter;
+use std::num::NonZero;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc;
+
+pub use catalog::{Catalog, EXCLUDED, Entry, is_run_folder};
+use findings::design::{ExperimentName, name_experiments};
+pub use findings::design::{Factors, reading_order};
+use findings::failures::Failures;
+use findings::groups::RunGroups;
+use findings::resources::Resources;
+use findings::{HeldBack, NoOps, RunContext, SetupLimit, watches};
+pub use for_checks::OlderFiles;
+pub use frames::{frame_from_batch, read_batches};
+use listed::FAULT_COLUMNS_NEEDED;
+pub use listed::Listed;
+pub use location::{check_file, open_catalog, parent_dir};
+pub use matches::{Matches, find, latest_sweep};
+pub use missing::MissingRun;
+pub use parts::incomplete_parts;
+use polars::prelude::*;
+use run_folder::manifest::Role;
+use run_folder::message::one_line;
+use run_folder::operation::Kind;
+use run_folder::other_clients::OtherClients;
+use run_folder::phases::Phases;
+use run_folder::{Manifest, RunFolder, Status, reader};
+pub use run_info::RunInfo;
+pub use selection::{Pattern, Selection, SweepChoice, no_match, parse_kind, sort_by_likeness};
+
+use crate::{Error, Message, Messages, OptionName, Result, interruption};
+
+const KIND: &str = "kind";
+
+/// How to treat runs with the role [`Role::Capacity`], which are no experiments.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CapacityRuns {
+    /// Include them.
+    Keep,
+    /// Leave them out, unless a pattern names their label.
+    LeaveOut,
+}
+
+/// Which kinds of operation are read, unless the selection names one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Kinds {
+    /// The requests of the mix.
+    Mix,
+    /// Also leases, locks, watches and attempts.
+    All,
+}
+
+/// Which runs are accepted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Terms {
+    /// Whether to accept failed runs whose files are complete.
+    pub include_failed: bool,
+    /// How to treat capacity measurements.
+    pub capacity: CapacityRuns,
+    /// Whether the number of operations must be that in the manifest. Only callers that count them can do without.
+    pub must_be_whole: bool,
+    /// The kind of operation that is read; all of the mix without one.
+    pub of_kind: Option<Kind>,
+}
+
+/// A valid run: its manifest is finished and its files are complete.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Run {
+    /// The folder.
+    pub folder: RunFolder,
+    /// Manifest and faults.
+    pub listed: Listed,
+    /// The factors by which it is grouped and compared.
+    pub factors: Factors,
+    /// Unique among the runs that were opened with it.
+    pub experiment: ExperimentName,
+    /// As in [`Terms`].
+    pub of_kind: Option<Kind>,
+}
+
+/// Returns the valid runs, whose files are complete. Unfinished and failed ones get a warning, unreadable ones an error.
+pub fn open(entries: &[Entry], terms: Terms, messages: &mut Messages) -> Vec<Run> {
+    let mut runs = open_as(entries, terms, messages, |folder, manifest| {
+        let faults = reader::faults(folder)?;
+        let held_back = undamaged(&folder.operations_parquet(), || Ok(HeldBack::read(folder, &manifest)?))?;
+        let factors = Factors::new(&manifest, &faults);
+        let listed = Listed { run: folder.name(), label: factors.label.clone(), manifest, faults, held_back };
+        Ok(Run {
+            folder: folder.clone(),
+            listed,
+            factors,
+            experiment: ExperimentName::default(),
+            of_kind: terms.of_kind,
+        })
+    });
+    let names = name_experiments(runs.iter().map(|run| &run.factors));
+    runs.iter_mut().zip(names).for_each(|(run, name)| run.experiment = name);
+    runs
+}
+
+/// As [`open`], with what `make` returns for a valid run.
+pub fn open_as<T: Send>(
+    entries: &[Entry],
+    terms: Terms,
+    messages: &mut Messages,
+    make: impl Fn(&RunFolder, Manifest) -> Result<T> + Sync,
+) -> Vec<T> {
+    let mut runs = Vec::new();
+    let mut measured_capacity = 0;
+    let counted = Vec::from_iter(entries.iter().filter(|entry| !entry.is_superseded));
+    for (entry, result) in counted.iter().zip(each(&counted, |entry| open_one(entry, terms, &make))) {
+        match result {
+            Ok(Found::Run(run)) => runs.push(*run),
+            Ok(Found::LeftOut(reason)) => {
+                messages.warn(Message::left_out(entry.folder.name()) + ": left out: " + reason)
+            }
+            Ok(Found::MeasuresCapacity) => measured_capacity += 1,
+            Err(error) => messages.add(error),
+        }
+    }
+    messages.warn_all(parts::describe_superseded(entries).map(Message::left_out));
+    if measured_capacity > 0 {
+        let noun = if measured_capacity == 1 { "run" } else { "runs" };
+        let left_out = format!(
+            "left out {measured_capacity} capacity measurement {noun}; to include such runs, select their label \
+                 with "
+        );
+        messages.note(Message::from(left_out) + OptionName::Pattern);
+    }
+    runs
+}
+
+/// The result of opening one run folder.
+enum Found<T> {
+    Run(Box<T>),
+    /// The run is left out, with the reason.
+    LeftOut(Message),
+    /// A capacity measurement that is left out.
+    MeasuresCapacity,
+}
+
+fn open_one<T>(entry: &Entry, terms: Terms, make: impl Fn(&RunFolder, Manifest) -> Result<T>) -> Result<Found<T>> {
+    let folder = &entry.folder;
+    let manifest = entry.try_manifest()?;
+    let measures_capacity = manifest.sweep.as_ref().is_some_and(|place| place.role == Role::Capacity);
+    match &manifest.status {
+        _ if terms.capacity == CapacityRuns::LeaveOut && measures_capacity => return Ok(Found::MeasuresCapacity),
+        Status::Running => return Ok(Found::LeftOut(unfinished(folder).into())),
+        Status::Failed { reason, .. } if !terms.include_failed => {
+            return Ok(Found::LeftOut(
+                Message::from(format!("failed: {}; use ", one_line(reason)))
+                    + OptionName::IncludeFailed
+                    + " to include it",
+            ));
+        }
+        Status::Finished | Status::Failed { .. } => {}
+    }
+    if let Some(kind) = terms.of_kind.filter(|kind| !manifest.spec.workload.has(*kind)) {
+        return Ok(Found::LeftOut(format!("has no operations of kind {kind}").into()));
+    }
+    match terms.must_be_whole {
+        true => reader::check(folder, &manifest)?,
+        false => reader::check_but_operations(folder, &manifest)?,
+    }
+    Ok(Found::Run(Box::new(make(folder, manifest)?)))
+}
+
+/// Returns the next step for a run that is being recorded, or whose recorder was killed.
+fn unfinished(folder: &RunFolder) -> String {
+    let dir = run_folder::shell::quoted(&folder.dir().to_string_lossy());
+    format!("unfinished; if it is no longer being recorded, run `recorder recover {dir}`")
+}
+
+/// Reads manifests, and of the faults what the list shows, also of unfinished and failed runs, with a warning for each.
+pub fn list(entries: &[Entry], messages: &mut Messages) -> Vec<Listed> {
+    let read = each(entries, |entry| {
+        let manifest = entry.try_manifest()?;
+        let faults = match manifest.status {
+            Status::Running => Ok(Vec::new()),
+            _ => reader::faults_with(&entry.folder, &FAULT_COLUMNS_NEEDED),
+        };
+        Ok((manifest, faults))
+    });
+    let mut listed = Vec::new();
+    for (Entry { folder, .. }, read) in entries.iter().zip(read) {
+        let (manifest, faults) = match read {
+            Ok(read) => read,
+            Err(error) => {
+                messages.errors.push(error);
+                continue;
+            }
+        };
+        let run = folder.name();
+        match &manifest.status {
+            Status::Running => messages.warn(format!("{run}: {}", unfinished(folder))),
+            Status::Failed { reason, .. } => messages.warn(format!("{run}: failed: {}", one_line(reason))),
+            Status::Finished => {}
+        }
+        let faults = faults.unwrap_or_else(|error| {
+            messages.errors.push(error.into());
+            Vec::new()
+        });
+        listed.push(Listed { run, label: folder.label().to_string(), manifest, faults, held_back: None });
+    }
+    listed
+}
+
+impl Run {
+    /// Reads `columns` of the operations: one row for each that was due, of the mix or of the kind that was asked for.
+    pub fn operations(&self, columns: &[&str]) -> Result<DataFrame> {
+        frames::whole(self.operations_in_frames(columns, reader::BATCH_ROWS, self.is_asked())?)
+    }
+
+    /// Reads `columns`, the kind among them, of the operations that are not of the mix; `None` where there are none, or
+    /// where one kind was asked for.
+    pub fn not_of_mix(&self, columns: &[&str]) -> Result<Option<DataFrame>> {
+        if self.of_kind.is_some() || !self.listed.manifest.spec.workload.has_others() {
+            return Ok(None);
+        }
+        let others = frames::whole(self.operations_in_frames(columns, reader::BATCH_ROWS, |kind| !kind.is_of_mix())?)?;
+        Ok((others.height() > 0).then_some(others))
+    }
+
+    /// Reads `columns`, which must not be empty, of the operations in parts for polars; there is at least one.
+    pub fn operation_parts(
+        &self,
+        columns: &[&str],
+        kinds: Kinds,
+    ) -> Result<impl Iterator<Item = Result<DataFrame>> + use<>> {
+        let is_asked = self.is_asked();
+        let takes_all = kinds == Kinds::All && self.of_kind.is_none();
+        self.operations_in_frames(columns, PART_ROWS, move |kind| takes_all || is_asked(kind))
+    }
+
+    /// Returns the faults with the columns of the current format.
+    pub fn faults(&self) -> Result<DataFrame> {
+        let batch = run_folder::fault::to_batch(&self.listed.faults);
+        frames::whole(frames::frames(self.folder.faults_parquet(), &|| Ok(iter::once(Ok(batch.clone()))))?)
+    }
+
+    /// Returns the acknowledged requests that did nothing.
+    pub fn no_ops(&self) -> Result<NoOps> {
+        undamaged(&self.folder.operations_parquet(), || Ok(NoOps::read(&self.folder, &self.listed.manifest)?))
+    }
+
+    /// Returns what in the setup limited the run.
+    pub fn setup_limit(&self, resources: Resources) -> Result<Option<SetupLimit>> {
+        let run = RunContext { manifest: &self.listed.manifest, faults: &self.listed.faults, resources };
+        undamaged(&self.folder.operations_parquet(), || Ok(SetupLimit::find(&self.folder, &run)?))
+    }
+
+    /// Returns the watch events by member, unless one kind of operation is selected.
+    pub fn watchers(&self, phases: Phases) -> Result<Option<RunGroups>> {
+        if self.of_kind.is_some() {
+            return Ok(None);
+        }
+        let Listed { manifest, faults, .. } = &self.listed;
+        undamaged(&self.folder.operations_parquet(), || Ok(watches::read(&self.folder, manifest, faults, phases)?))
+    }
+
+    /// Returns what became of leases, the lock and watches.
+    pub fn other_clients(&self) -> Result<OtherClients> {
+        undamaged(&self.folder.operations_parquet(), || Ok(OtherClients::of(&self.folder, &self.listed.manifest)?))
+    }
+
+    /// Returns why and when operations failed.
+    pub fn failures(&self, phases: &Phases) -> Result<Failures> {
+        undamaged(&self.folder.operations_parquet(), || {
+            Ok(Failures::read(&self.folder, &self.listed.manifest, phases, self.is_asked())?)
+        })
+    }
+
+    fn is_asked(&self) -> impl Fn(Kind) -> bool + use<> {
+        let of_kind = self.of_kind;
+        move |kind| of_kind.map_or(kind.is_of_mix(), |asked| asked == kind)
+    }
+
+    /// Calls `take` with `columns` of the operations, one part after the other. Memory is bounded by a few parts,
+    /// however long the run is. `runs` is the number of runs that [`each`] works on, this one included.
+    pub fn operations_in_parts(
+        &self,
+        columns: &[&str],
+        runs: usize,
+        mut take: impl FnMut(&DataFrame) -> PolarsResult<()>,
+    ) -> Result<()> {
+        let mut frames = self.operations_in_frames(columns, reader::BATCH_ROWS, self.is_asked())?;
+        let take = |part: Result<DataFrame>| {
+            interruption::check()?;
+            Ok(take(&part?)?)
+        };
+        if runs >= cpus() {
+            return frames.try_for_each(take);
+        }
+        // A CPU is idle, which decodes the next parts while `take` runs, up to a limit.
+        std::thread::scope(|scope| {
+            let (decoded, parts) = mpsc::sync_channel(PARTS_AHEAD);
+            // Sending fails after `take` has failed.
+            scope.spawn(move || frames.try_for_each(|part| decoded.send(part)));
+            parts.into_iter().try_for_each(take)
+        })
+    }
+
+    /// Reads `columns`, which must not be empty, of the operations of wanted kinds.
+    fn operations_in_frames<F: Fn(Kind) -> bool>(
+        &self,
+        columns: &[&str],
+        batch_rows: usize,
+        is_wanted: F,
+    ) -> Result<impl Iterator<Item = Result<DataFrame>> + use<F>> {
+        let path = self.folder.operations_parquet();
+        // Most runs need no second look at each row.
+        let is_mixed = self.of_kind.is_some() || self.listed.manifest.spec.workload.has_others();
+        let is_added = is_mixed && !columns.contains(&KIND);
+        let read = if is_added { [columns, &[KIND]].concat() } else { columns.to_vec() };
+        let frames = frames::frames(path.clone(), &|| reader::operations_in_views(&self.folder, &read, batch_rows))?;
+        let split_by_kind = move |frame: DataFrame| -> PolarsResult<DataFrame> {
+            let kinds = frame.column(KIND)?.str()?;
+            let is_wanted = |kind: Option<&str>| kind.and_then(Kind::named).is_some_and(&is_wanted);
+            let frame = frame.filter(&kinds.iter().map(is_wanted).collect())?;
+            if is_added { frame.drop(KIND) } else { Ok(frame) }
+        };
+        Ok(frames.map(move |frame| match is_mixed {
+            true => split_by_kind(frame?).map_err(Error::unreadable(&path)),
+            false => frame,
+        }))
+    }
+
+    /// Returns the run's facts for tables; `operations` must have the column `intended_ns`.
+    pub fn facts(&self, operations: &DataFrame) -> Result<RunInfo> {
+        self.facts_until(|| Ok(operations.column("intended_ns")?.i64()?.max()))
+    }
+
+    /// As [`Self::facts`], for callers that read the operations in parts.
+    pub fn facts_beforehand(&self) -> Result<RunInfo> {
+        self.facts_until(|| Ok(self.operations(&["intended_ns"])?.column("intended_ns")?.i64()?.max()))
+    }
+
+    /// Returns the run's facts. A run that failed early has no end of the workload in its manifest: then the last operation
+    /// that was due ends it.
+    pub(crate) fn facts_until(&self, last_due_ns: impl FnOnce() -> Result<Option<i64>>) -> Result<RunInfo> {
+        let manifest = &self.listed.manifest;
+        let end_ns = match manifest.clock.workload_end_ns {
+            end_ns if end_ns > 0 => end_ns,
+            _ => last_due_ns()?.map_or(0, |last_ns| last_ns.saturating_add(1)),
+        };
+        if end_ns > RUN_NS_MAX {
+            let problem = format!("invalid workload duration: {end_ns} ns");
+            return Err(Error::unreadable(self.folder.manifest_json())(problem));
+        }
+        Ok(RunInfo {
+            run: self.listed.run.clone(),
+            label: self.listed.label.clone(),
+            phases: imported::phases(&self.listed, end_ns),
+            deadline_ms: manifest.spec.workload.deadline_ms as f64,
+            members: manifest.cluster.members.iter().map(|member| member.name.clone()).collect(),
+        })
+    }
+
+    /// Reads `columns` of the samples, or all if none is named.
+    pub fn samples(&self, columns: &[&str]) -> Result<DataFrame> {
+        let path = self.folder.samples_parquet();
+        frames::whole(frames::frames(path, &|| reader::samples(&self.folder, columns))?)
+    }
+}
+
+/// Limit on the length of a run, one year: a table with more seconds would take all memory.
+const RUN_NS_MAX: i64 = 366 * 24 * 3600 * 1_000_000_000;
+
+/// Rows that polars gets at a time: few enough to bound memory, many enough that planning a query does not count.
+const PART_ROWS: usize = 1 << 18;
+
+/// Number of parts that are decoded ahead.
+const PARTS_AHEAD: usize = 4;
+
+/// Runs a decoder that panics on some kinds of damage, and converts the panic to an error.
+fn undamaged<T>(path: &Path, read: impl FnOnce() -> Result<T>) -> Result<T> {
+    catch_unwind(AssertUnwindSafe(read))
+        .unwrap_or_else(|_| Err(Error::unreadable(path)("the file is damaged and cannot be decoded")))
+}
+
+/// Limit on the memory: a run is held as a whole while it is processed.
+const THREADS_MAX: usize = 8;
+
+fn cpus() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZero::get)
+}
+
+/// Applies `work` to every run (or folder) in parallel, on as many threads as there are CPUs, and returns the results
+/// in the order of the runs.
+pub fn each<R: Sync, T: Send>(runs: &[R], work: impl Fn(&R) -> Result<T> + Sync) -> Vec<Result<T>> {
+    let threads = cpus().min(runs.len()).min(THREADS_MAX);
+    let interruption = interruption::current();
+    let next = AtomicUsize::new(0);
+    let work_on_next = || {
+        let at = next.fetch_add(1, Ordering::Relaxed);
+        runs.get(at).map(|run| (at, interruption::check().and_then(|()| work(run))))
+    };
+    let work_on_some = || interruption::under(interruption.clone(), || iter::from_fn(work_on_next).collect::<Vec<_>>());
+    let mut results = std::thread::scope(|scope| {
+        let threads: Vec<_> = (0..threads).map(|_| scope.spawn(work_on_some)).collect();
+        let results = threads.into_iter().flat_map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
+        results.collect::<Vec<_>>()
+    });
+    results.sort_unstable_by_key(|(at, _)| *at);
+    results.into_iter().map(|(_, result)| result).collect()
+}

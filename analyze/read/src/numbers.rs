@@ -1,0 +1,58 @@
+//! Rounds and formats numbers for sentences, tables and axes.
+
+pub use terminal_text::{number, number_or_bound};
+
+/// Formats a count with its thousands apart, as in `12,345`.
+pub fn grouped(count: u64) -> String {
+    let digits = count.to_string();
+    let mut text = String::new();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// Formats a count with its noun, as in `1 run` and `3 runs`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{} {noun}{}", grouped(count as u64), if count == 1 { "" } else { "s" })
+}
+
+/// Returns a ratio with a suitable number of digits: `0.012`, `0.87`, `12.3`, `145`.
+pub fn ratio_in_words(value: f64) -> String {
+    let decimals = match value {
+        0.0 => return "0".to_owned(),
+        ..0.001 => return "<0.001".to_owned(),
+        9999.5.. => return ">9999".to_owned(),
+        0.3..10.0 => 2,
+        10.0..100.0 => 1,
+        100.0.. => 0,
+        _ => 3,
+    };
+    format!("{value:.decimals$}")
+}
+
+/// Multiples of 1, 2 or 5 times a power of ten within a range, at most `most` steps, and the decimals that they need.
+pub fn round_values((from, to): (f64, f64), most: usize) -> (impl Iterator<Item = f64>, usize) {
+    let least = (to - from).max(f64::MIN_POSITIVE) / most.max(1) as f64;
+    let decade = 10_f64.powf(least.log10().floor());
+    let steps = [1.0, 2.0, 5.0].map(|digit| digit * decade);
+    let step = steps.into_iter().find(|&step| step >= least * (1.0 - 1e-9)).unwrap_or(10.0 * decade);
+    let (first, last) = ((from / step - 1e-9).ceil() as i64, (to / step + 1e-9).floor() as i64);
+    ((first..=last).map(move |at| at as f64 * step), (-step.log10().floor()).max(0.0) as usize)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_keep_four_digits() {
+        let shown: Vec<_> = [0.0, 0.1234, 9.8765, 12.345, 123.45, 1234.5].map(number).into();
+        assert_eq!(shown, ["0.000", "0.123", "9.877", "12.35", "123.5", "1234"]);
+        assert_eq!([0, 999, 1_234_567].map(grouped), ["0", "999", "1,234,567"]);
+        assert_eq!([counted(1, "run"), counted(1200, "run")], ["1 run", "1,200 runs"]);
+    }
+}

@@ -1,0 +1,178 @@
+//! Documents every column of every table, for `analyze columns` and `docs/columns.md`.
+//!
+//! The columns are described where the rows of a table are declared; a test compares them with the columns of real
+//! tables in both directions.
+
+mod files;
+
+use analyze_judge::conclusions::trends::{SettingRow, StrengthRow};
+use analyze_judge::effects::{app, compare, levels};
+use analyze_measure::per_run::{latency, timeouts};
+use analyze_measure::table_row::{Cells, Documented, TableRow, table_row};
+use analyze_measure::{grouped, sql};
+use polars::prelude::*;
+
+use crate::output::markdown;
+use crate::output::text::TextTable;
+
+/// The columns of a table.
+#[derive(Debug, Clone)]
+pub struct DocumentedTable {
+    /// Name of the command that prints the table, or of the file that contains it.
+    pub name: &'static str,
+    /// Where it comes from: the command as typed, or the file.
+    pub from: &'static str,
+    /// What a row stands for.
+    pub row: &'static str,
+    /// The names that each placeholder stands for.
+    pub placeholders: Vec<(&'static str, Vec<&'static str>)>,
+    /// The columns in order.
+    pub columns: Vec<Documented>,
+}
+
+/// Describes the tables of plots, comparisons and files. Every other table is described by its command.
+#[rustfmt::skip]
+pub fn other_tables() -> Vec<DocumentedTable> {
+    vec![
+        DocumentedTable::new("compare", "analyze compare",
+            "whether two runs show the same fault effect; one row per operation kind, phase and metric",
+            &[compare::COLUMNS_OF_RUNS]),
+        DocumentedTable::new("compare-sets", "analyze compare, for sets of runs",
+            "whether two sets of runs agree; one row per label, operation kind, phase and metric",
+            &[&compare::CompareRow::describe()]),
+        DocumentedTable::new("latency", "analyze plot --kind latency --format csv",
+            "latency over time; one row per run and time bin, with operations binned by scheduled start",
+            &[&latency::LatencyRow::describe()]).with(&[("{time}", &["response", "service", "response_due"])]),
+        DocumentedTable::new("phases", "analyze plot --kind phases --format csv",
+            "latency before, during and after the fault; one row per label, operation kind, phase, latency type and \
+             quantile; runs with a leader change have separate rows",
+            &[&levels::LevelRow::describe()]),
+        DocumentedTable::new("timeouts", "analyze plot --kind timeouts --format csv",
+            "needless elections and failover time; one row per etcd timeout setting, fault and sweep",
+            &[&timeouts::TimeoutsRow::describe()]),
+        DocumentedTable::new("app-severity", "analyze plot --kind app-severity --format csv",
+            "application failures and downtime; one row per application, fault, target and fault strength",
+            &[&app::severity::AppSeverityRow::describe()]),
+        DocumentedTable::new("settings", "analyze plot --kind settings --format csv",
+            "performance and resources without a fault; one row per label",
+            &[&SettingRow::describe()]),
+        DocumentedTable::new("strengths", "analyze plot --kind overview --format csv",
+            "performance during the fault, by its strength; one row per label and metric",
+            &[&StrengthRow::describe()]),
+        DocumentedTable::new("columns", "analyze columns",
+            "column descriptions; one row per column",
+            &[&ColumnRow::describe()]),
+        DocumentedTable::new("groups", "analyze summary, throughput, cdf or delta with --by",
+            "the columns that --by adds to a command's table; --by also accepts columns of the factors table",
+            &[grouped::COLUMNS]),
+        DocumentedTable::new("operations", "operations.parquet of a run folder",
+            "one row per scheduled operation, including failed, timed-out and unsent ones",
+            &[files::OPERATIONS, sql::recorded::OPERATIONS]),
+        DocumentedTable::new("faults", "faults.parquet of a run folder",
+            "one row per fault and target member, plus one each time the fault moved to follow a leader change",
+            &[files::FAULTS, sql::recorded::FAULTS]),
+        DocumentedTable::new("samples.parquet", "samples.parquet of a run folder",
+            "metrics of the members and the host; one row per sampled value; in SQL this table is samples",
+            &[files::SAMPLES, sql::recorded::SAMPLES]),
+        DocumentedTable::new("app.parquet", "app.parquet of a run folder",
+            "one row per application request or event; in SQL this table is app",
+            &[files::APP, sql::recorded::APP]),
+        DocumentedTable::new("final_state", "final_state.parquet of a run folder",
+            "one row per key that existed at the end of the run",
+            &[files::FINAL_STATE]),
+    ]
+}
+
+impl DocumentedTable {
+    /// Describes a table. A column that is in several lists counts once.
+    pub fn new(name: &'static str, from: &'static str, row: &'static str, lists: &[&[Documented]]) -> Self {
+        let mut names = PlHashSet::default();
+        let columns = lists.concat().into_iter().filter(|column| names.insert(column.name)).collect();
+        Self { name, from, row, placeholders: Vec::new(), columns }
+    }
+
+    /// Sets the names that each placeholder stands for.
+    pub fn with(self, placeholders: &[(&'static str, &[&'static str])]) -> Self {
+        let placeholders = placeholders.iter().map(|&(placeholder, names)| (placeholder, names.to_vec())).collect();
+        Self { placeholders, ..self }
+    }
+
+    /// Returns the columns with their placeholders.
+    pub(crate) fn patterns(&self) -> impl Iterator<Item = Documented> {
+        self.columns.iter().copied()
+    }
+
+    /// Returns every name that a column may have, in order, with its documentation.
+    pub fn names(&self) -> Vec<(String, Documented)> {
+        let names_of = |column: Documented| {
+            let used = self.placeholders.iter().find(|(placeholder, _)| column.name.contains(placeholder));
+            let (placeholder, names) = used.cloned().unwrap_or(("{}", vec![""]));
+            names.into_iter().map(move |name| (column.name.replace(placeholder, name), column))
+        };
+        self.patterns().flat_map(names_of).collect()
+    }
+}
+
+table_row! {
+    struct ColumnRow {
+        table: &'static str, "text", "name of the table";
+        from: &'static str, "text", "command or file that the table comes from";
+        row: &'static str, "text", "what each row of the table represents";
+        column: String, "text", "name of the column";
+        unit: &'static str, "text",
+            "unit or type of the column: a unit, count, share (0 to 1), factor, number, text, yes/no or UTC";
+        meaning: &'static str, "text", "what the column's values mean, and when they are null";
+    }
+}
+
+/// Returns the documentation as a table.
+pub fn table(tables: &[&DocumentedTable]) -> PolarsResult<DataFrame> {
+    let rows_of = |table: &&DocumentedTable| {
+        let DocumentedTable { name, from, row, .. } = **table;
+        let row = move |(column, Documented { unit, meaning, .. }): (String, Documented)| ColumnRow {
+            table: name,
+            from,
+            row,
+            column,
+            unit,
+            meaning,
+        };
+        table.names().into_iter().map(row)
+    };
+    ColumnRow::frame(&tables.iter().flat_map(rows_of).collect::<Vec<_>>())
+}
+
+/// Returns the documentation as a printed table, with placeholders.
+pub fn text(tables: &[&DocumentedTable]) -> TextTable {
+    let rows: Vec<_> = tables.iter().flat_map(|table| table.patterns().map(move |column| (table, column))).collect();
+    let mut text = TextTable::for_groups(&rows, |(table, _)| format!("{} ({})", table.name, table.from))
+        .text("column", |(_, column)| column.name.to_owned())
+        .text("unit", |(_, column)| column.unit.to_owned())
+        .prose("meaning", |(_, column)| column.meaning.to_owned())
+        .table();
+    for (placeholder, names) in tables.iter().flat_map(|table| &table.placeholders).collect::<PlIndexSet<_>>() {
+        text.note(&format!("{placeholder}: {}", names.join(", ")));
+    }
+    if let [table] = tables {
+        text.note(table.row);
+    }
+    text.note("missing values are null (empty in CSV), never zero and never NaN");
+    text
+}
+
+/// Returns the documentation as the page `docs/columns.md`.
+pub fn markdown(tables: &[&DocumentedTable]) -> String {
+    let mut page =
+        "# Columns\n\nGenerated by `analyze columns --format markdown`. Missing values are null (empty in CSV), never \
+         zero and never NaN.\n"
+            .to_owned();
+    for table in tables {
+        page += &format!("\n## {}\n\n`{}`: {}.\n\n", table.name, table.from, table.row);
+        let cells = |column: Documented| [column.name, column.unit, column.meaning].map(str::to_owned).into();
+        page += &markdown::table(&["column", "unit", "meaning"], &table.patterns().map(cells).collect::<Vec<_>>());
+        for (placeholder, names) in &table.placeholders {
+            page += &format!("\n`{placeholder}` is one of `{}`.\n", names.join("`, `"));
+        }
+    }
+    page
+}

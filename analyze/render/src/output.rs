@@ -1,0 +1,106 @@
+//! Writes tables in the requested format, to standard output or to a file.
+//!
+//! Data go to standard output and everything else to standard error.
+
+mod fonts;
+pub mod html;
+pub mod image;
+pub mod markdown;
+pub mod text;
+
+use std::io::{self, IsTerminal};
+use std::path::{Path, PathBuf};
+
+use analyze_measure::export::{csv, json, parquet};
+use analyze_read::{Error, Result};
+use clap::ValueEnum;
+use polars::prelude::*;
+use run_folder::output;
+
+/// The format of a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Format {
+    /// Aligned text columns
+    Table,
+    /// An array of objects; missing values are null
+    Json,
+    /// CSV with a header row; missing values are empty
+    Csv,
+    /// Apache Parquet
+    Parquet,
+    /// The text table as Markdown
+    Markdown,
+}
+
+impl Format {
+    /// Whether it is made from the text table, which has the notes and warnings.
+    pub fn is_text(self) -> bool {
+        matches!(self, Self::Table | Self::Markdown)
+    }
+}
+
+/// The destination of a result.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Destination {
+    /// Standard output.
+    Stdout,
+    /// A file, which is replaced as by [`output::write`].
+    File(PathBuf),
+}
+
+impl Destination {
+    /// Returns the file if one is given, else standard output.
+    pub fn new(file: Option<PathBuf>) -> Self {
+        file.map_or(Self::Stdout, Self::File)
+    }
+
+    /// Returns the room for text.
+    pub fn width(&self) -> text::Width {
+        if *self == Self::Stdout { text::Width::for_stdout() } else { text::Width::FILE }
+    }
+
+    /// Whether standard error goes to the same terminal, pipe or file.
+    pub fn is_shared_with_stderr(&self) -> bool {
+        let is_terminal = io::stdout().is_terminal() && io::stderr().is_terminal();
+        let streams = same_file::Handle::stdout().ok().zip(same_file::Handle::stderr().ok());
+        *self == Self::Stdout && (is_terminal || streams.is_some_and(|(stdout, stderr)| stdout == stderr))
+    }
+}
+
+/// Writes a table. `text` is the same table for [`Format::Table`] and [`Format::Markdown`].
+///
+/// # Errors
+/// [`Error::Output`] when it cannot be written, [`Error::Usage`] for Parquet onto a terminal.
+pub fn write(frame: &DataFrame, text: &text::TextTable, format: Format, to: &Destination) -> Result<()> {
+    if format == Format::Parquet && *to == Destination::Stdout && io::stdout().is_terminal() {
+        return Err(Error::usage("cannot write binary Parquet data to a terminal\nhint: use --output FILE"));
+    }
+    let mut bytes = Vec::new();
+    match format {
+        Format::Table => bytes.extend_from_slice(text.render(to.width()).as_bytes()),
+        Format::Markdown => bytes.extend_from_slice(markdown::page(text).as_bytes()),
+        Format::Json => json::write(frame, &mut bytes)?,
+        Format::Csv => csv::write(frame, &mut bytes)?,
+        Format::Parquet => parquet::write(frame, &mut bytes).map_err(Error::output("standard output"))?,
+    }
+    write_bytes(&bytes, to)
+}
+
+/// Writes bytes to the destination.
+///
+/// # Errors
+/// [`Error::Output`].
+pub fn write_bytes(bytes: &[u8], to: &Destination) -> Result<()> {
+    match to {
+        Destination::Stdout => {
+            let hint = "free up disk space, or redirect the output elsewhere".to_owned();
+            output::to_stdout(bytes).map(drop).map_err(Error::output_with_hint("standard output", hint))
+        }
+        Destination::File(path) => output::write(path, bytes).map_err(Error::output(path)),
+    }
+}
+
+/// Writes the file that an option other than `--output` names.
+pub fn write_extra_file(bytes: &[u8], option: &str, path: &Path) -> Result<()> {
+    output::write(path, bytes).map_err(Error::output_with_hint(path, format!("choose another path for {option}")))
+}

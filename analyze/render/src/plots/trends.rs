@@ -1,0 +1,182 @@
+//! Draws latency, failures and other quantities against what a sweep varied, at any width.
+
+mod panel;
+
+use analyze_judge::conclusions::trends::{Point, STRENGTH_METRICS, Trend, interval_over_repeats};
+use analyze_read::Result;
+use findings::text::numbers;
+use findings::{Level, Quantity};
+use run_folder::phases::Phase;
+use run_folder::spec::Pacing;
+
+use self::panel::{TrendPanel, YScale, has_log_x};
+use super::canvas::{Anchor, Canvas};
+use super::heading::{Heading, Swatch};
+use super::legend::Pen;
+use super::marks::Mark;
+use super::panels::{AXIS_TITLE, MARGIN, WIDTH, join_notes};
+use super::{Figure, Picture, counted, counted_repeats, distinct};
+
+/// What is drawn against a setting.
+const BY_SETTING: [Quantity; 6] =
+    [Quantity::Throughput, Quantity::Median, Quantity::P99, Quantity::Cpu, Quantity::PeakMemory, Quantity::Failed];
+
+const REFERENCE: Pen = Pen { width: 2.0, ..Pen::BASELINE };
+/// Room above a panel for its title, and below it for the labels of its ticks.
+const ABOVE: f64 = 22.0;
+const BELOW: f64 = 22.0;
+const X_TITLE_HEIGHT: f64 = 18.0;
+const AREA_HEIGHT_MIN: f64 = 40.0;
+
+/// Returns the names of all curves.
+pub fn curves(trends: &[Trend]) -> Vec<&str> {
+    distinct(points(trends).map(|point| point.legend.as_str()))
+}
+
+fn points(trends: &[Trend]) -> impl Iterator<Item = &Point> {
+    trends.iter().flat_map(|trend| &trend.points)
+}
+
+fn level(point: &Point, quantity: Quantity) -> Option<Level> {
+    point.experiment.level(Phase::During, quantity)
+}
+
+/// Returns the level without the fault.
+fn reference(point: &Point, quantity: Quantity) -> Option<f64> {
+    point.experiment.level(Phase::Before, quantity).map(|level| level.value)
+}
+
+/// Draws the plot of `--kind settings`.
+pub fn draw_by_setting(trend: &Trend, figure: &Figure) -> Result<Picture> {
+    let notes =
+        "Geometric means over repeats. CPU use is the sum over all members, and peak memory the largest member's.";
+    let grid = Grid::new(std::slice::from_ref(trend), &BY_SETTING, figure)?;
+    let heading = Heading::for_figure(&format!("Performance by {}", trend.axis_label), grid.describe(), WIDTH, figure);
+    grid.draw_figure(heading.context(&format!("runs without a fault; {}; {}", figure.subject, figure.workload)), notes)
+}
+
+/// Draws the plot of `--kind overview`.
+pub fn draw_by_strength(trends: &[Trend], quantities: &[Quantity], figure: &Figure) -> Result<Picture> {
+    let figure = &figure.compact();
+    let grid = Grid::new(trends, quantities, figure)?;
+    let workloads: Vec<_> = points(trends).map(|point| &point.experiment.manifest.spec.workload).collect();
+    let repeats: Vec<usize> = points(trends).map(|point| point.experiment.runs.len()).collect();
+    let has_fixed_rate = workloads.iter().any(|workload| workload.pacing != Pacing::Closed);
+    let mean = match quantities {
+        _ if repeats.iter().all(|&count| count == 1) => "each point is ",
+        [Quantity::Failed] => "each point pools ",
+        [.., Quantity::Failed] => "geometric mean (failures: pooled) of ",
+        _ => "geometric mean of ",
+    };
+    let notes = join_notes([
+        Some(&format!("During the fault; {mean}{}.", counted_repeats(&repeats))),
+        (has_fixed_rate && quantities.contains(&Quantity::Throughput))
+            .then_some("At a fixed rate, throughput does not show capacity."),
+    ]);
+    let load = &figure.workload;
+    let heading = Heading::for_figure("Performance by fault strength", grid.describe(), WIDTH, figure);
+    grid.draw_figure(heading.context(&format!("{}; {load}", counted(repeats.iter().sum(), "run"))), &notes)
+}
+
+/// Returns what is drawn against a strength by default. An empty panel of failures would only take room.
+pub fn default_quantities(trends: &[Trend]) -> Vec<Quantity> {
+    let has_failures = points(trends).filter_map(|point| level(point, Quantity::Failed)).any(|share| share.value > 0.0);
+    let all = STRENGTH_METRICS.into_iter().map(|(_, quantity)| quantity);
+    all.filter(|&quantity| quantity != Quantity::Failed || has_failures).collect()
+}
+
+/// A panel for each trend and quantity.
+struct Grid<'a> {
+    trends: &'a [Trend],
+    /// One for each quantity, which all trends share.
+    scales: Vec<YScale>,
+    width: f64,
+    columns: usize,
+    /// The height of a panel without its texts.
+    area_height: f64,
+}
+
+impl<'a> Grid<'a> {
+    fn new(trends: &'a [Trend], quantities: &[Quantity], figure: &Figure) -> Result<Self> {
+        let width = figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN;
+        let scales = quantities.iter().map(|&quantity| YScale::new(trends, quantity, figure)).collect::<Result<_>>()?;
+        let columns = match quantities.len() {
+            count if width < 600.0 => count.min(2),
+            count @ ..=4 => count,
+            _ => 3,
+        };
+        let columns = columns.min(figure.columns_max);
+        Ok(Self { trends, scales, width, columns, area_height: (0.75 * width / columns as f64).min(380.0) })
+    }
+
+    fn rows_per_trend(&self) -> f64 {
+        self.scales.len().div_ceil(self.columns) as f64
+    }
+
+    fn height(&self) -> f64 {
+        self.trends.len() as f64 * (self.rows_per_trend() * (ABOVE + self.area_height + BELOW) + X_TITLE_HEIGHT)
+    }
+
+    fn add_keys(&self, mut heading: Heading) -> Heading {
+        for (index, curve) in curves(self.trends).into_iter().enumerate() {
+            heading = heading.key_if(!curve.is_empty(), Pen::categorical(index).swatch(), curve);
+        }
+        let mut levels = Vec::new();
+        let mut has_reference = false;
+        for scale in &self.scales {
+            levels.extend(points(self.trends).filter_map(|point| level(point, scale.quantity)));
+            has_reference |= points(self.trends).any(|point| reference(point, scale.quantity).is_some());
+        }
+        let has_intervals = levels.iter().any(|level| interval_over_repeats(level).is_some());
+        let has_changes = points(self.trends).any(|point| point.experiment.has_leader_change);
+        heading
+            .key_if(has_reference, REFERENCE.swatch(), "no fault")
+            .key_if(has_intervals, Swatch::Interval, "95 % interval")
+            .mark_if(levels.iter().any(|level| level.runs() > 1), Mark::SingleRun, "")
+            .mark_if(levels.iter().any(Level::is_lower_bound), Mark::LowerBound, "")
+            .mark_if(has_changes, Mark::ChangedRun, "")
+            .clip_keys((0.0, 1.0), self.scales.iter().flat_map(|scale| scale.relative_extent))
+    }
+
+    fn describe(&self) -> String {
+        let points = points(self.trends).map(|point| {
+            let levels = self.scales.iter().filter_map(|&YScale { quantity, .. }| {
+                Some(format!("{} {}", quantity.title(), numbers::level(quantity, &level(point, quantity)?)))
+            });
+            format!("{}: {}.", point.experiment.name(), levels.collect::<Vec<_>>().join(", "))
+        });
+        points.collect::<Vec<_>>().join(" ")
+    }
+
+    fn draw_figure(mut self, heading: Heading, notes: &str) -> Result<Picture> {
+        let heading = self.add_keys(heading);
+        let free = (heading.free_height(notes) - X_TITLE_HEIGHT) / self.rows_per_trend() - ABOVE - BELOW;
+        self.area_height = self.area_height.min(free).max(AREA_HEIGHT_MIN);
+        heading.draw(heading.content_top() + self.height(), notes, |canvas| {
+            self.draw(canvas, (MARGIN, heading.content_top()), &heading.figure)
+        })
+    }
+
+    fn draw(&self, canvas: &Canvas<'_>, (left, mut top): (f64, f64), figure: &Figure) -> Result<()> {
+        let curves = curves(self.trends);
+        for trend in self.trends {
+            let has_log_x = has_log_x(trend, figure)?;
+            // If the panels do not fill the rows, the first ones get wider.
+            for row in self.scales.rchunks(self.columns).rev() {
+                let width = self.width / row.len() as f64;
+                for (column, scale) in row.iter().enumerate() {
+                    let left = left + column as f64 * width;
+                    let title = canvas.wording.y_label(&scale.title());
+                    canvas.text((left, top + ABOVE / 2.0 - 1.5), Anchor::Left, AXIS_TITLE.bold(), &title)?;
+                    TrendPanel::new(trend, has_log_x, scale, (left, top + ABOVE), (width, self.area_height))
+                        .draw(canvas, &curves)?;
+                }
+                top += ABOVE + self.area_height + BELOW;
+            }
+            let title = trend.axis_label.clone() + if has_log_x { ", log scale" } else { "" };
+            canvas.x_label((left + self.width / 2.0 + 16.0, top + X_TITLE_HEIGHT / 2.0), &title)?;
+            top += X_TITLE_HEIGHT;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,43 @@
+//! The section about the applications of a part's runs.
+
+use analyze_judge::effects::app;
+use analyze_measure::model::Pooling;
+use analyze_read::Result;
+use maud::{Markup, html};
+
+use crate::plots::PlottedRun;
+use crate::report::Part;
+use crate::report::figures::Numbers;
+use crate::{plots, text};
+
+pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
+    let rows = app::by_repeats(&part.analysis, Pooling::Repeats);
+    if rows.is_empty() {
+        return Ok(None);
+    }
+    let points = app::severity::rows(&part.analysis);
+    let severity = (!points.is_empty())
+        .then(|| plots::app::severity::draw_svg(&points, &part.figure()))
+        .transpose()?
+        .map(|picture| picture.svg);
+    let severity = severity.map(|svg| numbers.figure(&svg, "Application outcome at each fault strength."));
+    let mut timelines = Vec::new();
+    for run in part.runs() {
+        let (Some(app), Some(Some(rows))) = (&*run.results.app, run.results.app_rows.if_requested()) else { continue };
+        let svg =
+            plots::app::draw_svg(&PlottedRun::new(run, ()), app, rows, run.info.members.len(), &part.figure())?.svg;
+        timelines.push((run.name(), numbers.figure(&svg, &format!("The application in {}.", run.name()))));
+    }
+    Ok(Some(html! {
+        p {
+            "Application requests are the recorder's probes and the operations that the application reported. A \
+             request counts as failed if it did not succeed or was too slow. The sections below cover the recorder's \
+             own requests to etcd. To plot any run, use " code { "analyze plot --kind app --pattern LABEL" } "."
+        }
+        @if let Some(figure) = severity { (figure) }
+        @for (run, figure) in &timelines {
+            details open=[(timelines.len() == 1).then_some("open")] { summary { (run) } (figure) }
+        }
+        (numbers.table(&text::app::table(&rows), "Application results by label, with repeats pooled."))
+    }))
+}

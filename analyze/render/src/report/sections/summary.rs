@@ -1,0 +1,79 @@
+//! The section that opens a part with its answer: sentences, plots and tables.
+
+mod figure;
+
+use analyze_judge::conclusions::summary;
+use analyze_measure::per_run::seconds;
+use analyze_read::Result;
+use analyze_read::load::warnings;
+use analyze_read::numbers::{counted, grouped};
+use findings::text::summary::Summary;
+use maud::{Markup, html};
+use run_folder::manifest::Role;
+
+use crate::report::Part;
+use crate::report::figures::Numbers;
+
+pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
+    let verdicts = part.ranked_verdicts();
+    let (Some(first), Some((_, summary))) =
+        (verdicts.first(), summary::by_sweep(&part.analysis, &part.tables.verdicts).pop())
+    else {
+        return Ok(None);
+    };
+    let opening = figure::draw(part, &verdicts)?;
+    let over_time = figure::draw_over_time(part, opening.as_ref())?;
+    let opening = html! { @if let Some(figure) = opening { (numbers.responsive_figure(&figure)) } };
+    let remarks = html! {
+        @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
+        @for note in part.analysis.limit_notes() { p .aside { "Note: " (note) "." } }
+    };
+    Ok(Some(html! {
+        @if summary::has_several_experiments(&part.analysis) {
+            // The sentences begin with the doubts, so their details can follow the figure.
+            (sentences(&summary)) (opening) (remarks)
+            @if let Some(setup) = &summary.setup { p .aside { (setup) } }
+        } @else {
+            p .answer { (first.headline()) } (remarks) (opening)
+        }
+        @for section in &summary.sections { (numbers.table(&section.table, &format!("{}.", section.title))) }
+        @for legend in &summary.legends { p .aside { (legend) } }
+        @if let Some(controls) = &summary.controls { p { (controls) } }
+        @if let Some(figure) = over_time { (numbers.figure(&figure.svg, &figure.caption)) }
+        (amount(part))
+    }))
+}
+
+fn sentences(summary: &Summary) -> Markup {
+    html! {
+        @for doubt in &summary.doubts { p .lead { (doubt) } }
+        @for comparison in &summary.comparisons { p .answer { (comparison) } }
+        @for section in &summary.sections { p .lead { b { (section.title) ". " } (section.sentences) } }
+    }
+}
+
+/// How much was recorded.
+fn amount(part: &Part) -> Markup {
+    let count = |role: Role| part.runs().filter(|run| run.factors.role == role).count();
+    let benchmarks = part.runs().filter(|run| run.is_benchmark()).count();
+    let roles = [
+        (count(Role::Experiment) - benchmarks, format!("{} with a fault", count(Role::Experiment) - benchmarks)),
+        (benchmarks, format!("{benchmarks} without a fault")),
+        (count(Role::Control), counted(count(Role::Control), "control")),
+        (count(Role::Baseline), counted(count(Role::Baseline), "baseline")),
+        (count(Role::Capacity), format!("{} to measure capacity", count(Role::Capacity))),
+    ];
+    let roles = Vec::from_iter(roles.into_iter().filter(|(count, _)| *count > 0).map(|(_, text)| text));
+    let operations: u64 = part.runs().map(|run| run.listed.manifest.rows.operations).sum();
+    let seconds: f64 = part.runs().map(|run| seconds(run.info.phases.end_ns())).sum();
+    let warned = part.runs().filter(|run| !run.listed.manifest.warnings.is_empty()).count();
+    let changed = part.runs().filter(|run| !run.leader_changes.is_empty()).count();
+    html! {
+        p {
+            (counted(part.runs().count(), "run")) " (" (roles.join(", ")) "), "
+            (grouped(operations)) " operations, " (format!("{:.1}", seconds / 60.0)) " minutes measured. "
+            @if changed > 0 { "The leader changed in " (counted(changed, "run")) "; such runs are analyzed separately. " }
+            @if warned > 0 { (counted(warned, "run")) @if warned == 1 { " has" } @else { " have" } " warnings; see “Setup and runs”." }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Computes the tables over all runs of a part once, because several sections show the same numbers.
+
+use analyze_judge::conclusions::etcd::{self, Experiment};
+use analyze_judge::conclusions::verdict::{self, Verdict};
+use analyze_judge::effects::delta::{self, DeltaRow};
+use analyze_judge::effects::severity::crossings::{self, CrossingRow};
+use analyze_judge::effects::severity::{self, SeverityRow};
+use analyze_measure::model::{Analysis, Pooling};
+
+/// The tables over all runs of a part.
+pub struct Tables {
+    /// [`delta::by_label`].
+    pub(super) effects: Vec<DeltaRow>,
+    /// [`delta::by_run`].
+    pub(super) effects_by_run: Vec<DeltaRow>,
+    /// The warnings about its ratios.
+    pub(super) notes: Vec<String>,
+    /// [`severity::rows`].
+    pub(super) severity: Vec<SeverityRow>,
+    /// [`crossings::rows`].
+    pub(super) crossings: Vec<CrossingRow>,
+
+    /// The verdict on each run.
+    pub(super) verdicts_by_run: Vec<Verdict>,
+    /// The verdict on each label.
+    pub(super) verdicts: Vec<Verdict>,
+    /// [`etcd::experiments`], those with the most harmful difference first.
+    pub(super) variants: Vec<Experiment>,
+}
+
+impl Tables {
+    /// Computes the tables of a part.
+    pub fn new(analysis: &Analysis) -> Self {
+        let verdicts = verdict::by_repeats(analysis, Pooling::Repeats);
+        let mut variants = etcd::experiments(analysis);
+        variants.sort_by_key(|experiment| {
+            experiment
+                .pairs
+                .iter()
+                .flat_map(|pair| &pair.findings)
+                .filter(|finding| finding.is_harm())
+                .map(|finding| finding.quantity)
+                .min()
+                .ok_or(())
+        });
+        Self {
+            notes: [delta::warnings(analysis), analysis.reference_warnings()]
+                .iter()
+                .flatten()
+                .map(ToString::to_string)
+                .collect(),
+            severity: severity::rows(analysis, &severity::USUAL),
+            crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT),
+            verdicts_by_run: verdict::by_repeats(analysis, Pooling::Run),
+            variants,
+            verdicts,
+            effects: delta::by_label(analysis),
+            effects_by_run: delta::by_run(analysis),
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! Formats tables for the terminal, one module per table. Reports show the same text tables.
+
+mod answers;
+pub mod app;
+pub mod causes;
+pub mod cdf;
+pub mod check;
+pub mod compare;
+pub mod compare_sets;
+pub mod compare_values;
+pub mod delta;
+pub mod detection;
+pub mod diagnosis;
+pub mod differences;
+pub mod etcd;
+pub mod finding_rows;
+pub mod gate;
+pub mod levels;
+pub mod overview;
+pub mod placement;
+pub mod recovery;
+pub mod runs;
+pub mod samples;
+pub mod severity;
+pub mod summary;
+pub mod timeouts;
+pub mod verdict;
+pub mod workload;
+
+/// Returns the note below a table that shows only the totals, which have these kinds.
+fn describe_totals<'a>(kinds: impl Iterator<Item = &'a str>) -> String {
+    format!("kind of operation: {}", kinds.reduce(|a, b| if a == b { a } else { "all" }).unwrap_or_default())
+}
+
+/// Returns what follows a name in a text that has several sweeps.
+fn sweep_suffix(sweep: Option<&str>, has_several: bool) -> String {
+    sweep.filter(|_| has_several).map_or(String::new(), |sweep| format!(" (sweep {sweep})"))
+}

@@ -1,0 +1,17 @@
+//! Prints the overview.
+
+use findings::Harm;
+use findings::overview::Experiment;
+use findings::text::overview;
+
+use crate::output::text::TextTable;
+
+/// Returns the tables of these experiments, each below its caption.
+pub fn tables(experiments: &[(Experiment, Harm)]) -> impl Iterator<Item = TextTable> {
+    overview::tables(experiments).into_iter().map(|overview| {
+        let mut text = overview.to_text();
+        text.lead(&format!("{}:", overview.caption));
+        overview.conclusions.iter().for_each(|sentence| text.legend(sentence));
+        text
+    })
+}

@@ -1,0 +1,430 @@
+//! Tests with made-up runs for which the time of recovery is known.
+
+use analyze_measure::per_run::leader_periods::Leadership;
+use analyze_measure::per_run::recovery::{self, *};
+use analyze_measure::table_row::TableRow;
+use analyze_read::load::{Factors, RunInfo};
+use analyze_render::text;
+use polars::prelude::*;
+use run_folder::FaultEvent;
+use run_folder::manifest::Role;
+use run_folder::phases::Phases;
+
+const MS: i64 = 1_000_000;
+const S: i64 = 1_000 * MS;
+
+/// Kind, due, sent, ended, outcome.
+type Planted = (&'static str, i64, Option<i64>, i64, &'static str);
+
+fn put(due_ns: i64, ended_ns: i64) -> Planted {
+    ("put", due_ns, Some(due_ns), ended_ns, "ok")
+}
+
+/// Returns a put every 5 ms for 30 seconds, each answered after 2 ms unless `answered` returns another time.
+fn every_5_ms(answered: impl Fn(i64) -> Option<i64>) -> Vec<Planted> {
+    let at = |due_ns| match answered(due_ns) {
+        Some(ended_ns) => put(due_ns, ended_ns),
+        None => ("put", due_ns, Some(due_ns), due_ns + 5 * S, "unknown"),
+    };
+    (0..6000).map(|number| at(number * 5 * MS)).collect()
+}
+
+fn operations(rows: &[Planted]) -> DataFrame {
+    df!(
+        "kind" => rows.iter().map(|row| row.0).collect::<Vec<_>>(),
+        "intended_ns" => rows.iter().map(|row| row.1).collect::<Vec<_>>(),
+        "start_ns" => rows.iter().map(|row| row.2).collect::<Vec<_>>(),
+        "end_ns" => rows.iter().map(|row| row.3).collect::<Vec<_>>(),
+        "outcome" => rows.iter().map(|row| row.4).collect::<Vec<_>>(),
+    )
+    .expect("a frame")
+}
+
+/// Returns a run of 30 seconds with a fault from second 10 to second 20, or to the end.
+fn facts(to_ns: Option<i64>) -> RunInfo {
+    let fault = FaultEvent {
+        asked_ns: 10 * S,
+        asked_clear_ns: to_ns,
+        applied_ns: Some(10 * S),
+        cleared_ns: to_ns,
+        ..FaultEvent::default()
+    };
+    RunInfo {
+        run: "1_planted".to_owned(),
+        label: "planted".to_owned(),
+        phases: Phases::derive(&[fault], 0, 30 * S),
+        deadline_ms: 5000.0,
+        members: vec!["etcd0".to_owned()],
+    }
+}
+
+fn factors() -> Factors {
+    Factors {
+        is_failed: false,
+        is_imported: false,
+        section: String::new(),
+        has_real_fault: true,
+        label: "planted".to_owned(),
+        family: "planted".to_owned(),
+        fault: Some("delay 20ms".to_owned()),
+        value: Some(20.0),
+        etcd: None,
+        role: Role::Experiment,
+        sweep: None,
+        repeat: None,
+        block: None,
+        extension: None,
+        client_target: None,
+        condition: Factors::new(&super::MANIFEST, &[]).condition,
+    }
+}
+
+/// Returns the recovery of the last kind of operation: of all of them.
+fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> RecoveryRow {
+    let context = Context {
+        factors: &factors(),
+        leader_changes: 0,
+        is_open_loop,
+        leadership: &Leadership::default(),
+        kinds: Default::default(),
+    };
+    let mut rows = rows(&operations(planted), &facts(to_ns), &context, &Rule::default()).expect("rows");
+    rows.pop().expect("a row")
+}
+
+fn recovered(rows: &[Planted]) -> RecoveryRow {
+    row_of(rows, Some(20 * S), true)
+}
+
+fn exact(time: Option<RecoveryTime>) -> Option<f64> {
+    time.and_then(RecoveryTime::s)
+}
+
+fn bound(time: Option<RecoveryTime>) -> Option<f64> {
+    time.and_then(RecoveryTime::bound_s)
+}
+
+#[track_caller]
+fn check_near(found: Option<f64>, expected: f64, within: f64) {
+    assert!(found.is_some_and(|found| (found - expected).abs() <= within), "{found:?} and not {expected}");
+}
+
+/// Returns a run without answers from second 10 to `until_ns`, when all waiting operations are answered at once.
+fn stalled(until_ns: i64) -> Vec<Planted> {
+    every_5_ms(|due_ns| Some(if (10 * S..until_ns).contains(&due_ns) { until_ns } else { due_ns } + 2 * MS))
+}
+
+#[test]
+fn a_planted_recovery_time_is_found() {
+    for late_ms in [300, 1700, 4000] {
+        let row = recovered(&stalled(20 * S + late_ms * MS));
+        let late_s = late_ms as f64 / 1e3;
+        check_near(exact(row.recovery), late_s, 0.05);
+        assert_eq!(row.recovery.map(|time| time.s().is_none()), Some(false));
+        check_near(exact(row.first_write), late_s + 0.002, 1e-9);
+        check_near(exact(row.backlog_drained), late_s, 0.02);
+        check_near(row.levels.backlog_at_end, 2000.0, 1.0);
+        // Bins begin a tenth of a second apart, which limits the precision.
+        check_near(exact(row.response_p50_recovery), late_s, 0.3);
+        check_near(exact(row.response_p99_recovery), late_s, 0.11);
+        check_near(row.levels.longest_gap_s, 10.0 + late_s + 0.005, 1e-9);
+        check_near(row.longest_gap_from_s, 9.997, 1e-9);
+        check_near(row.levels.unavailable_s, 10.0 + late_s + 0.002, 1e-9);
+        check_near(row.levels.under_10_s, 10.0 + late_s, 0.5);
+        check_near(row.levels.ops_lost, 200.0 * (10.0 + late_s), 100.0);
+        check_near(row.levels.ops_caught_up, 200.0 * (10.0 + late_s), 100.0);
+        check_near(row.levels.ops_missing, 0.0, 1.0);
+        check_near(row.levels.residual_ops_per_s_ratio, 1.0, 1e-9);
+        assert_eq!(row.longest_gap_phase, Some("during"));
+    }
+}
+
+#[test]
+fn a_lower_level_until_a_planted_time_is_found_too() {
+    // Every second operation is lost until 3 s after the fault's end, and none is caught up.
+    let rows = every_5_ms(|due_ns| {
+        let is_lost = (10 * S..23 * S).contains(&due_ns) && due_ns / (5 * MS) % 2 == 0;
+        (!is_lost).then_some(due_ns + 2 * MS)
+    });
+    let row = recovered(&rows);
+    check_near(exact(row.recovery), 3.0, 0.1);
+    check_near(row.levels.ops_lost, 1300.0, 60.0);
+    check_near(row.levels.ops_caught_up, 0.0, 1e-9);
+    check_near(row.levels.ops_missing, 1300.0, 2.0);
+    check_near(row.levels.under_90_s, 13.0, 0.5);
+    check_near(row.levels.under_50_s, 0.0, 0.5);
+    check_near(exact(row.first_write), 0.007, 1e-9);
+}
+
+#[test]
+fn what_never_recovers_is_censored_and_no_number() {
+    let rows = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
+    let row = recovered(&rows);
+    let times = [row.recovery, row.first_write, row.response_p50_recovery, row.response_p99_recovery];
+    for time in times.into_iter().chain([row.backlog_drained]) {
+        assert!(matches!(time, Some(RecoveryTime::Longer(_))), "{time:?}");
+    }
+    check_near(bound(row.recovery), 10.0, 1e-9);
+    check_near(row.levels.observed_s, 10.0, 1e-9);
+    assert_eq!(row.longest_gap_censored, Some(true));
+    assert_eq!(row.levels.residual_ops_per_s_ratio, Some(0.0));
+    assert_eq!(row.levels.residual_response_p50_ratio, None);
+}
+
+#[test]
+fn without_any_acknowledged_write_all_of_the_time_is_unavailable() {
+    let row = recovered(&every_5_ms(|_| None));
+    check_near(row.levels.unavailable_s, 20.0, 1e-9);
+    assert_eq!(row.unavailable_censored, Some(true));
+}
+
+#[test]
+fn what_came_back_too_late_to_be_held_has_a_lower_bound() {
+    let row = recovered(&stalled(29 * S));
+    assert_eq!((exact(row.recovery), row.recovery.map(|time| time.s().is_none())), (None, Some(true)));
+    check_near(bound(row.recovery), 9.0, 0.05);
+}
+
+#[test]
+fn a_run_that_never_dips_says_so() {
+    let row = recovered(&every_5_ms(|due_ns| Some(due_ns + 2 * MS)));
+    assert_eq!((exact(row.recovery), row.dipped), (Some(0.0), Some(false)));
+    let levels = &row.levels;
+    for number in [levels.ops_lost, levels.ops_caught_up, levels.under_90_s, levels.unavailable_s] {
+        assert_eq!(number, Some(0.0));
+    }
+    assert_eq!(exact(row.backlog_drained), Some(0.0));
+}
+
+#[test]
+fn healthy_poisson_noise_and_short_standstills_are_no_fault() {
+    // The generator is part of the test, so that the results are the same everywhere.
+    let mut state = 7_u64;
+    let mut uniform = || {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        ((state >> 11) as f64 + 0.5) / (1_u64 << 53) as f64
+    };
+    let mut late = 0;
+    for _ in 0..40 {
+        let mut rows = Vec::new();
+        let mut at_s = 0.0;
+        while at_s < 30.0 {
+            at_s -= f64::ln(uniform()) / 200.0;
+            // The machine pauses for 60 ms each second.
+            let stood_s = if at_s.fract() < 0.06 { at_s.floor() + 0.06 } else { at_s };
+            rows.push(put((at_s * 1e9) as i64, (stood_s * 1e9) as i64 + 2 * MS));
+        }
+        let row = recovered(&rows);
+        assert_eq!(row.recovery.map(|time| time.s().is_none()), Some(false), "a healthy run is recovered");
+        late += usize::from(exact(row.recovery).expect("a time") > 0.5);
+    }
+    assert!(late <= 4, "{late} of 40 healthy runs took more than half a second");
+}
+
+#[test]
+fn less_after_a_fault_than_must_be_held_has_no_recovery_and_no_bound() {
+    let rows = every_5_ms(|due_ns| Some(due_ns + 2 * MS));
+    let row = row_of(&rows, Some(28 * S + 100 * MS), true);
+    assert_eq!((row.recovery, row.response_p50_recovery, row.response_p99_recovery), (None, None, None));
+    assert_eq!(row.why, Some("the run ended too soon after the fault (see --hold)"));
+    assert_eq!(exact(row_of(&rows, Some(28 * S), true).recovery), Some(0.0));
+}
+
+#[test]
+fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
+    let rows = every_5_ms(|due_ns| Some(due_ns + 2 * MS));
+    let to_end = row_of(&rows, None, true);
+    assert_eq!(to_end.why, Some("the fault lasts to the end of the run"));
+    assert_eq!((exact(to_end.recovery), to_end.recovery.map(|time| time.s().is_none())), (None, None));
+    check_near(to_end.levels.longest_gap_s, 0.005, 1e-9);
+    let facts = RunInfo { phases: Phases::derive(&[], 0, 30 * S), ..facts(None) };
+    let context = Context {
+        factors: &factors(),
+        leader_changes: 0,
+        is_open_loop: true,
+        leadership: &Leadership::default(),
+        kinds: Default::default(),
+    };
+    let none = recovery::rows(&operations(&rows), &facts, &context, &Rule::default()).expect("rows");
+    assert_eq!(none[0].why, Some("no fault period was recorded"));
+    let closed = row_of(&rows, Some(20 * S), false);
+    assert_eq!((exact(closed.backlog_drained), closed.backlog_drained.map(|time| time.s().is_none())), (None, None));
+}
+
+/// Returns the recovery of runs with few or no acknowledged operations.
+fn sparse_runs() -> [RecoveryRow; 6] {
+    let lost = |due_ns: i64| ("put", due_ns, Some(due_ns), due_ns + 5 * S, "unknown");
+    [
+        vec![],
+        vec![put(S, S + 1)],
+        vec![put(25 * S, 25 * S + 1)],
+        vec![lost(S)],
+        (0..6000).map(|number| lost(number * 5 * MS)).collect(),
+        vec![("get", S, Some(S), S + 1, "ok"), ("put", 21 * S, None, 26 * S, "unsent")],
+    ]
+    .map(|rows| recovered(&rows))
+}
+
+#[test]
+fn empty_and_tiny_runs_make_rows_without_numbers() {
+    for row in sparse_runs() {
+        for column in RecoveryRow::frame(std::slice::from_ref(&row)).expect("a frame").columns() {
+            let finite = |value: Option<f64>| value.is_none_or(f64::is_finite);
+            assert!(column.f64().map_or(true, |values| values.iter().all(finite)), "{}", column.name());
+        }
+    }
+}
+
+#[test]
+fn repeats_are_pooled_with_the_censored_ones_last() {
+    let exactly = |s: &[f64]| s.iter().map(|&s| RecoveryTime::Exactly(s)).collect::<Vec<_>>();
+    let pooled = Pooled::from_times(&exactly(&[3.0, 1.0, 2.0]));
+    assert_eq!(
+        (pooled.median, pooled.least_s, pooled.most_s),
+        (Some(RecoveryTime::Exactly(2.0)), Some(1.0), Some(3.0))
+    );
+    assert_eq!(pooled.interval_s, (None, None), "three runs have no 95 % interval of the median");
+    let two = [exactly(&[1.0, 2.0]), vec![RecoveryTime::Longer(5.0)]].concat();
+    let pooled = Pooled::from_times(&two);
+    assert_eq!((pooled.median, pooled.seen, pooled.most_s), (Some(RecoveryTime::Exactly(2.0)), 2, None));
+    assert_eq!(pooled.seen_most_s, Some(2.0));
+    let one = [exactly(&[1.0]), vec![RecoveryTime::Longer(5.0), RecoveryTime::Longer(4.0)]].concat();
+    assert_eq!(Pooled::from_times(&one).median, Some(RecoveryTime::Longer(4.0)));
+    // For an even number both middle runs count: one that recovered does not represent one that did not.
+    assert_eq!(Pooled::from_times(&exactly(&[4.0, 1.0, 3.0, 2.0])).median, Some(RecoveryTime::Exactly(2.5)));
+    let half = [exactly(&[0.0]), vec![RecoveryTime::Longer(3.0)]].concat();
+    assert_eq!(Pooled::from_times(&half).median, Some(RecoveryTime::Longer(1.5)));
+    let most = [exactly(&[1.0, 2.0, 3.0]), vec![RecoveryTime::Longer(5.0)]].concat();
+    assert_eq!(Pooled::from_times(&most).median, Some(RecoveryTime::Exactly(2.5)));
+    // A censored run ranks last even if it was observed for less time than others took.
+    let short = [exactly(&[1.0, 2.0]), vec![RecoveryTime::Longer(0.5)]].concat();
+    assert_eq!(Pooled::from_times(&short).median, Some(RecoveryTime::Exactly(2.0)));
+    // Binomial: the extremes of six values contain the median with probability 1 - 2/64, the second and the eighth of
+    // nine with 1 - 20/512.
+    let of = |count: i32| Pooled::from_times(&exactly(&(1..=count).map(f64::from).collect::<Vec<_>>())).interval_s;
+    assert_eq!(
+        (of(5), of(6), of(8), of(9)),
+        ((None, None), (Some(1.0), Some(6.0)), (Some(1.0), Some(8.0)), (Some(2.0), Some(8.0)))
+    );
+    assert_eq!(Pooled::from_times(&[]), Pooled::default());
+}
+
+#[test]
+fn labels_tell_how_many_came_back() {
+    let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
+    let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
+    let labels = by_kind(&runs).expect("rows");
+    assert_eq!(labels.len(), 1);
+    check_near(exact(labels[0].recovery.median), 2.0, 0.05);
+    assert_eq!(labels[0].recovery.interval_s.1, None);
+    let [first, _, never] = runs;
+    let label = &by_kind(&[first, never]).expect("rows")[0];
+    check_near(bound(label.recovery.median), (1.0 + 10.0) / 2.0, 0.05);
+    check_near(label.levels.under_50_s, (11.0 + 20.0) / 2.0, 0.5);
+}
+
+#[test]
+fn the_curve_shows_what_the_table_says() {
+    let rows = stalled(21 * S);
+    let curve = curve::rows(&operations(&rows), &facts(Some(20 * S)), &Rule::default()).expect("a curve");
+    let at = |s: f64| curve.iter().find(|step| step.since_s == s).expect("steps begin at the fault's edges").ops_per_s;
+    assert_eq!((at(-11.0), at(-5.0), at(0.5), at(2.0)), (200.0, 0.0, 0.0, 200.0));
+    assert!(at(-10.0) < 200.0 && at(0.0) < 200.0);
+    assert!(curve.iter().any(|step| step.under_way > 2000));
+    assert_eq!(curve::rows(&operations(&rows), &facts(None), &Rule::default()).expect("a curve"), []);
+}
+
+#[test]
+fn what_gets_worse_again_has_not_recovered() {
+    // Normal for 3 s after the fault, and then ten times slower to the end, in an open loop without lost operations.
+    let slow = every_5_ms(|due_ns| Some(due_ns + if due_ns >= 23 * S { 20 * MS } else { 2 * MS }));
+    let row = recovered(&slow);
+    assert_eq!(exact(row.recovery), Some(0.0), "throughput is as it was");
+    assert_eq!(row.response_p50_recovery.map(|time| time.s().is_none()), Some(true));
+    // The same for 3 s only.
+    let row = recovered(&every_5_ms(|due_ns| {
+        Some(due_ns + if (23 * S..26 * S).contains(&due_ns) { 20 * MS } else { 2 * MS })
+    }));
+    check_near(exact(row.response_p50_recovery), 6.0, 0.3);
+    // Throughput halves 3 s after the fault.
+    let lossy = |until_ns: i64| {
+        every_5_ms(move |due_ns| {
+            let is_lost = (23 * S..until_ns).contains(&due_ns) && due_ns / (5 * MS) % 2 == 0;
+            (!is_lost).then_some(due_ns + 2 * MS)
+        })
+    };
+    assert_eq!(recovered(&lossy(30 * S)).recovery.map(|time| time.s().is_none()), Some(true));
+    check_near(exact(recovered(&lossy(26 * S)).recovery), 6.0, 0.3);
+}
+
+/// Returns a run with a stall of 0.8 s before the fault, and these response times after it.
+fn after_an_earlier_stall(took_ns: impl Fn(i64) -> i64) -> RecoveryRow {
+    recovered(&every_5_ms(|due_ns| {
+        Some(match due_ns / MS {
+            3000..3800 => 3802 * MS,
+            20_000.. => due_ns + took_ns(due_ns),
+            _ => due_ns + 2 * MS,
+        })
+    }))
+}
+
+#[test]
+fn an_earlier_stall_hides_no_lasting_slowdown() {
+    assert_eq!(after_an_earlier_stall(|_| 80 * MS).response_p50_recovery, Some(RecoveryTime::Longer(10.0)));
+    let slow_tail = after_an_earlier_stall(|due_ns| if due_ns % (125 * MS) == 0 { 200 * MS } else { 2 * MS });
+    assert_eq!(slow_tail.response_p99_recovery, Some(RecoveryTime::Longer(10.0)));
+    let lossy = after_an_earlier_stall(|due_ns| if due_ns % (15 * MS) == 0 { 60 * S } else { 2 * MS });
+    assert_eq!(lossy.recovery, Some(RecoveryTime::Longer(10.0)));
+}
+
+#[test]
+fn later_spikes_and_drift_are_no_slow_recovery() {
+    let row = after_an_earlier_stall(|due_ns| match due_ns / MS {
+        24_000..24_300 | 27_000..27_300 => 150 * MS,
+        21_000.. => 3_500_000,
+        _ => 2 * MS,
+    });
+    assert_eq!([row.response_p50_recovery, row.response_p99_recovery].map(exact), [Some(0.0); 2]);
+}
+
+#[test]
+fn missing_recovery_is_printed_as_a_lower_bound() {
+    let row = recovered(&every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS)));
+    let text = text::recovery::by_run(&[row], false, &Rule::default()).expect("a table").to_string();
+    assert!(text.contains("> 10.0"), "{text}");
+    assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
+    assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
+}
+
+#[test]
+fn steady_run_is_printed_as_no_dip() {
+    let row = recovered(&every_5_ms(|due_ns| Some(due_ns + 2 * MS)));
+    let text = text::recovery::by_run(&[row], false, &Rule::default()).expect("a table").to_string();
+    assert!(text.contains("no dip"), "{text}");
+}
+
+#[test]
+fn labels_show_how_many_runs_recovered() {
+    let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
+    let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
+    let labels = by_kind(&runs).expect("rows");
+    let text = text::recovery::by_label(&labels, false, &Rule::default()).expect("a table").to_string();
+    assert!(text.contains("2 of 3"), "{text}");
+    assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
+}
+
+#[test]
+fn prints_runs_with_few_operations() {
+    let rows = sparse_runs();
+    let rule = Rule::default();
+    let labels: Vec<_> = rows.iter().flat_map(|run| by_kind([run]).expect("rows")).collect();
+    insta::assert_snapshot!("sparse_by_run", text::recovery::by_run(&rows, false, &rule).expect("a table").to_string());
+    insta::assert_snapshot!(
+        "sparse_by_run_wide",
+        text::recovery::by_run(&rows, true, &rule).expect("a table").to_string()
+    );
+    insta::assert_snapshot!(
+        "sparse_by_label",
+        text::recovery::by_label(&labels, false, &rule).expect("a table").to_string()
+    );
+}
