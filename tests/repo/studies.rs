@@ -103,7 +103,7 @@ fn placement_table_matches_its_data() {
             format!("{median:.1} / {p90:.1}")
         })
     });
-    assert_eq!(first_table(&read("placement.md")), expected);
+    assert_eq!(table_below(&read("leader-or-follower.md"), "Who notices a slow member?"), expected);
 }
 
 /// Formats the percentage of the throughput that remained in four runs, with its 95 % interval.
@@ -274,7 +274,8 @@ fn calibration_tables_match_their_data() {
 
 #[test]
 fn every_study_names_its_version_build_and_machine() {
-    for page in pages().iter().filter(|page| page.parent().unwrap().ends_with("results")) {
+    let other_pages = ["docs/diagnose.md", "docs/maintenance.md"].map(|page| workspace().join(page));
+    for page in pages().iter().filter(|page| page.parent().unwrap().ends_with("results")).chain(&other_pages) {
         let text = fs::read_to_string(page).unwrap();
         let mut paragraphs = text.split("\n\n").map(|paragraph| paragraph.replace('\n', " "));
         let is_named =
