@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 import sys
 import sysconfig
@@ -34,7 +35,7 @@ def run_notebook(name: str, results: Path) -> None:
     """Runs the cells of a notebook after changing its one path, as a user does."""
     cells = json.loads((WORKSPACE / "notebooks" / name).read_text("utf-8"))["cells"]
     code = "\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == "code")
-    before, after = code.split('"data/recorded.tar.zst"')
+    before, after = re.split(r'"[\w./]+\.tar\.zst"', code)
     subprocess.run([sys.executable, "-c", before + repr(str(results)) + after], env={**os.environ, "MPLBACKEND": "Agg"}, check=True)
 
 
