@@ -12,6 +12,7 @@ pub mod timeline;
 
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
 use recorder_cluster::cluster::Cluster;
 use recorder_cluster::etcd::quota::Quota;
 use recorder_system::clock::RunClock;
@@ -29,7 +30,17 @@ use self::timeline::Ready;
 use crate::app::App;
 
 /// Records a planned run on the kept cluster or on a new one, and writes its folder. Must be called inside the sandbox.
-pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<Cluster>) -> Result<RunFolder> {
+///
+/// The future is boxed because an `async fn` is compiled in the crate that awaits it, and the caller is not optimised.
+pub fn run<'a>(
+    planned: &'a PlannedRun,
+    setting: &'a Setting<'_>,
+    kept: &'a mut Option<Cluster>,
+) -> LocalBoxFuture<'a, Result<RunFolder>> {
+    Box::pin(record(planned, setting, kept))
+}
+
+async fn record(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<Cluster>) -> Result<RunFolder> {
     // The run's observers watch only its workload, but a stall can also make the cluster's start time out.
     let stall_detector = StallDetector::start(RunClock::starting_in(Duration::ZERO))?;
     let (folder, recording, mut manifest) = output::create(planned)?;

@@ -5,6 +5,7 @@ use std::future::Future;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use nix::sys::signal::{SigSet, Signal};
 use recorder_faults::sandbox::network::{Host, NetNamespace};
 use recorder_system::error::{Error, Result};
@@ -110,7 +111,8 @@ impl NetworkLocation {
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
-        self.handle.spawn(task)
+        // Boxed, because tokio's code for tasks is compiled for each type of future.
+        self.handle.spawn(task.boxed())
     }
 
     /// Runs a task at this location and waits for it.
