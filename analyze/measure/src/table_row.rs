@@ -29,17 +29,14 @@ pub use documented;
 pub trait TableRow: Cells {
     /// Returns rows as a frame.
     fn frame(rows: &[Self]) -> PolarsResult<DataFrame> {
-        DataFrame::new(rows.len(), Self::columns("", rows.iter()))
+        DataFrame::new(rows.len(), Self::columns("", &rows.iter().collect::<Vec<_>>()))
     }
 }
 
 /// The values of one or several neighbouring columns in a row.
 pub trait Cells: Sized {
     /// Returns the columns; `name` is the name of the row's field. By default the field is not printed.
-    fn columns<'a>(_name: &str, _cells: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column>
-    where
-        Self: 'a,
-    {
+    fn columns(_name: &str, _cells: &[&Self]) -> Vec<Column> {
         Vec::new()
     }
 
@@ -49,13 +46,22 @@ pub trait Cells: Sized {
     }
 }
 
+/// Returns the columns of one field of rows. With a closure or an iterator, it would be compiled for every field.
+pub fn field_columns<Row, Field: Cells>(name: &str, rows: &[&Row], field: fn(&Row) -> &Field) -> Vec<Column> {
+    let mut cells = Vec::with_capacity(rows.len());
+    for row in rows {
+        cells.push(field(row));
+    }
+    Field::columns(name, &cells)
+}
+
 /// Implements [`Cells`] for types with one column, the cells of which are made by `$value`.
 macro_rules! cells_by {
     ($value:expr, $($cell:ty),*) => {$(
         impl $crate::table_row::Cells for $cell {
-            fn columns<'a>(name: &str, cells: impl Iterator<Item = &'a Self> + Clone) -> Vec<polars::prelude::Column> {
+            fn columns(name: &str, cells: &[&Self]) -> Vec<polars::prelude::Column> {
                 let value: fn(&Self) -> _ = $value;
-                vec![polars::prelude::Column::new(name.into(), cells.map(value).collect::<Vec<_>>())]
+                vec![polars::prelude::Column::new(name.into(), cells.iter().copied().map(value).collect::<Vec<_>>())]
             }
         }
     )*};
@@ -82,20 +88,14 @@ pub trait NamedCell {
 }
 
 impl<T: NamedCell> Cells for T {
-    fn columns<'a>(name: &str, cells: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column>
-    where
-        Self: 'a,
-    {
-        vec![Column::new(name.into(), cells.map(T::cell_name).collect::<Vec<_>>())]
+    fn columns(name: &str, cells: &[&Self]) -> Vec<Column> {
+        vec![Column::new(name.into(), cells.iter().copied().map(T::cell_name).collect::<Vec<_>>())]
     }
 }
 
 impl<T: NamedCell> Cells for Option<T> {
-    fn columns<'a>(name: &str, cells: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column>
-    where
-        Self: 'a,
-    {
-        vec![Column::new(name.into(), cells.map(|cell| cell.as_ref().map(T::cell_name)).collect::<Vec<_>>())]
+    fn columns(name: &str, cells: &[&Self]) -> Vec<Column> {
+        vec![Column::new(name.into(), cells.iter().map(|cell| cell.as_ref().map(T::cell_name)).collect::<Vec<_>>())]
     }
 }
 
@@ -191,21 +191,20 @@ macro_rules! table_row {
                 columns
             }
 
-            fn columns<'a>(_: &str, rows: impl Iterator<Item = &'a Self> + Clone) -> Vec<polars::prelude::Column> {
+            fn columns(_: &str, rows: &[&Self]) -> Vec<polars::prelude::Column> {
+                use $crate::table_row::{field_columns, table_row};
                 let mut columns = Vec::new();
-                $(columns.extend(<$cell as $crate::table_row::Cells>::columns(
-                    $crate::table_row::table_row!(@name $column $($name)?),
-                    rows.clone().map(|row| &row.$column),
-                ));)*
+                $(columns.extend(field_columns(table_row!(@name $column $($name)?), rows, |row| &row.$column));)*
                 $(
                     for (at, name) in $names.iter().enumerate() {
-                        let of_name = <$part as $crate::table_row::Cells>::columns("", rows.clone().map(|row| &row.$parts[at]));
+                        let parts: Vec<_> = rows.iter().map(|row| &row.$parts[at]).collect();
+                        let of_name = <$part as $crate::table_row::Cells>::columns("", &parts);
                         columns.extend(of_name.into_iter().map(|column| {
                             let name = column.name().replace($placeholder, &name.to_string());
                             column.with_name(name.into())
                         }));
                     }
-                    $(columns.extend(<$last_row as $crate::table_row::Cells>::columns("", rows.clone().map(|row| &row.$last)));)*
+                    $(columns.extend(field_columns("", rows, |row| &row.$last));)*
                 )?
                 columns
             }

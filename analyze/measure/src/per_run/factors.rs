@@ -27,18 +27,18 @@ impl Cells for Factors {
         COLUMNS.to_vec()
     }
 
-    fn columns<'a>(_: &str, factors: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
-        let text = |name: &str, of: fn(&'a Self) -> Option<&'a str>| {
-            Column::new(name.into(), factors.clone().map(of).collect::<Vec<_>>())
+    fn columns(_: &str, factors: &[&Self]) -> Vec<Column> {
+        let text = |name: &str, of: fn(&Self) -> Option<&str>| {
+            Column::new(name.into(), factors.iter().copied().map(of).collect::<Vec<_>>())
         };
-        let repeats = factors.clone().map(|factors| factors.repeat.map(u64::from));
+        let repeats = factors.iter().map(|factors| factors.repeat.map(u64::from));
         vec![
             text("family", |factors| Some(&factors.family)),
             text("sweep", |factors| factors.sweep.as_deref()),
             Column::new("repeat".into(), repeats.collect::<Vec<_>>()),
             text("role", |factors| Some(factors.role.as_str())),
             text("fault", |factors| factors.fault.as_deref()),
-            Column::new("fault_value".into(), factors.clone().map(|factors| factors.value).collect::<Vec<_>>()),
+            Column::new("fault_value".into(), factors.iter().map(|factors| factors.value).collect::<Vec<_>>()),
             text("etcd", |factors| factors.etcd.as_deref()),
         ]
     }
@@ -51,8 +51,8 @@ impl Cells for ExperimentName {
         vec![Documented { name: "experiment", unit: "text", meaning }]
     }
 
-    fn columns<'a>(_: &str, names: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
-        let names = names.map(|name| Some(name.within_sweep()).filter(|name| !name.is_empty()));
+    fn columns(_: &str, names: &[&Self]) -> Vec<Column> {
+        let names = names.iter().map(|name| Some(name.within_sweep()).filter(|name| !name.is_empty()));
         vec![Column::new("experiment".into(), Vec::from_iter(names))]
     }
 }

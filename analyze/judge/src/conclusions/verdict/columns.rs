@@ -25,12 +25,12 @@ impl table_row::Cells for EffectColumns {
         EFFECT_COLUMNS.to_vec()
     }
 
-    fn columns<'a>(name: &str, effects: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
+    fn columns(name: &str, effects: &[&Self]) -> Vec<Column> {
         let number = |end: &str, of: fn(&Self) -> Option<f64>| {
-            Column::new(format!("{name}_{end}").into(), effects.clone().map(of).collect::<Vec<_>>())
+            Column::new(format!("{name}_{end}").into(), effects.iter().copied().map(of).collect::<Vec<_>>())
         };
         let flag = |end: &str, of: fn(&Self) -> Option<bool>| {
-            Column::new(format!("{name}_{end}").into(), effects.clone().map(of).collect::<Vec<_>>())
+            Column::new(format!("{name}_{end}").into(), effects.iter().copied().map(of).collect::<Vec<_>>())
         };
         vec![
             number("ratio", |effect| effect.0.ratio),
@@ -52,12 +52,12 @@ impl table_row::Cells for RecoveryColumns {
         TIME_COLUMNS.to_vec()
     }
 
-    fn columns<'a>(name: &str, times: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
+    fn columns(name: &str, times: &[&Self]) -> Vec<Column> {
         let number = |name: String, of: fn(&Pooled) -> Option<f64>| {
-            Column::new(name.into(), times.clone().map(|time| of(time.0.as_ref()?)).collect::<Vec<_>>())
+            Column::new(name.into(), times.iter().map(|time| of(time.0.as_ref()?)).collect::<Vec<_>>())
         };
         let count = |name: String, of: fn(&Pooled) -> u64| {
-            Column::new(name.into(), times.clone().map(|time| time.0.as_ref().map(of)).collect::<Vec<_>>())
+            Column::new(name.into(), times.iter().map(|time| time.0.as_ref().map(of)).collect::<Vec<_>>())
         };
         vec![
             number(format!("{name}_s"), Pooled::s),

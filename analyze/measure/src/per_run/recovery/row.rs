@@ -6,7 +6,7 @@ use findings::outage::Outages;
 use polars::prelude::Column;
 
 use super::RecoveryTime;
-use crate::table_row::{Cells, Documented, documented, table_row};
+use crate::table_row::{Cells, Documented, documented, field_columns, table_row};
 
 table_row! {
     /// The recovery of a run, for operations of one kind or of all.
@@ -191,10 +191,10 @@ impl Cells for Option<RecoveryTime> {
         TIME_COLUMNS.to_vec()
     }
 
-    fn columns<'a>(name: &str, times: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
-        let s = times.clone().map(|time| time.and_then(RecoveryTime::s));
-        let is_censored = times.clone().map(|time| time.map(|time| time.s().is_none()));
-        let bound = times.map(|time| time.and_then(RecoveryTime::bound_s));
+    fn columns(name: &str, times: &[&Self]) -> Vec<Column> {
+        let s = times.iter().map(|time| time.and_then(RecoveryTime::s));
+        let is_censored = times.iter().map(|time| time.map(|time| time.s().is_none()));
+        let bound = times.iter().map(|time| time.and_then(RecoveryTime::bound_s));
         vec![
             Column::new(format!("{name}_s").into(), s.collect::<Vec<_>>()),
             Column::new(format!("{name}_censored").into(), is_censored.collect::<Vec<_>>()),
@@ -208,14 +208,14 @@ impl Cells for Pooled {
         TIME_COLUMNS.to_vec()
     }
 
-    fn columns<'a>(name: &str, times: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
+    fn columns(name: &str, times: &[&Self]) -> Vec<Column> {
         let count = |end: &str, of: fn(&Self) -> u64| {
-            Column::new(format!("{name}_{end}").into(), times.clone().map(of).collect::<Vec<_>>())
+            Column::new(format!("{name}_{end}").into(), times.iter().copied().map(of).collect::<Vec<_>>())
         };
         let number = |end: &str, of: fn(&Self) -> Option<f64>| {
-            Column::new(format!("{name}_{end}").into(), times.clone().map(of).collect::<Vec<_>>())
+            Column::new(format!("{name}_{end}").into(), times.iter().copied().map(of).collect::<Vec<_>>())
         };
-        let mut columns = Cells::columns(name, times.clone().map(|time| &time.median));
+        let mut columns = field_columns(name, times, |time| &time.median);
         columns.extend([
             count("runs", |time| time.runs),
             count("seen", |time| time.seen),
