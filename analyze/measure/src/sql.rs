@@ -18,6 +18,7 @@ mod scan;
 mod syntax;
 pub(crate) mod text_keys;
 mod tree;
+mod walk;
 mod widen;
 mod window;
 

@@ -6,11 +6,12 @@ use std::str::FromStr;
 use analyze_read::Error;
 use analyze_read::load::Run;
 use polars::prelude::*;
-use sqlparser::ast::{self, visit_expressions_mut};
+use sqlparser::ast::{self, VisitorMut};
 
 use super::plan::is_row_wise;
 use super::recorded::Recorded;
 use super::rewrite::rewrite_expression;
+use super::walk::{flow, walk};
 use super::widen::correct;
 use super::{factors, syntax};
 
@@ -110,13 +111,8 @@ impl FromStr for Condition {
         if let Some(problem) = names.unknown_column(sql, &known, "operations and factors") {
             return Err(problem);
         }
-        let rewritten = visit_expressions_mut(&mut tree, |expr| {
-            compare_member_by_name(expr);
-            rewrite_expression(expr).map_or_else(ControlFlow::Break, ControlFlow::Continue)
-        });
-        let predicate = rewritten
-            .break_value()
-            .map_or_else(|| polars::sql::sql_expr(tree.to_string()), Err)
+        let predicate = walk(&mut tree, &mut ConditionRewriter)
+            .and_then(|()| polars::sql::sql_expr(tree.to_string()))
             .map(|predicate| correct(predicate, &schema))
             .map_err(|error| syntax::first_paragraph(&error))?;
         if !is_row_wise(&predicate, &schema) {
@@ -132,6 +128,18 @@ impl FromStr for Condition {
             _ => Err("the condition is not a boolean expression\nhint: compare it with a value, as in outcome = 'ok'"
                 .to_owned()),
         }
+    }
+}
+
+/// Rewrites each expression of a condition, the innermost first.
+struct ConditionRewriter;
+
+impl VisitorMut for ConditionRewriter {
+    type Break = PolarsError;
+
+    fn post_visit_expr(&mut self, expr: &mut ast::Expr) -> ControlFlow<PolarsError> {
+        compare_member_by_name(expr);
+        flow(rewrite_expression(expr))
     }
 }
 

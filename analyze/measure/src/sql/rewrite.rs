@@ -5,13 +5,13 @@ use std::ops::ControlFlow;
 use polars::prelude::{Arc, LazyFrame, PolarsError, PolarsResult, SchemaRef, polars_ensure};
 use polars::sql::SQLContext;
 use sqlparser::ast::{
-    self, BinaryOperator, Distinct, Expr, Ident, OrderByKind, Select, SelectItem, SetExpr, TableFactor, VisitMut,
-    VisitorMut,
+    self, BinaryOperator, Distinct, Expr, Ident, OrderByKind, Select, SelectItem, SetExpr, TableFactor, VisitorMut,
 };
 
 use super::plan::uncache;
 use super::syntax::SQL_BYTES_MAX;
 use super::tree::{column_name, expression, function_call, replace, select_statement};
+use super::walk::{flow, walk};
 use super::{grouping, joins, window};
 
 /// Returns the plan of a query over `tables`.
@@ -31,10 +31,6 @@ struct Rewriter {
     /// Counts the tables that were given unique names.
     defined: usize,
     has_union: bool,
-}
-
-fn flow(result: PolarsResult<()>) -> ControlFlow<PolarsError> {
-    result.map_or_else(ControlFlow::Break, ControlFlow::Continue)
 }
 
 impl VisitorMut for Rewriter {
@@ -75,7 +71,7 @@ impl VisitorMut for Rewriter {
 
 impl Rewriter {
     fn plan(&mut self, query: &mut ast::Query) -> PolarsResult<LazyFrame> {
-        query.visit(self).break_value().map_or(Ok(()), Err)?;
+        walk(query, self)?;
         self.execute(&query.to_string())
     }
 

@@ -4,19 +4,20 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 
 use polars::error::PolarsError;
-use sqlparser::ast::{self, Ident, SelectItem, Visit, Visitor};
+use sqlparser::ast::{self, Ident, SelectItem, VisitMut, VisitorMut};
 use sqlparser::dialect::GenericDialect;
 use sqlparser::parser::{Parser, ParserError, ParserOptions};
 use sqlparser::tokenizer::{Location, Token, Tokenizer};
 
 use super::tree::protect_quotes;
+use super::walk::walk;
 
 /// Limits that keep the recursion over a syntax tree within the stack.
 pub(super) const SQL_BYTES_MAX: usize = 20_000;
 const DEPTH_MAX: usize = 64;
 
 /// Parses all of `sql` by one rule of the grammar, and collects the names in it.
-pub(super) fn parse<T: Visit>(
+pub(super) fn parse<T: VisitMut>(
     sql: &str,
     rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
 ) -> Result<(T, Names), String> {
@@ -42,10 +43,8 @@ pub(super) fn parse<T: Visit>(
             }
         },
     );
-    let tree = parsed.map_err(|error| syntax_error(sql, error))?;
-    if tree.visit(&mut names).is_break() {
-        return Err(too_deep());
-    }
+    let mut tree = parsed.map_err(|error| syntax_error(sql, error))?;
+    walk(&mut tree, &mut names).map_err(|_| too_deep())?;
     Ok((tree, names))
 }
 
@@ -137,9 +136,13 @@ impl Names {
         Some(unknown_name(sql, "column", unknown, known, &advice))
     }
 
-    fn descend(&mut self, levels: usize) -> ControlFlow<()> {
+    fn descend(&mut self, levels: usize) -> ControlFlow<PolarsError> {
         self.depth += levels;
-        if self.depth > DEPTH_MAX { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        if self.depth > DEPTH_MAX {
+            ControlFlow::Break(PolarsError::SQLSyntax(too_deep().into()))
+        } else {
+            ControlFlow::Continue(())
+        }
     }
 }
 
@@ -152,10 +155,10 @@ fn chain_length(body: &ast::SetExpr) -> usize {
     links.count()
 }
 
-impl Visitor for Names {
-    type Break = ();
+impl VisitorMut for Names {
+    type Break = PolarsError;
 
-    fn pre_visit_query(&mut self, query: &ast::Query) -> ControlFlow<()> {
+    fn pre_visit_query(&mut self, query: &mut ast::Query) -> ControlFlow<PolarsError> {
         for table in query.with.iter().flat_map(|with| &with.cte_tables) {
             self.defined_tables.push(table.alias.name.value.clone());
             self.defined_columns.extend(
@@ -169,12 +172,12 @@ impl Visitor for Names {
         self.descend(chain_length(&query.body))
     }
 
-    fn post_visit_query(&mut self, query: &ast::Query) -> ControlFlow<()> {
+    fn post_visit_query(&mut self, query: &mut ast::Query) -> ControlFlow<PolarsError> {
         self.depth -= chain_length(&query.body);
         ControlFlow::Continue(())
     }
 
-    fn pre_visit_select(&mut self, select: &ast::Select) -> ControlFlow<()> {
+    fn pre_visit_select(&mut self, select: &mut ast::Select) -> ControlFlow<PolarsError> {
         for item in &select.projection {
             if let SelectItem::ExprWithAlias { alias, .. } = item {
                 self.defined_columns.push(self.spellings.get(&alias.span.start).unwrap_or(&alias.value).clone());
@@ -183,12 +186,12 @@ impl Visitor for Names {
         ControlFlow::Continue(())
     }
 
-    fn pre_visit_relation(&mut self, relation: &ast::ObjectName) -> ControlFlow<()> {
+    fn pre_visit_relation(&mut self, relation: &mut ast::ObjectName) -> ControlFlow<PolarsError> {
         self.tables.extend(relation.0.first().and_then(|part| part.as_ident()).cloned());
         ControlFlow::Continue(())
     }
 
-    fn pre_visit_expr(&mut self, expr: &ast::Expr) -> ControlFlow<()> {
+    fn pre_visit_expr(&mut self, expr: &mut ast::Expr) -> ControlFlow<PolarsError> {
         match expr {
             ast::Expr::Identifier(name) => self.columns.push(name.clone()),
             ast::Expr::CompoundIdentifier(parts) => self.columns.extend(parts.last().cloned()),
@@ -197,7 +200,7 @@ impl Visitor for Names {
         self.descend(1)
     }
 
-    fn post_visit_expr(&mut self, _: &ast::Expr) -> ControlFlow<()> {
+    fn post_visit_expr(&mut self, _: &mut ast::Expr) -> ControlFlow<PolarsError> {
         self.depth -= 1;
         ControlFlow::Continue(())
     }

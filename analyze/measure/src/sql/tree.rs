@@ -8,6 +8,8 @@ use sqlparser::dialect::GenericDialect;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, Tokenizer};
 
+use super::walk::walk;
+
 pub(super) fn expression(sql: &str) -> PolarsResult<Expr> {
     parse(sql, |parser| parser.parse_expr())
 }
@@ -71,11 +73,10 @@ pub(super) fn replace(
     tree: &mut impl VisitMut,
     mut replacement: impl FnMut(&Expr) -> PolarsResult<Option<Expr>>,
 ) -> PolarsResult<()> {
-    tree.visit(&mut Replacer { replacement: &mut replacement, skipped_depth: 0 }).break_value().map_or(Ok(()), Err)
+    walk(tree, &mut Replacer { replacement: &mut replacement, skipped_depth: 0 })
 }
 
 struct Replacer<'a> {
-    /// Not generic, because the visitor's code is large.
     replacement: &'a mut dyn FnMut(&Expr) -> PolarsResult<Option<Expr>>,
     skipped_depth: usize,
 }
