@@ -19,7 +19,7 @@ use std::num::NonZero;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc;
+use std::sync::{Mutex, mpsc};
 
 pub use catalog::{Catalog, EXCLUDED, Entry, is_run_folder};
 use findings::design::{ExperimentName, name_experiments};
@@ -299,7 +299,7 @@ impl Run {
         &self,
         columns: &[&str],
         runs: usize,
-        mut take: impl FnMut(&DataFrame) -> PolarsResult<()>,
+        take: &mut dyn FnMut(&DataFrame) -> PolarsResult<()>,
     ) -> Result<()> {
         let mut frames = self.operations_in_frames(columns, reader::BATCH_ROWS, self.is_asked())?;
         let take = |part: Result<DataFrame>| {
@@ -406,19 +406,26 @@ fn cpus() -> usize {
 /// Applies `work` to every run (or folder) in parallel, on as many threads as there are CPUs, and returns the results
 /// in the order of the runs.
 pub fn each<R: Sync, T: Send>(runs: &[R], work: impl Fn(&R) -> Result<T> + Sync) -> Vec<Result<T>> {
-    let threads = cpus().min(runs.len()).min(THREADS_MAX);
+    let results: Vec<_> = runs.iter().map(|_| Mutex::new(None)).collect();
+    in_parallel(runs.len(), &|index| {
+        let result = interruption::check().and_then(|()| work(&runs[index]));
+        *results[index].lock().expect("one thread uses it") = Some(result);
+    });
+    results.into_iter().map(|result| result.into_inner().ok().flatten().expect("every run has a result")).collect()
+}
+
+/// Calls `work` once with each index below `count`. Not generic, so that the code of threads is compiled once.
+fn in_parallel(count: usize, work: &(dyn Fn(usize) + Sync)) {
     let interruption = interruption::current();
     let next = AtomicUsize::new(0);
-    let work_on_next = || {
-        let at = next.fetch_add(1, Ordering::Relaxed);
-        runs.get(at).map(|run| (at, interruption::check().and_then(|()| work(run))))
+    let worker = || {
+        let indices = iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed)).take_while(|&index| index < count);
+        interruption::under(interruption.clone(), || indices.for_each(work));
     };
-    let work_on_some = || interruption::under(interruption.clone(), || iter::from_fn(work_on_next).collect::<Vec<_>>());
-    let mut results = std::thread::scope(|scope| {
-        let threads: Vec<_> = (0..threads).map(|_| scope.spawn(work_on_some)).collect();
-        let results = threads.into_iter().flat_map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
-        results.collect::<Vec<_>>()
+    std::thread::scope(|scope| {
+        let threads: Vec<_> = (0..cpus().min(count).min(THREADS_MAX)).map(|_| scope.spawn(worker)).collect();
+        for thread in threads {
+            thread.join().unwrap_or_else(|panic| resume_unwind(panic));
+        }
     });
-    results.sort_unstable_by_key(|(at, _)| *at);
-    results.into_iter().map(|(_, result)| result).collect()
 }

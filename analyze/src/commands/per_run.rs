@@ -94,7 +94,7 @@ impl Query for Summary {
             let rows = map(&runs, messages, |run| {
                 let facts = run.facts_beforehand()?;
                 let mut parts = summary::Parts::new(&facts);
-                run.operations_in_parts(&summary::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
+                run.operations_in_parts(&summary::COLUMNS_NEEDED, runs.len(), &mut |operations| parts.add(operations))?;
                 let mut rows = parts.rows();
                 if let Some(others) = run.not_of_mix(&summary::COLUMNS_NEEDED)? {
                     rows.extend(summary::rows_without_total(&others, &facts)?);
@@ -134,7 +134,9 @@ impl Query for Throughput {
             let rows = map(&runs, messages, |run| {
                 let facts = run.facts_beforehand()?;
                 let mut parts = throughput::Parts::new(&facts, Bins::SECONDS.divide(&facts));
-                run.operations_in_parts(&throughput::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
+                run.operations_in_parts(&throughput::COLUMNS_NEEDED, runs.len(), &mut |operations| {
+                    parts.add(operations)
+                })?;
                 Ok(parts.rows())
             })?;
             throughput::ThroughputRow::frame(&rows.concat())?
