@@ -333,7 +333,7 @@ pictures: needs-build build ## Redraw the manual's example plots; docs/results/ 
 	$(ANALYZE) plot docs/pictures/loss.tar.zst 'loss*_mid' --output docs/pictures/loss.svg
 	$(ANALYZE) plot docs/pictures/loss.tar.zst --kind requests --output docs/pictures/requests.svg
 
-notebooks: needs-etcd needs-demo build python-env ## Record the data of the notebooks anew (13 minutes) and run them
+notebooks: needs-etcd needs-demo build python-env ## Record notebooks/data anew (13 minutes), and run the notebooks
 	notebooks/data/record $(RECORDER) $(ANALYZE)
 	cd notebooks && $(abspath $(TESTED))/bin/python run *.ipynb
 

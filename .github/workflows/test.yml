@@ -60,6 +60,6 @@ jobs:
       # For sha256sum.
       - if: runner.os == 'macOS'
         run: brew install coreutils
-      - run: cargo test --locked --package analyze --no-fail-fast
+      - run: cargo test --locked --package 'analyze*' --no-fail-fast
       - run: python -m pip install --config-settings 'build-args=--profile dev' './pybindings[pandas]' pytest
       - run: python -m pytest pybindings/tests/test_dataframes.py
