@@ -7,6 +7,7 @@ use findings::resources::{ResourceCollector, Resources};
 use findings::stretches::{RunStretches, StretchCollector};
 use polars::prelude::*;
 use run_folder::operation::Kind;
+use run_folder::sample::etcd;
 
 use super::sampled;
 
@@ -45,6 +46,8 @@ pub(crate) fn details(operations: &DataFrame, listed: &Listed, info: &RunInfo) -
 /// Sums up the members' CPU time and memory.
 pub(crate) fn resources(samples: &DataFrame, info: &RunInfo) -> PolarsResult<Resources> {
     let mut collector = ResourceCollector::new(info.members.len(), info.phases.end_ns());
-    sampled::rows(samples)?.for_each(|row| collector.add(row.time_ns, row.member, row.metric, row.value));
+    for row in sampled::rows(samples, |name| name == etcd::CPU || name == etcd::MEMORY)? {
+        collector.add(row.time_ns, row.member, row.metric, row.value);
+    }
     Ok(collector.finish())
 }

@@ -33,7 +33,7 @@ impl DiskHistogram {
     /// Returns the histogram `name` of each member. `samples` has the columns [`super::samples::COLUMNS_NEEDED`].
     pub(crate) fn by_member(samples: &DataFrame, name: &str, members: usize) -> PolarsResult<Vec<Self>> {
         let mut scrapes = vec![BTreeMap::<i64, Calls>::new(); members];
-        for sample in sampled::rows(samples)? {
+        for sample in sampled::rows(samples, |metric| metric.starts_with(name))? {
             let Some((suffix, member)) = sample.metric.strip_prefix(name).zip(sample.member_of(members)) else {
                 continue;
             };

@@ -45,7 +45,7 @@ impl MemberEvents {
 
 /// Returns the members that logged a snapshot after the warm-up while they did not lead. The leader logs it as its sender.
 fn snapshot_receivers(samples: &DataFrame, leadership: &Leadership, info: &RunInfo) -> PolarsResult<Vec<String>> {
-    let signs = sampled::rows(samples)?.filter(|row| row.metric == sign::SNAPSHOT && row.time_ns >= 0);
+    let signs = sampled::rows(samples, |name| name == sign::SNAPSHOT)?.filter(|row| row.time_ns >= 0);
     let receivers = signs.filter_map(|row| {
         let leader = leadership.leader_periods.iter().rfind(|period| period.from_ns <= row.time_ns)?.leader;
         row.member_of(info.members.len()).filter(|member| *member != leader)

@@ -15,7 +15,7 @@ const RECENT_NS: i64 = 500_000_000;
 
 /// Returns the number of unsampled members from the peers in etcd's metrics; `None` if no peer was sampled.
 pub(crate) fn unsampled_peers(samples: &DataFrame, cluster: &Cluster) -> PolarsResult<Option<usize>> {
-    let sent = rows(samples)?.filter(|row| row.metric == PEER_SENT);
+    let sent = rows(samples, |name| name == PEER_SENT)?;
     let mut peers: BTreeSet<_> = sent.filter_map(|row| row.label.strip_prefix("To=")).collect();
     if peers.is_empty() {
         return Ok(None);

@@ -85,7 +85,7 @@ const EDGE_NS: i64 = 500_000_000;
 impl SampleSeries {
     pub(super) fn of(samples: &DataFrame, end_ns: i64) -> PolarsResult<Self> {
         let mut series: BTreeMap<_, BTreeMap<String, Points>> = BTreeMap::new();
-        for Sampled { time_ns, member, metric, label, value } in rows(samples)? {
+        for Sampled { time_ns, member, metric, label, value } in rows(samples, |_| true)? {
             let labels = series.entry((metric.to_owned(), member)).or_default();
             // There are few labels with many rows each.
             match labels.get_mut(label) {

@@ -22,19 +22,21 @@ impl Sampled<'_> {
     }
 }
 
-/// Returns the samples in the order of rows. A table without `label` has samples without labels.
-pub(super) fn rows(samples: &DataFrame) -> PolarsResult<impl Iterator<Item = Sampled<'_>>> {
+/// Returns the samples of the wanted metrics, in the order of rows. A table without `label` has samples without labels.
+pub(super) fn rows(
+    samples: &DataFrame,
+    is_wanted: impl Fn(&str) -> bool,
+) -> PolarsResult<impl Iterator<Item = Sampled<'_>>> {
     let labels = samples.column("label").ok().map(|labels| labels.str()).transpose()?;
-    let rows = samples
-        .column("time_ns")?
-        .i64()?
-        .iter()
-        .zip(samples.column("member")?.i8()?.iter())
-        .zip(samples.column("metric")?.str()?.iter())
-        .zip(samples.column("value")?.f64()?.iter());
-    Ok(rows.enumerate().filter_map(move |(row, (((time_ns, member), metric), value))| {
-        let value = value.filter(|value| value.is_finite())?;
+    let times_ns = samples.column("time_ns")?.i64()?;
+    let members = samples.column("member")?.i8()?;
+    let metrics = samples.column("metric")?.str()?;
+    let values = samples.column("value")?.f64()?;
+    // Most callers want few rows, so the other columns are read only for these.
+    Ok(metrics.iter().enumerate().filter_map(move |(row, metric)| {
+        let metric = metric.filter(|metric| is_wanted(metric))?;
+        let value = values.get(row).filter(|value| value.is_finite())?;
         let label = labels.and_then(|labels| labels.get(row)).unwrap_or_default();
-        Some(Sampled { time_ns: time_ns?, member, metric: metric?, label, value })
+        Some(Sampled { time_ns: times_ns.get(row)?, member: members.get(row), metric, label, value })
     }))
 }

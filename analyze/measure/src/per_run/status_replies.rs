@@ -49,17 +49,14 @@ impl StatusReply {
 
 /// Returns the answers up to `end_ns`, ordered by time.
 ///
-/// `samples` has the columns [`super::samples::COLUMNS_NEEDED`], rows in any order. Values of a member with the same time form one answer. Rows
-/// of members beyond the first `members` are skipped.
+/// `samples` has the columns [`super::samples::COLUMNS_NEEDED`], rows in any order. Values of a member with the same
+/// time form one answer. Rows of members beyond the first `members` are skipped.
 pub fn replies(samples: &DataFrame, members: usize, end_ns: i64) -> PolarsResult<Vec<StatusReply>> {
     let mut answers: BTreeMap<(i64, usize), Option<Answer>> = BTreeMap::new();
-    for row in rows(samples)? {
+    for row in rows(samples, |name| METRICS.contains(&name))? {
         let Some(member) = row.member_of(members).filter(|_| row.time_ns < end_ns) else { continue };
         let Sampled { time_ns, metric: name, value, .. } = row;
         let whole = (value >= 0.0).then_some(value as i64);
-        if !METRICS.contains(&name) {
-            continue;
-        }
         let entry = answers.entry((time_ns, member)).or_default();
         if name == metric::STATUS_FAILED {
             continue;
@@ -78,7 +75,7 @@ pub fn replies(samples: &DataFrame, members: usize, end_ns: i64) -> PolarsResult
 /// Returns when each alarm was first reported. `samples` also has the column `label`.
 pub(crate) fn alarms(samples: &DataFrame) -> PolarsResult<BTreeMap<String, i64>> {
     let mut alarms = BTreeMap::new();
-    for row in rows(samples)?.filter(|row| row.metric == metric::ALARM) {
+    for row in rows(samples, |name| name == metric::ALARM)? {
         let first_ns = alarms.entry(row.label.replace(char::is_control, " ")).or_insert(row.time_ns);
         *first_ns = row.time_ns.min(*first_ns);
     }

@@ -69,7 +69,7 @@ impl TimeoutsOfRun {
         if disturbances.is_empty() || run.manifest.spec.workload.sample_interval().is_none() {
             return Ok(None);
         }
-        for sample in sampled(samples)?.filter(|sample| sample.metric == RAFT_TERM) {
+        for sample in sampled(samples, |name| name == RAFT_TERM)? {
             disturbances.add_term(sample.time_ns, sample.value as u64);
         }
         for write in super::operations(operations)?.filter(|operation| operation.is_ok() && is_write(operation.kind)) {

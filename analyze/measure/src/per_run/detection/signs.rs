@@ -81,7 +81,7 @@ impl Signs {
         let mut counters: BTreeMap<(usize, usize), Vec<(i64, f64)>> = BTreeMap::new();
         // The fsyncs of a member at a time: all, and the fast ones.
         let mut fsyncs: BTreeMap<(usize, i64), (Option<f64>, Option<f64>)> = BTreeMap::new();
-        for row in rows(samples)? {
+        for row in rows(samples, |_| true)? {
             let Some(member) = row.member_of(members) else { continue };
             let Sampled { time_ns, metric, label, value, .. } = row;
             if let Some(at) = sign::ALL.iter().position(|name| *name == metric) {
