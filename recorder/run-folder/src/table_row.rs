@@ -74,7 +74,9 @@ macro_rules! table_row {
                 .ok_or(stringify!($column))?
                 .into_iter();)*
                 let row = || Some(Self { $($column: $column.next()?,)* });
-                Ok(std::iter::from_fn(row).collect())
+                let mut rows = Vec::with_capacity(batch.num_rows());
+                rows.extend(std::iter::from_fn(row));
+                Ok(rows)
             }
         }
     };

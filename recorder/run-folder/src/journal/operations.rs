@@ -268,5 +268,5 @@ fn checksum(row: &[u8; ROW_BYTES]) -> u32 {
 }
 
 fn bytes<const N: usize>(from: &[u8], at: usize) -> [u8; N] {
-    std::array::from_fn(|offset| from[at + offset])
+    *from[at..].first_chunk().expect("the field lies within its row")
 }
