@@ -166,3 +166,12 @@ impl Sockets {
         self.access.secure(socket, address, protocol).await
     }
 }
+
+/// Copies data between two connections until they end or break. Boxed, so that it is compiled in this optimised crate.
+pub fn forward(mut client: TcpStream, mut member: TcpStream) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let _ = client.set_nodelay(true);
+        let _ = member.set_nodelay(true);
+        let _ = tokio::io::copy_bidirectional(&mut client, &mut member).await;
+    })
+}

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recorder_cluster::cluster::Cluster;
+use recorder_cluster::transport::sockets;
 use recorder_system::CLIENT_PORT;
 use recorder_system::error::{Error, Result};
 use recorder_system::open_files;
@@ -75,7 +76,7 @@ pub(super) async fn forward(listeners: Vec<TcpListener>, cluster: &Cluster) -> R
 
 async fn serve(listener: tokio::net::TcpListener, member: SocketAddr, free: Arc<Semaphore>) {
     loop {
-        let mut client = match listener.accept().await {
+        let client = match listener.accept().await {
             Ok((client, _)) => client,
             Err(error) => {
                 terminal::line(format_args!("warning: cannot accept a connection for {member}: {error}"));
@@ -89,9 +90,8 @@ async fn serve(listener: tokio::net::TcpListener, member: SocketAddr, free: Arc<
             let _slot = slot;
             let connect = tokio::net::TcpStream::connect(member);
             // A connection that fails or breaks is closed, as a direct one would be.
-            let Ok(Ok(mut member)) = tokio::time::timeout(CONNECT_TIMEOUT, connect).await else { return };
-            let _ = (client.set_nodelay(true), member.set_nodelay(true));
-            let _ = tokio::io::copy_bidirectional(&mut client, &mut member).await;
+            let Ok(Ok(member)) = tokio::time::timeout(CONNECT_TIMEOUT, connect).await else { return };
+            sockets::forward(client, member).await;
         });
     }
 }
