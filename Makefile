@@ -43,8 +43,8 @@ PIP := pip>=23.1
 # Profile of wheels. dev builds in half the time of release, which pip uses.
 PROFILE ?= dev
 NEWEST_WHEEL = $$(ls -t $(WHEELS)/laggard-*.whl | head -1)
-# Folder of the distributed files. Files built with any profile but release are only for tests.
-DIST = $(TARGET)/dist$(if $(filter-out release,$(PROFILE)),-$(PROFILE))
+# Folder of the distributed files. Files built with the dev profile are only for tests.
+DIST = $(TARGET)/dist$(if $(filter-out release distribution,$(PROFILE)),-$(PROFILE))
 
 # Huge pages, and keeping freed ones, spare rustc page faults.
 export MALLOC_CONF = thp:always,metadata_thp:always,dirty_decay_ms:-1,narenas:1
@@ -186,7 +186,7 @@ wheel: needs-python ## Build the wheel of `import laggard` into target/wheels (P
 	@[ -x $(MATURIN)/bin/maturin ] || { python3 -m venv $(MATURIN) && $(MATURIN)/bin/pip install --quiet --disable-pip-version-check 'maturin>=1.9,<2'; }
 	$(MATURIN)/bin/maturin build --manifest-path pybindings/Cargo.toml --out $(WHEELS) --profile $(PROFILE)
 
-dist: PROFILE = release
+dist: PROFILE = distribution
 dist: needs-python ## Build what people download into target/dist: a tarball, a Debian package, a wheel with module and programs
 	@.ci/need dpkg-deb=dpkg
 	cargo build --workspace --profile $(PROFILE) --bins --example recorder-manual --example analyze-manual
@@ -194,7 +194,7 @@ dist: needs-python ## Build what people download into target/dist: a tarball, a 
 	$(MATURIN)/bin/pip install --quiet --disable-pip-version-check wheel
 	packaging/pack $(TARGET)/$(PROFILE:dev=debug) $$(ls -t $(WHEELS)/$(PROFILE)/laggard-*.whl | head -1) $(MATURIN)/bin/python $(DIST)
 
-test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a fresh place, record a run there and plot it (PROFILE=release: what people get)
+test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a fresh place, record a run there and plot it (PROFILE=distribution: what people get)
 	$(MAKE) dist PROFILE=$(PROFILE)
 	tests/support/dist $(DIST)
 	tests/support/dist-compose $(DIST)

@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: make dist
-      - run: make test-dist PROFILE=release
+      - run: make test-dist PROFILE=distribution
       - uses: actions/upload-artifact@v5
         with:
           name: ${{ matrix.runner }}
@@ -68,9 +68,9 @@ jobs:
         with:
           python-version: "3.13"
       - run: python -m pip install 'maturin>=1.9,<2' wheel
-      - run: cargo build --locked --release --package analyze --package pybindings --bins
-      - run: maturin build --locked --release --manifest-path pybindings/Cargo.toml --out target/wheels
-      - run: packaging/pack-analyze "target/release/$PROGRAM" target/wheels/*.whl "$PLATFORM" target/dist
+      - run: cargo build --locked --profile distribution --package analyze --package pybindings --bins
+      - run: maturin build --locked --profile distribution --manifest-path pybindings/Cargo.toml --out target/wheels
+      - run: packaging/pack-analyze "target/distribution/$PROGRAM" target/wheels/*.whl "$PLATFORM" target/dist
       - name: Try the wheel
         run: |
           python -m pip install target/dist/*.whl

@@ -6,11 +6,6 @@ use std::process::ExitCode;
 use analyze::cli::{Cli, HELP};
 use terminal_text::{Width, wrap_message};
 
-// mimalloc, because runs allocate and free megabytes each. The default allocator returns them to the system every time,
-// which takes a quarter of the run time.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 fn main() -> ExitCode {
     run_folder::version::set_commit(build_commit::commit!());
     let messages = HELP.parse::<Cli>().run();

@@ -20,10 +20,6 @@ mod work;
 
 use pyo3::prelude::*;
 
-// As in the program `analyze`, and for the same reason.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 #[pymodule]
 mod _core {
     use pyo3::types::PyModuleMethods;

@@ -241,7 +241,8 @@ fn programs_alone_have_the_features_that_they_are_tested_with() {
     for program in ["recorder", "analyze"] {
         let packages = tree(&["--package", program], LINKED, "{p}");
         let ours = packages.iter().filter(|line| line.contains('/')).filter_map(|line| line.split(' ').next());
-        let selection: Vec<_> = ours.flat_map(|name| ["--package", name]).chain(["--depth", "1"]).collect();
+        let selection: Vec<_> =
+            ours.flat_map(|name| ["--package", name]).chain(["--depth", "1", "--no-dedupe"]).collect();
         let direct_dependencies = builds(&selection, LINKED);
         assert!(direct_dependencies.len() > 20, "{program}: {direct_dependencies:?}");
         let differing: Vec<_> = direct_dependencies
@@ -250,5 +251,28 @@ fn programs_alone_have_the_features_that_they_are_tested_with() {
             .map(|(package, features)| format!("{package}: {features:?} instead of {:?}", tested[package]))
             .collect();
         assert!(differing.is_empty(), "enable the missing features in the manifests of {program}: {differing:#?}");
+    }
+}
+
+/// At levels 1, "s" and "z", a crate calls its dependencies' instances of generics instead of compiling them again.
+#[test]
+fn lightly_optimised_packages_depend_on_no_unoptimised_one() {
+    let manifest: toml::Table = std::fs::read_to_string(workspace().join("Cargo.toml")).unwrap().parse().unwrap();
+    let mut unoptimised = Vec::new();
+    let mut lightly_optimised = Vec::new();
+    for (package, settings) in manifest["profile"]["release"]["package"].as_table().unwrap() {
+        match settings["opt-level"].as_integer() {
+            // Bindings only declare functions.
+            Some(0) if !package.ends_with("-sys") => unoptimised.push(package),
+            Some(1) | None => lightly_optimised.push(package),
+            Some(_) => {}
+        }
+    }
+    assert!(!unoptimised.is_empty() && !lightly_optimised.is_empty());
+    for package in lightly_optimised {
+        for line in tree(&["--package", package], "normal,no-proc-macro", "{p}") {
+            let is_unoptimised = unoptimised.iter().any(|name| line.starts_with(&format!("{name} ")));
+            assert!(!is_unoptimised, "{line} slows {package} down; optimise it in the profile `release`");
+        }
     }
 }

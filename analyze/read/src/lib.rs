@@ -18,3 +18,8 @@ pub mod load;
 pub mod numbers;
 
 pub use crate::error::{Error, Message, Messages, OptionName, Result, Topic};
+
+// Runs allocate and free megabytes each, which the default allocator returns to the system every time. It is set here
+// because the crates of the program and the Python module are not optimised.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
