@@ -1,4 +1,4 @@
-//! Summarises the groups of a run for [`analyze_judge::effects::delta`], which compares each with the same group before the fault,
+//! Summarises the groups of a run for `analyze delta`, which compares each with the same group before the fault,
 //! or in the baselines.
 
 use analyze_read::Result;
