@@ -1,7 +1,7 @@
 //! Describes comparisons: the overall verdict, and the table of two runs.
 
 use analyze_judge::effects::compare::{CompareRow, Verdict, main_rows};
-use analyze_read::numbers::ratio_in_words as words;
+use analyze_read::numbers::{counted, ratio_in_words as words};
 
 use crate::output::text::{MISSING, TextTable};
 
@@ -78,8 +78,8 @@ pub fn count_agreement(compared: &[CompareRow]) -> Option<String> {
         [Verdict::Agree, Verdict::Differ].map(|verdict| rows.iter().filter(|row| row.verdict == verdict).count());
     (!rows.is_empty()).then(|| {
         format!(
-            "relative to each side's time without the fault, {agree} of {} effects agree, and {differ} differ",
-            rows.len()
+            "relative to their time without the fault, the sides agree in {agree} of {}, and differ in {differ}",
+            counted(rows.len(), "effect")
         )
     })
 }
