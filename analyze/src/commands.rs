@@ -50,7 +50,7 @@ pub use check::Check;
 use clap::{Args, Subcommand};
 use cli_help::FormatShortcuts;
 pub use columns::describe_columns;
-pub use compare::Compare;
+pub use compare::{Compare, NamedSelection};
 pub use delta::Delta;
 pub use detection::Detection;
 pub use diagnose::{RenderedDiagnosis, diagnose};

@@ -119,8 +119,8 @@ fn query(py: Python<'_>, runs: &Selection, sql: String) -> PyResult<Answer> {
 #[pyfunction]
 fn compare(
     py: Python<'_>,
-    a: (String, PyRef<'_, Selection>),
-    b: (String, PyRef<'_, Selection>),
+    a: (String, String, PyRef<'_, Selection>),
+    b: (String, String, PyRef<'_, Selection>),
     metric: Vec<String>,
     margin: f64,
     findings: bool,
@@ -129,7 +129,8 @@ fn compare(
     if !metric.is_empty() {
         options.metrics = metric;
     }
-    let [a, b] = [a, b].map(|(name, runs)| (name, runs.asked.clone()));
+    let [a, b] =
+        [a, b].map(|(kind, name, runs)| commands::NamedSelection { kind, name, selection: runs.asked.clone() });
     compute(py, move |messages| options.answer(a, b, messages))
 }
 

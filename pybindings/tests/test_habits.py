@@ -54,8 +54,9 @@ def test_paths_take_the_home_sign_and_messages_repeat_them(tmp_path, monkeypatch
 
 
 def test_comparison_names_its_sides(runs):
-    text = str(runs.filter(label="delay20_mid").compare(runs.filter(label="slowleader_mid20ms")))
-    assert "between labels delay20_mid and labels slowleader_mid20ms" in text
+    table = runs.filter(label="delay20_mid").compare(runs.filter(label="slowleader_mid20ms"))
+    assert "between delay20_mid and slowleader_mid20ms" in str(table)
+    assert set(table.to_polars()["a"]) == {"labels delay20_mid"}
 
 
 def test_labels_are_ordered_by_their_numbers(study):

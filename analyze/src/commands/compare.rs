@@ -14,7 +14,7 @@ use analyze_measure::per_run::KindDetail;
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::table_row::TableRow;
-use analyze_read::load::{Catalog, Selection};
+use analyze_read::load::Catalog;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::output::image::ImageFile;
 use analyze_render::output::text::TextTable;
@@ -23,6 +23,7 @@ use clap::Args;
 use findings::text::load;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
+pub use side::NamedSelection;
 use side::Resolved;
 
 use super::{Answer, TableOutput, acknowledged, find_metrics, metrics_of_data};
@@ -144,10 +145,10 @@ impl CompareArgs {
 }
 
 impl Compare {
-    /// Compares two selections, the original first. Each has a name for the output.
-    pub fn answer(&self, a: (String, Selection), b: (String, Selection), messages: &mut Messages) -> Result<Answer> {
+    /// Compares two selections, the original first.
+    pub fn answer(&self, a: NamedSelection, b: NamedSelection, messages: &mut Messages) -> Result<Answer> {
         let metrics = self.validate()?;
-        self.two_sides(Resolved::from_selection(a.0, a.1)?, Resolved::from_selection(b.0, b.1)?, &metrics, messages)
+        self.two_sides(Resolved::from_selection(a)?, Resolved::from_selection(b)?, &metrics, messages)
     }
 
     /// Validates the options and returns the metrics.

@@ -154,9 +154,9 @@ class Run(Tables):
             return self._source.select({self.name})
         return _core.Selection(self.path, set(), [], None, self._source.include_failed, self._source.of)
 
-    def _names(self) -> tuple[str, str, str]:
-        exact = f"run {self.name} in {self._source}"
-        return f"run {self.name}", exact, exact
+    def _names(self) -> list[tuple[str, str]]:
+        exact = ("run", f"{self.name} in {self._source}")
+        return [("run", self.name), exact, exact]
 
     @property
     def manifest(self) -> dict[str, Any]:
@@ -301,9 +301,9 @@ class Runs(Tables, Sequence["Run"]):
         filters = getattr(self, "_filters", [])
         return self._source.select({run.name for run in self}, self._patterns).with_filters(filters)
 
-    def _names(self) -> tuple[str, str, str]:
-        labels = f"labels {_some(self._patterns or self.labels)}"
-        return labels, f"{labels} in {self._source}", f"runs {_some([run.name for run in self])}"
+    def _names(self) -> list[tuple[str, str]]:
+        labels = _some(self._patterns or self.labels)
+        return [("labels", labels), ("labels", f"{labels} in {self._source}"), ("runs", _some([run.name for run in self]))]
 
     def _subset(self, runs: Sequence[Run], globs: Sequence[str] = ()) -> Runs:
         """Some of these runs. If a filter chose them, ``globs`` are the labels that it lets pass."""

@@ -66,8 +66,8 @@ class Tables:
     def _selected(self) -> _core.Selection:
         raise NotImplementedError
 
-    def _names(self) -> tuple[str, str, str]:
-        """Descriptions of these runs, from the shortest to the most exact."""
+    def _names(self) -> list[tuple[str, str]]:
+        """Descriptions of these runs, each a kind and a name, from the shortest to the most exact."""
         raise NotImplementedError
 
     def overview(self) -> Table:
@@ -348,7 +348,7 @@ class Tables:
             raise ArgumentError(f"other={other!r}: expected runs\nhint: pass laggard.open(path) or runs.filter(label=pattern)")
         pairs = list(zip(self._names(), other._names(), strict=True))
         name, other_name = next((pair for pair in pairs if pair[0] != pair[1]), pairs[0])
-        a, b = (name, self._selected()), (other_name, other._selected())
+        a, b = (*name, self._selected()), (*other_name, other._selected())
         return computed_table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
 
     def plot(

@@ -12,6 +12,16 @@ use run_folder::{RunFolder, SweepManifest, input};
 /// Far more than any plan that a sweep was recorded from.
 const PLAN_MIB_MAX: u64 = 16;
 
+/// Runs that the caller has selected for one side.
+pub struct NamedSelection {
+    /// What the name consists of, such as `labels`. Data and errors put it before the name.
+    pub kind: String,
+    /// Its name in text.
+    pub name: String,
+    /// The runs.
+    pub selection: Selection,
+}
+
 /// The runs of a side.
 pub(super) struct Resolved {
     /// Its kind and name, for data and errors.
@@ -29,11 +39,11 @@ impl Resolved {
         Self { name: format!("run {}", run.name()), short_name: run.name(), selection, run: Some(run) }
     }
 
-    /// A selection of exactly one run is that run; any other is a set with this name.
-    pub(super) fn from_selection(name: String, selection: Selection) -> Result<Self> {
+    /// A selection of exactly one run is that run; any other is a set.
+    pub(super) fn from_selection(NamedSelection { kind, name, selection }: NamedSelection) -> Result<Self> {
         Ok(match &load::find(&selection)?.entries[..] {
             [run] => Self::of_run(run.folder.clone(), selection.include_failed),
-            _ => Self::of_set(name, selection),
+            _ => Self::of_set(format!("{kind} {name}"), selection).named(&name),
         })
     }
 
