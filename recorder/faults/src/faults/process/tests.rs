@@ -12,7 +12,7 @@ use crate::faults::protocol::{ProcessKind, Subjects};
 /// Polls until there is a value. Signals arrive late on a busy machine, and a process that another test has just forked
 /// holds a copy of a dropped lock until it runs its program.
 #[track_caller]
-pub(super) fn wait_for<T>(mut poll: impl FnMut() -> Option<T>) -> T {
+fn wait_for<T>(mut poll: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + Duration::from_secs(60);
     loop {
         if let Some(value) = poll() {

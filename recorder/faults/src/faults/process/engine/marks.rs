@@ -46,7 +46,7 @@ pub(super) struct MarkContents {
 #[derive(Debug)]
 pub(super) struct Mark {
     path: PathBuf,
-    _lock: File,
+    lock: File,
 }
 
 impl Mark {
@@ -64,7 +64,7 @@ impl Mark {
             Ok(file)
         };
         let lock = written().map_err(|error| failed(&path, &error))?;
-        Ok(Self { path, _lock: lock })
+        Ok(Self { path, lock })
     }
 
     /// Returns the path of its file.
@@ -116,7 +116,14 @@ impl Mark {
             Error::environment(format!("{} is not a valid fault state file: {error}", path.display())).hint("remove it")
         })?;
         // Its fault process may have removed it just before this process had the lock.
-        Ok(path.exists().then_some((Self { path, _lock: file }, contents)))
+        Ok(path.exists().then_some((Self { path, lock: file }, contents)))
+    }
+}
+
+impl Drop for Mark {
+    /// Closing the file is not enough: a child that another thread is starting shares the lock until its `exec`.
+    fn drop(&mut self) {
+        let _ = self.lock.unlock();
     }
 }
 
@@ -144,11 +151,6 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
-    use crate::faults::process::tests::wait_for;
-
-    fn left(folder: &Path, count: usize) -> Vec<Result<(Mark, MarkContents)>> {
-        wait_for(|| Some(Mark::left(folder).unwrap()).filter(|left| left.len() == count))
-    }
 
     #[test]
     fn a_mark_is_found_once_its_holder_is_gone() {
@@ -166,8 +168,9 @@ mod tests {
         let mark = Mark::write(&folder, &contents).unwrap();
         assert_eq!(Mark::left(&folder).unwrap().len(), 0, "its fault process lives");
         assert_eq!(Mark::read_all(&folder), std::slice::from_ref(&contents));
+        let _inherited = mark.lock.try_clone().unwrap();
         drop(mark);
-        let left: Vec<_> = left(&folder, 1).into_iter().map(Result::unwrap).collect();
+        let left: Vec<_> = Mark::left(&folder).unwrap().into_iter().map(Result::unwrap).collect();
         assert_eq!(left.iter().map(|(_, contents)| contents).collect::<Vec<_>>(), [&contents]);
         left.into_iter().for_each(|(mark, _)| mark.remove());
         assert_eq!(Mark::left(&folder).unwrap().len(), 0);
@@ -186,7 +189,7 @@ mod tests {
         let broken = folder.join(format!("broken{SUFFIX}"));
         std::fs::write(&broken, "no mark").unwrap();
         let (mut read, mut refused) = (Vec::new(), Vec::new());
-        for left in left(&folder, 2) {
+        for left in Mark::left(&folder).unwrap() {
             match left {
                 Ok((_, contents)) => read.push(contents),
                 Err(error) => refused.push(error.to_string()),
