@@ -140,3 +140,27 @@ pub fn table(compared: &[CompareRow]) -> TextTable {
     }
     text
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row(compared: &'static str, verdict: Verdict) -> CompareRow {
+        CompareRow { compared, verdict, is_total: true, ..CompareRow::default() }
+    }
+
+    #[test]
+    fn undecided_effects_neither_agree_nor_differ() {
+        let verdicts = [Verdict::Agree, Verdict::Agree, Verdict::Differ, Verdict::CannotTell];
+        let rows = verdicts.map(|verdict| row("during/before", verdict));
+        let sentence = count_agreement(&rows).unwrap();
+        assert!(sentence.ends_with("the sides agree in 2 of 4 effects, and differ in 1"), "{sentence}");
+    }
+
+    #[test]
+    fn agreement_counts_only_relative_effects_on_all_requests() {
+        let absolute = row("during", Verdict::Agree);
+        let partial = CompareRow { is_total: false, ..row("during/before", Verdict::Agree) };
+        assert_eq!(count_agreement(&[absolute, partial]), None);
+    }
+}
