@@ -8,6 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use end_to_end::Workplace;
+use end_to_end::certificates::Certificates;
 use end_to_end::processes::{signal, wait_until};
 use nix::sys::signal::Signal;
 
@@ -61,7 +62,8 @@ fn copy_delayed(mut from: TcpStream, mut to: TcpStream) -> io::Result<()> {
 }
 
 /// Starts two members that reach each other through relays.
-fn start_members(place: &Workplace, scheme: &str) -> Vec<Member> {
+fn start_members(place: &Workplace, tls: Option<&Certificates>) -> Vec<Member> {
+    let scheme = if tls.is_some() { "https" } else { "http" };
     let relays = [listen(), listen()];
     let urls = relays.each_ref().map(|relay| format!("{scheme}://{}", relay.local_addr().unwrap()));
     let mut members = Vec::new();
@@ -77,8 +79,13 @@ fn start_members(place: &Workplace, scheme: &str) -> Vec<Member> {
             format!("--listen-peer-urls={scheme}://{peer}"),
             format!("--initial-advertise-peer-urls={}", urls[index]),
             format!("--initial-cluster=m0={},m1={}", urls[0], urls[1]),
-            format!("--peer-auto-tls={}", scheme == "https"),
         ]);
+        // Not --peer-auto-tls: its P-521 handshakes cost so much CPU time that a busy machine delays the first probe.
+        if let Some(certificates) = tls {
+            etcd.arg("--peer-cert-file").arg(certificates.file("member.pem"));
+            etcd.arg("--peer-key-file").arg(certificates.file("member.key"));
+            etcd.arg("--peer-trusted-ca-file").arg(certificates.file("ca.pem"));
+        }
         etcd.current_dir(place.path()).env_remove("ETCD_VERSION").stderr(Stdio::null());
         members.push(Member { process: etcd.spawn().expect("etcd starts"), endpoint });
     }
@@ -98,9 +105,9 @@ fn observations(endpoint: SocketAddr) -> Option<u32> {
 }
 
 /// Checks the round-trip time that `tune` announces once both probers have this many observations.
-fn check_round_trip(scheme: &str, rounds: u32) {
+fn check_round_trip(tls: Option<&Certificates>, rounds: u32) {
     let place = Workplace::new();
-    let members = start_members(&place, scheme);
+    let members = start_members(&place, tls);
     let endpoint = members[0].endpoint;
     wait_until("the probers have reported", Duration::from_secs(u64::from(rounds) * 30 + 30), || {
         thread::sleep(Duration::from_millis(500));
@@ -124,16 +131,16 @@ fn check_round_trip(scheme: &str, rounds: u32) {
 
 #[test]
 fn finds_the_round_trip_of_a_young_cluster() {
-    check_round_trip("http", 1);
+    check_round_trip(None, 1);
 }
 
 #[test]
 fn finds_the_round_trip_of_a_young_cluster_with_tls() {
-    check_round_trip("https", 1);
+    check_round_trip(Some(&Certificates::create()), 1);
 }
 
 #[test]
 #[ignore = "make test-all"]
 fn finds_the_round_trip_of_an_older_cluster_with_tls() {
-    check_round_trip("https", 4);
+    check_round_trip(Some(&Certificates::create()), 4);
 }
