@@ -2,7 +2,7 @@
 //!
 //! The data flow through these stages from the bottom to the top. Each uses only those below it.
 //!
-//! - `recording` takes run folders through all stages, for the recorder. The analyzer does so with its own tables.
+//! - `recording` takes run folders through all stages, for both programs.
 //! - `text` words statements and findings. It decides nothing, and no other code writes sentences about findings.
 //! - `claims` chooses what to say. An interpretation is made only if its condition holds.
 //! - `judge` compares repeats with their reference, which gives a [`Finding`] for each [`Quantity`].
@@ -21,7 +21,7 @@ pub use judge::{
     pool_baselines, variants,
 };
 pub use observe::{
-    Estimate, HeldBack, MARGIN, NOT_IMPORTED, NoOps, Observation, Observations, Period, Periods, PhaseLevels, Quantity,
-    ResponseTimes, StaleReads, Unit, absence, app, bootstrap, failures, flow, groups, members, outage, recovery,
-    resources, stretches, summary, watches,
+    Estimate, HeldBack, MARGIN, NoOps, Observation, Observations, Period, Periods, PhaseLevels, Quantity,
+    ResponseTimes, StaleReads, Unit, app, bootstrap, cluster, flow, members, outage, recovery, resources, summary,
+    why_unmeasured, why_unsampled,
 };

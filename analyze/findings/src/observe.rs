@@ -3,14 +3,15 @@
 //! [`summary`] and [`bootstrap`] give the numbers and intervals of each phase, and [`app`] does the same for the rows of an
 //! application. [`Estimate`] defines percentiles, and [`flow`] throughput.
 
-pub mod absence;
+mod absence;
 pub mod app;
 pub mod bootstrap;
+pub mod cluster;
 mod estimate;
-pub mod failures;
+pub(crate) mod failures;
 pub mod flow;
 pub(crate) mod flow_control;
-pub mod groups;
+pub(crate) mod groups;
 mod held_back;
 pub mod members;
 mod no_ops;
@@ -23,15 +24,15 @@ pub mod recovery;
 mod requests;
 pub mod resources;
 mod revisions;
-pub mod stretches;
+pub(crate) mod stretches;
 pub mod summary;
-pub mod watches;
+pub(crate) mod watches;
 
 pub use estimate::{Estimate, ResponseTimes};
 pub use held_back::HeldBack;
 pub(crate) use no_ops::NoOpCount;
 pub use no_ops::NoOps;
-pub use observations::{NOT_IMPORTED, Observation, Observations, StaleReads};
+pub use observations::{Observation, Observations, StaleReads, why_unmeasured, why_unsampled};
 pub use period::{Period, Periods};
 pub use quantity::{MARGIN, Quantity, Unit};
 pub use requests::PhaseLevels;

@@ -1,181 +1,277 @@
-//! Reads summaries and findings directly from a finished run's folder, without the analyzer's tables.
+//! The one way from a run folder to its observations, and from these to findings, for both programs.
 
 mod references;
+mod run_summary;
+mod study;
 mod sweep;
 
 use std::collections::BTreeMap;
 
+pub use references::judge_run;
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::{Phase, Phases};
-use run_folder::sample::metric;
-use run_folder::spec::Pacing;
-use run_folder::{FaultEvent, Manifest, Operation, Result, RunFolder, leaders, reader};
+use run_folder::{FaultEvent, Manifest, Result, RunFolder, reader};
+pub use run_summary::{Overload, RunLine, RunSummary};
+pub use study::Study;
+pub use sweep::{RunVerdict, Sweep};
 
-use crate::claims::reference::FailingReference;
 use crate::claims::{RunContext, SetupLimit};
 use crate::judge::design::{Elections, Factors, RunFacts};
 use crate::judge::overview::RunLevels;
-use crate::observe::absence::{self, Status};
 use crate::observe::app::AppSummary;
 use crate::observe::bootstrap::{Bootstrap, PhaseIntervals};
+use crate::observe::cluster::ClusterHistory;
 use crate::observe::failures::Failures;
 use crate::observe::groups::{GroupCollector, RunGroups};
-use crate::observe::outage::{Waits, Writes};
-use crate::observe::resources::{ResourceCollector, Resources};
+use crate::observe::outage::Writes;
+use crate::observe::recovery::{self, OtherRecoveries, Recovery, Rule, Timeline};
+use crate::observe::resources::Resources;
 use crate::observe::stretches::StretchCollector;
-use crate::observe::summary::{PhaseSummary, Summarizer, Timing};
-use crate::observe::{Estimate, Observation, Observations, PhaseLevels, Quantity, watches};
-use crate::text::{Subject, reference, run_line};
+use crate::observe::{Observations, PhaseLevels, Quantity, watches, why_unsampled};
 
-pub use references::judge_run;
-pub use sweep::{RunVerdict, Sweep};
-
-/// The operations of a run's mix, by phase.
-#[derive(Debug)]
-pub struct RunSummary {
-    /// The run's phases.
+/// A run, and how much of it to read.
+#[derive(Debug, Clone, Copy)]
+pub struct RunSource<'a> {
+    /// Its folder.
+    pub folder: &'a RunFolder,
+    /// Its manifest.
+    pub manifest: &'a Manifest,
+    /// Its rows of faults.
+    pub faults: &'a [FaultEvent],
+    /// Its phases.
     pub phases: Phases,
-    /// Its only kind of operation, or `all`.
-    pub kind: &'static str,
-    deadline_ms: f64,
-    summaries: BTreeMap<Phase, PhaseSummary>,
+    /// What its samples show.
+    pub cluster: &'a ClusterHistory,
+    /// The only kind of operation that counts; by default those of the mix.
+    pub kind: Option<Kind>,
+    /// Whether its numbers get intervals, which answers need.
+    pub has_intervals: bool,
+    /// What counts as recovered. Without it, recovery and outages are not observed, which saves time and memory.
+    pub recovery: Option<Rule>,
 }
 
-impl RunSummary {
-    /// Reads a finished run.
+impl RunSource<'_> {
+    fn is_selected(&self, kind: Kind) -> bool {
+        self.kind.map_or(kind.is_of_mix(), |selected| selected == kind)
+    }
+}
+
+/// What was observed in a run.
+#[derive(Debug, Clone)]
+pub struct Recording {
+    /// Everything but its requests. The analyzer adds what only it checks: wrong answers, and the members' metrics.
+    pub events: Observations,
+    /// The intervals of its requests in each phase. Without a fault, the phases are the thirds of the run.
+    pub intervals: Vec<(Phase, PhaseIntervals)>,
+    /// When its requests had recovered, if that is known.
+    pub recovery: Option<Recovery>,
+    /// The longest time without an acknowledged write from the fault's start on, however rare writes were.
+    pub longest_gap_s: Option<f64>,
+    /// What became of its leases, lock and watches.
+    pub other_clients: OtherClients,
+    /// What its members used.
+    pub resources: Resources,
+    /// What in its setup limited it.
+    pub limit: Option<SetupLimit>,
+    name: String,
+    manifest: Manifest,
+    faults: Vec<FaultEvent>,
+    phases: Phases,
+    elections: Elections,
+    /// Its only kind of operation, or `all`.
+    kind: &'static str,
+    /// By the same phases as the intervals.
+    levels: BTreeMap<Phase, PhaseLevels>,
+    /// The requests during and after the fault, or in the middle third.
+    during: Observations,
+    before: Option<Observations>,
+    whole: Observations,
+    groups: RunGroups,
+}
+
+impl Recording {
+    /// Reads all of a finished run.
     ///
     /// # Errors
     /// When the folder cannot be read.
-    pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
-        Self::read_with(folder, manifest, reader::phases(folder, manifest)?, |_, _| {})
+    pub fn read(folder: &RunFolder) -> Result<Self> {
+        let manifest = &folder.manifest()?;
+        let faults = &reader::faults(folder)?;
+        let phases = reader::phases(folder, manifest)?;
+        let cluster = &ClusterHistory::read(folder, manifest, faults, phases.end_ns())?;
+        let recovery = Some(Rule::default());
+        Self::new(&RunSource { folder, manifest, faults, phases, cluster, kind: None, has_intervals: true, recovery })
     }
 
-    fn read_with(
-        folder: &RunFolder,
-        manifest: &Manifest,
-        phases: Phases,
-        mut inspect: impl FnMut(&Operation, Timing),
-    ) -> Result<Self> {
-        let mut summarizer = Summarizer::default();
-        let mut kinds: Vec<Kind> = Vec::new();
-        reader::each_operation(folder, |operation| {
-            if !operation.kind.is_of_mix() {
-                return;
+    /// Reads a run.
+    ///
+    /// # Errors
+    /// When the folder cannot be read.
+    pub fn new(source: &RunSource<'_>) -> Result<Self> {
+        let RunSource { folder, manifest, faults, phases, cluster, .. } = *source;
+        let workload = &manifest.spec.workload;
+        let has_fault = manifest.may_have_fault();
+        let compared = if has_fault { phases } else { Phases::middle_third(workload.warm_up_ms, phases.end_ns()) };
+
+        let bootstrap = Bootstrap::new(compared, !has_fault, workload.pacing);
+        let mut tally = bootstrap.tally();
+        let mut groups = GroupCollector::new(manifest, faults, phases);
+        let mut stretches = StretchCollector::new(manifest, faults, phases);
+        let mut writes = Writes::new(manifest);
+        let mut timeline = Timeline::default();
+        let is_selected = |kind| source.is_selected(kind);
+        let summary = RunSummary::read_with(folder, manifest, compared, is_selected, |endpoint, kind, request| {
+            groups.add(endpoint, kind, request);
+            stretches.add(endpoint, kind, request);
+            if source.has_intervals {
+                bootstrap.add(&mut tally, request);
             }
-            if !kinds.contains(&operation.kind) {
-                kinds.push(operation.kind);
-            }
-            let timing = Timing {
-                intended_ns: operation.intended_ns,
-                start_ns: operation.start_ns.unwrap_or(operation.intended_ns),
-                end_ns: operation.end_ns,
-                outcome: operation.outcome,
-            };
-            summarizer.add(&phases, timing);
-            inspect(&operation, timing);
-        })?;
-        let kind = if let [only] = kinds[..] { only.as_str() } else { "all" };
-        let mut summaries: BTreeMap<Phase, PhaseSummary> = summarizer.finish().collect();
-        let mut whole = PhaseSummary::default();
-        summaries.iter().filter(|(phase, _)| **phase != Phase::WarmUp).for_each(|(_, part)| whole.merge(part));
-        summaries.insert(Phase::All, whole);
-        Ok(Self { phases, kind, deadline_ms: manifest.spec.workload.deadline_ms as f64, summaries })
-    }
-
-    /// Returns a part of the run, if it has a length. [`Phase::All`] is a part only without a fault.
-    pub fn phase(&self, phase: Phase) -> Option<&PhaseSummary> {
-        self.phases.length_s(phase).filter(|_| self.phases.parts().contains(&phase))?;
-        self.summaries.get(&phase)
-    }
-
-    /// Returns the throughput of a part of the run.
-    pub fn ops_per_s(&self, phase: Phase) -> Option<f64> {
-        self.phase(phase)?.flow.ops_per_s(&self.phases, phase)
-    }
-
-    /// Returns a percentile of a part of the run.
-    pub fn percentile(&self, phase: Phase, quantile: f64) -> Option<Estimate> {
-        self.phase(phase)?.percentile(quantile, self.deadline_ms)
-    }
-
-    /// Returns the levels of a phase without intervals and details.
-    fn plain_levels(&self, phase: Phase) -> Option<PhaseLevels> {
-        PhaseLevels::new(&self.phases, phase, self.summaries.get(&phase)?, PhaseIntervals::default(), self.deadline_ms)
-    }
-
-    fn levels(
-        &self,
-        phase: Phase,
-        intervals: &[(Phase, PhaseIntervals)],
-        failures: &Failures,
-        groups: &RunGroups,
-    ) -> Option<PhaseLevels> {
-        let intervals = intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, found)| *found);
-        let levels = PhaseLevels::new(
-            &self.phases,
-            phase,
-            self.summaries.get(&phase)?,
-            intervals.unwrap_or_default(),
-            self.deadline_ms,
-        )?;
-        Some(PhaseLevels { pinned: groups.pinned(phase), ..levels.with_failures(failures, phase) })
-    }
-}
-
-/// What the members' samples show.
-#[derive(Debug)]
-struct MemberFacts {
-    leader_changes_ns: Vec<i64>,
-    elections: Elections,
-    resources: Resources,
-    longest_absence: Option<Observation>,
-}
-
-impl MemberFacts {
-    fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
-        let end_ns = manifest.clock.workload_end_ns;
-        let mut reported = Vec::new();
-        let mut statuses = Vec::new();
-        let mut terms = [0.0_f64; 2];
-        let mut resources = ResourceCollector::new(manifest.cluster.members.len(), end_ns);
-        reader::each_sample(folder, |sample| {
-            resources.add(sample.time_ns, sample.member, &sample.metric, sample.value);
-            let member = sample.member.filter(|_| sample.metric == metric::LEADER);
-            reported.extend(member.map(|member| (sample.time_ns, member, sample.value as i64)));
-            if [metric::LEADER, metric::STATUS_FAILED].contains(&&*sample.metric) && sample.time_ns < end_ns {
-                let is_serving = sample.metric == metric::LEADER && sample.value >= 0.0;
-                let member = sample.member.and_then(|member| usize::try_from(member).ok());
-                statuses.extend(member.map(|member| Status { time_ns: sample.time_ns, member, is_serving }));
-            }
-            if sample.metric == metric::RAFT_TERM && sample.time_ns < end_ns {
-                let highest = &mut terms[usize::from(sample.time_ns >= 0 && terms[0] > 0.0)];
-                *highest = highest.max(sample.value);
+            if source.recovery.is_some() {
+                writes.add(kind, request);
+                timeline.add(request);
             }
         })?;
-        let changes = leaders::changes(reported, manifest.cluster.deciding_members());
-        let leader_changes_ns: Vec<_> = changes.iter().map(|change| change.time_ns).filter(|&ns| ns < end_ns).collect();
-        let elections = Elections::new(!leader_changes_ns.is_empty(), terms[1] > terms[0]);
-        let longest_absence = absence::longest(&reader::faults(folder)?, &statuses, &member_names(manifest));
-        Ok(Self { leader_changes_ns, elections, resources: resources.finish(), longest_absence })
+        let watchers = if source.kind.is_none() { watches::read(folder, manifest, faults, phases)? } else { None };
+        let groups = groups.finish().with_watchers(watchers);
+        let intervals =
+            if source.has_intervals { bootstrap.intervals(&tally, workload.deadline_ms as f64) } else { Vec::new() };
+        let other_clients = OtherClients::of(folder, manifest)?;
+        let failures = if summary.has_failures() || other_clients != OtherClients::default() {
+            Failures::read(folder, manifest, &phases, is_selected)?
+        } else {
+            Failures::default()
+        };
+        let levels = Phase::ALL.into_iter().filter_map(|phase| {
+            let drawn = intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, intervals)| *intervals);
+            let levels = summary.levels(phase, drawn.unwrap_or_default())?.with_failures(&failures, phase);
+            Some((phase, PhaseLevels { pinned: groups.pinned(phase), ..levels }))
+        });
+        let mut run = Self {
+            events: Observations::default(),
+            levels: levels.collect(),
+            intervals,
+            recovery: None,
+            longest_gap_s: None,
+            other_clients,
+            resources: cluster.resources,
+            limit: SetupLimit::find(folder, &RunContext { manifest, faults, resources: cluster.resources })?,
+            name: folder.name(),
+            manifest: manifest.clone(),
+            faults: faults.to_vec(),
+            phases,
+            elections: elections(cluster),
+            kind: summary.kind,
+            during: Observations::default(),
+            before: None,
+            whole: Observations::default(),
+            groups,
+        };
+        drop(summary);
+        run.observe_requests(AppSummary::read(folder, manifest, phases)?.as_ref());
+        stretches.finish().observe(&failures, &mut run.during);
+        run.events.set_other_clients(&other_clients, manifest);
+        run.events.set_periods(&failures);
+        cluster.observe(manifest, &phases, &mut run.events);
+        let gaps_ns = if source.recovery.is_some() { writes.gaps_ns(&compared) } else { Vec::new() };
+        run.longest_gap_s = gaps_ns.iter().map(|gap| (gap.end - gap.start) as f64 / 1e9).reduce(f64::max);
+        if let Some(rule) = source.recovery.filter(|_| has_fault) {
+            writes.observe(&gaps_ns, &phases, &cluster.elections_ns(), &mut run.events);
+            run.observe_recovery(source, timeline, &rule)?;
+        }
+        Ok(run)
     }
 
-    /// Adds only what happened: whether the samples have gaps is for the analyzer to say.
-    fn observe(&self, phases: &Phases, observations: &mut Observations) {
-        let start_ns = phases.window().map_or(0, |window| window.from_ns);
-        let changes =
-            Observation::count_events(phases, self.leader_changes_ns.iter().copied().filter(|&ns| ns >= start_ns));
-        if changes.value > 0.0 {
-            observations.set(Quantity::LeaderChanges, changes);
+    fn observe_requests(&mut self, app: Option<&AppSummary>) {
+        let is_closed_loop = !self.manifest.is_open_loop();
+        let observe_phase = |phase| {
+            let mut observations = Observations::from_phase(self.levels.get(&phase)?, is_closed_loop);
+            if let Some(app) = app {
+                app.observe_requests(phase, &mut observations);
+            }
+            Some(observations.without_unmeasured(&self.manifest))
+        };
+        self.whole = observe_phase(Phase::All).unwrap_or_default();
+        self.before = observe_phase(Phase::Before);
+        if self.manifest.may_have_fault() {
+            self.during = Observations::from_fault(|phase| self.levels.get(&phase).cloned(), is_closed_loop);
+        } else {
+            self.during = observe_phase(Phase::During).unwrap_or_default();
+            // Without a fault, no part of the run excuses failures in another.
+            for quantity in [Quantity::Failed, Quantity::Slowest] {
+                self.before.iter_mut().for_each(|before| before.remove(quantity));
+            }
         }
-        if let Some(absence) = &self.longest_absence {
-            observations.set(Quantity::MemberAway, absence.clone());
+        if let Some(whole) = self.levels.get(&Phase::All).filter(|_| self.phases.window().is_none()) {
+            self.during.set_failures(whole);
+            if !is_closed_loop {
+                self.during.set_backlog(whole);
+            }
+        }
+        if let Some(app) = app {
+            app.observe(&mut self.events);
+        }
+    }
+
+    fn observe_recovery(&mut self, source: &RunSource<'_>, mut timeline: Timeline, rule: &Rule) -> Result<()> {
+        let RunSource { folder, manifest, phases, cluster, .. } = source;
+        let Some(window) = phases.window().filter(|window| window.to_ns < phases.end_ns()) else { return Ok(()) };
+        let recorded_s = (phases.end_ns() - window.to_ns) as f64 / 1e9;
+        timeline.sort();
+        let requests = timeline.recovery(phases, rule);
+        let why_not = requests.as_ref().err().copied().unwrap_or("too few requests succeeded before the fault");
+        self.recovery = requests.ok();
+        let others = match source.kind {
+            None => OtherRecoveries::read(folder, manifest, phases, rule)?,
+            Some(_) => OtherRecoveries::default(),
+        };
+        let clients = Recovery::with_other_clients(self.recovery.as_ref(), others);
+        let quantities = [Quantity::Recovery, Quantity::ClientsNotRecovered];
+        recovery::observe_longest(&mut self.events, quantities, &clients, recorded_s, why_not);
+
+        let names: Vec<_> = manifest.cluster.members.iter().map(|member| member.name.clone()).collect();
+        let member = recovery::caught_up(&cluster.leadership, phases, &names, rule);
+        let why_not = why_unsampled(manifest, "the members were not sampled for long enough after the fault");
+        let quantities = [Quantity::CatchUp, Quantity::MemberNotRecovered];
+        recovery::observe_longest(&mut self.events, quantities, member.as_slice(), recorded_s, why_not);
+        Ok(())
+    }
+
+    /// Returns all observations, with the requests of the whole run or else of its fault.
+    fn observe(&self, is_whole: bool) -> Observations {
+        let mut observations = if is_whole { &self.whole } else { &self.during }.clone();
+        observations.extend(&self.events);
+        observations.without_unmeasured(&self.manifest)
+    }
+
+    /// Observes the run under its fault, or as a whole if it has none.
+    fn observe_as_variant(&self) -> Observations {
+        let mut observations = self.observe(!self.manifest.may_have_fault());
+        let whole = self.levels.get(&Phase::All).filter(|_| observations.get(Quantity::Throughput).is_some());
+        self.resources.observe(&mut observations, whole.and_then(|whole| whole.ops_per_s));
+        observations
+    }
+
+    /// Returns what the tables of the overview need.
+    pub fn run_levels(&self) -> RunLevels {
+        RunLevels::new(&self.manifest, |phase| self.levels.get(&phase).cloned(), self.resources)
+    }
+
+    /// Returns a quantity that has a noise floor, unless it is a lower bound.
+    fn value(&self, phase: Phase, quantity: Quantity) -> Option<f64> {
+        let levels = self.levels.get(&phase)?;
+        match quantity {
+            Quantity::Throughput => levels.ops_per_s,
+            Quantity::Median | Quantity::P90 | Quantity::P99 => {
+                levels.times.percentile(quantity.quantile()?)?.exact_value()
+            }
+            _ => None,
         }
     }
 }
 
-fn member_names(manifest: &Manifest) -> Vec<String> {
-    manifest.cluster.members.iter().map(|member| member.name.clone()).collect()
+fn elections(cluster: &ClusterHistory) -> Elections {
+    Elections::new(!cluster.leader_changes.is_empty(), !cluster.elections_ns().is_empty())
 }
 
 /// Reads what decides which other runs a finished run belongs with.
@@ -183,159 +279,7 @@ fn member_names(manifest: &Manifest) -> Vec<String> {
 /// # Errors
 /// When the folder cannot be read.
 pub fn read_facts(folder: &RunFolder, manifest: &Manifest) -> Result<RunFacts> {
-    let elections = MemberFacts::read(folder, manifest)?.elections;
-    Ok(RunFacts { factors: Factors::new(manifest, &reader::faults(folder)?), elections, is_selected: true })
-}
-
-/// What is said about a run as soon as it has finished.
-#[derive(Debug)]
-pub struct RunLine {
-    /// What its requests got before and during its fault.
-    pub effect: String,
-    /// Present if the run missed its rate or had failures without a fault.
-    pub overload: Option<Overload>,
-}
-
-/// A time without a fault in which the cluster missed its rate or had failures.
-#[derive(Debug)]
-pub struct Overload {
-    /// A clause that says so.
-    pub description: String,
-    /// The throughput in that time.
-    pub ops_per_s: f64,
-}
-
-impl RunLine {
-    /// Reads a finished run.
-    ///
-    /// # Errors
-    /// When the folder cannot be read.
-    pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
-        let summary = RunSummary::read(folder, manifest)?;
-        let is_closed_loop = manifest.spec.workload.pacing == Pacing::Closed;
-        let levels = RunLevels::new(manifest, |phase| summary.plain_levels(phase), Resources::default());
-        let healthy_phase = if manifest.spec.fault.is_some() { Phase::Before } else { Phase::All };
-        let overload = summary.plain_levels(healthy_phase).and_then(|healthy| {
-            let failing = FailingReference::from_observations(&Observations::from_phase(&healthy, is_closed_loop))?;
-            let subject = Subject::new(summary.kind, "", &manifest.spec);
-            let description = reference::clause(&failing, subject.noun, subject.operation());
-            Some(Overload { description, ops_per_s: healthy.ops_per_s? })
-        });
-        Ok(Self { effect: run_line::describe(&levels, is_closed_loop), overload })
-    }
-}
-
-/// The quantities that have a noise floor.
-const NOISY: [Quantity; 4] = [Quantity::Throughput, Quantity::Median, Quantity::P90, Quantity::P99];
-
-/// What a run's application and clients experienced. It lacks what only the analyzer computes: wrong answers, alarms,
-/// recovery, re-elections and the members' own measurements.
-#[derive(Debug)]
-pub struct Recording {
-    manifest: Manifest,
-    factors: Factors,
-    faults: Vec<FaultEvent>,
-    /// Its only kind of operation, or `all`.
-    kind: &'static str,
-    observations: Observations,
-    before: Option<Observations>,
-    /// The requests of the whole run.
-    whole: Observations,
-    groups: RunGroups,
-    levels: RunLevels,
-    members: MemberFacts,
-    limit: Option<SetupLimit>,
-    /// [`NOISY`] in each phase, without lower bounds. Without a fault, the phases are the thirds of the run.
-    values: BTreeMap<Phase, [Option<f64>; NOISY.len()]>,
-}
-
-impl Recording {
-    /// Reads a finished run.
-    ///
-    /// # Errors
-    /// When the folder cannot be read.
-    pub fn read(folder: &RunFolder) -> Result<Self> {
-        let manifest = folder.manifest()?;
-        let phases = reader::phases(folder, &manifest)?;
-        let has_fault = phases.window().is_some();
-        let compared =
-            if has_fault { phases } else { Phases::middle_third(manifest.spec.workload.warm_up_ms, phases.end_ns()) };
-        let is_closed_loop = manifest.spec.workload.pacing == Pacing::Closed;
-        let bootstrap = Bootstrap::new(compared, !has_fault, manifest.spec.workload.pacing);
-        let mut tally = bootstrap.tally();
-        let faults = reader::faults(folder)?;
-        let mut groups = GroupCollector::new(&manifest, &faults, phases);
-        let mut stretches = StretchCollector::new(&manifest, &faults, phases);
-        let mut writes = Writes::default();
-        let mut waits = Waits::new(&manifest);
-        let summary = RunSummary::read_with(folder, &manifest, compared, |operation, timing| {
-            bootstrap.add(&mut tally, timing);
-            writes.add(operation);
-            waits.add(timing);
-            stretches.add(operation.endpoint.into(), operation.kind, timing);
-            groups.add(operation.endpoint.into(), operation.kind, timing);
-        })?;
-        let groups = groups.finish();
-        let intervals = bootstrap.intervals(&tally, summary.deadline_ms);
-        let failures = Failures::read(folder, &manifest, &phases, Kind::is_of_mix)?;
-
-        let whole = summary.levels(Phase::All, &intervals, &failures, &groups).unwrap_or_default();
-        let mut whole = Observations::from_phase(&whole, is_closed_loop);
-        let mut observations = if has_fault {
-            Observations::from_fault(|phase| summary.levels(phase, &intervals, &failures, &groups), is_closed_loop)
-        } else {
-            whole.clone()
-        };
-        observations.set_other_clients(&OtherClients::of(folder, &manifest)?, &member_names(&manifest));
-        observations.set_periods(&failures);
-        stretches.finish().observe(&failures, &mut observations);
-        let members = MemberFacts::read(folder, &manifest)?;
-        members.observe(&phases, &mut observations);
-        if let Some(outages) = writes.outages(&phases) {
-            outages.observe(&phases, writes.per_s(&phases), &waits, &members.leader_changes_ns, &mut observations);
-        }
-        let before = summary.levels(Phase::Before, &intervals, &failures, &groups).filter(|_| has_fault);
-        let mut before = before.map(|levels| Observations::from_phase(&levels, is_closed_loop));
-        if let Some(app) = AppSummary::read(folder, &manifest, phases)? {
-            app.observe(&mut observations);
-            app.observe_requests(Phase::All, &mut whole);
-            before.iter_mut().for_each(|before| app.observe_requests(Phase::Before, before));
-        }
-        let values = summary.summaries.iter().map(|(&phase, part)| {
-            let values = NOISY.map(|quantity| match quantity.quantile() {
-                Some(quantile) => part.percentile(quantile, summary.deadline_ms)?.exact_value(),
-                None => part.flow.ops_per_s(&compared, phase),
-            });
-            (phase, values)
-        });
-        let context = RunContext { manifest: &manifest, faults: &faults, resources: members.resources };
-        Ok(Self {
-            limit: SetupLimit::find(folder, &context)?,
-            values: values.collect(),
-            levels: RunLevels::new(
-                &manifest,
-                |phase| summary.levels(phase, &intervals, &failures, &groups),
-                members.resources,
-            ),
-            kind: summary.kind,
-            groups: groups.with_watchers(watches::read(folder, &manifest, &faults, phases)?),
-            factors: Factors::new(&manifest, &faults),
-            manifest,
-            faults,
-            observations,
-            before,
-            whole,
-            members,
-        })
-    }
-
-    fn observe_as_variant(&self) -> Observations {
-        let mut observations = self.observations.clone();
-        self.members.resources.observe(&mut observations, self.whole.get(Quantity::Throughput).map(|run| run.value));
-        observations
-    }
-
-    fn value(&self, phase: Phase, quantity: Quantity) -> Option<f64> {
-        self.values.get(&phase)?[NOISY.iter().position(|noisy| *noisy == quantity)?]
-    }
+    let faults = reader::faults(folder)?;
+    let cluster = ClusterHistory::read(folder, manifest, &faults, manifest.clock.workload_end_ns)?;
+    Ok(RunFacts { factors: Factors::new(manifest, &faults), elections: elections(&cluster), is_selected: true })
 }

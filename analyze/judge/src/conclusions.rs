@@ -5,7 +5,7 @@ pub mod check;
 pub mod compare;
 pub mod etcd;
 pub mod finding_rows;
-pub mod observed;
+
 pub mod overview;
 pub mod summary;
 pub mod trends;

@@ -14,6 +14,7 @@
 //! Tables that never relate runs to each other, such as `summary`, stream their rows through [`select`] instead.
 
 pub(crate) mod causes;
+mod checked;
 mod read;
 mod requested;
 mod run;
@@ -26,9 +27,10 @@ use analyze_read::numbers::counted;
 use analyze_read::{Message, Messages, Result, Topic};
 pub use findings::design::Pooling;
 use findings::design::{
-    Condition, Design, RatioTo, assign_sections, describe_differences, describe_unused_baseline, group,
+    Condition, Design, RatioTo, RunId, assign_sections, describe_differences, describe_unused_baseline, group,
     name_experiments, with_details,
 };
+use findings::recording::Study;
 use findings::text::{enumerate, limits};
 pub use read::{Need, Needs};
 pub(crate) use requested::Requested;
@@ -117,12 +119,18 @@ impl Analysis {
         name_families(&mut runs);
         let design = Design::new(runs.iter().map(RunAnalysis::facts).collect());
         causes::judge(&mut runs, &design);
+        runs.iter_mut().for_each(checked::observe);
         Self { runs, design, missing }
     }
 
     /// Returns the relations between the runs, by their [`RunAnalysis::id`].
     pub fn design(&self) -> &Design {
         &self.design
+    }
+
+    /// Returns the judge of the runs, which must have been loaded with [`Need::Recording`].
+    pub fn study(&self) -> Study<'_> {
+        Study::new(&self.design, self.runs.iter().map(|run| &*run.results.recording))
     }
 
     /// Says what in the setup limited the selected runs; nothing without [`Need::SetupLimit`].
@@ -247,6 +255,11 @@ impl Analysis {
         let analyses = sweeps.into_values().map(|runs| Self::new(runs, self.missing.clone()));
         analyses.filter(|analysis| analysis.selected().next().is_some()).collect()
     }
+}
+
+/// Returns the ids of runs.
+pub fn ids(runs: &[&RunAnalysis]) -> Vec<RunId> {
+    runs.iter().map(|run| run.id).collect()
 }
 
 /// Whether another repeat of a run is selected, as after an attempt to filter this one out.

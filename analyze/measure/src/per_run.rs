@@ -7,7 +7,6 @@
 pub mod causes;
 pub mod cdf;
 pub mod closed_loop;
-pub(crate) mod collected;
 pub mod detection;
 pub mod disk_latency;
 pub mod factors;
@@ -15,31 +14,24 @@ pub mod group_by;
 pub mod groups;
 pub mod interrupted;
 pub mod latency;
-pub mod leader_periods;
-pub mod leadership;
-pub mod member_events;
 pub mod metric;
-pub(crate) mod outside_leaders;
 pub mod recovery;
 pub mod repeats;
-pub mod replication;
-pub mod reported_leaders;
 pub mod runs;
 pub mod sample_series;
-mod sampled;
+pub mod sampled;
 pub mod samples;
-pub mod status_replies;
 pub mod summary;
 pub mod throughput;
 pub mod time_bins;
 pub mod timeouts;
 pub mod writes;
 
-use findings::summary::{Counts, Timing};
+use findings::summary::Counts;
 pub use groups::ALL_KINDS;
 pub(crate) use groups::partition;
 use polars::prelude::*;
-use run_folder::operation::Outcome;
+use run_folder::operation::{Outcome, Timing};
 
 /// Concatenates frames with equal columns, in order; `None` without frames.
 pub fn stack(frames: impl IntoIterator<Item = DataFrame>) -> PolarsResult<Option<DataFrame>> {

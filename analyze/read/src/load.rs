@@ -22,12 +22,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, mpsc};
 
 pub use catalog::{Catalog, EXCLUDED, Entry, is_run_folder};
+use findings::cluster::ClusterHistory;
 use findings::design::{ExperimentName, name_experiments};
 pub use findings::design::{Factors, reading_order};
-use findings::failures::Failures;
-use findings::groups::RunGroups;
+use findings::recording::{Recording, RunSource};
+use findings::recovery::{OtherRecoveries, Rule};
 use findings::resources::Resources;
-use findings::{HeldBack, NoOps, RunContext, SetupLimit, watches};
+use findings::{HeldBack, NoOps, RunContext, SetupLimit};
 pub use for_checks::OlderFiles;
 pub use frames::{frame_from_batch, read_batches};
 use listed::FAULT_COLUMNS_NEEDED;
@@ -267,13 +268,25 @@ impl Run {
         undamaged(&self.folder.operations_parquet(), || Ok(SetupLimit::find(&self.folder, &run)?))
     }
 
-    /// Returns the watch events by member, unless one kind of operation is selected.
-    pub fn watchers(&self, phases: Phases) -> Result<Option<RunGroups>> {
-        if self.of_kind.is_some() {
-            return Ok(None);
-        }
+    /// Returns what the samples show of the cluster.
+    pub fn cluster(&self, phases: &Phases) -> Result<ClusterHistory> {
         let Listed { manifest, faults, .. } = &self.listed;
-        undamaged(&self.folder.operations_parquet(), || Ok(watches::read(&self.folder, manifest, faults, phases)?))
+        undamaged(&self.folder.samples_parquet(), || {
+            Ok(ClusterHistory::read(&self.folder, manifest, faults, phases.end_ns())?)
+        })
+    }
+
+    /// Returns what findings are computed from. The arguments are those of [`RunSource`].
+    pub fn recording(
+        &self,
+        phases: Phases,
+        cluster: &ClusterHistory,
+        has_intervals: bool,
+        recovery: Option<Rule>,
+    ) -> Result<Recording> {
+        let Self { folder, listed: Listed { manifest, faults, .. }, of_kind: kind, .. } = self;
+        let source = RunSource { folder, manifest, faults, phases, cluster, kind: *kind, has_intervals, recovery };
+        undamaged(&folder.operations_parquet(), || Ok(Recording::new(&source)?))
     }
 
     /// Returns what became of leases, the lock and watches.
@@ -281,10 +294,13 @@ impl Run {
         undamaged(&self.folder.operations_parquet(), || Ok(OtherClients::of(&self.folder, &self.listed.manifest)?))
     }
 
-    /// Returns why and when operations failed.
-    pub fn failures(&self, phases: &Phases) -> Result<Failures> {
+    /// Returns when watchers and lease holders had recovered, unless one kind of operation is selected.
+    pub fn other_recoveries(&self, phases: &Phases, rule: &Rule) -> Result<OtherRecoveries> {
+        if self.of_kind.is_some() {
+            return Ok(OtherRecoveries::default());
+        }
         undamaged(&self.folder.operations_parquet(), || {
-            Ok(Failures::read(&self.folder, &self.listed.manifest, phases, self.is_asked())?)
+            Ok(OtherRecoveries::read(&self.folder, &self.listed.manifest, phases, rule)?)
         })
     }
 

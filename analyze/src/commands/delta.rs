@@ -66,7 +66,7 @@ impl Query for Delta {
         let pooling = if by_run { Pooling::Run } else { Pooling::Repeats };
         let rows = delta::by_repeats(&analysis, pooling).concat();
         let frame = if by_run { delta::frame_by_run(&rows)? } else { delta::frame_by_label(&rows)? };
-        let has_totals = analysis.selected().all(|run| run.results.request_details.if_requested().is_some());
+        let has_totals = analysis.selected().all(|run| run.results.recording.if_requested().is_some());
         let text = if self.wide {
             text::delta::wide(&rows, &frame)?
         } else if has_totals {

@@ -3,8 +3,7 @@
 use std::path::PathBuf;
 
 use analyze_measure::model::select;
-use analyze_measure::per_run::leadership::find_leadership;
-use analyze_measure::per_run::{replication, runs, writes};
+use analyze_measure::per_run::{runs, writes};
 use analyze_read::load::Run;
 use analyze_read::{Error, Messages, Result};
 use analyze_render::diagrams::recorded::{self, Recorded};
@@ -15,6 +14,7 @@ use analyze_render::plots;
 use analyze_render::text::workload;
 use clap::builder::{EnumValueParser, TypedValueParser as _};
 use clap::{Args, ValueEnum};
+use findings::cluster::replication;
 
 pub(super) const HELP: &str = "\
 Without --run, the diagram shows textbook Raft. With --run, it shows the leader and log position that each member \
@@ -149,13 +149,13 @@ fn written(drawing: &Drawing, language: Language) -> Result<String> {
 fn recorded_of(run: &Run) -> Result<Recorded> {
     let operations = run.operations(&writes::COLUMNS_NEEDED)?;
     let facts = run.facts(&operations)?;
-    let leadership = find_leadership(run, &run.samples(&[])?, &facts)?;
+    let leadership = run.cluster(&facts.phases)?.leadership;
     let manifest = &run.listed.manifest;
     Ok(Recorded {
         fault: runs::fault_in_words(&run.listed),
         windows_s: runs::windows_s(&run.listed, &facts.phases),
         workload: workload::describe([manifest]),
-        lags: replication::lags(&leadership, &facts),
+        lags: replication::lags(&leadership, &facts.phases),
         writes: writes::Writes::of(&operations, &facts)?,
         facts,
         leadership,

@@ -2,7 +2,7 @@
 
 use analyze_judge::conclusions::etcd::{self, EtcdRow};
 use analyze_judge::conclusions::finding_rows;
-use analyze_measure::model::{Analysis, Needs};
+use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs};
@@ -49,7 +49,9 @@ impl Query for Etcd {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let analysis = Analysis::load(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
+        let mut needs = Needs::for_findings(self.rule.rule()?);
+        needs.parts.push(Need::Recovery);
+        let analysis = Analysis::load(selection, &needs, messages)?;
         let experiments = etcd::experiments(&analysis);
         if experiments.is_empty() {
             if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::EtcdVersion]) {

@@ -113,7 +113,7 @@ fn needs() -> Needs {
     use Need::*;
     let mut needs = Needs::for_findings(Rule::default());
     needs.parts.extend([AppRows, Cdf, Checks, Detection, Latency, Members, Rates, RecoveryCurve, Settings, Throughput]);
-    needs.parts.extend([LatencyLine, ThroughputLine]);
+    needs.parts.extend([App, LatencyLine, Recovery, ThroughputLine]);
     Needs {
         kinds: KindDetail::Each,
         bin_ns: |run, runs| plot::latency_bin_ns(runs.iter().filter(|other| other.factors.sweep == run.factors.sweep)),

@@ -1,7 +1,6 @@
 //! `analyze samples`: tabulates the members' samples by second.
 
 use analyze_measure::model::select::{map, select};
-use analyze_measure::per_run::leadership::find_leadership;
 use analyze_measure::per_run::samples::{
     METRICS, Metric, {self as members},
 };
@@ -61,7 +60,7 @@ impl Query for Samples {
             let samples = run.samples(&members::COLUMNS_NEEDED)?;
             Ok(members::rows(
                 &samples,
-                &find_leadership(run, &samples, &info)?,
+                &run.cluster(&info.phases)?.leadership,
                 &info,
                 &run.listed.manifest.cluster.members,
             )?)

@@ -110,15 +110,13 @@ impl Query for Verdict {
         if self.by != VerdictBy::Sweep {
             let mut text = text::verdict::table(&verdicts);
             if summary::has_several_experiments(&analysis) {
-                let by_label =
-                    if pooling == Pooling::Run { &verdict::by_repeats(&analysis, Pooling::Repeats) } else { &verdicts };
-                text.appendices.push(text::verdict::summaries(&summary::by_sweep(&analysis, by_label)));
+                text.appendices.push(text::verdict::summaries(&summary::by_sweep(&analysis)));
             }
             return Ok(Answer::new(verdict::frame(&verdicts, self.by == VerdictBy::Run)?, text));
         }
 
         let rows = verdict::by_sweep(&verdicts, &analysis)?;
-        let text = text::verdict::summaries(&summary::by_sweep(&analysis, &verdicts));
+        let text = text::verdict::summaries(&summary::by_sweep(&analysis));
         Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text))
     }
 }

@@ -87,6 +87,13 @@ pub fn probability_at_least(hits: u64, tries: u64) -> f64 {
     1.0 - probability_at_most(tries.saturating_sub(hits), tries)
 }
 
+/// Returns the median; for an even number of values the mean of the two middle ones.
+pub fn median(mut values: Vec<f64>) -> Option<f64> {
+    values.sort_by(f64::total_cmp);
+    let (lower, upper) = (values.get(values.len().checked_sub(1)? / 2)?, values.get(values.len() / 2)?);
+    Some(f64::midpoint(*lower, *upper))
+}
+
 #[cfg(test)]
 mod tests {
     use polars::prelude::*;

@@ -2,10 +2,10 @@
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::causes::{self, CausesRow, Judgement, Scene};
-use analyze_measure::per_run::leader_periods::Leadership;
-use analyze_measure::per_run::status_replies;
 use analyze_read::load::{Factors, Listed, RunInfo};
 use analyze_render::text;
+use findings::cluster::leader_periods::Leadership;
+use findings::cluster::status_replies;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;
@@ -71,7 +71,8 @@ fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) -> RunAnaly
         members: ["etcd0", "etcd1", "etcd2"].map(str::to_owned).into(),
     };
     let samples = frame_of(rows);
-    let leadership = Leadership::of(status_replies::replies(&samples, 3, 30 * S).expect("replies"), 3);
+    let rows: Vec<_> = analyze_measure::per_run::sampled::rows(&samples, |_| true).expect("samples").collect();
+    let leadership = Leadership::of(status_replies::replies(&rows, 3, 30 * S), 3);
     let factors = Factors {
         is_failed: false,
         is_imported: false,

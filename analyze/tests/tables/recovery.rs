@@ -1,10 +1,10 @@
 //! Tests with made-up runs for which the time of recovery is known.
 
-use analyze_measure::per_run::leader_periods::Leadership;
 use analyze_measure::per_run::recovery::{self, *};
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::text;
+use findings::cluster::leader_periods::Leadership;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;
@@ -82,6 +82,7 @@ fn factors() -> Factors {
 /// Returns the recovery of the last kind of operation: of all of them.
 fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> RecoveryRow {
     let context = Context {
+        others: Default::default(),
         factors: &factors(),
         leader_changes: 0,
         is_open_loop,
@@ -239,6 +240,7 @@ fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
     check_near(to_end.levels.longest_gap_s, 0.005, 1e-9);
     let facts = RunInfo { phases: Phases::derive(&[], 0, 30 * S), ..facts(None) };
     let context = Context {
+        others: Default::default(),
         factors: &factors(),
         leader_changes: 0,
         is_open_loop: true,

@@ -1,11 +1,11 @@
 //! The members' metrics by second, from made-up samples.
 
 use analyze_measure::per_run::NS_PER_S;
-use analyze_measure::per_run::leader_periods::Leadership;
 use analyze_measure::per_run::samples::{self, METRICS, MemberSecond, by_phase, frame, position};
-use analyze_measure::per_run::status_replies::{Answer, StatusReply};
 use analyze_read::load::RunInfo;
 use analyze_render::text;
+use findings::cluster::leader_periods::Leadership;
+use findings::cluster::status_replies::{Answer, StatusReply};
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;

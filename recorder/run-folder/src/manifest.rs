@@ -496,6 +496,16 @@ impl Manifest {
         self.generator.as_ref().is_some_and(|generator| generator.client_saturated.is_some())
     }
 
+    /// Whether the run has a fault, or was imported from files that do not tell.
+    pub fn may_have_fault(&self) -> bool {
+        self.spec.fault.is_some() || !self.knows("spec.fault")
+    }
+
+    /// Whether operations are known to become due regardless of earlier responses.
+    pub fn is_open_loop(&self) -> bool {
+        self.spec.workload.pacing != crate::spec::Pacing::Closed && self.knows("spec.workload.pacing")
+    }
+
     /// Whether the value of a field (named as in [`Imported::unknown`]) is known. Recorded runs have no unknown fields.
     pub fn knows(&self, field: &str) -> bool {
         self.imported.as_ref().is_none_or(|imported| !imported.lacks(field))

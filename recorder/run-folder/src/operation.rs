@@ -55,6 +55,33 @@ pub struct Operation {
     pub value_bytes: i32,
 }
 
+/// The times and the outcome of an operation.
+#[derive(Debug, Clone, Copy)]
+pub struct Timing {
+    /// When it was due, in nanoseconds after time 0.
+    pub intended_ns: i64,
+    /// When it was sent; only read if it was acknowledged.
+    pub start_ns: i64,
+    /// When it was answered or timed out.
+    pub end_ns: i64,
+    /// Its outcome.
+    pub outcome: Outcome,
+}
+
+impl Timing {
+    /// Whether it was acknowledged.
+    #[inline]
+    pub fn is_ok(self) -> bool {
+        self.outcome == Outcome::Ok
+    }
+
+    /// Returns the time from when it was due until it ended.
+    #[inline]
+    pub fn response_ns(self) -> i64 {
+        self.end_ns.saturating_sub(self.intended_ns)
+    }
+}
+
 impl Operation {
     /// Returns the row of an operation that was due, of which nothing else is known.
     pub fn due(op_id: i64, worker: i32, kind: Kind, intended_ns: i64, endpoint: u8) -> Self {

@@ -184,6 +184,11 @@ impl Phases {
         warm_up.into_iter().chain(measured).collect()
     }
 
+    /// Returns [`Self::parts`] without the warm-up.
+    pub fn measured_parts(&self) -> impl Iterator<Item = Phase> + use<> {
+        self.parts().into_iter().filter(|&phase| phase != Phase::WarmUp)
+    }
+
     /// Whether the fault began or ended within the run, so that there are guard bands.
     pub fn has_edges(&self) -> bool {
         self.fault.is_some_and(|fault| fault.began.length_ns() > 0 || fault.ended.length_ns() > 0)

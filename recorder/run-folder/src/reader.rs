@@ -4,13 +4,16 @@ use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 
-use arrow_array::{RecordBatch, RecordBatchReader};
+use arrow_array::cast::AsArray;
+use arrow_array::types::{Int8Type, Int64Type};
+use arrow_array::{Array, RecordBatch, RecordBatchReader};
 use arrow_schema::{DataType, Field, FieldRef, Fields, Schema};
 use bytes::Bytes;
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
 use parquet::file::reader::ChunkReader;
 
+use crate::operation::{Kind, Outcome, Timing};
 use crate::phases::Phases;
 use crate::table_row::TableRow;
 use crate::{AppRow, Error, FaultEvent, FinalKey, Manifest, Operation, Result, RunFolder, Sample};
@@ -60,6 +63,29 @@ pub fn app(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Item = 
 /// Calls `take` with each operation, in the order in which operations ended.
 pub fn each_operation(folder: &RunFolder, take: impl FnMut(Operation)) -> Result<()> {
     each_row(folder, &folder.operations_parquet(), take)
+}
+
+/// Calls `take` with the member, the kind and the timing of each operation. It is faster than [`each_operation`].
+pub fn each_timing(folder: &RunFolder, take: &mut dyn FnMut(usize, Kind, Timing)) -> Result<()> {
+    let invalid = |column| damaged(folder, &folder.operations_parquet(), format!("column {column} is damaged"));
+    for batch in operations(folder, &["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"])? {
+        let batch = batch?;
+        let [kinds, outcomes] = ["kind", "outcome"].map(|name| batch[name].as_string::<i32>());
+        let [due_ns, starts_ns, ends_ns] =
+            ["intended_ns", "start_ns", "end_ns"].map(|name| batch[name].as_primitive::<Int64Type>());
+        let endpoints = batch["endpoint"].as_primitive::<Int8Type>();
+        for row in 0..batch.num_rows() {
+            let kind = Kind::named(kinds.value(row)).ok_or_else(|| invalid("kind"))?;
+            let timing = Timing {
+                intended_ns: due_ns.value(row),
+                start_ns: if starts_ns.is_valid(row) { starts_ns } else { due_ns }.value(row),
+                end_ns: ends_ns.value(row),
+                outcome: Outcome::named(outcomes.value(row)).ok_or_else(|| invalid("outcome"))?,
+            };
+            take(usize::try_from(endpoints.value(row)).unwrap_or(usize::MAX), kind, timing);
+        }
+    }
+    Ok(())
 }
 
 /// Calls `take` with each sample, in the order of time.

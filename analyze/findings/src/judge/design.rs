@@ -243,7 +243,7 @@ impl Design {
         ratios.collect()
     }
 
-    fn factors(&self, run: RunId) -> &Factors {
+    pub(crate) fn factors(&self, run: RunId) -> &Factors {
         &self.runs[run].factors
     }
 }

@@ -24,8 +24,7 @@ pub struct RunLevels {
 impl RunLevels {
     /// Collects the phases of a run. All of a run without a fault counts as [`Phase::During`].
     pub fn new(manifest: &Manifest, levels: impl Fn(Phase) -> Option<PhaseLevels>, resources: Resources) -> Self {
-        let has_fault = manifest.spec.fault.is_some() || !manifest.knows("spec.fault");
-        let phases = if has_fault { PHASES.map(levels) } else { [None, levels(Phase::All), None] };
+        let phases = if manifest.may_have_fault() { PHASES.map(levels) } else { [None, levels(Phase::All), None] };
         let phases = phases.map(|levels| Some(Observations::from_phase(&levels?, true).without_unmeasured(manifest)));
         Self { phases, resources }
     }

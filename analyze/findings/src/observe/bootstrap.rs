@@ -1,13 +1,11 @@
 //! Computes the 95 % intervals of one run's own numbers by the block bootstrap of [`stats::bootstrap`].
 
-use run_folder::operation::Outcome;
+use run_folder::operation::{Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::Pacing;
 use stats::QUANTILES;
 use stats::bootstrap::Random;
 use stats::bootstrap::phase::{Draws, Interval, Values};
-
-use crate::observe::summary::Timing;
 
 /// Constant, so that the same run always gives the same intervals.
 const SEED: u64 = 1;

@@ -15,7 +15,7 @@ use crate::observe::revisions::RevisionCounter;
 use crate::observe::{Period, Periods, Quantity, Unit};
 
 /// The number of failed requests by their reason.
-pub type Reasons = BTreeMap<String, u64>;
+pub(crate) type Reasons = BTreeMap<String, u64>;
 
 /// The reasons and the times of a run's failures.
 #[derive(Debug, Clone, Default)]

@@ -1,10 +1,8 @@
 //! Counts the requests that became due in each phase and the responses that arrived in it: throughput, and whether the
 //! cluster fell behind.
 
-use run_folder::operation::Outcome;
+use run_folder::operation::{Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
-
-use crate::observe::summary::Timing;
 
 /// Responses fall short if they are less than this share of the rate.
 pub(crate) const KEPT_SHARE_MIN: f64 = 0.9;

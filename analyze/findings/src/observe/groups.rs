@@ -1,6 +1,6 @@
 //! Summarises a run's requests by member and kind, because a total can hide that some of them were hurt.
 
-use run_folder::operation::{Kind, Outcome};
+use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::Attachment;
 use run_folder::{FaultEvent, Manifest};
@@ -8,7 +8,7 @@ use stats::sorted::{Sorted, Values};
 
 use crate::observe::members::{Member, are_endpoints_known};
 use crate::observe::pinned::{PinnedCounter, PinnedThroughput};
-use crate::observe::summary::Timing;
+
 use crate::observe::{Observations, PhaseLevels, Quantity, ResponseTimes};
 
 /// The phases that are kept. All of a run without a fault counts as [`Phase::During`].
@@ -106,7 +106,7 @@ impl Times {
 
 /// Collects the requests of a run in a single pass.
 #[derive(Debug)]
-pub struct GroupCollector {
+pub(crate) struct GroupCollector {
     phases: Phases,
     deadline_ms: f64,
     /// Empty if requests cannot be attributed to members.
@@ -119,7 +119,7 @@ pub struct GroupCollector {
 
 impl GroupCollector {
     /// Starts without requests.
-    pub fn new(manifest: &Manifest, faults: &[FaultEvent], phases: Phases) -> Self {
+    pub(crate) fn new(manifest: &Manifest, faults: &[FaultEvent], phases: Phases) -> Self {
         // A retried request names the member of its last attempt, which may not be the one that it waited for.
         let workload = &manifest.spec.workload;
         let is_attributable = workload.on_timeout.is_none() || workload.attachment == Attachment::Pinned;
@@ -147,7 +147,7 @@ impl GroupCollector {
 
     /// Adds a request that was sent to the member with the index `endpoint`.
     #[inline]
-    pub fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
+    pub(crate) fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
         match (request.outcome, self.phases.response_phase(request.end_ns)) {
             (Outcome::Ok, Some(Phase::Before)) => self.pinned_before.add(endpoint),
             (Outcome::Ok, Some(Phase::During | Phase::All)) => self.pinned_during.add(endpoint),
@@ -164,7 +164,7 @@ impl GroupCollector {
     }
 
     /// Summarises the groups that have requests, if there are several.
-    pub fn finish(self) -> RunGroups {
+    pub(crate) fn finish(self) -> RunGroups {
         self.finish_with_at_least(2)
     }
 

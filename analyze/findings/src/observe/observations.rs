@@ -18,7 +18,18 @@ use crate::observe::{Estimate, Period, Periods, Quantity};
 /// A member is named if its watchers were this many times as late as all others: a large effect on a tail.
 const LATE_RATIO: i64 = 6;
 /// Why an imported run lacks a quantity.
-pub const NOT_IMPORTED: &str = "the imported files do not record it";
+const NOT_IMPORTED: &str = "the imported files do not record it";
+
+/// Returns why a run lacks something that the recorder finds out about the members.
+pub fn why_unmeasured(manifest: &Manifest, reason: &'static str) -> &'static str {
+    if manifest.imported.is_some() { NOT_IMPORTED } else { reason }
+}
+
+/// As [`why_unmeasured`], for what samples would show.
+pub fn why_unsampled(manifest: &Manifest, reason: &'static str) -> &'static str {
+    let is_off = manifest.spec.workload.sample_interval().is_none();
+    why_unmeasured(manifest, if is_off { "sampling was off (see --sample-interval)" } else { reason })
+}
 
 /// The value of a quantity in one run.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -136,7 +147,7 @@ impl Observations {
     }
 
     /// Adds what became of leases, the lock and watches.
-    pub fn set_other_clients(&mut self, others: &OtherClients, members: &[String]) {
+    pub fn set_other_clients(&mut self, others: &OtherClients, manifest: &Manifest) {
         if let Some(leases) = others.leases {
             self.try_set(Quantity::LeasesLost, Observation::share(leases.lost, leases.count), "no lease was granted");
         }
@@ -149,7 +160,7 @@ impl Observations {
             let only = watches.worst_member.filter(|(_, others_ns)| watches.late_ns / LATE_RATIO > *others_ns);
             let late = Observation {
                 is_lower_bound: watches.missed > 0,
-                member: only.and_then(|(member, _)| members.get(usize::from(member)).cloned()),
+                member: only.map(|(member, _)| manifest.member_name(member.into()).to_owned()),
                 ..Observation::new(watches.late_ns as f64 / 1e6)
             };
             self.set(Quantity::WatchDelay, Observation { value: watches.delay_ns as f64 / 1e6, ..late.clone() });
@@ -164,6 +175,11 @@ impl Observations {
                 observation.periods.clone_from(periods);
             }
         }
+    }
+
+    /// Adds the quantities of other observations.
+    pub(crate) fn extend(&mut self, other: &Self) {
+        self.values.extend(other.values.clone());
     }
 
     /// Adds observations of requests as the application's.

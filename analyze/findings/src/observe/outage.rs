@@ -2,12 +2,13 @@
 
 use std::ops::Range;
 
-use run_folder::operation::Outcome;
+use run_folder::Manifest;
+use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::Phases;
-use run_folder::{Manifest, Operation};
+use stats::sorted::bucket_sort;
 
 use crate::observe::period::SAMPLE_LAG_NS;
-use crate::observe::summary::Timing;
+
 use crate::observe::{Observation, Observations, Period, Quantity};
 
 /// A time without a write means something only if this many writes were due in it.
@@ -38,23 +39,20 @@ pub struct OutageContext {
 
 /// The requests of a run that took long enough to keep a client from sending.
 #[derive(Debug, Clone, Default)]
-pub struct Waits {
+struct Waits {
     /// The most requests in flight; `None` if that is unknown, or if clients go on sending while they wait.
     clients: Option<usize>,
     spans_ns: Vec<Range<i64>>,
 }
 
 impl Waits {
-    /// Starts without requests.
-    pub fn new(manifest: &Manifest) -> Self {
+    fn new(manifest: &Manifest) -> Self {
         let workload = &manifest.spec.workload;
         let is_known = manifest.imported.is_none() && workload.on_timeout.is_none();
         Self { clients: is_known.then_some(workload.concurrency as usize), spans_ns: Vec::new() }
     }
 
-    /// Adds a request.
-    #[inline]
-    pub fn add(&mut self, request: Timing) {
+    fn add(&mut self, request: Timing) {
         if request.end_ns.saturating_sub(request.start_ns) >= WAIT_NS_MIN && request.outcome != Outcome::Unsent {
             self.spans_ns.push(request.start_ns..request.end_ns);
         }
@@ -85,51 +83,65 @@ pub(super) fn began_during_fault(phases: &Phases, gap_ns: &Range<i64>) -> bool {
     Period::at(phases, gap_ns.start + (gap_ns.end - gap_ns.start) / 5) <= Period::During
 }
 
-/// The longest times without a write, in nanoseconds after time 0.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Outages {
-    longest_ns: Range<i64>,
-    /// The longest that began during the fault.
-    during_ns: Option<Range<i64>>,
-    last_write_ns: Option<i64>,
+/// Collects the writes of a run.
+#[derive(Debug)]
+pub(crate) struct Writes {
+    due: u64,
+    acknowledged_ns: Vec<i64>,
+    last_end_ns: i64,
+    waits: Waits,
 }
 
-impl Outages {
-    /// Picks them from the result of [`gaps`].
-    pub fn new(phases: &Phases, gaps_ns: &[(i64, i64)], last_write_ns: Option<i64>) -> Option<Self> {
-        let gaps_ns = gaps_ns.iter().map(|&(from_ns, to_ns)| from_ns..to_ns);
-        Some(Self {
-            longest_ns: gaps_ns.clone().max_by_key(|gap| gap.end - gap.start)?,
-            during_ns: gaps_ns.filter(|gap| began_during_fault(phases, gap)).max_by_key(|gap| gap.end - gap.start),
-            last_write_ns,
-        })
+impl Writes {
+    pub(crate) fn new(manifest: &Manifest) -> Self {
+        Self { due: 0, acknowledged_ns: Vec::new(), last_end_ns: 0, waits: Waits::new(manifest) }
     }
 
-    /// Adds them to the observations, unless writes were too rare. `elections_ns` are the times at which elections ended.
-    pub fn observe(
+    /// Adds a request of any kind.
+    pub(crate) fn add(&mut self, kind: Kind, request: Timing) {
+        self.waits.add(request);
+        self.last_end_ns = self.last_end_ns.max(request.end_ns);
+        if kind.is_write() {
+            self.due += u64::from(request.intended_ns >= 0);
+            self.acknowledged_ns.extend(request.is_ok().then_some(request.end_ns));
+        }
+    }
+
+    /// Returns the times without a write from the fault's start on; none without a fault or without writes.
+    pub(crate) fn gaps_ns(&mut self, phases: &Phases) -> Vec<Range<i64>> {
+        let Some(window) = phases.window().filter(|_| self.due > 0) else { return Vec::new() };
+        bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
+        let gaps_ns = gaps(&self.acknowledged_ns, window.from_ns, phases.end_ns(), self.last_end_ns);
+        gaps_ns.into_iter().map(|(from_ns, to_ns)| from_ns..to_ns).collect()
+    }
+
+    /// Adds the longest of these, unless writes were too rare. `elections_ns` are the times at which elections ended.
+    pub(crate) fn observe(
         &self,
+        gaps_ns: &[Range<i64>],
         phases: &Phases,
-        writes_per_s: f64,
-        waits: &Waits,
         elections_ns: &[i64],
         observations: &mut Observations,
     ) {
-        let during = self.during_ns.iter().map(|span_ns| (Quantity::GapDuring, span_ns));
-        for (quantity, span_ns) in during.chain([(Quantity::LongestGap, &self.longest_ns)]) {
-            let outage = self.describe(span_ns.clone(), phases, waits, elections_ns);
+        let writes_per_s = self.due as f64 * 1e9 / phases.end_ns() as f64;
+        for quantity in [Quantity::GapDuring, Quantity::LongestGap] {
+            let spans_ns =
+                gaps_ns.iter().filter(|gap| quantity == Quantity::LongestGap || began_during_fault(phases, gap));
+            let Some(longest_ns) = spans_ns.max_by_key(|gap| gap.end - gap.start) else { continue };
+            let outage = self.describe(longest_ns.clone(), phases, elections_ns);
             if (outage.value / 1e3).max(1.0) * writes_per_s >= WRITES_MIN {
                 observations.set(quantity, outage);
             }
         }
     }
 
-    fn describe(&self, span_ns: Range<i64>, phases: &Phases, waits: &Waits, elections_ns: &[i64]) -> Observation {
-        let is_open = self.last_write_ns.is_none_or(|last_ns| span_ns.end > last_ns);
+    fn describe(&self, span_ns: Range<i64>, phases: &Phases, elections_ns: &[i64]) -> Observation {
+        let is_open = self.acknowledged_ns.last().is_none_or(|&last_ns| span_ns.end > last_ns);
         let length_ms = (span_ns.end - span_ns.start) as f64 / 1e6;
         let sampled_ns = span_ns.start..span_ns.end + SAMPLE_LAG_NS;
         let elected_ns = elections_ns.iter().filter(|time_ns| sampled_ns.contains(time_ns)).max();
         let outage = OutageContext {
-            waiting_ms: waits.all_waiting_ns(&span_ns) as f64 / 1e6,
+            waiting_ms: self.waits.all_waiting_ns(&span_ns) as f64 / 1e6,
             leader_ms: elected_ns.map(|time_ns| ((time_ns - span_ns.start) as f64 / 1e6).min(length_ms)),
         };
         Observation {
@@ -139,35 +151,5 @@ impl Outages {
             outage,
             ..Observation::new(length_ms)
         }
-    }
-}
-
-/// Collects the writes of a run.
-#[derive(Debug, Default)]
-pub(crate) struct Writes {
-    due: u64,
-    acknowledged_ns: Vec<i64>,
-    last_end_ns: i64,
-}
-
-impl Writes {
-    pub(crate) fn add(&mut self, operation: &Operation) {
-        self.last_end_ns = self.last_end_ns.max(operation.end_ns);
-        if operation.kind.is_write() {
-            self.due += u64::from(operation.intended_ns >= 0);
-            self.acknowledged_ns.extend((operation.outcome == Outcome::Ok).then_some(operation.end_ns));
-        }
-    }
-
-    /// Returns how many writes became due per second.
-    pub(crate) fn per_s(&self, phases: &Phases) -> f64 {
-        self.due as f64 * 1e9 / phases.end_ns() as f64
-    }
-
-    /// Returns the longest times without a write from the fault's start on.
-    pub(crate) fn outages(&mut self, phases: &Phases) -> Option<Outages> {
-        self.acknowledged_ns.sort_unstable();
-        let gaps = gaps(&self.acknowledged_ns, phases.window()?.from_ns, phases.end_ns(), self.last_end_ns);
-        Outages::new(phases, &gaps, self.acknowledged_ns.last().copied())
     }
 }

@@ -1,20 +1,80 @@
-//! Finds when response times were back to normal after a fault.
+//! Finds how long clients and members took to return to normal after a fault.
 //!
-//! What is normal comes from the time before the fault without its stalls, so that one of them cannot hide a lasting
-//! slowdown. A recovery that has been held is undone only by a slowdown that lasts, not by later spikes or drift.
+//! Rates are counted in *bins*: half a second, or the time that 20 operations take at the rate before the fault if that
+//! is longer. The normal variation between bins is measured in the run itself, before the fault. A bin is *low* when
+//! its shortfall exceeds each of three allowances: the share that the required level tolerates (5 % at 95 %), three
+//! standard deviations of the bins before the fault, and one operation; at most half of a bin is ever allowed to be
+//! missing. Without these allowances, half of all bins of a healthy Poisson workload of 200 operations per second would
+//! be below 95 %, and a healthy run would never have recovered.
+//!
+//! Throughput has *recovered* at the start of the first bin that is not low, provided that the level is then held:
+//! throughout the hold time, no bin falls short by more than a fifth (a pause of a tenth of a second), and the hold
+//! time as a whole reaches the required share, minus two standard deviations. The first bin must not be low at any
+//! point within it either: operations that had waited and are acknowledged all at once do not make up for the time
+//! before. Times are checked every 10 ms. The hold time is 2 s by default: longer than etcd's election timeout of 1 s,
+//! so that a cluster that is about to elect a leader does not count as healthy, and short compared with the usual
+//! recording after a fault.
+//!
+//! A run that gets worse again has not recovered: when a fifth of the operations, and more than four standard
+//! deviations, are missing in a later period as long as the hold time, the time before it belongs to the disturbance
+//! too. The members have recovered when none of them is behind the leader any more.
 
-use std::ops::Range;
+mod latency;
+mod members;
+mod other_clients;
+pub mod series;
+mod timeline;
 
-use run_folder::phases::Window;
+pub use latency::{LatencyRecovery, NEVER_NS, Responses};
+pub use members::caught_up;
+pub use other_clients::OtherRecoveries;
+pub use timeline::{Recovery, Timeline};
 
-/// The response time of a request that failed: higher than any other.
-pub const NEVER_NS: i64 = i64::MAX;
+use crate::observe::{Observation, Observations, Quantity};
+
+/// A recovery that is censored at this share of the recording after the fault, or later, did not happen. An earlier
+/// one began, but was not recorded for long enough to count.
+const NEVER_SHARE: f64 = 0.9;
+
 /// Default time for which a level must be held, in seconds.
 pub const HOLD_S: f64 = 2.0;
-const MS: i64 = 1_000_000;
-/// Healthy machines sometimes pause for this long.
-const PAUSE_NS: i64 = 100 * MS;
-const STEPS_PER_BIN: i64 = 5;
+/// Default share of the previous level at which throughput counts as recovered, in percent.
+pub const SHARE_PERCENT: f64 = 95.0;
+
+/// The definition of recovery.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Rule {
+    /// How long a level must be held, in seconds.
+    pub hold_s: f64,
+    /// The required share of the throughput before the fault, in percent.
+    pub share_percent: f64,
+}
+
+impl Rule {
+    /// Validates the time for which a level must be held, in seconds.
+    ///
+    /// # Errors
+    /// The reason why it is invalid.
+    pub fn hold_s(hold_s: f64) -> std::result::Result<f64, &'static str> {
+        let is_one = hold_s > 0.0 && hold_s <= 86_400.0;
+        if is_one { Ok(hold_s) } else { Err("expected a duration above 0 and at most 86400 seconds, such as 2 or 0.5") }
+    }
+
+    /// Validates the share of the earlier throughput that counts as recovered, in percent.
+    ///
+    /// # Errors
+    /// The reason why it is invalid.
+    pub fn share_percent(percent: f64) -> std::result::Result<f64, &'static str> {
+        let is_one = (50.0..=100.0).contains(&percent);
+        if is_one { Ok(percent) } else { Err("expected a percentage from 50 to 100, such as 95") }
+    }
+}
+
+impl Default for Rule {
+    fn default() -> Self {
+        Self { hold_s: HOLD_S, share_percent: SHARE_PERCENT }
+    }
+}
 
 /// A time measured from the fault's end, or a lower bound for it.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -49,147 +109,85 @@ impl RecoveryTime {
     }
 }
 
-/// The intended start and the response time of requests, ordered by the start.
-#[derive(Debug, Clone, Copy)]
-pub struct Responses<'a>(pub &'a [(i64, i64)]);
-
-impl Responses<'_> {
-    /// Returns the requests that were due in a time.
-    pub fn within(self, span_ns: Range<i64>) -> Self {
-        let earlier = &self.0[..self.0.partition_point(|&(due_ns, _)| due_ns < span_ns.end)];
-        Self(&earlier[earlier.partition_point(|&(due_ns, _)| due_ns < span_ns.start)..])
-    }
-
-    /// Returns a quantile of the response times.
-    pub fn quantile_ns(self, quantile: f64) -> Option<i64> {
-        select(self.0.iter().map(|&(_, took_ns)| took_ns).collect(), quantile)
-    }
-
-    /// Returns by how many the requests above a limit outnumber the requests above a quantile; `None` without any.
-    fn excess(self, limit_ns: i64, quantile: f64) -> Option<usize> {
-        let above = self.0.len().checked_sub(1)? - stats::nearest_rank(self.0.len(), quantile)?;
-        Some(self.0.iter().filter(|&&(_, took_ns)| took_ns > limit_ns).count().saturating_sub(above))
-    }
+/// Adds the longest of several recovery times as `duration`, and as `never` whether one of them failed to happen.
+/// `recorded_s` is the time after the fault.
+pub(crate) fn observe_longest(
+    observations: &mut Observations,
+    [duration, never]: [Quantity; 2],
+    times: &[NamedRecovery],
+    recorded_s: f64,
+    why_not: &'static str,
+) {
+    let Some(slowest) = NamedRecovery::slowest(times) else { return observations.try_set(duration, None, why_not) };
+    let is_never = times.iter().filter_map(|named| named.time.bound_s()).any(|s| s >= NEVER_SHARE * recorded_s);
+    let is_lower_bound = slowest.time.s().is_none();
+    let evidence = Observation { member: slowest.name, recorded_ms: Some(recorded_s * 1e3), ..Observation::default() };
+    let has_failed =
+        (is_never || !is_lower_bound).then(|| Observation { value: f64::from(is_never), ..evidence.clone() });
+    observations.try_set(never, has_failed, "the run ended too soon after the fault");
+    observations.set(duration, Observation { value: slowest.time.at_least_s() * 1e3, is_lower_bound, ..evidence });
 }
 
-fn select(mut times_ns: Vec<i64>, quantile: f64) -> Option<i64> {
-    let rank = stats::nearest_rank(times_ns.len(), quantile)?;
-    Some(*times_ns.select_nth_unstable(rank).1)
+/// The recovery of a member or of some clients.
+#[derive(Debug, Clone, PartialEq)]
+pub struct NamedRecovery {
+    /// Who recovered; `None` for all clients, and for members that were never behind.
+    pub name: Option<String>,
+    /// How long that took.
+    pub time: RecoveryTime,
 }
 
-/// Returns the bins of a length that fit into a time, each a step after the one before.
-fn bins(span_ns: Range<i64>, length_ns: i64, step_ns: i64) -> impl Iterator<Item = Range<i64>> {
-    (span_ns.start..=span_ns.end - length_ns)
-        .step_by(step_ns.max(1) as usize)
-        .map(move |start_ns| start_ns..start_ns + length_ns)
-}
-
-/// The requests of a run whose fault has ended.
-#[derive(Debug, Clone, Copy)]
-pub struct LatencyRecovery<'a> {
-    /// All requests.
-    pub responses: Responses<'a>,
-    /// The fault.
-    pub window: Window,
-    /// The end of the workload.
-    pub end_ns: i64,
-    /// A time with enough requests for a median.
-    pub bin_ns: i64,
-    /// How long normal response times must last; at least a bin.
-    pub hold_ns: i64,
-}
-
-impl LatencyRecovery<'_> {
-    /// Returns when the median was back. `None` without a reference, or with less than the hold time after the fault.
-    pub fn median(&self) -> Option<RecoveryTime> {
-        let usual_ns = self.typical_ns(0.5).filter(|&ns| ns != NEVER_NS)?;
-        // Medians of a few milliseconds drift by up to a factor of two. With two kinds of request, they jump between both.
-        let upper_ns = self.typical_ns(0.8).filter(|&ns| ns != NEVER_NS).unwrap_or(0);
-        let limit_ns = (usual_ns + (usual_ns / 2).max(usual_ns.min(3 * MS))).max(upper_ns + upper_ns / 10);
-        let later = bins(self.window.to_ns..self.end_ns, self.hold_ns, self.bin_ns);
-        let relapse =
-            later.filter(|span_ns| self.responses.within(span_ns.clone()).excess(2 * limit_ns, 0.1) != Some(0)).last();
-        self.find(
-            relapse.map_or(self.window.to_ns, |span_ns| span_ns.start),
-            self.bin_ns,
-            Limit { ns: limit_ns, quantile: 0.5, spare: 0 },
-        )
-    }
-
-    /// Returns when the 99th percentile was back, likewise.
-    pub fn tail(&self) -> Option<RecoveryTime> {
-        let before = self.responses.within(0..self.window.from_ns);
-        let stall_ns = self.typical_ns(1.0)?.saturating_mul(4).max(2 * PAUSE_NS);
-        let earlier = bins(0..self.window.from_ns, self.bin_ns, self.bin_ns).map(|span_ns| before.within(span_ns));
-        let mut times_ns = Vec::new();
-        let mut follows_stall = false;
-        for bin in earlier {
-            let has_stall = bin.excess(stall_ns, 1.0) > Some(0);
-            if !has_stall && !follows_stall {
-                times_ns.extend(bin.0.iter().map(|&(_, took_ns)| took_ns));
-            }
-            follows_stall = has_stall;
+impl NamedRecovery {
+    /// Returns the longest time, and of equal ones the last. It is a lower bound if any of them is.
+    pub fn slowest(all: &[Self]) -> Option<Self> {
+        let mut slowest = all.iter().max_by(|a, b| a.time.at_least_s().total_cmp(&b.time.at_least_s()))?.clone();
+        if all.iter().any(|named| named.time.s().is_none()) {
+            slowest.time = RecoveryTime::Longer(slowest.time.at_least_s());
         }
-        let usual_ns = select(times_ns, 0.99).filter(|&ns| ns != NEVER_NS)?;
-        let spare = (before.0.len() as i64 * PAUSE_NS / self.window.from_ns) as usize;
-        self.find(
-            self.window.to_ns,
-            self.hold_ns,
-            Limit { ns: usual_ns + (usual_ns / 2).max(20 * MS), quantile: 0.99, spare },
-        )
-    }
-
-    /// Returns a quantile of the median bin before the fault.
-    fn typical_ns(&self, quantile: f64) -> Option<i64> {
-        let before = bins(0..self.window.from_ns, self.bin_ns, self.bin_ns);
-        select(before.filter_map(|span_ns| self.responses.within(span_ns).quantile_ns(quantile)).collect(), 0.5)
-    }
-
-    /// Returns the first time from `start_ns` on after which no bin exceeds the limit for the hold time.
-    fn find(&self, start_ns: i64, bin_ns: i64, limit: Limit) -> Option<RecoveryTime> {
-        if self.end_ns - self.window.to_ns < self.hold_ns {
-            return None;
-        }
-        let mut normal_since_ns = None;
-        for first in bins(start_ns..self.end_ns, self.bin_ns, self.bin_ns / STEPS_PER_BIN) {
-            let bin = first.start..self.end_ns.min(first.start + bin_ns);
-            let excess = self.responses.within(bin.clone()).excess(limit.ns, limit.quantile);
-            // A closed loop that waits has no requests, which is no sign of recovery.
-            if excess > Some(limit.spare) || self.responses.within(first).0.is_empty() {
-                normal_since_ns = None;
-                continue;
-            }
-            let since_ns = *normal_since_ns.get_or_insert(bin.start);
-            if bin.end - since_ns >= self.hold_ns {
-                return Some(if self.stays_slow(since_ns, limit) {
-                    RecoveryTime::Longer(self.since_fault_s(self.end_ns))
-                } else {
-                    RecoveryTime::Exactly(self.since_fault_s(since_ns))
-                });
-            }
-        }
-        Some(RecoveryTime::Longer(self.since_fault_s(normal_since_ns.unwrap_or(self.end_ns))))
-    }
-
-    /// Whether three quarters of the remaining recording exceed the limit, so that the normal time was chance.
-    fn stays_slow(&self, since_ns: i64, limit: Limit) -> bool {
-        let parts = bins(since_ns..self.end_ns, self.hold_ns, self.hold_ns);
-        let excesses =
-            Vec::from_iter(parts.filter_map(|span_ns| self.responses.within(span_ns).excess(limit.ns, limit.quantile)));
-        let slow = excesses.iter().filter(|&&excess| excess > 0).count();
-        slow >= 3 && 4 * slow >= 3 * excesses.len()
-    }
-
-    fn since_fault_s(&self, time_ns: i64) -> f64 {
-        (time_ns - self.window.to_ns) as f64 / 1e9
+        Some(slowest)
     }
 }
 
-/// The highest normal value of a quantile.
-#[derive(Debug, Clone, Copy)]
-struct Limit {
-    ns: i64,
-    quantile: f64,
-    /// How many more requests of a bin may exceed it, because of a short pause.
-    spare: usize,
+#[cfg(test)]
+mod tests {
+    use super::RecoveryTime::{Exactly, Longer};
+    use super::*;
+    use crate::text::variants_headline;
+    use crate::variants::Variants;
+
+    fn observe(times: &[RecoveryTime]) -> Observations {
+        let named: Vec<_> = times.iter().map(|&time| NamedRecovery { name: Some("etcd1".to_owned()), time }).collect();
+        let mut observations = Observations::default();
+        observe_longest(&mut observations, [Quantity::CatchUp, Quantity::MemberNotRecovered], &named, 30.0, "");
+        observations
+    }
+
+    fn headline(caught_up: [RecoveryTime; 3]) -> String {
+        let healthy = [6.0, 6.1, 5.2].map(|s| observe(&[Exactly(s)]));
+        let findings = crate::compare(&caught_up.map(|time| observe(&[time])), &healthy, 1, crate::MARGIN);
+        variants_headline(&[Variants { name: "3.7.2".to_owned(), other: "3.7.4".to_owned(), findings }])
+    }
+
+    #[test]
+    fn a_version_whose_member_never_catches_up_is_worse() {
+        let never = headline([Longer(28.5), Longer(29.0), Longer(30.0)]);
+        assert!(
+            never
+                .starts_with("3.7.2 is worse than 3.7.4 in runs where a member did not recover: 3 of 3 runs against 0"),
+            "{never}"
+        );
+        let once = headline([Exactly(6.0), Exactly(5.9), Longer(29.0)]);
+        assert!(
+            once.contains("3.7.2 may be worse than 3.7.4 in runs where a member did not recover: 1 of 3 runs"),
+            "{once}"
+        );
+    }
+
+    #[test]
+    fn a_recovery_that_was_not_recorded_for_long_enough_is_unknown() {
+        let observations = observe(&[Exactly(0.0), Longer(3.0)]);
+        assert_eq!(observations.get(Quantity::MemberNotRecovered), None);
+        let duration = observations.get(Quantity::CatchUp).unwrap();
+        assert!(duration.is_lower_bound && duration.value == 3000.0);
+    }
 }

@@ -2,6 +2,7 @@
 
 use run_folder::sample::etcd::{CPU, MEMORY};
 
+use crate::observe::cluster::Sampled;
 use crate::observe::{Observation, Observations, Quantity};
 
 /// The kernel counts CPU time in steps of 10 ms, so a smaller sum cannot be compared.
@@ -39,39 +40,24 @@ impl Resources {
             }
         }
     }
-}
 
-/// Collects the samples that [`Resources`] are computed from.
-#[derive(Debug)]
-pub struct ResourceCollector {
-    end_ns: i64,
-    cpu_s: Vec<Vec<(i64, f64)>>,
-    peak_bytes: Vec<Option<f64>>,
-}
-
-impl ResourceCollector {
-    /// Starts without samples, for a workload that ends at `end_ns`.
-    pub fn new(members: usize, end_ns: i64) -> Self {
-        Self { end_ns, cpu_s: vec![Vec::new(); members], peak_bytes: vec![None; members] }
-    }
-
-    /// Adds a sample of any metric.
-    pub fn add(&mut self, time_ns: i64, member: Option<i8>, metric: &str, value: f64) {
-        let member = member.and_then(|member| usize::try_from(member).ok()).filter(|member| *member < self.cpu_s.len());
-        let Some(member) = member.filter(|_| (0..=self.end_ns).contains(&time_ns) && value.is_finite()) else { return };
-        match metric {
-            CPU => self.cpu_s[member].push((time_ns, value)),
-            MEMORY => self.peak_bytes[member] = Some(self.peak_bytes[member].map_or(value, |peak| peak.max(value))),
-            _ => {}
+    /// Sums up the samples of a workload that ends at `end_ns`.
+    pub(super) fn new(samples: &[Sampled<'_>], members: usize, end_ns: i64) -> Self {
+        let mut cpu_s = vec![Vec::new(); members];
+        let mut peak_bytes: Vec<Option<f64>> = vec![None; members];
+        for sample in samples.iter().filter(|sample| (0..=end_ns).contains(&sample.time_ns)) {
+            match (sample.metric, sample.member_of(members)) {
+                (CPU, Some(member)) => cpu_s[member].push((sample.time_ns, sample.value)),
+                (MEMORY, Some(member)) => {
+                    peak_bytes[member] = Some(peak_bytes[member].unwrap_or(0.0).max(sample.value))
+                }
+                _ => {}
+            }
         }
-    }
-
-    /// Sums up the samples.
-    pub fn finish(self) -> Resources {
-        let uses: Option<Vec<(f64, f64)>> = self.cpu_s.into_iter().map(cpu_use).collect();
+        let uses: Option<Vec<(f64, f64)>> = cpu_s.into_iter().map(cpu_use).collect();
         let uses = uses.filter(|uses| !uses.is_empty());
-        let peaks: Option<Vec<f64>> = self.peak_bytes.into_iter().collect();
-        Resources {
+        let peaks: Option<Vec<f64>> = peak_bytes.into_iter().collect();
+        Self {
             cpu_cores: uses.as_ref().map(|uses| uses.iter().map(|(used_s, length_s)| used_s / length_s).sum()),
             memory_peak_mib: peaks.and_then(|peaks| peaks.into_iter().reduce(f64::max)).map(|bytes| bytes / MIB),
             is_cpu_comparable: uses.iter().flatten().map(|(used_s, _)| used_s).sum::<f64>() >= COMPARABLE_CPU_S_MIN,
@@ -95,12 +81,13 @@ mod tests {
     #[test]
     fn sums_cpu_time_across_a_restart_and_needs_every_member() {
         for (members, expected) in [(1, (Some(0.5), Some(3.0))), (2, (None, None))] {
-            let mut collector = ResourceCollector::new(members, 4_000_000_000);
+            let mut samples = Vec::new();
             for (second, cpu_s, mib) in [(-1, 0.0, 9.0), (0, 5.0, 1.0), (2, 6.5, 3.0), (4, 0.5, 2.0)] {
-                collector.add(second * 1_000_000_000, Some(0), CPU, cpu_s);
-                collector.add(second * 1_000_000_000, Some(0), MEMORY, mib * MIB);
+                let cpu =
+                    Sampled { time_ns: second * 1_000_000_000, member: Some(0), metric: CPU, label: "", value: cpu_s };
+                samples.extend([cpu, Sampled { metric: MEMORY, value: mib * MIB, ..cpu }]);
             }
-            let resources = collector.finish();
+            let resources = Resources::new(&samples, members, 4_000_000_000);
             assert_eq!((resources.cpu_cores, resources.memory_peak_mib), expected);
         }
     }

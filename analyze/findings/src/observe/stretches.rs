@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use run_folder::operation::{Kind, Outcome};
+use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::{Phase, Phases, Window, own_windows};
 use run_folder::spec::{Effect, Pacing, Shape};
 use run_folder::{FaultEvent, Manifest};
@@ -11,7 +11,7 @@ use crate::observe::failures::Failures;
 use crate::observe::groups::Times;
 use crate::observe::members::Member;
 use crate::observe::pinned::PinnedCounter;
-use crate::observe::summary::Timing;
+
 use crate::observe::{Observations, PhaseLevels, Quantity};
 
 /// Faults that start or end within this time count as simultaneous, and shorter pulses as continuous.
@@ -61,7 +61,7 @@ pub(crate) struct Stretch {
 
 /// The requests of each stretch of a run; none if the same faults were in force throughout.
 #[derive(Debug, Clone, Default)]
-pub struct RunStretches {
+pub(crate) struct RunStretches {
     /// Each with the number of its writes whose outcome is unknown.
     stretches: Vec<(StretchTime, PhaseLevels, u64)>,
     is_closed_loop: bool,
@@ -69,7 +69,7 @@ pub struct RunStretches {
 
 impl RunStretches {
     /// Adds the stretches to the observations of the run.
-    pub fn observe(&self, failures: &Failures, observations: &mut Observations) {
+    pub(crate) fn observe(&self, failures: &Failures, observations: &mut Observations) {
         // Reasons are counted by phase, so only a single one is known to hold in each stretch.
         let mut reasons = failures.reasons(Phase::During);
         if reasons.len() > 1 {
@@ -105,7 +105,7 @@ struct Requests {
 
 /// Collects the requests of a run in a single pass.
 #[derive(Debug)]
-pub struct StretchCollector {
+pub(crate) struct StretchCollector {
     phases: Phases,
     deadline_ms: f64,
     is_closed_loop: bool,
@@ -117,7 +117,7 @@ pub struct StretchCollector {
 
 impl StretchCollector {
     /// Starts without requests.
-    pub fn new(manifest: &Manifest, events: &[FaultEvent], phases: Phases) -> Self {
+    pub(crate) fn new(manifest: &Manifest, events: &[FaultEvent], phases: Phases) -> Self {
         let workload = &manifest.spec.workload;
         let mut collector = Self {
             phases,
@@ -161,7 +161,7 @@ impl StretchCollector {
 
     /// Adds a request that was sent to the member with the index `endpoint`.
     #[inline]
-    pub fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
+    pub(crate) fn add(&mut self, endpoint: usize, kind: Kind, request: Timing) {
         if self.segments.is_empty() {
             return;
         }
@@ -197,7 +197,7 @@ impl StretchCollector {
     }
 
     /// Summarises each stretch.
-    pub fn finish(self) -> RunStretches {
+    pub(crate) fn finish(self) -> RunStretches {
         let stretches = self.stretches.into_iter().map(|Requests { time, times, arrived, pinned, unknown_writes }| {
             let ops_per_s = Some(arrived as f64 * 1e9 / time.length_ns as f64);
             let length_s = time.length_ns as f64 / 1e9;

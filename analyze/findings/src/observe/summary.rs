@@ -1,6 +1,6 @@
 //! Assigns operations to the phases of their run, and summarises each phase.
 
-use run_folder::operation::Outcome;
+use run_folder::operation::{Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
 use stats::sorted::{Sorted, Values};
 
@@ -9,19 +9,6 @@ use crate::observe::{Estimate, ResponseTimes};
 
 /// Number of values whose sorting takes some tens of milliseconds.
 const WORTH_A_THREAD: usize = 1_000_000;
-
-/// The times and the outcome of an operation.
-#[derive(Debug, Clone, Copy)]
-pub struct Timing {
-    /// When it was due, in nanoseconds after time 0.
-    pub intended_ns: i64,
-    /// When it was sent; only read if it was acknowledged.
-    pub start_ns: i64,
-    /// When it was answered or timed out.
-    pub end_ns: i64,
-    /// Its outcome.
-    pub outcome: Outcome,
-}
 
 /// Operations by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

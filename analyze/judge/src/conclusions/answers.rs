@@ -1,10 +1,10 @@
 //! Finds the verdict's answers for the rows of `delta`, so that both say the same about what is real.
 
-use analyze_measure::model::{Analysis, Need, Pooling};
+use analyze_measure::model::{Analysis, Need, Pooling, ids};
 use findings::design::ExperimentName;
-use findings::{Finding, Quantity, mark_incomplete};
+use findings::{Finding, Quantity};
 
-use super::verdict::{Verdict, assess_requests};
+use super::verdict::Verdict;
 use crate::effects::delta::DeltaRow;
 
 /// The findings of one run, or of repeats.
@@ -22,19 +22,17 @@ pub struct Answers(Vec<Judged>);
 
 impl Answers {
     /// What [`Self::new`] reads besides [`Need::EFFECTS`].
-    pub const NEEDS: &[Need] =
-        &[Need::App, Need::RequestDetails, Need::OtherClients, Need::Failures, Need::MissingRuns];
+    pub const NEEDS: &[Need] = &[Need::Recording, Need::MissingRuns];
 
     /// Judges only the requests, which takes less time than a whole verdict.
     pub fn new(analysis: &Analysis, pooling: Pooling) -> Self {
         let groups = analysis.repeats(pooling).into_iter().map(|runs| {
-            let findings = assess_requests(analysis, &runs).findings;
             let is_incomplete = analysis.describe_gaps(&runs, pooling).is_some();
             Judged {
                 experiment: runs[0].experiment.clone(),
                 run: (pooling == Pooling::Run).then(|| runs[0].name().to_owned()),
                 has_leader_change: runs[0].has_leader_change(),
-                findings: if is_incomplete { mark_incomplete(findings) } else { findings },
+                findings: analysis.study().assess(&ids(&runs), pooling, is_incomplete).findings,
             }
         });
         Self(groups.collect())

@@ -1,7 +1,7 @@
 //! Compares etcd's versions and flags under the same fault, and says which is worse.
 
 use analyze_measure::model::{Analysis, RunAnalysis};
-use analyze_measure::per_run::recovery::{Pooled, RecoveryRow, median, pooled};
+use analyze_measure::per_run::recovery::{Pooled, RecoveryRow, pooled};
 use analyze_measure::table_row::table_row;
 use analyze_read::load::Factors;
 use findings::design::{Condition, group};
@@ -11,6 +11,7 @@ use findings::{MARGIN, Quantity};
 use run_folder::known_faults;
 use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
+use stats::median;
 
 use super::variants::observe_variant;
 
@@ -155,7 +156,7 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
     let recoveries: Vec<&RecoveryRow> = with_fault.filter_map(|run| run.results.recovery.last()).collect();
     let faults = runs[0].listed.manifest.spec.faults().map(|fault| format!("{} on {}", fault.in_words(), fault.target));
     let pooled = if recoveries.is_empty() { Default::default() } else { pooled(&recoveries) };
-    let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + *run.results.other_clients);
+    let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + run.results.recording.other_clients);
     let factors = &runs[0].factors;
     EtcdRow {
         label: factors.label.clone(),
@@ -177,8 +178,10 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
         watch_late_s: others.watches.map(|watches| watches.late_ns as f64 / 1e9),
         watch_missed: others.watches.map(|watches| watches.missed),
         headline: headline.to_owned(),
-        cpu_cores: median(runs.iter().filter_map(|run| run.results.resources.cpu_cores).collect()),
-        memory_peak_mib: median(runs.iter().filter_map(|run| run.results.resources.memory_peak_mib).collect()),
+        cpu_cores: median(runs.iter().filter_map(|run| run.results.recording.resources.cpu_cores).collect()),
+        memory_peak_mib: median(
+            runs.iter().filter_map(|run| run.results.recording.resources.memory_peak_mib).collect(),
+        ),
         ops_per_s: median_of(variant, Quantity::Throughput),
         response_p50_is_at_least: is_lower_bound(variant, Quantity::Median),
         response_p99_is_at_least: is_lower_bound(variant, Quantity::P99),

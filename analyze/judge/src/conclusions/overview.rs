@@ -1,16 +1,15 @@
 //! Collects the experiments for [`findings::overview`], and returns its numbers as rows.
 
-use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
+use analyze_measure::model::{Analysis, Pooling, RunAnalysis, ids};
 use analyze_measure::per_run::runs::{target_asked, window};
 use analyze_measure::table_row::table_row;
-use findings::design::{ExperimentName, RatioTo};
-use findings::overview::{Experiment, PHASES, RunLevels};
+use findings::design::ExperimentName;
+use findings::overview::{Experiment, PHASES};
 use findings::text::load;
 use findings::{Harm, Level, Quantity};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 
-use super::observed::levels;
 use super::verdict::Verdict;
 use crate::effects::curves::describe_target;
 
@@ -19,32 +18,15 @@ pub const PHASE_NAMES: [&str; PHASES.len()] = ["before", "during", "after"];
 
 /// Returns the repeats of each label, with the first of their runs.
 pub fn experiments(analysis: &Analysis) -> Vec<(Experiment, &RunAnalysis)> {
-    let experiments = analysis.repeats(Pooling::Repeats).into_iter().map(|runs| {
-        let first = runs[0];
-        let baselines = if first.ratio_to() == RatioTo::Baselines { analysis.all_baselines(&runs) } else { Vec::new() };
-        let experiment = Experiment {
-            label: first.experiment.to_string(),
-            factors: first.factors.clone(),
-            manifest: first.listed.manifest.clone(),
-            has_leader_change: first.has_leader_change(),
-            runs: runs.into_iter().map(run_levels).collect(),
-            baselines: baselines.into_iter().map(run_levels).collect(),
-        };
-        (experiment, first)
-    });
-    experiments.collect()
+    let study = analysis.study();
+    let repeats = analysis.repeats(Pooling::Repeats).into_iter();
+    repeats.map(|runs| (study.experiment(&ids(&runs), runs[0].experiment.to_string()), runs[0])).collect()
 }
 
 /// Returns the experiments with their place in the order of harm. `verdicts` are those of [`Pooling::Repeats`].
 pub fn ranked(analysis: &Analysis, verdicts: &[Verdict]) -> Vec<(Experiment, Harm)> {
     let experiments = experiments(analysis).into_iter().zip(verdicts);
     experiments.map(|((experiment, _), verdict)| (experiment, verdict.rank)).collect()
-}
-
-pub(super) fn run_levels(run: &RunAnalysis) -> RunLevels {
-    // Runs that are loaded only as references have no resources.
-    let resources = run.results.resources.if_requested().copied().unwrap_or_default();
-    RunLevels::new(&run.listed.manifest, |phase| levels(run, phase), resources)
 }
 
 table_row! {

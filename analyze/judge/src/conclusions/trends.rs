@@ -12,7 +12,6 @@ use findings::overview::Experiment;
 use findings::{Level, Quantity};
 use run_folder::phases::Phase;
 
-use super::overview::run_levels;
 use crate::effects::curves::{find_strengths, strength_label};
 
 /// What can be drawn against the strength of a fault.
@@ -262,7 +261,7 @@ impl StrengthRunRow {
         let mut rows = Vec::new();
         for run in analysis.selected() {
             let Some(strength) = strengths.get(run.name()) else { continue };
-            let levels = run_levels(run);
+            let levels = run.results.recording.run_levels();
             for &(metric, quantity) in metrics {
                 let observation = levels.observe(Phase::During, quantity);
                 rows.push(Self {

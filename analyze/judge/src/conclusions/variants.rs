@@ -1,29 +1,12 @@
 //! Observes variants of one experiment, such as versions of etcd, in everything that was recorded.
 
-use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
+use analyze_measure::model::{Analysis, Pooling, RunAnalysis, ids};
+use findings::text;
 use findings::variants::{Variant, Variants};
-use findings::{Observations, Quantity, text};
-use run_folder::phases::Phase;
 
-use super::observed::observe;
-
-/// Observes a run under its fault, or as a whole if it has none.
-pub(super) fn observe_run(run: &RunAnalysis) -> Observations {
-    let mut observations = observe(run, if run.factors.fault.is_some() { Phase::During } else { Phase::All });
-    let whole = run.results.summary.total(Phase::All).filter(|_| observations.get(Quantity::Throughput).is_some());
-    run.results.resources.observe(&mut observations, whole.and_then(|whole| whole.ops_per_s));
-    observations
-}
-
-/// As [`observe_run`], for repeats.
+/// Observes repeats under their fault, or as a whole if they have none.
 pub(crate) fn observe_variant(name: String, runs: &[&RunAnalysis], analysis: &Analysis) -> Variant {
-    Variant {
-        name,
-        runs: runs.iter().copied().map(observe_run).collect(),
-        faults: runs[0].factors.condition.faults.clone(),
-        is_incomplete: analysis.describe_gaps(runs, Pooling::AcrossSweeps).is_some(),
-        is_saturated: runs.iter().any(|run| run.listed.manifest.is_client_saturated()),
-    }
+    analysis.study().variant(&ids(runs), name, analysis.describe_gaps(runs, Pooling::AcrossSweeps).is_some())
 }
 
 /// Returns the selected experiments of a sweep that have no fault, in reading order.

@@ -2,10 +2,10 @@
 
 use analyze_read::Result;
 use analyze_read::load::Run;
-use findings::failures::Failures;
+use findings::cluster::ClusterHistory;
 use polars::prelude::*;
 use run_folder::manifest::Role;
-use run_folder::operation::Kind;
+
 use run_folder::sample::etcd::{BACKEND_COMMIT, WAL_FSYNC};
 
 use super::{MemberSeries, Requested, RunAnalysis};
@@ -14,13 +14,13 @@ use crate::grouped::{self, Grouping, PooledRun};
 use crate::per_run::closed_loop::ClosedLoop;
 use crate::per_run::disk_latency::DiskHistogram;
 use crate::per_run::interrupted::{self, InterruptedRequests};
-use crate::per_run::leader_periods::Leadership;
-use crate::per_run::leadership::{find_leadership, leader_changes};
-use crate::per_run::member_events::MemberEvents;
-use crate::per_run::recovery::{self, Rule, curve, other_clients};
+
+use crate::per_run::recovery::{self, Rule, curve};
 use crate::per_run::summary::{self, Summary};
 use crate::per_run::time_bins::{Bins, TimeRange};
-use crate::per_run::{KindDetail, NS_PER_S, causes, cdf, collected, detection, latency, samples, throughput};
+use crate::per_run::{
+    ALL_KINDS, KindDetail, NS_PER_S, causes, cdf, closed_loop, detection, latency, samples, throughput,
+};
 use crate::sql::factors::settings;
 
 /// A part of the model that is computed only on request. Most fill the field of [`super::Results`] with their name.
@@ -46,20 +46,20 @@ pub enum Need {
     Detection,
     /// The histograms of fsyncs and commits.
     Disks,
-    /// The reasons and times of failures. It must follow the summary and the other clients.
-    Failures,
+
     Latency,
     /// Latency in bins that are cut at the faults.
     LatencyLine,
-    MemberEvents,
     Members,
     NoOps,
     OtherClients,
     Rates,
+    /// What findings are computed from.
+    Recording,
+    /// Its outages and recovery.
+    RecordedRecovery,
     Recovery,
     RecoveryCurve,
-    RequestDetails,
-    Resources,
     Settings,
     SetupLimit,
     Throughput,
@@ -71,12 +71,16 @@ impl Need {
     /// What ratios, their noise floors and their notes are computed from.
     pub const EFFECTS: &[Self] = &[Self::References, Self::Summary, Self::Intervals, Self::SetupLimit];
 
+    /// The same, with the findings about requests.
+    pub const ANSWERS: &[Self] =
+        &[Self::References, Self::Summary, Self::Intervals, Self::SetupLimit, Self::Recording, Self::MissingRuns];
+
     /// Returns the columns of `operations` that it reads.
     fn columns(self) -> &'static [&'static str] {
         match self {
             Self::Summary | Self::Intervals | Self::Cdf => &summary::COLUMNS_NEEDED,
             Self::Recovery | Self::RecoveryCurve => &recovery::COLUMNS_NEEDED,
-            Self::RequestDetails | Self::ClosedLoop => &collected::COLUMNS_NEEDED,
+            Self::ClosedLoop => &closed_loop::COLUMNS_NEEDED,
             Self::Detection => &detection::COLUMNS_NEEDED,
             Self::Latency | Self::LatencyLine | Self::Members => &latency::COLUMNS_NEEDED,
             Self::Rates | Self::Throughput | Self::ThroughputLine => &throughput::COLUMNS_NEEDED,
@@ -121,8 +125,7 @@ impl Needs {
     /// Requests everything that findings are computed from.
     pub fn for_findings(recovery: Rule) -> Self {
         use Need::*;
-        let clients = [App, RequestDetails, ResponseChecks, NoOps, OtherClients, Failures, Recovery];
-        let parts = [Need::EFFECTS, &clients, &[MissingRuns, Causes, MemberEvents, Resources]].concat();
+        let parts = [Need::ANSWERS, &[RecordedRecovery, ResponseChecks, NoOps, Causes]].concat();
         Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
     }
 
@@ -145,7 +148,7 @@ pub(super) fn read_reference(run: &Run, selected: &[Run], needs: &Needs) -> Resu
     use Need::*;
     let mut needs = needs.clone();
     needs.parts.retain(|need| match need {
-        Summary | Intervals | App | Causes | Cdf | ClosedLoop | RequestDetails | Disks => true,
+        Summary | Intervals | App | Causes | Cdf | ClosedLoop | Recording | Disks => true,
         // Plots draw baselines behind a whole-run fault.
         Latency | LatencyLine | Rates | ThroughputLine => run.factors.role == Role::Baseline,
         _ => false,
@@ -163,11 +166,13 @@ fn examples(runs: &[Run]) -> impl Iterator<Item = &Run> {
 
 fn read(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
     let mut analysis = RunAnalysis::new(run.listed.clone(), run.factors.clone(), run.facts_beforehand()?);
-    let samples = run.samples(&samples::COLUMNS_NEEDED)?;
-    let leadership = find_leadership(run, &samples, &analysis.info)?;
-    analysis.leader_changes = leader_changes(run, &leadership);
-    analysis.leader_losses.clone_from(&leadership.changes);
-    analysis.gaps.unsampled = leadership.unsampled.clone();
+    let cluster = run.cluster(&analysis.info.phases)?;
+    analysis.leader_changes.clone_from(&cluster.leader_changes);
+    analysis.leader_losses.clone_from(&cluster.leadership.changes);
+    analysis.gaps.unsampled = cluster.leadership.unsampled.clone();
+    let has_samples =
+        [Need::Checks, Need::Causes, Need::Detection, Need::Disks, Need::Members].iter().any(|&need| needs.has(need));
+    let samples = if has_samples { run.samples(&samples::COLUMNS_NEEDED)? } else { DataFrame::empty() };
     if run.factors.is_failed {
         analysis.gaps.interrupted = InterruptedRequests::find(run.operations(&interrupted::COLUMNS_NEEDED)?)?;
     }
@@ -178,6 +183,11 @@ fn read(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
     } else if needs.has(Need::ResponseChecks) {
         analysis.results.checks = check_responses(run)?.into();
     }
+    if needs.has(Need::Recording) {
+        let rule = needs.has(Need::RecordedRecovery).then_some(needs.recovery);
+        analysis.results.recording =
+            run.recording(analysis.info.phases, &cluster, needs.has(Need::Intervals), rule)?.into();
+    }
     if let Some(grouping) = &needs.grouping {
         analysis.results.groups =
             grouped::delta::summarise(&PooledRun { run, info: analysis.compared_info() }, grouping)?;
@@ -185,33 +195,39 @@ fn read(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
 
     let columns: PlIndexSet<&str> = needs.parts.iter().flat_map(|need| need.columns()).copied().collect();
     let operations = if columns.is_empty() { DataFrame::empty() } else { run.operations(&Vec::from_iter(columns))? };
-    let recording = Recording { run, operations, samples, leadership };
-    analysis.gaps.cut_off_ns = recording.cut_off_ns(&analysis);
+    let rows = RawRows { run, operations, samples, cluster };
+    analysis.gaps.cut_off_ns = rows.cut_off_ns(&analysis);
     for &need in &needs.parts {
-        recording.compute(need, needs, selected, &mut analysis)?;
+        rows.compute(need, needs, selected, &mut analysis)?;
     }
     Ok(analysis)
 }
 
 /// The raw rows of a run.
-struct Recording<'a> {
+struct RawRows<'a> {
     run: &'a Run,
     operations: DataFrame,
     samples: DataFrame,
-    leadership: Leadership,
+    cluster: ClusterHistory,
 }
 
-impl Recording<'_> {
+impl RawRows<'_> {
     fn compute(&self, need: Need, needs: &Needs, selected: &[Run], analysis: &mut RunAnalysis) -> Result<()> {
-        let Self { run, operations, samples, leadership } = self;
+        let Self { run, operations, samples, cluster } = self;
+        let leadership = &cluster.leadership;
         let compared = &analysis.compared_info();
         let is_open_loop = analysis.is_open_loop();
         let RunAnalysis { factors, info, leader_changes, gaps, results, .. } = analysis;
         match need {
             Need::References | Need::MissingRuns | Need::Intervals | Need::Checks | Need::ResponseChecks => {}
+            Need::Recording | Need::RecordedRecovery => {}
             Need::Summary => {
                 results.summary = Summary::new(operations, compared)?.into();
-                if needs.has(Need::Intervals) {
+                let kind = results.summary.main_kind().to_owned();
+                let needs_only_total = needs.kinds == KindDetail::Total || kind != ALL_KINDS;
+                if let Some(recording) = results.recording.if_requested().filter(|_| needs_only_total) {
+                    results.summary.set_intervals(&kind, &recording.intervals);
+                } else if needs.has(Need::Intervals) {
                     let pacing = run.listed.manifest.spec.workload.pacing;
                     results.summary.add_intervals(
                         operations,
@@ -253,24 +269,10 @@ impl Recording<'_> {
                 results.fsyncs = DiskHistogram::by_member(samples, WAL_FSYNC, info.members.len())?.into();
                 results.commits = DiskHistogram::by_member(samples, BACKEND_COMMIT, info.members.len())?.into();
             }
-            Need::Failures => {
-                let has_any = results.summary.rows.iter().any(|row| row.ok < row.count)
-                    || *results.other_clients != Default::default();
-                results.failures = if has_any { run.failures(&info.phases)? } else { Failures::default() }.into();
-            }
-            Need::RequestDetails => {
-                let details = collected::details(operations, &run.listed, info)?;
-                let groups = details.groups.with_watchers(run.watchers(info.phases)?);
-                results.request_details = collected::RequestDetails { groups, ..details }.into();
-            }
-            Need::MemberEvents => {
-                results.member_events = MemberEvents::new(samples, &run.listed.faults, leadership, info)?.into();
-            }
-            Need::Resources => results.resources = collected::resources(samples, info)?.into(),
             Need::Settings => {
                 results.settings = if factors.fault.is_none() { settings(run) } else { Vec::new() }.into()
             }
-            Need::SetupLimit => results.setup_limit = run.setup_limit(collected::resources(samples, info)?)?.into(),
+            Need::SetupLimit => results.setup_limit = run.setup_limit(cluster.resources)?.into(),
             Need::Latency => {
                 let bins = needs.range.latency_bins((needs.bin_ns)(run, selected), selected);
                 results.latency = latency::rows(operations, info, &bins.divide(info))?.into();
@@ -312,14 +314,10 @@ impl Recording<'_> {
             Need::Rates => results.rates = throughput::by_phase(operations, info)?.into(),
             Need::Recovery => {
                 let leader_changes = leader_changes.len();
+                let others = run.other_recoveries(&compared.phases, &needs.recovery)?;
                 let context =
-                    recovery::Context { factors, leader_changes, is_open_loop, leadership, kinds: needs.kinds };
-                let mut rows = recovery::rows(operations, compared, &context, &needs.recovery)?;
-                if let Some((total, others)) = rows.last_mut().zip(run.not_of_mix(&recovery::COLUMNS_NEEDED)?) {
-                    total.watch_recovery = other_clients::recovery(&others, Kind::Watch, compared, &needs.recovery)?;
-                    total.lease_recovery = other_clients::recovery(&others, Kind::Lease, compared, &needs.recovery)?;
-                }
-                results.recovery = rows.into();
+                    recovery::Context { factors, leader_changes, is_open_loop, leadership, others, kinds: needs.kinds };
+                results.recovery = recovery::rows(operations, compared, &context, &needs.recovery)?.into();
             }
             Need::RecoveryCurve => results.recovery_curve = curve::rows(operations, compared, &needs.recovery)?.into(),
             Need::Throughput => {

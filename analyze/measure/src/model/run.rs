@@ -3,33 +3,32 @@
 use analyze_read::load::{Factors, Listed, RunInfo};
 use findings::SetupLimit;
 use findings::app::AppSummary;
+use findings::cluster::leader_periods::{Change, reelections_ns};
+use findings::cluster::status_replies::Unsampled;
 use findings::design::{Elections, ExperimentName, PhaseValues, RatioTo, RunFacts, RunId};
-use findings::failures::Failures;
-use findings::resources::Resources;
+
+use findings::recording::Recording;
 use polars::prelude::DataFrame;
 use run_folder::AppRow;
 use run_folder::leaders::LeaderChange;
 use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::{Phase, Phases};
-use run_folder::spec::Pacing;
 
 use super::{Ratio, Requested};
 use crate::check::Finding;
 use crate::per_run::causes::CausesRow;
 use crate::per_run::closed_loop::ClosedLoop;
-use crate::per_run::collected::RequestDetails;
+
 use crate::per_run::detection::DetectionRow;
 use crate::per_run::disk_latency::DiskHistogram;
 use crate::per_run::interrupted::InterruptedRequests;
 use crate::per_run::latency::LatencyRow;
-use crate::per_run::leader_periods::{Change, Outcome};
-use crate::per_run::member_events::MemberEvents;
+
 use crate::per_run::metric::Metric;
 use crate::per_run::recovery::RecoveryRow;
 use crate::per_run::recovery::curve::CurveRow;
 use crate::per_run::samples::{MemberPhaseRow, MemberSecond, RoleRow};
-use crate::per_run::status_replies::Unsampled;
 use crate::per_run::summary::{Summary, SummaryRow, main_kind_of};
 use crate::per_run::throughput::{PhaseRate, ThroughputRow};
 use crate::sql::factors::Setting;
@@ -99,16 +98,14 @@ pub struct Results {
     pub commits: Requested<Vec<DiskHistogram>>,
     /// When the fault was noticed.
     pub detection: Requested<DetectionRow>,
-    /// Why and when requests failed.
-    pub failures: Requested<Failures>,
+
     /// Each member's WAL fsyncs.
     pub fsyncs: Requested<Vec<DiskHistogram>>,
     /// Latency in bins of time.
     pub latency: Requested<Vec<LatencyRow>>,
     /// Latency in bins that are cut at the faults.
     pub latency_line: Requested<Vec<LatencyRow>>,
-    /// Alarms, absences and snapshots.
-    pub member_events: Requested<MemberEvents>,
+
     /// What the plot of members shows.
     pub members: Requested<MemberSeries>,
     /// What became of leases, the lock and watches.
@@ -121,10 +118,9 @@ pub struct Results {
     pub recovery: Requested<Vec<RecoveryRow>>,
     /// Throughput and backlog around the fault's end.
     pub recovery_curve: Requested<Vec<CurveRow>>,
-    /// What findings need besides the summary.
-    pub request_details: Requested<RequestDetails>,
-    /// How busy the machine was.
-    pub resources: Requested<Resources>,
+    /// What findings are computed from.
+    pub recording: Requested<Recording>,
+
     /// Empty for a run with a fault.
     pub settings: Requested<Vec<Setting>>,
     pub(crate) setup_limit: Requested<Option<SetupLimit>>,
@@ -182,9 +178,7 @@ impl RunAnalysis {
 
     /// Returns the times of the elections that the previous leader won again, after the warm-up.
     pub fn reelections_ns(&self) -> impl Iterator<Item = i64> {
-        let elections = self.leader_losses.iter().filter(|change| change.outcome == Outcome::Elected);
-        let terms = elections.filter_map(|change| change.old.zip(change.new));
-        terms.filter(|(old, new)| old.leader == new.leader && new.from_ns >= 0).map(|(_, new)| new.from_ns)
+        reelections_ns(&self.leader_losses)
     }
 
     pub(super) fn facts(&self) -> RunFacts {
@@ -230,8 +224,7 @@ impl RunAnalysis {
 
     /// Whether operations are known to become due regardless of earlier responses.
     pub fn is_open_loop(&self) -> bool {
-        let manifest = &self.listed.manifest;
-        manifest.spec.workload.pacing != Pacing::Closed && manifest.knows("spec.workload.pacing")
+        self.listed.manifest.is_open_loop()
     }
 
     /// Whether the recording lasted until every request of a phase had a response or had timed out.

@@ -12,6 +12,8 @@
 //! make fewer fsyncs, and so their quantiles may change too.
 
 use analyze_read::load::{Factors, RunInfo};
+use findings::cluster::leader_periods::{Leadership, Outcome};
+use findings::cluster::replication::{self, Lag};
 use polars::prelude::*;
 use run_folder::manifest;
 use run_folder::phases::Phase;
@@ -20,8 +22,6 @@ use run_folder::sample::metric::*;
 use run_folder::sample::sign;
 
 use super::disk_latency::{Calls, DiskHistogram};
-use super::leader_periods::{Leadership, Outcome};
-use super::replication::{self, Lag};
 use super::sample_series::{MEDIAN, Part, SampleSeries, Source, Statistic};
 use super::samples::{MIB, join_names};
 use super::seconds;
@@ -160,7 +160,7 @@ type ByPart = [Option<f64>; 4];
 /// them. `samples` has the columns [`super::samples::COLUMNS_NEEDED`], rows in any order.
 pub fn rows(samples: &DataFrame, scene: &Scene<'_>) -> PolarsResult<Vec<CausesRow>> {
     let series = SampleSeries::of(samples, scene.facts.phases.end_ns())?;
-    let lags = replication::lags(scene.leadership, scene.facts);
+    let lags = replication::lags(scene.leadership, &scene.facts.phases);
     let mut rows = Vec::new();
     for metric in &METRICS {
         let sampled = |source, member| values(scene, |part| series.value(source, member, part));

@@ -11,6 +11,9 @@ use run_folder::spec::Pacing;
 
 use super::summary::Summary;
 
+/// Columns of `operations` that are read.
+pub(crate) const COLUMNS_NEEDED: [&str; 6] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"];
+
 /// A stall holds up few requests, so they are among this many slowest ones.
 const SLOWEST_MAX: usize = 10_000;
 
@@ -44,7 +47,7 @@ pub struct SlowRequest {
 }
 
 impl ClosedLoop {
-    /// Reads operations with the columns [`super::collected::COLUMNS_NEEDED`].
+    /// Reads operations with the columns [`COLUMNS_NEEDED`].
     pub(crate) fn new(operations: &DataFrame, listed: &Listed, info: &RunInfo) -> PolarsResult<Self> {
         let manifest = &listed.manifest;
         if manifest.spec.workload.pacing != Pacing::Closed || !manifest.knows("spec.workload.pacing") {

@@ -31,11 +31,11 @@ mod breach;
 mod signs;
 
 use analyze_read::load::{Factors, RunInfo};
+use findings::cluster::leader_periods::{Change, Outcome};
 use polars::prelude::*;
 use run_folder::leaders::LeaderChange;
 use signs::Signs;
 
-use super::leader_periods::{Change, Outcome};
 use super::recovery::{self, Rule, SinceInjection};
 use super::{ms, seconds};
 use crate::table_row::table_row;

@@ -7,10 +7,10 @@
 use std::collections::BTreeMap;
 
 use analyze_read::load::RunInfo;
-use findings::summary::{PhaseSummary, Summarizer, Timing};
+use findings::summary::{PhaseSummary, Summarizer};
 use polars::prelude::*;
 use polars_arrow::array::Int64Array;
-use run_folder::operation::{Kind, Outcome};
+use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
 
 use super::{codes, integers, outcomes};
@@ -25,11 +25,6 @@ pub const ALL_KINDS: &str = "all";
 pub fn place_of_kind(kind: &str) -> usize {
     let unknown = if kind == ALL_KINDS { usize::MAX } else { Kind::ALL.len() };
     Kind::ALL.iter().position(|known| known.as_str() == kind).unwrap_or(unknown)
-}
-
-/// Returns the parts of a run without its warm-up.
-pub(crate) fn measured_parts(phases: &Phases) -> impl Iterator<Item = Phase> {
-    phases.parts().into_iter().filter(|&phase| phase != Phase::WarmUp)
 }
 
 /// A kind's position in the order of the table, and its name.

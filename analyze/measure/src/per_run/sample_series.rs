@@ -5,12 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use findings::cluster::Sampled;
 use polars::prelude::*;
 use run_folder::manifest::Member;
 use run_folder::sample::etcd::PEER_RTT;
 use run_folder::sample::metric::{self, PROBE_CONNECT_US};
 
-use super::sampled::{Sampled, rows};
+use super::sampled::rows;
 use super::seconds;
 
 /// Samples in order of time: nanoseconds after time 0, and the value.

@@ -1,32 +1,10 @@
 //! Reads samples row by row, the basis of every table of members.
 
+use findings::cluster::Sampled;
 use polars::prelude::*;
 
-/// A sampled value; rows without a time, a metric or a finite value are skipped.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Sampled<'a> {
-    /// In nanoseconds after time 0.
-    pub(super) time_ns: i64,
-    /// The member, as an index; `None` for samples of the machine.
-    pub(super) member: Option<i8>,
-    pub(super) metric: &'a str,
-    /// etcd's labels; empty without any.
-    pub(super) label: &'a str,
-    pub(super) value: f64,
-}
-
-impl Sampled<'_> {
-    /// Returns the member if its index is below `members`.
-    pub(super) fn member_of(&self, members: usize) -> Option<usize> {
-        self.member.and_then(|member| usize::try_from(member).ok()).filter(|&member| member < members)
-    }
-}
-
 /// Returns the samples of the wanted metrics, in the order of rows. A table without `label` has samples without labels.
-pub(super) fn rows(
-    samples: &DataFrame,
-    is_wanted: impl Fn(&str) -> bool,
-) -> PolarsResult<impl Iterator<Item = Sampled<'_>>> {
+pub fn rows(samples: &DataFrame, is_wanted: impl Fn(&str) -> bool) -> PolarsResult<impl Iterator<Item = Sampled<'_>>> {
     let labels = samples.column("label").ok().map(|labels| labels.str()).transpose()?;
     let times_ns = samples.column("time_ns")?.i64()?;
     let members = samples.column("member")?.i8()?;

@@ -7,21 +7,22 @@
 mod metrics;
 
 use analyze_read::load::RunInfo;
+use findings::cluster::leader_periods::Leadership;
+use findings::cluster::replication;
+use findings::cluster::reported_leaders::{ReportedLeader, RolePeriod};
+use findings::cluster::status_replies::StatusReply;
 pub(crate) use metrics::MIB;
 pub use metrics::{METRICS, Metric, position};
 use polars::prelude::*;
 use run_folder::manifest::Member;
 use run_folder::phases::Phase;
 
-use super::leader_periods::Leadership;
-use super::reported_leaders::{ReportedLeader, RolePeriod};
 use super::sample_series::{MEDIAN, Part, SampleSeries, Statistic};
-use super::status_replies::StatusReply;
-use super::{NS_PER_S, replication, seconds};
+use super::{NS_PER_S, seconds};
 use crate::table_row::{Documented, documented, table_row};
 
 /// Columns of `samples` that are read.
-pub const COLUMNS_NEEDED: [&str; 5] = ["time_ns", "member", "metric", "label", "value"];
+pub const COLUMNS_NEEDED: [&str; 5] = findings::cluster::SAMPLE_COLUMNS;
 
 /// The values of a member in one second.
 #[derive(Debug, Clone, PartialEq)]

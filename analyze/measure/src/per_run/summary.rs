@@ -186,14 +186,19 @@ impl Summary {
             bootstrap.add(tally, operation.timing())
         })?;
         for (kind, tally) in tallies {
-            for (phase, intervals) in bootstrap.intervals(&tally, info.deadline_ms) {
-                if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
-                    row.intervals = intervals;
-                    row.response_times = row.response_times.with_intervals(intervals.response_due);
-                }
-            }
+            self.set_intervals(&kind, &bootstrap.intervals(&tally, info.deadline_ms));
         }
         Ok(())
+    }
+
+    /// Sets the intervals of one kind.
+    pub(crate) fn set_intervals(&mut self, kind: &str, by_phase: &[(Phase, PhaseIntervals)]) {
+        for &(phase, intervals) in by_phase {
+            if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
+                row.intervals = intervals;
+                row.response_times = row.response_times.with_intervals(intervals.response_due);
+            }
+        }
     }
 
     /// Returns the kind that represents all operations.

@@ -7,7 +7,7 @@ use polars::prelude::*;
 use run_folder::phases::Phase;
 
 use super::factors::ExperimentColumns;
-use super::groups::measured_parts;
+
 use super::repeats::{self, Repeats};
 use super::time_bins::RunBins;
 use super::{Counts, NS_PER_S, integers, outcomes, seconds};
@@ -173,7 +173,7 @@ pub fn by_phase(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<Pha
         flows[Phase::All as usize].merge(&flow);
         counts[Phase::All as usize].merge(counts[part as usize]);
     }
-    let parts = measured_parts(phases).filter(|&phase| phase != Phase::All).chain([Phase::All]);
+    let parts = phases.measured_parts().filter(|&phase| phase != Phase::All).chain([Phase::All]);
     let rates = parts.map(|phase| PhaseRate {
         phase,
         due: counts[phase as usize].due(),

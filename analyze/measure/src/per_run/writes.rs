@@ -7,8 +7,6 @@ use polars::prelude::*;
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 
-use super::groups::measured_parts;
-
 /// Columns of `operations` that are read.
 pub const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome"];
 
@@ -60,7 +58,7 @@ impl Writes {
             let service_p50_ns = stats::quantile(&service_ns, 0.5);
             Written { phase, due, acknowledged: service_ns.len() as u64, service_p50_ns }
         };
-        Ok(Self { by_phase: measured_parts(&facts.phases).map(written).collect(), acknowledged_ns })
+        Ok(Self { by_phase: facts.phases.measured_parts().map(written).collect(), acknowledged_ns })
     }
 
     /// Returns the longest time without an acknowledged write that overlaps `[from_ns, to_ns]`; `None` where there is

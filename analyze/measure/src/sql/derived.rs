@@ -6,11 +6,10 @@ use analyze_read::load::{Run, RunInfo, frame_from_batch};
 use analyze_read::{Error, Result};
 use arrow_array::{ArrayRef, Float64Array, Int64Array, LargeStringArray, RecordBatch};
 use arrow_schema::Field;
+use findings::cluster::leader_periods::Leadership;
 use polars::prelude::*;
 
 use super::recorded::{Deriver, OPERATIONS, Recorded};
-use crate::per_run::leader_periods::Leadership;
-use crate::per_run::leadership::find_leadership;
 
 /// The derived columns of one run's operations.
 pub struct DerivedColumns {
@@ -32,11 +31,8 @@ impl DerivedColumns {
     /// When the run cannot be read.
     pub fn new(run: Run, names: Vec<&'static str>) -> Result<Self> {
         let info = run.facts_beforehand()?;
-        let leadership = if names.contains(&"role") {
-            find_leadership(&run, &run.samples(&[])?, &info)?
-        } else {
-            Leadership::default()
-        };
+        let leadership =
+            if names.contains(&"role") { run.cluster(&info.phases)?.leadership } else { Leadership::default() };
         Ok(Self { names, run, info, leadership })
     }
 

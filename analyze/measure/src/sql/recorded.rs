@@ -5,6 +5,7 @@ use std::iter;
 use analyze_read::load::{Kinds, Run, RunInfo};
 use analyze_read::{Result, interruption};
 use findings::app::row_phase;
+use findings::cluster::leader_periods::Leadership;
 use polars::prelude::*;
 use run_folder::operation::Outcome;
 use run_folder::phases::{Phase, counts_for_throughput};
@@ -12,8 +13,6 @@ use run_folder::spec::Effect;
 use run_folder::{app, fault, operation, sample};
 
 use super::factors::Factor;
-use crate::per_run::leader_periods::Leadership;
-use crate::per_run::leadership::find_leadership;
 use crate::per_run::{NS_PER_S, integers};
 use crate::table_row::{Documented, documented};
 
@@ -170,8 +169,7 @@ impl Recorded {
         columns: &'a [&'a str],
     ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
         let needs_roles = self == Self::Operations && columns.contains(&"role");
-        let leadership =
-            if needs_roles { find_leadership(run, &run.samples(&[])?, info)? } else { Leadership::default() };
+        let leadership = if needs_roles { run.cluster(&info.phases)?.leadership } else { Leadership::default() };
         let own = self.own_columns(columns);
         let file_columns = self.file_columns(&own);
         let parts: Box<dyn Iterator<Item = Result<DataFrame>>> = match self {

@@ -10,11 +10,11 @@ mod replication;
 mod roles;
 mod timeline;
 
-use analyze_measure::per_run::leader_periods::{Change, LeaderPeriod, Leadership, Outcome};
-use analyze_measure::per_run::replication::Lag;
-use analyze_measure::per_run::reported_leaders::ReportedLeader;
 use analyze_measure::per_run::writes::Writes;
 use analyze_read::load::RunInfo;
+use findings::cluster::leader_periods::{Change, LeaderPeriod, Leadership, Outcome};
+use findings::cluster::replication::Lag;
+use findings::cluster::reported_leaders::ReportedLeader;
 
 use super::{Drawing, Subject};
 

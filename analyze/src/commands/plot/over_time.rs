@@ -2,10 +2,9 @@
 
 use std::collections::HashMap;
 
-use analyze_judge::conclusions::observed::find_split;
 use analyze_judge::conclusions::overview;
 use analyze_measure::model::select::all;
-use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
+use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis, ids};
 use analyze_measure::per_run::latency::{LatencyRow, SplitLatency};
 use analyze_measure::per_run::throughput;
 use analyze_measure::per_run::time_bins::TimeRange;
@@ -62,10 +61,10 @@ impl View {
     }
 
     fn needs(self) -> &'static [Need] {
-        use Need::{Cdf, LatencyLine, References, RequestDetails, Settings, Summary, ThroughputLine};
+        use Need::{Cdf, LatencyLine, Recording, References, Settings, ThroughputLine};
         match self {
             Self::Throughput => &[Settings, ThroughputLine],
-            Self::LatencyAndThroughput => &[LatencyLine, ThroughputLine, References, RequestDetails, Summary],
+            Self::LatencyAndThroughput => &[LatencyLine, ThroughputLine, References, Recording],
             Self::Distributions => &[References, Cdf],
         }
     }
@@ -170,7 +169,7 @@ fn read_splits<'a>(analysis: &'a Analysis, opened: &[Run], range: TimeRange) -> 
     let bins = range.latency_line_bins(opened);
     let mut splits = HashMap::new();
     for runs in analysis.repeats(Pooling::Repeats) {
-        let Some(split) = find_split(analysis, &runs) else { continue };
+        let Some(split) = analysis.study().find_split(&ids(&runs)) else { continue };
         let repeats: Vec<_> = runs.iter().enumerate().collect();
         let sides = load::each(&repeats, |&(repeat, run)| {
             let operations = find_run(opened, run).operations(&SplitLatency::COLUMNS_NEEDED)?;

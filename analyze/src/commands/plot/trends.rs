@@ -24,7 +24,7 @@ pub(super) fn draw_overview(
     let known = STRENGTH_METRICS.map(|(metric, _)| metric);
     let chosen = options.choose_metrics(&known, &known)?;
     let metrics: Vec<_> = STRENGTH_METRICS.into_iter().filter(|(metric, _)| chosen.contains(metric)).collect();
-    let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
+    let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Recording]), messages)?;
     let trends = trends::by_strength(&overview::experiments(&analysis));
     if trends.is_empty() {
         return Err(no_severity(selection, &analysis));
@@ -56,7 +56,7 @@ fn check_curve_count(curves: usize) -> Result<()> {
 }
 
 pub(super) fn draw_settings(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = Analysis::load(selection, &Needs::new(&[Need::Summary, Need::Resources, Need::Settings]), messages)?;
+    let analysis = Analysis::load(selection, &Needs::new(&[Need::Recording, Need::Settings]), messages)?;
     let trend = trends::by_setting(&overview::experiments(&analysis)).ok_or_else(|| {
         if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::Fault]) {
             return missing.into_error("runs without a fault by their settings", "recorder sweep");

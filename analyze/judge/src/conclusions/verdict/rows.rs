@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
 use analyze_measure::per_run::causes::{CausesRow, Judgement};
 use analyze_measure::per_run::metric::Metric;
-use analyze_measure::per_run::recovery::{RecoveryRow, pooled};
+use analyze_measure::per_run::recovery::{Pooled, RecoveryTime};
 use analyze_measure::table_row::{TableRow, table_row};
 use analyze_read::load::Factors;
 use analyze_read::numbers::counted;
 use findings::design::{ExperimentName, with_details};
+use findings::recovery::Recovery;
 use findings::variants::Variant;
 use findings::{Answer, Finding, Harm};
 use polars::prelude::*;
@@ -148,6 +149,12 @@ fn runs_with_fsync(causes: &[&CausesRow], is_counted: fn(Judgement) -> bool) -> 
     rows.map(|row| &row.run).collect::<BTreeSet<_>>().len() as u64
 }
 
+fn pool_recoveries(group: &[&RunAnalysis], time: fn(&Recovery) -> Option<RecoveryTime>) -> RecoveryColumns {
+    let recoveries: Vec<_> = group.iter().filter_map(|run| run.results.recording.recovery.as_ref()).collect();
+    let times: Vec<_> = recoveries.iter().copied().filter_map(time).collect();
+    RecoveryColumns((!recoveries.is_empty()).then(|| Pooled::from_times(&times)))
+}
+
 fn verdict(
     analysis: &Analysis,
     group: &[&RunAnalysis],
@@ -158,15 +165,13 @@ fn verdict(
     let first = group[0];
     let kind = first.main_kind().to_owned();
     let causes: Vec<&CausesRow> = group.iter().flat_map(|run| run.results.causes.iter()).collect();
-    let recovery: Vec<&RecoveryRow> = group.iter().filter_map(|run| run.results.recovery.last()).collect();
-    let recovery = (!recovery.is_empty()).then(|| pooled(&recovery));
-    let recovered = recovery.as_ref().filter(|row| row.recovery.runs > 0 && first.factors.fault.is_some());
+    let recordings = group.iter().map(|run| &*run.results.recording);
     let effects = delta.iter().find(|row| row.kind == kind && row.compared != Compared::AfterBefore);
     let effects = effects.filter(|_| !first.is_benchmark());
     let uses_baselines = effects.is_some_and(|row| row.compared == Compared::DuringBaseline);
     let baselines = if uses_baselines { analysis.all_baselines(group) } else { Vec::new() };
     let Conclusion { findings, rank, is_all_clear, headline, lines, against } =
-        Conclusion::new(analysis, group, &baselines, pooling, benchmark);
+        Conclusion::new(analysis, group, pooling, benchmark);
 
     let [throughput, p50, p90, p99, not_ok] =
         [Metric::Throughput, Metric::P50, Metric::P90, Metric::P99, Metric::NotOkShare]
@@ -178,7 +183,7 @@ fn verdict(
         findings.iter().any(|finding| finding.compares_variants && matches!(finding.answer, Answer::Better(_)));
     let differs = (first.is_benchmark() && benchmark.len() > 1).then_some(is_better);
     let has_interval = [throughput, p50].into_iter().chain(p99).any(|effect| effect.ratio_low.is_some());
-    let others = group.iter().fold(OtherClients::default(), |sum, run| sum + *run.results.other_clients);
+    let others = recordings.clone().fold(OtherClients::default(), |sum, run| sum + run.other_clients);
     let has_all_failures = group.iter().chain(&baselines).all(|run| run.listed.manifest.has_all_failures());
     let row = VerdictRow {
         run: (pooling == Pooling::Run).then(|| first.name().to_owned()),
@@ -216,10 +221,10 @@ fn verdict(
             .reduce(f64::max),
         fsync_raised: runs_with_fsync(&causes, |judgement| judgement == Judgement::Raised),
         fsync_judged: runs_with_fsync(&causes, |_| true),
-        recovery: RecoveryColumns(recovered.map(|row| row.recovery)),
-        response_p50_recovery: RecoveryColumns(recovered.map(|row| row.response_p50_recovery)),
-        response_p99_recovery: RecoveryColumns(recovered.map(|row| row.response_p99_recovery)),
-        longest_gap_s: recovery.as_ref().and_then(|row| row.longest_gap_most_s),
+        recovery: pool_recoveries(group, |recovery| Some(recovery.throughput)),
+        response_p50_recovery: pool_recoveries(group, |recovery| recovery.median),
+        response_p99_recovery: pool_recoveries(group, |recovery| recovery.tail),
+        longest_gap_s: recordings.filter_map(|run| run.longest_gap_s).reduce(f64::max),
         client_saturated: count_saturated(group) as u64,
         disturbed: count_disturbed(group),
         kind: Some(kind).filter(|kind| !kind.is_empty()),

@@ -57,13 +57,7 @@ fn read(quantity: &Quantity, metric: RecoveryMetric, run: &RunAnalysis) -> Readi
         run.results.recovery.iter().find(|row| row.kind == kind).ok_or_else(|| format!("no {kind} operations"))?;
     let is_gap_open = row.longest_gap_censored == Some(true) || row.unavailable_censored == Some(true);
     let value = match metric {
-        Clients => {
-            let times = row.client_recoveries().into_iter().map(|(_, time)| time);
-            censor(
-                times.clone().map(RecoveryTime::at_least_s).reduce(f64::max),
-                times.clone().any(|time| time.s().is_none()),
-            )
-        }
+        Clients => row.clients,
         Throughput => row.recovery,
         FirstWrite => row.first_write,
         P50 => row.response_p50_recovery,

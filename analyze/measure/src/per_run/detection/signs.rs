@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use findings::cluster::Sampled;
 use polars::prelude::*;
 use run_folder::sample::{etcd, metric, sign};
 
-use crate::per_run::sampled::{Sampled, rows};
+use crate::per_run::sampled::rows;
 
 /// Signs from counters of the `/metrics` page, with their names.
 const COUNTERS: [(&str, &str); 4] = [

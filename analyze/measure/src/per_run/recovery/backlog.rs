@@ -1,7 +1,8 @@
 //! Measures the backlog of an open loop: operations that were due and had not ended.
 
+use findings::recovery::series::{Cursor, STEP_NS};
+
 use super::RecoveryTime;
-use super::series::{Cursor, STEP_NS};
 
 /// The backlog at the fault's end, and when it had returned to its earlier size.
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -1,10 +1,11 @@
 //! Computes the curve around the end of a run's fault for plots.
 
 use analyze_read::load::RunInfo;
+use findings::recovery::series::{Level, count};
 use polars::prelude::*;
 
 use super::run::kinds;
-use super::series::{Level, count};
+
 use super::{Rule, backlog};
 use crate::per_run::KindDetail;
 use crate::table_row::table_row;
@@ -35,20 +36,20 @@ pub fn rows(operations: &DataFrame, facts: &RunInfo, rule: &Rule) -> PolarsResul
     let mut steps = Vec::new();
     if let Some((_, taken)) = all.last()
         && let Some(window) = facts.phases.window().filter(|window| window.to_ns < end_ns)
-        && let Some(level) = Level::before(&taken.acknowledged_ns, window.from_ns, rule)
+        && let Some(level) = Level::before(&taken.timeline.acknowledged_ns, window.from_ns, rule)
     {
         let step_ns = (level.bin_ns / STEPS_PER_BIN).max(1);
         // Steps are aligned to the fault's end, so that none contains it.
         let before = (window.to_ns - window.from_ns / 2).div_euclid(step_ns);
         let first_ns = window.to_ns - before * step_ns;
         for (at_ns, under_way) in backlog::under_way(&taken.due_ns, &taken.ended_ns, first_ns, end_ns, step_ns) {
-            let ops = |length_ns: i64| count(&taken.acknowledged_ns, at_ns, at_ns + length_ns);
+            let ops = |length_ns: i64| count(&taken.timeline.acknowledged_ns, at_ns, at_ns + length_ns);
             if at_ns + step_ns > end_ns {
                 break;
             }
             let is_low = |from_ns: i64| {
                 let to_ns = from_ns + level.bin_ns;
-                to_ns <= end_ns && level.is_low(count(&taken.acknowledged_ns, from_ns, to_ns))
+                to_ns <= end_ns && level.is_low(count(&taken.timeline.acknowledged_ns, from_ns, to_ns))
             };
             let ops_per_s = ops(step_ns) as f64 / (step_ns as f64 / 1e9);
             steps.push(CurveRow {

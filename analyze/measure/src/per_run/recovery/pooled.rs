@@ -2,6 +2,7 @@
 
 use findings::design::ExperimentName;
 use polars::prelude::PolarsResult;
+use stats::median;
 
 use super::{LabelRecoveryRow, Levels, Pooled, RecoveryRow, RecoveryTime};
 use crate::per_run::group_by::{group_items, keys};
@@ -118,11 +119,4 @@ fn median_rank(count: usize) -> Option<usize> {
         term *= (count - rank) as f64 / (rank + 1) as f64;
     }
     found
-}
-
-/// Returns the median; for an even number of values the mean of the two middle ones.
-pub fn median(mut values: Vec<f64>) -> Option<f64> {
-    values.sort_by(f64::total_cmp);
-    let (lower, upper) = (values.get(values.len().checked_sub(1)? / 2)?, values.get(values.len() / 2)?);
-    Some(f64::midpoint(*lower, *upper))
 }

@@ -2,7 +2,7 @@
 
 use analyze_read::load::Factors;
 use findings::design::ExperimentName;
-use findings::outage::Outages;
+
 use polars::prelude::Column;
 
 use super::RecoveryTime;
@@ -38,21 +38,15 @@ table_row! {
         slowest_member: Option<String>, "text",
             "member that lagged behind the leader longest after the fault; null if none lagged; per-run rows only";
         why: Option<&'static str>, "text", "why there is no recovery time; per-run rows only";
-        clients: ClientTimes;
+
     }
     unprinted {
         /// Whether it covers all requests.
         is_total: bool,
-        /// The longest gaps, for the verdict.
-        outages: Option<Outages>,
+        /// The recovery of all clients, as in a verdict.
+        clients: Option<RecoveryTime>,
     }
 }
-
-/// The recoveries that a verdict rests on: of the latencies, and of throughput if it fell by more than it drifts.
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct ClientTimes(pub Vec<RecoveryTime>);
-
-impl Cells for ClientTimes {}
 
 table_row! {
     /// The recovery of a label: medians over its runs.

@@ -1,14 +1,15 @@
 //! Computes the recovery of one run.
 
 use analyze_read::load::RunInfo;
-use findings::recovery::{LatencyRecovery, NEVER_NS, Responses};
+use findings::recovery::series::{self, Area, Level};
+use findings::recovery::{NEVER_NS, NamedRecovery, OtherRecoveries, Recovery, Responses, Timeline, caught_up};
 use polars::prelude::*;
 use run_folder::phases::{Phase, Phases, Window};
 use stats::sorted::bucket_sort;
 
 use super::backlog::Backlog;
-use super::series::{self, Area, Level};
-use super::{Context, Levels, RecoveryRow, RecoveryTime, Rule, SHARE_PERCENT, members};
+
+use super::{Context, Levels, RecoveryRow, RecoveryTime, Rule};
 use crate::per_run::writes::is_write;
 use crate::per_run::{KindDetail, Operation, fold_by_kind, seconds};
 
@@ -20,8 +21,7 @@ pub fn rows(
     context: &Context<'_>,
     rule: &Rule,
 ) -> PolarsResult<Vec<RecoveryRow>> {
-    let caught_up = members::caught_up(context.leadership, facts, rule);
-    let slowest = caught_up.filter(|(time, _)| time.s() != Some(0.0)).and_then(|(_, member)| facts.members.get(member));
+    let caught_up = caught_up(context.leadership, &facts.phases, &facts.members, rule);
     let kinds = kinds(operations, context.kinds)?;
     let total = kinds.last().map(|(kind, _)| kind.clone());
     let row = |(kind, taken): (String, Taken)| {
@@ -46,14 +46,13 @@ pub fn rows(
             longest_gap_from_s: None,
             longest_gap_phase: None,
             longest_gap_censored: None,
-            slowest_member: slowest.cloned(),
+            slowest_member: caught_up.as_ref().and_then(|slowest| slowest.name.clone()),
             why: None,
-            outages: None,
-            clients: Default::default(),
+            clients: None,
         };
         row.measure(&taken, facts, context, rule);
         // Nothing was recorded after a fault that lasts to the end.
-        row.member_caught_up = row.levels.observed_s.and(caught_up).map(|(time, _)| time);
+        row.member_caught_up = row.levels.observed_s.and(caught_up.as_ref()).map(|slowest| slowest.time);
         row
     };
     Ok(kinds.into_iter().map(row).collect())
@@ -79,11 +78,11 @@ pub(in crate::per_run) fn since_injection(
     facts: &RunInfo,
     rule: &Rule,
 ) -> PolarsResult<SinceInjection> {
-    let Some(window) = facts.phases.window() else { return Ok(SinceInjection::Unknown(NO_FAULT)) };
+    let Some(window) = facts.phases.window() else { return Ok(SinceInjection::Unknown(Recovery::NO_FAULT)) };
     let taken = kinds(operations, KindDetail::Total)?.pop().map(|(_, taken)| taken).unwrap_or_default();
-    let (acknowledged_ns, end_ns) = (&taken.acknowledged_ns, facts.phases.end_ns());
+    let (acknowledged_ns, end_ns) = (&taken.timeline.acknowledged_ns, facts.phases.end_ns());
     let Some(level) = Level::before(acknowledged_ns, window.from_ns, rule) else {
-        return Ok(SinceInjection::Unknown(NO_BEFORE));
+        return Ok(SinceInjection::Unknown(Recovery::NO_BEFORE));
     };
     let bins: Vec<bool> = level.bins(acknowledged_ns, window.from_ns, end_ns).map(|ops| level.is_low(ops)).collect();
     let Some(bin) = bins.windows(2).position(|pair| pair[0] && pair[1]) else { return Ok(SinceInjection::NotLow) };
@@ -93,11 +92,6 @@ pub(in crate::per_run) fn since_injection(
     })
 }
 
-/// The throughput of a healthy closed loop drifts by up to this factor.
-const DRIFT_MAX: f64 = 1.5;
-const NO_FAULT: &str = "no fault period was recorded";
-const NO_BEFORE: &str = "nothing was acknowledged before the fault";
-
 /// The operations of one kind, each list in ascending order.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Taken {
@@ -105,12 +99,10 @@ pub(super) struct Taken {
     pub(super) due_ns: Vec<i64>,
     /// When operations ended, with any outcome.
     pub(super) ended_ns: Vec<i64>,
-    /// When they were acknowledged.
-    pub(super) acknowledged_ns: Vec<i64>,
+    pub(super) timeline: Timeline,
     /// Start and end of acknowledged writes, by end.
     pub(super) written_ns: Vec<(i64, i64)>,
-    /// Intended starts and response times.
-    pub(super) responses: Vec<(i64, i64)>,
+
     /// Whether some of them are writes.
     pub(super) has_writes: bool,
 }
@@ -121,24 +113,23 @@ impl Taken {
         let is_write = is_write(operation.kind);
         self.has_writes |= is_write;
         self.ended_ns.push(end_ns);
-        self.responses.push((intended_ns, if operation.is_ok() { operation.response_ns() } else { NEVER_NS }));
+        self.timeline.add(operation.timing());
         if operation.is_ok() {
-            self.acknowledged_ns.push(end_ns);
             self.written_ns.extend(is_write.then_some((start_ns.unwrap_or(intended_ns), end_ns)));
         }
     }
 
     fn ops_per_s_before(&self, phases: &Phases) -> Option<f64> {
-        let arrivals = self.acknowledged_ns.iter().filter_map(|&end_ns| phases.response_phase(end_ns));
+        let arrivals = self.timeline.acknowledged_ns.iter().filter_map(|&end_ns| phases.response_phase(end_ns));
         Some(arrivals.filter(|&phase| phase == Phase::Before).count() as f64 / phases.length_s(Phase::Before)?)
     }
 
     fn sort(&mut self) {
         bucket_sort(&mut self.ended_ns, |&end_ns| end_ns);
-        bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
+
         bucket_sort(&mut self.written_ns, |&(_, end_ns)| end_ns);
-        bucket_sort(&mut self.responses, |&(due_ns, _)| due_ns);
-        self.due_ns = self.responses.iter().map(|&(due_ns, _)| due_ns).collect();
+        self.timeline.sort();
+        self.due_ns = self.timeline.responses.iter().map(|&(due_ns, _)| due_ns).collect();
     }
 }
 
@@ -150,35 +141,20 @@ pub(super) fn kinds(operations: &DataFrame, detail: KindDetail) -> PolarsResult<
 }
 
 impl RecoveryRow {
-    /// Returns the times of which the longest is the run's recovery, with the clients' name unless they send the mix.
-    pub fn client_recoveries(&self) -> Vec<(Option<&'static str>, RecoveryTime)> {
-        let others = [("watchers", self.watch_recovery), ("lease holders", self.lease_recovery)];
-        let others = others.into_iter().filter_map(|(clients, time)| Some((Some(clients), time?)));
-        // Requests come last, so that other clients are named only if they took longer.
-        let times = Vec::from_iter(others.chain(self.clients.0.iter().map(|time| (None, *time))));
-        // Without a recovery of the requests, a quick one of the others would pass for it.
-        let is_known = !self.clients.0.is_empty() || times.iter().any(|(_, time)| time.at_least_s() > 1.0);
-        if is_known { times } else { Vec::new() }
-    }
-
     fn measure(&mut self, taken: &Taken, facts: &RunInfo, context: &Context<'_>, rule: &Rule) {
         let end_ns = facts.phases.end_ns();
-        let Some(window) = facts.phases.window() else {
-            self.why = Some(NO_FAULT);
-            return;
-        };
-        let acknowledged_ns = &taken.acknowledged_ns;
+        let recovery = taken.timeline.recovery(&facts.phases, rule);
+        self.why = recovery.as_ref().err().copied();
+        let recovery = recovery.ok();
+        let others = if self.is_total { context.others } else { OtherRecoveries::default() };
+        self.watch_recovery = others.watchers;
+        self.lease_recovery = others.lease_holders;
+        self.clients = NamedRecovery::slowest(&Recovery::with_other_clients(recovery.as_ref(), others))
+            .map(|slowest| slowest.time);
+        let Some(window) = facts.phases.window() else { return };
+        let acknowledged_ns = &taken.timeline.acknowledged_ns;
         let level = Level::before(acknowledged_ns, window.from_ns, rule);
         self.gap(taken, window, &facts.phases, level.as_ref());
-        self.why = match level {
-            _ if window.to_ns >= end_ns => Some("the fault lasts to the end of the run"),
-            _ if window.from_ns <= 0 => Some("nothing was recorded before the fault"),
-            None => Some(NO_BEFORE),
-            Some(level) if end_ns - window.to_ns < level.hold_ns() => {
-                Some("the run ended too soon after the fault (see --hold)")
-            }
-            Some(_) => None,
-        };
         if window.to_ns < end_ns {
             self.levels.observed_s = Some(seconds(end_ns - window.to_ns));
             self.first_write = taken.has_writes.then(|| first_write(taken, window.to_ns, end_ns));
@@ -189,7 +165,7 @@ impl RecoveryRow {
         self.levels.under_90_s = under_s(0.9);
         self.levels.under_50_s = under_s(0.5);
         self.levels.under_10_s = under_s(0.1);
-        let until_ns = if self.why.is_none() { self.recovery(taken, window, end_ns, &level) } else { end_ns };
+        let until_ns = recovery.as_ref().map_or(end_ns, |recovery| recovery.until_ns);
         // Operations that were caught up may still be acknowledged during the hold time.
         let counted_ns = until_ns.saturating_add(level.hold_ns()).min(end_ns);
         let area = Area::of(&level, acknowledged_ns, window.from_ns, counted_ns);
@@ -200,25 +176,14 @@ impl RecoveryRow {
         self.levels.ops_lost = Some(Area::of(&level, acknowledged_ns, window.from_ns, until_ns).lost);
         self.levels.ops_caught_up = Some(area.caught_up);
         self.levels.ops_missing = Some(area.missing);
-        if self.why.is_some() {
-            return;
-        }
+        let Some(recovery) = recovery else { return };
+        self.recovery = Some(recovery.throughput);
+        self.response_p50_recovery = recovery.median;
+        self.response_p99_recovery = recovery.tail;
+        let last_hold_ns = (end_ns - level.hold_ns()).max(window.to_ns);
+        let after_ns = if recovery.throughput.s().is_some() { until_ns } else { last_hold_ns };
+        self.residuals(taken, window, after_ns, end_ns, &level);
         let edges = (window.from_ns, window.to_ns);
-        let latency = LatencyRecovery {
-            responses: Responses(&taken.responses),
-            window,
-            end_ns,
-            bin_ns: level.bin_ns,
-            hold_ns: level.hold_ns(),
-        };
-        self.response_p50_recovery = latency.median();
-        self.response_p99_recovery = latency.tail();
-        let ops = series::count(acknowledged_ns, window.to_ns, until_ns) as f64;
-        let is_drift =
-            rule.share_percent == SHARE_PERCENT && DRIFT_MAX * ops > level.per_s * seconds(until_ns - window.to_ns);
-        let throughput = self.recovery.filter(|_| !is_drift || self.response_p50_recovery.is_none());
-        self.clients.0 =
-            [throughput, self.response_p50_recovery, self.response_p99_recovery].into_iter().flatten().collect();
         if context.is_open_loop
             && let Some(backlog) = Backlog::of(&taken.due_ns, &taken.ended_ns, edges, end_ns)
         {
@@ -228,20 +193,14 @@ impl RecoveryRow {
         }
     }
 
-    /// Computes the recovery of throughput and the residual ratios. Returns the time of the recovery, or the end.
-    fn recovery(&mut self, taken: &Taken, window: Window, end_ns: i64, level: &Level) -> i64 {
-        let held = level.held_for_good(&taken.acknowledged_ns, window.to_ns, end_ns);
-        self.recovery = Some(match held {
-            Ok(at_ns) => RecoveryTime::Exactly(seconds(at_ns - window.to_ns)),
-            Err(since_ns) => RecoveryTime::Longer(seconds(since_ns - window.to_ns)),
-        });
-        let after_ns = held.unwrap_or((end_ns - level.hold_ns()).max(window.to_ns));
-        let mut bins: Vec<usize> = level.bins(&taken.acknowledged_ns, after_ns, end_ns).collect();
+    /// Compares the time from `after_ns` on with the time before the fault.
+    fn residuals(&mut self, taken: &Taken, window: Window, after_ns: i64, end_ns: i64, level: &Level) {
+        let mut bins: Vec<usize> = level.bins(&taken.timeline.acknowledged_ns, after_ns, end_ns).collect();
         bins.sort_unstable();
         let middle = stats::nearest_rank(bins.len(), 0.5).map(|rank| bins[rank]);
         let residual = |q| {
             let known = |from_ns, to_ns| {
-                let quantile_ns = Responses(&taken.responses).within(from_ns..to_ns).quantile_ns(q)?;
+                let quantile_ns = Responses(&taken.timeline.responses).within(from_ns..to_ns).quantile_ns(q)?;
                 (quantile_ns != NEVER_NS && quantile_ns > 0).then_some(quantile_ns as f64)
             };
             Some(known(after_ns, end_ns)? / known(0, window.from_ns)?)
@@ -249,7 +208,6 @@ impl RecoveryRow {
         self.levels.residual_ops_per_s_ratio = middle.map(|ops| ops as f64 / level.per_bin);
         self.levels.residual_response_p50_ratio = residual(0.5);
         self.levels.residual_response_p99_ratio = residual(0.99);
-        held.unwrap_or(end_ns)
     }
 
     fn gap(&mut self, taken: &Taken, window: Window, phases: &Phases, level: Option<&Level>) {
@@ -263,7 +221,7 @@ impl RecoveryRow {
         let Some(&(since_ns, until_ns)) = gaps.iter().max_by_key(|(since_ns, until_ns)| until_ns - since_ns) else {
             return;
         };
-        self.outages = findings::outage::Outages::new(phases, &gaps, written_ns.last().copied());
+
         self.levels.longest_gap_s = Some(seconds(until_ns - since_ns));
         self.longest_gap_from_s = Some(seconds(since_ns));
         let is_open = |until_ns: i64| written_ns.last().is_none_or(|&last_ns| until_ns > last_ns);

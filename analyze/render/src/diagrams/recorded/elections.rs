@@ -1,6 +1,6 @@
 //! Draws the states that members reported around each election.
 
-use analyze_measure::per_run::reported_leaders::ReportedLeader;
+use findings::cluster::reported_leaders::ReportedLeader;
 use run_folder::phases::Window;
 
 use super::{Recorded, STEPS_MAX, term, time};

@@ -1,7 +1,7 @@
 //! Draws the path of writes in each phase, and how far members were behind.
 
-use analyze_measure::per_run::replication::Lag;
 use analyze_measure::per_run::writes::Written;
+use findings::cluster::replication::Lag;
 use run_folder::phases::Phase;
 
 use super::{LISTED, Recorded, listed, time};

@@ -1,6 +1,6 @@
 //! Draws the roles that members had, and the transitions between them.
 
-use analyze_measure::per_run::reported_leaders::{ReportedLeader, Role, RolePeriod, stays, transitions};
+use findings::cluster::reported_leaders::{ReportedLeader, Role, RolePeriod, stays, transitions};
 
 use super::{LISTED, Recorded, length, listed, seconds, time};
 use crate::diagrams::{Drawing, Form, State, States, Transition};

@@ -1,7 +1,7 @@
 //! Draws the leaders and the state of each member over time.
 
-use analyze_measure::per_run::leader_periods::Outcome;
-use analyze_measure::per_run::reported_leaders::{ReportedLeader, RolePeriod};
+use findings::cluster::leader_periods::Outcome;
+use findings::cluster::reported_leaders::{ReportedLeader, RolePeriod};
 
 use super::{Recorded, length, seconds, term};
 use crate::diagrams::{Drawing, Form, Kind, Lane, Span, Timeline};

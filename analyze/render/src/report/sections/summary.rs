@@ -16,9 +16,7 @@ use crate::report::figures::Numbers;
 
 pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let verdicts = part.ranked_verdicts();
-    let (Some(first), Some((_, summary))) =
-        (verdicts.first(), summary::by_sweep(&part.analysis, &part.tables.verdicts).pop())
-    else {
+    let (Some(first), Some((_, summary))) = (verdicts.first(), summary::by_sweep(&part.analysis).pop()) else {
         return Ok(None);
     };
     let opening = figure::draw(part, &verdicts)?;

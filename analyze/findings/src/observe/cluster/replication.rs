@@ -1,9 +1,7 @@
 //! Computes how far members were behind their leader, by phase.
 
-use analyze_read::load::RunInfo;
-use run_folder::phases::Phase;
+use run_folder::phases::{Phase, Phases};
 
-use super::groups::measured_parts;
 use super::leader_periods::Leadership;
 use super::status_replies::StatusReply;
 
@@ -36,12 +34,12 @@ const BETWEEN_MAX_NS: i64 = 500_000_000;
 
 /// Returns the lag of every member in every part of the run, without the warm-up: members in their order, phases in
 /// order of time.
-pub fn lags(leadership: &Leadership, facts: &RunInfo) -> Vec<Lag> {
-    let members = facts.members.len();
+pub fn lags(leadership: &Leadership, phases: &Phases) -> Vec<Lag> {
+    let members = leadership.role_periods.len();
     let indices = indices(&leadership.replies, members);
-    let parts = (0..members).flat_map(|member| measured_parts(&facts.phases).map(move |phase| (member, phase)));
+    let parts = (0..members).flat_map(|member| phases.measured_parts().map(move |phase| (member, phase)));
     let lag = |(member, phase)| {
-        let is_in = |reply: &&StatusReply| reply.member == member && facts.phases.of(reply.time_ns) == phase;
+        let is_in = |reply: &&StatusReply| reply.member == member && phases.of(reply.time_ns) == phase;
         lag(member, phase, leadership.replies.iter().filter(is_in), leadership, &indices)
     };
     parts.map(lag).collect()
@@ -80,7 +78,8 @@ fn lag<'a>(
     lag
 }
 
-pub(super) fn indices(replies: &[StatusReply], members: usize) -> Vec<Vec<(i64, i64)>> {
+/// Returns the times and the commit indices of each member's answers.
+pub fn indices(replies: &[StatusReply], members: usize) -> Vec<Vec<(i64, i64)>> {
     let of_member = |member| {
         let of_member = replies.iter().filter(move |reply| reply.member == member);
         of_member.filter_map(|reply| Some((reply.time_ns, reply.answer?.index?))).collect()
@@ -90,11 +89,7 @@ pub(super) fn indices(replies: &[StatusReply], members: usize) -> Vec<Vec<(i64, 
 
 /// Returns how many entries a member was behind the leader when it answered, and for how long, in microseconds, where
 /// that is known; `None` for the leader itself, without a leader, and without sufficient samples of the leader.
-pub(super) fn lag_of(
-    reply: &StatusReply,
-    leadership: &Leadership,
-    indices: &[Vec<(i64, i64)>],
-) -> Option<(i64, Option<i64>)> {
+pub fn lag_of(reply: &StatusReply, leadership: &Leadership, indices: &[Vec<(i64, i64)>]) -> Option<(i64, Option<i64>)> {
     let index = reply.answer?.index?;
     let leader = leadership.leader_at(reply.time_ns).filter(|&leader| leader != reply.member)?;
     let leader_indices = indices.get(leader)?;
@@ -134,10 +129,9 @@ fn reached(indices: &[(i64, i64)], index: i64) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use run_folder::FaultEvent;
-    use run_folder::phases::Phases;
 
     use super::*;
-    use crate::per_run::status_replies::Answer;
+    use crate::observe::cluster::status_replies::Answer;
 
     const MS: i64 = 1_000_000;
 
@@ -151,13 +145,7 @@ mod tests {
             cleared_ns: Some(2000 * MS),
             ..FaultEvent::default()
         };
-        let facts = RunInfo {
-            run: String::new(),
-            label: String::new(),
-            phases: Phases::derive(&[fault], 500, 3000 * MS),
-            deadline_ms: 5000.0,
-            members: ["etcd0", "etcd1", "etcd2"].map(str::to_owned).into(),
-        };
+        let phases = Phases::derive(&[fault], 500, 3000 * MS);
         let reply = |ms: i64, member, index: Option<i64>| StatusReply {
             time_ns: ms * MS,
             member,
@@ -172,7 +160,7 @@ mod tests {
         let replies: Vec<StatusReply> = (0..30)
             .flat_map(|at| [reply(at * 100, 0, Some(1000 + at * 100)), reply(at * 100 + 50, 1, of_follower(at))])
             .collect();
-        lags(&Leadership::of(replies, 3), &facts)
+        lags(&Leadership::of(replies, 3), &phases)
     }
 
     #[test]

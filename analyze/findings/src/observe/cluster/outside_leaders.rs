@@ -3,25 +3,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use polars::prelude::*;
 use run_folder::manifest::Cluster;
 use run_folder::sample::etcd::PEER_SENT;
 
-use super::sampled::rows;
+use super::Sampled;
 use super::status_replies::StatusReply;
 
 /// A member that applied an entry this recently still has its leader: half of etcd's default election timeout.
 const RECENT_NS: i64 = 500_000_000;
 
 /// Returns the number of unsampled members from the peers in etcd's metrics; `None` if no peer was sampled.
-pub(crate) fn unsampled_peers(samples: &DataFrame, cluster: &Cluster) -> PolarsResult<Option<usize>> {
-    let sent = rows(samples, |name| name == PEER_SENT)?;
+pub(crate) fn unsampled_peers(samples: &[Sampled<'_>], cluster: &Cluster) -> Option<usize> {
+    let sent = samples.iter().filter(|row| row.metric == PEER_SENT);
     let mut peers: BTreeSet<_> = sent.filter_map(|row| row.label.strip_prefix("To=")).collect();
     if peers.is_empty() {
-        return Ok(None);
+        return None;
     }
     peers.retain(|peer| cluster.members.iter().all(|member| member.id != *peer));
-    Ok(Some(peers.len()))
+    Some(peers.len())
 }
 
 /// Resolves the replies without a leader. A member that keeps applying entries of a term in which it has named no
@@ -51,7 +50,7 @@ pub(crate) fn infer(replies: &mut [StatusReply], members: usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::per_run::status_replies::Answer;
+    use crate::observe::cluster::status_replies::Answer;
 
     #[test]
     fn only_progress_shows_an_outside_leader() {

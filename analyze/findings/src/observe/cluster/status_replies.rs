@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use polars::prelude::*;
 use run_folder::sample::metric;
 
-use super::sampled::{Sampled, rows};
+use super::Sampled;
 
 /// The metrics of a status request that describe the member's view of the cluster.
-const METRICS: [&str; 5] =
+pub(super) const METRICS: [&str; 5] =
     [metric::LEADER, metric::RAFT_TERM, metric::RAFT_INDEX, metric::RAFT_APPLIED_INDEX, metric::STATUS_FAILED];
 
 /// A status request to a member, and its result.
@@ -37,25 +36,25 @@ pub struct Answer {
 
 impl StatusReply {
     /// Whether the member reports itself as the leader.
-    pub(crate) fn leads(&self) -> bool {
+    pub fn leads(&self) -> bool {
         self.names() == Some(self.member)
     }
 
     /// Returns the member that it reports as the leader.
-    pub(crate) fn names(&self) -> Option<usize> {
+    pub fn names(&self) -> Option<usize> {
         self.answer?.leader
     }
 }
 
 /// Returns the answers up to `end_ns`, ordered by time.
 ///
-/// `samples` has the columns [`super::samples::COLUMNS_NEEDED`], rows in any order. Values of a member with the same
+/// The samples may be in any order. Values of a member with the same
 /// time form one answer. Rows of members beyond the first `members` are skipped.
-pub fn replies(samples: &DataFrame, members: usize, end_ns: i64) -> PolarsResult<Vec<StatusReply>> {
+pub fn replies(samples: &[Sampled<'_>], members: usize, end_ns: i64) -> Vec<StatusReply> {
     let mut answers: BTreeMap<(i64, usize), Option<Answer>> = BTreeMap::new();
-    for row in rows(samples, |name| METRICS.contains(&name))? {
+    for row in samples.iter().filter(|row| METRICS.contains(&row.metric)) {
         let Some(member) = row.member_of(members).filter(|_| row.time_ns < end_ns) else { continue };
-        let Sampled { time_ns, metric: name, value, .. } = row;
+        let Sampled { time_ns, metric: name, value, .. } = *row;
         let whole = (value >= 0.0).then_some(value as i64);
         let entry = answers.entry((time_ns, member)).or_default();
         if name == metric::STATUS_FAILED {
@@ -69,17 +68,7 @@ pub fn replies(samples: &DataFrame, members: usize, end_ns: i64) -> PolarsResult
             _ => answer.applied = whole,
         }
     }
-    Ok(answers.into_iter().map(|((time_ns, member), answer)| StatusReply { time_ns, member, answer }).collect())
-}
-
-/// Returns when each alarm was first reported. `samples` also has the column `label`.
-pub(crate) fn alarms(samples: &DataFrame) -> PolarsResult<BTreeMap<String, i64>> {
-    let mut alarms = BTreeMap::new();
-    for row in rows(samples, |name| name == metric::ALARM)? {
-        let first_ns = alarms.entry(row.label.replace(char::is_control, " ")).or_insert(row.time_ns);
-        *first_ns = row.time_ns.min(*first_ns);
-    }
-    Ok(alarms)
+    answers.into_iter().map(|((time_ns, member), answer)| StatusReply { time_ns, member, answer }).collect()
 }
 
 /// The times in which a sampled run has no status of some member, not even a failed request.
@@ -138,16 +127,11 @@ mod tests {
             (6, None, metric::RECORDER_CPU_S, 0.0),
             (9, Some(0), metric::LEADER, 0.0),
         ];
-        let samples = df!(
-            "time_ns" => rows.iter().map(|row| row.0).collect::<Vec<_>>(),
-            "member" => Int8Chunked::from_iter_options("member".into(), rows.iter().map(|row| row.1)).into_series(),
-            "metric" => rows.iter().map(|row| row.2).collect::<Vec<_>>(),
-            "value" => rows.iter().map(|row| row.3).collect::<Vec<_>>(),
-        )
-        .expect("a frame");
+        let samples =
+            rows.map(|(time_ns, member, metric, value)| Sampled { time_ns, member, metric, label: "", value });
         let whole = Answer { leader: Some(0), term: Some(3), index: Some(40), applied: Some(39) };
         let expected = [(4, 0, Some(Answer::default())), (5, 1, Some(whole)), (6, 2, None)]
             .map(|(time_ns, member, answer)| StatusReply { time_ns, member, answer });
-        assert_eq!(replies(&samples, 3, 9).expect("replies"), expected);
+        assert_eq!(replies(&samples, 3, 9), expected);
     }
 }

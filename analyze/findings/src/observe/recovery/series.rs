@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 
 use stats::intervals::mean;
+use stats::median;
 
-use super::{Rule, median};
+use super::Rule;
 
 const NS_PER_S: f64 = 1e9;
 /// Minimum length of a bin.
@@ -20,23 +21,23 @@ const LET_OFF_MAX: f64 = 0.5;
 /// sometimes have.
 const STANDSTILL: f64 = 0.2;
 /// Distance between the times that are checked.
-pub(super) const STEP_NS: i64 = 10_000_000;
+pub const STEP_NS: i64 = 10_000_000;
 
 /// Returns how many of the ascending `times_ns` lie in `[from_ns, to_ns)`.
-pub(super) fn count(times_ns: &[i64], from_ns: i64, to_ns: i64) -> usize {
+pub fn count(times_ns: &[i64], from_ns: i64, to_ns: i64) -> usize {
     let upto = |ns: i64| times_ns.partition_point(|&at_ns| at_ns < ns);
     upto(to_ns).saturating_sub(upto(from_ns))
 }
 
 /// The rate before a fault, and how far bins may be below it.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Level {
+pub struct Level {
     /// Acknowledged operations per second.
-    pub(super) per_s: f64,
+    pub per_s: f64,
     /// Length of a bin.
-    pub(super) bin_ns: i64,
+    pub bin_ns: i64,
     /// Average number of operations in a bin.
-    pub(super) per_bin: f64,
+    pub per_bin: f64,
     /// Number of operations that may be missing in a bin.
     let_off: f64,
     /// Number of operations that may be missing in a bin while a level is held.
@@ -50,7 +51,7 @@ pub(super) struct Level {
 
 impl Level {
     /// Returns the level of acknowledged operations from time 0 to the fault's beginning; `None` without any.
-    pub(super) fn before(acknowledged_ns: &[i64], from_ns: i64, rule: &Rule) -> Option<Self> {
+    pub fn before(acknowledged_ns: &[i64], from_ns: i64, rule: &Rule) -> Option<Self> {
         let before = count(acknowledged_ns, 0, from_ns);
         if from_ns <= 0 || before == 0 {
             return None;
@@ -79,18 +80,19 @@ impl Level {
         })
     }
 
-    pub(super) fn is_low(&self, ops: usize) -> bool {
+    /// Whether a bin with so many operations is below normal variation.
+    pub fn is_low(&self, ops: usize) -> bool {
         (ops as f64) < self.per_bin - self.let_off - 1e-9
     }
 
-    pub(super) fn is_high(&self, ops: usize) -> bool {
+    fn is_high(&self, ops: usize) -> bool {
         ops as f64 > self.per_bin + self.let_off + 1e-9
     }
 
     /// Returns the first time from `from_ns` on from which the level is held: the bin that begins there is not low at
     /// any point, no later bin lacks more than a pause explains, and the whole hold time has enough operations. Without
     /// such a time until `to_ns`, the error is the time since which no bin was low.
-    pub(super) fn held(&self, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64) -> Result<i64, i64> {
+    pub fn held(&self, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64) -> Result<i64, i64> {
         // Times at which a bin begins that is not low, until a later bin invalidates them.
         let mut starts_ns: VecDeque<i64> = VecDeque::new();
         let (mut first, mut last) = (Cursor::default(), Cursor::default());
@@ -119,7 +121,7 @@ impl Level {
     }
 
     /// Like [`Level::held`], for a level that is not lost again.
-    pub(super) fn held_for_good(&self, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64) -> Result<i64, i64> {
+    pub fn held_for_good(&self, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64) -> Result<i64, i64> {
         let held_ns = self.held(acknowledged_ns, from_ns, to_ns)?;
         let starts = (0..).map(|step| held_ns + step * self.bin_ns).take_while(|at_ns| at_ns + self.hold_ns <= to_ns);
         let is_lost =
@@ -139,24 +141,21 @@ impl Level {
         inside.enumerate().map(missing).all(|missing| missing <= self.let_off)
     }
 
-    pub(super) fn hold_ns(&self) -> i64 {
+    /// Returns how long the level must be held.
+    pub fn hold_ns(&self) -> i64 {
         self.hold_ns
     }
 
     /// Returns the number of operations in each complete bin from `from_ns` to `to_ns`.
-    pub(super) fn bins<'a>(
-        &self,
-        acknowledged_ns: &'a [i64],
-        from_ns: i64,
-        to_ns: i64,
-    ) -> impl Iterator<Item = usize> + 'a {
+    pub fn bins<'a>(&self, acknowledged_ns: &'a [i64], from_ns: i64, to_ns: i64) -> impl Iterator<Item = usize> + 'a {
         let bin_ns = self.bin_ns;
         let bins = (to_ns - from_ns).max(0) / bin_ns;
         (0..bins).map(move |bin| count(acknowledged_ns, from_ns + bin * bin_ns, from_ns + (bin + 1) * bin_ns))
     }
 }
 
-pub(super) fn bin_ns(per_s: f64) -> i64 {
+/// Returns the length of a bin at a rate.
+pub fn bin_ns(per_s: f64) -> i64 {
     (BIN_S_MIN.max(OPS_PER_BIN / per_s.max(1e-3)) * NS_PER_S) as i64
 }
 
@@ -184,11 +183,11 @@ fn deviation(counts: &[f64]) -> Option<f64> {
 
 /// A position among ascending times that only moves forward.
 #[derive(Debug, Default)]
-pub(super) struct Cursor(usize);
+pub struct Cursor(usize);
 
 impl Cursor {
     /// Returns how many times lie before `to_ns`, which must not decrease between calls.
-    pub(super) fn upto(&mut self, times_ns: &[i64], to_ns: i64) -> usize {
+    pub fn upto(&mut self, times_ns: &[i64], to_ns: i64) -> usize {
         while times_ns.get(self.0).is_some_and(|&at_ns| at_ns < to_ns) {
             self.0 += 1;
         }
@@ -198,18 +197,18 @@ impl Cursor {
 
 /// Operations that a fault cost, and those that were caught up.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(super) struct Area {
+pub struct Area {
     /// Missing in low bins.
-    pub(super) lost: f64,
+    pub lost: f64,
     /// Operations above the level, in bins that exceed normal variation.
-    pub(super) caught_up: f64,
+    pub caught_up: f64,
     /// The balance; negative where more operations were acknowledged than before.
-    pub(super) missing: f64,
+    pub missing: f64,
 }
 
 impl Area {
     /// Compares the level with the operations acknowledged from `from_ns` to `to_ns`.
-    pub(super) fn of(level: &Level, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64) -> Self {
+    pub fn of(level: &Level, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64) -> Self {
         let mut area = Self::default();
         for ops in level.bins(acknowledged_ns, from_ns, to_ns) {
             let missing = level.per_bin - ops as f64;
@@ -226,7 +225,7 @@ impl Area {
 }
 
 /// Returns the seconds in low bins with less than `share` of the level.
-pub(super) fn under_s(level: &Level, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64, share: f64) -> f64 {
+pub fn under_s(level: &Level, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64, share: f64) -> f64 {
     let is_under = |ops: &usize| level.is_low(*ops) && (*ops as f64) < share * level.per_bin;
     level.bins(acknowledged_ns, from_ns, to_ns).filter(is_under).count() as f64 * level.bin_ns as f64 / NS_PER_S
 }

@@ -108,7 +108,7 @@ pub fn transitions(periods: &[RolePeriod], from: Role, to: Role) -> impl Iterato
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::per_run::status_replies::Answer;
+    use crate::observe::cluster::status_replies::Answer;
 
     #[test]
     fn a_spell_lasts_until_the_first_answer_of_another_kind() {

@@ -1,30 +1,30 @@
 //! Finds when all members had caught up with the leader. A cluster with a member that is behind has not recovered,
 //! however fast it serves its clients: it lacks its spare member.
 
-use analyze_read::load::RunInfo;
+use run_folder::phases::Phases;
 
-use super::{RecoveryTime, Rule};
-use crate::per_run::leader_periods::Leadership;
-use crate::per_run::replication::{indices, lag_of};
-use crate::per_run::status_replies::StatusReply;
+use super::{NamedRecovery, RecoveryTime, Rule};
+use crate::observe::cluster::leader_periods::Leadership;
+use crate::observe::cluster::replication::{indices, lag_of};
+use crate::observe::cluster::status_replies::StatusReply;
 
 /// A member is behind when it lacks an entry that the leader had this long ago, and also longer ago than any entry that
 /// the member lacked before the fault.
 const BEHIND_US: i64 = 500_000;
 
 /// Returns how long after the fault's end the last member had caught up, and which one it was. `None` without samples.
-pub(super) fn caught_up(leadership: &Leadership, facts: &RunInfo, rule: &Rule) -> Option<(RecoveryTime, usize)> {
-    let window = facts.phases.window()?;
-    let end_ns = facts.phases.end_ns();
+pub fn caught_up(leadership: &Leadership, phases: &Phases, members: &[String], rule: &Rule) -> Option<NamedRecovery> {
+    let window = phases.window()?;
+    let end_ns = phases.end_ns();
     // The lag behind a leader that was not sampled is unknown.
     let periods = &leadership.leader_periods;
-    if periods.iter().any(|period| period.leader >= facts.members.len() && period.to_ns >= window.to_ns) {
+    if periods.iter().any(|period| period.leader >= members.len() && period.to_ns >= window.to_ns) {
         return None;
     }
     if leadership.unsampled.overlaps(window.to_ns, end_ns) {
         return None;
     }
-    let indices = indices(&leadership.replies, facts.members.len());
+    let indices = indices(&leadership.replies, members.len());
     let lag_us = |reply: &StatusReply| match lag_of(reply, leadership, &indices) {
         // The age of a missing entry is unknown when the leader had it before the first sample.
         Some((missing, since_us)) => since_us.unwrap_or(if missing > 0 { i64::MAX } else { 0 }),
@@ -44,21 +44,19 @@ pub(super) fn caught_up(leadership: &Leadership, facts: &RunInfo, rule: &Rule) -
         let s = (since_ns - window.to_ns) as f64 / 1e9;
         Some((if is_held { RecoveryTime::Exactly(s) } else { RecoveryTime::Longer(s) }, member))
     };
-    let all = (0..facts.members.len()).filter_map(of_member);
-    let rank = |took: RecoveryTime| (took.s().is_none(), took.s().or(took.bound_s()).unwrap_or(0.0));
-    all.max_by(|(one, _), (other, _)| {
-        let (one, other) = (rank(*one), rank(*other));
-        one.0.cmp(&other.0).then(one.1.total_cmp(&other.1))
-    })
+    let all = (0..members.len()).filter_map(of_member);
+    let (time, member) = all.max_by(|(a, _), (b, _)| {
+        a.s().is_none().cmp(&b.s().is_none()).then(a.at_least_s().total_cmp(&b.at_least_s()))
+    })?;
+    Some(NamedRecovery { name: (time.s() != Some(0.0)).then(|| members[member].clone()), time })
 }
 
 #[cfg(test)]
 mod tests {
     use run_folder::FaultEvent;
-    use run_folder::phases::Phases;
 
     use super::*;
-    use crate::per_run::status_replies::Answer;
+    use crate::observe::cluster::status_replies::Answer;
 
     const MS: i64 = 1_000_000;
     const S: i64 = 1_000 * MS;
@@ -86,15 +84,10 @@ mod tests {
             cleared_ns: Some(20 * S),
             ..FaultEvent::default()
         };
-        let facts = RunInfo {
-            run: "1_planted".to_owned(),
-            label: "planted".to_owned(),
-            phases: Phases::derive(&[fault], 0, 30 * S),
-            deadline_ms: 5000.0,
-            members: ["etcd0", "etcd1", "etcd2"].map(str::to_owned).into(),
-        };
-        let (took, member) = super::caught_up(&Leadership::of(replies, 3), &facts, &Rule::default())?;
-        Some((took.s(), facts.members[member].clone()))
+        let phases = Phases::derive(&[fault], 0, 30 * S);
+        let members = ["etcd0", "etcd1", "etcd2"].map(str::to_owned);
+        let slowest = super::caught_up(&Leadership::of(replies, 3), &phases, &members, &Rule::default())?;
+        Some((slowest.time.s(), slowest.name.unwrap_or_default()))
     }
 
     #[test]

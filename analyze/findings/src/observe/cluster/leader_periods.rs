@@ -79,6 +79,13 @@ impl Change {
     }
 }
 
+/// Returns the times of the elections that the previous leader won again, after the warm-up.
+pub fn reelections_ns(changes: &[Change]) -> impl Iterator<Item = i64> {
+    let elections = changes.iter().filter(|change| change.outcome == Outcome::Elected);
+    let terms = elections.filter_map(|change| change.old.zip(change.new));
+    terms.filter(|(old, new)| old.leader == new.leader && new.from_ns >= 0).map(|(_, new)| new.from_ns)
+}
+
 /// The leaders over time, and the members' answers that show them.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Leadership {
@@ -154,7 +161,7 @@ impl Leadership {
     }
 
     /// Returns the time from the first to the last sample; it begins with the first leader where none was missing before.
-    pub(crate) fn known_ns(&self) -> Option<(i64, i64)> {
+    pub fn known_ns(&self) -> Option<(i64, i64)> {
         let (first_ns, last_ns) = self.recorded_ns?;
         let is_leaderless = self.changes.first().is_some_and(|change| change.old.is_none());
         let first_period = self
@@ -165,7 +172,7 @@ impl Leadership {
     }
 
     /// Returns the leader at a time.
-    pub(crate) fn leader_at(&self, time_ns: i64) -> Option<usize> {
+    pub fn leader_at(&self, time_ns: i64) -> Option<usize> {
         let period = self.leader_periods.iter().find(|period| (period.from_ns..=period.to_ns).contains(&time_ns))?;
         Some(period.leader)
     }
@@ -356,7 +363,7 @@ fn gave_up(role_periods: &[RolePeriod], led: &LeaderPeriod) -> Option<(i64, Repo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::per_run::status_replies::Answer;
+    use crate::observe::cluster::status_replies::Answer;
 
     const MS: i64 = 1_000_000;
 

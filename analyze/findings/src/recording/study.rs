@@ -1,0 +1,173 @@
+//! Judges recordings in their relation to each other. Every finding of either program comes from here.
+
+use std::collections::BTreeSet;
+
+use run_folder::Manifest;
+use run_folder::manifest::Role;
+use run_folder::phases::Phase;
+
+use super::Recording;
+use crate::claims::{Basis, Evidence, RunContext, is_all_clear};
+use crate::judge::design::{Design, Elections, PhaseValues, Pooling, RatioTo, RunId};
+use crate::judge::overview::Experiment;
+use crate::judge::variants::Variant;
+use crate::judge::{Assessment, JudgedExperiment, Reference, Split, mark_incomplete, pool_baselines};
+use crate::observe::groups::RunGroups;
+use crate::observe::{Observations, Quantity};
+use crate::text::fault::describe_faults;
+use crate::text::{Headline, Subject};
+
+/// Recordings, and the design that relates them. `repeats` are always one of the design's groups.
+#[derive(Debug)]
+pub struct Study<'a> {
+    design: &'a Design,
+    runs: Vec<&'a Recording>,
+}
+
+impl<'a> Study<'a> {
+    /// The runs are in the order of the design.
+    pub fn new(design: &'a Design, runs: impl Iterator<Item = &'a Recording>) -> Self {
+        Self { design, runs: runs.collect() }
+    }
+
+    /// Returns what a run's requests are compared with. Outside of sweeps, the thirds of a run without a fault are all that
+    /// can be compared.
+    pub fn basis<'n>(&self, run: RunId, name: &'n str) -> Basis<'n> {
+        let factors = self.design.factors(run);
+        match factors.fault {
+            None if factors.sweep.is_some() && factors.role != Role::Control => Basis::Whole(Some(name)),
+            None => Basis::Thirds,
+            Some(_) if factors.is_imported && self.runs[run].phases.window().is_none() => Basis::Untimed,
+            Some(_) => Basis::Fault,
+        }
+    }
+
+    /// Judges repeats. If planned runs or the end of a recording are missing, they are `is_incomplete`.
+    pub fn assess(&self, repeats: &[RunId], pooling: Pooling, is_incomplete: bool) -> Assessment {
+        let mut assessment = self.assess_on(self.basis(repeats[0], ""), repeats);
+        if pooling == Pooling::Repeats {
+            assessment = assessment.among_repeats(self.design.count_repeats(repeats[0]));
+        }
+        if is_incomplete {
+            assessment.findings = mark_incomplete(assessment.findings);
+        }
+        assessment
+    }
+
+    pub(super) fn assess_on(&self, basis: Basis<'_>, repeats: &[RunId]) -> Assessment {
+        let is_compared = matches!(basis, Basis::Fault | Basis::Thirds);
+        let reference = if !is_compared {
+            Reference::Independent(&[])
+        } else if repeats.iter().any(|&run| self.runs[run].before.is_some()) {
+            Reference::Paired(&self.map(repeats, |run| run.before.clone().unwrap_or_default()))
+        } else if self.design.factors(repeats[0]).block.is_none() {
+            Reference::Independent(&self.observe_baselines(repeats[0]))
+        } else {
+            let pooled = repeats.iter().map(|&run| pool_baselines(&self.observe_baselines(run)));
+            Reference::Paired(&pooled.collect::<Vec<_>>())
+        };
+        let runs = self.map(repeats, |run| run.observe(!is_compared));
+        let baselines = self.groups(&self.baselines(repeats));
+        Assessment::new(&runs, reference, &self.groups(repeats), &baselines, |quantity| {
+            self.noise(repeats[0], quantity)
+        })
+    }
+
+    /// Returns how the members' clients or the kinds of request fared differently in repeats, if they did.
+    pub fn find_split(&self, repeats: &[RunId]) -> Option<Split> {
+        let baselines = self.groups(&self.baselines(repeats));
+        Split::find(&self.groups(repeats), &baselines, |quantity| self.noise(repeats[0], quantity))
+    }
+
+    /// Returns the findings of repeats, with the circumstances that their recordings show.
+    pub fn evidence(&self, repeats: &[RunId], assessment: &'a Assessment, basis: Basis<'a>) -> Evidence<'a> {
+        let runs = self.map(repeats, |run| RunContext {
+            manifest: &run.manifest,
+            faults: &run.faults,
+            resources: run.resources,
+        });
+        let baselines = if basis == Basis::Fault { self.baseline_manifests(repeats) } else { Vec::new() };
+        Evidence { runs, baselines, ..Evidence::new(assessment, basis) }
+    }
+
+    /// Words the evidence. It names the members that the fault hit only if these are the same in all repeats.
+    pub fn headline(&self, repeats: &[RunId], evidence: &Evidence<'_>) -> Headline {
+        let Recording { manifest, kind, .. } = self.runs[repeats[0]];
+        let mut faults = self.map(repeats, |run| describe_faults(&run.manifest, &run.faults));
+        faults.dedup();
+        let fault = if faults.len() == 1 { faults.remove(0) } else { describe_faults(manifest, &[]) };
+        Headline::new(evidence, Subject::new(kind, &fault, &manifest.spec))
+    }
+
+    /// Returns the levels of repeats.
+    pub fn experiment(&self, repeats: &[RunId], label: String) -> Experiment {
+        let first = self.runs[repeats[0]];
+        Experiment {
+            label,
+            factors: self.design.factors(repeats[0]).clone(),
+            manifest: first.manifest.clone(),
+            has_leader_change: first.elections == Elections::NewLeader,
+            runs: self.map(repeats, Recording::run_levels),
+            baselines: self.map(&self.used_baselines(repeats), Recording::run_levels),
+        }
+    }
+
+    /// Returns repeats for a comparison with other ones.
+    pub fn variant(&self, repeats: &[RunId], name: String, is_incomplete: bool) -> Variant {
+        Variant {
+            name,
+            runs: self.map(repeats, Recording::observe_as_variant),
+            faults: self.design.factors(repeats[0]).condition.faults.clone(),
+            is_incomplete,
+            is_saturated: repeats.iter().any(|&run| self.runs[run].manifest.is_client_saturated()),
+        }
+    }
+
+    /// Judges a group of [`Pooling::Repeats`] for the summary of its sweep.
+    pub fn judge(&self, repeats: &[RunId], label: String, is_incomplete: bool) -> JudgedExperiment<'a> {
+        let assessment = self.assess(repeats, Pooling::Repeats, is_incomplete);
+        JudgedExperiment {
+            experiment: self.experiment(repeats, label),
+            is_all_clear: is_all_clear(&assessment),
+            findings: assessment.findings,
+            kind: self.runs[repeats[0]].kind,
+            manifests: self.map(repeats, |run| &run.manifest),
+            observations: self.map(repeats, Recording::observe_as_variant),
+        }
+    }
+
+    /// Returns the baselines that repeats are compared with; none if they have a time before their fault.
+    pub(super) fn baseline_manifests(&self, repeats: &[RunId]) -> Vec<&'a Manifest> {
+        self.map(&self.used_baselines(repeats), |run| &run.manifest)
+    }
+
+    fn used_baselines(&self, repeats: &[RunId]) -> Vec<RunId> {
+        if self.ratio_to(repeats[0]) == RatioTo::Baselines { self.baselines(repeats) } else { Vec::new() }
+    }
+
+    fn baselines(&self, repeats: &[RunId]) -> Vec<RunId> {
+        repeats.iter().flat_map(|&run| self.design.baselines(run)).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    fn ratio_to(&self, run: RunId) -> RatioTo {
+        let has_before = self.design.factors(run).fault.is_none() || self.runs[run].levels.contains_key(&Phase::Before);
+        if has_before { RatioTo::Before } else { RatioTo::Baselines }
+    }
+
+    fn observe_baselines(&self, run: RunId) -> Vec<Observations> {
+        self.design.baselines(run).map(|baseline| self.runs[baseline].whole.clone()).collect()
+    }
+
+    fn groups(&self, runs: &[RunId]) -> Vec<&'a RunGroups> {
+        self.map(runs, |run| &run.groups)
+    }
+
+    fn noise(&self, run: RunId, quantity: Quantity) -> Option<f64> {
+        let values = |quiet: RunId| vec![PhaseValues::new(|phase| self.runs[quiet].value(phase, quantity))];
+        self.design.noise(run, self.ratio_to(run), values)
+    }
+
+    fn map<T>(&self, runs: &[RunId], read: impl Fn(&'a Recording) -> T) -> Vec<T> {
+        runs.iter().map(|&run| read(self.runs[run])).collect()
+    }
+}

@@ -1,0 +1,81 @@
+//! Adds what only the analyzer checks to a run's observations: wrong answers, stale reads and the members' metrics.
+
+use findings::{Observation, Observations, Quantity, why_unmeasured, why_unsampled};
+
+use super::RunAnalysis;
+use crate::check;
+use crate::per_run::causes::{self, CausesRow, Judgement};
+use crate::per_run::sample_series::BETWEEN_MAX_NS;
+
+/// Older stale reads are named in the headline. Healthy followers lag by milliseconds.
+const STALE_MS_MIN: f64 = 200.0;
+
+/// Does nothing unless the run was loaded for findings. Its causes must have been judged.
+pub(super) fn observe(run: &mut RunAnalysis) {
+    let (Some(recording), Some(checks)) = (run.results.recording.if_requested(), run.results.checks.if_requested())
+    else {
+        return;
+    };
+    let mut events = recording.events.clone();
+    let why_not = why_unmeasured(&run.listed.manifest, "not every guarantee could be checked (see `analyze check`)");
+    events.try_set(Quantity::WrongAnswers, wrong_answers(checks), why_not);
+    if let Some(stale) = checks.iter().find_map(|check| check.stale_reads.clone()) {
+        let age = Observation { is_raised: stale.oldest_ms >= STALE_MS_MIN, ..Observation::new(stale.oldest_ms) };
+        events.set(Quantity::StaleReads, Observation { stale_reads: Some(stale), ..age });
+    }
+    add_samples(&mut events, run);
+    run.results.recording.events = events;
+}
+
+/// Counts the violations of etcd's guarantees; `None` if there are none but not every guarantee could be checked.
+fn wrong_answers(checks: &[check::Finding]) -> Option<Observation> {
+    let mut checks = checks.iter().filter(|result| result.check.is_about_responses());
+    let violated = checks.clone().filter(|result| result.verdict == check::Verdict::Violated);
+    let violations: u64 = violated.map(|result| result.violations).sum();
+    let is_known = violations > 0 || checks.all(|result| result.verdict != check::Verdict::NotCheckable);
+    is_known.then(|| Observation::new(violations as f64))
+}
+
+fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
+    let causes = &run.results.causes;
+    let interval = run.listed.manifest.spec.workload.sample_interval();
+    let lacks_scrapes =
+        run.gaps.lacks_scrapes || interval.is_none_or(|interval| interval.as_nanos() > BETWEEN_MAX_NS as u128);
+
+    for (quantity, metric) in [
+        (Quantity::Fsync, "wal_fsync_p99_ms"),
+        (Quantity::Commit, "backend_commit_p99_ms"),
+        (Quantity::Lag, "raft_behind_max_ms"),
+        (Quantity::OtherLinks, "probe_connect_p50_ms"),
+        (Quantity::Steal, "host_steal_cores"),
+    ] {
+        let mut rows: Vec<&CausesRow> =
+            causes.iter().filter(|row| row.metric == metric && row.judged.is_some()).collect();
+        let gap = match quantity {
+            _ if run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()) => {
+                Some("the samples of the members have gaps")
+            }
+            Quantity::Steal => None,
+            Quantity::Fsync | Quantity::Commit if lacks_scrapes => Some("some member's metrics do not cover that time"),
+            _ if rows.len() < run.info.members.len() => Some("some member lacks a value, or one to compare it with"),
+            _ => None,
+        };
+        rows.retain(|row| quantity != Quantity::OtherLinks || row.is_faulted == Some(false));
+        let samples = rows.into_iter().filter_map(|row| sampled(row, quantity, causes));
+        let worst = samples.max_by(|a, b| a.is_raised.cmp(&b.is_raised).then(a.value.total_cmp(&b.value)));
+        // A member that reported nothing may be the one that stalled.
+        let why_not = why_unsampled(&run.listed.manifest, gap.unwrap_or("there are no samples to compare"));
+        observations.try_set(quantity, worst.filter(|worst| worst.is_raised || gap.is_none()), why_not);
+    }
+}
+
+fn sampled(row: &CausesRow, quantity: Quantity, causes: &[CausesRow]) -> Option<Observation> {
+    // The lag of a paused member shows only when it continues.
+    let after = row.after.filter(|_| quantity == Quantity::Lag);
+    Some(Observation {
+        is_raised: row.judged == Some(Judgement::Raised),
+        is_lower_bound: causes::is_lower_bound(row, causes),
+        member: row.member.clone(),
+        ..Observation::new(row.during.into_iter().chain(after).reduce(f64::max)?)
+    })
+}
