@@ -72,13 +72,20 @@ impl InterferenceMeter {
     /// Reads the counters, and returns the load since the previous sample if it is known. Load that ended before time 0
     /// makes no episode.
     pub fn sample(&mut self, time_ns: i64) -> Option<OtherLoad> {
-        let counters = self.machine.read(self.own.usage()?)?;
+        let counters = self.read()?;
         self.history.add(time_ns, counters)
     }
 
-    /// Returns the episodes so far; `None` if nothing could be measured.
-    pub fn interference(&self) -> Option<Interference> {
+    /// Takes the last sample, and returns the episodes; `None` if nothing could be measured.
+    pub fn finish(&mut self, time_ns: i64) -> Option<Interference> {
+        if let Some(counters) = self.read() {
+            self.history.add_last(time_ns, counters);
+        }
         self.history.interference.clone()
+    }
+
+    fn read(&mut self) -> Option<Counters> {
+        self.machine.read(self.own.usage()?)
     }
 }
 
@@ -88,8 +95,7 @@ pub fn measure_now(data: Option<&Path>) -> Option<Interference> {
     let start_ns = super::clock::monotonic_ns();
     meter.sample(0);
     std::thread::sleep(PROBE_TIME);
-    meter.sample(super::clock::monotonic_ns() - start_ns);
-    meter.interference()
+    meter.finish(super::clock::monotonic_ns() - start_ns)
 }
 
 /// Turns successive counters into loads and episodes.
@@ -97,6 +103,7 @@ pub fn measure_now(data: Option<&Path>) -> Option<Interference> {
 struct History {
     cpus: usize,
     previous: Option<(i64, Counters)>,
+    before_previous: Option<(i64, Counters)>,
     /// Bytes that our processes wrote, and that may still be in the page cache.
     unflushed_bytes: u64,
     interference: Option<Interference>,
@@ -104,14 +111,15 @@ struct History {
 
 impl History {
     fn new(cpus: usize) -> Self {
-        Self { cpus, previous: None, unflushed_bytes: 0, interference: None }
+        Self { cpus, previous: None, before_previous: None, unflushed_bytes: 0, interference: None }
     }
 
     fn add(&mut self, time_ns: i64, now: Counters) -> Option<OtherLoad> {
         if self.previous.is_some_and(|(from_ns, _)| time_ns - from_ns < INTERVAL_NS_MIN) {
             return None;
         }
-        let Some((from_ns, before)) = self.previous.replace((time_ns, now)) else {
+        self.before_previous = self.previous.replace((time_ns, now));
+        let Some((from_ns, before)) = self.before_previous else {
             self.unflushed_bytes = now.disk.map_or(0, |disk| disk.own_bytes.min(disk.dirty_bytes));
             return None;
         };
@@ -133,6 +141,16 @@ impl History {
             self.record(from_ns, time_ns, load);
         }
         Some(load)
+    }
+
+    /// A run that is too short for an interval, as those of `bench` often are, is measured with the end of its warm-up.
+    fn add_last(&mut self, time_ns: i64, now: Counters) {
+        self.add(time_ns, now);
+        if self.interference.is_none() {
+            self.previous = self.before_previous;
+            // Without the disk, because `unflushed_bytes` belongs to a later sample.
+            self.add(time_ns, Counters { disk: None, ..now });
+        }
     }
 
     /// Our writes are counted when they enter the page cache, and the disk's when they leave it.
@@ -203,6 +221,16 @@ mod tests {
         let seconds =
             [cpu(0.0, 2.0, 0.0), cpu(2.0, 0.0, 0.0), cpu(0.5, 1.0, 0.0), cpu(0.5, 1.5, 0.0), cpu(1.0, 0.0, 1.0)];
         assert_eq!(episodes(&seconds), [(Resource::Cpu, 1, 3, 1.25), (Resource::Steal, 3, 4, 1.0)]);
+    }
+
+    #[test]
+    fn short_run_is_measured_with_the_end_of_its_warm_up() {
+        let mut history = History::new(2);
+        history.add(-SECOND_NS * 3 / 4, cpu(0.0, 0.0, 0.0));
+        history.add(0, cpu(0.0, 0.75, 0.0));
+        history.add_last(SECOND_NS / 4, cpu(0.0, 1.0, 0.0));
+        let episode = Episode { resource: Resource::Cpu, from_ns: -SECOND_NS * 3 / 4, to_ns: SECOND_NS / 4, mean: 1.0 };
+        assert_eq!(history.interference.unwrap().episodes, [episode]);
     }
 
     #[test]

@@ -63,9 +63,7 @@ impl Samplers {
 
     /// Returns the load of other programs until now; `None` if it was not measured.
     pub fn interference(&self, clock: RunClock) -> Option<Interference> {
-        let mut meter = lock(self.meter.as_ref()?);
-        meter.sample(clock.now_ns());
-        meter.interference()
+        lock(self.meter.as_ref()?).finish(clock.now_ns())
     }
 
     /// Stops sampling once everything that the members have logged so far is recorded. Returns what could not be read,
