@@ -57,7 +57,7 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
         // Not inside the temporary results, so that the next recorder finds the data if this one is killed.
         places.data_dir.get_or_insert_with(|| places.dir.clone());
     }
-    let (running, notes) = cluster_source::choose(typed, &places, &mut specs)?;
+    let running = cluster_source::choose(typed, &places, &mut specs)?;
     // From here on, something has to be removed at the end, so signals must not end the process.
     pthread_sigmask(SigmaskHow::SIG_BLOCK, Some(&signals::handled()), None)
         .map_err(|errno| Error::environment(format!("cannot block signals: {errno}")))?;
@@ -86,7 +86,7 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
     let [put, get, transaction] =
         [0, 1, 2].map(|index| Measured::of(BenchKind::ALL[index], &open_run(&outcome.finished[index])?));
     let measured = [put?, get?, transaction?];
-    let report = Report::new(&measured, notes, typed.record);
+    let report = Report::new(&measured, typed.record);
     let printed = if typed.json {
         terminal::data(serde_json::to_string_pretty(&report).expect("a report has only string keys"))
     } else {

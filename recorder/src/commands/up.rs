@@ -13,6 +13,7 @@ use std::process::Command;
 
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::access::{Access, OWN_PASSWORD, OWN_USER};
+use recorder_cluster::cluster::Footprint;
 use recorder_cluster::discovery::member_status::ClusterStatus;
 use recorder_faults::docker::Engine;
 use recorder_faults::faults::congestion_control;
@@ -90,6 +91,11 @@ pub(super) fn access(cluster: &ClusterKind, status: &ClusterStatus, credentials:
     } else {
         sandbox::access(addresses)
     }
+}
+
+/// Returns what the running cluster with this status uses of this machine, if that is known.
+pub(super) fn footprint(cluster: &ClusterKind, status: &ClusterStatus) -> Result<Option<Footprint>> {
+    if status.backend == Backend::Docker { containers::footprint(&cluster.selection()) } else { sandbox::footprint() }
 }
 
 /// Returns a hint that says how to get a new cluster instead of the running one.

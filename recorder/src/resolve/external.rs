@@ -48,7 +48,7 @@ pub(super) fn find(places: &Places) -> Result<ExternalCluster> {
         Err(error) => (Vec::new(), Some(error)),
     };
     let members =
-        RunningMembers { endpoints, access, processes, enter: None, version, cluster_id, notes: survey.notes };
+        RunningMembers { processes, version, cluster_id, notes: survey.notes, ..RunningMembers::at(endpoints, access) };
     Ok(ExternalCluster { members, process_error, voters })
 }
 

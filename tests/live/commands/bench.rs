@@ -225,12 +225,14 @@ fn the_cluster_that_is_up_is_measured_from_inside_and_keeps_its_keys() {
 
     // Its listeners can be measured too, which is said.
     let typed = listeners.join(",");
-    let report =
-        json(&home.recorder(&format!("bench --operations 50 --warm-up 0 --json --endpoints {typed}")).expect_code(0));
+    let arguments = format!("bench --operations 50 --warm-up 0 --json --record --endpoints {typed}");
+    let report = json(&home.recorder(&arguments).expect_code(0));
     assert_flawless(&report, 50);
     assert_eq!(report["cluster"]["backend"], "endpoints");
     let warnings = report["warnings"].to_string();
     assert!(warnings.contains("through a proxy") && warnings.contains(&listeners[4]), "{warnings}");
+    let recorded = Recorded::labelled(&home.place.results(), "bench_txn").manifest.warnings;
+    assert!(recorded.iter().any(|warning| warning.contains("through a proxy")), "{recorded:?}");
     assert_only_users_keys(&listeners[1]);
 
     let messages = ["bench --nodes 3", "bench --etcd /bin/true", "bench --cluster sandbox --data-dir elsewhere"]

@@ -4,6 +4,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use end_to_end::recorded::Recorded;
+use end_to_end::user_home::Home;
 use end_to_end::{Workplace, run};
 use run_folder::{RunFolder, SweepManifest};
 
@@ -61,6 +62,17 @@ mod busy {
         for output in [&finished.stdout, &finished.stderr] {
             assert!(output.contains("results may be distorted: other programs used "), "{output}");
         }
+    }
+
+    #[test]
+    fn bench_records_other_programs_next_to_a_running_cluster() {
+        let home = Home::new();
+        home.up("--nodes 1");
+        let finished = with_busy_cpus(|| home.recorder("bench --record --operations 20")).expect_code(0);
+        assert!(finished.stderr.contains("results may be distorted: other programs used "), "{}", finished.stderr);
+        let manifest = Recorded::labelled(&home.place.results(), "bench_put").manifest;
+        assert!(manifest.disturbed_by().is_some(), "{:?}", manifest.interference);
+        home.recorder("down").expect_code(0);
     }
 
     #[test]

@@ -5,7 +5,7 @@ pub mod faults;
 pub mod members;
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -29,7 +29,7 @@ use tracing::debug;
 pub use self::agents::mechanisms;
 use self::agents::{CLIENT, start_agents};
 use self::faults::{at_each_member, clear_stale_faults};
-use self::members::access_to;
+use self::members::{access_to, data_path};
 use super::network_location::{NetworkLocation, client_threads};
 use super::{Cluster, Footprint, LogSource, Member, MemberId, PacketPath, Platform, Ports};
 use crate::access::Access;
@@ -177,14 +177,10 @@ impl Containers {
         self.members.iter().try_for_each(|agent| agent.set_congestion_control(algorithm))
     }
 
-    /// Returns the host's path of the first member's first mount.
-    fn data_path(&self) -> Option<PathBuf> {
-        self.cluster.members.first()?.mounts.iter().find_map(|mount| mount.split(' ').nth(1)).map(PathBuf::from)
-    }
-
     /// Returns the kind of file system that holds the members' data, as far as the host can see it.
     fn data_file_system(&self) -> String {
-        let seen = self.data_path().map(|source| recorder_system::file_system::name(&source)).unwrap_or_default();
+        let seen =
+            data_path(&self.cluster).map(|source| recorder_system::file_system::name(&source)).unwrap_or_default();
         if seen.is_empty() { self.engine.storage_driver().to_owned() } else { seen }
     }
 
@@ -429,9 +425,7 @@ impl Platform for Containers {
     }
 
     fn footprint(&self) -> Option<Footprint> {
-        let members = self.cluster.members.iter().map(|member| member.state.pid);
-        let agents = self.sidecars.iter().map(|sidecar| sidecar.pid);
-        Some(Footprint { processes: members.chain(agents).collect::<Option<_>>()?, data: self.data_path() })
+        members::footprint(&self.cluster, &self.sidecars)
     }
 
     fn belongs_to_user(&self) -> bool {

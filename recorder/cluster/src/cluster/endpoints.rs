@@ -16,7 +16,7 @@ use tracing::debug;
 
 use super::member_index::MemberIndex;
 use super::network_location::{NetworkLocation, client_threads};
-use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform};
+use super::{Cluster, Footprint, LogSource, Member, MemberId, PacketPath, Platform};
 use crate::access::Access;
 use crate::discovery::identity::{self, Identity};
 use crate::discovery::local_process::LocalProcess;
@@ -39,6 +39,7 @@ const UNKNOWN_PEER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST)
 struct Endpoints {
     /// The members' processes if a fault needs them; otherwise empty.
     processes: Vec<LocalProcess>,
+    footprint: Option<Footprint>,
 }
 
 impl Platform for Endpoints {
@@ -89,6 +90,10 @@ impl Platform for Endpoints {
         self.processes.get(member)
     }
 
+    fn footprint(&self) -> Option<Footprint> {
+        self.footprint.clone()
+    }
+
     fn may_be_degraded(&self) -> bool {
         true
     }
@@ -112,7 +117,12 @@ impl Platform for Endpoints {
 
 impl Cluster {
     /// Returns the cluster of these endpoints. Clients run in this process's network namespace.
-    pub async fn from_endpoints(endpoints: &[Endpoint], access: &Access, processes: &[LocalProcess]) -> Result<Self> {
+    pub async fn from_endpoints(
+        endpoints: &[Endpoint],
+        access: &Access,
+        processes: &[LocalProcess],
+        footprint: Option<Footprint>,
+    ) -> Result<Self> {
         let beside = NetworkLocation::with_sockets(Sockets::own(access.clone()), "status", 1)?;
         let member = |endpoint: &Endpoint| Member {
             name: endpoint.name.clone(),
@@ -125,8 +135,8 @@ impl Cluster {
         };
         let client = NetworkLocation::with_sockets(Sockets::own(access.clone()), "client", client_threads())?;
         let members = endpoints.iter().map(member).collect();
-        let mut cluster =
-            Self { adopted: true, ..Self::new(members, client, Endpoints { processes: processes.to_vec() }) };
+        let platform = Endpoints { processes: processes.to_vec(), footprint };
+        let mut cluster = Self { adopted: true, ..Self::new(members, client, platform) };
         cluster.member_index = MemberIndex::for_endpoints(&cluster.members, endpoints);
         cluster.look_at_endpoints().await?;
         // Numbered now, so that the manifest of a killed recorder has them too.

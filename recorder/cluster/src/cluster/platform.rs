@@ -157,7 +157,7 @@ pub trait Platform: Debug + Send + Sync {
 }
 
 /// What a cluster uses of this machine, so that the load of other programs can be told apart.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Footprint {
     /// Its processes that do not descend from the recorder.
     pub processes: Vec<i32>,

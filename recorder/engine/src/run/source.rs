@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use recorder_cluster::access::Access;
 use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::cluster::Footprint;
 use recorder_cluster::discovery::local_process::LocalProcess;
 use recorder_cluster::etcd;
 use recorder_cluster::transport::addresses::Endpoint;
@@ -62,6 +63,8 @@ pub struct RunningMembers {
     pub access: Access,
     /// Their processes, in the same order, if all of them run on this machine.
     pub processes: Vec<LocalProcess>,
+    /// What they use of this machine. Without it, the load of other programs is not measured.
+    pub footprint: Option<Footprint>,
     /// Enters the members' network namespace, if it is not this process's. Must be called while the process has a
     /// single thread.
     pub enter: Option<fn() -> Result<()>>,
@@ -80,6 +83,7 @@ impl RunningMembers {
             endpoints,
             access,
             processes: Vec::new(),
+            footprint: None,
             enter: None,
             version: String::new(),
             cluster_id: 0,

@@ -18,7 +18,7 @@ use run_folder::spec::{Backend, ClientPlace, CongestionControl, RunSpec, Target}
 use crate::run::PlannedRun;
 
 use crate::run::LiveRun;
-use crate::run::source::{ClusterOptions, ClusterSource};
+use crate::run::source::{ClusterOptions, ClusterSource, RunningMembers};
 use crate::run::timeline::Ready;
 use crate::workload::database;
 use crate::workload::operation_generator::OperationGenerator;
@@ -137,10 +137,9 @@ async fn new_cluster(planned: &PlannedRun, setting: &Setting<'_>, folder: &RunFo
             return Cluster::on_hosts(hosts, programs, &data, options.host_data_dir.as_deref(), congestion_control)
                 .await;
         }
-        ClusterSource::Endpoints(addressed) => {
-            let mut cluster =
-                Cluster::from_endpoints(&addressed.endpoints, &addressed.access, &addressed.processes).await?;
-            cluster.setup_notes.clone_from(&addressed.notes);
+        ClusterSource::Endpoints(RunningMembers { endpoints, access, processes, footprint, notes, .. }) => {
+            let mut cluster = Cluster::from_endpoints(endpoints, access, processes, footprint.clone()).await?;
+            cluster.setup_notes.clone_from(notes);
             cluster
         }
         ClusterSource::Containers(selection) => {

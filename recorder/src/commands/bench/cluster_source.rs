@@ -5,7 +5,6 @@
 
 use std::net::SocketAddr;
 
-use findings::text::interference::describe_loads;
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::endpoints;
 use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
@@ -13,7 +12,6 @@ use recorder_cluster::transport::addresses::{self, Endpoint};
 use recorder_engine::run::source::RunningMembers;
 use recorder_faults::sandbox::ParentDeathSignal;
 use recorder_system::error::{Error, Result};
-use recorder_system::interference::measure_now;
 use recorder_system::subprocess;
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, ClientPlace};
@@ -25,20 +23,17 @@ use crate::commands::up;
 use crate::resolve::{self, Purpose, Request};
 use crate::ui::terminal;
 
-/// Chooses the cluster and plans the specs for it. Returns the members of a running cluster, `None` for a new one, and
-/// notes on the choice, in sentences. Must be called while the process has a single thread.
-pub(super) fn choose(
-    typed: &BenchCommand,
-    places: &Places,
-    specs: &mut [RunSpec],
-) -> Result<(Option<RunningMembers>, Vec<String>)> {
-    let (backend, members, notes): (_, _, Vec<String>) = if let Some(text) = &typed.endpoints {
+/// Chooses the cluster and plans the specs for it. Returns the members of a running cluster, and `None` for a new one.
+/// Must be called while the process has a single thread.
+pub(super) fn choose(typed: &BenchCommand, places: &Places, specs: &mut [RunSpec]) -> Result<Option<RunningMembers>> {
+    let (backend, members) = if let Some(text) = &typed.endpoints {
         let endpoints = addresses::parse(text)?;
         endpoints::check(&endpoints, typed.allow_remote)?;
         let (survey, access) = resolve::survey(endpoints, &places.credentials)?;
         let endpoints = survey.endpoints();
-        let notes = note_on_listeners(&endpoints, &places.credentials).into_iter().collect();
-        (Backend::Endpoints, RunningMembers { notes: survey.notes, ..RunningMembers::at(endpoints, access) }, notes)
+        let mut notes = survey.notes;
+        notes.extend(note_on_listeners(&endpoints, &places.credentials));
+        (Backend::Endpoints, RunningMembers { notes, ..RunningMembers::at(endpoints, access) })
     } else if let Some(status) = up::status_for_load(&typed.cluster, Purpose::Record, &places.credentials)? {
         check_options(typed, &status)?;
         let members = running_members(&typed.cluster, &status, &places.credentials)?;
@@ -50,16 +45,16 @@ pub(super) fn choose(
             status.members.iter().filter(is_noted).filter_map(|row| {
                 row.problem.as_ref().map(|problem| format!("{} is not healthy: {problem}", row.member))
             });
-        (status.backend, members, problems.chain(note_on_other_programs()).collect())
+        (status.backend, RunningMembers { notes: problems.collect(), ..members })
     } else {
         let cluster = resolve::cluster(&Request::new(places, Purpose::Record), &[])?;
         if cluster.backend() == Backend::Sandbox {
             specs.iter_mut().try_for_each(|spec| resolve::sandbox::fit_without_faults(&mut spec.cluster))?;
         }
         cluster.fit(specs)?;
-        return Ok((None, Vec::new()));
+        return Ok(None);
     };
-    members.notes.iter().chain(&notes).for_each(|note| terminal::line(format_args!("warning: {note}")));
+    members.notes.iter().for_each(|note| terminal::line(format_args!("warning: {note}")));
     let loopback = if backend == Backend::Sandbox { up::sandbox::loopback()? } else { None };
     for spec in specs {
         spec.cluster.loopback = loopback;
@@ -67,14 +62,7 @@ pub(super) fn choose(
         spec.cluster.nodes = members.endpoints.len() as u8;
         spec.workload.client_at = if members.enter.is_some() { ClientPlace::Own } else { ClientPlace::Host };
     }
-    Ok((Some(members), notes))
-}
-
-/// Returns a warning if the machine is busy. It is measured beforehand, because the run cannot tell the load of running
-/// members from the load of other programs.
-fn note_on_other_programs() -> Option<String> {
-    let load = describe_loads(&measure_now(None)?)?;
-    Some(format!("results may be distorted: {load} just before the benchmark"))
+    Ok(Some(members))
 }
 
 /// Returns a warning when endpoints are the listeners of a sandbox, which distort measurements.
@@ -133,7 +121,9 @@ fn running_members(kind: &ClusterKind, status: &ClusterStatus, credentials: &Cre
     }
     let version = status.members.iter().find_map(|row| row.version.clone()).unwrap_or_default();
     let enter = (status.backend == Backend::Sandbox).then_some(enter_running_sandbox as fn() -> Result<()>);
-    Ok(RunningMembers { enter, version, ..RunningMembers::at(endpoints, up::access(kind, status, credentials)?) })
+    let footprint = up::footprint(kind, status)?;
+    let access = up::access(kind, status, credentials)?;
+    Ok(RunningMembers { footprint, enter, version, ..RunningMembers::at(endpoints, access) })
 }
 
 /// Enters the network of the running sandbox.

@@ -137,8 +137,8 @@ impl ByKind {
 }
 
 impl Report {
-    /// Returns the report of the runs, one of each kind in their order, with additional `notes`.
-    pub(super) fn new(measured: &[Measured; 3], notes: Vec<String>, is_kept: bool) -> Self {
+    /// Returns the report of the runs, one of each kind in their order.
+    pub(super) fn new(measured: &[Measured; 3], is_kept: bool) -> Self {
         let [put, get, transaction] = measured.each_ref().map(|measured| KindReport::new(measured, is_kept));
         let first = &measured[0].manifest;
         let started = Some(first.clock.origin_unix_ns).filter(|ns| *ns > 0);
@@ -157,7 +157,7 @@ impl Report {
             results: ByKind { put, get, txn: transaction.clone(), transaction },
             config,
             total_duration_sec: measured.iter().map(|measured| measured.results.time_s).sum(),
-            warnings: warnings(measured, notes),
+            warnings: warnings(measured),
         }
     }
 
@@ -229,7 +229,7 @@ impl WorkloadFacts {
 }
 
 /// Returns the runs' warnings, each once and with the kinds that it applies to.
-fn warnings(measured: &[Measured], notes: Vec<String>) -> Vec<String> {
+fn warnings(measured: &[Measured]) -> Vec<String> {
     let mut of_runs: Vec<(&str, Vec<&str>)> = Vec::new();
     for run in measured {
         for warning in &run.manifest.warnings {
@@ -243,7 +243,7 @@ fn warnings(measured: &[Measured], notes: Vec<String>) -> Vec<String> {
         all if all == measured.len() => warning.to_owned(),
         _ => format!("{}: {warning}", kinds.join(", ")),
     };
-    notes.into_iter().chain(of_runs.into_iter().map(text)).chain(measured.iter().flat_map(warnings_of)).collect()
+    of_runs.into_iter().map(text).chain(measured.iter().flat_map(warnings_of)).collect()
 }
 
 /// Returns warnings about a kind that its numbers do not show.

@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 use recorder_cluster::access::Access;
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::agent::Agent;
+use recorder_cluster::cluster::Footprint;
 use recorder_cluster::cluster::containers::faults::{self, clear_left_behind, clear_stale, undo_left};
-use recorder_cluster::cluster::containers::members::{access_to, condition_of, rows};
+use recorder_cluster::cluster::containers::members::{self, access_to, condition_of, rows};
 use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
 use recorder_cluster::discovery::query;
 use recorder_cluster::transport::sockets::Sockets;
@@ -208,6 +209,12 @@ pub(super) fn access(selection: &Selection, credentials: &Credentials) -> Result
             (None, _) => Ok(Access::default()),
         }
     })
+}
+
+/// Returns what the running members use of this machine.
+pub(super) fn footprint(selection: &Selection) -> Result<Option<Footprint>> {
+    let (cluster, _) = block_on(async { Engine::connect().await?.find_members(selection).await })?;
+    Ok(cluster.and_then(|cluster| members::footprint(&cluster, &[])))
 }
 
 /// Whether a recorder created the containers.

@@ -19,6 +19,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::stat::{fstat, stat};
 use nix::unistd::Pid;
 use recorder_cluster::access::Access;
+use recorder_cluster::cluster::Footprint;
 use recorder_cluster::discovery::member_status::ClusterStatus;
 use recorder_cluster::etcd::action::{ForcedKill, MemberAction};
 use recorder_cluster::etcd::authority::Authority;
@@ -64,6 +65,12 @@ pub(super) fn status() -> Result<Option<ClusterStatus>> {
 /// Returns how its members are spoken to, at these addresses.
 pub(super) fn access(addresses: impl Iterator<Item = SocketAddr>) -> Result<Access> {
     Access::to_own(&flags()?, addresses, std::iter::empty())
+}
+
+/// Returns what it uses of this machine. Its members descend from the daemon.
+pub(super) fn footprint() -> Result<Option<Footprint>> {
+    let state = StateFolder::open()?.and_then(|folder| folder.state());
+    Ok(state.map(|state| Footprint { processes: vec![state.process.pid], data: Some(state.data) }))
 }
 
 /// Returns the certificate file of its members' authority, if they have one.

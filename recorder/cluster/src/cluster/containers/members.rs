@@ -1,12 +1,15 @@
 //! Operations on members in containers for which the Docker engine is enough, without agents.
 
+use std::path::PathBuf;
+
 use futures_util::future::join_all;
-use recorder_faults::docker::{Engine, FoundCluster, MemberContainer, Selection, SessionLabel, Status};
+use recorder_faults::docker::{Engine, FoundCluster, MemberContainer, Selection, SessionLabel, Sidecar, Status};
 use recorder_system::error::{Error, Result};
 use tracing::debug;
 
 use crate::access::Access;
 use crate::access::credentials::Credentials;
+use crate::cluster::Footprint;
 use crate::discovery::member_status::MemberStatusRow;
 use crate::discovery::query;
 use crate::etcd::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
@@ -23,6 +26,18 @@ pub fn access_to(cluster: &FoundCluster, credentials: &Credentials) -> Result<Ac
     let hosts =
         hosts.flat_map(|(member, host)| member.client_addresses().map(|address| (address.into(), host.clone())));
     Access::new(credentials, hosts.collect())
+}
+
+/// Returns what the members and these helper containers use of this machine; `None` if a process is unknown.
+pub fn footprint(cluster: &FoundCluster, sidecars: &[Sidecar]) -> Option<Footprint> {
+    let members = cluster.members.iter().map(|member| member.state.pid);
+    let agents = sidecars.iter().map(|sidecar| sidecar.pid);
+    Some(Footprint { processes: members.chain(agents).collect::<Option<_>>()?, data: data_path(cluster) })
+}
+
+/// Returns the host's path of the first member's first mount.
+pub(super) fn data_path(cluster: &FoundCluster) -> Option<PathBuf> {
+    cluster.members.first()?.mounts.iter().find_map(|mount| mount.split(' ').nth(1)).map(PathBuf::from)
 }
 
 /// Calls `act` with the addresses of the running members, and how they are spoken to; `None` if another recorder has locked
