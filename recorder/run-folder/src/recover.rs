@@ -114,7 +114,11 @@ fn rebuild(folder: &RunFolder, manifest: &mut Manifest, journal: Option<&File>, 
     };
     let mut reason = match &manifest.status {
         Status::Failed { reason, .. } => format!("{}; {operations}", crate::message::one_line(reason)),
-        _ => format!("the recorder was killed; {operations} (at most the last second is missing)"),
+        _ => format!(
+            "the recorder was killed; {operations}; up to a second at the end is missing, and so are all requests that \
+             were still waiting (for up to {} s), which are the ones that a fault hurts",
+            Duration::from_millis(manifest.spec.workload.deadline_ms).as_secs_f64()
+        ),
     };
     if found.dropped_bytes > 0 {
         reason += &format!("; discarded {} bytes of partly written rows", found.dropped_bytes);

@@ -62,7 +62,10 @@ fn a_recovered_run_equals_a_finished_one() {
     let recovery = recover(&runs.killed).unwrap();
     runs.check();
     let rows = recovery.rows.operations;
-    let reason = format!("the recorder was killed; {rows} operations recovered (at most the last second is missing)");
+    let reason = format!(
+        "the recorder was killed; {rows} operations recovered; up to a second at the end is missing, and so are all \
+         requests that were still waiting (for up to 5 s), which are the ones that a fault hurts"
+    );
     assert_eq!(recovery.reason, reason);
     assert_eq!(recovery.dropped_bytes, 0);
     let manifest = runs.killed.manifest().unwrap();
