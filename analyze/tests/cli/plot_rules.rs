@@ -177,6 +177,16 @@ fn interrupted_requests_are_not_drawn_as_failures() {
 }
 
 #[test]
+fn plot_of_a_recovered_run_says_that_waiting_requests_are_missing() {
+    let results = tempfile::tempdir().unwrap();
+    plant(results.path(), "delay20_mid", &steady(2 * MS), true, |manifest| {
+        manifest.status = Status::Failed { reason: "the recorder was killed".to_owned(), recovered: true };
+    });
+    let text = plot(results.path(), "--include-failed --kind cdf").texts.join(" ");
+    assert!(text.contains("omit the requests that were still waiting") && !text.contains("as failed"), "{text}");
+}
+
+#[test]
 fn png_for_print_has_300_dpi() {
     for (width, pixels, per_metre) in [("85mm", 1004, Some(11_811)), ("3in", 900, Some(11_811)), ("400px", 800, None)] {
         let (file, _) =

@@ -65,10 +65,14 @@ fn select_warnings(mut runs: Vec<&Listed>, messages: &mut Messages) -> Vec<Messa
 
 /// Returns the warnings that follow from the recordings. A picture may travel without its command, so it names failed runs.
 pub(super) fn warn_about(runs: &[&Listed]) -> Vec<Message> {
-    const CONSEQUENCE: &str = "percentiles of whole phases count any requests that were cut off as failed";
     let failed = runs.iter().filter_map(|run| {
-        let Status::Failed { reason, .. } = &run.manifest.status else { return None };
-        let text = format!("{}: {}; {CONSEQUENCE}", run.run, one_line(reason));
+        let Status::Failed { reason, recovered } = &run.manifest.status else { return None };
+        let consequence = if *recovered {
+            "lines and percentiles omit the requests that were still waiting, so they may look too good"
+        } else {
+            "percentiles of whole phases count any requests that were cut off as failed"
+        };
+        let text = format!("{}: {}; {consequence}", run.run, one_line(reason));
         Some(Message::warning(Topic::Recordings, "includes runs that failed or were interrupted", text))
     });
     failed.chain(warnings::about_runs(runs.iter().copied())).collect()
