@@ -198,7 +198,7 @@ tables! {
     /// Show the effect on an application: failed requests, exits and failovers
     #[command(after_long_help = with_exit_codes(app::HELP))]
     App(App) as "app_summary",
-    /// Describe the effect of each fault in one sentence and a list of findings
+    /// Describe the effect of each fault in a headline and a list of findings
     #[command(after_long_help = with_exit_codes(verdict::HELP))]
     Verdict(Verdict) as "verdict",
     /// Check that responses meet etcd's guarantees and that recordings are complete

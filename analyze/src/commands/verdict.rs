@@ -47,7 +47,7 @@ pub struct Verdict {
     pub rule: RecoveryOptions,
 }
 
-/// What a sentence of `analyze verdict` is about.
+/// What a headline of `analyze verdict` is about.
 #[derive(Debug, Clone, Copy, Default, PartialEq, ValueEnum)]
 pub enum VerdictBy {
     /// One verdict per run

@@ -270,7 +270,7 @@ class Tables:
         return computed_table("app_summary", _core.app_summary(self._selected(), by))
 
     def verdict(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
-        """Effect of the faults in one sentence per ``"run"``, ``"label"`` or ``"sweep"``, with its numbers.
+        """Effect of the faults in a headline per ``"run"``, ``"label"`` or ``"sweep"``, with its numbers.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
