@@ -45,6 +45,16 @@ fn only_a_terminal_loses_columns_and_never_the_failures() {
 }
 
 #[test]
+fn gate_keeps_its_limit_and_sets_marks_apart_from_units() {
+    let arguments = format!("gate --dir {LOSS} --rule 'during.throughput >= 0.8 * before' --pattern loss5_mid");
+    let narrow = print_in_terminal(&arguments);
+    assert!(narrow.lines().all(|line| line.chars().count() <= COLUMNS), "{narrow}");
+    assert!(words(&narrow).contains("observed limit") && narrow.contains("_loss5_mid"), "{narrow}");
+    let wide = print(&format!("gate --dir {LOSS} --rule during.throughput>=0.8*before --pattern loss5_mid"));
+    assert!(wide.contains(" ops/s (w)"), "{wide}");
+}
+
+#[test]
 fn summary_of_the_quick_sweep_fits_one_screen() {
     let text = print_in_terminal(&format!("verdict --by sweep {QUICK}"));
     assert!(text.lines().count() <= 24 && text.contains("Already at 5 %"), "{text}");

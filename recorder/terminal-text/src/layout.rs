@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use textwrap::core::display_width;
 
 use crate::table::spans;
-use crate::{TextColumn, TextTable, Width, wrap};
+use crate::{Importance, TextColumn, TextTable, Width, wrap};
 
 const GAP: usize = 2;
 /// A column of text is not wrapped into less.
@@ -85,7 +85,9 @@ impl<'a> Layout<'a> {
             layout.narrow_names();
         }
         while layout.slots.len() > 2 && span_chars(&layout.slots) > width.table {
-            layout.remove_least_important();
+            if !layout.narrow_text() {
+                layout.remove_least_important();
+            }
         }
         layout
     }
@@ -96,6 +98,22 @@ impl<'a> Layout<'a> {
             names.cell_chars = names.cell_chars.min(self.width.table / 2);
         }
         self.widen_for_shared_headings();
+    }
+
+    /// Narrows the widest column of text, if that avoids the loss of an important column. Returns whether it did.
+    fn narrow_text(&mut self) -> bool {
+        if self.slots[1..].iter().any(|slot| slot.column.importance < Importance::High) {
+            return false;
+        }
+        let excess = span_chars(&self.slots) - self.width.table;
+        let texts = self.slots.iter_mut().filter(|slot| !slot.column.is_right && !slot.wraps);
+        let Some(widest) = texts.max_by_key(|slot| slot.cell_chars) else { return false };
+        if widest.cell_chars < display_width(&widest.column.heading) + excess {
+            return false;
+        }
+        widest.cell_chars -= excess;
+        self.widen_for_shared_headings();
+        true
     }
 
     fn remove_least_important(&mut self) {
@@ -140,7 +158,7 @@ impl<'a> Layout<'a> {
             } else if slot.column.is_right {
                 text += &(padding + cell);
             } else if display_width(cell) > slot.chars {
-                text += &format!("{cell}\n{}", " ".repeat(slot.chars));
+                text += &format!("{cell}\n{}", " ".repeat(offset + slot.chars));
             } else {
                 text += &format!("{cell}{padding}");
             }
@@ -179,7 +197,6 @@ fn span_chars(slots: &[Slot<'_>]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Importance;
 
     fn latencies() -> TextTable {
         let rows = [("loss5", 1.6, 4.7, "0 %"), ("loss30", 1.7, 5000.0, "57 %")];
@@ -208,6 +225,17 @@ mod tests {
             assert!(text.lines().any(|line| line == headings), "{text}");
             assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(omitted), "{text}");
         }
+    }
+
+    #[test]
+    fn long_text_gets_its_own_line_before_an_important_column_is_lost() {
+        let rows = [["", "run", "ms"], ["fail", "20270102_loss30", "5000"], ["pass", "null", "2"]];
+        let table = TextTable::from_cells(&rows.map(|row| row.map(str::to_owned)), &[2]);
+        let text = table.with_importance(Importance::High, &["run", "ms"]).render(Width::from_columns(22));
+        assert_eq!(
+            text,
+            "      run           ms\nfail  20270102_loss30\n                  5000\npass  null           2\n"
+        );
     }
 
     #[test]

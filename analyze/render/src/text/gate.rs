@@ -7,7 +7,7 @@ use analyze_read::numbers::number;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::output::markdown;
-use crate::output::text::{MISSING, TextTable};
+use crate::output::text::{Importance, MISSING, TextTable};
 
 /// Returns the overall verdict in a sentence, as in `fail: 1 of 5 verdicts; cannot tell: 1`.
 pub(crate) fn overall(rows: &[GateRow]) -> String {
@@ -111,17 +111,20 @@ pub fn table(rows: &[GateRow]) -> TextTable {
         .text("run or label", |row| format!("{}{}", subject(row), if row.leader_changes > 0 { " *" } else { "" }))
         .right("observed", observed_in_words);
     if rows.iter().any(|row| row.interval.is_some()) {
-        let mark = |row: &GateRow| if is_within_run(row) { "w" } else { " " };
-        text = text.right("95 %", |row| format!("{}{}", interval_in_words(row), mark(row)));
+        text = text.right("95 %", |row| {
+            let mark = if is_within_run(row) { " (w)" } else { "" };
+            format!("{}{mark}", interval_in_words(row))
+        });
     }
-    let mut text = text.text("limit", limit_in_words).table();
+    let text = text.text("limit", limit_in_words).table();
+    let mut text = text.with_importance(Importance::High, &["run or label", "observed", "limit"]);
     text.lead(&overall(rows));
     text.lead("");
     if rows.iter().any(|row| row.leader_changes > 0) {
         text.legend("*: the leader changed during the run");
     }
     if rows.iter().any(is_within_run) {
-        text.legend("w: the interval comes from a single run; another run may fall outside it");
+        text.legend("(w): the interval comes from a single run; another run may fall outside it");
     }
     for row in rows {
         let subject = if row.label.is_none() { String::new() } else { format!(": {}", subject_in_full(row)) };
