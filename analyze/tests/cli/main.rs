@@ -190,7 +190,7 @@ fn throughput_plot_has_the_fault_and_prints_its_path() {
         picture.texts.iter().any(|text| text.ends_with("(s)"))
             && picture.texts.iter().any(|text| text.ends_with("(ops/s)"))
     );
-    assert!(picture.texts.iter().any(|text| text.ends_with("6 of 6,006 requests failed.")), "{:?}", picture.texts);
+    assert!(picture.texts.iter().any(|text| text.contains("6 of 6,006 requests failed.")), "{:?}", picture.texts);
     let [(from, to)] = picture.shaded[..] else { panic!("{:?}", picture.shaded) };
     assert!((from - picture.x_of(&path, "10")).abs() < 2.0 && (to - picture.x_of(&path, "20")).abs() < 2.0);
     assert!(picture.lines >= 2, "one line for each run");

@@ -19,6 +19,8 @@ use super::{
 const LEVELS_MAX: usize = 12;
 /// The ranges of more lines would merge into a haze.
 const BANDS_MAX: usize = 4;
+/// The default plot has them up to a deadline earlier.
+pub(super) const FAILURE_TIME_NOTE: &str = "Failures are plotted when they ended.";
 
 type Run = PlottedRun<Vec<ThroughputRow>>;
 type Experiment<'a> = Series<'a, Vec<ThroughputRow>>;
@@ -132,6 +134,7 @@ fn notes(runs: &[Run], experiments: &[Experiment<'_>], has_bands: bool, figure: 
         experiments.iter().any(|line| split_repeats(&line.runs).len() > 1).then_some(single),
         (has_repeats && failures.is_some()).then_some("Bars: the worst run."),
         failures.as_deref(),
+        failures.is_some().then_some(FAILURE_TIME_NOTE),
     ])
 }
 
