@@ -36,6 +36,17 @@ def phase_spans(faults, end_ns):
     return spans
 
 
+def binned_ns(rows, faults, end_ns):
+    """Returns the time at which each row counts in latency over time, for faults that begin together."""
+    onset_ns = faults.asked_ns.min()
+    if faults.empty or onset_ns <= 0:
+        return rows.intended_ns
+    recent = rows[(rows.intended_ns >= onset_ns - max(S // 2, 5 * (end_ns // len(rows)))) & (rows.end_ns < onset_ns)]
+    slowest_ns = max(recent.end_ns - recent.intended_ns, default=0)
+    is_caught = rows.intended_ns.between(onset_ns - 2 * slowest_ns, onset_ns, "neither") & (rows.end_ns > onset_ns)
+    return rows.intended_ns.mask(is_caught, onset_ns)
+
+
 class Run:
     def __init__(self, folder):
         self.folder = folder
@@ -47,6 +58,7 @@ class Run:
         rows = pd.read_parquet(folder / "operations.parquet")
         names = dict(enumerate(member["name"] for member in self.manifest["cluster"]["members"]))
         self.rows = rows.assign(member=rows.endpoint.map(names))[rows.kind.isin(MIX)]
+        self.binned_ns = binned_ns(self.rows, self.faults, self.spans["all"][1])
 
     def measure(self, quantity, phase, kind=None, member=None):
         """Returns `throughput` or a percentile, given as a number, and whether it is a lower bound.
@@ -63,7 +75,8 @@ class Run:
         if quantity == "throughput":
             arrived = (rows.outcome == "ok") & rows.end_ns.between(start_ns, end_ns, "left")
             return arrived.sum() * S / (end_ns - start_ns), False
-        is_due = rows.intended_ns.between(start_ns, end_ns, "left")
+        times_ns = self.binned_ns[rows.index] if isinstance(phase, tuple) else rows.intended_ns
+        is_due = times_ns.between(start_ns, end_ns, "left")
         if phase == "before":
             is_due &= rows.end_ns <= end_ns
         elif phase in ("during", "all") and "during" in self.spans:

@@ -41,7 +41,8 @@ pub fn other_tables() -> Vec<DocumentedTable> {
             "whether two sets of runs agree; one row per label, operation kind, phase and metric",
             &[&compare::CompareRow::describe()]),
         DocumentedTable::new("latency", "analyze plot --kind latency --format csv",
-            "latency over time; one row per run and time bin, with operations binned by scheduled start",
+            "latency over time; one row per run and time bin, with operations binned by scheduled start. One that a fault \
+             caught in flight counts as scheduled at the start of that fault",
             &[&latency::LatencyRow::describe()]).with(&[("{time}", &["response", "service", "response_due"])]),
         DocumentedTable::new("phases", "analyze plot --kind phases --format csv",
             "latency before, during and after the fault; one row per label, operation kind, phase, latency type and \

@@ -10,7 +10,7 @@ use stats::sorted::{Sorted, Values};
 use super::factors::ExperimentColumns;
 use super::repeats::{self, Repeats};
 use super::time_bins::RunBins;
-use super::{Counts, Operation, seconds};
+use super::{Counts, NS_PER_S, Operation, seconds};
 use crate::table_row::table_row;
 
 /// Columns of `operations` that the table reads.
@@ -92,7 +92,7 @@ struct Bin {
 }
 
 /// Returns quantiles of latency in each bin. An operation belongs to the bin of its intended start, unless a fault
-/// caught it in flight and the bins are cut there. `operations` has the columns [`COLUMNS_NEEDED`].
+/// caught it in flight. `operations` has the columns [`COLUMNS_NEEDED`].
 pub fn rows(operations: &DataFrame, info: &RunInfo, bins: &RunBins) -> PolarsResult<Vec<LatencyRow>> {
     rows_where(operations, info, bins, |_| true)
 }
@@ -141,10 +141,10 @@ fn rows_where(
     bins: &RunBins,
     is_wanted: impl Fn(&Operation<'_>) -> bool,
 ) -> PolarsResult<Vec<LatencyRow>> {
-    let slowest_ns = slowest_within_bins(operations, bins)?;
+    let onsets = Onsets::new(&bins.onsets_ns, operations, facts)?;
     let mut contents = vec![Bin::default(); bins.spans_ns().len()];
     for operation in super::operations(operations)?.filter(is_wanted) {
-        let Some(index) = find_bin(&operation, bins, &slowest_ns) else { continue };
+        let Some(index) = bins.index(onsets.time_ns(operation.intended_ns, operation.end_ns)) else { continue };
         let bin = &mut contents[index];
         bin.counts.add(operation.outcome);
         if operation.is_ok() {
@@ -171,29 +171,45 @@ fn rows_where(
     Ok(rows.collect())
 }
 
-/// Returns for each bin the longest response time of the requests that both began and ended in it.
-fn slowest_within_bins(operations: &DataFrame, bins: &RunBins) -> PolarsResult<Vec<i64>> {
-    let mut slowest_ns = vec![0; bins.spans_ns().len()];
-    if !bins.onsets_ns.is_empty() {
-        for operation in super::operations(operations)? {
-            if let Some(index) = bins.index(operation.intended_ns)
-                && operation.end_ns < bins.end_ns(index)
-            {
-                slowest_ns[index] = slowest_ns[index].max(operation.response_ns());
-            }
-        }
-    }
-    Ok(slowest_ns)
+/// Decides at which time a request counts, in every plot and table of latency over time.
+pub(crate) struct Onsets(Vec<Onset>);
+
+/// The start of a fault.
+struct Onset {
+    at_ns: i64,
+    /// The longest response time of the requests that both began and ended shortly before it.
+    slowest_ns: i64,
 }
 
-/// A request that a fault caught in flight counts from the fault's start, or else latency would rise before its cause.
-fn find_bin(operation: &Operation<'_>, bins: &RunBins, slowest_ns: &[i64]) -> Option<usize> {
-    let &Operation { intended_ns, end_ns, .. } = operation;
-    let own = bins.index(intended_ns)?;
-    // One that was already late has another cause.
-    let in_time_ns = intended_ns + 1..end_ns.min(intended_ns + 2 * slowest_ns[own]);
-    let onset_ns = bins.onsets_ns.iter().find(|onset_ns| in_time_ns.contains(onset_ns));
-    onset_ns.map_or(Some(own), |&onset_ns| bins.index(onset_ns))
+impl Onsets {
+    /// `onsets_ns` is in ascending order. `operations` has all requests of the run, so that no selection changes their times.
+    pub(crate) fn new(onsets_ns: &[i64], operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
+        const REQUESTS_MIN: i64 = 5;
+        let mut onsets: Vec<_> = onsets_ns.iter().map(|&at_ns| Onset { at_ns, slowest_ns: 0 }).collect();
+        if !onsets.is_empty() {
+            let interval_ns = info.phases.end_ns() / operations.height().max(1) as i64;
+            let lookback_ns = (REQUESTS_MIN * interval_ns).max(NS_PER_S / 2);
+            for operation in super::operations(operations)? {
+                let next = onsets_ns.partition_point(|&at_ns| at_ns <= operation.intended_ns);
+                if let Some(onset) = onsets.get_mut(next)
+                    && operation.intended_ns >= onset.at_ns - lookback_ns
+                    && operation.end_ns < onset.at_ns
+                {
+                    onset.slowest_ns = onset.slowest_ns.max(operation.response_ns());
+                }
+            }
+        }
+        Ok(Self(onsets))
+    }
+
+    /// A request that a fault caught in flight counts from the fault's start, or else latency would rise before its cause.
+    pub(crate) fn time_ns(&self, intended_ns: i64, end_ns: i64) -> i64 {
+        match self.0.get(self.0.partition_point(|onset| onset.at_ns <= intended_ns)) {
+            // One that was already late has another cause.
+            Some(onset) if onset.at_ns < end_ns.min(intended_ns + 2 * onset.slowest_ns) => onset.at_ns,
+            _ => intended_ns,
+        }
+    }
 }
 
 table_row! {

@@ -5,7 +5,8 @@ mod run_bins;
 use std::ops::Range;
 
 use analyze_read::load::Run;
-pub(crate) use run_bins::RunBins;
+pub use run_bins::LatencyBins;
+pub(crate) use run_bins::{RunBins, onsets_ns};
 
 use super::latency::bin_ns;
 use super::{NS_PER_S, seconds};
@@ -38,8 +39,8 @@ impl TimeRange {
     }
 
     /// Returns the bins of latency, whose length for whole runs is `whole_ns`.
-    pub fn latency_bins(self, whole_ns: i64, runs: &[Run]) -> Bins {
-        self.bins(whole_ns, 125, runs)
+    pub fn latency_bins(self, whole_ns: i64, runs: &[Run]) -> LatencyBins<'_> {
+        LatencyBins { bins: self.bins(whole_ns, 125, runs), runs }
     }
 
     /// Returns the bins of a plot's table of throughput: seconds, unless there would be too many to hold in memory.
@@ -57,7 +58,7 @@ impl TimeRange {
 
     /// At 200 requests a second, a p99 needs half a second.
     pub fn latency_line_bins(self, runs: &[Run]) -> Bins {
-        self.latency_bins(self.line_bin_ns(NS_PER_S / 2, runs), runs)
+        self.latency_bins(self.line_bin_ns(NS_PER_S / 2, runs), runs).bins
     }
 
     /// Returns `usual_ns`, or a round time that gives a long or sparse recording a readable line.

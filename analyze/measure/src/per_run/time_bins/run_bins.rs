@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use analyze_read::load::{Listed, RunInfo};
+use analyze_read::load::{Listed, Run, RunInfo};
 use run_folder::FaultEvent;
 use run_folder::phases::{Window, own_windows};
 
@@ -20,7 +20,7 @@ pub struct RunBins {
     bounds_ns: Vec<i64>,
     /// The length of a bin that is not cut.
     pub(crate) length_ns: i64,
-    /// The bounds at which a fault starts.
+    /// The times at which a fault starts; only latency needs them.
     pub(crate) onsets_ns: Vec<i64>,
 }
 
@@ -50,9 +50,32 @@ impl Bins {
         });
         bins.bounds_ns.extend(cuts_ns);
         bins.bounds_ns.sort_unstable();
-        let onsets_ns = bins.bounds_ns.iter().filter(|&&ns| windows.iter().any(|window| window.from_ns == ns));
-        RunBins { onsets_ns: onsets_ns.copied().collect(), ..bins }
+        RunBins { onsets_ns: onsets_ns(listed, run), ..bins }
     }
+}
+
+/// Even bins of latency, with the runs whose faults decide which bin a request is in.
+#[derive(Clone, Copy)]
+pub struct LatencyBins<'a> {
+    /// The bins.
+    pub bins: Bins,
+    pub(super) runs: &'a [Run],
+}
+
+impl LatencyBins<'_> {
+    /// Divides one of the runs, or a baseline.
+    pub fn divide(self, info: &RunInfo) -> RunBins {
+        let run = self.runs.iter().find(|run| run.listed.run == info.run);
+        RunBins { onsets_ns: run.map_or_else(Vec::new, |run| onsets_ns(&run.listed, info)), ..self.bins.divide(info) }
+    }
+}
+
+/// Returns the times within the workload at which a fault starts, in ascending order.
+pub(crate) fn onsets_ns(listed: &Listed, run: &RunInfo) -> Vec<i64> {
+    let mut onsets_ns: Vec<i64> = scheduled_windows(listed, run).iter().map(|window| window.from_ns).collect();
+    onsets_ns.retain(|onset_ns| (1..run.phases.end_ns()).contains(onset_ns));
+    onsets_ns.sort_unstable();
+    onsets_ns
 }
 
 /// Unlike the measured times, these are the same in all repeats, and imported runs have them too.
@@ -74,10 +97,6 @@ fn scheduled_windows(listed: &Listed, run: &RunInfo) -> Vec<Window> {
 impl RunBins {
     pub(crate) fn spans_ns(&self) -> impl ExactSizeIterator<Item = Range<i64>> {
         self.bounds_ns.windows(2).map(|bounds| bounds[0]..bounds[1])
-    }
-
-    pub(crate) fn end_ns(&self, index: usize) -> i64 {
-        self.bounds_ns[index + 1]
     }
 
     /// Returns the bin that contains a time.
