@@ -66,6 +66,16 @@ fn late_events_at_one_member_are_harm() {
 }
 
 #[test]
+fn plot_shows_that_the_clients_of_a_paused_member_got_nothing() {
+    let place = Workplace::with_runs(FORMAT_13, &["paused"]);
+    run(&mut place.analyze("plot --output plot.svg")).expect_code(0);
+    let svg = fs::read_to_string(place.path().join("plot.svg")).unwrap();
+    for hint in ["median of puts through the follower with the fault: 30", "pinned clients: 0.000 ops/s"] {
+        assert!(svg.contains(hint), "no {hint:?}");
+    }
+}
+
+#[test]
 fn stalled_pinned_clients_are_harm_although_the_median_is_not() {
     for label in ["delayed", "paused", "whole"] {
         let place = Workplace::with_runs(FORMAT_13, &["baseline", label]);

@@ -21,6 +21,7 @@ pub mod runs;
 pub mod sample_series;
 pub mod sampled;
 pub mod samples;
+pub mod split;
 pub mod summary;
 pub mod throughput;
 pub mod time_bins;

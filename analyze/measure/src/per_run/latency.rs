@@ -1,16 +1,15 @@
 //! Computes latency over time: quantiles of service and response time in time bins.
 
 use analyze_read::load::RunInfo;
+use findings::Estimate;
 use findings::design::ExperimentName;
-use findings::{Estimate, Split};
 use polars::prelude::*;
-use run_folder::operation::Kind;
 use stats::sorted::{Sorted, Values};
 
 use super::factors::ExperimentColumns;
 use super::repeats::{self, Repeats};
 use super::time_bins::RunBins;
-use super::{Counts, NS_PER_S, Operation, seconds};
+use super::{Counts, NS_PER_S, seconds};
 use crate::table_row::table_row;
 
 /// Columns of `operations` that the table reads.
@@ -94,56 +93,18 @@ struct Bin {
 /// Returns quantiles of latency in each bin. An operation belongs to the bin of its intended start, unless a fault
 /// caught it in flight. `operations` has the columns [`COLUMNS_NEEDED`].
 pub fn rows(operations: &DataFrame, info: &RunInfo, bins: &RunBins) -> PolarsResult<Vec<LatencyRow>> {
-    rows_where(operations, info, bins, |_| true)
+    rows_with_onsets(operations, info, bins, &Onsets::new(&bins.onsets_ns, operations, info)?)
 }
 
-/// Latency over time of the requests that were hurt, and of the others.
-#[derive(Debug, Clone)]
-pub struct SplitLatency {
-    /// What each side consists of.
-    pub names: [String; 2],
-    /// Whether the sides differ only in their slowest requests.
-    pub is_in_tail: bool,
-    /// Its bins.
-    pub bins: [Vec<LatencyRow>; 2],
-}
-
-impl SplitLatency {
-    /// Columns of `operations` that are read.
-    pub const COLUMNS_NEEDED: [&str; 6] = ["kind", "endpoint", "intended_ns", "start_ns", "end_ns", "outcome"];
-
-    /// Bins the operations of the split's repeat with the index `repeat`.
-    pub fn new(
-        operations: &DataFrame,
-        info: &RunInfo,
-        bins: &RunBins,
-        split: &Split,
-        repeat: usize,
-        has_leader_change: bool,
-    ) -> PolarsResult<Self> {
-        let [hurt, others] = [true, false].map(|is_hurt| {
-            rows_where(operations, info, bins, |operation| {
-                let member = operation.asked(info.members.len()).unwrap_or(usize::MAX);
-                Kind::named(operation.kind).is_some_and(|kind| split.is_hurt(repeat, member, kind)) == is_hurt
-            })
-        });
-        Ok(Self {
-            names: split.names_by_role(has_leader_change),
-            is_in_tail: split.is_in_tail(),
-            bins: [hurt?, others?],
-        })
-    }
-}
-
-fn rows_where(
+/// As [`rows`], for some of a run's operations.
+pub(super) fn rows_with_onsets(
     operations: &DataFrame,
     facts: &RunInfo,
     bins: &RunBins,
-    is_wanted: impl Fn(&Operation<'_>) -> bool,
+    onsets: &Onsets,
 ) -> PolarsResult<Vec<LatencyRow>> {
-    let onsets = Onsets::new(&bins.onsets_ns, operations, facts)?;
     let mut contents = vec![Bin::default(); bins.spans_ns().len()];
-    for operation in super::operations(operations)?.filter(is_wanted) {
+    for operation in super::operations(operations)? {
         let Some(index) = bins.index(onsets.time_ns(operation.intended_ns, operation.end_ns)) else { continue };
         let bin = &mut contents[index];
         bin.counts.add(operation.outcome);

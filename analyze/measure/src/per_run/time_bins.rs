@@ -52,7 +52,8 @@ impl TimeRange {
         }
     }
 
-    pub(crate) fn throughput_line_bins(self, runs: &[Run]) -> Bins {
+    /// Returns the bins of a line of throughput.
+    pub fn throughput_line_bins(self, runs: &[Run]) -> Bins {
         self.bins(self.line_bin_ns(NS_PER_S, runs), 25, runs)
     }
 

@@ -5,7 +5,8 @@
 
 mod experiment;
 
-use analyze_measure::per_run::latency::{LatencyRow, SplitLatency};
+use analyze_measure::per_run::latency::LatencyRow;
+use analyze_measure::per_run::split::SplitSeries;
 use analyze_measure::per_run::throughput::ThroughputRow;
 use analyze_read::Result;
 use findings::Level;
@@ -38,7 +39,7 @@ pub struct Series {
     /// Latency in bins of time.
     pub latency: Vec<LatencyRow>,
     /// Present if not all requests fared alike.
-    pub split: Option<SplitLatency>,
+    pub split: Option<SplitSeries>,
     /// Throughput in bins of time.
     pub throughput: Vec<ThroughputRow>,
     /// Says which members the clients use.
@@ -70,8 +71,9 @@ pub fn draw_svg(runs: &[Run], figure: &Figure) -> Result<Picture> {
         .iter()
         .map(|experiment| experiment.latency_graph(figure, |name| group_pen(name, &groups)))
         .collect();
-    let mut rates =
-        Tier::new(experiments.iter().map(|experiment| experiment.throughput_graph(figure)).collect(), figure)?;
+    let rates =
+        experiments.iter().map(|experiment| experiment.throughput_graph(figure, |name| group_pen(name, &groups)));
+    let mut rates = Tier::new(rates.collect(), figure)?;
     rates.title = "requests/s".to_owned();
     let heading = heading(runs, &experiments, &latencies, figure);
     let names: Vec<_> = experiments.iter().map(|experiment| experiment.name(runs)).collect();
@@ -137,10 +139,15 @@ fn notes(runs: &[Run], experiments: &[Experiment<'_>], figure: &Figure) -> Strin
     } else {
         "Failed requests count as the slowest."
     };
-    let has_empty_bins = runs.iter().flat_map(|run| &run.table.latency).any(|bin| bin.ok + bin.not_ok == 0);
+    let sides = runs.iter().flat_map(|run| &run.table.split).flat_map(|split| &split.sides);
+    let mut bins = runs.iter().flat_map(|run| &run.table.latency).chain(sides.flat_map(|side| &side.latency));
+    let has_empty_bins = bins.any(|bin| bin.ok + bin.not_ok == 0);
+    let mut groups = experiments.iter().flat_map(|experiment| &experiment.groups);
+    let has_group_rates = groups.any(|group| !group.throughput.median.is_empty());
     join_notes([
         (experiments.len() < runs.len()).then_some(&repeats),
         Some("Throughput is plotted when responses arrived, the rest when requests were due."),
+        has_group_rates.then_some("Coloured lines of throughput: the same requests as above."),
         has_failures.then_some(failures),
         has_empty_bins.then_some("Where no request was due, latency lines show the slowest one in flight, if any."),
         describe_long_bins(runs).as_deref(),

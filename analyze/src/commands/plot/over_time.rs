@@ -5,7 +5,8 @@ use std::collections::HashMap;
 use analyze_judge::conclusions::overview;
 use analyze_measure::model::select::all;
 use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis, ids};
-use analyze_measure::per_run::latency::{LatencyRow, SplitLatency};
+use analyze_measure::per_run::latency::LatencyRow;
+use analyze_measure::per_run::split::{SideSeries, SplitSeries, Splitter};
 use analyze_measure::per_run::throughput;
 use analyze_measure::per_run::time_bins::TimeRange;
 use analyze_measure::table_row::TableRow;
@@ -18,7 +19,7 @@ use analyze_render::text::workload::describe_clients;
 use findings::overview::Experiment;
 use findings::text::enumerate;
 use findings::{Level, Quantity};
-use polars::prelude::{Column, DataFrame};
+use polars::prelude::{Column, DataFrame, PolarsResult};
 use run_folder::interference::Interference;
 use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
@@ -123,8 +124,9 @@ fn draw_default(analysis: &Analysis, opened: &[Run], figure: &Figure, messages: 
     let runs = read_series(analysis, opened, figure.range)?;
     let bins: Vec<LatencyRow> = runs.iter().flat_map(|run| run.table.latency.clone()).collect();
     let mut tables = vec![Data::new("latency", LatencyRow::frame(&bins)?)];
-    if runs.iter().any(|run| run.table.split.is_some()) {
-        tables.push(Data::new("split", split_frame(runs.iter().flat_map(|run| &run.table.split))?));
+    let sides: Vec<_> = runs.iter().flat_map(|run| &run.table.split).flat_map(|split| &split.sides).collect();
+    if !sides.is_empty() {
+        tables.push(Data::new("split", split_frame(&sides, |side| LatencyRow::frame(&side.latency))?));
     }
     tables.push(drawn_throughput(analysis)?);
     let baselines = plots::added_baselines(&runs);
@@ -133,6 +135,10 @@ fn draw_default(analysis: &Analysis, opened: &[Run], figure: &Figure, messages: 
         let times: Vec<_> = baselines.iter().flat_map(|run| run.table.latency.clone()).collect();
         tables.push(Data::new("baselines", throughput::plotted_frame(&rates, true)?));
         tables.push(Data::new("baseline_latency", LatencyRow::frame(&times)?));
+    }
+    if sides.iter().any(|side| !side.throughput.is_empty()) {
+        let rates = split_frame(&sides, |side| throughput::plotted_frame(&side.throughput, true))?;
+        tables.push(Data::new("split_throughput", rates));
     }
     let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);
     Ok(Drawn { picture: figure.fit(|figure| plots::over_time::draw_svg(&runs, figure))?, run: None, tables })
@@ -165,29 +171,35 @@ fn find_level(experiments: &[(Experiment, &RunAnalysis)], run: &RunAnalysis, qua
 }
 
 /// Reads the operations again, because a split is known only once all repeats are loaded.
-fn read_splits<'a>(analysis: &'a Analysis, opened: &[Run], range: TimeRange) -> Result<HashMap<&'a str, SplitLatency>> {
-    let bins = range.latency_line_bins(opened);
+fn read_splits<'a>(analysis: &'a Analysis, opened: &[Run], range: TimeRange) -> Result<HashMap<&'a str, SplitSeries>> {
+    let latency_bins = range.latency_line_bins(opened);
+    let throughput_bins = range.throughput_line_bins(opened);
     let mut splits = HashMap::new();
     for runs in analysis.repeats(Pooling::Repeats) {
-        let Some(split) = analysis.study().find_split(&ids(&runs)) else { continue };
+let split = analysis.study().find_split(&ids(&runs));
         let repeats: Vec<_> = runs.iter().enumerate().collect();
-        let sides = load::each(&repeats, |&(repeat, run)| {
-            let operations = find_run(opened, run).operations(&SplitLatency::COLUMNS_NEEDED)?;
-            let bins = bins.cut_at_faults(&run.listed, &run.info);
-            Ok(SplitLatency::new(&operations, &run.info, &bins, &split, repeat, run.has_leader_change())?)
+        let series = load::each(&repeats, |&(repeat, run)| {
+            let splitter = match &split {
+                Some(split) => Some(Splitter::from_split(split, repeat, run.has_leader_change())),
+                None if run.factors.has_real_fault => {
+                    Splitter::from_pinned_targets(&run.listed, run.has_leader_change())
+                }
+                None => None,
+            };
+            splitter.map(|splitter| splitter.read(find_run(opened, run), latency_bins, throughput_bins)).transpose()
         });
-        for (run, sides) in runs.iter().zip(sides) {
-            splits.insert(run.name(), sides?);
+        for (run, series) in runs.iter().zip(series) {
+            splits.extend(series?.map(|series| (run.name(), series)));
         }
     }
     Ok(splits)
 }
 
 /// Returns the bins of all sides, with their names in the column `requests`.
-fn split_frame<'a>(splits: impl Iterator<Item = &'a SplitLatency>) -> Result<DataFrame> {
-    let frames = splits.flat_map(|split| split.names.iter().zip(&split.bins)).map(|(name, bins)| {
-        let mut frame = LatencyRow::frame(bins)?;
-        frame.insert_column(2, Column::new("requests".into(), vec![name.as_str(); bins.len()]))?;
+fn split_frame(sides: &[&SideSeries], bins: fn(&SideSeries) -> PolarsResult<DataFrame>) -> Result<DataFrame> {
+    let frames = sides.iter().map(|side| {
+        let mut frame = bins(side)?;
+        frame.insert_column(2, Column::new("requests".into(), vec![side.name.as_str(); frame.height()]))?;
         Ok(frame)
     });
     all(frames.collect::<Result<_>>()?)

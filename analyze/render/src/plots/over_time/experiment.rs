@@ -19,10 +19,11 @@ use crate::plots::{Figure, baselines, counted, distinct, throughput};
 /// The median of all requests already shows a group with a larger share of them.
 const GROUP_SHARE_MAX: f64 = 0.6;
 
-/// The latency of requests that fared differently from most.
+/// Requests that fared differently from most.
 pub(super) struct RequestGroup {
     pub(super) name: String,
     latency: Spread,
+    pub(super) throughput: Spread,
 }
 
 pub(super) struct Experiment<'a> {
@@ -76,13 +77,16 @@ impl<'a> Experiment<'a> {
         deadline_ms > 0.0 && !self.failure_rates.is_empty() && graph.reaches(deadline_ms)
     }
 
-    pub(super) fn throughput_graph(&self, figure: &Figure) -> Graph {
+    pub(super) fn throughput_graph(&self, figure: &Figure, group_pen: impl Fn(&str) -> Pen) -> Graph {
         let mut graph = Graph::over_time(Measure::Rate, &self.runs);
         graph.events.moments.clear();
         let normal = throughput::spread(self.baselines.iter().flat_map(|run| &run.table.throughput));
         graph.add_named_line("baseline", BASELINE, &normal.median);
         let rates = throughput::spread(self.runs.iter().flat_map(|run| &run.table.throughput));
         graph.add_spread("throughput", THROUGHPUT, 0.7 * RANGE_ALPHA, &rates);
+        for group in &self.groups {
+            graph.add_spread("pinned clients", group_pen(&group.name), 0.7 * RANGE_ALPHA, &group.throughput);
+        }
         graph.failure_rates.clone_from(&self.failure_rates);
         // A mean over the whole fault would misdescribe a part of the run.
         if !figure.range.is_zoomed() {
@@ -188,12 +192,17 @@ fn bridge_stalls(rows: &[LatencyRow], percentile: Percentile) -> Vec<((f64, f64)
 fn find_groups(runs: &[&Run]) -> Vec<RequestGroup> {
     let Some(split) = &runs[0].table.split else { return Vec::new() };
     let (name, percentile) = if split.is_in_tail { ("p99", P99) } else { ("median", P50) };
-    let counts = split.bins.each_ref().map(|bins| bins.iter().map(|bin| bin.ok + bin.not_ok).sum::<u64>() as f64);
+    let counts =
+        split.sides.each_ref().map(|side| side.latency.iter().map(|bin| bin.ok + bin.not_ok).sum::<u64>() as f64);
     let sides = (0..2).filter(|&side| split.is_in_tail || counts[side] <= GROUP_SHARE_MAX * (counts[0] + counts[1]));
     let groups = sides.map(|side| {
-        let sides = runs.iter().filter_map(|run| Some(run.completed(&run.table.split.as_ref()?.bins[side])));
-        let latency = Spread::new(sides.flat_map(|rows| bridge_stalls(rows, percentile)));
-        RequestGroup { name: format!("{name} of {}", split.names[side]), latency }
+        let repeats = runs.iter().filter_map(|run| Some((run, &run.table.split.as_ref()?.sides[side])));
+        let times = repeats.clone().flat_map(|(run, side)| bridge_stalls(run.completed(&side.latency), percentile));
+        RequestGroup {
+            name: format!("{name} of {}", split.sides[side].name),
+            latency: Spread::new(times),
+            throughput: throughput::spread(repeats.flat_map(|(_, side)| &side.throughput)),
+        }
     });
     groups.collect()
 }
