@@ -8,6 +8,7 @@
 //! | no harm was found | [`is_all_clear`] |
 //! | unchanged, also with several faults | `judge::rules` and `judge::stretches` |
 //! | an action ended the harm | [`action::ActionEffect::find`] |
+//! | kept the rate; lost throughput | `observe::rate` |
 //! | fell behind | `observe::flow` |
 //! | all clients were waiting; there was a leader again | `observe::outage` |
 //! | etcd applied writes that timed out | `observe::revisions` |
@@ -31,6 +32,7 @@ pub(crate) mod onset;
 pub(crate) mod reference;
 pub(crate) mod relevance;
 pub(crate) mod rivals;
+pub(crate) mod shortfall;
 pub(crate) mod survival;
 pub(crate) mod targets;
 pub(crate) mod variants;

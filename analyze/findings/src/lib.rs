@@ -21,7 +21,7 @@ pub use judge::{
     pool_baselines, variants,
 };
 pub use observe::{
-    Estimate, HeldBack, MARGIN, NoOps, Observation, Observations, Period, Periods, PhaseLevels, Quantity,
+    Estimate, HeldBack, MARGIN, NoOps, Observation, Observations, Period, Periods, PhaseLevels, Quantity, Rate,
     ResponseTimes, StaleReads, Unit, app, bootstrap, cluster, flow, members, outage, recovery, resources, summary,
     why_unmeasured, why_unsampled,
 };

@@ -198,14 +198,14 @@ impl Recording {
         } else {
             self.during = observe_phase(Phase::During).unwrap_or_default();
             // Without a fault, no part of the run excuses failures in another.
-            for quantity in [Quantity::Failed, Quantity::Slowest] {
+            for quantity in [Quantity::Failed, Quantity::Slowest, Quantity::AchievedRate] {
                 self.before.iter_mut().for_each(|before| before.remove(quantity));
             }
         }
         if let Some(whole) = self.levels.get(&Phase::All).filter(|_| self.phases.window().is_none()) {
             self.during.set_failures(whole);
             if !is_closed_loop {
-                self.during.set_backlog(whole);
+                self.during.set_rate(whole);
             }
         }
         if let Some(app) = app {

@@ -54,7 +54,7 @@ use analyze_read::load::Factors;
 use analyze_read::numbers::{counted, grouped};
 pub use figure::{Figure, Picture, Width};
 use findings::design::{ExperimentName, RatioTo};
-use findings::flow::Backlog;
+
 use findings::text::fault::{self, describe_faults};
 use run_folder::Manifest;
 use run_folder::phases::{Phase, Window, own_windows};
@@ -101,8 +101,7 @@ pub struct PlottedRun<T = ()> {
     pub(crate) leader_changes: Vec<LeaderChange>,
     /// Operations by phase, the phase `all` last.
     pub(crate) rates: Vec<PhaseRate>,
-    /// By how much responses fell short of a fixed rate under the fault, or in a run without one.
-    pub(crate) backlog: Option<Backlog>,
+
     /// The times of elections that the leader won again.
     pub(crate) reelections_s: Vec<f64>,
     pub(crate) interrupted: Option<InterruptedRequests>,
@@ -150,8 +149,6 @@ impl<T> PlottedRun<T> {
             end_s: seconds(run.info.phases.end_ns()),
             deadline_ms: run.info.deadline_ms,
             leader_changes: leader_changes.collect(),
-            backlog: (rates.iter().find(|rate| matches!(rate.phase, Phase::During | Phase::All)))
-                .and_then(|rate| rate.backlog.filter(|_| run.is_open_loop())),
             rates,
             reelections_s: run.reelections_ns().map(seconds).collect(),
             interrupted: run.gaps.interrupted,

@@ -53,6 +53,7 @@ fn summarised(run: &str, label: &str, phases: &[(Phase, u64, f64)], leader_chang
         ops_per_s: None,
         response_times: Default::default(),
         backlog: None,
+        rate: None,
         intervals: Default::default(),
         times: [times(ms), times(ms)],
         due: DueTimes::default(),

@@ -10,12 +10,13 @@ use super::interference::Disturbance;
 use super::measurement::Measurement;
 use super::reference::FailingReference;
 use super::relevance::{distinct_harms, is_implied, is_part_of_recovery, undecided};
+use super::shortfall::Shortfall;
 use super::survival::Survival;
 use super::variants::{self, Comparison};
 use super::{Basis, Evidence, RunContext, all_clear};
 use crate::judge::design::group;
 use crate::judge::{Answer, Finding, Harm, StretchFindings};
-use crate::observe::flow::Backlog;
+
 use crate::observe::stretches::StretchTime;
 use crate::observe::{MARGIN, Quantity};
 
@@ -23,8 +24,6 @@ use crate::observe::{MARGIN, Quantity};
 pub(crate) const STATEMENTS_MAX: usize = 4;
 /// The most harms in one sentence.
 const HARMS_MAX: usize = 2;
-/// A smaller share of requests that outlasted the fault is not mentioned: a constant delay moves some past its end.
-const AFTER_FAULT_SHARE_MIN: f64 = 0.2;
 
 /// One thing that is said about an experiment.
 #[derive(Debug)]
@@ -48,7 +47,7 @@ pub(crate) enum Statement<'a> {
     LeaderStayed(&'a Finding),
     Outage(&'a Finding),
     Disturbance(Disturbance),
-    Backlog(BacklogClaim<'a>),
+    Shortfall(Shortfall<'a>),
     /// The worst stretch with other faults in force than the measured one.
     OtherStretch(Measurement<'a>),
     /// A possible harm besides the measured numbers.
@@ -63,25 +62,6 @@ pub(crate) enum Statement<'a> {
     BeforeFault(Vec<Finding>),
     /// Some slow requests hold up every client of a closed loop.
     ClosedLoopWaits,
-}
-
-/// What is said about responses that fell short of a fixed rate. At least one part is present.
-#[derive(Debug)]
-pub(crate) struct BacklogClaim<'a> {
-    pub(crate) fell_behind: Option<&'a Finding>,
-    /// The share of requests that were answered only after the fault.
-    pub(crate) after_fault_share: Option<f64>,
-}
-
-impl<'a> BacklogClaim<'a> {
-    fn find(findings: &[&'a Finding]) -> Option<Self> {
-        let finding = find(findings, Quantity::FellBehind)?;
-        let backlog = Backlog::mean(finding.level.as_ref()?.observations.iter().filter_map(|run| run.backlog))?;
-        // Without any response, it is an outage.
-        let fell_behind = (finding.is_harm() && backlog.ops_per_s > 0.0).then_some(finding);
-        let after_fault_share = Some(backlog.after_fault_share).filter(|share| *share >= AFTER_FAULT_SHARE_MIN);
-        (fell_behind.is_some() || after_fault_share.is_some()).then_some(Self { fell_behind, after_fault_share })
-    }
 }
 
 /// Returns everything that is said about an experiment, the most important first.
@@ -120,7 +100,7 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     let mut further = further_harms(later_incidents, &harms).into_iter();
     statements.extend(further.next());
     statements.extend(disturbance.map(Statement::Disturbance));
-    statements.extend(BacklogClaim::find(&findings).map(Statement::Backlog));
+    statements.extend(Shortfall::find(&findings).map(Statement::Shortfall));
     statements.extend(further);
     statements.extend(suspect(&findings, &harms).map(Statement::Suspect));
     // These precede the all-clear, so that it never stands without them.
@@ -192,13 +172,15 @@ fn incidents<'a>(findings: &[&'a Finding], harms: &[&'a Finding]) -> (Vec<Statem
 
 /// Returns the harms that no other statement has. Elections come early, because they often explain the rest.
 fn further_harms<'a>(incidents: Vec<&'a Finding>, harms: &[&'a Finding]) -> Vec<Statement<'a>> {
-    use Quantity::{FellBehind, GapDuring, GroupMedian, LeaderChanges, LongestGap, PinnedThroughput, Reelections};
+    use Quantity::{
+        AchievedRate, FellBehind, GapDuring, GroupMedian, LeaderChanges, LongestGap, PinnedThroughput, Reelections,
+    };
     let mut others = harms.to_vec();
     others.retain(|harm| {
         let quantity = harm.quantity;
         !quantity.is_incident()
             && !Measurement::covers(quantity)
-            && !matches!(quantity, GroupMedian | PinnedThroughput | LongestGap | GapDuring | FellBehind)
+            && !matches!(quantity, GroupMedian | PinnedThroughput | LongestGap | GapDuring | AchievedRate | FellBehind)
     });
     others.sort_by_key(|harm| !matches!(harm.quantity, LeaderChanges | Reelections));
     [incidents, others].concat().chunks(HARMS_MAX).map(|harms| Statement::Findings(harms.to_vec())).collect()

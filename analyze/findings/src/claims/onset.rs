@@ -41,18 +41,12 @@ impl Symptom {
 
     /// Returns the finding that shows it best: the largest change among those that the table has.
     fn find_harm<'a>(self, step: &Step<'a>) -> Option<&'a Finding> {
-        // Timeouts can hide whether waits grew, but not that the responses fell short of the rate.
-        let has_failures = step.findings().any(|finding| finding.quantity == Quantity::Failed && finding.is_harm());
-        let harms = self.findings(step).filter(|finding| finding.is_harm() || (has_failures && falls_short(finding)));
-        let is_shown =
-            |harm: &Finding| matches!(harm.quantity, Quantity::Median | Quantity::P99 | Quantity::Throughput);
+        let harms = self.findings(step).filter(|finding| finding.is_harm());
+        let is_shown = |harm: &Finding| {
+            matches!(harm.quantity, Quantity::Median | Quantity::P99 | Quantity::Throughput | Quantity::AchievedRate)
+        };
         harms.max_by(|a, b| is_shown(a).cmp(&is_shown(b)).then(a.severity().total_cmp(&b.severity())))
     }
-}
-
-fn falls_short(finding: &Finding) -> bool {
-    let mut runs = finding.level.iter().flat_map(|level| &level.observations);
-    finding.quantity == Quantity::FellBehind && runs.any(|run| run.backlog.is_some())
 }
 
 /// Which steps of a series have a symptom. Each recorded step is in one of the lists, as its index.
@@ -95,7 +89,7 @@ impl<'a> Onset<'a> {
             if let Some(harm) = symptom.find_harm(step) {
                 onset.extent.harmed.push(index);
                 onset.harms.push(harm);
-            } else if symptom.findings(step).any(|finding| points_to_harm(finding) || falls_short(finding)) {
+            } else if symptom.findings(step).any(|finding| points_to_harm(finding)) {
                 onset.extent.suspect.push(index);
             } else {
                 onset.extent.others.push(index);

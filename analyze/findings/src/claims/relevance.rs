@@ -44,7 +44,7 @@ pub(crate) fn is_listed(finding: &Finding) -> bool {
             | Fsync
     );
     let is_better = matches!(finding.answer, Answer::Better(_)) && finding.quantity.measure() != Median;
-    is_routine || is_better || finding.is_suspect() || matches!(finding.answer, Answer::Worse(_))
+    is_routine || is_better || finding.is_suspect() || matches!(finding.answer, Answer::Worse(_) | Answer::FellShort)
 }
 
 /// Whether a line would only repeat the headline or another line.
@@ -81,7 +81,7 @@ pub(crate) fn is_implied(finding: &Finding, harms: &[&Finding]) -> bool {
         (Quantity::WatchLate, Quantity::WatchDelay),
     ];
     // It gets a separate sentence.
-    if finding.quantity == Quantity::FellBehind {
+    if matches!(finding.quantity, Quantity::AchievedRate | Quantity::FellBehind) {
         return !harms.is_empty();
     }
     if harms.iter().any(|harm| {

@@ -7,7 +7,7 @@ use stats::intervals::{Bounded, mean};
 
 use crate::judge::Split;
 use crate::observe::quantity::Scale;
-use crate::observe::{Observation, Periods, Quantity, Unit};
+use crate::observe::{Observation, Periods, Quantity, Rate, Unit};
 
 /// What the runs show about one quantity.
 #[derive(Debug, Clone, PartialEq)]
@@ -48,6 +48,10 @@ pub enum Answer {
         /// What shows that.
         certainty: Certainty,
     },
+    /// The cluster kept a fixed rate.
+    KeptUp,
+    /// It did not keep the rate, but that is no harm: the shortfall is small, or was there without the fault.
+    FellShort,
     /// The runs do not tell.
     CannotTell {
         /// Why not.
@@ -151,6 +155,8 @@ impl Answer {
             Self::Worse(_) => "worse",
             Self::Better(_) => "better",
             Self::Unchanged { .. } => "unchanged",
+            Self::KeptUp => "kept up",
+            Self::FellShort => "fell short",
             Self::CannotTell { .. } => "cannot tell",
         }
     }
@@ -159,6 +165,7 @@ impl Answer {
     pub fn certainty(self) -> Option<Certainty> {
         match self {
             Self::Worse(certainty) | Self::Better(certainty) | Self::Unchanged { certainty, .. } => Some(certainty),
+            Self::KeptUp | Self::FellShort => Some(Certainty::Observed),
             Self::CannotTell { .. } => None,
         }
     }
@@ -225,6 +232,18 @@ impl Level {
     /// Whether it is a percentile that falls, in some run, among requests that failed without timing out.
     pub fn has_failed_early(&self) -> bool {
         self.observations.iter().any(|run| run.has_failed_early)
+    }
+
+    /// Returns the rate of each run that has one.
+    pub(crate) fn rates(&self) -> Vec<Rate> {
+        self.observations.iter().filter_map(|run| run.rate).collect()
+    }
+
+    /// Pools the runs that lost throughput at a fixed rate, and counts them; `None` without any.
+    pub fn lost_rate(&self) -> Option<(Rate, usize)> {
+        let mut lost = self.rates();
+        lost.retain(|rate| rate.is_lost);
+        Some((Rate::pool(&lost)?, lost.len()))
     }
 
     /// Returns when it happened in the runs that had a considerable part of it.
@@ -324,9 +343,9 @@ impl Finding {
         match self.answer {
             _ if self.is_harm() => 0,
             _ if self.is_suspect() => 1,
-            Answer::Worse(_) | Answer::Better(_) => 2,
+            Answer::Worse(_) | Answer::Better(_) | Answer::FellShort => 2,
             Answer::CannotTell { .. } => 3,
-            Answer::Unchanged { .. } => 4,
+            Answer::Unchanged { .. } | Answer::KeptUp => 4,
         }
     }
 }

@@ -25,7 +25,14 @@ impl RunLevels {
     /// Collects the phases of a run. All of a run without a fault counts as [`Phase::During`].
     pub fn new(manifest: &Manifest, levels: impl Fn(Phase) -> Option<PhaseLevels>, resources: Resources) -> Self {
         let phases = if manifest.may_have_fault() { PHASES.map(levels) } else { [None, levels(Phase::All), None] };
-        let phases = phases.map(|levels| Some(Observations::from_phase(&levels?, true).without_unmeasured(manifest)));
+        let phases = phases.map(|levels| {
+            let levels = levels?;
+            let mut observations = Observations::from_phase(&levels, true);
+            if manifest.is_open_loop() {
+                observations.set_rate(&levels);
+            }
+            Some(observations.without_unmeasured(manifest))
+        });
         Self { phases, resources }
     }
 

@@ -20,9 +20,9 @@ use std::collections::BTreeSet;
 use stats::intervals::{Bounded, Tested};
 
 use crate::judge::{Against, Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
-use crate::observe::flow::Backlog;
+use crate::observe::flow::KEPT_SHARE_MIN;
 use crate::observe::quantity::{OUTAGE_MS_MIN, Scale};
-use crate::observe::{MARGIN, Observation, Observations, Quantity, Unit};
+use crate::observe::{MARGIN, Observation, Observations, Quantity, Rate, Unit};
 
 /// The smallest noise floor: an open loop keeps its rate within a tenth of a percent, and a difference of one percent
 /// does not matter.
@@ -61,7 +61,7 @@ pub fn pool_baselines(baselines: &[Observations]) -> Observations {
             count: if quantity.unit() == Unit::Share { level.count() } else { level.count() / level.runs() as u64 },
             is_lower_bound: level.is_lower_bound(),
             has_failed_early: level.has_failed_early(),
-            backlog: Backlog::mean(level.observations.iter().filter_map(|baseline| baseline.backlog)),
+            rate: level.lost_rate().map(|(rate, _)| rate),
             ..Observation::new(level.value)
         });
         pooled.try_set(quantity, observation, "no baseline measured it");
@@ -101,8 +101,12 @@ pub(super) fn assess_quantity(
     noise: Option<f64>,
 ) -> Finding {
     let sides = Sides::new(quantity, runs, quantity.during(), reference);
+    let rule = RatioRule { margin: MARGIN, alpha: ALPHA, noise };
     match quantity.scale() {
-        Scale::Ratio { large } => sides.judge_ratio(large, RatioRule { margin: MARGIN, alpha: ALPHA, noise }),
+        Scale::Ratio { large } if quantity == Quantity::AchievedRate => {
+            Finding { answer: sides.judge_rate(), has_sign_of_harm: false, ..sides.judge_ratio(large, rule) }
+        }
+        Scale::Ratio { large } => sides.judge_ratio(large, rule),
         Scale::Difference { margin } if quantity.is_failed_share() => sides.judge_failures(margin),
         Scale::Difference { margin } if quantity.measure() == Quantity::Slowest => sides.judge_slowest(margin),
         // The time for which the member was meant to be down is no harm.
@@ -150,6 +154,7 @@ pub(super) fn compare_quantity(
     let sides = Sides::new(quantity, runs, quantity, Reference::Independent(other));
     match quantity.scale() {
         _ if sides.runs == 0 || !other.iter().any(|run| run.applies(quantity)) => None,
+        _ if quantity == Quantity::AchievedRate && !sides.can_differ_in_rate() => None,
         Scale::Ratio { large } => Some(sides.judge_ratio(large, RatioRule { margin, alpha, noise: None })),
         Scale::Difference { margin } => Some(sides.judge_difference(margin, alpha)),
         Scale::Sampled => None,
@@ -159,7 +164,7 @@ pub(super) fn compare_quantity(
 /// Withdraws every reassuring answer, because planned runs or the end of a recording are missing. Harm remains harm.
 pub fn mark_incomplete(findings: Vec<Finding>) -> Vec<Finding> {
     ranked(findings.into_iter().map(|finding| match finding.answer {
-        Answer::Unchanged { .. } | Answer::Better(_) => {
+        Answer::Unchanged { .. } | Answer::KeptUp | Answer::Better(_) => {
             Finding { answer: Answer::cannot_tell(Doubt::Incomplete), ..finding }
         }
         _ => finding,
@@ -353,6 +358,30 @@ impl Sides {
                 if self.is_paired { &reference.observations[index..=index] } else { &reference.observations };
             references.iter().all(|usual| run.bulk_ms.zip(usual.bulk_ms).is_some_and(|(own, usual)| own.0 > usual.1))
         })
+    }
+
+    /// The rate is known, so one run that lost throughput is harm, unless the reference lost as much.
+    fn judge_rate(&self) -> Answer {
+        let Some(level) = &self.level else { return Answer::cannot_tell(Doubt::NotMeasured) };
+        match (level.lost_rate(), self.reference.as_ref().and_then(Level::lost_rate)) {
+            (Some((own, _)), Some((usual, _))) if own.ops_per_s >= KEPT_SHARE_MIN * usual.ops_per_s => {
+                Answer::FellShort
+            }
+            (Some(_), _) => Answer::Worse(Certainty::Observed),
+            (None, _) if level.rates().iter().any(|rate| !rate.is_kept) => Answer::FellShort,
+            (None, _) if self.is_complete => Answer::KeptUp,
+            (None, _) => Answer::cannot_tell(Doubt::NotMeasured),
+        }
+    }
+
+    /// Whether two variants had the same rate, and one of them lost throughput. Otherwise their throughputs show only their loads.
+    fn can_differ_in_rate(&self) -> bool {
+        let [Some(own), Some(other)] = [&self.level, &self.reference].map(|side| Rate::pool(&side.as_ref()?.rates()))
+        else {
+            return false;
+        };
+        (own.is_lost || other.is_lost)
+            && own.due_per_s.min(other.due_per_s) >= KEPT_SHARE_MIN * own.due_per_s.max(other.due_per_s)
     }
 
     fn judge_slowest(self, margin: f64) -> Finding {

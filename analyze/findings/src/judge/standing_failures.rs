@@ -3,7 +3,7 @@
 use crate::judge::split::GroupFindings;
 use crate::judge::{Answer, Doubt, Finding, Level};
 use crate::observe::Quantity;
-use crate::observe::flow::{Backlog, KEPT_SHARE_MIN};
+use crate::observe::flow::KEPT_SHARE_MIN;
 
 /// A member that always times out has a deadline's worth of requests in flight when the fault starts. They move from
 /// `before` to `during`, so the total looks worse although no group fails more often.
@@ -28,7 +28,6 @@ pub(crate) fn withdraw_harm(findings: &mut [Finding], groups: &[GroupFindings]) 
 }
 
 fn was_as_far_behind(finding: &Finding) -> bool {
-    let [during, before] = [&finding.level, &finding.reference]
-        .map(|level| Backlog::mean(level.as_ref()?.observations.iter().filter_map(|run| run.backlog)));
-    during.zip(before).is_some_and(|(during, before)| during.ops_per_s >= KEPT_SHARE_MIN * before.ops_per_s)
+    let [during, before] = [&finding.level, &finding.reference].map(|level| level.as_ref()?.lost_rate());
+    during.zip(before).is_some_and(|((during, _), (before, _))| during.ops_per_s >= KEPT_SHARE_MIN * before.ops_per_s)
 }

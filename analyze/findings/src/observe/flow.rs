@@ -7,8 +7,8 @@ use run_folder::phases::{Phase, Phases};
 /// Responses fall short if they are less than this share of the rate.
 pub(crate) const KEPT_SHARE_MIN: f64 = 0.9;
 /// Fewer waiting requests are no backlog: this many, or as many as become due in this time.
-const BACKLOG_MIN: f64 = 10.0;
-const BACKLOG_S_MIN: f64 = 0.1;
+pub(super) const BACKLOG_MIN: f64 = 10.0;
+pub(super) const BACKLOG_S_MIN: f64 = 0.1;
 /// Waits grow if they gain this many seconds in a second. They gain 0.11 where responses begin to fall short.
 const GROWTH_MIN: f64 = 0.05;
 /// They also grow if a request is still waiting after this share of its phase.
@@ -76,44 +76,30 @@ pub struct Flow {
     /// Requests that had not ended at the end of the phase, and at the end of the workload.
     in_flight: u64,
     in_flight_at_end: u64,
-    /// Requests in flight that were acknowledged after the fault.
-    after_fault: u64,
+
     /// When the oldest request in flight at the end of the phase was due.
     oldest_due_ns: Option<i64>,
     /// The requests that were acknowledged within the phase.
     trend: Trend,
 }
 
-/// By how much responses fell short of a fixed rate, while many requests were waiting.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Backlog {
-    /// Requests that became due per second.
-    pub due_per_s: f64,
-    /// The throughput.
-    pub ops_per_s: f64,
-    /// Share of the requests that were acknowledged only after the fault.
-    pub after_fault_share: f64,
-    /// Whether work piled up, which is the condition for saying that the cluster *fell behind*. Responses also fall
-    /// short if they all come just after the deadline.
-    pub have_waits_grown: bool,
-}
-
-impl Backlog {
-    /// Returns the mean of repeats; `None` without any.
-    pub fn mean(runs: impl Iterator<Item = Self> + Clone) -> Option<Self> {
-        let count = runs.clone().count() as f64;
-        (count > 0.0).then(|| Self {
-            due_per_s: runs.clone().map(|run| run.due_per_s).sum::<f64>() / count,
-            ops_per_s: runs.clone().map(|run| run.ops_per_s).sum::<f64>() / count,
-            have_waits_grown: runs.clone().all(|run| run.have_waits_grown),
-            after_fault_share: runs.map(|run| run.after_fault_share).sum::<f64>() / count,
-        })
-    }
+/// Many requests were waiting, while the responses fell short of a fixed rate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Backlog {
+    /// Work piled up, which is the condition for saying that the cluster *fell behind*.
+    Growing,
+    /// Waits were not seen to grow, as when all responses come just after the deadline.
+    Steady,
 }
 
 impl Flow {
     fn whole(&self) -> Balance {
         self.halves[0].plus(self.halves[1])
+    }
+
+    /// Returns the requests that became due in the phase's time.
+    pub(super) fn due(&self) -> u64 {
+        self.whole().due
     }
 
     /// Returns the throughput. Edges have none, because they last milliseconds.
@@ -131,7 +117,7 @@ impl Flow {
         }
     }
 
-    /// Returns by how much the responses fell short, if they did. It has a meaning only in an open loop.
+    /// Returns the backlog, if there was one. It has a meaning only in an open loop.
     pub fn backlog(&self, phases: &Phases, phase: Phase) -> Option<Backlog> {
         let due_per_s = self.whole().due as f64 / phases.length_s(phase)?;
         let is_short = self.whole().is_short()
@@ -139,12 +125,8 @@ impl Flow {
             && self.in_flight(phase)? as f64 >= BACKLOG_MIN.max(BACKLOG_S_MIN * due_per_s);
         let end_ns = phases.end_of(phase)?;
         let oldest_wait_s = self.oldest_due_ns.map_or(0.0, |due_ns| (end_ns - due_ns) as f64 / 1e9);
-        is_short.then_some(Backlog {
-            due_per_s,
-            ops_per_s: self.ops_per_s(phases, phase)?,
-            after_fault_share: self.after_fault as f64 / self.whole().due as f64,
-            have_waits_grown: self.trend.is_rising() || oldest_wait_s >= OLDEST_SHARE_MIN * phases.length_s(phase)?,
-        })
+        let is_growing = self.trend.is_rising() || oldest_wait_s >= OLDEST_SHARE_MIN * phases.length_s(phase)?;
+        is_short.then_some(if is_growing { Backlog::Growing } else { Backlog::Steady })
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -156,7 +138,7 @@ impl Flow {
         self.halves = [0, 1].map(|half| self.halves[half].plus(other.halves[half]));
         self.in_flight += other.in_flight;
         self.in_flight_at_end += other.in_flight_at_end;
-        self.after_fault += other.after_fault;
+
         self.oldest_due_ns = self.oldest_due_ns.into_iter().chain(other.oldest_due_ns).min();
         self.trend.merge(other.trend);
     }
@@ -192,7 +174,6 @@ impl FlowCounter {
         if phases.is_outlasted(intended_ns, end_ns) {
             flow.in_flight += 1;
             flow.oldest_due_ns = Some(flow.oldest_due_ns.map_or(intended_ns, |oldest_ns| oldest_ns.min(intended_ns)));
-            flow.after_fault += u64::from(is_ok && phases.is_after_fault(end_ns));
         }
         if is_ok && let Some(phase) = phases.response_phase(end_ns) {
             self.0[phase as usize].halves[half_at(phases, end_ns)].acknowledged += 1;

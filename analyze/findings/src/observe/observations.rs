@@ -9,11 +9,11 @@ use run_folder::phases::Phases;
 use stats::bootstrap::phase::Interval;
 
 use crate::observe::failures::{Failures, Reasons};
-use crate::observe::flow::Backlog;
+
 use crate::observe::outage::OutageContext;
 use crate::observe::pinned::PinnedThroughput;
 use crate::observe::stretches::Stretch;
-use crate::observe::{Estimate, Period, Periods, Quantity};
+use crate::observe::{Estimate, Period, Periods, Quantity, Rate};
 
 /// A member is named if its watchers were this many times as late as all others: a large effect on a tail.
 const LATE_RATIO: i64 = 6;
@@ -44,8 +44,8 @@ pub struct Observation {
     pub is_lower_bound: bool,
     /// For a percentile that is a lower bound: whether its requests failed without waiting that long.
     pub has_failed_early: bool,
-    /// By how much the responses fell short of the rate.
-    pub backlog: Option<Backlog>,
+    /// For failures, and for what is measured of a fixed rate: how the responses compare with the requests.
+    pub rate: Option<Rate>,
     /// The member that the value belongs to.
     pub member: Option<String>,
     /// How long the recording went on after the fault, for recoveries that it did not show.
@@ -191,13 +191,13 @@ impl Observations {
     /// Withdraws what the files of an imported run did not record.
     pub fn without_unmeasured(mut self, manifest: &Manifest) -> Self {
         let starts_midway = manifest.spec.fault.as_ref().map_or(!manifest.knows("spec.fault"), |fault| fault.at_ms > 0);
+        let knows_throughput =
+            manifest.knows(if starts_midway { "operations.end_ns" } else { "clock.workload_end_ns" });
         for (quantity, is_measured) in [
             (Quantity::Failed, manifest.has_all_failures()),
             (Quantity::FailedAfter, manifest.has_all_failures()),
-            (
-                Quantity::Throughput,
-                manifest.knows(if starts_midway { "operations.end_ns" } else { "clock.workload_end_ns" }),
-            ),
+            (Quantity::Throughput, knows_throughput),
+            (Quantity::AchievedRate, knows_throughput),
             (Quantity::Recovery, manifest.knows("operations.end_ns")),
         ] {
             if !is_measured && let Some(observed) = self.get(quantity).cloned() {

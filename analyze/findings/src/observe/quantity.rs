@@ -72,8 +72,10 @@ pub enum Quantity {
     P90,
     /// Median response time.
     Median,
-    /// Acknowledged operations per second. Only closed loops have it: open loops have [`Self::FellBehind`].
+    /// Acknowledged operations per second of a closed loop.
     Throughput,
+    /// The same at a fixed rate. It is compared with that rate, which needs no repeat and no interval.
+    AchievedRate,
     /// As [`Self::Failed`], in the worst stretch. This and the next five apply only if the whole fault hides their harm.
     StretchFailed,
     /// As [`Self::PinnedThroughput`].
@@ -88,7 +90,7 @@ pub enum Quantity {
     StretchThroughput,
     /// Longest wait of a request that met the fault. Percentiles miss the stalls of closed loops and of short tasks.
     Slowest,
-    /// 1 if the cluster did not keep up with the rate of an open loop.
+    /// 1 if work piled up in an open loop.
     FellBehind,
     /// Time from killing a member until it served again.
     MemberAway,
@@ -265,7 +267,7 @@ impl Quantity {
             Self::P99 => ("response_p99", "p99", Unit::Ms),
             Self::P90 => ("response_p90", "p90", Unit::Ms),
             Self::Median => ("response_p50", "median", Unit::Ms),
-            Self::Throughput => ("throughput", "throughput", Unit::PerS),
+            Self::Throughput | Self::AchievedRate => ("throughput", "throughput", Unit::PerS),
             Self::StretchFailed => ("stretch_not_ok_share", "stretch failures", Unit::Share),
             Self::StretchPinnedThroughput => ("stretch_pinned_throughput", "stretch pinned throughput", Unit::PerS),
             Self::StretchP99 => ("stretch_response_p99", "stretch p99", Unit::Ms),
@@ -326,6 +328,7 @@ impl Quantity {
             | Self::AppThroughput
             | Self::MedianAfter
             | Self::AppMedianAfter
+            | Self::AchievedRate
             | Self::Throughput => Scale::Ratio { large: [2.5, 2.0, 1.5] },
             Self::Slowest | Self::SlowestAfter | Self::AppSlowest | Self::AppSlowestAfter => {
                 Scale::Difference { margin: 500.0 }
@@ -397,7 +400,7 @@ impl Quantity {
     pub(crate) fn measure(self) -> Self {
         let during = match self {
             Self::GroupMedian => Self::Median,
-            Self::PinnedThroughput | Self::StretchPinnedThroughput => Self::Throughput,
+            Self::PinnedThroughput | Self::StretchPinnedThroughput | Self::AchievedRate => Self::Throughput,
             _ => self.during(),
         };
         let mut measures = APP_MEASURES.iter().chain(&STRETCH_MEASURES);

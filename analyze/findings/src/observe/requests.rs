@@ -8,7 +8,7 @@ use crate::observe::failures::{Failures, Reasons};
 use crate::observe::flow::Backlog;
 use crate::observe::pinned::PinnedThroughput;
 use crate::observe::summary::PhaseSummary;
-use crate::observe::{Observation, Observations, Quantity, ResponseTimes};
+use crate::observe::{Observation, Observations, Quantity, Rate, ResponseTimes};
 
 const NO_REQUEST: &str = "no request is known to have run in that time";
 
@@ -27,7 +27,9 @@ pub struct PhaseLevels {
     pub ops_per_s: Option<f64>,
     /// Its interval.
     pub ops_per_s_interval: Interval,
-    /// By how much the responses fell short of the rate, if they did.
+    /// How the responses compare with the requests.
+    pub rate: Option<Rate>,
+    /// Whether requests were piling up.
     pub backlog: Option<Backlog>,
     /// Response times.
     pub times: ResponseTimes,
@@ -53,6 +55,7 @@ impl PhaseLevels {
             ok: summary.counts.ok,
             ops_per_s: summary.flow.ops_per_s(phases, phase),
             ops_per_s_interval: intervals.ops_per_s,
+            rate: Rate::new(phases, phase, summary),
             backlog: summary.flow.backlog(phases, phase),
             times: summary.response_times(deadline_ms).with_intervals(intervals.response_due),
             ..Self::default()
@@ -85,6 +88,7 @@ fn failed(phase: &PhaseLevels) -> Option<Observation> {
         is_lower_bound: phase.interrupted > 0,
         reasons: phase.reasons.clone(),
         applied: phase.applied,
+        rate: phase.rate,
         ..share
     })
 }
@@ -110,7 +114,7 @@ impl Observations {
             observations.try_set(Quantity::Throughput, throughput, "that time was too short");
             observations.pinned.clone_from(&levels.pinned);
         } else {
-            observations.set_backlog(levels);
+            observations.set_rate(levels);
         }
         observations
     }
@@ -132,13 +136,16 @@ impl Observations {
         observations
     }
 
-    /// Sets whether the cluster fell behind the rate of an open loop.
-    pub fn set_backlog(&mut self, levels: &PhaseLevels) {
-        let backlog = levels.backlog;
-        let is_behind = backlog.is_some_and(|backlog| backlog.have_waits_grown);
+    /// Sets how much of the rate of an open loop was answered, and whether the cluster fell behind.
+    pub fn set_rate(&mut self, levels: &PhaseLevels) {
+        if let Some(rate) = levels.rate {
+            let throughput = Observation { interval: levels.ops_per_s_interval, ..Observation::new(rate.ops_per_s) };
+            self.set(Quantity::AchievedRate, Observation { rate: Some(rate), ..throughput });
+        }
+        let is_behind = levels.backlog == Some(Backlog::Growing);
         // Requests that time out hide whether their waits would have grown.
-        let is_lower_bound = backlog.is_some() && !is_behind;
-        let observation = Observation { backlog, is_lower_bound, ..Observation::new(f64::from(is_behind)) };
+        let is_lower_bound = levels.backlog == Some(Backlog::Steady);
+        let observation = Observation { rate: levels.rate, is_lower_bound, ..Observation::new(f64::from(is_behind)) };
         self.try_set(Quantity::FellBehind, (levels.due > 0).then_some(observation), NO_REQUEST);
     }
 

@@ -68,6 +68,10 @@ pub struct PhaseSummary {
     pub response_ns: Sorted,
     /// How long the other operations waited.
     failed_ns: Sorted,
+    /// The response times of those that were acknowledged within the phase. A fault's end may release the others early.
+    pub(super) in_time_ns: Sorted,
+    /// The operations that were in flight at the end of the phase, unless they count as its failures.
+    pub(super) outlasting: Vec<Timing>,
 }
 
 impl PhaseSummary {
@@ -93,6 +97,8 @@ impl PhaseSummary {
         self.service_ns.add(&other.service_ns);
         self.response_ns.add(&other.response_ns);
         self.failed_ns.add(&other.failed_ns);
+        self.in_time_ns.add(&other.in_time_ns);
+        self.outlasting.extend(&other.outlasting);
     }
 }
 
@@ -110,10 +116,18 @@ impl Summarizer {
         let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
         self.flows.add(phases, operation);
         let phase = phases.operation_phase(intended_ns, end_ns, outcome == Outcome::Ok);
-        let Unsorted { summary, failed_ns, service_ns, response_ns } = &mut self.phases[phase as usize];
+        if phase != Phase::Before && phases.of(intended_ns) == Phase::Before {
+            self.phases[Phase::Before as usize].summary.outlasting.push(operation);
+        }
+        let Unsorted { summary, failed_ns, service_ns, in_time_ns, late_ns } = &mut self.phases[phase as usize];
         summary.counts.add(outcome);
         if outcome == Outcome::Ok {
-            response_ns.push(end_ns.saturating_sub(intended_ns));
+            if phases.end_of(phase).is_some_and(|phase_end_ns| end_ns >= phase_end_ns) {
+                summary.outlasting.push(operation);
+                late_ns.push(operation.response_ns());
+            } else {
+                in_time_ns.push(operation.response_ns());
+            }
             service_ns.push(end_ns.saturating_sub(start_ns));
         } else {
             failed_ns.push(end_ns.saturating_sub(intended_ns));
@@ -131,27 +145,27 @@ impl Summarizer {
 struct Unsorted {
     summary: PhaseSummary,
     service_ns: Values,
-    response_ns: Values,
+    in_time_ns: Values,
+    late_ns: Values,
     failed_ns: Values,
 }
 
 impl Unsorted {
     fn sort(self) -> PhaseSummary {
-        let Self { mut summary, service_ns, response_ns, failed_ns } = self;
+        let Self { mut summary, service_ns, in_time_ns, late_ns, failed_ns } = self;
         summary.failed_ns = Sorted::new(failed_ns);
         if service_ns.len() < WORTH_A_THREAD {
-            return PhaseSummary {
-                service_ns: Sorted::new(service_ns),
-                response_ns: Sorted::new(response_ns),
-                ..summary
-            };
+            summary.service_ns = Sorted::new(service_ns);
+            summary.in_time_ns = Sorted::new(in_time_ns);
+        } else {
+            // Runs of a sweep are sorted in parallel; for a single long run, its two kinds of times are.
+            std::thread::scope(|scope| {
+                scope.spawn(|| summary.service_ns = Sorted::new(service_ns));
+                summary.in_time_ns = Sorted::new(in_time_ns);
+            });
         }
-        // Runs of a sweep are sorted in parallel; for a single long run, its two kinds of times are.
-        std::thread::scope(|scope| {
-            let service_ns = scope.spawn(|| Sorted::new(service_ns));
-            let response_ns = Sorted::new(response_ns);
-            let service_ns = service_ns.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-            PhaseSummary { service_ns, response_ns, ..summary }
-        })
+        summary.response_ns = Sorted::new(late_ns);
+        summary.response_ns.add(&summary.in_time_ns);
+        summary
     }
 }

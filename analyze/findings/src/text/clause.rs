@@ -25,6 +25,11 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
             let member = level.observations[0].member.as_deref()?;
             format!("the clients of {member} fared worst, with a throughput of {}", change(finding, level))
         }
+        Quantity::AchievedRate => {
+            let (rate, affected) = level.lost_rate()?;
+            format!("only {rate} {}s a second were answered{}", subject.operation(), in_runs(affected, finding))
+        }
+        Quantity::FellBehind => format!("{} fell behind{runs}", subject.responder),
         _ if quantity.is_about_requests() => about_requests(finding, level, subject),
         Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
         Quantity::AppOverlap => {

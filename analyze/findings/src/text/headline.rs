@@ -4,17 +4,18 @@ use super::clause::{clause, starts_with_name};
 use super::doubts::{doubtful_change, not_ruled_out, uncertain_because};
 use super::measurement::MeasurementWording;
 use super::numbers::{self, counted};
-use super::phrases::in_runs;
+use super::phrases::{in_runs, late_responses};
 use super::{
     Subject, app, capitalized, fault, interference, join_clauses, load, reference, split, stretches, variants,
 };
 use crate::claims::caveats::Caveat;
-use crate::claims::headline::{BacklogClaim, STATEMENTS_MAX, Statement, statements};
+use crate::claims::headline::{STATEMENTS_MAX, Statement, statements};
 use crate::claims::measurement::Measurement;
+use crate::claims::shortfall::Shortfall;
 use crate::claims::{Basis, Evidence};
 use crate::judge::Finding;
 use crate::observe::Unit;
-use crate::observe::flow::Backlog;
+
 use crate::observe::outage::OutageContext;
 
 /// What is said about an experiment, besides the lines of its findings.
@@ -49,7 +50,8 @@ fn line_title(statement: &Statement<'_>) -> Option<&'static str> {
         Statement::LeaderStayed(_) => "leader",
         Statement::Outage(_) => "outage",
         Statement::Disturbance(_) => "other programs",
-        Statement::Backlog(_) => "backlog",
+        Statement::Shortfall(Shortfall { fell_behind: None, late_responses: None, .. }) => return None,
+        Statement::Shortfall(_) => "backlog",
         Statement::ClosedLoopWaits => "closed loop",
         Statement::Caveat(Caveat::Incomplete | Caveat::Untimed) => return None,
         Statement::Caveat(_) => "caveat",
@@ -158,7 +160,7 @@ impl Narrator<'_> {
             Statement::Action(effect) => stretches::action(effect),
             Statement::Outage(finding) => self.outage(finding),
             Statement::Disturbance(disturbance) => interference::clause(disturbance, self.evidence),
-            Statement::Backlog(claim) => self.backlog(claim),
+            Statement::Shortfall(shortfall) => self.shortfall(shortfall),
             Statement::OtherStretch(measurement) => {
                 let numbers = MeasurementWording { has_references: false, ..self.measurement_wording() };
                 let time = measurement.stretch.map(stretches::circumstances).unwrap_or_default();
@@ -214,24 +216,18 @@ impl Narrator<'_> {
         text
     }
 
-    fn backlog(&self, claim: &BacklogClaim<'_>) -> String {
-        let Subject { noun, responder, .. } = self.subject;
-        let request = self.subject.operation();
-        let behind = claim.fell_behind.and_then(|finding| {
-            let runs = finding.level.as_ref()?.observations.iter().filter(|run| run.value > 0.0);
-            let backlog = Backlog::mean(runs.clone().filter_map(|run| run.backlog))?;
-            Some(format!(
-                "{responder} fell behind{}: it answered {backlog} {request}s a second",
-                in_runs(runs.count(), finding)
-            ))
+    fn shortfall(&self, shortfall: &Shortfall<'_>) -> String {
+        let responder = self.subject.responder;
+        let lost = shortfall.lost_throughput.and_then(|finding| {
+            let (rate, runs) = finding.level.as_ref()?.lost_rate()?;
+            Some(format!("answered only {rate} {}s a second{}", self.subject.operation(), in_runs(runs, finding)))
         });
-        let late = claim.after_fault_share.map(|share| {
-            format!(
-                "{} of the {request}s were answered only after the {noun} ended, so a longer {noun} may be worse",
-                percent(share)
-            )
+        let behind = shortfall.fell_behind.and_then(|finding| {
+            Some(format!("fell behind{}", in_runs(finding.level.as_ref()?.events() as usize, finding)))
         });
-        join_clauses(&behind.into_iter().chain(late).collect::<Vec<_>>())
+        let rate = lost.into_iter().chain(behind).reduce(|lost, behind| format!("{lost}, and {behind}"));
+        let late = shortfall.late_responses.map(|late| late_responses(late, self.subject));
+        rate.map(|rate| format!("{responder} {rate}")).into_iter().chain(late).collect::<Vec<_>>().join("; ")
     }
 
     fn caveat(&self, caveat: &Caveat<'_>) -> String {

@@ -8,9 +8,9 @@ use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads,
 use super::{app, enumerate, join, stretches};
 use crate::claims::relevance::{is_listed, is_redundant};
 use crate::judge::{Answer, Certainty, Doubt, Finding, Level};
-use crate::observe::flow::Backlog;
+
 use crate::observe::quantity::Scale;
-use crate::observe::{Quantity, Unit};
+use crate::observe::{Quantity, Rate, Unit};
 
 /// Shorter recoveries are immediate.
 const IMMEDIATE_MS: f64 = 50.0;
@@ -45,6 +45,9 @@ pub fn titled(lines: &[(&str, String)]) -> TextTable {
 
 fn shown_reference(finding: &Finding) -> Option<&Level> {
     let is_counted = finding.answer.certainty() == Some(Certainty::Observed);
+    if finding.quantity == Quantity::AchievedRate && !finding.compares_variants {
+        return None;
+    }
     finding.reference.as_ref().filter(|reference| !is_counted || reference.value > 0.0)
 }
 
@@ -126,7 +129,7 @@ pub fn describe(finding: &Finding) -> String {
         Answer::Unchanged { margin, .. } if finding.compares_variants && reference.is_some() && margin > 0.0 => {
             format!("{text}: neither exceeds {}", numbers::value(quantity.unit(), margin))
         }
-        Answer::Better(_) => format!("{text}: better"),
+        Answer::Better(_) | Answer::KeptUp => format!("{text}: {}", finding.answer.as_str()),
         Answer::CannotTell { doubt: Doubt::SmallShift, .. } => {
             format!("{text}: cannot tell whether the difference matters ({})", doubt(finding))
         }
@@ -152,13 +155,20 @@ fn observed(finding: &Finding, level: &Level) -> String {
                 in_runs(level.events() as usize, finding)
             )
         }
-        Quantity::FellBehind => match Backlog::mean(level.observations.iter().filter_map(|run| run.backlog)) {
-            Some(backlog) if level.events() == 0 => {
-                format!("{backlog} requests a second, but no growing wait was seen")
+        Quantity::AchievedRate => {
+            let all = Rate::pool(&level.rates()).map_or(size, |rate| format!("{rate} requests a second"));
+            match level.lost_rate() {
+                Some((rate, runs)) if runs < level.runs() => format!("{all} ({rate}{})", in_runs(runs, finding)),
+                _ => all,
             }
-            Some(backlog) => format!("{backlog} requests a second{}", in_runs(level.events() as usize, finding)),
-            None => "no backlog was found".to_owned(),
-        },
+        }
+        Quantity::FellBehind if level.events() > 0 => {
+            format!("waits grew{}", in_runs(level.events() as usize, finding))
+        }
+        Quantity::FellBehind if level.is_lower_bound() => {
+            "many requests were waiting, but no growing wait was seen".to_owned()
+        }
+        Quantity::FellBehind => "no backlog was found".to_owned(),
         Quantity::Alarms => level.names().join(", "),
         Quantity::AppRecovery | Quantity::Recovery if level.range().1 < IMMEDIATE_MS && !level.is_lower_bound() => {
             "immediately after the fault".to_owned()

@@ -5,8 +5,8 @@ use std::fmt;
 pub use run_folder::in_words::counted;
 
 use crate::judge::Level;
-use crate::observe::flow::Backlog;
-use crate::observe::{Quantity, Unit};
+
+use crate::observe::{Quantity, Rate, Unit};
 
 /// Formats a value in its unit.
 pub fn value(unit: Unit, value: f64) -> String {
@@ -116,7 +116,7 @@ pub fn shares_by_run((low, high): (f64, f64)) -> Option<String> {
 }
 
 /// Writes both rates, as in `27 of 200`.
-impl fmt::Display for Backlog {
+impl fmt::Display for Rate {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let digits = usize::from(self.ops_per_s > 0.0 && self.ops_per_s < 10.0);
         write!(formatter, "{:.digits$} of {:.0}", self.ops_per_s, self.due_per_s)

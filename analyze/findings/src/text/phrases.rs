@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::Subject;
 use super::numbers::{self, counted};
+use crate::claims::shortfall::LateResponses;
 use crate::judge::{Finding, Level};
 use crate::observe::failures::Reasons;
 use crate::observe::{Period, Quantity, Unit};
@@ -68,6 +70,21 @@ pub(super) fn recorded(level: &Level) -> String {
 pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
     let repeats = finding.level.as_ref().map_or(finding.runs, |level| level.repeats);
     if repeats > 1 { format!(" in {affected} of {repeats} runs") } else { String::new() }
+}
+
+/// As [`in_runs`], but only if some runs were not affected.
+pub(super) fn in_some_runs(affected: usize, runs: usize) -> String {
+    if affected < runs { format!(" in {affected} of {runs} runs") } else { String::new() }
+}
+
+pub(super) fn late_responses(late: LateResponses, subject: Subject<'_>) -> String {
+    let noun = subject.noun;
+    format!(
+        "{} of the {}s{} were answered only after the {noun} ended, so a longer {noun} may be worse",
+        numbers::value(Unit::Share, late.share),
+        subject.operation(),
+        in_some_runs(late.affected_runs, late.runs)
+    )
 }
 
 /// Names a quantity in a sentence. The title of its line is often no noun.

@@ -6,7 +6,7 @@ use crate::observe::Unit;
 
 /// Returns a clause such as `even without the fault, the cluster answered only 110 of 200 puts a second`.
 pub(crate) fn clause(reference: &FailingReference, fault_noun: &str, request: &str) -> String {
-    let missed = reference.backlog.map(|backlog| format!("the cluster answered only {backlog} {request}s a second"));
+    let missed = reference.rate.map(|rate| format!("the cluster answered only {rate} {request}s a second"));
     let failed = reference
         .failures
         .as_ref()

@@ -4,7 +4,7 @@ use analyze_read::load::RunInfo;
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::flow::Backlog;
 use findings::summary::PhaseSummary;
-use findings::{Estimate, ResponseTimes};
+use findings::{Estimate, Rate, ResponseTimes};
 use polars::prelude::*;
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
@@ -21,6 +21,7 @@ enum_cells!(Phase);
 impl Cells for PhaseIntervals {}
 impl Cells for ResponseTimes {}
 impl Cells for Option<Backlog> {}
+impl Cells for Option<Rate> {}
 impl Cells for Option<Estimate> {}
 
 /// Columns of `operations` that the summary reads.
@@ -52,6 +53,7 @@ table_row! {
         intervals: PhaseIntervals;
         response_times: ResponseTimes;
         backlog: Option<Backlog>;
+        rate: Option<Rate>;
         ..times: [Times; "{time}" in ["service", "response"]];
         ..due: DueTimes;
     }
@@ -126,6 +128,7 @@ fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> S
         intervals: PhaseIntervals::default(),
         response_times,
         backlog: group.flow.backlog(&facts.phases, phase),
+        rate: Rate::new(&facts.phases, phase, group),
         times: [Times::of(&group.service_ns), Times::of(&group.response_ns)],
         due: DueTimes::new(&response_times),
     }
@@ -223,18 +226,9 @@ impl SummaryRow {
         Kind::named(&self.kind).is_none_or(Kind::is_of_mix)
     }
 
-    /// Whether 99 % of an open loop's requests were acknowledged within their phase, or only moved past its end by a
-    /// steady delay.
+    /// Whether the requests of an open loop kept their rate.
     pub fn has_kept_rate(&self) -> bool {
-        const SHARE_MIN: f64 = 0.99;
-        let (Some(ops_per_s), Some(length_s), Some(mean_ms)) = (self.ops_per_s, self.length_s, self.response().mean_ms)
-        else {
-            return false;
-        };
-        let required = SHARE_MIN * self.count as f64;
-        // By Little's law, a steady delay keeps this many requests in flight. A growing backlog has twice as many.
-        let in_flight = (self.count as f64 / length_s * mean_ms / 1e3).ceil();
-        self.backlog.is_none() && self.ok as f64 >= required && ops_per_s * length_s + in_flight >= required
+        self.rate.is_some_and(|rate| rate.is_kept)
     }
 
     /// Returns end - start.

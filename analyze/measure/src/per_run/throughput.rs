@@ -2,7 +2,7 @@
 
 use analyze_read::load::RunInfo;
 use findings::design::ExperimentName;
-use findings::flow::{Backlog, FlowCounter};
+use findings::flow::FlowCounter;
 use polars::prelude::*;
 use run_folder::phases::Phase;
 
@@ -152,8 +152,6 @@ pub struct PhaseRate {
     /// Acknowledged operations per second of the phase, see [`super::summary`]; `None` where its length is not
     /// known.
     pub ops_per_s: Option<f64>,
-    /// By how much responses fell short of the rate, if they did.
-    pub backlog: Option<Backlog>,
 }
 
 /// Counts the operations of one run by phase, without the warm-up and the edges, the phase `all` last. Counts and rates
@@ -179,7 +177,6 @@ pub fn by_phase(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<Pha
         due: counts[phase as usize].due(),
         ok: counts[phase as usize].ok,
         ops_per_s: flows[phase as usize].ops_per_s(phases, phase),
-        backlog: flows[phase as usize].backlog(phases, phase),
     });
     Ok(rates.collect())
 }

@@ -48,6 +48,8 @@ pub struct Series {
     pub p99: Option<Level>,
     /// The overview's share of failed requests.
     pub failed_share: Option<Level>,
+    /// Its throughput, at a fixed rate.
+    pub achieved_rate: Option<Level>,
     /// Whether other programs loaded the machine.
     pub is_disturbed: bool,
 }

@@ -5,7 +5,7 @@ use analyze_judge::effects::delta::{Compared, DeltaRow, Effect, IntervalKind, de
 use analyze_measure::per_run::metric::{Metric, Statistic};
 use findings::text::load::FIXED_RATE_NOTE;
 use findings::text::numbers::{self, factor, shares_by_run};
-use findings::{Answer, Finding, MARGIN, Quantity, Unit};
+use findings::{Finding, MARGIN, Quantity, Unit};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
@@ -69,11 +69,6 @@ impl Line<'_> {
 
     fn answer(&self) -> String {
         match self.finding {
-            Some(finding) if finding.quantity == Quantity::FellBehind => match finding.answer {
-                Answer::Worse(_) => "fell behind",
-                Answer::Unchanged { .. } => "kept up",
-                answer => answer.as_str(),
-            },
             Some(finding) if finding.quantity == Quantity::P90 => return format!("p90 {}", finding.answer.as_str()),
             Some(finding) => finding.answer.as_str(),
             None => MISSING,
@@ -145,7 +140,7 @@ fn lines<'a>(rows: &[&'a DeltaRow], answers: &'a Answers) -> Vec<Line<'a>> {
         for (index, &during) in rows.iter().enumerate().filter(|(_, row)| row.compared != Compared::AfterBefore) {
             let after = rows.get(index + 1).copied().filter(|next| next.compared == Compared::AfterBefore);
             let is_rate = quantity == Quantity::Throughput && during.has_fixed_rate;
-            let mut finding = answers.find(during, if is_rate { Quantity::FellBehind } else { quantity });
+            let mut finding = answers.find(during, if is_rate { Quantity::AchievedRate } else { quantity });
             // With few requests, the verdict judges this tail instead.
             if finding.is_none() && quantity == Quantity::P99 {
                 finding = answers.find(during, Quantity::P90);

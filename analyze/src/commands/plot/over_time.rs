@@ -159,6 +159,7 @@ pub(in crate::commands) fn read_series(
         clients: describe_clients(&run.listed.manifest),
         p99: find_level(&experiments, run, Quantity::P99),
         failed_share: find_level(&experiments, run, Quantity::Failed),
+        achieved_rate: find_level(&experiments, run, Quantity::AchievedRate),
         is_disturbed: run.listed.manifest.interference.as_ref().is_some_and(Interference::is_disturbed),
     }))
 }
@@ -176,7 +177,7 @@ fn read_splits<'a>(analysis: &'a Analysis, opened: &[Run], range: TimeRange) -> 
     let throughput_bins = range.throughput_line_bins(opened);
     let mut splits = HashMap::new();
     for runs in analysis.repeats(Pooling::Repeats) {
-let split = analysis.study().find_split(&ids(&runs));
+        let split = analysis.study().find_split(&ids(&runs));
         let repeats: Vec<_> = runs.iter().enumerate().collect();
         let series = load::each(&repeats, |&(repeat, run)| {
             let splitter = match &split {

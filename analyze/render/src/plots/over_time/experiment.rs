@@ -2,7 +2,7 @@
 
 use analyze_measure::per_run::latency::LatencyRow;
 use analyze_measure::per_run::repeats::align;
-use findings::flow::Backlog;
+
 use findings::text::numbers;
 use findings::{Level, Unit};
 use stats::intervals::mean;
@@ -90,7 +90,7 @@ impl<'a> Experiment<'a> {
         graph.failure_rates.clone_from(&self.failure_rates);
         // A mean over the whole fault would misdescribe a part of the run.
         if !figure.range.is_zoomed() {
-            graph.remark = self.describe_backlog();
+            graph.remark = self.describe_shortfall();
         }
         graph
     }
@@ -136,23 +136,13 @@ impl<'a> Experiment<'a> {
         vec![format!("{runs}{phase}: {results}"), format!("{runs}{results}"), results]
     }
 
-    /// Says by how much responses fell short of a fixed rate, in a long and a short wording.
-    fn describe_backlog(&self) -> Vec<String> {
-        let mut backlogs: Vec<Backlog> = self.runs.iter().filter_map(|run| run.backlog).collect();
-        if backlogs.iter().any(|backlog| backlog.have_waits_grown) {
-            backlogs.retain(|backlog| backlog.have_waits_grown);
-        }
-        let Some(backlog) = Backlog::mean(backlogs.iter().copied()) else { return Vec::new() };
-        let runs = if backlogs.len() < self.runs.len() {
-            format!(" in {}", counted(backlogs.len(), "run"))
-        } else {
-            String::new()
+    /// Says how much of a fixed rate was answered if throughput was lost, in a long and a short wording.
+    fn describe_shortfall(&self) -> Vec<String> {
+        let Some((rate, lost)) = self.runs[0].table.achieved_rate.as_ref().and_then(Level::lost_rate) else {
+            return Vec::new();
         };
-        if backlog.have_waits_grown {
-            vec![format!("fell behind{runs}: answered {backlog}/s"), format!("behind{runs}: {backlog}/s")]
-        } else {
-            vec![format!("answered {backlog}/s{runs}"), format!("{backlog}/s{runs}")]
-        }
+        let runs = if lost < self.runs.len() { format!(" in {}", counted(lost, "run")) } else { String::new() };
+        vec![format!("answered {rate}/s{runs}"), format!("{rate}/s{runs}")]
     }
 }
 

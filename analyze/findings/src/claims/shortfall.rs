@@ -1,0 +1,55 @@
+//! Chooses what is said about responses that fell short of the requests.
+
+use crate::judge::Finding;
+use crate::observe::Quantity;
+
+/// A smaller share of requests that outlasted the fault is not mentioned.
+const AFTER_FAULT_SHARE_MIN: f64 = 0.2;
+
+/// At least one part is present.
+#[derive(Debug)]
+pub(crate) struct Shortfall<'a> {
+    pub(crate) lost_throughput: Option<&'a Finding>,
+    pub(crate) fell_behind: Option<&'a Finding>,
+    pub(crate) late_responses: Option<LateResponses>,
+}
+
+impl<'a> Shortfall<'a> {
+    pub(super) fn find(findings: &[&'a Finding]) -> Option<Self> {
+        let find = |quantity| findings.iter().copied().find(|finding| finding.quantity == quantity);
+        // Without any response, it is an outage.
+        let has_responses =
+            find(Quantity::AchievedRate).and_then(|rate| rate.level.as_ref()).is_none_or(|level| level.value > 0.0);
+        let [lost_throughput, fell_behind] = [Quantity::AchievedRate, Quantity::FellBehind]
+            .map(|quantity| find(quantity).filter(|finding| finding.is_harm() && has_responses));
+        let late_responses = LateResponses::find(findings.iter().copied());
+        (lost_throughput.or(fell_behind).is_some() || late_responses.is_some()).then_some(Self {
+            lost_throughput,
+            fell_behind,
+            late_responses,
+        })
+    }
+}
+
+/// Many requests were answered only because the fault ended, so that their times say little about a longer one.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LateResponses {
+    /// Their share, in the runs that had many.
+    pub(crate) share: f64,
+    pub(crate) affected_runs: usize,
+    pub(crate) runs: usize,
+}
+
+impl LateResponses {
+    pub(super) fn find<'a>(findings: impl Iterator<Item = &'a Finding>) -> Option<Self> {
+        let failures = findings.filter(|finding| finding.quantity == Quantity::Failed);
+        let rates: Vec<_> = failures.flat_map(|finding| &finding.level).flat_map(|level| level.rates()).collect();
+        let shares: Vec<_> =
+            rates.iter().map(|rate| rate.after_fault_share).filter(|share| *share >= AFTER_FAULT_SHARE_MIN).collect();
+        (!shares.is_empty()).then(|| Self {
+            share: stats::intervals::mean(&shares),
+            affected_runs: shares.len(),
+            runs: rates.len(),
+        })
+    }
+}
