@@ -72,7 +72,7 @@ fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) -> RunAnaly
     };
     let samples = frame_of(rows);
     let rows: Vec<_> = analyze_measure::per_run::sampled::rows(&samples, |_| true).expect("samples").collect();
-    let leadership = Leadership::of(status_replies::replies(&rows, 3, 30 * S), 3);
+    let leadership = Leadership::of(status_replies::replies(&rows, 3), 3);
     let factors = Factors {
         is_failed: false,
         is_imported: false,

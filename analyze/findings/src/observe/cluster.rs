@@ -29,7 +29,7 @@ const REPLACEMENT_LAG_NS: i64 = 1_000_000_000;
 pub struct ClusterHistory {
     /// The leaders up to the end of the workload.
     pub leadership: Leadership,
-    /// The changes of leader from time 0 to the end of the workload.
+    /// The changes of leader from time 0 on. The last may follow the end of the workload, if the leader was lost before it.
     pub leader_changes: Vec<LeaderChange>,
     /// What the members used.
     pub resources: Resources,
@@ -50,12 +50,16 @@ impl ClusterHistory {
         let samples = sampled::select(&batches, &[status_replies::METRICS, others].concat());
         let members = manifest.cluster.members.len();
         let coverage = find_coverage(manifest, &samples);
-        let mut replies = status_replies::replies(&samples, members, end_ns);
+        let mut replies = status_replies::replies(&samples, members);
         if coverage.is_no_leader_ambiguous {
             outside_leaders::infer(&mut replies, members);
         }
-        let leader_changes = find_leader_changes(manifest, &replies, coverage);
+        let mut leader_changes = find_leader_changes(manifest, &replies, coverage);
+        replies.retain(|reply| reply.time_ns < end_ns);
         let leadership = Leadership::new(replies, members, coverage, &find_replacements(faults));
+        // An election that was under way at the end belongs to the run.
+        let in_time = leader_changes.partition_point(|change| change.time_ns < end_ns);
+        leader_changes.truncate(in_time + usize::from(leadership.ends_without_leader()));
         Ok(Self {
             leader_changes,
             resources: Resources::new(&samples, members, end_ns),
@@ -94,6 +98,8 @@ impl ClusterHistory {
         let is_measured =
             self.leadership.is_measured(0, phases.end_ns()) && !self.leadership.unsampled.overlaps(0, phases.end_ns());
         let why_not = why_unsampled(manifest, "the samples of the members have gaps");
+        let last_change_ns = self.leader_changes.last().map_or(0, |change| change.time_ns);
+        let is_undecided = self.leadership.ends_without_leader() && last_change_ns < phases.end_ns();
         let changes_ns: Vec<_> = self.leader_changes.iter().map(|change| change.time_ns).collect();
         for (quantity, times_ns) in [
             (Quantity::LeaderChanges, changes_ns),
@@ -101,8 +107,13 @@ impl ClusterHistory {
         ] {
             let since = Observation::count_events(phases, times_ns.iter().copied().filter(|&ns| ns >= start_ns));
             let earlier = Observation::new(times_ns.len() as f64 - since.value);
-            let observation = (is_measured || since.value > 0.0).then(|| since.with_earlier(Some(earlier)));
-            observations.try_set(quantity, observation, why_not);
+            let observation =
+                ((is_measured && !is_undecided) || since.value > 0.0).then(|| since.with_earlier(Some(earlier)));
+            observations.try_set(
+                quantity,
+                observation,
+                if is_measured { "the run ended without a leader" } else { why_not },
+            );
         }
         let mut leaderless = Observation::default();
         let gaps_ns = self.leadership.changes.iter().filter_map(|change| change.leaderless_ns);

@@ -50,7 +50,7 @@ pub struct RunAnalysis {
     pub info: RunInfo,
     /// False if it was loaded only as a reference for other runs.
     pub is_selected: bool,
-    /// The changes of leader that the samples show, from time 0 to the end of the workload.
+    /// See [`findings::cluster::ClusterHistory::leader_changes`].
     pub leader_changes: Vec<LeaderChange>,
     /// Elections and times without a leader, including those that the same leader followed.
     pub leader_losses: Vec<Change>,

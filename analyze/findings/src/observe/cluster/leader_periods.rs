@@ -171,6 +171,13 @@ impl Leadership {
         Some((first_period.map_or(first_ns, |period| period.from_ns), last_ns))
     }
 
+    /// Whether the last leader had lost its majority, or had stepped down, when the samples ended.
+    pub(crate) fn ends_without_leader(&self) -> bool {
+        let leader = self.leader_periods.last().map(|period| period.leader);
+        self.changes.last().is_some_and(|change| change.outcome == Outcome::Open)
+            || denies_leading(self.replies.iter().rfind(|reply| Some(reply.member) == leader))
+    }
+
     /// Returns the leader at a time.
     pub fn leader_at(&self, time_ns: i64) -> Option<usize> {
         let period = self.leader_periods.iter().find(|period| (period.from_ns..=period.to_ns).contains(&time_ns))?;

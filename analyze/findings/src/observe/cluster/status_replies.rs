@@ -46,14 +46,14 @@ impl StatusReply {
     }
 }
 
-/// Returns the answers up to `end_ns`, ordered by time.
+/// Returns the answers, ordered by time.
 ///
 /// The samples may be in any order. Values of a member with the same
 /// time form one answer. Rows of members beyond the first `members` are skipped.
-pub fn replies(samples: &[Sampled<'_>], members: usize, end_ns: i64) -> Vec<StatusReply> {
+pub fn replies(samples: &[Sampled<'_>], members: usize) -> Vec<StatusReply> {
     let mut answers: BTreeMap<(i64, usize), Option<Answer>> = BTreeMap::new();
     for row in samples.iter().filter(|row| METRICS.contains(&row.metric)) {
-        let Some(member) = row.member_of(members).filter(|_| row.time_ns < end_ns) else { continue };
+        let Some(member) = row.member_of(members) else { continue };
         let Sampled { time_ns, metric: name, value, .. } = *row;
         let whole = (value >= 0.0).then_some(value as i64);
         let entry = answers.entry((time_ns, member)).or_default();
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn values_of_one_request_are_one_answer() {
-        let rows: [(i64, Option<i8>, &str, f64); 9] = [
+        let rows: [(i64, Option<i8>, &str, f64); 8] = [
             (5, Some(1), metric::RAFT_TERM, 3.0),
             (5, Some(1), metric::LEADER, 0.0),
             (5, Some(1), metric::RAFT_INDEX, 40.0),
@@ -125,13 +125,12 @@ mod tests {
             (6, Some(2), metric::STATUS_FAILED, 1.0),
             (6, Some(7), metric::LEADER, 0.0),
             (6, None, metric::RECORDER_CPU_S, 0.0),
-            (9, Some(0), metric::LEADER, 0.0),
         ];
         let samples =
             rows.map(|(time_ns, member, metric, value)| Sampled { time_ns, member, metric, label: "", value });
         let whole = Answer { leader: Some(0), term: Some(3), index: Some(40), applied: Some(39) };
         let expected = [(4, 0, Some(Answer::default())), (5, 1, Some(whole)), (6, 2, None)]
             .map(|(time_ns, member, answer)| StatusReply { time_ns, member, answer });
-        assert_eq!(replies(&samples, 3, 9), expected);
+        assert_eq!(replies(&samples, 3), expected);
     }
 }

@@ -58,7 +58,9 @@ fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bou
         HealthMetric::CommitP99 => return disk_p99(run, &run.results.commits, "commits", phase),
         HealthMetric::LeaderChanges | HealthMetric::Elections => {
             let reelections_ns = run.reelections_ns().filter(|_| metric == HealthMetric::Elections);
-            let times_ns = run.leader_changes.iter().map(|change| change.time_ns).chain(reelections_ns);
+            // The last change may have been completed only after the workload.
+            let last_ns = run.info.phases.end_ns() - 1;
+            let times_ns = run.leader_changes.iter().map(|change| change.time_ns.min(last_ns)).chain(reelections_ns);
             let count = times_ns.filter(|time_ns| span_ns.contains(time_ns)).count() as f64;
             match leadership(run, "elections", phase) {
                 Ok(_) => count,
