@@ -24,6 +24,7 @@ use crate::observe::bootstrap::{Bootstrap, PhaseIntervals};
 use crate::observe::cluster::ClusterHistory;
 use crate::observe::failures::Failures;
 use crate::observe::groups::{GroupCollector, RunGroups};
+use crate::observe::members::Member;
 use crate::observe::outage::Writes;
 use crate::observe::recovery::{self, OtherRecoveries, Recovery, Rule, Timeline};
 use crate::observe::resources::Resources;
@@ -119,7 +120,7 @@ impl Recording {
         let mut groups = GroupCollector::new(manifest, faults, phases);
         let mut stretches = StretchCollector::new(manifest, faults, phases);
         let mut writes = Writes::new(manifest);
-        let mut timeline = Timeline::default();
+        let mut timeline = Timeline::new(&Member::list(manifest, faults));
         let is_selected = |kind| source.is_selected(kind);
         let summary = RunSummary::read_with(folder, manifest, compared, is_selected, |endpoint, kind, request| {
             groups.add(endpoint, kind, request);
@@ -129,7 +130,7 @@ impl Recording {
             }
             if source.recovery.is_some() {
                 writes.add(kind, request);
-                timeline.add(request);
+                timeline.add(endpoint, request);
             }
         })?;
         let watchers = if source.kind.is_none() { watches::read(folder, manifest, faults, phases)? } else { None };

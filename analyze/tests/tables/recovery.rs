@@ -83,6 +83,7 @@ fn factors() -> Factors {
 fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> RecoveryRow {
     let context = Context {
         others: Default::default(),
+        members: &[],
         factors: &factors(),
         leader_changes: 0,
         is_open_loop,
@@ -241,6 +242,7 @@ fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
     let facts = RunInfo { phases: Phases::derive(&[], 0, 30 * S), ..facts(None) };
     let context = Context {
         others: Default::default(),
+        members: &[],
         factors: &factors(),
         leader_changes: 0,
         is_open_loop: true,

@@ -3,6 +3,7 @@
 use analyze_read::Result;
 use analyze_read::load::Run;
 use findings::cluster::ClusterHistory;
+use findings::members::Member;
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
@@ -315,8 +316,16 @@ impl RawRows<'_> {
             Need::Recovery => {
                 let leader_changes = leader_changes.len();
                 let others = run.other_recoveries(&compared.phases, &needs.recovery)?;
-                let context =
-                    recovery::Context { factors, leader_changes, is_open_loop, leadership, others, kinds: needs.kinds };
+                let members = &Member::list(&run.listed.manifest, &run.listed.faults);
+                let context = recovery::Context {
+                    factors,
+                    leader_changes,
+                    is_open_loop,
+                    leadership,
+                    members,
+                    others,
+                    kinds: needs.kinds,
+                };
                 results.recovery = recovery::rows(operations, compared, &context, &needs.recovery)?.into();
             }
             Need::RecoveryCurve => results.recovery_curve = curve::rows(operations, compared, &needs.recovery)?.into(),

@@ -16,6 +16,7 @@ mod run;
 
 use analyze_read::load::Factors;
 use findings::cluster::leader_periods::Leadership;
+use findings::members::Member;
 use findings::recovery::OtherRecoveries;
 pub use findings::recovery::{HOLD_S, RecoveryTime, Rule, SHARE_PERCENT};
 pub use pooled::{by_kind, pooled};
@@ -24,7 +25,7 @@ pub use run::rows;
 pub(super) use run::{SinceInjection, since_injection};
 
 /// Columns of `operations` that are read.
-pub(crate) const COLUMNS_NEEDED: [&str; 5] = super::writes::COLUMNS_NEEDED;
+pub(crate) const COLUMNS_NEEDED: [&str; 6] = super::closed_loop::COLUMNS_NEEDED;
 
 /// What recovery needs to know about a run besides its rows.
 #[derive(Debug, Clone, Copy)]
@@ -37,6 +38,8 @@ pub struct Context<'a> {
     pub is_open_loop: bool,
     /// The leaders over time; empty where members were not sampled.
     pub leadership: &'a Leadership,
+    /// The members, whose pinned clients must each recover.
+    pub members: &'a [Member],
     /// The recovery of watchers and lease holders.
     pub others: OtherRecoveries,
     /// The kinds that get a row.

@@ -6,6 +6,7 @@ use stats::sorted::bucket_sort;
 
 use super::series::{self, Level};
 use super::{LatencyRecovery, NEVER_NS, NamedRecovery, OtherRecoveries, RecoveryTime, Responses, Rule, SHARE_PERCENT};
+use crate::observe::members::Member;
 
 /// The throughput of a healthy closed loop drifts by up to this factor.
 const DRIFT_MAX: f64 = 1.5;
@@ -17,12 +18,25 @@ pub struct Timeline {
     pub acknowledged_ns: Vec<i64>,
     /// Their intended starts and response times.
     pub responses: Vec<(i64, i64)>,
+    /// The name and the requests of each member, if clients are pinned to several. Those of a slow member send so few
+    /// requests that the total hides them.
+    pinned: Vec<(String, Timeline)>,
 }
 
 impl Timeline {
-    /// Adds a request.
+    /// Starts without requests.
+    pub fn new(members: &[Member]) -> Self {
+        let are_pinned = members.iter().filter(|member| member.clients > 0).count() > 1;
+        let pinned = members.iter().filter(|_| are_pinned).map(|member| (member.name.clone(), Self::default()));
+        Self { pinned: pinned.collect(), ..Self::default() }
+    }
+
+    /// Adds a request that was sent to the member with the index `endpoint`.
     #[inline]
-    pub fn add(&mut self, request: Timing) {
+    pub fn add(&mut self, endpoint: usize, request: Timing) {
+        if let Some((_, member)) = self.pinned.get_mut(endpoint) {
+            member.add(endpoint, request);
+        }
         self.responses.push((request.intended_ns, if request.is_ok() { request.response_ns() } else { NEVER_NS }));
         if request.is_ok() {
             self.acknowledged_ns.push(request.end_ns);
@@ -33,6 +47,7 @@ impl Timeline {
     pub fn sort(&mut self) {
         bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
         bucket_sort(&mut self.responses, |&(due_ns, _)| due_ns);
+        self.pinned.iter_mut().for_each(|(_, member)| member.sort());
     }
 
     /// Returns when the requests had recovered, or why that is unknown.
@@ -59,7 +74,10 @@ impl Timeline {
         let acknowledged = series::count(&self.acknowledged_ns, window.to_ns, until_ns) as f64;
         let responses = Responses(&self.responses);
         let latency = LatencyRecovery { responses, window, end_ns, bin_ns: level.bin_ns, hold_ns };
+        let pinned =
+            self.pinned.iter().filter_map(|(name, member)| Some((name.clone(), member.recovery(phases, rule).ok()?)));
         Ok(Recovery {
+            pinned: pinned.collect(),
             throughput: match held {
                 Ok(at_ns) => RecoveryTime::Exactly(since_fault_s(at_ns)),
                 Err(since_ns) => RecoveryTime::Longer(since_fault_s(since_ns)),
@@ -86,6 +104,8 @@ pub struct Recovery {
     pub tail: Option<RecoveryTime>,
     /// Whether the throughput stayed as close to its level as a healthy one does.
     is_drift: bool,
+    /// The same for each member's pinned clients.
+    pinned: Vec<(String, Recovery)>,
 }
 
 impl Recovery {
@@ -105,6 +125,10 @@ impl Recovery {
         let mut times: Vec<_> = others
             .filter_map(|(name, time)| Some(NamedRecovery { name: Some(name.to_owned()), time: time? }))
             .collect();
+        for (member, recovery) in requests.iter().flat_map(|requests| &requests.pinned) {
+            let name = format!("the clients of {member}");
+            times.extend(recovery.times().map(|time| NamedRecovery { name: Some(name.clone()), time }));
+        }
         match requests {
             // These come last, so that other clients are named only if they took longer.
             Some(requests) => times.extend(requests.times().map(|time| NamedRecovery { name: None, time })),

@@ -32,7 +32,7 @@ table_row! {
 /// has the columns [`super::COLUMNS_NEEDED`].
 pub fn rows(operations: &DataFrame, facts: &RunInfo, rule: &Rule) -> PolarsResult<Vec<CurveRow>> {
     let end_ns = facts.phases.end_ns();
-    let all = kinds(operations, KindDetail::Total)?;
+    let all = kinds(operations, KindDetail::Total, &[])?;
     let mut steps = Vec::new();
     if let Some((_, taken)) = all.last()
         && let Some(window) = facts.phases.window().filter(|window| window.to_ns < end_ns)

@@ -1,6 +1,7 @@
 //! Computes the recovery of one run.
 
 use analyze_read::load::RunInfo;
+use findings::members::Member;
 use findings::recovery::series::{self, Area, Level};
 use findings::recovery::{NEVER_NS, NamedRecovery, OtherRecoveries, Recovery, Responses, Timeline, caught_up};
 use polars::prelude::*;
@@ -22,7 +23,7 @@ pub fn rows(
     rule: &Rule,
 ) -> PolarsResult<Vec<RecoveryRow>> {
     let caught_up = caught_up(context.leadership, &facts.phases, &facts.members, rule);
-    let kinds = kinds(operations, context.kinds)?;
+    let kinds = kinds(operations, context.kinds, context.members)?;
     let total = kinds.last().map(|(kind, _)| kind.clone());
     let row = |(kind, taken): (String, Taken)| {
         let mut row = RecoveryRow {
@@ -79,7 +80,7 @@ pub(in crate::per_run) fn since_injection(
     rule: &Rule,
 ) -> PolarsResult<SinceInjection> {
     let Some(window) = facts.phases.window() else { return Ok(SinceInjection::Unknown(Recovery::NO_FAULT)) };
-    let taken = kinds(operations, KindDetail::Total)?.pop().map(|(_, taken)| taken).unwrap_or_default();
+    let taken = kinds(operations, KindDetail::Total, &[])?.pop().map(|(_, taken)| taken).unwrap_or_default();
     let (acknowledged_ns, end_ns) = (&taken.timeline.acknowledged_ns, facts.phases.end_ns());
     let Some(level) = Level::before(acknowledged_ns, window.from_ns, rule) else {
         return Ok(SinceInjection::Unknown(Recovery::NO_BEFORE));
@@ -113,7 +114,7 @@ impl Taken {
         let is_write = is_write(operation.kind);
         self.has_writes |= is_write;
         self.ended_ns.push(end_ns);
-        self.timeline.add(operation.timing());
+        self.timeline.add(operation.asked(usize::MAX).unwrap_or(usize::MAX), operation.timing());
         if operation.is_ok() {
             self.written_ns.extend(is_write.then_some((start_ns.unwrap_or(intended_ns), end_ns)));
         }
@@ -134,8 +135,13 @@ impl Taken {
 }
 
 /// Returns the operations by kind, in the order of kinds, with `all` last where there are several kinds or none.
-pub(super) fn kinds(operations: &DataFrame, detail: KindDetail) -> PolarsResult<Vec<(String, Taken)>> {
-    let mut kinds = fold_by_kind(operations, detail, &Taken::default(), Taken::add)?;
+pub(super) fn kinds(
+    operations: &DataFrame,
+    detail: KindDetail,
+    members: &[Member],
+) -> PolarsResult<Vec<(String, Taken)>> {
+    let empty = Taken { timeline: Timeline::new(members), ..Taken::default() };
+    let mut kinds = fold_by_kind(operations, detail, &empty, Taken::add)?;
     kinds.iter_mut().for_each(|(_, taken)| taken.sort());
     Ok(kinds)
 }
