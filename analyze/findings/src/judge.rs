@@ -22,7 +22,7 @@ pub use assessment::Assessment;
 pub use contrast::{Against, Contrast, REPEATS_MAX, Scale};
 pub use finding::{Answer, Certainty, Doubt, Finding, Level};
 pub use harm::Harm;
-pub(crate) use rules::ALPHA;
+
 pub use rules::{NOISE_FLOOR_MIN, Reference, assess, compare, mark_incomplete, pool_baselines};
 pub use series::{AbsentRun, JudgedExperiment};
 pub use split::Split;

@@ -7,8 +7,9 @@ use stats::intervals::Bounded;
 
 use crate::judge::design::{Condition, group};
 use crate::judge::overview::Experiment;
-use crate::judge::{ALPHA, Against, Contrast, Scale};
-use crate::observe::{MARGIN, Quantity};
+use crate::judge::variants::Variant;
+use crate::judge::{Against, Answer, Contrast, Scale};
+use crate::observe::{MARGIN, Observation, Observations, Quantity};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SlowMember {
@@ -38,6 +39,8 @@ pub(crate) struct Cell<'a> {
     condition: Condition,
     /// The logarithm of the throughput during the fault divided by the throughput before it.
     pub(crate) effect: Contrast,
+    /// The same in each run, as its throughput.
+    shares: Variant,
 }
 
 impl<'a> Cell<'a> {
@@ -57,14 +60,22 @@ impl<'a> Cell<'a> {
         condition.faults[0].target = Target::Leader;
         condition.setup.workload.attachment = Attachment::RoundRobin;
 
-        let mut during = Vec::new();
-        let mut before = Vec::new();
+        let mut shares = Variant {
+            faults: experiment.factors.condition.faults.clone(),
+            is_saturated: experiment.manifest.is_client_saturated(),
+            ..Variant::default()
+        };
+        let mut values = Vec::new();
         for run in &experiment.runs {
-            during.push(Bounded::from(run.observe(Phase::During, Quantity::Throughput)?.value));
-            before.push(vec![Bounded::from(run.observe(Phase::Before, Quantity::Throughput)?.value)]);
+            let [during, before] = [Phase::During, Phase::Before].map(|phase| run.observe(phase, Quantity::Throughput));
+            let share = during?.value / before.filter(|before| before.value > 0.0)?.value;
+            let mut observations = Observations::default();
+            observations.set(Quantity::Throughput, Observation::new(share));
+            shares.runs.push(observations);
+            values.push(Bounded::from(share));
         }
-        let effect = Contrast::new(&during, Against::Paired(&before), Scale::Logarithm)?;
-        Some(Self { experiment, slow_member, condition, effect })
+        let effect = Contrast::new(&values, Against::Nothing, Scale::Logarithm)?;
+        Some(Self { experiment, slow_member, condition, effect, shares })
     }
 }
 
@@ -83,24 +94,21 @@ impl Row<'_> {
         if cells.next().is_none() { first } else { None }
     }
 
-    /// Says whether the leader or a follower cost more, by the test and the margin of findings.
+    /// Says whether the leader or a follower cost more; `None` if they cannot be compared.
     pub(crate) fn leader_cost(&self, follower: SlowMember) -> Option<LeaderCost> {
-        Some(match self.compare(follower)?.test() {
-            Some(test) if test.p < ALPHA && test.mean < -MARGIN.ln() => LeaderCost::More,
-            Some(test) if test.p < ALPHA && test.mean > MARGIN.ln() => LeaderCost::Less,
-            Some(test) if test.low.abs().max(test.high.abs()) <= MARGIN.ln() => LeaderCost::Same,
-            _ => LeaderCost::Unknown,
-        })
-    }
-
-    /// Returns the leader's effect minus a follower's.
-    fn compare(&self, follower: SlowMember) -> Option<Contrast> {
         let [leader, follower] = [self.cell(SlowMember::Leader)?, self.cell(follower)?];
         // A member with all clients costs more than one with a third of them, whatever its role.
         let [at_leader, at_follower] = [leader, follower].map(|cell| cell.experiment.workload());
         let has_same_clients = at_leader.attachment.uses_all_members() == at_follower.attachment.uses_all_members();
-        let is_fair = has_same_clients || follower.slow_member == SlowMember::FollowerWithoutClients;
-        is_fair.then(|| leader.effect.minus(&follower.effect))
+        if !has_same_clients && follower.slow_member != SlowMember::FollowerWithoutClients {
+            return None;
+        }
+        Some(match leader.shares.compare(&follower.shares, 1, MARGIN).findings.first()?.answer {
+            Answer::Worse(_) => LeaderCost::More,
+            Answer::Better(_) => LeaderCost::Less,
+            Answer::Unchanged { .. } => LeaderCost::Same,
+            _ => LeaderCost::Unknown,
+        })
     }
 }
 
@@ -111,7 +119,7 @@ pub(crate) fn rows<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Opt
     let rows =
         group(cells, |a, b| a.condition == b.condition && a.experiment.factors.sweep == b.experiment.factors.sweep);
     let mut rows: Vec<Row<'_>> = rows.into_iter().map(Row).collect();
-    rows.retain(|row| SlowMember::ALL[1..].iter().any(|&follower| row.compare(follower).is_some()));
+    rows.retain(|row| SlowMember::ALL[1..].iter().any(|&follower| row.leader_cost(follower).is_some()));
     let setup = &rows.first()?.0[0].condition.setup;
     let has_unique_faults = group(&rows, |a, b| a.fault() == b.fault()).len() == rows.len();
     (has_unique_faults && rows.iter().all(|row| row.0[0].condition.setup == *setup)).then_some(rows)

@@ -32,7 +32,7 @@ pub(crate) struct WorseVariant<'a> {
     pub(crate) also_worse_than: Vec<&'a str>,
 }
 
-/// Returns at most three statements. `pairs` has each pair in both orders.
+/// Returns at most four statements. `pairs` has each pair in both orders.
 pub(crate) fn comparisons(pairs: &[Variants]) -> Vec<Comparison<'_>> {
     let mut ranked: Vec<_> =
         pairs.iter().flat_map(|pair| pair.findings.iter().map(move |finding| (pair, finding))).collect();
@@ -53,6 +53,12 @@ pub(crate) fn comparisons(pairs: &[Variants]) -> Vec<Comparison<'_>> {
         comparisons.push(Comparison::NoDifference { pairs, has_suspect: suspect.is_some(), undecided });
     }
     comparisons.extend(suspect.map(|&(pair, finding)| Comparison::Suspect(pair, finding)));
+    // Too few repeats cannot show that elections differ, but their counts are always stated.
+    let elections =
+        ranked.iter().find(|(_, finding)| finding.quantity == Quantity::LeaderChanges && finding.is_suspect());
+    comparisons.extend(
+        elections.filter(|&found| Some(found) != suspect).map(|&(pair, finding)| Comparison::Suspect(pair, finding)),
+    );
     comparisons
 }
 
@@ -71,9 +77,11 @@ impl<'a> WorseVariant<'a> {
                 && other.other != pair.other
                 && other.findings.iter().any(|finding| finding.is_harm() && finding.quantity == quantity)
         });
+        let harms = pair.findings.iter().filter(|finding| finding.is_harm()).enumerate();
+        let named = harms.filter(|(rank, harm)| *rank < NAMED_MAX || harm.quantity == Quantity::LeaderChanges);
         Self {
             pair,
-            harms: pair.findings.iter().filter(|finding| finding.is_harm()).take(NAMED_MAX).collect(),
+            harms: named.map(|(_, harm)| harm).collect(),
             also_worse_than: others.map(|other| other.other.as_str()).collect(),
         }
     }

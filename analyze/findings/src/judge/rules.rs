@@ -35,7 +35,7 @@ const SLOWEST_RATIO: f64 = 3.0;
 const STALL_MS_MIN: f64 = 30.0;
 const STALL_AFTER_MS_MIN: f64 = 200.0;
 /// The level of a test, for one pair of variants.
-pub(crate) const ALPHA: f64 = 0.01;
+const ALPHA: f64 = 0.01;
 /// The fewest runs whose variation is trusted to estimate repeats, and from which counts can differ.
 const RUNS_MIN: usize = 3;
 /// A smaller share of failed operations is only possible harm.

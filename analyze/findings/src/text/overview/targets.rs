@@ -62,19 +62,35 @@ fn conclusions(rows: &[Row<'_>], followers: &[SlowMember]) -> Vec<String> {
         costs.extend(rows.iter().filter_map(|row| Some((row.leader_cost(follower)?, follower, row.fault()))));
     }
     costs.sort_by_key(|(cost, ..)| *cost);
-    let sentences = group(costs, |a, b| a.0 == b.0 && a.1 == b.1).into_iter().map(|equal| {
-        let (cost, follower, _) = equal[0];
-        let name = name(follower);
-        let statement = match cost {
-            LeaderCost::More => format!("A slow leader cost more throughput than a {name}"),
-            LeaderCost::Less => format!("A slow leader cost less throughput than a {name}"),
-            LeaderCost::Same => format!("A slow leader and a {name} left the same throughput, within x{MARGIN},"),
-            LeaderCost::Unknown => format!("The runs do not show whether a slow leader or a {name} costs more"),
-        };
+    let by_follower = group(costs, |a, b| a.0 == b.0 && a.1 == b.1).into_iter().map(|equal| {
         let faults: Vec<&str> = equal.iter().map(|(.., fault)| *fault).collect();
-        let is_pinned = rows[0].0[0].experiment.workload().is_pinned_closed_loop();
-        let clients = if is_pinned { ", in the total of pinned clients" } else { "" };
-        format!("{statement} at {}{clients}.", enumerate(&faults, faults.len()))
+        (equal[0].0, equal[0].1, faults)
+    });
+    let first = rows[0].0[0].experiment;
+    let clients = if first.workload().is_pinned_closed_loop() { ", in the total of pinned clients" } else { "" };
+    let runs = if rows.iter().flat_map(|row| &row.0).any(|cell| cell.experiment.runs.len() == 1) {
+        " (seen in single runs)"
+    } else {
+        ""
+    };
+    let sentences = group(by_follower, |a, b| a.0 == b.0 && a.2 == b.2).into_iter().map(|alike| {
+        let (cost, follower, faults) = &alike[0];
+        let name = if alike.len() > 1 { "slow follower with or without clients" } else { name(*follower) };
+        let faults = if faults.len() == rows.len() && faults.len() > 1 {
+            "every level".to_owned()
+        } else {
+            enumerate(faults, faults.len())
+        };
+        match cost {
+            LeaderCost::More => format!("A slow leader cost more throughput than a {name} at {faults}{clients}{runs}."),
+            LeaderCost::Less => format!("A slow leader cost less throughput than a {name} at {faults}{clients}{runs}."),
+            LeaderCost::Same => {
+                format!("A slow leader and a {name} left the same throughput, within x{MARGIN}, at {faults}{clients}.")
+            }
+            LeaderCost::Unknown => {
+                format!("The runs do not show whether a slow leader or a {name} costs more at {faults}{clients}.")
+            }
+        }
     });
     sentences.collect()
 }
