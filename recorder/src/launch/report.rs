@@ -101,7 +101,7 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
         terminal::line(format_args!("  simulated clients: {caveat}"));
     }
     if has_latency {
-        terminal::line(format_args!("run {hint} to also check consistency, elections, recovery and disks"));
+        terminal::line(format_args!("run {hint} to also check consistency and disks"));
     }
     for note in notes {
         terminal::line(format_args!("note: {note}"));

@@ -4,8 +4,11 @@ use std::collections::BTreeSet;
 
 use super::all_clear::points_to_harm;
 use super::reference::FailingReference;
-use super::relevance::{distinct_harms, undecided};
+use super::relevance::{distinct_harms, harm_kind, undecided};
+use super::shortfall::LateResponses;
+use crate::judge::design::group;
 use crate::judge::series::{Series, Step};
+use crate::judge::variants::random_kind;
 use crate::judge::{Finding, Level};
 use crate::observe::Quantity;
 
@@ -15,16 +18,19 @@ pub(crate) enum Symptom {
     Latency,
     Throughput,
     Failures,
+    /// Failures after the fault.
+    LateFailures,
     LeaderChange,
 }
 
 impl Symptom {
-    const ALL: [Self; 4] = [Self::Latency, Self::Throughput, Self::Failures, Self::LeaderChange];
+    const ALL: [Self; 5] = [Self::Latency, Self::Throughput, Self::Failures, Self::LateFailures, Self::LeaderChange];
 
     fn from_finding(finding: &Finding) -> Option<Self> {
         let quantity = finding.quantity;
         match quantity.measure() {
             _ if quantity.is_app() => None,
+            Quantity::Failed if quantity == Quantity::FailedAfter => Some(Self::LateFailures),
             Quantity::Failed => Some(Self::Failures),
             Quantity::Throughput | Quantity::FellBehind => Some(Self::Throughput),
             Quantity::LeaderChanges => Some(Self::LeaderChange),
@@ -49,6 +55,49 @@ impl Symptom {
     }
 }
 
+/// A kind of harm that is no [`Symptom`], such as an outage or a slow recovery.
+#[derive(Debug)]
+pub(crate) struct OtherHarm<'a> {
+    pub(crate) extent: Extent,
+    /// The step in which it was worst.
+    pub(crate) step: usize,
+    pub(crate) worst: &'a Finding,
+}
+
+impl<'a> OtherHarm<'a> {
+    /// Returns each kind, the earliest first. Incidents precede all series, so only one that comes before any symptom is among them.
+    fn find_all(series: &Series<'a>, onsets: &[Onset<'a>]) -> Vec<Self> {
+        let first_symptom = onsets.first().map_or(series.steps.len(), |onset| onset.extent.harmed[0]);
+        let mut harms: Vec<(usize, &Finding)> = Vec::new();
+        for (index, step) in series.steps.iter().enumerate() {
+            for harm in step.parts.iter().flat_map(|part| distinct_harms(&part.findings.iter().collect::<Vec<_>>())) {
+                let is_new = match harm.quantity {
+                    quantity if quantity.is_incident() => {
+                        harms.first().map_or(index < first_symptom, |(_, first)| first.quantity == quantity)
+                    }
+                    Quantity::Slowest => Symptom::Latency.find_harm(step).is_none(),
+                    quantity => {
+                        Symptom::from_finding(harm).is_none()
+                            && (quantity.quantile().is_none() || quantity != quantity.during())
+                    }
+                };
+                harms.extend(is_new.then_some((index, harm)));
+            }
+        }
+        let kinds = group(harms, |(_, a), (_, b)| harm_kind(a.quantity) == harm_kind(b.quantity));
+        kinds.iter().map(|harms| Self::new(series, harms)).collect()
+    }
+
+    fn new(series: &Series<'a>, harms: &[(usize, &'a Finding)]) -> Self {
+        let size = |harm: &Finding| harm.level.as_ref().map_or(0.0, |level| level.range().1);
+        let (step, worst) =
+            *harms.iter().min_by(|(_, a), (_, b)| size(b).total_cmp(&size(a))).expect("no group is empty");
+        let recorded = (0..series.steps.len()).filter(|&index| !series.steps[index].parts.is_empty());
+        let (harmed, others) = recorded.partition(|index| harms.iter().any(|(step, _)| step == index));
+        Self { extent: Extent { harmed, suspect: Vec::new(), others }, step, worst }
+    }
+}
+
 /// Which steps of a series have a symptom. Each recorded step is in one of the lists, as its index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Extent {
@@ -65,6 +114,14 @@ impl Extent {
     pub(crate) fn exceptions(&self) -> Vec<usize> {
         let Some(first) = self.harmed.first() else { return Vec::new() };
         self.others.iter().copied().filter(|step| step > first).collect()
+    }
+
+    /// Whether the harm may be said to begin at its first step: nearly all stronger ones have it, and the others can be named.
+    pub(crate) fn has_threshold(&self) -> bool {
+        let exceptions = self.exceptions();
+        self.harmed.len() > exceptions.len() + 1
+            && exceptions.last() < self.harmed.last()
+            && self.suspect.last() < self.harmed.first()
     }
 
     /// Whether each recorded step from the first harmed one on has the harm.
@@ -108,16 +165,17 @@ pub(crate) struct SeriesClaims<'a> {
     pub(crate) onsets: Vec<Onset<'a>>,
     /// Those that are only suspected, as far as they add something.
     pub(crate) suspicions: Vec<Onset<'a>>,
-    /// Another harm, with its step, if it comes before any symptom.
-    pub(crate) other_harm: Option<(usize, &'a Finding)>,
-    pub(crate) reassurance: Option<Reassurance>,
+    pub(crate) other_harms: Vec<OtherHarm<'a>>,
+    /// With the mildest step that has them.
+    pub(crate) late_responses: Option<(usize, LateResponses)>,
+    pub(crate) conclusion: Option<Conclusion>,
+    /// Whether every request is known to have succeeded, unless the conclusion covers that.
+    pub(crate) has_no_failures: bool,
 }
 
-/// The last thing that is said about a series.
+/// What is said about a series without any harm.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Reassurance {
-    /// There is harm, but every request is known to have succeeded.
-    NoFailures,
+pub(crate) enum Conclusion {
     /// No harm was found, although these quantities may have changed.
     AllClear(BTreeSet<Quantity>),
     /// Nothing shows harm, but the condition of an all-clear does not hold.
@@ -131,37 +189,51 @@ impl<'a> SeriesClaims<'a> {
         let (mut onsets, mut suspicions): (Vec<_>, Vec<_>) = all.into_iter().partition(|onset| !onset.harms.is_empty());
         onsets.sort_by_key(|onset| onset.extent.harmed[0]);
         suspicions.retain(|onset| {
-            !onset.extent.suspect.is_empty()
-                && (onsets.is_empty() || matches!(onset.symptom, Symptom::Failures | Symptom::Throughput))
+            !onset.extent.suspect.is_empty() && (onsets.is_empty() || onset.symptom != Symptom::Latency)
         });
-        let first_harmed = onsets.first().map_or(series.steps.len(), |onset| onset.extent.harmed[0]);
-        let other_harm = series.steps[..first_harmed]
-            .iter()
-            .enumerate()
-            .find_map(|(index, step)| Some((index, *distinct_harms(&step.findings().collect::<Vec<_>>()).first()?)));
-        let has_harm = !onsets.is_empty() || other_harm.is_some();
+        let other_harms = OtherHarm::find_all(series, &onsets);
+        let findings = series.parts().flat_map(|part| &part.findings);
+        let conclusion = Conclusion::find(series, findings.clone().any(Finding::is_harm), !suspicions.is_empty());
+        let mut failures =
+            findings.clone().filter(|finding| finding.quantity.is_failed_share() && !finding.quantity.is_app());
+        let mut steps = series.steps.iter().enumerate();
         Self {
-            failing_reference: FailingReference::find(series.parts().flat_map(|part| &part.findings)),
-            reassurance: Reassurance::find(series, has_harm, !suspicions.is_empty()),
+            failing_reference: FailingReference::find(findings),
+            late_responses: steps.find_map(|(index, step)| Some((index, LateResponses::find(step.findings())?))),
+            has_no_failures: !series.is_incomplete
+                && failures.all(is_known_zero)
+                && !matches!(conclusion, Some(Conclusion::AllClear(_))),
+            conclusion,
             onsets,
             suspicions,
-            other_harm,
+            other_harms,
         }
+    }
+
+    /// Returns the steps on both sides of each threshold that rests on a single run of a random fault.
+    pub(crate) fn chance_steps(&self, series: &Series<'_>) -> BTreeSet<usize> {
+        let fault = series.first().factors().condition.faults.first();
+        if !series.is_curve() || fault.and_then(|fault| random_kind(fault.effect)).is_none() {
+            return BTreeSet::new();
+        }
+        // At the mildest level, a harm has no threshold.
+        let firsts = self.onsets.iter().map(|onset| onset.extent.harmed[0]).filter(|&first| first > 0);
+        let pairs = firsts.map(|first| [first - 1, first]);
+        pairs.filter(|pair| pair.iter().any(|&step| series.steps[step].runs() == 1)).flatten().collect()
     }
 }
 
-impl Reassurance {
+impl Conclusion {
     fn find(series: &Series<'_>, has_harm: bool, has_suspicion: bool) -> Option<Self> {
         let findings = series.parts().flat_map(|part| &part.findings);
         if findings.clone().all(|finding| finding.reference.is_none()) {
             Some(Self::NoReference)
         } else if has_harm {
-            let has_no_failures = !series.is_incomplete && failures(series).all(is_known_zero);
-            has_no_failures.then_some(Self::NoFailures)
+            None
         } else if !series.is_incomplete && series.parts().all(|part| part.is_all_clear) {
             let is_named = |finding: &&Finding| match Symptom::from_finding(finding) {
                 // The table shows that none failed, unless that was not recorded.
-                Some(Symptom::Failures) => finding.level.is_none(),
+                Some(Symptom::Failures | Symptom::LateFailures) => finding.level.is_none(),
                 symptom => symptom.is_some() && finding.ratio.is_some(),
             };
             Some(Self::AllClear(undecided(findings.filter(is_named))))
@@ -169,10 +241,6 @@ impl Reassurance {
             (!has_suspicion).then_some(Self::NotRuledOut)
         }
     }
-}
-
-fn failures<'a>(series: &Series<'a>) -> impl Iterator<Item = &'a Finding> {
-    series.steps.iter().flat_map(|step| Symptom::Failures.findings(step))
 }
 
 fn is_known_zero(failures: &Finding) -> bool {

@@ -72,6 +72,18 @@ pub(crate) fn distinct_harms<'a>(findings: &[&'a Finding]) -> Vec<&'a Finding> {
     harms
 }
 
+/// Returns one quantity for all those whose harm a summary counts as one kind.
+pub(crate) fn harm_kind(quantity: Quantity) -> Quantity {
+    use Quantity::*;
+    match quantity {
+        GapDuring => LongestGap,
+        AppGapDuring => AppLongestGap,
+        AppP90 | AppMedian | AppSlowest => AppP99,
+        WatchDelay | WatchMedian | WatchP99 | WatchP90 => WatchLate,
+        other => other,
+    }
+}
+
 /// Whether a finding says nothing new, such as the timeout of failed requests, or the slowest of many slow ones.
 pub(crate) fn is_implied(finding: &Finding, harms: &[&Finding]) -> bool {
     let Some(level) = &finding.level else { return false };

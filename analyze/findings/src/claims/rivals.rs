@@ -79,9 +79,12 @@ fn judge(rivals: &Rivals<'_>, levels: usize, absent: &[AbsentRun]) -> Vec<Varian
 /// Pools the repeats with and without a leader change, because that may be the difference.
 pub(crate) fn to_variant(parts: &[&JudgedExperiment<'_>], absent: &[AbsentRun]) -> Variant {
     let factors = parts[0].factors();
+    let mut runs: Vec<_> = parts.iter().flat_map(|part| part.observations.clone()).collect();
+    // The recorder does not look for these, and a summary names them as incidents.
+    runs.iter_mut().for_each(|run| run.remove(Quantity::WrongAnswers));
     Variant {
         name: parts[0].experiment.label.clone(),
-        runs: parts.iter().flat_map(|part| part.observations.clone()).collect(),
+        runs,
         faults: factors.condition.faults.clone(),
         is_incomplete: absent.iter().any(|run| run.may_repeat(factors)),
         is_saturated: parts.iter().flat_map(|part| &part.manifests).any(|run| run.is_client_saturated()),

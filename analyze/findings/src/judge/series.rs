@@ -63,6 +63,10 @@ pub(crate) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
+    pub(crate) fn runs(&self) -> usize {
+        self.parts.iter().map(|part| part.manifests.len()).sum()
+    }
+
     pub(crate) fn findings(&self) -> impl Iterator<Item = &'a Finding> + Clone {
         self.parts.iter().flat_map(|part| &part.findings)
     }

@@ -1,6 +1,6 @@
 //! Compares variants of one experiment with each other, such as versions of etcd or numbers of members.
 
-use run_folder::spec::{Effect, FaultSpec};
+use run_folder::spec::{Effect, FaultKind, FaultSpec};
 
 use crate::judge::rules::{mark_chance, mark_incomplete, mark_saturated};
 use crate::judge::stretches;
@@ -66,16 +66,23 @@ impl Variant {
 pub fn chance_factor(a: &[FaultSpec], b: &[FaultSpec]) -> Option<f64> {
     /// The medians of recorded repeats with 20 % loss differ fivefold.
     const BETWEEN_DIFFERENT_FAULTS: f64 = 10.0;
+    let is_random = a.iter().chain(b).any(|fault| random_kind(fault.effect).is_some());
     let [a, b] = [a, b].map(|faults| Vec::from_iter(faults.iter().map(|fault| (fault.effect, &fault.target))));
-    let is_random = a
-        .iter()
-        .chain(&b)
-        .any(|(effect, _)| matches!(effect, Effect::Loss { .. } | Effect::Gemodel { .. } | Effect::Corrupt { .. }));
     (is_random && !a.is_empty() && !b.is_empty()).then_some(if a == b {
         f64::INFINITY
     } else {
         BETWEEN_DIFFERENT_FAULTS
     })
+}
+
+/// Returns the kind of a fault that drops packets at random.
+pub(crate) fn random_kind(effect: Effect) -> Option<FaultKind> {
+    match effect {
+        Effect::Loss { .. } => Some(FaultKind::Loss),
+        Effect::Gemodel { .. } => Some(FaultKind::Gemodel),
+        Effect::Corrupt { .. } => Some(FaultKind::Corrupt),
+        _ => None,
+    }
 }
 
 /// Returns the number of unordered pairs.

@@ -60,6 +60,14 @@ pub(super) fn is_whole_run(manifest: &Manifest) -> bool {
         && faults.all(|fault| fault.at_ms == 0 && fault.for_ms.is_none() && !fault.effect.is_maintenance())
 }
 
+/// Says how long the faults were planned to last, from the first start to the last end; `None` for maintenance.
+pub(super) fn describe_length(manifest: &Manifest) -> Option<String> {
+    let end_ns = manifest.clock.workload_end_ns;
+    let events: Vec<_> = manifest.spec.faults().map(|fault| planned_event(fault, end_ns)).collect::<Option<_>>()?;
+    let window = Phases::derive(&events, 0, end_ns).window().filter(|_| manifest.imported.is_none())?;
+    Some(format!("faults last {}", value(Unit::Ms, length_ms(window))))
+}
+
 /// Says how much of the phase `during` had a fault, if pulses or separate faults leave gaps in it.
 fn time_in_force(manifest: &Manifest, events: &[FaultEvent]) -> Option<String> {
     let end_ns = manifest.clock.workload_end_ns;

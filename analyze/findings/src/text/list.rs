@@ -240,7 +240,9 @@ fn notes_of(finding: &Finding) -> [Option<&'static str>; 2] {
     let is_cut_off = finding.quantity.quantile().is_some()
         && finding.level.as_ref().is_some_and(|level| level.is_lower_bound() && !level.has_failed_early());
     [
-        is_cut_off.then_some("\"at least\" marks a lower bound: the percentile falls among requests that timed out"),
+        is_cut_off.then_some(
+            "\"at least\" marks a lower bound: in at least one run, the percentile falls among requests that timed out",
+        ),
         (finding.answer.certainty() == Some(Certainty::WithinRun))
             .then_some("a confidence interval from a single run describes only that run; a repeat may fall outside it"),
     ]

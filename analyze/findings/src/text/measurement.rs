@@ -1,7 +1,7 @@
 //! Words what the clients got, against what they got without the fault.
 
 use super::clause::{FEW, unacknowledged};
-use super::phrases::main_reason;
+use super::phrases::{in_some_runs, main_reason};
 use super::{Subject, join_clauses, numbers};
 use crate::claims::Basis;
 use crate::claims::measurement::Measurement;
@@ -84,7 +84,9 @@ impl MeasurementWording<'_> {
             _ => unacknowledged(level, request),
         };
         if level.events() > 0 {
-            text = with_details(&text, main_reason(level).as_slice());
+            let runs = in_some_runs(level.values().filter(|share| *share > 0.0).count(), level.runs());
+            let runs = (!runs.is_empty()).then(|| format!("all{runs}"));
+            text = with_details(&text, &runs.into_iter().chain(main_reason(level)).collect::<Vec<_>>());
         }
         if let Some(usual) = finding.reference.as_ref().filter(|usual| self.has_references && usual.events() > 0) {
             text += &format!(" against {} without the {}", numbers::level(Quantity::Failed, usual), self.subject.noun);

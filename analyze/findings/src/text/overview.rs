@@ -83,9 +83,9 @@ impl Table {
         let mut levels = experiments
             .iter()
             .flat_map(|row| columns.iter().filter_map(|column| row.level(column.phase, column.quantity)));
-        let bounds = levels
-            .any(|level| level.is_lower_bound() && !level.has_failed_early())
-            .then_some("> marks a lower bound: the percentile falls among requests that timed out");
+        let bounds = levels.any(|level| level.is_lower_bound() && !level.has_failed_early()).then_some(
+            "> marks a lower bound: in at least one run, the percentile falls among requests that timed out",
+        );
         let headings = columns.iter().map(|column| column.heading);
         let headings = [["", "experiment"]].into_iter().chain(headings).chain([["", "runs"]]).collect();
         Self {

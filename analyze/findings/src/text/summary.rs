@@ -1,14 +1,18 @@
 //! The summary of a sweep: at its end, at the end of a verdict, at the top of a report, and in notebooks.
 
+mod chance;
 mod doubts;
 mod sentences;
 mod table;
 
+pub use chance::CHECK_REPEATS;
 use run_folder::manifest::Role;
+use run_folder::sweep::PlanChanges;
 use terminal_text::TextTable;
 
 use super::numbers::counted;
 use super::{benchmark_headline, capitalized, clients_in_words, fault, load, overview, variants_headline};
+use crate::claims::onset::SeriesClaims;
 use crate::claims::rivals;
 use crate::judge::design::{describe_differences, group, with_details};
 use crate::judge::series::{AbsentRun, JudgedExperiment, Series};
@@ -27,8 +31,10 @@ pub struct Summary {
     pub comparisons: Vec<String>,
     /// One for each series, and one for the experiments without a fault.
     pub sections: Vec<Section>,
+    /// The levels around the thresholds that rest on single runs of a random fault, for each such kind of fault.
+    pub uncertain_levels: Vec<PlanChanges>,
     /// What the controls show, unless that is harm.
-    pub controls: Option<String>,
+    controls: Option<String>,
     /// What the marks and headings of the tables mean.
     pub legends: Vec<String>,
 }
@@ -49,19 +55,24 @@ impl Summary {
     pub fn new(experiments: &[JudgedExperiment<'_>], absent: &[AbsentRun]) -> Self {
         let series = Series::arrange(experiments, absent);
         let setup = describe_setup(&series.iter().flat_map(Series::parts).collect::<Vec<_>>());
-        let sections = series.iter().zip(titles(&series, &setup)).map(|(series, title)| Section {
-            title,
-            sentences: sentences::describe(series),
-            table: table::build(series),
+        let claims: Vec<_> = series.iter().map(SeriesClaims::new).collect();
+        let sections = series.iter().zip(&claims).zip(titles(&series, &setup)).map(|((series, claims), title)| {
+            Section { title, sentences: sentences::describe(series, claims), table: table::build(series) }
         });
         Self {
             doubts: doubts::describe(experiments, absent),
             comparisons: describe_comparisons(&series, absent),
             sections: sections.chain(describe_benchmark(experiments, absent)).collect(),
             setup: (!setup.is_empty()).then(|| capitalized(&setup.join("; ")) + "."),
+            uncertain_levels: chance::find_levels(&series, &claims),
             controls: doubts::describe_controls(experiments, absent),
             legends: table::legends(&series),
         }
+    }
+
+    /// Returns the sentences that follow the sections.
+    pub fn closing(&self) -> Vec<String> {
+        self.uncertain_levels.iter().map(chance::describe).chain(self.controls.clone()).collect()
     }
 
     /// Returns it as text for a terminal or a notebook.
@@ -71,7 +82,7 @@ impl Summary {
         for Section { title, sentences, table } in &self.sections {
             text.appendices.push(TextTable { leads: vec![title.clone(), sentences.clone()], ..table.clone() });
         }
-        let closing = TextTable::from_sentences(self.controls.iter().cloned().collect());
+        let closing = TextTable::from_sentences(self.closing());
         text.appendices.push(TextTable { legends: self.legends.clone(), ..closing });
         text
     }
@@ -82,6 +93,15 @@ fn describe_setup(experiments: &[&JudgedExperiment<'_>]) -> Vec<String> {
     let Some((first, others)) = experiments.split_first() else { return Vec::new() };
     let mut shared = circumstances(first);
     shared.retain(|own| others.iter().all(|other| circumstances(other).contains(own)));
+    // The title of a whole-run fault says so.
+    let mut timed: Vec<_> = experiments.iter().map(|judged| &judged.experiment.manifest).collect();
+    if !timed.iter().all(|manifest| fault::is_whole_run(manifest)) {
+        timed.retain(|manifest| !fault::is_whole_run(manifest));
+    }
+    let length = fault::describe_length(timed[0]);
+    if timed.iter().all(|manifest| fault::describe_length(manifest) == length) {
+        shared.extend(length);
+    }
     shared
 }
 

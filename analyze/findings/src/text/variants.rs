@@ -67,7 +67,10 @@ pub(super) fn sentence(comparison: &Comparison<'_>) -> String {
             } else {
                 format!(", but {}", not_ruled_out("difference", undecided))
             };
-            format!("{} {verb} between {}{limit}.", no_difference(pairs), enumerate(&names, 4))
+            let mut findings = pairs.iter().flat_map(|pair| &pair.findings);
+            let covers_answers = findings.any(|finding| finding.quantity == Quantity::WrongAnswers);
+            let scope = if covers_answers { "" } else { " in speed or availability" };
+            format!("{}{scope} {verb} between {}{limit}.", no_difference(pairs), enumerate(&names, 4))
         }
         Comparison::Suspect(pair, finding) => {
             let doubt = if finding.answer == Answer::cannot_tell(Doubt::SmallShift) {

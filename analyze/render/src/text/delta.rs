@@ -22,7 +22,7 @@ const SHOWN: [(Metric, Quantity); 4] = [
 ];
 
 pub(super) const NOTE_BOUND: &str =
-    ">=: lower bound; the percentile falls among operations that failed or timed out, which count as the deadline";
+    ">=: lower bound; in at least one run, the percentile falls among failed operations, which count as the deadline";
 pub(super) const NOTE_WITHIN_RUN: &str =
     "intervals in parentheses come from a single run; another run may fall outside them";
 

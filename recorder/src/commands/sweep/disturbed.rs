@@ -162,8 +162,10 @@ impl Reruns {
             lines.push("warning: this machine is still busy, so the sweep stopped recording runs again".to_owned());
         }
         lines.push(match resume {
-            Some(command) if self.is_enabled => format!("hint: on an idle machine, `{command}` records them again"),
-            _ => "hint: record the sweep again on an idle machine".to_owned(),
+            Some(command) if self.is_enabled => {
+                format!("hint: other programs disturbed runs; on an idle machine, `{command}` records them again")
+            }
+            _ => "hint: other programs disturbed runs, so record the sweep again on an idle machine".to_owned(),
         });
         lines
     }

@@ -4,12 +4,14 @@ use std::path::Path;
 
 use findings::AbsentRun;
 use findings::recording::{Recording, Sweep};
+use findings::text::summary::CHECK_REPEATS;
 use itertools::Itertools;
 use recorder_system::error::Error;
 use recorder_system::shell;
 use run_folder::manifest::Role;
 use run_folder::shell::dir_option;
 use run_folder::spec::FaultSpec;
+use run_folder::sweep::PlanChanges;
 use run_folder::{RunFolder, SweepManifest};
 
 use crate::ui::terminal;
@@ -29,7 +31,9 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
         return;
     }
     let sweep = Sweep::new(runs);
-    terminal::table(&sweep.summary(&absent).to_text());
+    let summary = sweep.summary(&absent);
+    terminal::table(&summary.to_text());
+    terminal::line("note: wrong answers were not looked for; `analyze verdict` does that");
     for note in sweep.notes() {
         terminal::line(format_args!("note: {note}"));
     }
@@ -37,7 +41,8 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
         terminal::line(format_args!("warning: {warning}"));
     }
     caveats.iter().for_each(terminal::line);
-    let commands = next_commands(manifest, sweep.is_clearest_by_strength(), results);
+    let mut commands = next_commands(manifest, sweep.is_clearest_by_strength(), results);
+    commands.extend(summary.uncertain_levels.iter().filter_map(|levels| command_to_check(manifest, levels, results)));
     terminal::verbatim(format_args!("next: {}", commands.join("\n      ")));
 }
 
@@ -57,6 +62,17 @@ fn find_left_out(manifest: &SweepManifest) -> Vec<AbsentRun> {
     let repeats = manifest.runs.iter().map(|run| run.repeat).unique().count();
     let labels = manifest.left_out.iter().flat_map(|left_out| &left_out.labels);
     labels.flat_map(|label| vec![AbsentRun { label: Some(label.to_string()), fault: None }; repeats]).collect()
+}
+
+/// Returns the command that records only some levels of the sweep, with repeats.
+fn command_to_check(sweep: &SweepManifest, levels: &PlanChanges, results: &Path) -> Option<String> {
+    let mut check = sweep.clone();
+    check.asked.changes.fault.clone_from(&levels.fault);
+    check.asked.changes.value.clone_from(&levels.value);
+    check.asked.repeat = Some(CHECK_REPEATS);
+    check.asked.seed = None;
+    check.until = None;
+    sweep.has_plan().then(|| check.command_to_start(results))
 }
 
 /// The first one draws the clearest plot of the sweep.

@@ -3,6 +3,7 @@
 use run_folder::Manifest;
 use run_folder::manifest::Role;
 
+use crate::claims::relevance::{distinct_harms, harm_kind};
 use crate::judge::Finding;
 use crate::judge::design::{group, reading_order};
 use crate::judge::series::{AbsentRun, JudgedExperiment};
@@ -47,29 +48,32 @@ fn has_harm(judged: &JudgedExperiment<'_>) -> bool {
     judged.findings.iter().any(Finding::is_harm)
 }
 
-/// Returns an experiment's most serious incident. Without a fault, any harm is one.
-fn find_incident<'a>(judged: &'a JudgedExperiment<'_>) -> Option<&'a Finding> {
-    let mut harms = judged.findings.iter().filter(|finding| finding.is_harm() && !finding.compares_variants);
-    harms.find(|harm| harm.quantity.is_incident() || !judged.experiment.has_fault())
+/// Returns an experiment's incidents, one of each kind. Without a fault, any harm is one.
+fn find_incidents<'a>(judged: &'a JudgedExperiment<'_>) -> impl Iterator<Item = &'a Finding> {
+    let mut harms = distinct_harms(&judged.findings.iter().collect::<Vec<_>>());
+    harms.retain(|harm| harm.quantity.is_incident() || !judged.experiment.has_fault());
+    group(harms, |a, b| harm_kind(a.quantity) == harm_kind(b.quantity)).into_iter().map(|alike| alike[0])
 }
 
 /// Returns a sentence for each kind of incident, about the experiment in which it was worst.
 fn describe_incidents(experiments: &[JudgedExperiment<'_>]) -> Vec<String> {
     let mut incidents: Vec<_> =
-        experiments.iter().filter_map(|judged| Some((judged, find_incident(judged)?))).collect();
-    incidents.sort_by_key(|(judged, incident)| (incident.quantity, judged.harm()));
-    let sentences = group(incidents, |(_, a), (_, b)| a.quantity == b.quantity).into_iter().filter_map(|alike| {
-        let (worst, incident) = alike[0];
-        let clause = clause(incident, Subject::new(worst.kind, "", &worst.experiment.manifest.spec))?;
-        let mut others = distinct(alike.iter().map(|(judged, _)| judged.experiment.label.as_str()));
-        others.retain(|label| *label != worst.experiment.label);
-        let also = if others.is_empty() {
-            String::new()
-        } else {
-            format!(" That kind of harm is also in {}.", enumerate(&others, NAMED_MAX))
-        };
-        Some(format!("In {}, {clause}.{also}", worst.experiment.label))
-    });
+        experiments.iter().flat_map(|judged| find_incidents(judged).map(move |incident| (judged, incident))).collect();
+    incidents.sort_by_key(|(judged, incident)| (harm_kind(incident.quantity), judged.harm()));
+    let sentences = group(incidents, |(_, a), (_, b)| harm_kind(a.quantity) == harm_kind(b.quantity))
+        .into_iter()
+        .filter_map(|alike| {
+            let (worst, incident) = alike[0];
+            let clause = clause(incident, Subject::new(worst.kind, "", &worst.experiment.manifest.spec))?;
+            let mut others = distinct(alike.iter().map(|(judged, _)| judged.experiment.label.as_str()));
+            others.retain(|label| *label != worst.experiment.label);
+            let also = if others.is_empty() {
+                String::new()
+            } else {
+                format!(" That kind of harm is also in {}.", enumerate(&others, NAMED_MAX))
+            };
+            Some(format!("In {}, {clause}.{also}", worst.experiment.label))
+        });
     sentences.collect()
 }
 

@@ -1,43 +1,52 @@
 //! Words where the harm of a series begins.
 
 use super::table::step_name;
-use crate::claims::onset::{Extent, Onset, Reassurance, SeriesClaims, Symptom};
+use crate::claims::onset::{Conclusion, Extent, Onset, OtherHarm, SeriesClaims, Symptom};
 use crate::judge::design::group;
 use crate::judge::series::Series;
-use crate::observe::{Quantity, Unit};
+use crate::judge::{Finding, Level};
+use crate::observe::{Quantity, Rate, Unit};
 use crate::text::clause::{clause, starts_with_name};
 use crate::text::doubts::not_ruled_out;
+use crate::text::phrases::{in_some_runs, late_responses};
 use crate::text::{Subject, capitalized, enumerate, numbers, reference};
 
 /// The most steps that a clause names.
 const NAMED_MAX: usize = 3;
 
-/// Returns a sentence about the first harm, and one about the rest. Doubts about the reference precede them.
-pub(super) fn describe(series: &Series<'_>) -> String {
+/// Returns a sentence for each kind of harm. Doubts about the reference precede them.
+pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> String {
     let first = series.first();
-    let wording = Wording { series, subject: Subject::new(first.kind, "", &first.experiment.manifest.spec) };
-    let claims = SeriesClaims::new(series);
-    let mut clauses = Vec::new();
-    let mut keeps_case = false;
-    if let Some((step, harm)) = claims.other_harm {
-        keeps_case = series.steps.len() == 1 && starts_with_name(harm);
-        clauses.extend(clause(harm, wording.subject).map(|what| wording.place(&[step], &what)));
-    }
-    let together = group(&claims.onsets, |a, b| a.extent == b.extent);
-    clauses.extend(together.iter().map(|onsets| wording.onsets(onsets)));
-    clauses.extend(claims.suspicions.iter().map(|onset| wording.suspicion(onset)));
-    clauses.extend(claims.reassurance.iter().map(|reassurance| wording.reassurance(reassurance)));
-
+    let subject = Subject::new(first.kind, "", &first.experiment.manifest.spec);
+    let wording = Wording { series, subject };
     let mut sentences = Vec::new();
     if let Some(failing) = &claims.failing_reference {
-        let subject = wording.subject;
-        sentences.push(capitalized(&reference::with_consequence(failing, subject.noun, subject.operation())) + ".");
+        sentences.push(capitalized(&reference::with_consequence(failing, subject.noun, subject.operation())));
     }
-    if let Some((earliest, rest)) = clauses.split_first() {
-        sentences.push(if keeps_case { earliest.clone() } else { capitalized(earliest) } + ".");
-        sentences.extend((!rest.is_empty()).then(|| capitalized(&rest.join("; ")) + "."));
+    let (incidents, other_harms): (Vec<_>, Vec<_>) =
+        claims.other_harms.iter().partition(|harm| harm.worst.quantity.is_incident());
+    sentences.extend(incidents.into_iter().filter_map(|harm| wording.other_harm(harm)));
+    let together = group(&claims.onsets, |a, b| a.extent == b.extent);
+    sentences.extend(together.iter().map(|onsets| capitalized(&wording.onsets(onsets))));
+    sentences.extend(other_harms.into_iter().filter_map(|harm| wording.other_harm(harm)));
+    sentences.extend(claims.suspicions.iter().map(|onset| capitalized(&wording.suspicion(onset))));
+    sentences.extend(claims.conclusion.iter().map(|conclusion| capitalized(&describe_conclusion(conclusion))));
+    let no_failures = claims.has_no_failures.then(|| format!("no {} failed", subject.operation()));
+    let late = claims.late_responses.map(|(step, late)| wording.place(&[step], &late_responses(late, subject)));
+    let closing = no_failures.into_iter().chain(late).reduce(|no_failures, late| format!("{no_failures}, but {late}"));
+    sentences.extend(closing.as_deref().map(capitalized));
+    sentences.iter().map(|sentence| format!("{sentence}.")).collect::<Vec<_>>().join(" ")
+}
+
+fn describe_conclusion(conclusion: &Conclusion) -> String {
+    match conclusion {
+        Conclusion::AllClear(undecided) if undecided.is_empty() => "no harm to requests was found".to_owned(),
+        Conclusion::AllClear(undecided) => {
+            format!("no harm to requests was found, but {}", not_ruled_out("change", undecided))
+        }
+        Conclusion::NotRuledOut => "no harm is certain, but it is not ruled out".to_owned(),
+        Conclusion::NoReference => "there is no time without the fault to compare with".to_owned(),
     }
-    sentences.join(" ")
 }
 
 struct Wording<'a> {
@@ -74,7 +83,7 @@ impl Wording<'_> {
         let what = enumerate(&symptoms, symptoms.len());
         let text = if is_already {
             format!("already at {}, {what}", step_name(self.series, first))
-        } else if self.series.is_curve() && extent.is_unbroken() && extent.harmed.len() > 1 {
+        } else if self.series.is_curve() && extent.has_threshold() {
             format!("from {}, {what}", step_name(self.series, first))
         } else {
             self.place(&extent.harmed, &what)
@@ -98,7 +107,7 @@ impl Wording<'_> {
         text
     }
 
-    /// With `has_value`, a latency gets its value at the first harmed step.
+    /// With `has_value`, the sentence is about the first harmed step, and gives its value.
     fn symptom(&self, onset: &Onset<'_>, has_value: bool) -> String {
         let is_only_pinned = onset
             .harms
@@ -107,37 +116,88 @@ impl Wording<'_> {
         let harm = onset.harms[0];
         let exact = harm.level.as_ref().filter(|level| !level.is_lower_bound());
         let is_total = matches!(harm.quantity, Quantity::Median | Quantity::P90 | Quantity::P99);
+        let request = self.subject.operation();
+        let harmed = &onset.extent.harmed;
         match (onset.symptom, exact) {
             (Symptom::Latency, Some(level)) if has_value && is_total => {
                 format!("the {} rose to {}", harm.quantity.title(), numbers::value(Unit::Ms, level.value))
             }
             (Symptom::Latency, _) => "latency rose".to_owned(),
             (Symptom::Throughput, _) if is_only_pinned => "one member's clients lost throughput".to_owned(),
-            (Symptom::Throughput, _) => "throughput fell".to_owned(),
-            (Symptom::Failures, _) => format!("{}s failed", self.subject.operation()),
-            (Symptom::LeaderChange, _) => "the leader changed".to_owned(),
+            (Symptom::Throughput, _) => self.throughput(harmed[0], has_value),
+            (Symptom::Failures, _) => format!("{request}s failed{}", self.repeats(harmed, Quantity::Failed)),
+            (Symptom::LateFailures, _) => format!(
+                "{request}s failed after the {}{}",
+                self.subject.noun,
+                self.repeats(harmed, Quantity::FailedAfter)
+            ),
+            (Symptom::LeaderChange, _) => {
+                format!("the leader changed{}", self.repeats(harmed, Quantity::LeaderChanges))
+            }
         }
+    }
+
+    /// At a fixed rate, it gives the measurement of the first harmed step.
+    fn throughput(&self, step: usize, has_value: bool) -> String {
+        let lost: Vec<_> =
+            self.levels(step, Quantity::AchievedRate).flat_map(Level::rates).filter(|rate| rate.is_lost).collect();
+        let Some(rate) = Rate::pool(&lost) else { return "throughput fell".to_owned() };
+        let requests = format!("{rate} {}s a second", self.subject.operation());
+        let runs = in_some_runs(lost.len(), self.series.steps[step].runs());
+        if has_value {
+            format!("only {requests} were answered{runs}")
+        } else {
+            format!("throughput fell (to {requests}{runs} {})", self.steps(&[step]))
+        }
+    }
+
+    fn levels(&self, step: usize, quantity: Quantity) -> impl Iterator<Item = &Level> {
+        let findings = self.series.steps[step].findings().filter(move |finding| finding.quantity == quantity);
+        findings.flat_map(|finding: &Finding| &finding.level)
+    }
+
+    /// Says how many repeats had failures or a leader change, at the steps where not all of them did.
+    fn repeats(&self, steps: &[usize], quantity: Quantity) -> String {
+        let partial = steps.iter().filter_map(|&step| {
+            let affected = self.levels(step, quantity).flat_map(Level::values).filter(|value| *value > 0.0).count();
+            let runs = in_some_runs(affected, self.series.steps[step].runs());
+            (!runs.is_empty()).then(|| if steps.len() == 1 { runs } else { format!("{runs} {}", self.steps(&[step])) })
+        });
+        match partial.collect::<Vec<_>>().join(",") {
+            text if text.is_empty() || steps.len() == 1 => text,
+            text => format!(" ({})", text.trim_start()),
+        }
+    }
+
+    /// Gives the worst case of a harm, and says where else it is.
+    fn other_harm(&self, harm: &OtherHarm<'_>) -> Option<String> {
+        let mut text = self.place(&[harm.step], &clause(harm.worst, self.subject)?);
+        let others: Vec<_> = harm.extent.harmed.iter().copied().filter(|&step| step != harm.step).collect();
+        if self.series.is_curve() && harm.extent.is_unbroken() && others.len() > 1 {
+            text += &format!("; such harm begins at {}", step_name(self.series, harm.extent.harmed[0]));
+        } else if !others.is_empty() {
+            text += &format!("; there was such harm {} too", self.steps(&others));
+        }
+        Some(if self.series.steps.len() == 1 && starts_with_name(harm.worst) { text } else { capitalized(&text) })
     }
 
     fn suspicion(&self, onset: &Onset<'_>) -> String {
+        let Subject { noun, .. } = self.subject;
+        let request = self.subject.operation();
+        let suspect = &onset.extent.suspect;
         let what = match onset.symptom {
             Symptom::Latency => "latency may have risen".to_owned(),
             Symptom::Throughput => "throughput may have fallen".to_owned(),
-            Symptom::Failures => format!("some {}s failed, perhaps not because of the fault", self.subject.operation()),
+            Symptom::Failures => format!(
+                "some {request}s failed{}, perhaps not because of the {noun}",
+                self.repeats(suspect, Quantity::Failed)
+            ),
+            Symptom::LateFailures => format!(
+                "some {request}s failed after the {noun}{}, perhaps not because of it",
+                self.repeats(suspect, Quantity::FailedAfter)
+            ),
             Symptom::LeaderChange => "the leader may have changed".to_owned(),
         };
-        self.place(&onset.extent.suspect, &what)
-    }
-
-    fn reassurance(&self, reassurance: &Reassurance) -> String {
-        match reassurance {
-            Reassurance::NoFailures => format!("no {} failed", self.subject.operation()),
-            Reassurance::AllClear(undecided) if undecided.is_empty() => "no harm to requests was found".to_owned(),
-            Reassurance::AllClear(undecided) => {
-                format!("no harm to requests was found, but {}", not_ruled_out("change", undecided))
-            }
-            Reassurance::NotRuledOut => "no harm is certain, but it is not ruled out".to_owned(),
-            Reassurance::NoReference => "there is no time without the fault to compare with".to_owned(),
-        }
+        self.place(suspect, &what)
     }
 }

@@ -72,7 +72,7 @@ pub(super) fn legends(all: &[Series<'_>]) -> Vec<String> {
     let legends = [
         (
             tails.any(|tail| tail.is_lower_bound() && !tail.has_failed_early()),
-            "> marks a lower bound: the percentile falls among requests that timed out",
+            "> marks a lower bound: in at least one run, the percentile falls among requests that timed out",
         ),
         (parts.clone().any(is_closed_loop), "kept: the share of the throughput without the fault"),
         (parts.clone().any(is_pinned), "worst member: the same for the pinned clients that lost the most"),

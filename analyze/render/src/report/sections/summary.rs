@@ -36,7 +36,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         }
         @for section in &summary.sections { (numbers.table(&section.table, &format!("{}.", section.title))) }
         @for legend in &summary.legends { p .aside { (legend) } }
-        @if let Some(controls) = &summary.controls { p { (controls) } }
+        @for sentence in summary.closing() { p { (sentence) } }
         @if let Some(figure) = over_time { (numbers.figure(&figure.svg, &figure.caption)) }
         (amount(part))
     }))

@@ -1,0 +1,37 @@
+//! Says which thresholds rest on single runs of a random fault, and how to check them.
+
+use run_folder::sweep::PlanChanges;
+
+use crate::claims::onset::SeriesClaims;
+use crate::judge::design::{group, reading_order};
+use crate::judge::series::Series;
+use crate::judge::variants::random_kind;
+
+/// The repeats that are advised.
+pub const CHECK_REPEATS: u32 = 5;
+
+/// Returns the levels around these thresholds, as the options of a sweep for each kind of fault.
+pub(super) fn find_levels(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Vec<PlanChanges> {
+    let steps = all
+        .iter()
+        .zip(claims)
+        .flat_map(|(series, claims)| claims.chance_steps(series).into_iter().map(|step| &series.steps[step]));
+    let effects = steps.filter_map(|step| Some(step.parts.first()?.factors().condition.faults.first()?.effect));
+    let kinds = group(effects, |a, b| a.kind() == b.kind()).into_iter().filter_map(|effects| {
+        let mut values: Vec<_> = effects.iter().filter_map(|effect| effect.typed_value()).collect();
+        values.sort_by(|a, b| reading_order(a, b));
+        values.dedup();
+        if values.iter().all(|value| !value.contains(',')) {
+            values = vec![values.join(",")];
+        }
+        Some(PlanChanges { fault: vec![random_kind(effects[0])?], value: values, ..PlanChanges::default() })
+    });
+    kinds.collect()
+}
+
+pub(super) fn describe(levels: &PlanChanges) -> String {
+    format!(
+        "These thresholds come from single runs of a random fault, and may be chance. To check them, record the sweep with `{} --repeat {CHECK_REPEATS}`.",
+        levels.arguments().join(" ")
+    )
+}
