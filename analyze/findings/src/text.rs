@@ -16,6 +16,7 @@ pub mod numbers;
 pub mod overview;
 mod phrases;
 pub(crate) mod reference;
+mod remark;
 pub(crate) mod run_line;
 mod split;
 mod stretches;
@@ -26,6 +27,7 @@ mod workload;
 pub use clients::clients_in_words;
 pub use headline::Headline;
 pub use list::{describe, lines, list, notes, titled};
+pub use remark::{REMARKS, remark};
 pub use run_folder::in_words::enumerate;
 pub use variants::{benchmark_headline, variants_headline};
 

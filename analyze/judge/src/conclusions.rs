@@ -1,6 +1,5 @@
 //! Draws conclusions from tables and checks: verdicts, and comparisons of variants. [`findings`] judges and words them.
 
-pub mod answers;
 pub mod check;
 pub mod compare;
 pub mod etcd;

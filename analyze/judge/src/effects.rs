@@ -1,6 +1,7 @@
 //! Tables that compare runs with their references and pool repeats. Each is a function of an
 //! [`Analysis`](analyze_measure::model::Analysis); `comparison` has what they share.
 
+pub mod answers;
 pub mod app;
 pub mod compare;
 mod comparison;

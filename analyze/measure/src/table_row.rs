@@ -112,7 +112,7 @@ macro_rules! enum_cells {
 }
 pub use enum_cells;
 
-enum_cells!(run_folder::manifest::Role);
+enum_cells!(run_folder::manifest::Role, findings::Answer, findings::Doubt);
 
 /// Declares an enum with the names of its variants in tables, as in `Raised = "raised",`.
 #[macro_export]

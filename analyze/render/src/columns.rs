@@ -5,6 +5,7 @@
 
 mod files;
 
+use analyze_judge::conclusions::compare::ValueColumns;
 use analyze_judge::conclusions::trends::{SettingRow, StrengthRow};
 use analyze_judge::effects::{app, compare, levels};
 use analyze_measure::per_run::{latency, timeouts};
@@ -36,10 +37,10 @@ pub fn other_tables() -> Vec<DocumentedTable> {
     vec![
         DocumentedTable::new("compare", "analyze compare",
             "whether two runs show the same fault effect; one row per operation kind, phase and metric",
-            &[compare::COLUMNS_OF_RUNS]),
+            &[compare::COLUMNS_OF_RUNS, &ValueColumns::describe()]),
         DocumentedTable::new("compare-sets", "analyze compare, for sets of runs",
             "whether two sets of runs agree; one row per label, operation kind, phase and metric",
-            &[&compare::CompareRow::describe()]),
+            &[&compare::CompareRow::describe(), &ValueColumns::describe()]),
         DocumentedTable::new("latency", "analyze plot --kind latency --format csv",
             "latency over time; one row per run and time bin, with operations binned by scheduled start. One that a fault \
              caught in flight counts as scheduled at the start of that fault",

@@ -57,7 +57,7 @@ use findings::design::{ExperimentName, RatioTo};
 
 use findings::text::fault::{self, describe_faults};
 use run_folder::Manifest;
-use run_folder::phases::{Phase, Window, own_windows};
+use run_folder::phases::{Window, own_windows};
 pub use scale::AxisScale;
 pub use wording::{Rename, Wording};
 pub use y_limits::YLimits;

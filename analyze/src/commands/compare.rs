@@ -37,7 +37,8 @@ A and B can each be any of the following. The first match is used, and a note is
 
 The first sentence of the output states which side is worse in any recorded quantity, using the rules of `analyze \
 verdict`, and the table shows the values of both. They are absolute values during the fault, so a slower machine makes its \
-side worse. The other formats, --plot and --wide compare effects, which depend less on the machine.
+side worse. --plot and --wide compare effects, which depend less on the machine. The other formats have a row for each \
+effect, which ends with the values and the answer of the text.
 
 An effect is the value during or after the fault divided by the value before it. If the fault lasts the whole run, the \
 baselines of the same set are used instead. With no reference (`compared` is `all` or `during`), the effect is the \
@@ -182,7 +183,9 @@ impl Compare {
         text.leads = [sentences.clone(), vec![String::new()]].concat();
         text.legends.extend(text::compare::count_agreement(&effects.rows));
         text.notes = effects.notes;
-        text.hint("use --wide for the effects, --findings for all findings, or --format csv for all numbers");
+        text.hint(
+            "use --wide for the effects, or --findings for all findings; --findings --format csv exports this table",
+        );
         if self.wide || metrics != sets::USUAL {
             let has_fixed_rate = pairing.runs().concat().iter().any(|run| run.is_open_loop());
             effects.text.legends.extend(has_fixed_rate.then(|| load::FIXED_RATE_NOTE.to_owned()));
@@ -217,7 +220,7 @@ impl Compare {
                 arms.iter().filter_map(|arm| arm.analysis.noise_without(arm.runs[0], ratio, &[a.name(), b.name()]));
             noises.reduce(f64::max)
         });
-        let frame = compare::frame_of_runs(&rows)?;
+        let frame = compare::frame_of_runs(&rows)?.hstack(conclusion.value_columns(&rows)?.columns())?;
         rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
         let unmatched = [arm_a.unmatched_parts(arm_b), arm_b.unmatched_parts(arm_a)].map(Vec::from_iter);
         warn_of_left_out(&unmatched, &conclusion.sides, messages);
@@ -237,7 +240,7 @@ impl Compare {
         messages: &mut Messages,
     ) -> Result<Effects> {
         let mut compared = sets::compare_sets(pairing, names, &metrics_of_data(metrics, &sets::USUAL), self.margin);
-        let frame = CompareRow::frame(&compared.rows)?;
+        let frame = CompareRow::frame(&compared.rows)?.hstack(conclusion.value_columns(&compared.rows)?.columns())?;
         compared.rows.retain(|row| metrics.contains(&row.metric));
         if pairing.pairs.is_empty() {
             return Err(Error::nothing(nothing_in_common(&conclusion.sides, &compared.left_out)));

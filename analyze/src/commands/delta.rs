@@ -1,6 +1,6 @@
 //! `analyze delta`: shows the effects of faults.
 
-use analyze_judge::conclusions::answers::Answers;
+use analyze_judge::effects::answers::JUDGED;
 use analyze_judge::effects::delta;
 use analyze_measure::grouped::Grouping;
 use analyze_measure::model::Pooling;
@@ -29,9 +29,10 @@ other, and the thirds of each baseline.
 Each row is a label, or a run with --by run. Other --by keys split the rows into groups, and each group is compared \
 with the same group before the fault or in the baselines.
 
-The answer in the text is that of `analyze verdict`: worse, better, unchanged or cannot tell. Groups of requests have \
-none. The other formats, and --wide, also have the ratios after the fault, and a test of significance: beyond normal \
-variation, and p < 0.05 after Holm's correction over the selected experiments of the sweep.";
+The answer is that of `analyze verdict`: worse, better, unchanged or cannot tell. At a fixed rate, throughput kept up, \
+fell short, or is worse because less than 90 % of the rate was answered. Groups of requests have no answer. The other \
+formats, and --wide, have the answers in their last columns. They also have the ratios after the fault, and a test of \
+significance: beyond normal variation, and p < 0.05 after Holm's correction over the selected experiments of the sweep.";
 
 /// The options of `analyze delta`.
 #[derive(Debug, Default, Args)]
@@ -56,24 +57,17 @@ impl Query for Delta {
                  (such as during/before)",
                 &[&delta::DeltaRow::describe()],
             )
-            .with(&[("{metric}", &delta::METRICS.map(Metric::column))]),
+            .with(&[("{metric}", &delta::METRICS.map(Metric::column)), ("{judged}", &JUDGED.map(Metric::column))]),
         ]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (analysis, runs) = grouped::load_effects(selection, &self.grouping, Answers::NEEDS, messages)?;
+        let (analysis, runs) = grouped::load_effects(selection, &self.grouping, messages)?;
         let by_run = self.grouping.has("run");
         let pooling = if by_run { Pooling::Run } else { Pooling::Repeats };
         let rows = delta::by_repeats(&analysis, pooling).concat();
         let frame = if by_run { delta::frame_by_run(&rows)? } else { delta::frame_by_label(&rows)? };
-        let has_totals = analysis.selected().all(|run| run.results.recording.if_requested().is_some());
-        let text = if self.wide {
-            text::delta::wide(&rows, &frame)?
-        } else if has_totals {
-            text::delta::table(&rows, &Answers::new(&analysis, pooling))
-        } else {
-            text::delta::table(&rows, &Answers::default())
-        };
+        let text = if self.wide { text::delta::wide(&rows, &frame)? } else { text::delta::table(&rows) };
         let notes = grouped::notes(&self.grouping, &runs, frame.height() == 0, !by_run);
         Ok(Answer::new(frame, text).with_notes(notes, messages))
     }

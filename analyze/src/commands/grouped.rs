@@ -58,7 +58,7 @@ pub(super) fn select_runs(
 pub(super) fn load_effects(
     selection: &Selection,
     grouping: &Grouping,
-    needs_of_totals: &[Need],
+
     messages: &mut Messages,
 ) -> Result<(Analysis, Vec<Run>)> {
     let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;
@@ -69,7 +69,7 @@ pub(super) fn load_effects(
         );
     }
     let needs = if grouped::delta::is_default(&grouping) {
-        Needs::new(&[Need::EFFECTS, needs_of_totals].concat())
+        Needs::new(Need::ANSWERS)
     } else {
         Needs { grouping: Some(grouping), ..Needs::new(&[Need::References, Need::SetupLimit]) }
     };

@@ -4,11 +4,14 @@ use analyze_judge::conclusions::finding_rows::{self, FindingRow};
 use analyze_judge::conclusions::overview::{self, OverviewRow};
 use analyze_judge::conclusions::summary;
 use analyze_judge::conclusions::verdict::{self, SweepVerdictRow};
+use analyze_judge::effects::answers::JUDGED;
 use analyze_measure::model::{Analysis, Needs, Pooling};
+use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
+use analyze_render::output::text::TextTable;
 use analyze_render::text;
 use clap::{Args, ValueEnum};
 
@@ -71,6 +74,7 @@ impl Query for Verdict {
             .with(&[
                 ("{effect}", &["throughput", "response_p50", "response_p99"]),
                 ("{latency}", &["response_p50", "response_p99"]),
+                ("{judged}", &JUDGED.map(Metric::column)),
             ]),
             DocumentedTable::new(
                 "findings",
@@ -115,8 +119,12 @@ impl Query for Verdict {
             return Ok(Answer::new(verdict::frame(&verdicts, self.by == VerdictBy::Run)?, text));
         }
 
-        let rows = verdict::by_sweep(&verdicts, &analysis)?;
-        let text = text::verdict::summaries(&summary::by_sweep(&analysis));
+        let summaries = summary::by_sweep(&analysis);
+        let rows = verdict::by_sweep(&verdicts, &summaries, &analysis)?;
+        let mut text = text::verdict::summaries(&summaries);
+        let mut hint = TextTable::default();
+        hint.hint("to export the numbers, use --overview or --findings instead of --by, with --format csv");
+        text.appendices.push(hint);
         Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text))
     }
 }

@@ -1,6 +1,5 @@
 //! Effects of faults in runs with known rows, for which every ratio is known.
 
-use analyze_judge::conclusions::answers::Answers;
 use analyze_judge::effects::delta;
 use analyze_measure::model::RunAnalysis;
 use analyze_read::load::{Factors, RunInfo};
@@ -113,7 +112,7 @@ fn column(table: &DataFrame, name: &str, compared: &str) -> Vec<Option<f64>> {
 }
 
 fn text(runs: &[RunAnalysis]) -> String {
-    text::delta::table(&delta::by_label(&model(runs)), &Answers::default()).to_string()
+    text::delta::table(&delta::by_label(&model(runs))).to_string()
 }
 
 fn texts(table: &DataFrame, name: &str) -> Vec<String> {

@@ -161,6 +161,16 @@ impl Answer {
         }
     }
 
+    /// Returns why it cannot be told.
+    pub fn doubt(self) -> Option<Doubt> {
+        if let Self::CannotTell { doubt, .. } = self { Some(doubt) } else { None }
+    }
+
+    /// Whether it is worse or better.
+    pub fn is_change(self) -> bool {
+        matches!(self, Self::Worse(_) | Self::Better(_))
+    }
+
     /// Returns what the answer rests on; `None` if it cannot be told.
     pub fn certainty(self) -> Option<Certainty> {
         match self {

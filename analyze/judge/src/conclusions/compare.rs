@@ -2,18 +2,62 @@
 
 use std::collections::BTreeSet;
 
+use analyze_measure::table_row::{TableRow, table_row};
 use analyze_read::numbers::counted;
-use findings::Finding;
 use findings::text::{enumerate, interference, variants_headline};
 use findings::variants::{Variants, compare_all};
+use findings::{Answer, Doubt, Finding, Level};
+use polars::prelude::{DataFrame, PolarsResult};
 
 use super::finding_rows::{self, FindingRow};
 use super::variants::{self, observe_variant};
+use crate::effects::answers::{self, MetricAnswer};
 use crate::effects::compare::pairing::Pairing;
 use crate::effects::compare::{CompareRow, Verdict, main_rows};
+use crate::effects::delta::Compared;
 
 /// The most labels whose differences are spelled out.
 const LABELS_MAX: usize = 3;
+
+table_row! {
+    /// What the text of a comparison shows of a metric.
+    #[derive(Default)]
+    pub struct ValueColumns {
+        value_a: Option<f64>, "number",
+            "the metric itself in A during any fault, over all repeats and kinds of operation. This and the following \
+             columns are null where the text has no such value, as in rows about the time after the fault";
+        value_b: Option<f64>, "number", "the same in B";
+        value_a_is_at_least: Option<bool>, "yes/no", "whether value_a is a lower bound";
+        value_b_is_at_least: Option<bool>, "yes/no", "the same for value_b";
+        change: Option<f64>, "factor", "value_b / value_a; latency and throughput only";
+        change_low: Option<f64>, "factor", "lower 95 % confidence limit of the change";
+        change_high: Option<f64>, "factor", "upper 95 % confidence limit of the change";
+        answer: Option<Answer>, "text", "how value_b compares with value_a: worse, better, unchanged or cannot tell";
+        reason: Option<Doubt>, "text", "why the answer is \"cannot tell\"";
+        remark: Option<String>, "text",
+            "in a word or two, why the answer is not the one that the change and its interval suggest";
+    }
+}
+
+impl ValueColumns {
+    fn new(finding: &Finding) -> Self {
+        let change = finding.known_ratio();
+        let interval = change.and_then(|change| change.interval);
+        let MetricAnswer { answer, reason, remark } = MetricAnswer::new(finding, interval);
+        Self {
+            value_a: finding.reference.as_ref().map(|level| level.value),
+            value_b: finding.level.as_ref().map(|level| level.value),
+            value_a_is_at_least: finding.reference.as_ref().map(Level::is_lower_bound),
+            value_b_is_at_least: finding.level.as_ref().map(Level::is_lower_bound),
+            change: change.map(|change| change.value),
+            change_low: interval.map(|(low, _)| low),
+            change_high: interval.map(|(_, high)| high),
+            answer,
+            reason,
+            remark,
+        }
+    }
+}
 
 /// The comparison of an experiment of A with its counterpart in B.
 #[derive(Debug)]
@@ -109,6 +153,21 @@ impl Conclusion {
                 .then(|| format!("They differ, or may differ, for {} more of the labels.", ranked.len() - LABELS_MAX)),
         );
         sentences
+    }
+
+    /// Returns the columns that have the values and the answer of each row's metric.
+    pub fn value_columns(&self, effects: &[CompareRow]) -> PolarsResult<DataFrame> {
+        let rows = effects.iter().map(|row| self.find(row).map(ValueColumns::new).unwrap_or_default());
+        ValueColumns::frame(&rows.collect::<Vec<_>>())
+    }
+
+    fn find(&self, row: &CompareRow) -> Option<&Finding> {
+        if !row.is_total || row.compared == Compared::AfterBefore.as_str() {
+            return None;
+        }
+        // Two single runs have no names in their rows.
+        let is_own = |label: &&LabelFindings| row.experiment_a.as_ref().is_none_or(|name| *name == label.names[0]);
+        answers::find(&self.labels.iter().find(is_own)?.pairs[0].findings, row.metric)
     }
 
     /// Returns every finding of B against A.

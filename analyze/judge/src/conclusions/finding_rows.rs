@@ -17,7 +17,8 @@ table_row! {
             "position among the findings for the same run, label or variant, starting at 1 for the most harmful";
         quantity: &'static str, "text", "the measured quantity, such as leases_lost or response_p99";
         answer: &'static str, "text",
-            "how the measured quantity changed: \"worse\", \"better\", \"unchanged\" or \"cannot tell\"";
+            "how the measured quantity changed: \"worse\", \"better\", \"unchanged\" or \"cannot tell\"; for \
+             throughput at a fixed rate also \"kept up\" or \"fell short\"";
         certainty: Option<&'static str>, "text",
             "evidence for the finding: \"observed\" (counted or timed), \"between-run\" (confidence interval over \
              repeats), \"within-run\" (interval from one run) or \"every run\" (a large change in each run); null for \
@@ -49,6 +50,8 @@ table_row! {
         ratio_high: Option<f64>, "factor", "upper bound of the 95 % interval of the latency or throughput ratio";
         runs: u64, "count", "number of runs in which the quantity was measured";
         text: String, "text", "the finding as a line of text";
+        remark: Option<String>, "text",
+            "in a word or two, why the answer is not the one that the ratio and its interval suggest";
     }
 }
 
@@ -96,5 +99,6 @@ fn row(subject: &str, sweep: Option<&str>, rank: u64, finding: &Finding) -> Find
         ratio_high,
         runs: level.map_or(0, Level::runs) as u64,
         text: text::describe(finding),
+        remark: text::remark(finding, ratio_low.zip(ratio_high)),
     }
 }

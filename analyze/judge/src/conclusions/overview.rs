@@ -51,6 +51,7 @@ table_row! {
         memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member";
         ..phases: [PhaseColumns; "{phase}" in PHASE_NAMES];
         ..settings: SettingColumns;
+        ..cost: CostColumns;
     }
 }
 
@@ -59,6 +60,13 @@ table_row! {
     pub(crate) struct SettingColumns {
         target_asked: Option<String>, "text", "requested target of the first fault, such as leader";
         window: Option<&'static str>, "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"";
+    }
+}
+
+table_row! {
+    /// What a request costs.
+    pub(crate) struct CostColumns {
+        cpu_us_per_request: Option<f64>, "us", "CPU time per second of all members, divided by during_ops_per_s";
     }
 }
 
@@ -102,6 +110,7 @@ impl OverviewRow {
             memory_peak_mib: value(experiment, Phase::During, Quantity::PeakMemory),
             phases: PHASES.map(|phase| PhaseColumns::new(experiment, phase)),
             settings: SettingColumns { target_asked: target_asked(manifest), window: window(manifest) },
+            cost: CostColumns { cpu_us_per_request: value(experiment, Phase::During, Quantity::CpuPerRequest) },
         }
     }
 }

@@ -44,7 +44,18 @@ impl Verdict {
         }
     }
 
-    /// The same for a ratio; `margin` is a factor of at least 1.
+    /// Combines the verdicts of rows: they differ if one does, and agree if all do.
+    pub fn overall(rows: &[&CompareRow]) -> Self {
+        if rows.iter().any(|row| row.verdict == Self::Differ) {
+            Self::Differ
+        } else if !rows.is_empty() && rows.iter().all(|row| row.verdict == Self::Agree) {
+            Self::Agree
+        } else {
+            Self::CannotTell
+        }
+    }
+
+    /// As [`Self::of`], for a ratio; `margin` is a factor of at least 1.
     fn of_ratio(interval: Option<(f64, f64)>, margin: f64) -> Self {
         Self::of(interval, 1.0 / margin, margin)
     }
@@ -117,7 +128,8 @@ table_row! {
         noise: Option<f64>, "factor",
             "normal variation: the largest ratio in either set without a real fault; null if unknown";
         verdict: Verdict, "text",
-            "whether A and B match: agree, differ (beyond both --margin and normal variation) or cannot tell";
+            "whether the effects in A and B match: agree, differ (beyond both --margin and normal variation) or cannot \
+             tell. For which side is worse, see answer";
         because: Option<String>, "text",
             "reason for the verdict, if the interval does not explain it";
         effect_a_is_at_least: bool, "yes/no", "whether effect_a is a lower bound; ratio and difference are then null";
@@ -144,7 +156,7 @@ pub const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "ratio_low", "factor", "lower end of the ratio's 95 % within-run interval (block bootstrap)";
     "ratio_high", "factor", "upper 95 % confidence limit of the ratio; null with too few seconds or operations";
     "margin", "factor", "largest B/A ratio treated as no change: --margin, or normal variation if larger";
-    "verdict", "text", "whether the two runs match: agree, differ or cannot tell";
+    "verdict", "text", "whether the effects match: agree, differ or cannot tell. For which run is worse, see answer";
     "effect_a_is_at_least", "yes/no", "whether effect_a is a lower bound; ratio is then null";
     "effect_b_is_at_least", "yes/no", "the same for effect_b";
     "because", "text", "reason for the verdict, if the interval does not explain it";

@@ -32,6 +32,7 @@ mod warnings;
 use analyze_measure::per_run::metric::Metric::{self, Latency};
 use analyze_measure::per_run::metric::Statistic::{Mean, P50, P90, P95, P99, P99_9};
 use analyze_measure::per_run::metric::Time::{Response, ResponseDue, Service};
+pub(crate) use rows::without_answers;
 pub use rows::{
     DeltaRow, Effect, by_label, by_repeats, by_run, describe_correction, frame_by_label, frame_by_run, group_count,
 };

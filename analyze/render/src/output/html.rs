@@ -88,10 +88,7 @@ fn class(is_right: bool, begins_span: bool) -> Option<&'static str> {
 }
 
 /// Marks behind numbers, each with its class and its explanation.
-const MARKS: [(char, &str, &str); 2] = [
-    ('~', "noise", "within normal variation"),
-    ('*', "sure", "statistically significant, and larger than normal variation"),
-];
+const MARKS: [(char, &str, &str); 1] = [('~', "noise", "within normal variation")];
 
 fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool) -> Markup {
     let text = text.trim();

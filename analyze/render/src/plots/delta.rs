@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use analyze_judge::effects::delta::{Compared, DeltaRow, IntervalKind, describe_correction};
+use analyze_judge::effects::delta::{Compared, DeltaRow, IntervalKind};
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
+use findings::Answer;
 use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
@@ -45,9 +46,9 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figu
     let words: Vec<String> = rows.iter().map(Row::described).collect();
     let description = format!("Ratios by label for {subject}. {}", words.join(" "));
     let heading = Heading::for_figure("Effect of each fault", description, WIDTH, figure);
-    let correction = describe_correction(labels).map_or(String::new(), |correction| format!("; {correction}"));
+
     let heading = add_legend(
-        heading.context(&format!("{}; {subject}; {}{correction}", counted(count, "run"), figure.workload)),
+        heading.context(&format!("{}; {subject}; {}", counted(count, "run"), figure.workload)),
         &rows,
         metrics.len(),
     );
@@ -113,7 +114,7 @@ struct Effect {
     ratio: Option<f64>,
     interval: Option<(f64, f64)>,
     is_within_run: bool,
-    is_significant: bool,
+    answer: Option<Answer>,
     is_lower_bound: bool,
     noise: Option<f64>,
     is_within: bool,
@@ -138,13 +139,14 @@ fn log10(ratio: Option<f64>) -> Option<f64> {
 impl Effect {
     fn new(row: &DeltaRow, runs: &[DeltaRow], metric: Metric) -> Self {
         let effect = row.effect(metric);
+        let answer = row.answers.get(metric).and_then(|cell| cell.answer);
         let is_own =
             |run: &&DeltaRow| row_key(run) == row_key(row) && run.compared == row.compared && run.kind == row.kind;
         Self {
             ratio: log10(effect.ratio),
             interval: effect.ratio_interval().map(|(low, high)| (low.log10(), high.log10())),
             is_within_run: row.interval == Some(IntervalKind::WithinRun),
-            is_significant: effect.significant == Some(true),
+            answer,
             is_lower_bound: effect.estimate.is_some_and(|ratio| ratio.is_lower_bound),
             noise: effect.noise.map(f64::log10),
             // Baselines are what the floor is made of.
@@ -163,7 +165,12 @@ impl Effect {
             let is = if self.is_within { "within" } else { "outside" };
             format!(", {is} the ×{:.2} variation of fault-free runs", 10_f64.powf(noise))
         });
-        format!("{interval}{noise}{}", if self.is_significant { ", significant" } else { "" })
+        let answer = self.answer.map_or(String::new(), |answer| format!(", {}", answer.as_str()));
+        format!("{interval}{noise}{answer}")
+    }
+
+    fn is_changed(&self) -> bool {
+        self.answer.is_some_and(Answer::is_change)
     }
 }
 
@@ -207,10 +214,11 @@ impl<'a> Row<'a> {
             let (_, _, style) = COMPARED[compared];
             let y = y + middle;
             let Some(ratio) = effect.ratio else {
-                canvas.text((axis.at(0.0) + 6.0, y), Anchor::Left, Font::new(10.5, GREY), "unknown")?;
+                let text = effect.answer.filter(|answer| answer.is_change()).map_or("unknown", Answer::as_str);
+                canvas.text((axis.at(0.0) + 6.0, y), Anchor::Left, Font::new(10.5, GREY), text)?;
                 continue;
             };
-            let colour = if effect.is_within { WITHIN_NOISE } else { style.colour };
+            let colour = if effect.is_within && !effect.is_changed() { WITHIN_NOISE } else { style.colour };
             if effect.runs.len() > 1 {
                 effect.runs.iter().try_for_each(|&run| Mark::SingleRun.draw(canvas, (axis.at(run), y), colour))?;
             }
@@ -236,13 +244,13 @@ impl<'a> Row<'a> {
             if effect.is_lower_bound {
                 Mark::LowerBound.draw(canvas, (axis.at(ratio), y), INK)?;
             }
-            if effect.is_significant {
+            if effect.is_changed() {
                 // Behind the interval, on the side away from 1, where there is room.
                 let (low, high) = effect.interval.unwrap_or((ratio, ratio));
                 let (beyond, sign) = if ratio < 0.0 { (low.min(ratio), -1.0) } else { (high.max(ratio), 1.0) };
                 let x =
                     (axis.at(beyond) + sign * 8.0).clamp(axis.pixels.0 + 4.0, axis.pixels.1 + PANEL_GAP / 2.0 - 4.0);
-                Mark::Significant.draw(canvas, (x, y), INK)?;
+                Mark::Changed.draw(canvas, (x, y), INK)?;
             }
         }
         Ok(())
@@ -255,7 +263,7 @@ impl<'a> Row<'a> {
                 let compared = COMPARED[compared].0.as_str();
                 words += &match effect.ratio {
                     Some(ratio) => format!(" {name} {compared} {:.3}{};", 10_f64.powf(ratio), effect.described()),
-                    None => format!(" {name} {compared} unknown;"),
+                    None => format!(" {name} {compared} unknown{};", effect.described()),
                 };
             }
         }
@@ -273,6 +281,8 @@ fn caption(rows: &[Row<'_>]) -> String {
         any_effect(rows, |effect| effect.interval.is_some()).then_some("Lines: 95 % confidence interval."),
         any_effect(rows, |effect| effect.interval.is_some() && effect.is_within_run)
             .then_some("Dashed: interval from one run; repeats may vary more."),
+        any_effect(rows, Effect::is_changed)
+            .then_some("Stars: the verdict during the fault; no star does not mean unchanged."),
     ])
 }
 
@@ -311,7 +321,7 @@ fn add_legend(mut heading: Heading, rows: &[Row<'_>], metrics: usize) -> Heading
         .mark_if(is_clipped, Mark::Outside(Side::Right), "")
         .key_if(any_effect(rows, |effect| effect.is_within), within_noise, "within normal variation")
         .key_if(any_effect(rows, |effect| effect.noise.is_some()), Swatch::Area(FLOOR, 1.0), "normal variation")
-        .mark_if(any_effect(rows, |effect| effect.is_significant), Mark::Significant, "")
+        .mark_if(any_effect(rows, Effect::is_changed), Mark::Changed, "")
         .mark_if(any_effect(rows, |effect| effect.is_lower_bound), Mark::LowerBound, "")
         .mark_if(rows.iter().any(|row| row.first.leader_changes > 0), Mark::ChangedRun, "")
 }

@@ -35,7 +35,8 @@ pub(super) enum Mark {
     /// A line, point or row whose runs had a leader change.
     ChangedRun,
     LowerBound,
-    Significant,
+    /// An effect whose answer is worse or better.
+    Changed,
     /// One of the repeats behind a mean.
     SingleRun,
     /// A value beyond the end of an axis.
@@ -53,7 +54,7 @@ impl Mark {
             Self::Interrupted => "⊣",
             Self::ChangedRun => "†",
             Self::LowerBound => "≥",
-            Self::Significant => "*",
+            Self::Changed => "*",
             Self::SingleRun => "•",
             Self::Outside(Side::Above) => "∧",
             Self::Outside(Side::Below) => "∨",
@@ -72,7 +73,7 @@ impl Mark {
             Self::Interrupted => "interrupted",
             Self::ChangedRun => "leader changed",
             Self::LowerBound => "lower bound",
-            Self::Significant => "significant",
+            Self::Changed => "worse or better",
             Self::SingleRun => "run",
             Self::Outside(_) => "off the axis",
         }
@@ -92,7 +93,7 @@ impl Mark {
             Self::Interrupted => canvas.text((x, y + 6.0), Anchor::Right, font, self.symbol()),
             Self::ChangedRun => canvas.text((x + 4.0, y), Anchor::Left, font, self.symbol()),
             Self::LowerBound => canvas.text((x, y - 8.0), Anchor::Middle, Font::new(11.0, colour), self.symbol()),
-            Self::NotSent | Self::Significant => canvas.text((x, y + 2.5), Anchor::Middle, font.bold(), self.symbol()),
+            Self::NotSent | Self::Changed => canvas.text((x, y + 2.5), Anchor::Middle, font.bold(), self.symbol()),
             Self::SingleRun => canvas.dot((x, y), 1.8, colour.mix(0.45)),
             Self::Outside(side) => {
                 let [first, last] = [-3.5, 3.5].map(|across| match side {

@@ -73,8 +73,9 @@ const WORDS: &[(&str, &str)] = &[
          They are shown in grey and marked ~.",
     ),
     (
-        "significant",
-        "An effect larger than normal variation, with p < 0.05 after correction for multiple tests. Marked *.",
+        "worse, better",
+        "Beyond x1.25 and normal variation, as the repeats or a large effect in every run show; at a fixed rate, less than \
+         90 % of it answered. Marked *.",
     ),
     (
         "guard band, edge",

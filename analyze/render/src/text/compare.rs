@@ -57,16 +57,19 @@ pub fn overall(compared: &[CompareRow]) -> String {
         true => format!("margins {} to {}, widened to cover normal variation", words(least), words(most)),
         false => format!("margin {}", words(most)),
     };
-    match (differing.len(), unclear.len()) {
+    match Verdict::overall(&rows) {
         _ if all == 0 => "cannot tell: the runs have no comparable phase, and so no effect in common".to_owned(),
-        (0, 0) => format!("agree: all {all} effects match between A and B ({margins}){lost}"),
-        (0, count) => {
+        Verdict::Agree => format!("agree: all {all} effects match between A and B ({margins}){lost}"),
+        Verdict::CannotTell => {
+            let count = unclear.len();
             format!(
                 "cannot tell: {count} of {all} comparisons are too uncertain to show whether A and B agree: {}{lost}",
                 listed(unclear)
             )
         }
-        (count, _) => format!("differ: {count} of {all} effects differ between A and B: {}{lost}", listed(differing)),
+        Verdict::Differ => {
+            format!("differ: {} of {all} effects differ between A and B: {}{lost}", differing.len(), listed(differing))
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Prints the values of two sides next to each other, with the change between them.
 
 use analyze_judge::conclusions::compare::{Conclusion, LabelFindings};
+use analyze_judge::effects::answers::MetricAnswer;
 use analyze_read::numbers::counted;
 use findings::text::numbers::{self, factor};
 use findings::{Answer, Finding, Level, Quantity};
@@ -9,11 +10,12 @@ use super::answers;
 use crate::output::text::{Importance, MISSING, TextTable};
 
 /// What every comparison shows, in this order. Other quantities follow if they may differ, and incidents if either side has them.
-const ROUTINE: [Quantity; 6] = [
+const ROUTINE: [Quantity; 7] = [
     Quantity::Median,
     Quantity::P90,
     Quantity::P99,
     Quantity::Throughput,
+    Quantity::AchievedRate,
     Quantity::PinnedThroughput,
     Quantity::Failed,
 ];
@@ -37,7 +39,7 @@ pub fn table(conclusion: &Conclusion) -> TextTable {
             let interval = finding.known_ratio().and_then(|ratio| ratio.interval);
             interval.map_or(MISSING.to_owned(), |interval| answers::interval(interval, false))
         })
-        .text("answer", |(_, finding)| finding.answer.as_str().to_owned());
+        .text("answer", |(_, finding)| answers::cell(&answer(finding)));
     let text = text.table().with_importance(Importance::Low, &["95 % interval"]);
     let mut text = text.with_importance(Importance::High, &[a, b, "answer"]);
     let runs = match &conclusion.labels[..] {
@@ -48,7 +50,8 @@ pub fn table(conclusion: &Conclusion) -> TextTable {
     if rows.iter().flat_map(|(_, finding)| [&finding.level, &finding.reference]).flatten().any(Level::is_lower_bound) {
         text.legend("> marks a lower bound");
     }
-    answers::explain(&mut text, rows.iter().map(|(_, finding)| *finding));
+    let cells: Vec<_> = rows.iter().map(|(_, finding)| answer(finding)).collect();
+    answers::explain(&mut text, &rows.iter().map(|(_, finding)| finding.quantity).zip(&cells).collect::<Vec<_>>());
     text
 }
 
@@ -65,6 +68,10 @@ fn shown(label: &LabelFindings) -> impl Iterator<Item = &Finding> {
         (may_differ || has_incidents) && !ROUTINE.contains(&finding.quantity)
     });
     routine.chain(others)
+}
+
+fn answer(finding: &Finding) -> MetricAnswer {
+    MetricAnswer::new(finding, finding.known_ratio().and_then(|ratio| ratio.interval))
 }
 
 fn title(label: &LabelFindings) -> String {

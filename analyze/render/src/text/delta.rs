@@ -1,11 +1,11 @@
 //! Prints the effects: for each quantity, its values and their ratio side by side.
 
-use analyze_judge::conclusions::answers::Answers;
+use analyze_judge::effects::answers::MetricAnswer;
 use analyze_judge::effects::delta::{Compared, DeltaRow, Effect, IntervalKind, describe_correction};
 use analyze_measure::per_run::metric::{Metric, Statistic};
 use findings::text::load::FIXED_RATE_NOTE;
 use findings::text::numbers::{self, factor, shares_by_run};
-use findings::{Finding, MARGIN, Quantity, Unit};
+use findings::{MARGIN, Quantity, Unit};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
@@ -32,7 +32,6 @@ struct Line<'a> {
     quantity: Quantity,
     during: &'a DeltaRow,
     after: Option<&'a DeltaRow>,
-    finding: Option<&'a Finding>,
 }
 
 impl Line<'_> {
@@ -67,13 +66,27 @@ impl Line<'_> {
         })
     }
 
-    fn answer(&self) -> String {
-        match self.finding {
-            Some(finding) if finding.quantity == Quantity::P90 => return format!("p90 {}", finding.answer.as_str()),
-            Some(finding) => finding.answer.as_str(),
-            None => MISSING,
-        }
-        .to_owned()
+    fn answer(&self) -> Option<&MetricAnswer> {
+        self.during.answers.get(self.metric).or(self.p90_answer())
+    }
+
+    /// With few requests, the verdict judges this tail instead.
+    fn p90_answer(&self) -> Option<&MetricAnswer> {
+        self.during.answers.get(Metric::P90).filter(|_| self.metric == Metric::P99)
+    }
+
+    fn answer_text(&self) -> String {
+        let Some(answer) = self.answer() else { return MISSING.to_owned() };
+        format!("{}{}", if self.p90_answer().is_some() { "p90 " } else { "" }, answers::cell(answer))
+    }
+
+    /// Whether it has an exact ratio, but no interval.
+    fn lacks_interval(&self) -> bool {
+        let effect = self.effect();
+        self.quantity.is_ratio()
+            && self.during.fault.is_some()
+            && effect.ratio_low.is_none()
+            && effect.estimate.is_some_and(|ratio| !ratio.is_lower_bound && ratio.value > 0.0)
     }
 }
 
@@ -98,9 +111,9 @@ pub fn wide(rows: &[DeltaRow], frame: &DataFrame) -> PolarsResult<TextTable> {
 }
 
 /// Returns the table of all requests, by label or by run.
-pub fn table(delta: &[DeltaRow], answers: &Answers) -> TextTable {
+pub fn table(delta: &[DeltaRow]) -> TextTable {
     let rows: Vec<&DeltaRow> = delta.iter().filter(|row| row.is_total).collect();
-    let lines = lines(&rows, answers);
+    let lines = lines(&rows);
     let has_sweeps = has_several(rows.iter().map(|row| &row.sweep));
     let mut text = TextTable::for_groups(&lines, |line| line.quantity.title().to_owned())
         .text("label", |line| name(line.during, has_sweeps));
@@ -113,8 +126,8 @@ pub fn table(delta: &[DeltaRow], answers: &Answers) -> TextTable {
         .right("during", |line| line.value(line.during))
         .right("change", Line::change)
         .right("95 % interval", Line::interval);
-    if lines.iter().any(|line| line.finding.is_some()) {
-        text = text.text("answer", Line::answer);
+    if lines.iter().any(|line| line.answer().is_some()) {
+        text = text.text("answer", Line::answer_text);
     }
     if lines.iter().any(|line| line.after.is_some()) {
         text = text.right("after", |line| line.after.map_or(MISSING.to_owned(), |row| line.value(row)));
@@ -133,21 +146,13 @@ pub fn table(delta: &[DeltaRow], answers: &Answers) -> TextTable {
     text
 }
 
-fn lines<'a>(rows: &[&'a DeltaRow], answers: &'a Answers) -> Vec<Line<'a>> {
+fn lines<'a>(rows: &[&'a DeltaRow]) -> Vec<Line<'a>> {
     let has_failures = rows.iter().any(|row| has_failures(row));
     let mut lines = Vec::new();
     for (metric, quantity) in SHOWN.into_iter().filter(|(_, quantity)| has_failures || *quantity != Quantity::Failed) {
         for (index, &during) in rows.iter().enumerate().filter(|(_, row)| row.compared != Compared::AfterBefore) {
             let after = rows.get(index + 1).copied().filter(|next| next.compared == Compared::AfterBefore);
-            let is_rate = quantity == Quantity::Throughput && during.has_fixed_rate;
-            let mut finding = answers.find(during, if is_rate { Quantity::AchievedRate } else { quantity });
-            // With few requests, the verdict judges this tail instead.
-            if finding.is_none() && quantity == Quantity::P99 {
-                finding = answers.find(during, Quantity::P90);
-            }
-            // A verdict does not compare baselines with each other.
-            let is_judged = during.fault.is_some() || during.compared == Compared::DuringBefore;
-            lines.push(Line { metric, quantity, during, after, finding: if is_judged { finding } else { None } });
+            lines.push(Line { metric, quantity, during, after });
         }
     }
     lines
@@ -190,7 +195,10 @@ fn add_legends(text: &mut TextTable, lines: &[Line<'_>]) {
     if lines.iter().any(|line| line.during.interval == Some(IntervalKind::WithinRun)) {
         text.legend(NOTE_WITHIN_RUN);
     }
-    answers::explain(text, lines.iter().filter_map(|line| line.finding));
+    if lines.iter().any(Line::lacks_interval) {
+        text.legend("-: an interval needs repeats, or phases of 3 s with about 1,000 requests each for p99");
+    }
+    answers::explain(text, &lines.iter().filter_map(|line| Some((line.quantity, line.answer()?))).collect::<Vec<_>>());
 }
 
 fn add_notes(text: &mut TextTable, rows: &[&DeltaRow]) {

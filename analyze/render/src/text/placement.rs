@@ -64,7 +64,6 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
 struct MarkedRatio {
     estimate: Estimate,
     is_within_noise: bool,
-    is_significant: bool,
 }
 
 impl MarkedRatio {
@@ -74,7 +73,7 @@ impl MarkedRatio {
         let mark = match marked {
             _ if !marked.estimate.is_supported => '?',
             Self { is_within_noise: true, .. } => '~',
-            Self { is_significant: true, .. } => '*',
+
             _ => ' ',
         };
         format!(
@@ -156,11 +155,7 @@ fn traffic(placed: &Placed) -> String {
 
 fn marked_ratio(placed: &Placed, metric: Metric) -> Option<MarkedRatio> {
     let effect = placed.effect(metric);
-    Some(MarkedRatio {
-        estimate: effect.estimate?,
-        is_within_noise: effect.within_noise == Some(true),
-        is_significant: false,
-    })
+    Some(MarkedRatio { estimate: effect.estimate?, is_within_noise: effect.within_noise == Some(true) })
 }
 
 fn interval_in_words(placed: &Placed, metric: Metric) -> Option<String> {
@@ -183,10 +178,10 @@ fn sentence(row: &PlacementRow) -> Option<String> {
         let times = METRICS.iter().position(|known| *known == metric).map(|at| row.times_healthy[at])?;
         let Some(factor) = times.times else { continue };
         let bound = if placed.is_at_least(metric) { "at least " } else { "" };
-        let interval = times.low.zip(times.high).map_or(String::new(), |(low, high)| {
-            let doubt = if low <= 1.0 && high >= 1.0 { ", not significant" } else { "" };
-            format!(" ({}..{}{doubt})", ratio_in_words(low), ratio_in_words(high))
-        });
+        let interval = times
+            .low
+            .zip(times.high)
+            .map_or(String::new(), |(low, high)| format!(" ({}..{})", ratio_in_words(low), ratio_in_words(high)));
         let factor = format!("{bound}{} times as much", ratio_in_words(factor));
         parts.push(match parts.is_empty() {
             true => format!("response {name} grew {factor} as at {healthy}{interval}"),

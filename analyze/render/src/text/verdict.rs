@@ -22,7 +22,7 @@ pub fn table(verdicts: &[Verdict]) -> TextTable {
         .prose("", |(.., text)| (*text).to_owned())
         .table();
     notes(verdicts.iter().flat_map(|verdict| &verdict.findings)).into_iter().for_each(|note| text.note(note));
-    text.hint("use --findings to list all findings, or --format json or csv for the numbers");
+    text.hint("use --findings to list all findings, and add --format csv or json for their numbers");
     text
 }
 

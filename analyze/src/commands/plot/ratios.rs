@@ -1,6 +1,5 @@
 //! The plots of effects relative to a reference: `delta`, `severity` and `placement`.
 
-use analyze_judge::conclusions::answers::Answers;
 use analyze_judge::effects::placement::{self, Placement, PlacementRow};
 use analyze_judge::effects::severity::crossings::{self, CrossingRow};
 use analyze_judge::effects::{delta, severity};
@@ -30,7 +29,7 @@ pub(super) fn draw_delta(
 ) -> Result<Drawn> {
     let metrics = shown_metrics(options)?;
     let grouping = &options.grouping;
-    let (analysis, opened) = grouped::load_effects(selection, grouping, &[], messages)?;
+    let (analysis, opened) = grouped::load_effects(selection, grouping, messages)?;
     let labels = delta::by_label(&analysis);
     let runs = delta::by_run(&analysis);
     let grouping_notes = grouped::notes(grouping, &opened, labels.is_empty(), true);
@@ -43,7 +42,7 @@ pub(super) fn draw_delta(
     let figure = &Figure { subject: filter.clone() + &figure.subject, filter, ..figure.clone() };
     let figure = annotate(figure, &analysis, |_| true, References::All, messages);
     let picture = figure.fit(|figure| plots::delta::draw_svg(&labels, &runs, &metrics, figure))?;
-    let text = text::delta::table(&labels, &Answers::default());
+    let text = text::delta::table(&labels);
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
     Ok(Drawn { picture, run: None, tables: vec![labels, runs] })
@@ -56,7 +55,7 @@ pub(super) fn draw_severity(
     messages: &mut Messages,
 ) -> Result<Drawn> {
     let shown = shown_metrics(options)?;
-    let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
+    let analysis = load_ratios(selection, &Needs::new(Need::ANSWERS), messages)?;
     let metrics = metrics_of_data(&shown, &severity::USUAL);
     let mut points = severity::rows(&analysis, &metrics);
     if points.is_empty() {
@@ -79,7 +78,7 @@ pub(super) fn draw_severity(
 }
 
 pub(super) fn draw_placement(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
+    let analysis = load_ratios(selection, &Needs::new(Need::ANSWERS), messages)?;
     messages.warn_all(placement::warnings(&analysis).map(Message::skipped));
     let rows = placement::rows(&analysis)?;
     if rows.is_empty() {

@@ -21,7 +21,8 @@ const CELLS_MAX: i64 = 600;
 /// Bins per doubling: 2^10.
 const BIN_BITS: u32 = 10;
 /// The slowest operations bound a quantile from above only if this many are expected to exceed it.
-const TAIL_MIN: f64 = 10.0;
+/// It is just below 10, because a phase that was planned with 1,000 requests loses a few to its edges.
+const TAIL_MIN: f64 = 9.9;
 /// Blocks cut through disturbances that last as long as they do, and so show two thirds of their variance.
 const VARIANCE_SHOWN: f64 = 2.0 / 3.0;
 

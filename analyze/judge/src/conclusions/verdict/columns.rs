@@ -80,7 +80,7 @@ const EFFECT_COLUMNS: &[Documented] = documented! {
         "whether the change in throughput or latency is within normal variation";
     "{effect}_significant", "yes/no",
         "whether the change in throughput or latency is statistically significant, as in `analyze delta`; null if not \
-         tested";
+         tested. For whether it is worse, see {judged}_answer";
     "{effect}_is_at_least", "yes/no",
         "whether the ratio is a lower bound. Latencies cover all operations, as response_due_* of `analyze delta`";
 };

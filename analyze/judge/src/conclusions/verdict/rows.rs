@@ -19,6 +19,7 @@ use run_folder::other_clients::OtherClients;
 use super::columns::{EffectColumns, RecoveryColumns, is_beyond_noise, lost_p};
 use super::conclusion::{Conclusion, clients, count_disturbed, count_saturated};
 use crate::conclusions::variants::benchmark;
+use crate::effects::answers::AnswerColumns;
 use crate::effects::delta::{self, Compared, DeltaRow, IntervalKind};
 
 table_row! {
@@ -50,7 +51,7 @@ table_row! {
         has_effect: Option<bool>, "yes/no",
             "whether the fault caused harm or changed performance beyond normal variation. If normal variation is \
              unknown, a change clearly over 1 % counts. Null if undecided. False does not prove that nothing changed \
-             (see --findings)";
+             (see {judged}_answer and --findings)";
         baselines: Option<u64>, "count",
             "number of baseline (fault-free) runs used for comparison; null if phases of the same run are compared";
         clients: Option<String>, "text", "which members the clients were connected to";
@@ -82,6 +83,7 @@ table_row! {
         watch_delay_s: Option<f64>, "s",
             "longest time from sending a write until a watcher received it; null without watchers";
         experiment: ExperimentName;
+        answers: AnswerColumns;
     }
 }
 
@@ -127,7 +129,7 @@ impl Verdict {
 
 /// Returns the verdict on each group of [`Analysis::repeats`].
 pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> Vec<Verdict> {
-    let groups = analysis.repeats(pooling).into_iter().zip(delta::by_repeats(analysis, pooling));
+    let groups = analysis.repeats(pooling).into_iter().zip(delta::without_answers(analysis, pooling));
     let mut benchmarks = BTreeMap::new();
     for sweep in BTreeSet::from_iter(analysis.selected().map(|run| run.factors.sweep.as_deref())) {
         benchmarks.insert(sweep, if pooling == Pooling::Run { Vec::new() } else { benchmark(analysis, sweep) });
@@ -229,6 +231,7 @@ fn verdict(
         disturbed: count_disturbed(group),
         kind: Some(kind).filter(|kind| !kind.is_empty()),
         clients: clients(group),
+        answers: AnswerColumns::new(&findings, |metric| effects?.effect(metric).ratio_interval()),
     };
     let runs = group.iter().map(|run| run.name().to_owned()).collect();
     Verdict { row, runs, findings, rank, is_all_clear, lines, against }

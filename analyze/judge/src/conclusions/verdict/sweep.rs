@@ -4,6 +4,7 @@ use analyze_measure::model::Analysis;
 use analyze_measure::per_run::group_by::{group_items, keys};
 use analyze_measure::table_row::table_row;
 use analyze_read::numbers::counted;
+use findings::text::summary::Summary;
 use findings::text::{benchmark_headline, enumerate, harmed_controls};
 use polars::prelude::{PlIndexSet, PolarsResult};
 use run_folder::manifest::Role;
@@ -24,7 +25,8 @@ table_row! {
         beyond_noise: u64, "count",
             "experiments in the sweep that show harm, or a change beyond normal variation (see has_effect)";
         significant: u64, "count",
-            "experiments in the sweep with a statistically significant change in throughput or latency";
+            "experiments in the sweep with a statistically significant change in throughput or latency; for harm, \
+             see beyond_noise and summary";
         not_comparable: u64, "count",
             "experiments that cannot be evaluated for lack of fault-free data";
         worst: Option<String>, "text",
@@ -42,17 +44,22 @@ table_row! {
         not_recovered: u64, "count",
             "experiments with a run in which throughput or latency was not observed to recover";
         headline: String;
+        summary: String, "text", "the sentences of the sweep's summary, a paragraph on each line; sweep rows only";
     }
 }
 
 /// Returns the verdict on each sweep; runs outside of sweeps are treated as one sweep. `labels` has the verdict on
 /// each label.
-pub fn by_sweep(labels: &[Verdict], analysis: &Analysis) -> PolarsResult<Vec<SweepVerdictRow>> {
+pub fn by_sweep(
+    labels: &[Verdict],
+    summaries: &[(Option<String>, Summary)],
+    analysis: &Analysis,
+) -> PolarsResult<Vec<SweepVerdictRow>> {
     let keys = keys!(labels, |verdict| { "sweep" => verdict.row.factors.sweep.as_deref() })?;
-    Ok(group_items(&Vec::from_iter(labels), &keys)?.iter().map(|labels| row(labels, analysis)).collect())
+    Ok(group_items(&Vec::from_iter(labels), &keys)?.iter().map(|labels| row(labels, summaries, analysis)).collect())
 }
 
-fn row(all: &[&Verdict], analysis: &Analysis) -> SweepVerdictRow {
+fn row(all: &[&Verdict], summaries: &[(Option<String>, Summary)], analysis: &Analysis) -> SweepVerdictRow {
     let sweep = &all[0].row.factors.sweep;
     let [experiments, controls] = [Role::Experiment, Role::Control]
         .map(|role| Vec::from_iter(all.iter().copied().filter(|verdict| verdict.row.factors.role == role)));
@@ -105,6 +112,12 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> SweepVerdictRow {
             times.iter().filter_map(|time| time.0).any(|time| time.seen < time.runs)
         }),
         headline,
+        summary: summaries
+            .iter()
+            .filter(|(id, _)| id == sweep)
+            .flat_map(|(_, summary)| summary.paragraphs())
+            .collect::<Vec<_>>()
+            .join("\n"),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use analyze_measure::model::{Analysis, Pooling};
+use analyze_measure::model::{Analysis, Pooling, ids};
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::stack;
 use analyze_measure::per_run::summary::{Group, SummaryRow};
@@ -15,6 +15,7 @@ use run_folder::manifest::Role;
 use stats::intervals::holm;
 
 use super::{Compared, IntervalKind, METRICS};
+use crate::effects::answers::AnswerColumns;
 use crate::effects::comparison::{Bounds, Repeats, is_within};
 
 const SIGNIFICANT: f64 = 0.05;
@@ -50,6 +51,7 @@ table_row! {
         ..bounds: Bounds;
         ..experiment: ExperimentName;
         ..pool: PoolColumns;
+        ..answers: AnswerColumns;
     }
     unprinted {
         /// The family that it is listed with.
@@ -101,7 +103,8 @@ table_row! {
         p_holm as "{metric}_p_holm": Option<f64>, "share",
             "p value after Holm's correction over the selected experiments of the sweep";
         significant as "{metric}_significant": Option<bool>, "yes/no",
-            "whether the corrected p value is below 0.05 and the ratio exceeds normal variation";
+            "whether the corrected p value is below 0.05 and the ratio exceeds normal variation. False does not mean \
+             harmless: for whether it is worse, see {judged}_answer";
         estimate: Option<Estimate>;
     }
 }
@@ -141,8 +144,26 @@ pub fn by_label(analysis: &Analysis) -> Vec<DeltaRow> {
     by_repeats(analysis, Pooling::Repeats).concat()
 }
 
-/// Returns the rows of each group of [`Analysis::repeats`].
+/// Returns the rows of each group of [`Analysis::repeats`]. They have answers if the runs were loaded for these.
 pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> Vec<Vec<DeltaRow>> {
+    let mut groups = without_answers(analysis, pooling);
+    if analysis.runs().iter().any(|run| run.results.recording.if_requested().is_none()) {
+        return groups;
+    }
+    let study = analysis.study();
+    for (runs, rows) in analysis.repeats(pooling).iter().zip(&mut groups) {
+        // A run without a fault is also compared with the other baselines, which a verdict does not do.
+        let Some(row) = rows.iter_mut().find(|row| row.is_total && row.compared != Compared::AfterBefore) else {
+            continue;
+        };
+        let findings = study.assess(&ids(runs), pooling, analysis.describe_gaps(runs, pooling).is_some()).findings;
+        row.answers = AnswerColumns::new(&findings, |metric| row.effect(metric).ratio_interval());
+    }
+    groups
+}
+
+/// As [`by_repeats`], for callers that judge the runs themselves.
+pub(crate) fn without_answers(analysis: &Analysis, pooling: Pooling) -> Vec<Vec<DeltaRow>> {
     let mut rows = Vec::new();
     for runs in analysis.repeats(pooling) {
         let mut repeats = Repeats::from_runs(analysis, &runs);
@@ -231,6 +252,7 @@ fn row(repeats: &Repeats<'_>, pooling: Pooling, analysis: &Analysis) -> DeltaRow
             not_ok_share_max: not_ok_shares.reduce(f64::max),
             holm_tests: None,
         },
+        answers: AnswerColumns::default(),
         is_total: first.is_total(),
         has_fixed_rate: first.run.is_open_loop(),
         cohort: analysis.design().cohort_id(first.run.id),

@@ -1,6 +1,5 @@
 //! Sections with the tables and plots of a part: from what the faults changed to what members did.
 
-use analyze_judge::conclusions::answers::Answers;
 use analyze_judge::conclusions::check::{self, CheckRow};
 use analyze_judge::conclusions::{overview, verdict};
 use analyze_judge::effects::severity::{USUAL, crossings};
@@ -69,7 +68,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
             }
         }));
     }
-    let table = text::delta::table(labels, &Answers::from_verdicts(&part.tables.verdicts));
+    let table = text::delta::table(labels);
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &USUAL, &part.figure())?.svg;
     Ok(Some(html! {
         p {
@@ -213,7 +212,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let svg =
         plots::phases::draw_svg(&levels::by_label(&part.analysis), &levels::by_run(&part.analysis), &part.figure())?
             .svg;
-    let table = text::delta::table(by_run, &Answers::from_verdicts(&part.tables.verdicts_by_run));
+    let table = text::delta::table(by_run);
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))
         (numbers.table(&table, "Values without and with the fault, and their ratio, for each run."))

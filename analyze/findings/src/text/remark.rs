@@ -1,0 +1,58 @@
+//! Says in a word or two why an answer is not the one that its interval suggests.
+
+use super::phrases::in_some_runs;
+use crate::judge::{Answer, Certainty, Doubt, Finding, Level};
+use crate::observe::MARGIN;
+
+/// A smaller fall of the throughput at a kept rate needs no reason.
+const KEPT_RATIO_MIN: f64 = 0.99;
+
+const LARGE_EFFECT: &str = "large effect";
+const WEAK_EVIDENCE: &str = "weak evidence";
+const SMALL: &str = "small";
+const STEADY_DELAY: &str = "steady delay";
+const BELOW_RATE: &str = "below the rate";
+const AS_BEFORE: &str = "as without fault";
+
+/// The remarks that the reason of their answer does not explain, with their meanings.
+pub const REMARKS: [(&str, &str); 6] = [
+    (LARGE_EFFECT, "each run shows one by itself, although they vary too much for a narrow interval"),
+    (
+        WEAK_EVIDENCE,
+        "an answer needs p < 0.01 (less among many comparisons), or in one run an interval beyond the margin",
+    ),
+    (SMALL, "the change is probably real, but may be within the margin"),
+    (STEADY_DELAY, "it only moved the last responses past the end of the fault"),
+    (BELOW_RATE, "less than 90 % of the fixed rate was answered, which needs no interval"),
+    (AS_BEFORE, "the cluster missed the rate as much without the fault"),
+];
+
+/// Returns `None` if the answer needs no reason next to this interval of the ratio.
+pub fn remark(finding: &Finding, interval: Option<(f64, f64)>) -> Option<String> {
+    let includes_one = interval.is_some_and(|(low, high)| low <= 1.0 && high >= 1.0);
+    let lost = finding.level.as_ref().filter(|_| finding.quantity.is_ratio()).and_then(Level::lost_rate);
+    let ratio = finding.ratio.map_or(1.0, |ratio| ratio.value);
+    let remark = match (finding.answer, lost) {
+        (Answer::Worse(Certainty::Observed), Some((_, runs))) if runs < finding.runs => {
+            return Some(in_some_runs(runs, finding.runs).trim_start().to_owned());
+        }
+        (Answer::Worse(Certainty::Observed), Some(_)) if includes_one => BELOW_RATE,
+        (Answer::Worse(_) | Answer::Better(_), _) if includes_one => LARGE_EFFECT,
+        (Answer::FellShort, Some(_)) => AS_BEFORE,
+        (Answer::KeptUp, _) if ratio < KEPT_RATIO_MIN => STEADY_DELAY,
+        (Answer::CannotTell { doubt, .. }, _) if interval.is_some() => match doubt {
+            Doubt::Stretches => "stretches differ",
+            Doubt::SmallShift => "slight shift",
+            Doubt::Incomplete | Doubt::NotMeasured => "incomplete",
+            Doubt::TooFewOperations => "few requests",
+            _ if includes_one => return None,
+            Doubt::WithinNoise => "within noise",
+            Doubt::LowerLoad => "lower load",
+            Doubt::ClientSaturated => "saturated",
+            _ if ratio.ln().abs() <= MARGIN.ln() => SMALL,
+            _ => WEAK_EVIDENCE,
+        },
+        _ => return None,
+    };
+    Some(remark.to_owned())
+}
