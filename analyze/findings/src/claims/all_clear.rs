@@ -1,7 +1,7 @@
 //! The condition for saying that no harm was found.
 
 use super::reference::FailingReference;
-use crate::judge::{Assessment, Finding};
+use crate::judge::{Assessment, Finding, Level};
 use crate::observe::{MARGIN, Quantity};
 
 /// Whether requests were compared with a healthy time without the fault, and nothing points to harm, in any stretch.
@@ -13,8 +13,13 @@ pub fn is_all_clear(assessment: &Assessment) -> bool {
 pub(super) fn holds(findings: &[&Finding], assessment: &Assessment) -> bool {
     let stretches = assessment.stretches.iter().flat_map(|stretch| &stretch.findings);
     is_compared(findings.iter().copied())
+        && !findings.iter().any(|finding| may_hide_failures(finding))
         && FailingReference::find(findings.iter().copied()).is_none()
         && !findings.iter().copied().chain(stretches).any(points_to_harm)
+}
+
+fn may_hide_failures(finding: &Finding) -> bool {
+    finding.quantity == Quantity::Failed && finding.level.as_ref().is_some_and(Level::is_lower_bound)
 }
 
 pub(super) fn is_compared<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> bool {

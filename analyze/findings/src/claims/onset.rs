@@ -90,8 +90,10 @@ impl<'a> OtherHarm<'a> {
 
     fn new(series: &Series<'a>, harms: &[(usize, &'a Finding)]) -> Self {
         let size = |harm: &Finding| harm.level.as_ref().map_or(0.0, |level| level.range().1);
-        let (step, worst) =
-            *harms.iter().min_by(|(_, a), (_, b)| size(b).total_cmp(&size(a))).expect("no group is empty");
+        let is_typical = |harm: &Finding| harm_kind(harm.quantity) == harm.quantity;
+        let worst =
+            harms.iter().min_by(|(_, a), (_, b)| is_typical(b).cmp(&is_typical(a)).then(size(b).total_cmp(&size(a))));
+        let (step, worst) = *worst.expect("no group is empty");
         let recorded = (0..series.steps.len()).filter(|&index| !series.steps[index].parts.is_empty());
         let (harmed, others) = recorded.partition(|index| harms.iter().any(|(step, _)| step == index));
         Self { extent: Extent { harmed, suspect: Vec::new(), others }, step, worst }
@@ -217,7 +219,8 @@ impl<'a> SeriesClaims<'a> {
             return BTreeSet::new();
         }
         // At the mildest level, a harm has no threshold.
-        let firsts = self.onsets.iter().map(|onset| onset.extent.harmed[0]).filter(|&first| first > 0);
+        let onsets = self.onsets.iter().filter(|onset| onset.symptom != Symptom::LateFailures);
+        let firsts = onsets.map(|onset| onset.extent.harmed[0]).filter(|&first| first > 0);
         let pairs = firsts.map(|first| [first - 1, first]);
         pairs.filter(|pair| pair.iter().any(|&step| series.steps[step].runs() == 1)).flatten().collect()
     }

@@ -78,6 +78,8 @@ pub(crate) fn harm_kind(quantity: Quantity) -> Quantity {
     match quantity {
         GapDuring => LongestGap,
         AppGapDuring => AppLongestGap,
+        MedianAfter | SlowestAfter => Recovery,
+        AppMedianAfter | AppSlowestAfter => AppRecovery,
         AppP90 | AppMedian | AppSlowest => AppP99,
         WatchDelay | WatchMedian | WatchP99 | WatchP90 => WatchLate,
         other => other,

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use run_folder::Manifest;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phases;
+use run_folder::{Manifest, Status};
 use stats::bootstrap::phase::Interval;
 
 use crate::observe::failures::{Failures, Reasons};
@@ -188,8 +188,14 @@ impl Observations {
             .extend(requests.values.into_iter().filter_map(|(quantity, value)| Some((quantity.for_app()?, value))));
     }
 
-    /// Withdraws what the files of an imported run did not record.
+    /// Withdraws what the files of an imported or a recovered run did not record.
     pub fn without_unmeasured(mut self, manifest: &Manifest) -> Self {
+        if let Status::Failed { recovered: true, .. } = manifest.status
+            && let Some(Ok(failed)) = self.values.get_mut(&Quantity::Failed)
+        {
+            // The requests that were still waiting are missing, and these are the ones that a fault hurts.
+            failed.is_lower_bound = true;
+        }
         let starts_midway = manifest.spec.fault.as_ref().map_or(!manifest.knows("spec.fault"), |fault| fault.at_ms > 0);
         let knows_throughput =
             manifest.knows(if starts_midway { "operations.end_ns" } else { "clock.workload_end_ns" });

@@ -87,21 +87,17 @@ fn class(is_right: bool, begins_span: bool) -> Option<&'static str> {
     }
 }
 
-/// Marks behind numbers, each with its class and its explanation.
-const MARKS: [(char, &str, &str); 1] = [('~', "noise", "within normal variation")];
-
 fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool) -> Markup {
     let text = text.trim();
-    let marked = MARKS.into_iter().filter(|_| is_right && !is_first);
-    let marked = marked.filter_map(|(mark, class, words)| Some((text.strip_suffix(mark)?, mark, class, words))).next();
+    let within_noise = text.strip_suffix('~').filter(|_| is_right && !is_first);
     let mut classes: Vec<&str> = class(is_right, begins_span).into_iter().collect();
-    classes.extend(marked.map(|(_, _, class, _)| class));
+    classes.extend(within_noise.map(|_| "noise"));
     classes.extend((text.chars().count() > NOWRAP_CHARS_MAX).then_some("long"));
     let class = (!classes.is_empty()).then(|| classes.join(" "));
     html! {
         @if is_first { th scope="row" class=[class] { (text) } }
-        @else if let Some((number, mark, _, words)) = marked {
-            td class=[class] { (number) abbr title=(words) { (mark) } }
+        @else if let Some(number) = within_noise {
+            td class=[class] { (number) abbr title="within normal variation" { "~" } }
         }
         @else { td class=[class] { (text) } }
     }

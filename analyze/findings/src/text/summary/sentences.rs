@@ -9,7 +9,7 @@ use crate::observe::{Quantity, Rate, Unit};
 use crate::text::clause::{clause, starts_with_name};
 use crate::text::doubts::not_ruled_out;
 use crate::text::phrases::{in_some_runs, late_responses};
-use crate::text::{Subject, capitalized, enumerate, numbers, reference};
+use crate::text::{Subject, capitalized, enumerate, join_clauses, numbers, reference};
 
 /// The most steps that a clause names.
 const NAMED_MAX: usize = 3;
@@ -102,7 +102,7 @@ impl Wording<'_> {
         }
         let exceptions = extent.exceptions();
         if self.series.is_curve() && !exceptions.is_empty() {
-            text += &format!(", but that was not found {}", self.steps(&exceptions));
+            text += &format!(". That was not found {}", self.steps(&exceptions));
         }
         text
     }
@@ -158,15 +158,18 @@ impl Wording<'_> {
 
     /// Says how many repeats had failures or a leader change, at the steps where not all of them did.
     fn repeats(&self, steps: &[usize], quantity: Quantity) -> String {
-        let partial = steps.iter().filter_map(|&step| {
+        let describe = |step: usize| {
             let affected = self.levels(step, quantity).flat_map(Level::values).filter(|value| *value > 0.0).count();
-            let runs = in_some_runs(affected, self.series.steps[step].runs());
-            (!runs.is_empty()).then(|| if steps.len() == 1 { runs } else { format!("{runs} {}", self.steps(&[step])) })
-        });
-        match partial.collect::<Vec<_>>().join(",") {
-            text if text.is_empty() || steps.len() == 1 => text,
-            text => format!(" ({})", text.trim_start()),
+            in_some_runs(affected, self.series.steps[step].runs())
+        };
+        let alike = group(steps.iter().copied(), |&a, &b| describe(a) == describe(b));
+        if alike.len() == 1 {
+            return describe(steps[0]);
         }
+        let partial = alike.iter().filter(|steps| !describe(steps[0]).is_empty());
+        let clauses: Vec<_> =
+            partial.map(|steps| format!("{} {}", describe(steps[0]).trim_start(), self.steps(steps))).collect();
+        format!(" ({})", join_clauses(&clauses))
     }
 
     /// Gives the worst case of a harm, and says where else it is.
