@@ -1,10 +1,12 @@
 //! Holds what verdicts claim against causes that were planted. The tests read the text as a user does, and know none of the
 //! analyzer's rules. `CLAIM_CASES=5000` runs more cases.
 
+mod exports;
 mod model;
 mod onsets;
 mod stalls;
 mod steady;
+mod summaries;
 
 use std::path::Path;
 

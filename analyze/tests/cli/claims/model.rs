@@ -27,6 +27,8 @@ const SECOND_FAULT_NS: Range<i64> = 5 * S..7 * S;
 const REMEDY_NS: Range<i64> = 6 * S..6 * S + 20 * MS;
 const DISTURBANCE_NS: Range<i64> = 4 * S..9 * S;
 const DISTURBANCE_MS: i64 = 60;
+const RANDOM_STALL_NS: i64 = 200 * MS;
+const AFTERMATH_MS: i64 = 600;
 
 /// What the main fault does.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -41,6 +43,8 @@ pub(super) enum Cause {
     /// The cluster applies only so many requests a second.
     Capacity(i64),
     Stall,
+    /// The cluster stalls in this share of random moments. A larger share has all the stalls of a smaller one.
+    RandomStalls(f64),
     /// This share of the requests never arrives.
     Drops(f64),
 }
@@ -80,11 +84,19 @@ pub(super) struct Setup {
     pub(super) round_trip_ms: Option<i64>,
     /// For how long each request keeps the cluster busy, so that some clients gain what others lose.
     pub(super) work_ms: i64,
+    /// For how long responses stay slow after the fault.
+    pub(super) aftermath_ms: i64,
 }
 
 impl Setup {
-    pub(super) const USUAL: Self =
-        Self { clients: 2, attachment: &Attachment::Balanced, warm_up_ms: 0, round_trip_ms: None, work_ms: 0 };
+    pub(super) const USUAL: Self = Self {
+        clients: 2,
+        attachment: &Attachment::Balanced,
+        warm_up_ms: 0,
+        round_trip_ms: None,
+        work_ms: 0,
+        aftermath_ms: 0,
+    };
 
     /// Returns when each client begins. They are spread over a round trip, which is their steady state.
     fn starts_ns(&self) -> Vec<i64> {
@@ -167,11 +179,18 @@ impl Case {
     fn resume_ns(&self, time_ns: i64) -> i64 {
         if self.cause_at(time_ns) == Cause::Stall {
             STALL_NS.end
+        } else if self.is_randomly_stalled(time_ns) {
+            self.resume_ns((time_ns / RANDOM_STALL_NS + 1) * RANDOM_STALL_NS)
         } else if self.second == Second::Stall && SECOND_FAULT_NS.contains(&time_ns) {
             SECOND_FAULT_NS.end
         } else {
             time_ns
         }
+    }
+
+    fn is_randomly_stalled(&self, time_ns: i64) -> bool {
+        let Cause::RandomStalls(share) = self.cause_at(time_ns) else { return false };
+        Random::seed_from_u64(self.seed << 16 | (time_ns / RANDOM_STALL_NS) as u64).random::<f64>() < share
     }
 
     /// Returns by how many milliseconds the response to a request is delayed.
@@ -190,7 +209,8 @@ impl Case {
             _ => 0,
         };
         let is_disturbed = self.is_disturbed && repeat == 0 && DISTURBANCE_NS.contains(&due_ns);
-        first + second + if is_disturbed { DISTURBANCE_MS } else { 0 }
+        let is_aftermath = (0..self.setup.aftermath_ms * MS).contains(&(due_ns - FAULT_NS.end));
+        first + second + if is_disturbed { DISTURBANCE_MS } else { 0 } + if is_aftermath { AFTERMATH_MS } else { 0 }
     }
 
     /// Returns the requests of a repeat, in the order in which they were due.
@@ -249,7 +269,7 @@ impl Case {
             Cause::Delay(ms) | Cause::DelayAtFollower(ms) => delay(ms),
             Cause::Capacity(per_s) => Effect::Rate { bit_per_s: per_s as u64 * 10_000 },
             Cause::Stall | Cause::StallAtFollower => Effect::Pause,
-            Cause::Drops(share) => Effect::Loss { loss_percent: (share * 100.0).round() },
+            Cause::Drops(share) | Cause::RandomStalls(share) => Effect::Loss { loss_percent: (share * 100.0).round() },
         };
         let second = match self.second {
             Second::Nothing => None,

@@ -14,7 +14,7 @@ const SLOW: Cause = Cause::Delay(200);
 const OVERLOADED: Cause = Cause::Capacity(30);
 const FAILING: Cause = Cause::Drops(0.3);
 
-fn plant_level(results: &Path, label: &str, level_ms: u64, case: Case) {
+pub(super) fn plant_level(results: &Path, label: &str, level_ms: u64, case: Case) {
     case.write(results, label);
     for folder in RunFolder::list(results).unwrap() {
         let mut manifest = folder.manifest().unwrap();
@@ -34,7 +34,7 @@ fn plant_curve(results: &Path, name: &str, causes: &[Cause], is_closed_loop: boo
 }
 
 /// Returns the summary in lower case, with single spaces.
-fn summary(results: &Path) -> String {
+pub(super) fn summary(results: &Path) -> String {
     let (code, out, err) = analyze_in(results, &["verdict", "--by", "sweep"]);
     assert_eq!(code, 0, "{err}");
     out.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
@@ -58,7 +58,11 @@ fn latency_rises_from_the_planted_level() {
 #[test]
 fn each_kind_of_harm_has_its_own_beginning() {
     let summary = summarize(&[HARMLESS, SLOW, OVERLOADED, FAILING, FAILING], false);
-    for claim in ["from 20 ms, latency rose", "from 30 ms, throughput fell", "from 40 ms, puts failed"] {
+    for claim in [
+        "from 20 ms, latency rose",
+        "from 30 ms, throughput fell (to 30 of 50 puts a second at 30 ms)",
+        "from 40 ms, puts failed",
+    ] {
         assert!(summary.contains(claim), "{claim}: {summary}");
     }
     assert!(!summary.contains("no put failed"), "{summary}");
@@ -79,7 +83,7 @@ fn harm_at_the_mildest_level_has_no_known_beginning() {
 #[test]
 fn harm_that_stops_is_not_said_to_continue() {
     let summary = summarize(&[HARMLESS, SLOW, HARMLESS, SLOW], false);
-    assert!(summary.contains("at 20 ms and 40 ms, latency rose, but that was not found at 30 ms"), "{summary}");
+    assert!(summary.contains("at 20 ms and 40 ms, latency rose. that was not found at 30 ms"), "{summary}");
 }
 
 #[test]

@@ -64,6 +64,31 @@ fn a_stall_passes_no_rule_that_a_delay_fails() {
     assert!(failed_delays > 5 * RULES.len(), "only {failed_delays} rules were tested");
 }
 
+/// Law 13, where stalls are random and the rate is fixed.
+#[test]
+fn more_random_stalls_pass_no_rule_that_fewer_fail() {
+    const SHARES: [f64; 5] = [0.05, 0.1, 0.2, 0.35, 0.5];
+    let rules = ["during.throughput >= 0.98 * before", "during.throughput >= 0.9 * before", "during.throughput >= 49"];
+    let results = tempfile::tempdir().unwrap();
+    let label = |seed: u64, step: usize| format!("stalls{seed}x{step}");
+    let seeds = 1..=8;
+    for (seed, step) in seeds.clone().flat_map(|seed| (0..SHARES.len()).map(move |step| (seed, step))) {
+        let setup = Setup { work_ms: 6 + seed as i64, ..Setup::USUAL };
+        Case { setup, ..Case::plain(seed, Cause::RandomStalls(SHARES[step])) }
+            .write(results.path(), &label(seed, step));
+    }
+    let rows = json(results.path(), &[&["gate"], &rules[..]].concat());
+    let mut worse_runs = 0;
+    for (seed, rule) in seeds.flat_map(|seed| rules.map(|rule| (seed, rule))) {
+        let find = |step| rows.iter().find(|row| row["text"] == rule && row["label"] == label(seed, step)).unwrap();
+        for row in (0..SHARES.len()).map(find).skip_while(|row| row["verdict"] != "fail").skip(1) {
+            assert_ne!(row["verdict"], "pass", "{row}");
+            worse_runs += 1;
+        }
+    }
+    assert!(worse_runs >= 20, "only {worse_runs} runs were worse than one that failed");
+}
+
 #[test]
 fn a_gate_names_the_member_whose_clients_break_a_rule() {
     let results = tempfile::tempdir().unwrap();

@@ -16,7 +16,7 @@ fn draw(seed: u64) -> (Case, f64) {
         attachment: if random.random() { &Attachment::Pinned } else { &Attachment::Balanced },
         warm_up_ms: round_trip_ms + random.random_range(0..1000),
         round_trip_ms: Some(round_trip_ms),
-        work_ms: 0,
+        ..Setup::USUAL
     };
     let case = Case { is_closed_loop: seed.is_multiple_of(2), setup, ..Case::plain(seed, Cause::Nothing) };
     (case, if case.is_closed_loop { setup.clients as f64 * 1e3 / round_trip_ms as f64 } else { RATE as f64 })
