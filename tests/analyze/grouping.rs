@@ -14,7 +14,9 @@ fn assert_same_numbers(single_pass: &[Value], polars: &[Value], context: &str) {
     assert!(!single_pass.is_empty(), "{context}");
     assert_eq!(single_pass.len(), polars.len(), "{context}");
     for (expected, row) in single_pass.iter().zip(polars) {
-        for (name, cell) in expected.as_object().unwrap() {
+        // A verdict is about all requests, so filtered rows have no answers.
+        let is_number = |name: &str| !["_answer", "_reason", "_remark"].iter().any(|ending| name.ends_with(ending));
+        for (name, cell) in expected.as_object().unwrap().iter().filter(|(name, _)| is_number(name)) {
             // polars may divide by multiplying with the reciprocal.
             let is_rounded =
                 (cell.as_f64().zip(row[name].as_f64())).is_some_and(|(a, b)| (a - b).abs() <= 1e-12 * a.abs());

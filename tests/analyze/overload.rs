@@ -16,8 +16,9 @@ fn headline(label: &str) -> String {
 #[test]
 fn a_backlog_is_named_but_a_constant_delay_is_none() {
     let loss = headline("loss30_mid");
-    assert!(loss.contains("fell behind: it answered 27 of 200 puts a second,"), "{loss}");
-    assert!(loss.contains("87 % of the puts were answered only after the fault ended"), "{loss}");
+    assert!(loss.contains("answered only 27 of 200 puts a second, and fell behind;"), "{loss}");
+    // 865 of the 1,001 requests of that phase.
+    assert!(loss.contains("86 % of the puts were answered only after the fault ended"), "{loss}");
     assert!(loss.contains("limit of 512 requests in flight"), "{loss}");
     let delay = headline("delay100_mid");
     assert!(!delay.contains("answered") && !delay.contains("in flight"), "{delay}");

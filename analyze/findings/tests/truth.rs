@@ -1,8 +1,10 @@
 //! Checks findings against synthetic experiments whose true effect is known.
 
+use std::sync::LazyLock;
+
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::resources::Resources;
-use findings::summary::{Summarizer, Timing};
+use findings::summary::Summarizer;
 use findings::text::{Headline, Subject, describe, variants_headline};
 use findings::variants::{Variant, Variants};
 use findings::{
@@ -12,13 +14,17 @@ use findings::{
 use rand::{RngExt, SeedableRng};
 use rand_distr::{Distribution, StandardNormal};
 use rand_xoshiro::Xoshiro256PlusPlus as Random;
-use run_folder::FaultEvent;
-use run_folder::operation::Outcome;
+use run_folder::operation::{Outcome, Timing};
 use run_folder::other_clients::{Leases, OtherClients};
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::Pacing;
 use run_folder::synthetic::{Shape, write_run};
-use std::sync::LazyLock;
+use run_folder::{FaultEvent, Manifest};
+
+static MANIFEST: LazyLock<Manifest> = LazyLock::new(|| {
+    let results = tempfile::tempdir().unwrap();
+    write_run(results.path(), &Shape::busy(1, 1), Default::default()).unwrap().manifest().unwrap()
+});
 
 const S: i64 = 1_000_000_000;
 const PHASE_S: i64 = 8;
@@ -133,8 +139,10 @@ fn simulate(effect: Effect, is_noisy: bool, random: &mut Random) -> Run {
         Observations::from_phase(&PhaseLevels::new(&phases, phase, summary, intervals, 5000.0).unwrap(), false)
     });
     let lost = if effect == Effect::LostLeases { random.random_range(8..=12) } else { 0 };
-    during
-        .set_other_clients(&OtherClients { leases: Some(Leases { lost, count: 12 }), ..OtherClients::default() }, &[]);
+    during.set_other_clients(
+        &OtherClients { leases: Some(Leases { lost, count: 12 }), ..OtherClients::default() },
+        &MANIFEST,
+    );
     for quantity in [Quantity::LeaderChanges, Quantity::Fsync] {
         during.try_set(quantity, (effect != Effect::MissingSamples).then(|| Observation::new(0.0)), "no samples");
     }
@@ -502,8 +510,7 @@ fn single_saturated_run_is_never_worse() {
 
 #[test]
 fn gain_under_a_fault_names_shared_cpus_only_if_they_were_busy() {
-    let results = tempfile::tempdir().unwrap();
-    let mut manifest = write_run(results.path(), &Shape::busy(1, 1), Default::default()).unwrap().manifest().unwrap();
+    let mut manifest = MANIFEST.clone();
     manifest.generator = None;
     for (ops_per_s, cores, is_named) in [(3000.0, 1.8, true), (3000.0, 0.3, false), (300.0, 1.8, false)] {
         let [before, during] = [1000.0, ops_per_s].map(|ops_per_s| {

@@ -156,7 +156,7 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
 
     let sentences = text::placement::sentences(&table);
     assert_eq!(sentences.len(), 1);
-    insta::assert_snapshot!(sentences[0], @"delay 20ms on the follower, all traffic: for clients connected there, response p50 grew 4.24 times as much as at a healthy follower (0.40..44.4, not significant), p99 4.24 times as much (0.40..44.4, not significant)");
+    insta::assert_snapshot!(sentences[0], @"delay 20ms on the follower, all traffic: for clients connected there, response p50 grew 4.24 times as much as at a healthy follower (0.40..44.4, which includes 1), p99 4.24 times as much (0.40..44.4, which includes 1)");
     let text = text::placement::table(&table, false).expect("text").to_string();
     assert!(text.contains("\ndelay 20ms, during/before (") || text.contains("\ndelay 20ms, during/before\n"), "{text}");
     assert!(text.contains("6.00") && text.lines().all(|line| line.chars().count() <= 120), "{text}");

@@ -76,6 +76,9 @@ impl<'a> OtherHarm<'a> {
                         harms.first().map_or(index < first_symptom, |(_, first)| first.quantity == quantity)
                     }
                     Quantity::Slowest => Symptom::Latency.find_harm(step).is_none(),
+                    Quantity::MedianAfter | Quantity::SlowestAfter => {
+                        !step.findings().any(|other| other.quantity == Quantity::ClientsNotRecovered && other.is_harm())
+                    }
                     quantity => {
                         Symptom::from_finding(harm).is_none()
                             && (quantity.quantile().is_none() || quantity != quantity.during())

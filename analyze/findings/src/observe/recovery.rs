@@ -152,35 +152,12 @@ impl NamedRecovery {
 mod tests {
     use super::RecoveryTime::{Exactly, Longer};
     use super::*;
-    use crate::text::variants_headline;
-    use crate::variants::Variants;
 
     fn observe(times: &[RecoveryTime]) -> Observations {
         let named: Vec<_> = times.iter().map(|&time| NamedRecovery { name: Some("etcd1".to_owned()), time }).collect();
         let mut observations = Observations::default();
         observe_longest(&mut observations, [Quantity::CatchUp, Quantity::MemberNotRecovered], &named, 30.0, "");
         observations
-    }
-
-    fn headline(caught_up: [RecoveryTime; 3]) -> String {
-        let healthy = [6.0, 6.1, 5.2].map(|s| observe(&[Exactly(s)]));
-        let findings = crate::compare(&caught_up.map(|time| observe(&[time])), &healthy, 1, crate::MARGIN);
-        variants_headline(&[Variants { name: "3.7.2".to_owned(), other: "3.7.4".to_owned(), findings }])
-    }
-
-    #[test]
-    fn a_version_whose_member_never_catches_up_is_worse() {
-        let never = headline([Longer(28.5), Longer(29.0), Longer(30.0)]);
-        assert!(
-            never
-                .starts_with("3.7.2 is worse than 3.7.4 in runs where a member did not recover: 3 of 3 runs against 0"),
-            "{never}"
-        );
-        let once = headline([Exactly(6.0), Exactly(5.9), Longer(29.0)]);
-        assert!(
-            once.contains("3.7.2 may be worse than 3.7.4 in runs where a member did not recover: 1 of 3 runs"),
-            "{once}"
-        );
     }
 
     #[test]

@@ -107,3 +107,39 @@ fn difference(finding: &Finding) -> String {
     });
     format!("{}: {}", quantity_name(finding.quantity), sizes.collect::<Vec<_>>().join(" against "))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::observe::recovery::RecoveryTime::{self, Exactly, Longer};
+    use crate::observe::recovery::{NamedRecovery, observe_longest};
+    use crate::observe::{Observations, Quantity};
+
+    fn observe(time: RecoveryTime) -> Observations {
+        let named = [NamedRecovery { name: Some("etcd1".to_owned()), time }];
+        let mut observations = Observations::default();
+        observe_longest(&mut observations, [Quantity::CatchUp, Quantity::MemberNotRecovered], &named, 30.0, "");
+        observations
+    }
+
+    fn headline(caught_up: [RecoveryTime; 3]) -> String {
+        let healthy = [6.0, 6.1, 5.2].map(|s| observe(Exactly(s)));
+        let findings = crate::compare(&caught_up.map(observe), &healthy, 1, crate::MARGIN);
+        variants_headline(&[Variants { name: "3.7.2".to_owned(), other: "3.7.4".to_owned(), findings }])
+    }
+
+    #[test]
+    fn a_version_whose_member_never_catches_up_is_worse() {
+        let never = headline([Longer(28.5), Longer(29.0), Longer(30.0)]);
+        assert!(
+            never
+                .starts_with("3.7.2 is worse than 3.7.4 in runs where a member did not recover: 3 of 3 runs against 0"),
+            "{never}"
+        );
+        let once = headline([Exactly(6.0), Exactly(5.9), Longer(29.0)]);
+        assert!(
+            once.contains("3.7.2 may be worse than 3.7.4 in runs where a member did not recover: 1 of 3 runs"),
+            "{once}"
+        );
+    }
+}

@@ -21,6 +21,9 @@ const SHOWN: [(Metric, Quantity); 4] = [
     (Metric::NotOkShare, Quantity::Failed),
 ];
 
+/// What the other columns leave of 120 characters.
+const NAME_AND_ANSWER_CHARS: usize = 63;
+
 pub(super) const NOTE_BOUND: &str =
     ">=: lower bound; in at least one run, the percentile falls among failed operations, which count as the deadline";
 pub(super) const NOTE_WITHIN_RUN: &str =
@@ -137,6 +140,8 @@ pub fn table(delta: &[DeltaRow]) -> TextTable {
     }
     let text = text.table().with_importance(Importance::Low, &["after", "runs"]);
     let mut text = text.with_importance(Importance::High, &["during", "answer"]);
+    let answer_chars = lines.iter().map(|line| line.answer_text().len()).max();
+    text.name_chars_max = answer_chars.map(|chars| NAME_AND_ANSWER_CHARS.saturating_sub(chars));
     if rows.len() < delta.len() {
         text.legend(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
     }

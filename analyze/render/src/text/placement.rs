@@ -73,7 +73,6 @@ impl MarkedRatio {
         let mark = match marked {
             _ if !marked.estimate.is_supported => '?',
             Self { is_within_noise: true, .. } => '~',
-
             _ => ' ',
         };
         format!(
@@ -178,10 +177,10 @@ fn sentence(row: &PlacementRow) -> Option<String> {
         let times = METRICS.iter().position(|known| *known == metric).map(|at| row.times_healthy[at])?;
         let Some(factor) = times.times else { continue };
         let bound = if placed.is_at_least(metric) { "at least " } else { "" };
-        let interval = times
-            .low
-            .zip(times.high)
-            .map_or(String::new(), |(low, high)| format!(" ({}..{})", ratio_in_words(low), ratio_in_words(high)));
+        let interval = times.low.zip(times.high).map_or(String::new(), |(low, high)| {
+            let doubt = if low <= 1.0 && high >= 1.0 { ", which includes 1" } else { "" };
+            format!(" ({}..{}{doubt})", ratio_in_words(low), ratio_in_words(high))
+        });
         let factor = format!("{bound}{} times as much", ratio_in_words(factor));
         parts.push(match parts.is_empty() {
             true => format!("response {name} grew {factor} as at {healthy}{interval}"),

@@ -22,7 +22,9 @@ pub fn table(verdicts: &[Verdict]) -> TextTable {
         .prose("", |(.., text)| (*text).to_owned())
         .table();
     notes(verdicts.iter().flat_map(|verdict| &verdict.findings)).into_iter().for_each(|note| text.note(note));
-    text.hint("use --findings to list all findings, and add --format csv or json for their numbers");
+    text.hint(
+        "use --findings to list all findings, or --by sweep for only the summary; add --format csv to export either",
+    );
     text
 }
 

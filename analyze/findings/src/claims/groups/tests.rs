@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use rand::{RngExt, SeedableRng};
 use rand_distr::{Distribution, LogNormal};
 use rand_xoshiro::Xoshiro256PlusPlus as Random;
-use run_folder::operation::{Kind, Outcome};
+use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::Phases;
 use run_folder::synthetic::{Shape, write_run};
 use run_folder::{FaultEvent, Manifest};
@@ -13,7 +13,7 @@ use run_folder::{FaultEvent, Manifest};
 use super::*;
 use crate::judge::{Reference, assess};
 use crate::observe::groups::{GroupCollector, RunGroups};
-use crate::observe::summary::Timing;
+
 use crate::observe::{Observation, Observations};
 
 const S: i64 = 1_000_000_000;

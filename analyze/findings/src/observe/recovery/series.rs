@@ -232,10 +232,10 @@ pub fn under_s(level: &Level, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64,
 
 #[cfg(test)]
 mod tests {
-    use findings::recovery::{LatencyRecovery, RecoveryTime, Responses};
     use run_folder::phases::Window;
 
     use super::*;
+    use crate::recovery::{LatencyRecovery, RecoveryTime, Responses};
 
     const S: i64 = 1_000_000_000;
 

@@ -68,14 +68,11 @@ fn conclusions(rows: &[Row<'_>], followers: &[SlowMember]) -> Vec<String> {
     });
     let first = rows[0].0[0].experiment;
     let clients = if first.workload().is_pinned_closed_loop() { ", in the total of pinned clients" } else { "" };
-    let runs = if rows.iter().flat_map(|row| &row.0).any(|cell| cell.experiment.runs.len() == 1) {
-        " (seen in single runs)"
-    } else {
-        ""
-    };
     let sentences = group(by_follower, |a, b| a.0 == b.0 && a.2 == b.2).into_iter().map(|alike| {
         let (cost, follower, faults) = &alike[0];
         let name = if alike.len() > 1 { "slow follower with or without clients" } else { name(*follower) };
+        let mut cells = rows.iter().filter(|row| faults.contains(&row.fault())).flat_map(|row| &row.0);
+        let runs = if cells.any(|cell| cell.experiment.runs.len() == 1) { " (seen in single runs)" } else { "" };
         let faults = if faults.len() == rows.len() && faults.len() > 1 {
             "every level".to_owned()
         } else {

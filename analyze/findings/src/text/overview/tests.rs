@@ -82,13 +82,14 @@ fn failures_come_first_and_turn_percentiles_into_bounds() {
 }
 
 #[test]
-fn leader_and_follower_are_ranked_only_where_repeats_show_it() {
+fn leader_and_follower_are_ranked_only_where_repeats_or_a_large_effect_show_it() {
     let mut experiments = Vec::new();
     for (delay_ms, leader, follower) in [
         (1, &[400.0, 500.0, 625.0][..], &[450.0, 600.0, 800.0][..]),
         (5, &[99.0, 100.0, 101.0], &[297.0, 300.0, 303.0]),
         (20, &[297.0, 300.0, 303.0], &[99.0, 100.0, 101.0]),
-        (100, &[10.0], &[900.0]),
+        (50, &[400.0], &[900.0]),
+        (100, &[900.0], &[38.0]),
     ] {
         experiments.push(with_throughput(manifest(Target::Leader, Attachment::RoundRobin, delay_ms), leader));
         experiments.push(with_throughput(manifest(Target::Follower, Attachment::RoundRobin, delay_ms), follower));
@@ -98,8 +99,8 @@ fn leader_and_follower_are_ranked_only_where_repeats_show_it() {
     assert_eq!(lines(&table)[0], "delay 1ms 50 % (29 to 87 %) 60 % (29 to 123 %)");
     let expected = [
         "A slow leader cost more throughput than a slow follower with clients at delay 5ms.",
-        "A slow leader cost less throughput than a slow follower with clients at delay 20ms.",
-        "The runs do not show whether a slow leader or a slow follower with clients costs more at delay 1ms and delay 100ms.",
+        "A slow leader cost less throughput than a slow follower with clients at delay 20ms and delay 100ms (seen in single runs).",
+        "The runs do not show whether a slow leader or a slow follower with clients costs more at delay 1ms and delay 50ms.",
     ];
     assert_eq!(table.conclusions, expected);
 }

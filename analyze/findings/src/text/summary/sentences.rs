@@ -79,7 +79,8 @@ impl Wording<'_> {
         let is_mildest = extent.others.iter().chain(&extent.suspect).all(|&step| step > first);
         let is_already = self.series.is_curve() && is_mildest && extent.is_unbroken();
         let has_value = is_already || extent.harmed.len() == 1;
-        let symptoms: Vec<_> = onsets.iter().map(|onset| self.symptom(onset, has_value)).collect();
+        let has_failures = onsets.iter().any(|onset| onset.symptom == Symptom::Failures);
+        let symptoms: Vec<_> = onsets.iter().map(|onset| self.symptom(onset, has_value, has_failures)).collect();
         let what = enumerate(&symptoms, symptoms.len());
         let text = if is_already {
             format!("already at {}, {what}", step_name(self.series, first))
@@ -107,8 +108,9 @@ impl Wording<'_> {
         text
     }
 
-    /// With `has_value`, the sentence is about the first harmed step, and gives its value.
-    fn symptom(&self, onset: &Onset<'_>, has_value: bool) -> String {
+    /// With `has_value`, the sentence is about the first harmed step, and gives its value. With `has_failures`, it
+    /// names failures during the fault.
+    fn symptom(&self, onset: &Onset<'_>, has_value: bool, has_failures: bool) -> String {
         let is_only_pinned = onset
             .harms
             .iter()
@@ -127,7 +129,8 @@ impl Wording<'_> {
             (Symptom::Throughput, _) => self.throughput(harmed[0], has_value),
             (Symptom::Failures, _) => format!("{request}s failed{}", self.repeats(harmed, Quantity::Failed)),
             (Symptom::LateFailures, _) => format!(
-                "{request}s failed after the {}{}",
+                "{} failed after the {}{}",
+                if has_failures { "more".to_owned() } else { format!("{request}s") },
                 self.subject.noun,
                 self.repeats(harmed, Quantity::FailedAfter)
             ),
@@ -145,7 +148,7 @@ impl Wording<'_> {
         let requests = format!("{rate} {}s a second", self.subject.operation());
         let runs = in_some_runs(lost.len(), self.series.steps[step].runs());
         if has_value {
-            format!("only {requests} were answered{runs}")
+            format!("{}{requests} were answered{runs}", if rate.ops_per_s > 0.0 { "only " } else { "" })
         } else {
             format!("throughput fell (to {requests}{runs} {})", self.steps(&[step]))
         }

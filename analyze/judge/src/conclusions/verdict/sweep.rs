@@ -44,7 +44,7 @@ table_row! {
         not_recovered: u64, "count",
             "experiments with a run in which throughput or latency was not observed to recover";
         headline: String;
-        summary: String, "text", "the sentences of the sweep's summary, a paragraph on each line; sweep rows only";
+        summary: String, "text", "the sweep's summary as it is printed, with its tables; sweep rows only";
     }
 }
 
@@ -115,7 +115,7 @@ fn row(all: &[&Verdict], summaries: &[(Option<String>, Summary)], analysis: &Ana
         summary: summaries
             .iter()
             .filter(|(id, _)| id == sweep)
-            .flat_map(|(_, summary)| summary.paragraphs())
+            .map(|(_, summary)| summary.to_text().to_string())
             .collect::<Vec<_>>()
             .join("\n"),
     }
