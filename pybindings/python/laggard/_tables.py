@@ -149,7 +149,8 @@ class Tables:
     def delta(self, by: _Keys = "label", *, where: str | None = None) -> Table:
         """How much each fault changed latency and throughput, with 95 % intervals.
 
-        Compares with the time before the fault, or with the baseline runs if the fault lasts the whole run.
+        Compares with the time before the fault, or with the baseline runs if the fault lasts the whole run. The columns that end
+        in ``_answer`` say whether it is worse, as the verdict does.
 
         Args:
             by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` keeps runs separate (within-run block bootstrap,
@@ -330,7 +331,8 @@ class Tables:
     ) -> Table:
         """Whether faults had the same effect in other runs (B) as in these (A).
 
-        Each row has the effect in B divided by the effect in A, its 95 % interval, and a verdict.
+        Each row has the effect in B divided by the effect in A, its 95 % interval, and a verdict. ``value_a``, ``value_b`` and
+        ``answer`` have what `analyze compare` prints: the values during the fault, and whether B is worse.
 
         Args:
             other: The runs to compare with; they may be in another folder.
