@@ -1,6 +1,7 @@
 //! Holds what verdicts claim against causes that were planted. The tests read the text as a user does, and know none of the
 //! analyzer's rules. `CLAIM_CASES=5000` runs more cases.
 
+mod answers;
 mod exports;
 mod model;
 mod onsets;

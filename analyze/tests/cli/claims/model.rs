@@ -84,7 +84,7 @@ pub(super) struct Setup {
     pub(super) round_trip_ms: Option<i64>,
     /// For how long each request keeps the cluster busy, so that some clients gain what others lose.
     pub(super) work_ms: i64,
-    /// For how long responses stay slow after the fault.
+    /// For how long the slow member's responses stay slow after the fault.
     pub(super) aftermath_ms: i64,
 }
 
@@ -209,7 +209,8 @@ impl Case {
             _ => 0,
         };
         let is_disturbed = self.is_disturbed && repeat == 0 && DISTURBANCE_NS.contains(&due_ns);
-        let is_aftermath = (0..self.setup.aftermath_ms * MS).contains(&(due_ns - FAULT_NS.end));
+        let is_aftermath = (0..self.setup.aftermath_ms * MS).contains(&(due_ns - FAULT_NS.end))
+            && (member == FOLLOWER || !self.hits_follower());
         first + second + if is_disturbed { DISTURBANCE_MS } else { 0 } + if is_aftermath { AFTERMATH_MS } else { 0 }
     }
 

@@ -126,6 +126,21 @@ fn a_stretch_shows_pinned_clients_that_the_whole_fault_hides() {
 }
 
 #[test]
+fn recovery_is_that_of_every_members_clients() {
+    let results = tempfile::tempdir().unwrap();
+    let mut case = pinned(Cause::DelayAtFollower(400));
+    case.write(results.path(), "recovered");
+    case.setup.aftermath_ms = 60_000;
+    case.write(results.path(), "stuck");
+    for (label, has_recovered) in [("recovered", true), ("stuck", false)] {
+        let gate = &json(results.path(), &["gate", "recovery <= 1s", "--pattern", label])[0];
+        assert_eq!(gate["verdict"], if has_recovered { "pass" } else { "fail" }, "{gate}");
+        let headline = json(results.path(), &["verdict", "--pattern", label])[0]["headline"].to_string();
+        assert_eq!(headline.contains("etcd2 did not recover"), !has_recovered, "{headline}");
+    }
+}
+
+#[test]
 fn a_member_without_clients_is_not_judged() {
     let results = tempfile::tempdir().unwrap();
     let mut case = pinned(Cause::StallAtFollower);

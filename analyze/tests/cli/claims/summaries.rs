@@ -143,10 +143,10 @@ fn both_programs_summarise_shipped_recordings_alike() {
     }
 }
 
-/// Law 16. `CLAIM_CASES=300` draws more curves.
+/// Law 16. `HARM_CURVES=100` draws more curves.
 #[test]
 fn a_summary_names_each_planted_harm_and_reassures_no_more() {
-    let curves = std::env::var("CLAIM_CASES").map_or(3, |cases| cases.parse().unwrap());
+    let curves = std::env::var("HARM_CURVES").map_or(3, |cases| cases.parse().unwrap());
     for curve in (0..curves).map(Curve::draw) {
         let before = summary(curve.write(None).path());
         for (harm, words) in HARMS {

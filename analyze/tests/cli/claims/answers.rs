@@ -1,0 +1,82 @@
+//! Answers that a single run settles, and all-clears that it must not give.
+
+use run_folder::{RunFolder, Status};
+
+use super::json;
+use super::model::{Case, Cause};
+use super::onsets::{plant_level, summary};
+use crate::planted::{MS, S, analyze_in, plant_leaders};
+
+#[test]
+fn throughput_at_a_fixed_rate_is_a_measurement() {
+    // 50 puts are due each second. A delay of 1.5 s moves a quarter of the responses past the end of the fault.
+    let cases = [
+        ("delay", Cause::Delay(1500), "kept up", "pass"),
+        ("short", Cause::Capacity(47), "fell short", "fail"),
+        ("lost", Cause::Capacity(44), "worse", "fail"),
+        ("drops", Cause::Drops(0.3), "worse", "fail"),
+    ];
+    let results = tempfile::tempdir().unwrap();
+    for (label, cause, answer, gate) in cases {
+        Case::plain(1, cause).write(results.path(), label);
+        let first = |command: &[&str]| json(results.path(), &[command, &["--pattern", label]].concat()).remove(0);
+        assert_eq!(first(&["delta"])["ops_per_s_answer"], answer, "{label}");
+        assert_eq!(first(&["gate", "during.throughput >= 0.98 * before"])["verdict"], gate, "{label}");
+        let headline = first(&["verdict"])["headline"].to_string();
+        assert_eq!(headline.contains("of 50 puts a second"), answer == "worse", "{headline}");
+    }
+}
+
+#[test]
+fn a_summary_says_that_puts_succeeded_only_because_the_fault_ended() {
+    let results = tempfile::tempdir().unwrap();
+    plant_level(results.path(), "slow", 10, Case::plain(1, Cause::Capacity(30)));
+    let summary = summary(results.path());
+    // 20 of 50 puts a second pile up.
+    let expected = "no put failed, but 40 % of the puts were answered only after the fault ended";
+    assert!(summary.contains(expected) && summary.contains("faults last 6.0 s"), "{summary}");
+}
+
+#[test]
+fn a_threshold_is_called_chance_only_from_single_runs_of_a_random_fault() {
+    for repeats in [1, 3] {
+        let results = tempfile::tempdir().unwrap();
+        for (label, share) in [("loss0", 0.0), ("loss20", 0.2), ("loss40", 0.4)] {
+            Case { repeats, ..Case::plain(1, Cause::Drops(share)) }.write(results.path(), label);
+        }
+        let summary = summary(results.path());
+        assert_eq!(summary.contains("`--fault loss --value 0%,20% --repeat 5`"), repeats == 1, "{summary}");
+    }
+}
+
+#[test]
+fn a_leader_that_stepped_down_did_not_stay() {
+    // The leader is lost a second before the fault ends, and the workload ends at 12 s.
+    for (successor, expected) in [(0, "the leader changed"), (-1, "the run ended without a leader")] {
+        let results = tempfile::tempdir().unwrap();
+        Case::plain(1, Cause::Delay(200)).write(results.path(), "slow");
+        let leaders = (0..=135).map(|tick| tick * 100 * MS).map(|time_ns| match time_ns / S {
+            ..8 => (time_ns, 1),
+            8..13 => (time_ns, -1),
+            _ => (time_ns, successor),
+        });
+        plant_leaders(&RunFolder::list(results.path()).unwrap()[0], &Vec::from_iter(leaders));
+        let (_, text, _) = analyze_in(results.path(), &["verdict"]);
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();
+        assert!(text.contains(expected), "{text}");
+        assert!(!text.contains("not replaced") && !text.contains("leader changes none"), "{text}");
+    }
+}
+
+#[test]
+fn a_recovered_recording_gets_no_all_clear() {
+    let results = tempfile::tempdir().unwrap();
+    Case::plain(1, Cause::Nothing).write(results.path(), "null");
+    let headline = || json(results.path(), &["verdict", "--include-failed"])[0]["headline"].to_string().to_lowercase();
+    assert!(headline().contains("no harm was found"), "{}", headline());
+    let folder = &RunFolder::list(results.path()).unwrap()[0];
+    let mut manifest = folder.manifest().unwrap();
+    manifest.status = Status::Failed { reason: "the recorder was killed".to_owned(), recovered: true };
+    manifest.write(&folder.manifest_json()).unwrap();
+    assert!(!headline().contains("no harm was found"), "{}", headline());
+}
