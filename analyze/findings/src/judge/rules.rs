@@ -82,7 +82,11 @@ pub fn assess(
     doubt_gains_at_lower_load(&mut findings);
     // A short stall is worth a mention only where no percentile shows harm.
     let slower = Vec::from_iter(
-        findings.iter().filter(|finding| finding.is_harm() && finding.ratio.is_some()).map(|finding| finding.quantity),
+        findings
+            .iter()
+            .filter(|finding| finding.is_harm() && finding.ratio.is_some())
+            .map(|finding| finding.quantity)
+            .filter(|quantity| *quantity != Quantity::AchievedRate),
     );
     ranked(findings.into_iter().map(|finding| match finding.quantity {
         Quantity::Slowest | Quantity::AppSlowest

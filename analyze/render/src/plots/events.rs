@@ -125,7 +125,8 @@ pub(super) fn find_moments<T>(runs: &[&PlottedRun<T>], colour: RGBColor) -> Vec<
     let mut moments = Vec::new();
     for run in runs {
         moments.extend(run.leader_changes.iter().map(|change| Moment {
-            at_s: change.at_s,
+            // An election that outlasted the workload is marked at its end.
+            at_s: change.at_s.min(run.end_s),
             mark: Mark::LeaderChange,
             colour,
         }));

@@ -3,7 +3,7 @@
 use run_folder::sweep::PlanChanges;
 
 use crate::claims::onset::SeriesClaims;
-use crate::judge::design::{group, reading_order};
+use crate::judge::design::{effect_order, group};
 use crate::judge::series::Series;
 use crate::judge::variants::random_kind;
 
@@ -17,9 +17,10 @@ pub(super) fn find_levels(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Ve
         .zip(claims)
         .flat_map(|(series, claims)| claims.chance_steps(series).into_iter().map(|step| &series.steps[step]));
     let effects = steps.filter_map(|step| Some(step.parts.first()?.factors().condition.faults.first()?.effect));
-    let kinds = group(effects, |a, b| a.kind() == b.kind()).into_iter().filter_map(|effects| {
+    let kinds = group(effects, |a, b| a.kind() == b.kind()).into_iter().filter_map(|mut effects| {
+        effects.sort_by(|a, b| effect_order(*a, *b));
         let mut values: Vec<_> = effects.iter().filter_map(|effect| effect.typed_value()).collect();
-        values.sort_by(|a, b| reading_order(a, b));
+
         values.dedup();
         if values.iter().all(|value| !value.contains(',')) {
             values = vec![values.join(",")];
