@@ -1,14 +1,60 @@
 //! The one rule for whether a cluster kept a fixed rate, or lost throughput.
 
+use std::ops::Range;
+
+use run_folder::operation::Timing;
 use run_folder::phases::{Phase, Phases};
 
+use crate::observe::MARGIN;
 use crate::observe::flow::{BACKLOG_MIN, BACKLOG_S_MIN, KEPT_SHARE_MIN};
 use crate::observe::summary::PhaseSummary;
 
 /// The share of a phase's requests that must be acknowledged in time.
 const IN_TIME_SHARE_MIN: f64 = 0.99;
-/// A steady delay slows the fast requests too, whereas stalls raise only the mean and the higher percentiles.
+/// By chance, some neighbouring requests include none to the slow member.
 const STEADY_QUANTILE: f64 = 0.1;
+/// So many consecutive requests nearly always include one.
+const NEIGHBOURS: f64 = 10.0;
+const SLOT_NS: i64 = 100_000_000;
+/// More than four days. It limits the memory that a damaged time can take.
+const SLOTS_MAX: usize = 1 << 22;
+
+/// The longest response time among the requests that were due in each slot of time.
+#[derive(Debug, Clone, Default)]
+pub(super) struct SlowestResponses(Vec<i64>);
+
+impl SlowestResponses {
+    #[inline]
+    pub(super) fn add(&mut self, request: Timing) {
+        self.raise(request.intended_ns.div_euclid(SLOT_NS) as usize, request.response_ns());
+    }
+
+    pub(super) fn merge(&mut self, other: &Self) {
+        other.0.iter().enumerate().for_each(|(slot, &response_ns)| self.raise(slot, response_ns));
+    }
+
+    #[inline]
+    fn raise(&mut self, slot: usize, response_ns: i64) {
+        if slot < SLOTS_MAX {
+            self.0.resize(self.0.len().max(slot + 1), 0);
+            self.0[slot] = self.0[slot].max(response_ns);
+        }
+    }
+
+    /// Returns the delay that some requests had throughout a time, as under a slow member that only some clients use.
+    fn steady_delay_ns(&self, time_ns: Range<i64>, due_per_s: f64) -> i64 {
+        let [from, to] = [time_ns.start + SLOT_NS - 1, time_ns.end].map(|ns| (ns.max(0) / SLOT_NS) as usize);
+        let slots = self.0.get(from..to.min(self.0.len())).unwrap_or_default();
+        let width = (NEIGHBOURS / due_per_s * 1e9 / SLOT_NS as f64).ceil() as usize;
+        let mut slowest_ns: Vec<i64> =
+            slots.chunks(width.max(1)).filter_map(|neighbours| neighbours.iter().max().copied()).collect();
+        slowest_ns.sort_unstable();
+        let [least_ns, low_ns, median_ns] = [0.0, STEADY_QUANTILE, 0.5]
+            .map(|quantile| slowest_ns.get((quantile * slowest_ns.len() as f64) as usize).copied().unwrap_or(0));
+        // Stalls can also last most of the time, but their waits are not level.
+        if median_ns as f64 <= MARGIN * low_ns as f64 { low_ns } else { least_ns }
+    }
+}
 
 /// How the responses of a phase compare with its requests. In a closed loop, only `after_fault_share` has a meaning.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -32,28 +78,26 @@ impl Rate {
         let length_s = phases.length_s(phase).filter(|_| due > 0.0)?;
         let end_ns = phases.end_of(phase)?;
         let late = summary.outlasting.iter().filter(|request| request.end_ns >= end_ns);
-        let overdue = match summary.in_time_ns.quantile(STEADY_QUANTILE) {
-            Some(delay_ns) => {
-                // A longer delay cannot be told from a stall.
-                let steady_ns = delay_ns.min((length_s * 1e9) as i64 / 2);
-                // Any phase may end during a single slow request.
-                late.clone().filter(|request| request.intended_ns < end_ns - steady_ns).skip(1).count()
-            }
-            None => late.clone().count(),
-        };
+        // The second half lacks the responses that a long delay moved past the end. A longer delay is like a stall.
+        let half_ns = (length_s * 1e9) as i64 / 2;
+        let first_half_ns = end_ns - 2 * half_ns..end_ns - half_ns;
+        let steady_ns = summary.slowest.steady_delay_ns(first_half_ns, due / length_s).min(half_ns);
+        // Any phase may end during a single slow request.
+        let overdue = late.clone().filter(|request| request.intended_ns < end_ns - steady_ns).skip(1).count();
         let is_kept = summary.counts.ok as f64 - overdue as f64 >= IN_TIME_SHARE_MIN * due;
         let due_per_s = summary.flow.due() as f64 / length_s;
         let ops_per_s = summary.flow.ops_per_s(phases, phase)?;
         // In a task that takes a moment, a few requests are a large share.
-        let is_long_enough = (due_per_s - ops_per_s) * length_s >= BACKLOG_S_MIN * due_per_s;
+        let many = BACKLOG_MIN.max(BACKLOG_S_MIN * due_per_s);
+        let lacks_many = (due_per_s - ops_per_s) * length_s >= many;
         let after_fault = late.filter(|request| phases.is_after_fault(request.end_ns)).count() as f64;
-        let has_many_after_fault = !is_kept && after_fault >= BACKLOG_MIN.max(BACKLOG_S_MIN * due_per_s);
+
         Some(Self {
             due_per_s,
             ops_per_s,
             is_kept,
-            is_lost: !is_kept && ops_per_s < KEPT_SHARE_MIN * due_per_s && is_long_enough,
-            after_fault_share: if has_many_after_fault { after_fault / due } else { 0.0 },
+            is_lost: !is_kept && ops_per_s < KEPT_SHARE_MIN * due_per_s && lacks_many,
+            after_fault_share: if !is_kept && after_fault >= many { after_fault / due } else { 0.0 },
         })
     }
 

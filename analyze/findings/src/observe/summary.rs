@@ -5,6 +5,7 @@ use run_folder::phases::{Phase, Phases};
 use stats::sorted::{Sorted, Values};
 
 use crate::observe::flow::{Flow, FlowCounter};
+use crate::observe::rate::SlowestResponses;
 use crate::observe::{Estimate, ResponseTimes};
 
 /// Number of values whose sorting takes some tens of milliseconds.
@@ -68,8 +69,8 @@ pub struct PhaseSummary {
     pub response_ns: Sorted,
     /// How long the other operations waited.
     failed_ns: Sorted,
-    /// The response times of those that were acknowledged within the phase. A fault's end may release the others early.
-    pub(super) in_time_ns: Sorted,
+    /// The slowest of those that were acknowledged within the phase. A fault's end may release the others early.
+    pub(super) slowest: SlowestResponses,
     /// The operations that were in flight at the end of the phase, unless they count as its failures.
     pub(super) outlasting: Vec<Timing>,
 }
@@ -97,7 +98,7 @@ impl PhaseSummary {
         self.service_ns.add(&other.service_ns);
         self.response_ns.add(&other.response_ns);
         self.failed_ns.add(&other.failed_ns);
-        self.in_time_ns.add(&other.in_time_ns);
+        self.slowest.merge(&other.slowest);
         self.outlasting.extend(&other.outlasting);
     }
 }
@@ -119,15 +120,15 @@ impl Summarizer {
         if phase != Phase::Before && phases.of(intended_ns) == Phase::Before {
             self.phases[Phase::Before as usize].summary.outlasting.push(operation);
         }
-        let Unsorted { summary, failed_ns, service_ns, in_time_ns, late_ns } = &mut self.phases[phase as usize];
+        let Unsorted { summary, failed_ns, service_ns, response_ns } = &mut self.phases[phase as usize];
         summary.counts.add(outcome);
         if outcome == Outcome::Ok {
             if phases.end_of(phase).is_some_and(|phase_end_ns| end_ns >= phase_end_ns) {
                 summary.outlasting.push(operation);
-                late_ns.push(operation.response_ns());
             } else {
-                in_time_ns.push(operation.response_ns());
+                summary.slowest.add(operation);
             }
+            response_ns.push(operation.response_ns());
             service_ns.push(end_ns.saturating_sub(start_ns));
         } else {
             failed_ns.push(end_ns.saturating_sub(intended_ns));
@@ -145,27 +146,24 @@ impl Summarizer {
 struct Unsorted {
     summary: PhaseSummary,
     service_ns: Values,
-    in_time_ns: Values,
-    late_ns: Values,
+    response_ns: Values,
     failed_ns: Values,
 }
 
 impl Unsorted {
     fn sort(self) -> PhaseSummary {
-        let Self { mut summary, service_ns, in_time_ns, late_ns, failed_ns } = self;
+        let Self { mut summary, service_ns, response_ns, failed_ns } = self;
         summary.failed_ns = Sorted::new(failed_ns);
         if service_ns.len() < WORTH_A_THREAD {
             summary.service_ns = Sorted::new(service_ns);
-            summary.in_time_ns = Sorted::new(in_time_ns);
+            summary.response_ns = Sorted::new(response_ns);
         } else {
             // Runs of a sweep are sorted in parallel; for a single long run, its two kinds of times are.
             std::thread::scope(|scope| {
                 scope.spawn(|| summary.service_ns = Sorted::new(service_ns));
-                summary.in_time_ns = Sorted::new(in_time_ns);
+                summary.response_ns = Sorted::new(response_ns);
             });
         }
-        summary.response_ns = Sorted::new(late_ns);
-        summary.response_ns.add(&summary.in_time_ns);
         summary
     }
 }

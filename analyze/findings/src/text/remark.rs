@@ -3,6 +3,7 @@
 use super::phrases::in_some_runs;
 use crate::judge::{Answer, Certainty, Doubt, Finding, Level};
 use crate::observe::MARGIN;
+use crate::observe::flow::KEPT_SHARE_MIN;
 
 /// A smaller fall of the throughput at a kept rate needs no reason.
 const KEPT_RATIO_MIN: f64 = 0.99;
@@ -10,20 +11,17 @@ const KEPT_RATIO_MIN: f64 = 0.99;
 const LARGE_EFFECT: &str = "large effect";
 const WEAK_EVIDENCE: &str = "weak evidence";
 const SMALL: &str = "small";
-const STEADY_DELAY: &str = "steady delay";
+const DELAYED: &str = "delayed";
 const BELOW_RATE: &str = "below the rate";
 const AS_BEFORE: &str = "as without fault";
 
 /// The remarks that the reason of their answer does not explain, with their meanings.
 pub const REMARKS: [(&str, &str); 6] = [
     (LARGE_EFFECT, "each run shows one by itself, although they vary too much for a narrow interval"),
-    (
-        WEAK_EVIDENCE,
-        "an answer needs p < 0.01 (less among many comparisons), or in one run an interval beyond the margin",
-    ),
+    (WEAK_EVIDENCE, "the interval suggests a change, but an answer needs stronger evidence, such as more repeats"),
     (SMALL, "the change is probably real, but may be within the margin"),
-    (STEADY_DELAY, "it only moved the last responses past the end of the fault"),
-    (BELOW_RATE, "less than 90 % of the fixed rate was answered, which needs no interval"),
+    (DELAYED, "the last responses arrived just after the fault ended, and do not count as missing"),
+    (BELOW_RATE, "less than 90 % of the fixed rate was answered, so it does not matter that the interval includes 1"),
     (AS_BEFORE, "the cluster missed the rate as much without the fault"),
 ];
 
@@ -39,7 +37,8 @@ pub fn remark(finding: &Finding, interval: Option<(f64, f64)>) -> Option<String>
         (Answer::Worse(Certainty::Observed), Some(_)) if includes_one => BELOW_RATE,
         (Answer::Worse(_) | Answer::Better(_), _) if includes_one => LARGE_EFFECT,
         (Answer::FellShort, Some(_)) => AS_BEFORE,
-        (Answer::KeptUp, _) if ratio < KEPT_RATIO_MIN => STEADY_DELAY,
+        (Answer::FellShort, None) if ratio < KEPT_SHARE_MIN => "few requests",
+        (Answer::KeptUp, _) if ratio < KEPT_RATIO_MIN => DELAYED,
         (Answer::CannotTell { doubt, .. }, _) if interval.is_some() => match doubt {
             Doubt::Stretches => "stretches differ",
             Doubt::SmallShift => "slight shift",

@@ -235,7 +235,7 @@ mod tests {
     use run_folder::phases::Window;
 
     use super::*;
-    use crate::recovery::{LatencyRecovery, RecoveryTime, Responses};
+    use crate::observe::recovery::{LatencyRecovery, RecoveryTime, Responses};
 
     const S: i64 = 1_000_000_000;
 
