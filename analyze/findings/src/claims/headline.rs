@@ -100,8 +100,12 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     let mut further = further_harms(later_incidents, &harms).into_iter();
     statements.extend(further.next());
     statements.extend(disturbance.map(Statement::Disturbance));
-    statements.extend(Shortfall::find(&findings).map(Statement::Shortfall));
+    // The rate alone often repeats the failures, so a slow recovery matters more.
+    let mut shortfall = Shortfall::find(&findings);
+    let backlog = shortfall.take_if(|found| found.fell_behind.is_some() || found.late_responses.is_some());
+    statements.extend(backlog.map(Statement::Shortfall));
     statements.extend(further);
+    statements.extend(shortfall.map(Statement::Shortfall));
     statements.extend(suspect(&findings, &harms).map(Statement::Suspect));
     // These precede the all-clear, so that it never stands without them.
     statements.extend(caveats::find(evidence, &measurement).into_iter().map(Statement::Caveat));
@@ -152,7 +156,8 @@ fn pinned_clients<'a>(evidence: &'a Evidence<'_>) -> Option<Statement<'a>> {
         .is_some_and(|total| total.is_harm() && pinned.severity() <= MARGIN * total.severity());
     let members = evidence.runs.first().map_or(1, |run| run.manifest.cluster.members.len());
     // Even in a healthy cluster, some member is the slowest.
-    let stands_out = !matches!(evidence.basis, Basis::Whole(_)) || is_far_behind(pinned, findings, members);
+    let stands_out =
+        matches!(evidence.basis, Basis::Fault | Basis::Untimed) || is_far_behind(pinned, findings, members);
     let may_be_hurt = all_clear::points_to_harm(pinned) || (pinned.reference.is_none() && stands_out);
     (pinned.level.is_some() && may_be_hurt && !is_like_total)
         .then(|| Statement::PinnedClients(pinned, stretch.map(|stretch| &stretch.time)))

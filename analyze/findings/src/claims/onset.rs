@@ -76,7 +76,7 @@ impl<'a> OtherHarm<'a> {
                         harms.first().map_or(index < first_symptom, |(_, first)| first.quantity == quantity)
                     }
                     Quantity::Slowest => Symptom::Latency.find_harm(step).is_none(),
-                    Quantity::MedianAfter | Quantity::SlowestAfter => {
+                    Quantity::MedianAfter => {
                         !step.findings().any(|other| other.quantity == Quantity::ClientsNotRecovered && other.is_harm())
                     }
                     quantity => {
@@ -171,8 +171,8 @@ pub(crate) struct SeriesClaims<'a> {
     /// Those that are only suspected, as far as they add something.
     pub(crate) suspicions: Vec<Onset<'a>>,
     pub(crate) other_harms: Vec<OtherHarm<'a>>,
-    /// With the mildest step that has them.
-    pub(crate) late_responses: Option<(usize, LateResponses)>,
+    /// Of each step that has them.
+    pub(crate) late_responses: Vec<(usize, LateResponses)>,
     pub(crate) conclusion: Option<Conclusion>,
     /// Whether every request is known to have succeeded, unless the conclusion covers that.
     pub(crate) has_no_failures: bool,
@@ -201,10 +201,12 @@ impl<'a> SeriesClaims<'a> {
         let conclusion = Conclusion::find(series, findings.clone().any(Finding::is_harm), !suspicions.is_empty());
         let mut failures =
             findings.clone().filter(|finding| finding.quantity.is_failed_share() && !finding.quantity.is_app());
-        let mut steps = series.steps.iter().enumerate();
+        let steps = series.steps.iter().enumerate();
         Self {
             failing_reference: FailingReference::find(findings),
-            late_responses: steps.find_map(|(index, step)| Some((index, LateResponses::find(step.findings())?))),
+            late_responses: steps
+                .filter_map(|(index, step)| Some((index, LateResponses::find(step.findings())?)))
+                .collect(),
             has_no_failures: !series.is_incomplete
                 && failures.all(is_known_zero)
                 && !matches!(conclusion, Some(Conclusion::AllClear(_))),

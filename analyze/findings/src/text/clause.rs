@@ -4,7 +4,8 @@ use super::numbers::{self, counted, times};
 use super::phrases::{in_runs, main_reason, quantity_name, recorded, since_restart, stale_reads, watchers, when};
 use super::{Subject, app, enumerate};
 use crate::judge::{Finding, Level};
-use crate::observe::Quantity;
+use crate::observe::outage::OutageContext;
+use crate::observe::{Quantity, Unit};
 
 /// Fewer requests are given as a number, not as a share.
 pub(super) const FEW: u64 = 10;
@@ -89,6 +90,26 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         Quantity::Recovery => format!("{clients} needed {longest} to recover afterwards"),
         _ => return None,
     })
+}
+
+/// As [`clause`], and for a time without a write, with what else happened in it.
+pub(super) fn clause_in_context(finding: &Finding, subject: Subject<'_>) -> Option<String> {
+    let mut text = clause(finding, subject)?;
+    let runs = finding.level.iter().flat_map(|level| &level.observations);
+    let Some(longest) = runs.max_by(|a, b| a.value.total_cmp(&b.value)) else { return Some(text) };
+    let OutageContext { waiting_ms, leader_ms } = longest.outage;
+    let [length, waiting] = [longest.value, waiting_ms].map(|ms| numbers::value(Unit::Ms, ms));
+    match leader_ms.map(|ms| numbers::value(Unit::Ms, ms)) {
+        Some(leader) if leader == length => text += ", until the cluster had elected a leader",
+        Some(leader) => text += &format!(", although the cluster had elected a leader after {leader}"),
+        None => {}
+    }
+    if waiting_ms > 0.0 {
+        let time =
+            if waiting == length { format!("during those {length}") } else { format!("for {waiting} of that time") };
+        text += &format!("; {time}, all clients were waiting for an earlier request and sent nothing");
+    }
+    Some(text)
 }
 
 /// Whether the clause of a finding begins with a name such as `etcd1`, which keeps its case at the start of a sentence.

@@ -1,6 +1,6 @@
 //! Words the statements about an experiment. Each takes one sentence, except the measurement, which may take two.
 
-use super::clause::{clause, starts_with_name};
+use super::clause::{clause, clause_in_context, starts_with_name};
 use super::doubts::{doubtful_change, not_ruled_out, uncertain_because};
 use super::measurement::MeasurementWording;
 use super::numbers::{self, counted};
@@ -15,8 +15,6 @@ use crate::claims::shortfall::Shortfall;
 use crate::claims::{Basis, Evidence};
 use crate::judge::Finding;
 use crate::observe::Unit;
-
-use crate::observe::outage::OutageContext;
 
 /// What is said about an experiment, besides the lines of its findings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -158,7 +156,7 @@ impl Narrator<'_> {
             }
             Statement::WhoWasHurt(groups) => split::clause(groups),
             Statement::Action(effect) => stretches::action(effect),
-            Statement::Outage(finding) => self.outage(finding),
+            Statement::Outage(finding) => clause_in_context(finding, self.subject).unwrap_or_default(),
             Statement::Disturbance(disturbance) => interference::clause(disturbance, self.evidence),
             Statement::Shortfall(shortfall) => self.shortfall(shortfall),
             Statement::OtherStretch(measurement) => {
@@ -194,36 +192,16 @@ impl Narrator<'_> {
         join_clauses(&clauses)
     }
 
-    fn outage(&self, finding: &Finding) -> String {
-        let mut text = self.findings([finding]);
-        let runs = finding.level.iter().flat_map(|level| &level.observations);
-        let Some(longest) = runs.max_by(|a, b| a.value.total_cmp(&b.value)) else { return text };
-        let OutageContext { waiting_ms, leader_ms } = longest.outage;
-        let [length, waiting] = [longest.value, waiting_ms].map(|ms| numbers::value(Unit::Ms, ms));
-        match leader_ms.map(|ms| numbers::value(Unit::Ms, ms)) {
-            Some(leader) if leader == length => text += ", until the cluster had elected a leader",
-            Some(leader) => text += &format!(", although the cluster had elected a leader after {leader}"),
-            None => {}
-        }
-        if waiting_ms > 0.0 {
-            let time = if waiting == length {
-                format!("during those {length}")
-            } else {
-                format!("for {waiting} of that time")
-            };
-            text += &format!("; {time}, all clients were waiting for an earlier request and sent nothing");
-        }
-        text
-    }
-
     fn shortfall(&self, shortfall: &Shortfall<'_>) -> String {
         let responder = self.subject.responder;
         let lost = shortfall.lost_throughput.and_then(|finding| {
             let (rate, runs) = finding.level.as_ref()?.lost_rate()?;
             Some(format!("answered only {rate} {}s a second{}", self.subject.operation(), in_runs(runs, finding)))
         });
+        let lost_runs = shortfall.lost_throughput.and_then(|finding| Some(finding.level.as_ref()?.lost_rate()?.1));
         let behind = shortfall.fell_behind.and_then(|finding| {
-            Some(format!("fell behind{}", in_runs(finding.level.as_ref()?.events() as usize, finding)))
+            let runs = finding.level.as_ref()?.events() as usize;
+            Some(format!("fell behind{}", if Some(runs) == lost_runs { String::new() } else { in_runs(runs, finding) }))
         });
         let rate = lost.into_iter().chain(behind).reduce(|lost, behind| format!("{lost}, and {behind}"));
         let late = shortfall.late_responses.map(|late| late_responses(late, self.subject));

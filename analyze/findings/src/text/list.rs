@@ -159,6 +159,7 @@ fn observed(finding: &Finding, level: &Level) -> String {
             let all = Rate::pool(&level.rates()).map_or(size, |rate| format!("{rate} requests a second"));
             match level.lost_rate() {
                 Some((rate, runs)) if runs < level.runs() => format!("{all} ({rate}{})", in_runs(runs, finding)),
+                _ if finding.answer == Answer::FellShort => format!("{all} (fell short)"),
                 _ => all,
             }
         }

@@ -124,7 +124,7 @@ mod tests {
 
     fn headline(caught_up: [RecoveryTime; 3]) -> String {
         let healthy = [6.0, 6.1, 5.2].map(|s| observe(Exactly(s)));
-        let findings = crate::compare(&caught_up.map(observe), &healthy, 1, crate::MARGIN);
+        let findings = crate::judge::compare(&caught_up.map(observe), &healthy, 1, crate::observe::MARGIN);
         variants_headline(&[Variants { name: "3.7.2".to_owned(), other: "3.7.4".to_owned(), findings }])
     }
 

@@ -13,7 +13,6 @@ use run_folder::{FaultEvent, Manifest};
 use super::*;
 use crate::judge::{Reference, assess};
 use crate::observe::groups::{GroupCollector, RunGroups};
-
 use crate::observe::{Observation, Observations};
 
 const S: i64 = 1_000_000_000;

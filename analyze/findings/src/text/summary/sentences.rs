@@ -6,7 +6,7 @@ use crate::judge::design::group;
 use crate::judge::series::Series;
 use crate::judge::{Finding, Level};
 use crate::observe::{Quantity, Rate, Unit};
-use crate::text::clause::{clause, starts_with_name};
+use crate::text::clause::{clause_in_context, starts_with_name};
 use crate::text::doubts::not_ruled_out;
 use crate::text::phrases::{in_some_runs, late_responses};
 use crate::text::{Subject, capitalized, enumerate, join_clauses, numbers, reference};
@@ -32,7 +32,11 @@ pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> String
     sentences.extend(claims.suspicions.iter().map(|onset| capitalized(&wording.suspicion(onset))));
     sentences.extend(claims.conclusion.iter().map(|conclusion| capitalized(&describe_conclusion(conclusion))));
     let no_failures = claims.has_no_failures.then(|| format!("no {} failed", subject.operation()));
-    let late = claims.late_responses.map(|(step, late)| wording.place(&[step], &late_responses(late, subject)));
+    let (steps, late): (Vec<_>, Vec<_>) = claims.late_responses.iter().copied().unzip();
+    let late = late.into_iter().max_by(|a, b| a.share.total_cmp(&b.share)).map(|most| {
+        let bound = if steps.len() > 1 { "up to " } else { "" };
+        wording.place(&steps, &format!("{bound}{}", late_responses(most, subject)))
+    });
     let closing = no_failures.into_iter().chain(late).reduce(|no_failures, late| format!("{no_failures}, but {late}"));
     sentences.extend(closing.as_deref().map(capitalized));
     sentences.iter().map(|sentence| format!("{sentence}.")).collect::<Vec<_>>().join(" ")
@@ -126,11 +130,11 @@ impl Wording<'_> {
             }
             (Symptom::Latency, _) => "latency rose".to_owned(),
             (Symptom::Throughput, _) if is_only_pinned => "one member's clients lost throughput".to_owned(),
-            (Symptom::Throughput, _) => self.throughput(harmed[0], has_value),
+            (Symptom::Throughput, _) => self.throughput(harmed, has_value),
             (Symptom::Failures, _) => format!("{request}s failed{}", self.repeats(harmed, Quantity::Failed)),
             (Symptom::LateFailures, _) => format!(
                 "{} failed after the {}{}",
-                if has_failures { "more".to_owned() } else { format!("{request}s") },
+                if has_failures { "others".to_owned() } else { format!("{request}s") },
                 self.subject.noun,
                 self.repeats(harmed, Quantity::FailedAfter)
             ),
@@ -140,13 +144,19 @@ impl Wording<'_> {
         }
     }
 
-    /// At a fixed rate, it gives the measurement of the first harmed step.
-    fn throughput(&self, step: usize, has_value: bool) -> String {
-        let lost: Vec<_> =
-            self.levels(step, Quantity::AchievedRate).flat_map(Level::rates).filter(|rate| rate.is_lost).collect();
-        let Some(rate) = Rate::pool(&lost) else { return "throughput fell".to_owned() };
+    /// At a fixed rate, it gives the measurement: where it begins on a curve, and else where it is worst.
+    fn throughput(&self, harmed: &[usize], has_value: bool) -> String {
+        let candidates = if self.series.is_curve() { &harmed[..1] } else { harmed };
+        let rates = candidates.iter().filter_map(|&step| {
+            let rates = self.levels(step, Quantity::AchievedRate).flat_map(Level::rates);
+            let lost: Vec<_> = rates.filter(|rate| rate.is_lost).collect();
+            Some((Rate::pool(&lost)?, lost.len(), step))
+        });
+        let Some((rate, lost_runs, step)) = rates.min_by(|a, b| a.0.ops_per_s.total_cmp(&b.0.ops_per_s)) else {
+            return "throughput fell".to_owned();
+        };
         let requests = format!("{rate} {}s a second", self.subject.operation());
-        let runs = in_some_runs(lost.len(), self.series.steps[step].runs());
+        let runs = in_some_runs(lost_runs, self.series.steps[step].runs());
         if has_value {
             format!("{}{requests} were answered{runs}", if rate.ops_per_s > 0.0 { "only " } else { "" })
         } else {
@@ -177,10 +187,10 @@ impl Wording<'_> {
 
     /// Gives the worst case of a harm, and says where else it is.
     fn other_harm(&self, harm: &OtherHarm<'_>) -> Option<String> {
-        let mut text = self.place(&[harm.step], &clause(harm.worst, self.subject)?);
+        let mut text = self.place(&[harm.step], &clause_in_context(harm.worst, self.subject)?);
         let others: Vec<_> = harm.extent.harmed.iter().copied().filter(|&step| step != harm.step).collect();
-        if self.series.is_curve() && harm.extent.is_unbroken() && others.len() > 1 {
-            text += &format!("; such harm begins at {}", step_name(self.series, harm.extent.harmed[0]));
+        if self.series.is_curve() && harm.extent.is_unbroken() && others.len() > 1 && others[0] < harm.step {
+            text += &format!("; that is the worst case, and the first is {}", self.steps(&others[..1]));
         } else if !others.is_empty() {
             text += &format!("; there was such harm {} too", self.steps(&others));
         }
