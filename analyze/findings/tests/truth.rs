@@ -524,3 +524,19 @@ fn gain_under_a_fault_names_shared_cpus_only_if_they_were_busy() {
         assert_eq!(headline.contains("shared 2 busy CPUs"), is_named, "{headline}");
     }
 }
+
+#[test]
+fn a_short_stall_is_suspect_only_where_no_percentile_shows_harm() {
+    for (median_ms, is_suspect) in [(2.0, true), (50.0, false)] {
+        let [before, during] = [[2.0, 10.0], [median_ms, 400.0]].map(|values| {
+            let mut observations = Observations::default();
+            for (quantity, value) in [Quantity::Median, Quantity::Slowest].into_iter().zip(values) {
+                observations.set(quantity, Observation { count: 1000, ..Observation::new(value) });
+            }
+            [observations]
+        });
+        let findings = assess(&during, Reference::Paired(&before), |_| None);
+        let slowest = findings.iter().find(|finding| finding.quantity == Quantity::Slowest).unwrap();
+        assert_eq!(slowest.is_suspect(), is_suspect, "{slowest:?}");
+    }
+}

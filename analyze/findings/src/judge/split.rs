@@ -295,3 +295,28 @@ fn find_members<'a>(runs: &[&'a RunGroups], indices: &[Option<usize>]) -> Vec<&'
 fn name_member(members: &[&Member], has_fixed_roles: bool) -> Option<String> {
     if has_fixed_roles || members.is_empty() { shared_name(members) } else { Some(describe_role(members).to_owned()) }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::{Reference, assess};
+    use crate::observe::{Observation, Observations};
+
+    #[test]
+    fn only_a_split_in_the_tail_needs_a_reference() {
+        for (measure, has_reference, is_split) in
+            [(Quantity::P99, true, true), (Quantity::P99, false, false), (Quantity::Median, false, true)]
+        {
+            let groups = [200.0, 4.0].map(|ms| {
+                let [before, during] = [4.0, ms].map(|ms| {
+                    let mut run = Observations::default();
+                    run.set(measure, Observation { count: 5000, ..Observation::new(ms) });
+                    [run]
+                });
+                let findings = assess(&during, Reference::Paired(&before), |_| None);
+                GroupFindings { member: None, role: None, indices: vec![None], kind: Kind::Put, findings }
+            });
+            assert_eq!(Split::cut(&groups, measure, has_reference).is_some(), is_split, "{measure:?}");
+        }
+    }
+}

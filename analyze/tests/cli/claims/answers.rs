@@ -12,6 +12,8 @@ fn throughput_at_a_fixed_rate_is_a_measurement() {
     // 50 puts are due each second. A delay of 1.5 s moves a quarter of the responses past the end of the fault.
     let cases = [
         ("delay", Cause::Delay(1500), "kept up", "pass"),
+        ("follower", Cause::DelayAtFollower(1500), "kept up", "pass"),
+        ("paused", Cause::StallAtFollower, "worse", "fail"),
         ("short", Cause::Capacity(47), "fell short", "fail"),
         ("lost", Cause::Capacity(44), "worse", "fail"),
         ("drops", Cause::Drops(0.3), "worse", "fail"),
@@ -79,4 +81,14 @@ fn a_recovered_recording_gets_no_all_clear() {
     manifest.status = Status::Failed { reason: "the recorder was killed".to_owned(), recovered: true };
     manifest.write(&folder.manifest_json()).unwrap();
     assert!(!headline().contains("no harm was found"), "{}", headline());
+}
+
+#[test]
+fn failures_in_only_the_disturbed_repeat_may_come_from_other_programs() {
+    let results = tempfile::tempdir().unwrap();
+    // Other programs add 60 ms to the usual 20.
+    Case { is_disturbed: true, repeats: 2, deadline_ms: 50, ..Case::plain(1, Cause::Nothing) }
+        .write(results.path(), "a");
+    let headline = json(results.path(), &["verdict"])[0]["headline"].to_string();
+    assert!(headline.contains("failed requests") && headline.contains("may come from them"), "{headline}");
 }

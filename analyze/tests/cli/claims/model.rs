@@ -326,6 +326,16 @@ impl Case {
         }
         all
     }
+
+    /// Writes a run whose cause does nothing as one without a fault.
+    pub(super) fn write_baseline(&self, results: &Path) {
+        let rows: Vec<_> = self.simulate(0).iter().map(|request| request.row).collect();
+        plant(results, "baseline", &rows, false, |manifest| {
+            self.describe(0, manifest);
+            manifest.spec.fault = None;
+            manifest.fault_targets.clear();
+        });
+    }
 }
 
 fn event(fault: &FaultSpec, number: i64) -> FaultEvent {

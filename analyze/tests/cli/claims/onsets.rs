@@ -100,3 +100,18 @@ fn the_worse_target_is_named_at_a_fixed_rate() {
     let summary = summary(results.path());
     assert!(summary.contains("leader20 is worse than follower20"), "{summary}");
 }
+
+#[test]
+fn targets_are_compared_within_each_setup() {
+    let results = tempfile::tempdir().unwrap();
+    for (setup, deadline_ms, delay_ms) in [("short", 5000, 200), ("long", 20_000, 900)] {
+        for (target, cause) in [("leader", Cause::Delay(delay_ms)), ("follower", Cause::DelayAtFollower(40))] {
+            let case = Case { deadline_ms, repeats: 3, ..Case::plain(1, cause) };
+            plant_level(results.path(), &format!("{target}_{setup}"), 10, case);
+        }
+    }
+    let summary = summary(results.path());
+    for setup in ["short", "long"] {
+        assert!(summary.contains(&format!("leader_{setup} is worse than follower_{setup} ")), "{summary}");
+    }
+}

@@ -150,3 +150,32 @@ fn a_member_without_clients_is_not_judged() {
     let verdict = json(results.path(), &["verdict"])[0].to_string();
     assert!(verdict.contains("pinned throughput") && !verdict.contains("worst at etcd2"), "{verdict}");
 }
+
+#[test]
+fn a_members_clients_are_held_against_their_counterparts_in_the_baseline() {
+    let results = tempfile::tempdir().unwrap();
+    pinned(Cause::Nothing).write_baseline(results.path());
+    for (label, cause, verdict) in [("healthy", Cause::Nothing, "pass"), ("stall", Cause::StallAtFollower, "fail")] {
+        pinned(cause).write(results.path(), label);
+        let row = &json(results.path(), &["gate", "during.throughput >= 0.8 * baseline", "--pattern", label])[0];
+        assert_eq!(row["verdict"], verdict, "{row}");
+    }
+}
+
+#[test]
+fn an_exact_count_is_about_all_clients() {
+    let results = tempfile::tempdir().unwrap();
+    let requests = Case { deadline_ms: 1000, ..pinned(Cause::StallAtFollower) }.write(results.path(), "stall");
+    let timeouts = requests.iter().filter(|request| request.row.error.is_some()).count();
+    assert!(timeouts > 0);
+    let row = &json(results.path(), &["gate", &format!("unknown == {timeouts}")])[0];
+    assert_eq!(row["verdict"], "pass", "{row}");
+}
+
+#[test]
+fn no_member_of_a_healthy_cluster_is_singled_out() {
+    let results = tempfile::tempdir().unwrap();
+    pinned(Cause::Nothing).write_baseline(results.path());
+    let headline = json(results.path(), &["verdict"])[0]["headline"].to_string();
+    assert!(headline.contains("throughput") && !headline.contains("clients of"), "{headline}");
+}
