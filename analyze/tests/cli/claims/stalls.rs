@@ -175,7 +175,10 @@ fn an_exact_count_is_about_all_clients() {
 #[test]
 fn no_member_of_a_healthy_cluster_is_singled_out() {
     let results = tempfile::tempdir().unwrap();
-    pinned(Cause::Nothing).write_baseline(results.path());
+    let mut case = pinned(Cause::Nothing);
+    // One member has a client more than the others.
+    case.setup.clients = 7;
+    case.write_baseline(results.path());
     let headline = json(results.path(), &["verdict"])[0]["headline"].to_string();
     assert!(headline.contains("throughput") && !headline.contains("clients of"), "{headline}");
 }
