@@ -250,7 +250,7 @@ def test_report_opens_with_leader_or_follower_and_the_overview(study, tmp_path):
             replace_run(run, one_client((slow_ms + repeat) * MS), label=label, **CLOSED_LOOP)
             edit(run, {"sweep": None, "spec.fault.target": target, "spec.fault.effect.delay_us": 1000 * delay_ms})
     page = laggard.open(tmp_path).report(tmp_path / "report.html").read_text("utf-8")
-    answer = "A slow leader cost more throughput than a slow follower with clients at delay 20ms and delay 50ms."
+    answer = "A slow leader cost more throughput than a slow follower with clients at every level."
     assert re.search('class="answer">([^<]*)', page)[1] == answer
     figure = re.search("<figure.*?</figure>", page, re.DOTALL)[0]
     assert "Performance by fault strength" in figure and "failed requests" not in figure

@@ -144,7 +144,10 @@ def test_condition_on_a_factor_keeps_the_rates(runs, condition):
 def test_condition_on_a_factor_keeps_the_baselines(runs, condition):
     selected = runs.filter(label="delay*_full").delta(where=condition).to_pandas()
     assert list(selected["baselines"]) == [6]
-    assert selected.equals(runs.filter(label="delay50_full").delta().to_pandas())
+    expected = runs.filter(label="delay50_full").delta().to_pandas()
+    # A verdict is about all requests, so a condition on requests leaves no answers.
+    answers = list(expected.filter(regex="_(answer|reason|remark)$")) if "kind" in condition else []
+    assert selected.drop(columns=answers).equals(expected.drop(columns=answers))
 
 
 def test_rounding_of_a_fixed_rate_is_not_significant(runs):

@@ -42,7 +42,8 @@ def caught(make):
 
 def test_overview_is_small_and_counts_timeouts(loss):
     frame = loss.filter(label="loss*").overview().to_pandas()
-    assert frame.fault_value.tolist() == [5, 10, 20, 30, 40, 50] and list(frame.columns[30:]) == ["target_asked", "window"]
+    assert frame.fault_value.tolist() == [5, 10, 20, 30, 40, 50]
+    assert list(frame.columns[30:]) == ["target_asked", "window", "cpu_us_per_request"]
     assert set(frame.attrs["units"]) == set(frame.columns)
     assert frame.during_response_due_p50_ms.is_monotonic_increasing
     assert frame.iloc[-1].during_not_ok_share == pytest.approx(2807 / 3000)
@@ -50,7 +51,7 @@ def test_overview_is_small_and_counts_timeouts(loss):
 
 
 def test_verdict_of_many_experiments_ends_with_the_summary(analyze, loss):
-    summary = analyze("verdict", "--by", "sweep", loss.folder)
+    summary, _hint = analyze("verdict", "--by", "sweep", loss.folder).split("\nto export the numbers")
     assert analyze("verdict", loss.folder).endswith(summary)
     assert summary.splitlines()[0] not in analyze("verdict", loss.folder, "loss5_mid")
 
