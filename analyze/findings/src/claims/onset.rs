@@ -151,7 +151,7 @@ impl<'a> Onset<'a> {
             if let Some(harm) = symptom.find_harm(step) {
                 onset.extent.harmed.push(index);
                 onset.harms.push(harm);
-            } else if symptom.findings(step).any(|finding| points_to_harm(finding)) {
+            } else if symptom.findings(step).any(points_to_harm) {
                 onset.extent.suspect.push(index);
             } else {
                 onset.extent.others.push(index);
