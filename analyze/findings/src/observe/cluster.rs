@@ -70,7 +70,12 @@ impl ClusterHistory {
         })
     }
 
-    /// Returns the times at which elections ended, whoever won them.
+    /// Whether the run lost its leader, and its samples end before the next one is known.
+    pub fn has_open_election(&self, end_ns: i64) -> bool {
+        self.leadership.ends_without_leader() && self.leader_changes.iter().all(|change| change.time_ns < end_ns)
+    }
+
+    /// Returns the times at which elections ended, including re-elections.
     pub(crate) fn elections_ns(&self) -> Vec<i64> {
         let changes_ns = self.leader_changes.iter().map(|change| change.time_ns);
         changes_ns.chain(reelections_ns(&self.leadership.changes)).collect()
@@ -98,8 +103,7 @@ impl ClusterHistory {
         let is_measured =
             self.leadership.is_measured(0, phases.end_ns()) && !self.leadership.unsampled.overlaps(0, phases.end_ns());
         let why_not = why_unsampled(manifest, "the samples of the members have gaps");
-        let last_change_ns = self.leader_changes.last().map_or(0, |change| change.time_ns);
-        let is_undecided = self.leadership.ends_without_leader() && last_change_ns < phases.end_ns();
+        let is_undecided = self.has_open_election(phases.end_ns());
         let changes_ns: Vec<_> = self.leader_changes.iter().map(|change| change.time_ns).collect();
         for (quantity, times_ns) in [
             (Quantity::LeaderChanges, changes_ns),

@@ -171,6 +171,7 @@ fn read(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
     analysis.leader_changes.clone_from(&cluster.leader_changes);
     analysis.leader_losses.clone_from(&cluster.leadership.changes);
     analysis.gaps.unsampled = cluster.leadership.unsampled.clone();
+    analysis.gaps.has_open_election = cluster.has_open_election(analysis.info.phases.end_ns());
     let has_samples =
         [Need::Checks, Need::Causes, Need::Detection, Need::Disks, Need::Members].iter().any(|&need| needs.has(need));
     let samples = if has_samples { run.samples(&samples::COLUMNS_NEEDED)? } else { DataFrame::empty() };

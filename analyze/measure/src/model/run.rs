@@ -71,6 +71,8 @@ pub struct Gaps {
     pub interrupted: Option<InterruptedRequests>,
     /// When samples of members are missing.
     pub unsampled: Unsampled,
+    /// See [`findings::cluster::ClusterHistory::has_open_election`].
+    pub has_open_election: bool,
     /// Whether some member's disk metrics do not cover the fault. Only [`super::Need::Causes`] sets it.
     pub lacks_scrapes: bool,
 }

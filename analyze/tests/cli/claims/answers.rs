@@ -54,7 +54,8 @@ fn a_threshold_is_called_chance_only_from_single_runs_of_a_random_fault() {
 #[test]
 fn a_leader_that_stepped_down_did_not_stay() {
     // The leader is lost a second before the fault ends, and the workload ends at 12 s.
-    for (successor, expected) in [(0, "the leader changed"), (-1, "the run ended without a leader")] {
+    let cases = [(0, "the leader changed", "fail"), (-1, "the run ended without a leader", "cannot tell")];
+    for (successor, expected, verdict) in cases {
         let results = tempfile::tempdir().unwrap();
         Case::plain(1, Cause::Delay(200)).write(results.path(), "slow");
         let leaders = (0..=135).map(|tick| tick * 100 * MS).map(|time_ns| match time_ns / S {
@@ -62,11 +63,14 @@ fn a_leader_that_stepped_down_did_not_stay() {
             8..13 => (time_ns, -1),
             _ => (time_ns, successor),
         });
-        plant_leaders(&RunFolder::list(results.path()).unwrap()[0], &Vec::from_iter(leaders));
+        plant_leaders(&RunFolder::list(results.path()).unwrap()[0], &leaders.collect::<Vec<_>>());
         let (_, text, _) = analyze_in(results.path(), &["verdict"]);
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();
         assert!(text.contains(expected), "{text}");
         assert!(!text.contains("not replaced") && !text.contains("leader changes none"), "{text}");
+        for row in json(results.path(), &["gate", "leader_changes == 0", "elections == 0"]) {
+            assert_eq!(row["verdict"], verdict, "{row}");
+        }
     }
 }
 

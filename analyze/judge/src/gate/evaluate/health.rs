@@ -63,6 +63,9 @@ fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bou
             let times_ns = run.leader_changes.iter().map(|change| change.time_ns.min(last_ns)).chain(reelections_ns);
             let count = times_ns.filter(|time_ns| span_ns.contains(time_ns)).count() as f64;
             match leadership(run, "elections", phase) {
+                Ok(_) if run.gaps.has_open_election && span_ns.contains(&last_ns) => {
+                    return Ok(Bounds::at_least(count, "the run ended without a leader".to_owned()));
+                }
                 Ok(_) => count,
                 Err(why) if count > 0.0 => return Ok(Bounds::at_least(count, why)),
                 Err(why) => return Err(why),
