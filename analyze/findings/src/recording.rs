@@ -44,7 +44,7 @@ pub struct RunSource<'a> {
     pub phases: Phases,
     /// What its samples show.
     pub cluster: &'a ClusterHistory,
-    /// The only kind of operation that counts; by default those of the mix.
+    /// The only kind of operation that counts; by default all kinds of the mix.
     pub kind: Option<Kind>,
     /// Whether its numbers get intervals, which answers need.
     pub has_intervals: bool,
@@ -176,7 +176,7 @@ impl Recording {
         cluster.observe(manifest, &phases, &mut run.events);
         let gaps_ns = if source.recovery.is_some() { writes.gaps_ns(&compared) } else { Vec::new() };
         run.longest_gap_s = gaps_ns.iter().map(|gap| (gap.end - gap.start) as f64 / 1e9).reduce(f64::max);
-        if let Some(rule) = source.recovery.filter(|_| has_fault) {
+        if has_fault && let Some(rule) = source.recovery {
             writes.observe(&gaps_ns, &phases, &cluster.elections_ns(), &mut run.events);
             run.observe_recovery(source, timeline, &rule)?;
         }
@@ -203,7 +203,9 @@ impl Recording {
                 self.before.iter_mut().for_each(|before| before.remove(quantity));
             }
         }
-        if let Some(whole) = self.levels.get(&Phase::All).filter(|_| self.phases.window().is_none()) {
+        if self.phases.window().is_none()
+            && let Some(whole) = self.levels.get(&Phase::All)
+        {
             self.during.set_failures(whole);
             if !is_closed_loop {
                 self.during.set_rate(whole);

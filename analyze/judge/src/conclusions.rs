@@ -4,7 +4,6 @@ pub mod check;
 pub mod compare;
 pub mod etcd;
 pub mod finding_rows;
-
 pub mod overview;
 pub mod summary;
 pub mod trends;

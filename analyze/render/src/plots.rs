@@ -54,7 +54,6 @@ use analyze_read::load::Factors;
 use analyze_read::numbers::{counted, grouped};
 pub use figure::{Figure, Picture, Width};
 use findings::design::{ExperimentName, RatioTo};
-
 use findings::text::fault::{self, describe_faults};
 use run_folder::Manifest;
 use run_folder::phases::{Window, own_windows};
@@ -101,7 +100,6 @@ pub struct PlottedRun<T = ()> {
     pub(crate) leader_changes: Vec<LeaderChange>,
     /// Operations by phase, the phase `all` last.
     pub(crate) rates: Vec<PhaseRate>,
-
     /// The times of elections that the leader won again.
     pub(crate) reelections_s: Vec<f64>,
     pub(crate) interrupted: Option<InterruptedRequests>,

@@ -58,7 +58,6 @@ pub(super) fn select_runs(
 pub(super) fn load_effects(
     selection: &Selection,
     grouping: &Grouping,
-
     messages: &mut Messages,
 ) -> Result<(Analysis, Vec<Run>)> {
     let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;

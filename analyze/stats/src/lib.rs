@@ -90,7 +90,8 @@ pub fn probability_at_least(hits: u64, tries: u64) -> f64 {
 /// Returns the median; for an even number of values the mean of the two middle ones.
 pub fn median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);
-    let (lower, upper) = (values.get(values.len().checked_sub(1)? / 2)?, values.get(values.len() / 2)?);
+    let lower = values.get(values.len().checked_sub(1)? / 2)?;
+    let upper = values.get(values.len() / 2)?;
     Some(f64::midpoint(*lower, *upper))
 }
 

@@ -16,7 +16,6 @@ use super::variants::{self, Comparison};
 use super::{Basis, Evidence, RunContext, all_clear};
 use crate::judge::design::group;
 use crate::judge::{Answer, Finding, Harm, StretchFindings};
-
 use crate::observe::stretches::StretchTime;
 use crate::observe::{MARGIN, Quantity};
 

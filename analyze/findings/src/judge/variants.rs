@@ -133,11 +133,13 @@ mod tests {
 
     #[test]
     fn only_a_large_benchmark_is_reduced_to_its_extremes() {
-        let variants = Vec::from_iter((1..=20).map(|ms| {
-            let mut run = Observations::default();
-            run.set(Quantity::Median, Observation::new(f64::from(ms)));
-            Variant { name: ms.to_string(), runs: vec![run], ..Variant::default() }
-        }));
+        let variants: Vec<_> = (1..=20)
+            .map(|ms| {
+                let mut run = Observations::default();
+                run.set(Quantity::Median, Observation::new(f64::from(ms)));
+                Variant { name: ms.to_string(), runs: vec![run], ..Variant::default() }
+            })
+            .collect();
         assert_eq!(compare_benchmark(&variants[..3]).len(), 3 * 2);
         assert_eq!(compare_benchmark(&variants).len(), 2);
     }

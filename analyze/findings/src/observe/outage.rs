@@ -109,7 +109,10 @@ impl Writes {
 
     /// Returns the times without a write from the fault's start on; none without a fault or without writes.
     pub(crate) fn gaps_ns(&mut self, phases: &Phases) -> Vec<Range<i64>> {
-        let Some(window) = phases.window().filter(|_| self.due > 0) else { return Vec::new() };
+        let Some(window) = phases.window() else { return Vec::new() };
+        if self.due == 0 {
+            return Vec::new();
+        }
         bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
         let gaps_ns = gaps(&self.acknowledged_ns, window.from_ns, phases.end_ns(), self.last_end_ns);
         gaps_ns.into_iter().map(|(from_ns, to_ns)| from_ns..to_ns).collect()

@@ -75,7 +75,10 @@ impl Rate {
     /// Returns `None` for a phase without a length or without requests.
     pub fn new(phases: &Phases, phase: Phase, summary: &PhaseSummary) -> Option<Self> {
         let due = summary.counts.due() as f64;
-        let length_s = phases.length_s(phase).filter(|_| due > 0.0)?;
+        if due == 0.0 {
+            return None;
+        }
+        let length_s = phases.length_s(phase)?;
         let end_ns = phases.end_of(phase)?;
         let late = summary.outlasting.iter().filter(|request| request.end_ns >= end_ns);
         // The second half lacks the responses that a long delay moved past the end. A longer delay is like a stall.
@@ -91,7 +94,6 @@ impl Rate {
         let many = BACKLOG_MIN.max(BACKLOG_S_MIN * due_per_s);
         let lacks_many = (due_per_s - ops_per_s) * length_s >= many;
         let after_fault = late.filter(|request| phases.is_after_fault(request.end_ns)).count() as f64;
-
         Some(Self {
             due_per_s,
             ops_per_s,

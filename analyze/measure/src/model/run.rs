@@ -122,7 +122,6 @@ pub struct Results {
     pub recovery_curve: Requested<Vec<CurveRow>>,
     /// What findings are computed from.
     pub recording: Requested<Recording>,
-
     /// Empty for a run with a fault.
     pub settings: Requested<Vec<Setting>>,
     pub(crate) setup_limit: Requested<Option<SetupLimit>>,

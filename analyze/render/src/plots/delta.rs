@@ -46,7 +46,6 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figu
     let words: Vec<String> = rows.iter().map(Row::described).collect();
     let description = format!("Ratios by label for {subject}. {}", words.join(" "));
     let heading = Heading::for_figure("Effect of each fault", description, WIDTH, figure);
-
     let heading = add_legend(
         heading.context(&format!("{}; {subject}; {}", counted(count, "run"), figure.workload)),
         &rows,

@@ -51,7 +51,8 @@ fn printed_values(text: &str) -> Vec<(String, &'static [f64])> {
 /// Returns whether a cell holds a number that rounds to the printed one, or a sentence with it.
 fn holds(cell: &Value, printed: &str, factors: &[f64]) -> bool {
     let decimals = printed.split_once('.').map_or(0, |(_, decimals)| decimals.len());
-    let (number, rounding) = (printed.parse::<f64>().unwrap(), 0.501 / 10_f64.powi(decimals as i32));
+    let number: f64 = printed.parse().unwrap();
+    let rounding = 0.501 / 10_f64.powi(decimals as i32);
     match cell {
         Value::Number(cell) => {
             factors.iter().any(|factor| (cell.as_f64().unwrap() / factor - number).abs() <= rounding)
@@ -66,7 +67,7 @@ fn assert_exported(results: &Path, call: &[&str]) -> usize {
     let mut rows = json(results, call);
     for option in OTHER_EXPORTS.into_iter().filter(|option| text.contains(option)) {
         let call = call.iter().copied().take_while(|word| !word.starts_with("--"));
-        rows.extend(json(results, &Vec::from_iter(call.chain(option.split(' ')))));
+        rows.extend(json(results, &call.chain(option.split(' ')).collect::<Vec<_>>()));
     }
     let cells: Vec<_> = rows.iter().flat_map(|row| row.as_object().unwrap().values()).collect();
     let values = printed_values(&text);
@@ -123,7 +124,7 @@ fn assert_law(results: &Path, labels: [&str; 2]) {
 }
 
 #[test]
-fn what_is_printed_of_planted_runs_is_exported() {
+fn exports_match_the_text_of_planted_runs() {
     for (seed, is_closed_loop, repeats) in [(150, false, 1), (151, true, 2)] {
         let results = tempfile::tempdir().unwrap();
         let causes = [Cause::Delay(60), Cause::RandomStalls(0.4), Cause::Capacity(10)];
@@ -136,7 +137,7 @@ fn what_is_printed_of_planted_runs_is_exported() {
 }
 
 #[test]
-fn what_is_printed_of_a_shipped_recording_is_exported() {
+fn exports_match_the_text_of_a_shipped_recording() {
     let results = tempfile::tempdir().unwrap();
     let bundle =
         std::fs::File::open(concat!(env!("CARGO_MANIFEST_DIR"), "/../notebooks/data/recorded.tar.zst")).unwrap();

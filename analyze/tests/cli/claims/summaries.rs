@@ -52,7 +52,8 @@ struct Curve {
 impl Curve {
     fn draw(seed: u64) -> Self {
         let random = &mut Random::seed_from_u64(seed);
-        let (is_closed_loop, first_slow) = (random.random(), random.random_range(0..=LEVELS_MS.len()));
+        let is_closed_loop = random.random();
+        let first_slow = random.random_range(0..=LEVELS_MS.len());
         let repeats = *[1, 2].choose(random).unwrap();
         let levels = std::array::from_fn(|level| {
             let cause = if level < first_slow { Cause::Nothing } else { Cause::Delay(60) };
@@ -110,7 +111,7 @@ fn assert_same_summaries(results: &Path) {
     for (sweep, runs) in sweeps {
         let selection = sweep.iter().flat_map(|sweep| ["--sweep", sweep]);
         let (_, analyzer, _) =
-            analyze_in(results, &Vec::from_iter(["verdict", "--by", "sweep"].into_iter().chain(selection)));
+            analyze_in(results, &["verdict", "--by", "sweep"].into_iter().chain(selection).collect::<Vec<_>>());
         let recorder = Sweep::new(runs).summary(&[]).to_text().to_string();
         let words = |text: &str| -> Vec<String> {
             let lines = text.lines().skip_while(|line| line.starts_with("Sweep "));

@@ -142,8 +142,9 @@ impl LatencyRecovery<'_> {
     /// Whether three quarters of the remaining recording exceed the limit, so that the normal time was chance.
     fn stays_slow(&self, since_ns: i64, limit: Limit) -> bool {
         let parts = bins(since_ns..self.end_ns, self.hold_ns, self.hold_ns);
-        let excesses =
-            Vec::from_iter(parts.filter_map(|span_ns| self.responses.within(span_ns).excess(limit.ns, limit.quantile)));
+        let excesses = parts
+            .filter_map(|span_ns| self.responses.within(span_ns).excess(limit.ns, limit.quantile))
+            .collect::<Vec<_>>();
         let slow = excesses.iter().filter(|&&excess| excess > 0).count();
         slow >= 3 && 4 * slow >= 3 * excesses.len()
     }

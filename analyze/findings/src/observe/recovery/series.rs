@@ -208,7 +208,7 @@ pub struct Area {
 
 impl Area {
     /// Compares the level with the operations acknowledged from `from_ns` to `to_ns`.
-    pub fn of(level: &Level, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64) -> Self {
+    pub fn new(level: &Level, acknowledged_ns: &[i64], from_ns: i64, to_ns: i64) -> Self {
         let mut area = Self::default();
         for ops in level.bins(acknowledged_ns, from_ns, to_ns) {
             let missing = level.per_bin - ops as f64;

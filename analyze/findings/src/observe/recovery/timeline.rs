@@ -18,7 +18,7 @@ pub struct Timeline {
     pub acknowledged_ns: Vec<i64>,
     /// Their intended starts and response times.
     pub responses: Vec<(i64, i64)>,
-    /// The name and the requests of each member, if clients are pinned to several. Those of a slow member send so few
+    /// The name and the requests of each member, if clients are pinned to several. A slow member's clients send so few
     /// requests that the total hides them.
     pinned: Vec<(String, Timeline)>,
 }
@@ -26,8 +26,10 @@ pub struct Timeline {
 impl Timeline {
     /// Starts without requests.
     pub fn new(members: &[Member]) -> Self {
-        let are_pinned = members.iter().filter(|member| member.clients > 0).count() > 1;
-        let pinned = members.iter().filter(|_| are_pinned).map(|member| (member.name.clone(), Self::default()));
+        if members.iter().filter(|member| member.clients > 0).count() < 2 {
+            return Self::default();
+        }
+        let pinned = members.iter().map(|member| (member.name.clone(), Self::default()));
         Self { pinned: pinned.collect(), ..Self::default() }
     }
 
@@ -132,7 +134,7 @@ impl Recovery {
         match requests {
             // These come last, so that other clients are named only if they took longer.
             Some(requests) => times.extend(requests.times().map(|time| NamedRecovery { name: None, time })),
-            // A quick recovery of the others would pass for that of the requests.
+            // A quick recovery of the others says nothing about the requests.
             None if times.iter().all(|named| named.time.at_least_s() <= 1.0) => times.clear(),
             None => {}
         }

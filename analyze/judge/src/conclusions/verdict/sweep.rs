@@ -56,7 +56,8 @@ pub fn by_sweep(
     analysis: &Analysis,
 ) -> PolarsResult<Vec<SweepVerdictRow>> {
     let keys = keys!(labels, |verdict| { "sweep" => verdict.row.factors.sweep.as_deref() })?;
-    Ok(group_items(&Vec::from_iter(labels), &keys)?.iter().map(|labels| row(labels, summaries, analysis)).collect())
+    let labels: Vec<_> = labels.iter().collect();
+    Ok(group_items(&labels, &keys)?.iter().map(|labels| row(labels, summaries, analysis)).collect())
 }
 
 fn row(all: &[&Verdict], summaries: &[(Option<String>, Summary)], analysis: &Analysis) -> SweepVerdictRow {

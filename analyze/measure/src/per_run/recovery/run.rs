@@ -81,7 +81,8 @@ pub(in crate::per_run) fn since_injection(
 ) -> PolarsResult<SinceInjection> {
     let Some(window) = facts.phases.window() else { return Ok(SinceInjection::Unknown(Recovery::NO_FAULT)) };
     let taken = kinds(operations, KindDetail::Total, &[])?.pop().map(|(_, taken)| taken).unwrap_or_default();
-    let (acknowledged_ns, end_ns) = (&taken.timeline.acknowledged_ns, facts.phases.end_ns());
+    let acknowledged_ns = &taken.timeline.acknowledged_ns;
+    let end_ns = facts.phases.end_ns();
     let Some(level) = Level::before(acknowledged_ns, window.from_ns, rule) else {
         return Ok(SinceInjection::Unknown(Recovery::NO_BEFORE));
     };
@@ -174,12 +175,12 @@ impl RecoveryRow {
         let until_ns = recovery.as_ref().map_or(end_ns, |recovery| recovery.until_ns);
         // Operations that were caught up may still be acknowledged during the hold time.
         let counted_ns = until_ns.saturating_add(level.hold_ns()).min(end_ns);
-        let area = Area::of(&level, acknowledged_ns, window.from_ns, counted_ns);
+        let area = Area::new(&level, acknowledged_ns, window.from_ns, counted_ns);
         self.dipped = Some(
             level.bins(acknowledged_ns, window.from_ns, until_ns).any(|ops| level.is_low(ops))
                 || until_ns > window.to_ns && self.why.is_none(),
         );
-        self.levels.ops_lost = Some(Area::of(&level, acknowledged_ns, window.from_ns, until_ns).lost);
+        self.levels.ops_lost = Some(Area::new(&level, acknowledged_ns, window.from_ns, until_ns).lost);
         self.levels.ops_caught_up = Some(area.caught_up);
         self.levels.ops_missing = Some(area.missing);
         let Some(recovery) = recovery else { return };

@@ -66,7 +66,6 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         strength: None,
         settings: Vec::new(),
         experiment: Default::default(),
-
         interrupted: None,
         reelections_s: Vec::new(),
         rates: throughput::by_phase(&operations, &facts).expect("rates"),

@@ -2,7 +2,6 @@
 
 use analyze_measure::per_run::latency::LatencyRow;
 use analyze_measure::per_run::repeats::align;
-
 use findings::text::numbers;
 use findings::{Level, Unit};
 use stats::intervals::mean;
