@@ -17,6 +17,8 @@ mod gate;
 mod grouped;
 mod import;
 
+mod latency;
+mod operations;
 mod options;
 mod per_run;
 mod placement;
@@ -36,6 +38,8 @@ use analyze_judge::conclusions::finding_rows::FindingRow;
 pub use analyze_judge::gate::rule::Rule as GateRule;
 use analyze_measure::model::{Analysis, Needs};
 use analyze_measure::per_run::metric::Metric;
+use analyze_measure::sql::factors::Factor;
+use analyze_measure::sql::run_columns::{CategoryOrders, RunColumns};
 use analyze_measure::table_row::TableRow;
 use analyze_read::bundle::Session;
 use analyze_read::load::Selection;
@@ -56,6 +60,8 @@ pub use detection::Detection;
 pub use diagnose::{RenderedDiagnosis, diagnose};
 pub use etcd::Etcd;
 pub use gate::Gate;
+pub use latency::Latency;
+pub use operations::operations;
 pub use per_run::{Cdf, List, Summary, Throughput};
 pub use placement::Placements;
 pub use plot::{Data, Drawn, PlotKind, PlotOptions, ValueEnum, draw, parse_time_ns, parse_y_limit};
@@ -145,7 +151,7 @@ macro_rules! tables {
 
         /// The description of every table.
         pub static TABLES: LazyLock<Vec<DocumentedTable>> =
-            LazyLock::new(|| [$(<$options>::describe(),)* Gate::describe(), other_tables()].concat());
+            LazyLock::new(|| [$(<$options>::describe(),)* Gate::describe(), Latency::describe(), other_tables()].concat());
 
         const SQL_TABLES: &[SqlTable] = &[$($(SqlTable {
             name: $sql_name,
@@ -226,7 +232,12 @@ pub(crate) struct Table<Q: Args> {
 
 impl<Q: Args + Query> Table<Q> {
     fn write(&self, messages: &mut Messages) -> Result<()> {
-        let answer = self.query.answer(&self.runs.selection(messages)?, messages)?;
+        let selection = self.runs.selection(messages)?;
+        let answer = if self.output.is_data() {
+            self.query.export(&selection, messages)?
+        } else {
+            self.query.answer(&selection, messages)?
+        };
         self.output.write(answer, messages)
     }
 }
@@ -238,6 +249,11 @@ pub trait Query {
 
     /// Validates the options and makes the table. Warnings, notes and errors of single runs, are added to `messages`.
     fn answer(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer>;
+
+    /// As [`Self::answer`], with the columns that only files and data frames have.
+    fn export(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer> {
+        self.answer(runs, messages)?.with_run_columns(&RunColumns::load(runs)?)
+    }
 }
 
 /// Format and destination of a table.
@@ -264,6 +280,11 @@ fn check_file_name(output: Option<&Path>, default: &str, advice: &str, messages:
 impl TableOutput {
     fn new(format: Option<Format>, output: Option<PathBuf>) -> Self {
         Self { format, shortcuts: FormatShortcuts::default(), output }
+    }
+
+    /// Whether it gets the frame, and not the text.
+    fn is_data(&self) -> bool {
+        self.shortcuts.resolve(self.format, self.output.as_deref()).is_some_and(|format: Format| !format.is_text())
     }
 
     /// Writes a table. Text has the warnings below it. They also stay in `messages`, for standard error, unless the
@@ -307,11 +328,28 @@ pub struct Answer {
     hides_failures: bool,
     /// What the text says in its own way, as notes that accompany the frame.
     pub data_notes: Vec<String>,
+    /// The settings that name its rows, if they pool runs.
+    pool_factors: Vec<&'static Factor>,
+    /// The order of the values of some columns of text.
+    pub category_orders: CategoryOrders,
 }
 
 impl Answer {
     fn new(frame: DataFrame, text: TextTable) -> Self {
-        Self { frame, text, hides_failures: false, data_notes: Vec::new() }
+        Self {
+            frame,
+            text,
+            hides_failures: false,
+            data_notes: Vec::new(),
+            pool_factors: Vec::new(),
+            category_orders: CategoryOrders::default(),
+        }
+    }
+
+    /// Appends the settings of the runs that its rows are about.
+    pub fn with_run_columns(mut self, columns: &RunColumns) -> Result<Self> {
+        columns.append_to(&mut self.frame, &self.pool_factors)?;
+        Ok(Self { category_orders: columns.category_orders(), ..self })
     }
 
     fn from_findings(rows: &[FindingRow]) -> Result<Self> {

@@ -110,9 +110,10 @@ pub(crate) fn draw(
         let mut messages = Messages::default();
         let drawn = commands::draw(&asked, &options, &mut messages).map_err(|error| Failure::of(error, &messages))?;
         let notes: Vec<String> = messages.notes.iter().chain(&messages.warnings).map(message_text).collect();
+        let run_columns = RunColumns::load(&asked)?;
         let mut pictures: Vec<Drawn> = Vec::with_capacity(drawn.len());
         for drawn in drawn {
-            let tables = drawn.tables.iter().map(|data| Ok((data.name, Answer::of_data(data)?)));
+            let tables = drawn.tables.iter().map(|data| Ok((data.name, Answer::of_data(data, &run_columns)?)));
             let tables = tables.collect::<analyze_read::Result<Vec<_>>>()?;
             pictures.push((drawn.picture, drawn.run, tables));
         }

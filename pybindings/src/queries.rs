@@ -29,7 +29,9 @@ pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
         etcd,
         findings,
         gate,
+        latency,
         list_runs,
+        operations,
         overview,
         placement,
         query,
@@ -58,7 +60,7 @@ fn compute(
 
 fn answer(py: Python<'_>, runs: &Selection, options: impl Query + Send + 'static) -> PyResult<Answer> {
     let selection = runs.asked.clone();
-    compute(py, move |messages| options.answer(&selection, messages))
+    compute(py, move |messages| options.export(&selection, messages))
 }
 
 #[pyfunction]
@@ -74,6 +76,17 @@ fn summary(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<
 #[pyfunction]
 fn throughput(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
     answer(py, runs, commands::Throughput { grouping: grouping(py, &by, condition)? })
+}
+
+#[pyfunction]
+fn latency(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
+    answer(py, runs, commands::Latency { grouping: grouping(py, &by, condition)? })
+}
+
+#[pyfunction]
+fn operations(py: Python<'_>, runs: &Selection, columns: Vec<String>) -> PyResult<Answer> {
+    let selection = runs.asked.clone();
+    compute(py, move |messages| commands::operations(&selection, &columns, messages))
 }
 
 #[pyfunction]

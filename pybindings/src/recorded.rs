@@ -1,10 +1,13 @@
-//! Gives access to the rows of recorded tables, as they are in the files. Operations also get the columns that SQL derives.
+//! Gives access to the rows of recorded tables, as they are in the files. Operations and samples also get the columns
+//! that SQL derives.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use analyze_measure::sql::derived::DerivedColumns;
+use analyze_measure::sql::recorded::Recorded;
+use analyze_measure::sql::run_columns::{CategoryOrders, RunColumns};
 use analyze_read::Messages;
 use analyze_read::bundle::Unpacked;
 use analyze_read::load::{self, CapacityRuns, Entry, Terms};
@@ -89,22 +92,21 @@ impl Rows {
     fn open(path: &Path, table: RecordedTable, columns: &[String], range: Range<u64>) -> Result<Self, Failure> {
         let folder = RunFolder::open(path)?;
         let in_file = names(&Source::open(&folder, table, &[], 0..0)?.schema());
-        let mut derived: Vec<_> = DerivedColumns::names().collect();
-        derived.retain(|name| table == RecordedTable::Operations && !in_file.iter().any(|column| column == name));
-        let known: Vec<&str> = in_file.iter().map(String::as_str).chain(derived.iter().copied()).collect();
-        if let Some(unknown) = columns.iter().find(|column| !known.contains(&column.as_str())) {
-            let message = format!("unknown column {unknown:?}\nhint: the columns are {}", known.join(", "));
-            return Err(Failure { class: "ArgumentError", message });
-        }
+        let sql_table = match table {
+            RecordedTable::Operations => Some(Recorded::Operations),
+            RecordedTable::Samples => Some(Recorded::Samples),
+            _ => None,
+        };
+        let derived = derived_columns(sql_table, columns, &in_file)?;
         let is_requested = |name: &str| columns.is_empty() || columns.iter().any(|column| column == name);
-        derived.retain(|name| is_requested(name));
         let mut recorded: Vec<String> = in_file.into_iter().filter(|name| is_requested(name)).collect();
         let source = Source::open(&folder, table, &recorded, range.clone())?;
         let plain = Self { source, extension: None, _unpacked: None, warning: None };
+        let Some(sql_table) = sql_table else { return Ok(plain) };
         if derived.is_empty() {
             return Ok(plain);
         }
-        let derived = match open_run(path).and_then(|run| DerivedColumns::new(run, derived)) {
+        let derived = match open_run(path).and_then(|run| DerivedColumns::new(sql_table, run, derived)) {
             Ok(derived) => derived,
             // The rows of a damaged run may be what shows the damage.
             Err(error) if columns.is_empty() => {
@@ -127,6 +129,20 @@ impl Rows {
     fn batches(&self) -> Batches {
         Batches { stream: self.source.stream(), rows: self.clone() }
     }
+}
+
+/// Returns the requested columns that are not in the file, in the order of the whole table.
+fn derived_columns(table: Option<Recorded>, requested: &[String], in_file: &[String]) -> Result<Vec<String>, Failure> {
+    let others: Vec<String> = requested.iter().filter(|name| !in_file.contains(name)).cloned().collect();
+    let Some(table) = table else {
+        let Some(unknown) = others.first() else { return Ok(Vec::new()) };
+        let message = format!("unknown column {unknown:?}\nhint: the columns are {}", in_file.join(", "));
+        return Err(Failure { class: "ArgumentError", message });
+    };
+    table.check_columns(&others)?;
+    let usual = table.default_columns(&RunColumns::for_single_run()).into_iter().filter(|name| !in_file.contains(name));
+    let usual = usual.filter(|name| requested.is_empty() || others.contains(name));
+    Ok(usual.chain(others.clone()).unique().collect())
 }
 
 fn names(schema: &Schema) -> Vec<String> {
@@ -179,6 +195,12 @@ impl Rows {
     /// The first rows.
     fn head(&self, count: u64) -> Self {
         Self { source: self.source.head(count), ..self.clone() }
+    }
+
+    /// Sorts the distinct values of a column of text.
+    fn sort_categories(&self, column: &str, mut values: Vec<String>) -> Vec<String> {
+        CategoryOrders::default().sort(column, &mut values);
+        values
     }
 
     /// Decodes all rows.

@@ -1,12 +1,12 @@
 //! Selects and finds runs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use analyze_read::Messages;
 use analyze_read::bundle::Unpacked;
-use analyze_read::load::{self, CapacityRuns, Pattern, Terms};
+use analyze_read::load::{self, CapacityRuns, Entry, Pattern, Terms};
 use pyo3::prelude::*;
 use run_folder::Status;
 
@@ -105,6 +105,11 @@ impl Selection {
         Ok(Self { asked: load::Selection { filters: filters.collect::<PyResult<_>>()?, ..self.asked.clone() } })
     }
 
+    /// Returns a copy that knows how the user wrote its paths.
+    fn with_given_paths(&self, given_paths: BTreeMap<PathBuf, PathBuf>) -> Self {
+        Self { asked: load::Selection { given_paths, ..self.asked.clone() } }
+    }
+
     /// Finds the runs. Runs whose number of rows differs from the manifest are included, so that they can be checked.
     fn find(&self, py: Python<'_>) -> PyResult<Found> {
         let asked = self.asked.clone();
@@ -113,7 +118,7 @@ impl Selection {
             let load::Selection { include_failed, of_kind, .. } = asked;
             let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind };
             let mut messages = Messages::default();
-            let opened = load::open_as(&matches.entries, terms, &mut messages, |folder, _| {
+            let opened = load::open_as(&matches.entries, terms, &mut messages, |Entry { folder, .. }, _| {
                 let path = folder.manifest_json();
                 let manifest = std::fs::read_to_string(&path).map_err(analyze_read::Error::unreadable(&path))?;
                 let (name, label) = (folder.name(), folder.label().to_string());

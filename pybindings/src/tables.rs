@@ -4,7 +4,8 @@ use std::ffi::CStr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use analyze::commands;
-use analyze_measure::export::arrow::{Frame, stream};
+use analyze_measure::export::arrow::{ArrowArrayStream, Frame, stream, stream_views};
+use analyze_measure::sql::run_columns::{CategoryOrders, RunColumns};
 use analyze_read::{Messages, Result};
 use analyze_render::output::html;
 use analyze_render::output::text::TextTable;
@@ -39,30 +40,38 @@ pub(crate) struct Answer {
     /// The exit code of a check or gate that did not pass.
     #[pyo3(get)]
     verdict: Option<u8>,
+    category_orders: CategoryOrders,
 }
 
 impl Answer {
     /// Creates the answer from a table and the messages about it.
     pub(crate) fn of(answer: commands::Answer, messages: Messages) -> Self {
         let data_warning = answer.data_warning().map(str::to_owned);
-        let commands::Answer { frame, mut text, data_notes, .. } = answer;
+        let commands::Answer { frame, mut text, data_notes, category_orders, .. } = answer;
         let unreadable = messages.errors.iter().map(error_text).collect();
         let warnings: Vec<_> = warning_texts(&messages).into_iter().chain(data_warning).unique().collect();
         let notes = messages.notes.iter().map(message_text).chain(data_notes).chain(warnings.clone());
         let notes = notes.chain(text.notes.clone()).unique().collect();
         text.add_warnings(messages.warning_lines(message_text));
-        Self { notes, warnings, unreadable, verdict: messages.verdict, ..Self::new(frame, text) }
+        Self { notes, warnings, unreadable, verdict: messages.verdict, category_orders, ..Self::new(frame, text) }
     }
 
     /// Creates the answer from a plotted table.
-    pub(crate) fn of_data(data: &commands::Data) -> Result<Self> {
-        Ok(Self::of(data.to_answer(data.text()?), Messages::default()))
+    pub(crate) fn of_data(data: &commands::Data, run_columns: &RunColumns) -> Result<Self> {
+        Ok(Self::of(data.to_answer(data.text()?, run_columns)?, Messages::default()))
     }
 
     /// Shows every column of a frame.
     pub(crate) fn from_frame(frame: Frame) -> Result<Self> {
         let commands::Answer { frame, text, .. } = commands::Answer::from_frame(frame)?;
         Ok(Self::new(frame, text))
+    }
+
+    fn capsule<'py>(&self, py: Python<'py>, export: fn(&Frame) -> ArrowArrayStream) -> PyResult<Bound<'py, PyCapsule>> {
+        not_forked(py)?;
+        // Copying text takes time.
+        let made = py.detach(|| catch_unwind(AssertUnwindSafe(|| export(&self.frame))));
+        PyCapsule::new_with_value(py, made.map_err(|panic| internal(py, &*panic))?, STREAM)
     }
 
     fn new(frame: Frame, text: TextTable) -> Self {
@@ -73,6 +82,7 @@ impl Answer {
             warnings: Vec::new(),
             unreadable: Vec::new(),
             verdict: None,
+            category_orders: CategoryOrders::default(),
         }
     }
 }
@@ -88,7 +98,19 @@ impl Answer {
     fn head(&self, py: Python<'_>, count: usize) -> PyResult<Self> {
         not_forked(py)?;
         let head = Self::from_frame(self.frame.head(Some(count))).map_err(|error| raised(py, error.into()))?;
-        Ok(Self { notes: self.notes.clone(), unreadable: self.unreadable.clone(), verdict: self.verdict, ..head })
+        Ok(Self {
+            notes: self.notes.clone(),
+            unreadable: self.unreadable.clone(),
+            verdict: self.verdict,
+            category_orders: self.category_orders.clone(),
+            ..head
+        })
+    }
+
+    /// Sorts the distinct values of a column of text.
+    fn sort_categories(&self, column: &str, mut values: Vec<String>) -> Vec<String> {
+        self.category_orders.sort(column, &mut values);
+        values
     }
 
     /// The table as the command line prints it, or its first rows.
@@ -124,10 +146,12 @@ impl Answer {
         requested_schema: Option<Bound<'py, PyAny>>,
     ) -> PyResult<Bound<'py, PyCapsule>> {
         drop(requested_schema);
-        not_forked(py)?;
-        // Text is copied, which takes time.
-        let made = py.detach(|| catch_unwind(AssertUnwindSafe(|| stream(&self.frame))));
-        PyCapsule::new_with_value(py, made.map_err(|panic| internal(py, &*panic))?, STREAM)
+        self.capsule(py, stream)
+    }
+
+    /// The same with text as string views, which takes no copy.
+    fn stream_views<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyCapsule>> {
+        self.capsule(py, stream_views)
     }
 }
 

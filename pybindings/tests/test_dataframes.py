@@ -51,7 +51,7 @@ def test_factors_join_operations_on_run_and_label(losses):
     factors = losses.factors().to_pandas()
     assert factors["label"].tolist() == [f"loss{value:g}_mid" for value in factors["fault_value"]]
     assert factors["run"].tolist() == [run.name for run in losses]
-    assert set(factors) & set(losses.operations().columns) == {"run", "label"}
+    assert set(factors) & set(losses.operations().columns) == {"run", "label", "fault_kind", "fault_value", "repeat"}
 
 
 def test_counts_are_signed(losses, analyze, tmp_path):

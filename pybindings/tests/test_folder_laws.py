@@ -102,6 +102,8 @@ def rows(cached):
 
 def assert_contained(part, whole, ignored):
     assert part
+    # Which settings are appended depends on the selected runs, and a row keeps each of them.
+    assert set(part[0]) <= set(whole[0])
     columns = [column for column in part[0] if not ignored(column)]
     present = {tuple(row[column] for column in columns) for row in whole}
     for row in part:

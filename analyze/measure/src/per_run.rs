@@ -65,7 +65,7 @@ pub(crate) struct Operation<'a> {
     kind_index: usize,
     pub(crate) intended_ns: i64,
     start_ns: Option<i64>,
-    end_ns: i64,
+    pub(crate) end_ns: i64,
     endpoint: Option<i8>,
     outcome: Outcome,
 }

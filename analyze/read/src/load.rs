@@ -43,7 +43,7 @@ use run_folder::message::one_line;
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phases;
-use run_folder::{Manifest, RunFolder, Status, reader};
+use run_folder::{FaultEvent, Manifest, RunFolder, Status, reader};
 pub use run_info::RunInfo;
 pub use selection::{Pattern, Selection, SweepChoice, no_match, parse_kind, sort_by_likeness};
 
@@ -95,26 +95,39 @@ pub struct Run {
     pub experiment: ExperimentName,
     /// As in [`Terms`].
     pub of_kind: Option<Kind>,
+    /// As in [`Entry`].
+    pub source: Option<String>,
 }
 
 /// Returns the valid runs, whose files are complete. Unfinished and failed ones get a warning, unreadable ones an error.
 pub fn open(entries: &[Entry], terms: Terms, messages: &mut Messages) -> Vec<Run> {
-    let mut runs = open_as(entries, terms, messages, |folder, manifest| {
+    let mut runs = open_as(entries, terms, messages, |entry, manifest| {
+        let folder = &entry.folder;
         let faults = reader::faults(folder)?;
         let held_back = undamaged(&folder.operations_parquet(), || Ok(HeldBack::read(folder, &manifest)?))?;
-        let factors = Factors::new(&manifest, &faults);
-        let listed = Listed { run: folder.name(), label: factors.label.clone(), manifest, faults, held_back };
-        Ok(Run {
-            folder: folder.clone(),
-            listed,
-            factors,
-            experiment: ExperimentName::default(),
-            of_kind: terms.of_kind,
-        })
+        let mut run = Run::new(entry, manifest, faults, terms.of_kind);
+        run.listed.held_back = held_back;
+        Ok(run)
     });
-    let names = name_experiments(runs.iter().map(|run| &run.factors));
-    runs.iter_mut().zip(names).for_each(|(run, name)| run.experiment = name);
+    assign_experiments(runs.iter_mut().collect());
     runs
+}
+
+/// Returns the runs in any state, for their settings alone. Unreadable ones are left to [`open`] to report.
+pub fn describe(matches: &Matches) -> Result<Vec<Run>> {
+    let entries: Vec<_> = matches.entries.iter().filter(|entry| entry.manifest.is_some()).collect();
+    let runs = each(&entries, |entry| {
+        let faults = reader::faults_with(&entry.folder, &FAULT_COLUMNS_NEEDED).unwrap_or_default();
+        Ok(Run::new(entry, entry.try_manifest()?, faults, matches.selection.of_kind))
+    });
+    let mut runs = runs.into_iter().collect::<Result<Vec<_>>>()?;
+    assign_experiments(runs.iter_mut().filter(|run| run.is_usable(matches.selection.include_failed)).collect());
+    Ok(runs)
+}
+
+fn assign_experiments(runs: Vec<&mut Run>) {
+    let names = name_experiments(runs.iter().map(|run| &run.factors));
+    runs.into_iter().zip(names).for_each(|(run, name)| run.experiment = name);
 }
 
 /// As [`open`], with what `make` returns for a valid run.
@@ -122,7 +135,7 @@ pub fn open_as<T: Send>(
     entries: &[Entry],
     terms: Terms,
     messages: &mut Messages,
-    make: impl Fn(&RunFolder, Manifest) -> Result<T> + Sync,
+    make: impl Fn(&Entry, Manifest) -> Result<T> + Sync,
 ) -> Vec<T> {
     let mut runs = Vec::new();
     let mut measured_capacity = 0;
@@ -158,7 +171,7 @@ enum Found<T> {
     MeasuresCapacity,
 }
 
-fn open_one<T>(entry: &Entry, terms: Terms, make: impl Fn(&RunFolder, Manifest) -> Result<T>) -> Result<Found<T>> {
+fn open_one<T>(entry: &Entry, terms: Terms, make: impl Fn(&Entry, Manifest) -> Result<T>) -> Result<Found<T>> {
     let folder = &entry.folder;
     let manifest = entry.try_manifest()?;
     let measures_capacity = manifest.sweep.as_ref().is_some_and(|place| place.role == Role::Capacity);
@@ -181,7 +194,7 @@ fn open_one<T>(entry: &Entry, terms: Terms, make: impl Fn(&RunFolder, Manifest) 
         true => reader::check(folder, &manifest)?,
         false => reader::check_but_operations(folder, &manifest)?,
     }
-    Ok(Found::Run(Box::new(make(folder, manifest)?)))
+    Ok(Found::Run(Box::new(make(entry, manifest)?)))
 }
 
 /// Returns the next step for a run that is being recorded, or whose recorder was killed.
@@ -225,6 +238,22 @@ pub fn list(entries: &[Entry], messages: &mut Messages) -> Vec<Listed> {
 }
 
 impl Run {
+    fn new(entry: &Entry, manifest: Manifest, faults: Vec<FaultEvent>, of_kind: Option<Kind>) -> Self {
+        let Entry { folder, source, .. } = entry.clone();
+        let factors = Factors::new(&manifest, &faults);
+        let listed = Listed { run: folder.name(), label: factors.label.clone(), manifest, faults, held_back: None };
+        Self { folder, listed, experiment: ExperimentName::new(&factors), factors, of_kind, source }
+    }
+
+    /// Whether its status lets it count in results. That is in doubt only for the runs of [`describe`].
+    pub fn is_usable(&self, include_failed: bool) -> bool {
+        match self.listed.manifest.status {
+            Status::Finished => true,
+            Status::Failed { .. } => include_failed,
+            Status::Running => false,
+        }
+    }
+
     /// Reads `columns` of the operations: one row for each that was due, of the mix or of the kind that was asked for.
     pub fn operations(&self, columns: &[&str]) -> Result<DataFrame> {
         frames::whole(self.operations_in_frames(columns, reader::BATCH_ROWS, self.is_asked())?)

@@ -67,6 +67,10 @@ pub fn other_tables() -> Vec<DocumentedTable> {
         DocumentedTable::new("groups", "analyze summary, throughput, cdf or delta with --by",
             "the columns that --by adds to a command's table; --by also accepts columns of the factors table",
             &[grouped::COLUMNS]),
+        DocumentedTable::new("appended", "CSV, JSON, Parquet and Python",
+            "follow the columns of each table about runs, unless it has them. So does each column of the table factors \
+             that differs between the selected runs. They are null where the runs of a row differ",
+            &[sql::run_columns::COLUMNS]),
         DocumentedTable::new("operations", "operations.parquet of a run folder",
             "one row per scheduled operation, including failed, timed-out and unsent ones",
             &[files::OPERATIONS, sql::recorded::OPERATIONS]),

@@ -3,13 +3,16 @@
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::metric::{Metric, Statistic, Time};
-use polars::prelude::{Column, DataFrame};
+use polars::prelude::{ChunkCompareIneq, Column, DataFrame};
 
 use super::Answer;
 
 const WARNING: &str = "response_p50_ms and the other `response` and `service` latencies are too low here, because \
     they leave out the requests that were not acknowledged; use response_due_p50_ms and the other `response_due` ones. \
     Timeouts are counted in `unknown`, not in `failed`";
+
+const BOUNDS_WARNING: &str = "some percentiles are only lower bounds, because they fall among requests that were not \
+    acknowledged; in each row, the column that ends in `bound_from` names the first such percentile";
 
 /// A percentile of all requests that is this much higher is noticeably different.
 const NOTICEABLE_RATIO: f64 = 1.1;
@@ -39,6 +42,16 @@ fn differs_in_cdf(frame: &DataFrame) -> bool {
     frame.column("fraction").is_ok() && frame.column("value_ms").is_ok_and(Column::has_nulls)
 }
 
+/// Returns a warning if a table of requests has failures that `response_ms` shows as quick responses.
+pub(super) fn warn_of_early_failures(requests: &DataFrame) -> Option<&'static str> {
+    const TEXT: &str = "percentiles of response_ms are too low here, because some requests failed before their \
+        deadline; use response_due_ms, in which they rank last";
+    let [Ok(times_ms), Ok(due_ms)] = ["response_ms", "response_due_ms"].map(|name| requests.column(name)?.f64()) else {
+        return None;
+    };
+    due_ms.gt(&(times_ms * NOTICEABLE_RATIO)).any().then_some(TEXT)
+}
+
 /// Whether the two differ in the selected runs, for a table that has a row for each of `metrics`.
 pub(super) fn differs_in_runs(analysis: &Analysis, metrics: &[Metric]) -> bool {
     metrics.iter().any(|metric| {
@@ -52,6 +65,10 @@ pub(super) fn differs_in_runs(analysis: &Analysis, metrics: &[Metric]) -> bool {
 impl Answer {
     /// Returns the warning that accompanies the frame, but not the text.
     pub fn data_warning(&self) -> Option<&'static str> {
-        (self.hides_failures || differs_in_columns(&self.frame) || differs_in_cdf(&self.frame)).then_some(WARNING)
+        if self.hides_failures || differs_in_columns(&self.frame) || differs_in_cdf(&self.frame) {
+            return Some(WARNING);
+        }
+        let mut bounds = self.frame.columns().iter().filter(|column| column.name().ends_with("bound_from"));
+        bounds.any(|column| column.null_count() < column.len()).then_some(BOUNDS_WARNING)
     }
 }

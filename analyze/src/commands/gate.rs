@@ -8,6 +8,7 @@ use analyze_judge::gate::file;
 use analyze_judge::gate::rule::{Limit, RULES_MAX, Rule, Unit};
 use analyze_measure::model::Analysis;
 use analyze_measure::model::select::select;
+use analyze_measure::sql::run_columns::RunColumns;
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::{self, CapacityRuns, Entry, Matches, Selection};
 use analyze_read::{Error, Message, Messages, OptionName, Result, bundle};
@@ -158,7 +159,9 @@ impl GateArgs {
 
     /// Checks the runs and writes the verdicts.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let judged = self.split_args().and_then(|(gate, runs)| gate.judge(&runs.selection(messages)?, messages));
+        let mut selected = None;
+        let judged =
+            self.split_args().and_then(|(gate, runs)| gate.judge(selected.insert(runs.selection(messages)?), messages));
         let warnings = &messages.warning_lines(Message::to_string);
         // The files are written first, so that they do not depend on a reader of standard output. They are written after an
         // error too, or a pass from an earlier job would remain in them.
@@ -182,8 +185,14 @@ impl GateArgs {
             Some(GateFormat::Parquet) => Some(Format::Parquet),
             None => None,
         };
-        TableOutput::new(format, self.output.clone())
-            .write(Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows)), messages)
+        let output = TableOutput::new(format, self.output.clone());
+        let mut answer = Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows));
+        if output.is_data()
+            && let Some(selection) = &selected
+        {
+            answer = answer.with_run_columns(&RunColumns::load(selection)?)?;
+        }
+        output.write(answer, messages)
     }
 }
 

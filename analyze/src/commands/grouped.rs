@@ -127,6 +127,7 @@ impl Answer {
                     .to_owned(),
             );
         }
-        self.with_notes(notes, messages)
+        let pool_factors = grouping.with_experiments_apart(runs).pool_factors();
+        Self { pool_factors, ..self }.with_notes(notes, messages)
     }
 }

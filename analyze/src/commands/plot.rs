@@ -146,8 +146,9 @@ impl Data {
     }
 
     /// Returns the rows as a table with this text.
-    pub fn to_answer(&self, text: TextTable) -> Answer {
+    pub fn to_answer(&self, text: TextTable, run_columns: &RunColumns) -> Result<Answer> {
         Answer { hides_failures: self.hides_failures, ..Answer::new(self.frame.clone(), text) }
+            .with_run_columns(run_columns)
     }
 
     /// Returns the text table.
@@ -187,13 +188,19 @@ impl Plot {
         let options = PlotOptions { is_data_only: format.is_some(), ..*self.options.clone() };
         let drawn = draw(&selection, &options, messages)?;
         match format {
-            Some(format) => self.write_table(drawn, format, messages),
+            Some(format) => self.write_table(drawn, &selection, format, messages),
             None => self.write_pictures(drawn, &selection, messages),
         }
     }
 
     /// Writes the first table of each picture.
-    fn write_table(&self, drawn: Vec<Drawn>, format: Format, messages: &mut Messages) -> Result<()> {
+    fn write_table(
+        &self,
+        drawn: Vec<Drawn>,
+        selection: &Selection,
+        format: Format,
+        messages: &mut Messages,
+    ) -> Result<()> {
         let first: Vec<Data> = drawn.into_iter().filter_map(|drawn| drawn.tables.into_iter().next()).collect();
         let mut text = TextTable::default();
         if format.is_text() {
@@ -202,8 +209,9 @@ impl Plot {
         }
         let hides_failures = first.iter().any(|data| data.hides_failures);
         let frame = all(first.into_iter().map(|data| data.frame).collect())?;
-        TableOutput::new(Some(format), self.output.clone())
-            .write(Answer { hides_failures, ..Answer::new(frame, text) }, messages)
+        let answer =
+            Answer { hides_failures, ..Answer::new(frame, text) }.with_run_columns(&RunColumns::load(selection)?)?;
+        TableOutput::new(Some(format), self.output.clone()).write(answer, messages)
     }
 
     /// Writes pictures, and their tables if requested, and prints the path of each file.
@@ -216,16 +224,18 @@ impl Plot {
                 drawn.len()
             )));
         }
+        let run_columns = self.with_data.then(|| RunColumns::load(selection)).transpose()?;
         for mut drawn in drawn {
             let path = match &self.output {
                 Some(path) => path.clone(),
                 None => files::claim_default_path(selection, &self.options, &mut drawn)?,
             };
             write_file(&ImageFile::new(&path)?.encode(&drawn.picture.svg, messages)?, &path)?;
-            for (at, data) in drawn.tables.into_iter().enumerate().filter(|_| self.with_data) {
+            let Some(run_columns) = &run_columns else { continue };
+            for (at, data) in drawn.tables.into_iter().enumerate() {
                 let path = files::data_path(&path, (at > 0).then_some(data.name));
                 TableOutput::new(Some(Format::Csv), Some(path.clone()))
-                    .write(data.to_answer(TextTable::default()), messages)?;
+                    .write(data.to_answer(TextTable::default(), run_columns)?, messages)?;
                 print_path(&path)?;
             }
         }

@@ -1,6 +1,7 @@
 //! `analyze query`: runs SQL over the selected runs.
 
 use analyze_measure::model::select::select;
+use analyze_measure::sql::run_columns::RunColumns;
 use analyze_measure::sql::{self, factors};
 use analyze_read::load::{CapacityRuns, Run, Selection};
 use analyze_read::{Messages, Result};
@@ -10,22 +11,23 @@ use analyze_render::output::text::Column;
 use clap::Args;
 use polars::prelude::DataFrame;
 
-use super::{Answer, Query, SQL_TABLES, Verdict, acknowledged};
+use super::operations::describe_other_kinds;
+use super::{Answer, Latency, Query, SQL_TABLES, Verdict, acknowledged};
 
 pub(super) const HELP: &str = "\
 Recorded tables: operations, samples, faults and app, with the columns of their files and derived ones such as run, \
-phase, response_ms and member_name. Run metadata: runs (as in `analyze list`) and factors. Computed tables, as their \
+phase, response_due_ms and member_name. Run metadata: runs (as in `analyze list`) and factors. Computed tables, as their \
 commands print them without options: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, \
-causes, verdict, findings, overview, samples_by_second (`analyze samples`) and app_summary (`analyze app`). `analyze columns \
-TABLE` describes the columns.
+causes, verdict, findings, overview, samples_by_second (`analyze samples`) and app_summary (`analyze app`). \
+latency_by_second has percentiles for each second. `analyze columns TABLE` describes the columns. A query on a single \
+table can also use the columns of factors.
 
-Queries use the SQL dialect of polars. response_ms of a failed request is the time until it failed. In the percentiles \
-of `analyze summary`, it counts as the deadline, as in the example. Only the columns that a query uses are read, and a \
+Queries use the SQL dialect of polars. response_ms of a failed request is the time until it failed. In \
+response_due_ms, as in the percentiles of `analyze summary`, it counts as the deadline. Only the columns that a query uses are read, and a \
 GROUP BY that includes run holds one run at a time in memory.
 
 Query syntax:
-  analyze query \"SELECT run, member_name,
-                   QUANTILE_DISC(CASE WHEN outcome = 'ok' THEN response_ms ELSE 5000 END, 0.99) AS p99_ms
+  analyze query \"SELECT run, member_name, QUANTILE_DISC(response_due_ms, 0.99) AS p99_ms
                  FROM operations WHERE phase = 'during' GROUP BY run, member_name ORDER BY run, member_name\"";
 
 /// More rows than this are not for a terminal, and would take gigabytes as text.
@@ -52,7 +54,11 @@ impl Query for Sql {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let query: sql::Query = self.sql.parse().map_err(analyze_read::Error::Sql)?;
         query.check_tables(
-            &SQL_TABLES.iter().map(|table| table.name).chain(["factors", "findings", "overview"]).collect::<Vec<_>>(),
+            &SQL_TABLES
+                .iter()
+                .map(|table| table.name)
+                .chain(["factors", "findings", "overview", "latency_by_second"])
+                .collect::<Vec<_>>(),
         )?;
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         let mut tables = Vec::new();
@@ -67,7 +73,10 @@ impl Query for Sql {
         }
         if query.uses_table("overview") {
             let overview = Verdict { overview: true, ..Verdict::default() };
-            tables.push(("overview", overview.answer(selection, messages)?.frame));
+            tables.push(("overview", overview.export(selection, messages)?.frame));
+        }
+        if query.uses_table("latency_by_second") {
+            tables.push(("latency_by_second", Latency::default().answer(selection, messages)?.frame));
         }
         for table in SQL_TABLES.iter().filter(|table| query.uses_table(table.name)) {
             let answer = (table.compute)(selection, messages)?;
@@ -81,7 +90,13 @@ impl Query for Sql {
         }
         let frame = query.run(&runs, tables, selection, messages)?;
         let notes = notes(&query, &frame, selection, &runs);
-        Ok(Answer::from_frame(frame)?.with_notes(notes, messages))
+        let category_orders = RunColumns::new(runs.runs, selection).category_orders();
+        Ok(Answer { category_orders, ..Answer::from_frame(frame)?.with_notes(notes, messages) })
+    }
+
+    /// A query chooses its columns itself.
+    fn export(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
+        self.answer(selection, messages)
     }
 }
 
@@ -106,13 +121,8 @@ fn notes(query: &sql::Query, result: &DataFrame, selection: &Selection, runs: &[
     if result.height() == 0 {
         notes.push("the query returned no rows".to_owned());
     }
-    let has_other_kinds =
-        selection.of_kind.is_none() && runs.iter().any(|run| run.listed.manifest.spec.workload.has_others());
-    if has_other_kinds && query.uses_table("operations") && !query.uses_column("kind") {
-        notes.push(
-            "the operations table also has lease, lock, watch or request-attempt rows; filter on kind to separate them"
-                .to_owned(),
-        );
+    if query.uses_table("operations") && !query.uses_column("kind") {
+        notes.extend(describe_other_kinds(selection, runs));
     }
     notes
 }

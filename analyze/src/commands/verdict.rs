@@ -5,9 +5,8 @@ use analyze_judge::conclusions::overview::{self, OverviewRow};
 use analyze_judge::conclusions::summary;
 use analyze_judge::conclusions::verdict::{self, SweepVerdictRow};
 use analyze_judge::effects::answers::JUDGED;
-use analyze_measure::model::{Analysis, Need, Needs, Pooling};
+use analyze_measure::model::{Analysis, Needs, Pooling};
 use analyze_measure::per_run::metric::Metric;
-use analyze_measure::sql::factors;
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
@@ -86,8 +85,7 @@ impl Query for Verdict {
             DocumentedTable::new(
                 "overview",
                 "analyze verdict --overview",
-                "throughput, latency and failures before, during and after the fault; one row per experiment. \
-                 The settings that vary follow, as in the table `factors`",
+                "throughput, latency and failures before, during and after the fault; one row per experiment",
                 &[&OverviewRow::describe()],
             )
             .with(&[("{phase}", &overview::PHASE_NAMES)]),
@@ -95,8 +93,7 @@ impl Query for Verdict {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let mut needs = Needs::for_findings(self.rule.rule()?);
-        needs.parts.extend(self.overview.then_some(Need::Settings));
+        let needs = Needs::for_findings(self.rule.rule()?);
         let analysis = super::load_ratios(selection, &needs, messages)?;
         let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Repeats };
         let verdicts = verdict::by_repeats(&analysis, pooling);
@@ -140,8 +137,5 @@ fn answer_overview(analysis: &Analysis, verdicts: &[verdict::Verdict]) -> Result
     let mut tables = text::overview::tables(&ranked);
     let mut text = tables.next().unwrap_or_default();
     text.appendices.extend(tables);
-    let mut frame = OverviewRow::frame(&rows)?;
-    let settings: Vec<_> = experiments.iter().map(|(_, first)| &first.results.settings[..]).collect();
-    factors::append_varied(&mut frame, &settings)?;
-    Ok(Answer::new(frame, text))
+    Ok(Answer::new(OverviewRow::frame(&rows)?, text))
 }

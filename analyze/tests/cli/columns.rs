@@ -13,8 +13,18 @@ use crate::planted::{analyze, analyze_in, delays, plant_sweep};
 use crate::sweeps::SWEEP;
 
 /// Names of what is documented beside commands: tables behind plots, and files.
-const NO_COMMANDS: [&str; 9] =
-    ["latency", "phases", "groups", "factors", "operations", "faults", "samples.parquet", "app.parquet", "final_state"];
+const NO_COMMANDS: [&str; 10] = [
+    "latency",
+    "phases",
+    "groups",
+    "appended",
+    "factors",
+    "operations",
+    "faults",
+    "samples.parquet",
+    "app.parquet",
+    "final_state",
+];
 /// Commands with `--format` that write no table of their own.
 const NO_TABLES: [&str; 4] = ["diagnose", "plot", "diagram", "query"];
 
@@ -33,6 +43,7 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
         ("delta", &["delta"]),
         ("delta", &["delta", "--by", "run"]),
         ("cdf", &["cdf"]),
+        ("latency_by_second", &["query", "SELECT * FROM latency_by_second"]),
         ("latency", &["plot", "--kind", "latency"]),
         ("phases", &["plot", "--kind", "phases"]),
         ("strengths", &["plot", "--kind", "overview"]),
@@ -92,9 +103,8 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
     for (table, found) in &found {
         let documented = TABLES.iter().find(|known| known.name == *table).unwrap_or_else(|| panic!("{table}"));
         let documented: BTreeSet<String> = documented.names().into_iter().map(|(name, _)| name).collect();
-        // The overview appends the factors that vary.
-        let missing: Vec<_> =
-            found.difference(&documented).filter(|name| *table != "overview" || Factor::find(name).is_none()).collect();
+        let is_appended = |name: &str| name == "since_fault_s" || Factor::find(name).is_some();
+        let missing: Vec<_> = found.difference(&documented).filter(|name| !is_appended(name)).collect();
         assert!(missing.is_empty(), "{table}: not documented where its row is declared: {missing:?}");
         let gone: Vec<_> = documented.difference(found).collect();
         assert!(gone.is_empty(), "{table}: documented, but there is no such column: {gone:?}");

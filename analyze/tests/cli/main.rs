@@ -70,13 +70,18 @@ fn throughput_has_every_second_and_adds_up_over_members() {
     let (code, out, _) = analyze_in(results.path(), &["throughput", "--pattern", "baseline", "--format", "csv"]);
     assert_eq!(code, 0);
     let mut lines = out.lines();
-    assert_eq!(lines.next(), Some("run,label,second,length_s,ok,failed,unknown,unsent,ops_per_s,not_ok_share"));
-    assert_eq!(lines.next(), Some("20270115_080000_baseline,baseline,0,1.0,100,0,0,0,100.0,0.0"));
+    assert_eq!(
+        lines.next(),
+        Some(
+            "run,label,second,length_s,ok,failed,unknown,unsent,ops_per_s,not_ok_share,fault_kind,fault_value,repeat,since_fault_s"
+        )
+    );
+    assert_eq!(lines.next(), Some("20270115_080000_baseline,baseline,0,1.0,100,0,0,0,100.0,0.0,,,,"));
     assert_eq!(lines.count(), 29);
     let (_, by_member, _) =
         analyze_in(results.path(), &["throughput", "--pattern", "baseline", "--format", "csv", "--by", "member"]);
     assert_eq!(by_member.lines().count(), 1 + 3 * 30);
-    assert!(by_member.contains(",29,etcd2,1.0,0,0,0,0,0.0,\n"), "{by_member}");
+    assert!(by_member.contains(",29,etcd2,1.0,0,0,0,0,0.0,,,,,\n"), "{by_member}");
 }
 
 #[test]

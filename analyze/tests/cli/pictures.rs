@@ -122,16 +122,22 @@ fn samples_are_a_table_second_by_second() {
     );
     assert_eq!(code, 0);
     let mut lines = out.lines();
-    assert_eq!(lines.next(), Some("run,label,second,member,metric,unit,value,seen_from"));
+    assert_eq!(
+        lines.next(),
+        Some("run,label,second,member,metric,unit,value,seen_from,fault_kind,fault_value,repeat,since_fault_s")
+    );
     assert_eq!(lines.clone().count(), 30 * 3 * 2);
     // etcd0 was asked in second 10 and did not answer; in each second of this run a member was asked.
     for row in ["10,etcd0,status_unanswered,requests,1.0", "9,etcd0,status_unanswered,requests,0.0"] {
-        assert!(out.lines().any(|line| line == format!("{run},delay20_mid,{row},")), "no {row} in {out}");
+        assert!(
+            out.lines().any(|line| line.starts_with(&format!("{run},delay20_mid,{row},,delay,"))),
+            "no {row} in {out}"
+        );
     }
     let value = |second: i64, member: &str| -> f64 {
         let start = format!("{run},delay20_mid,{second},{member},wal_fsync_mean_ms,ms,");
         out.lines()
-            .find_map(|line| line.strip_prefix(&start)?.strip_suffix(','))
+            .find_map(|line| line.strip_prefix(&start)?.split(',').next())
             .expect("a row")
             .parse()
             .expect("a number")
@@ -266,7 +272,7 @@ fn what_was_not_acknowledged_is_seen_in_the_throughput() {
     let data = fs::read_to_string(paths[1]).expect("data");
     // One of the 101 operations that ended in second 17 was given up.
     let row = data.lines().find(|line| line.contains(",17,1.0,")).expect("a row");
-    assert!(row.ends_with(&format!(",100,0,1,0,100.0,{}", 1.0 / 101.0)), "{row}");
+    assert!(row.contains(&format!(",100,0,1,0,100.0,{},", 1.0 / 101.0)), "{row}");
 }
 
 #[test]

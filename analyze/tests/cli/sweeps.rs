@@ -160,7 +160,7 @@ fn runs_are_compared_with_baselines_of_their_own_machine() {
     let baselines = fs::read_to_string(dir.join("cdf_baselines.csv")).expect("the baselines");
     let medians: Vec<&str> =
         baselines.lines().filter_map(|line| line.split_once(",put,response,1,0.5,")).map(|at| at.1).collect();
-    assert_eq!(medians, ["2.0", "4.0"], "{baselines}");
+    assert_eq!(medians, ["2.0,delay,20.0,1", "4.0,delay,20.0,2"], "{baselines}");
 
     let (_, out, _) = analyze_in(dir, &["delta"]);
     assert!(out.contains("from 2 machines"), "{out}");

@@ -10,16 +10,14 @@
 `open` takes a results folder, a run folder, a bundle, or a list of them. `pattern` selects runs by label, where `_mid` marks a fault
 in the middle of a run; without it, all runs are opened, and `runs.labels` lists them. `help(laggard.open)` has its other options.
 
-For your own analysis, join the operations with the settings of their runs. This is p99 by packet loss and member:
+For your own analysis, take the requests. This is p99 by packet loss and member:
 
-    >>> operations = runs.operations(["run", "label", "phase", "outcome", "role", "response_ms"]).to_pandas()
-    >>> rows = operations.merge(runs.factors().to_pandas(), on=["run", "label"]).query("phase == 'during'")
-    >>> rows = rows.assign(due_ms=rows.response_ms.where(rows.outcome == "ok", float("inf")))
-    >>> rows.groupby(["fault_value", "role"])["due_ms"].quantile(0.99, interpolation="higher").unstack()
+    >>> rows = runs.operations().to_pandas(categories=True).query("phase == 'during'")
+    >>> rows.groupby(["fault_value", "role"], observed=True).response_due_ms.quantile(0.99).unstack()
 
-Requests that failed or timed out rank last, so `inf` means that p99 falls among them. Dropping them would make a heavier fault
-look milder. The example tells members apart by `role`, such as "slow follower" or "healthy leader", because the slow member can
-have another `member_name` in each run.
+In `response_due_ms`, a request that failed or timed out counts as the deadline, as in Laggard's tables. A percentile that reaches
+the deadline is a lower bound. The example tells members apart by `role`, such as "slow follower" or "healthy leader", because the
+slow member can have another `member_name` in each run.
 
 Tables have the same names, columns and values as in `analyze`; `laggard.columns("summary")` describes one table's
 columns. Long calls release the GIL and can be interrupted.

@@ -113,7 +113,10 @@ class _Source:
 
     def select(self, names: set[str], patterns: Iterable[str] = (), sweep: str | None = None) -> _core.Selection:
         folders = self.folders if len(self.folders) > 1 else self.folders[0]
-        return _core.Selection(folders, names, list(patterns), sweep, self.include_failed, self.of)
+        selection = _core.Selection(folders, names, list(patterns), sweep, self.include_failed, self.of)
+        given = dict(zip(self.folders, map(Path, self.paths), strict=True))
+        # A run folder is read as a part of the folder around it.
+        return selection.with_given_paths({folder.parent: path.parent for folder, path in given.items()} | given)
 
     def find_place(self, run: Path) -> _core.Place:
         """The place that must stay open while this run folder is read."""
@@ -183,7 +186,7 @@ class Run(Tables):
         """One row for each scheduled operation, including failed and unsent ones, in order of completion.
 
         Times are nanoseconds since the end of the warm-up. The recorded columns are followed by those that
-        :meth:`Runs.operations` adds, such as ``phase`` and ``response_ms``.
+        :meth:`Runs.operations` adds, such as ``phase`` and ``response_due_ms``.
 
         Args:
             columns: The columns to read, returned in the order of the whole table. Default: all.
@@ -198,7 +201,8 @@ class Run(Tables):
     def samples(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
         """One row for each sampled value: ``time_ns`` (after the warm-up), ``member`` (index), ``metric``, ``label``, ``value`` in the metric's unit.
 
-        For per-second values as in `analyze samples`, use :meth:`member_samples`.
+        The run, ``phase``, ``since_fault_s`` and ``member_name`` follow. For per-second values as in `analyze samples`, use
+        :meth:`member_samples`.
 
         Raises:
             ArgumentError: A column is unknown, or ``rows`` is invalid.
@@ -399,36 +403,33 @@ class Runs(Tables, Sequence["Run"]):
     def operations(self, columns: str | Iterable[str] | None = None) -> Table:
         """One row for each scheduled operation of these runs, including failed and unsent ones, and the warm-up.
 
-        It has the recorded columns, such as ``kind`` (``put``, ``get``, ...) and ``outcome`` (``ok`` if acknowledged), and:
+        Compute percentiles from ``response_due_ms``. They then agree with those of Laggard's tables, up to interpolation:
 
-        - ``run`` and ``label``, for ``merge(runs.factors().to_pandas(), on=["run", "label"])``;
+            >>> requests = runs.operations().to_pandas(categories=True)
+            >>> requests.query("phase == 'during'").groupby("fault_value").response_due_ms.quantile(0.99)
+
+        In that column, a request that was not acknowledged counts as the deadline, so a percentile that reaches the deadline
+        is a lower bound. ``response_ms`` has the time until the request failed, which may be short.
+
+        Next to the recorded columns, such as ``kind`` (``put``, ``get``, ...) and ``outcome`` (``ok`` if acknowledged), there are:
+
+        - ``run``, ``label``, ``fault_kind``, ``fault_value``, ``repeat``, and each setting that differs between the runs;
         - ``phase``: ``warm_up``, ``before``, ``during``, ``after`` or ``edge``; ``all`` in a run without a fault;
-        - ``second``: the second in which the operation finished;
-        - ``response_ms`` (from the scheduled start) and ``service_ms`` (from sending the request), for any outcome;
-        - ``member_name`` and ``role``, such as ``slow follower``, of the member that the request was sent to.
+        - ``since_fault_s``: when the operation was due, counted from the fault's start;
+        - ``second``: the second in which it finished;
+        - ``member_name`` and ``role``, such as ``slow follower``, of the member that it was sent to.
 
-        Dropping the rows that are not ``ok`` makes a fault look milder; ``help(laggard)`` shows how to rank them last.
         ``laggard.columns("operations")`` describes all columns.
 
         Args:
-            columns: The columns to return, in this order. Only these are read into memory. Default: all.
+            columns: The columns to return, in this order. Only these are read into memory. They may include any column of
+                :meth:`factors`, and ``intended_time``, the time in UTC at which the operation was due.
 
         Raises:
             ArgumentError: A column is unknown.
             UnreadableRunError: All runs are damaged.
         """
-        names = builtins.list(dict.fromkeys(words("columns", columns)))
-        known = [column for table, column, _ in _core.column_units() if table == "operations"]
-        for name in names:
-            if name not in known:
-                meant = _core.suggest(name, known)
-                hint = f"use {meant!r}" if meant else f"the columns are {', '.join(known)}; factors() has the settings of each run"
-                raise ArgumentError(f"unknown column {name!r}\nhint: {hint}")
-        selected = ", ".join(f'"{name}"' for name in names) or "*"
-        answer = _core.query(self._selected(), f"SELECT {selected} FROM operations")
-        if len(answer.unreadable) >= len(self):
-            raise errors.UnreadableRunError(answer.unreadable[0])
-        return computed_table("operations", answer)
+        return computed_table("operations", _core.operations(self._selected(), words("columns", columns)))
 
     def report(self, path: _StrPath, *, title: str | None = None) -> Path:
         """Writes a report of these runs to one HTML file; see :func:`laggard.report`."""

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import functools
-import importlib
 import importlib.util
 import operator
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from html import escape
-from types import ModuleType
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, SupportsIndex
 
 from laggard import _core
 from laggard._hints import unknown_attribute
-from laggard.errors import ArgumentError, LaggardError, MissingDependencyError, UnreadableRunError
+from laggard._optional import require
+from laggard.errors import ArgumentError, LaggardError, UnreadableRunError
 
 if TYPE_CHECKING:
     import pandas
@@ -98,7 +98,8 @@ class Table:
         units = {}
         for column in self.columns:
             by_table = _units_by_column().get(column, {})
-            candidates = {by_table[table]} if table in by_table else set(by_table.values())
+            documented = [by_table[name] for name in (table, "appended", "factors") if name in by_table]
+            candidates = set(documented[:1] or by_table.values())
             if len(candidates) == 1:
                 units[column] = candidates.pop()
         return units
@@ -133,7 +134,7 @@ class Table:
             MissingDependencyError: pyarrow is not installed.
             UnreadableRunError: Recorded rows are damaged.
         """
-        arrow = _needed("pyarrow", "to_arrow")
+        arrow = require("pyarrow", "to_arrow")
         reader = self._reader(arrow)
         table: pyarrow.Table = arrow.Table.from_batches(list(_read(arrow, reader)), schema=reader.schema)
         return table
@@ -145,38 +146,67 @@ class Table:
             MissingDependencyError: pyarrow is not installed.
             UnreadableRunError: Recorded rows are damaged.
         """
-        arrow = _needed("pyarrow", "batches")
+        arrow = require("pyarrow", "batches")
         return _read(arrow, self._reader(arrow))
 
-    def to_pandas(self, **options: Any) -> pandas.DataFrame:
+    def to_pandas(self, *, categories: bool | Sequence[str] | None = False, **options: Any) -> pandas.DataFrame:
         """The rows as a ``pandas.DataFrame``, with pandas 2 and 3.
 
         ``frame.attrs["notes"]`` and ``frame.attrs["units"]`` hold :attr:`notes` and :attr:`units`.
         Integer columns with missing values become floats with NaN, as usual in pandas.
 
         Args:
+            categories: If true, text becomes ordered categories, which take far less memory: labels are ordered by the
+                fault's strength, and phases by time. Booleans get pandas' nullable type. A list of columns is passed to pyarrow.
             options: Passed to ``pyarrow.Table.to_pandas``; ``split_blocks=True, self_destruct=True`` avoids a second copy.
 
         Raises:
             MissingDependencyError: pandas or pyarrow is not installed.
             UnreadableRunError: Recorded rows are damaged.
         """
-        _needed("pandas", "to_pandas")
-        frame: pandas.DataFrame = self.to_arrow().to_pandas(**options)
+        library = require("pandas", "to_pandas")
+        if categories is True:
+            arrow = require("pyarrow", "to_pandas")
+            table = self._to_arrow_with_categories(arrow)
+            options.setdefault("types_mapper", {arrow.bool_(): library.BooleanDtype()}.get)
+        else:
+            table = self.to_arrow()
+            options["categories"] = [categories] if isinstance(categories, str) else categories or None
+        frame: pandas.DataFrame = table.to_pandas(**options)
         frame.attrs.update(notes=self.notes, units=self.units)
         return frame
+
+    def _to_arrow_with_categories(self, arrow: Any) -> pyarrow.Table:
+        rows = self._rows
+        views = SimpleNamespace(__arrow_c_stream__=lambda _=None: rows.stream_views()) if isinstance(rows, _core.Answer) else rows
+        reader = arrow.RecordBatchReader.from_stream(views)
+        texts = [field.name for field in reader.schema if field.type in (arrow.string(), arrow.large_string(), arrow.string_view())]
+        batches = [_encode(arrow, batch, texts) for batch in _read(arrow, reader)]
+        table = arrow.Table.from_batches(batches or [_encode(arrow, arrow.RecordBatch.from_pylist([], reader.schema), texts)])
+        for name in texts:
+            column = table[name].combine_chunks()
+            values = column.dictionary.to_pylist()
+            order = self._rows.sort_categories(name, values)
+            rank_by_value = {value: rank for rank, value in enumerate(order)}
+            ranks = arrow.array([rank_by_value[value] for value in values], arrow.int8() if len(order) < 128 else arrow.int32())
+            ordered = arrow.DictionaryArray.from_arrays(ranks.take(column.indices), arrow.array(order, arrow.string()), ordered=True)
+            table = table.set_column(table.column_names.index(name), name, ordered)
+        return table
 
     def _reader(self, arrow: Any) -> Any:
         return arrow.RecordBatchReader.from_stream(self)
 
-    def to_polars(self) -> polars.DataFrame:
+    def to_polars(self, *, categories: bool = False) -> polars.DataFrame:
         """The rows as a ``polars.DataFrame``.
+
+        Args:
+            categories: If true, text becomes ``polars.Enum``, ordered as in :meth:`to_pandas`.
 
         Raises:
             MissingDependencyError: polars is not installed.
             UnreadableRunError: Recorded rows are damaged.
         """
-        library = _needed("polars", "to_polars")
+        library = require("polars", "to_polars")
         if isinstance(self._rows, _core.Answer):
             frame: polars.DataFrame = library.DataFrame(self._rows)
         elif importlib.util.find_spec("pyarrow"):
@@ -184,6 +214,10 @@ class Table:
         else:
             # Slower, but polars cannot be interrupted while it reads a file's stream itself.
             frame = library.DataFrame(self._rows.read())
+        if categories:
+            for name in frame.select(library.col(library.String)).columns:
+                order = self._rows.sort_categories(name, frame[name].unique().drop_nulls().to_list())
+                frame = frame.with_columns(frame[name].cast(library.Enum(order)))
         return frame
 
     def _title(self) -> str:
@@ -224,6 +258,12 @@ def _units_by_column() -> dict[str, dict[str, str]]:
     return units
 
 
+def _encode(arrow: Any, batch: pyarrow.RecordBatch, texts: list[str]) -> pyarrow.RecordBatch:
+    """Replaces columns of text by codes."""
+    columns = {name: batch[name] for name in batch.schema.names}
+    return arrow.record_batch(columns | {name: columns[name].cast(arrow.large_string()).dictionary_encode() for name in texts})
+
+
 def _read(arrow: Any, reader: Any) -> Iterator[pyarrow.RecordBatch]:
     """The batches, one by one: in between, Ctrl-C is heard."""
     while True:
@@ -234,12 +274,3 @@ def _read(arrow: Any, reader: Any) -> Iterator[pyarrow.RecordBatch]:
         except (arrow.ArrowException, OSError) as problem:
             raise UnreadableRunError(str(problem)) from problem
         yield batch
-
-
-def _needed(package: str, method: str) -> Any:
-    """A package that is asked for only where it is used."""
-    try:
-        module: ModuleType = importlib.import_module(package)
-    except ImportError as missing:
-        raise MissingDependencyError(f"{method}() needs {package}\nhint: run `pip install {package}`") from missing
-    return module

@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 import warnings
 from collections.abc import Iterable, Mapping, Sized
-from typing import TYPE_CHECKING
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any
 
 from laggard import _core
 from laggard._hints import explain_method_arguments, unknown_attribute
-from laggard._plot import Plot
+from laggard._plot import Plot, list_axes
 from laggard._table import Table
 from laggard.errors import ArgumentError, LaggardWarning
 
@@ -20,6 +21,9 @@ __all__ = ["Tables", "computed_table", "words"]
 
 _StrPath = str | os.PathLike[str]
 _Keys = str | Iterable[str] | None
+_Limit = float | str | timedelta
+# The kinds that can show several experiments in a single panel.
+_HAVE_ONE_PANEL = ("cdf", "throughput", "latency", "overview", "settings")
 
 
 def words(name: str, given: str | Iterable[str] | None) -> list[str]:
@@ -37,6 +41,18 @@ def _keys(by: _Keys) -> list[str]:
     if by is None:
         return []
     return [key.strip() for key in ",".join(words("by", by)).split(",")]
+
+
+def _limits(limit: _Limit | Iterable[_Limit] | None) -> list[str]:
+    if limit is None:
+        return []
+    if isinstance(limit, Mapping):
+        return [f"{name}={text}" for name, value in limit.items() for text in _limits(value)]
+    if isinstance(limit, timedelta):
+        return [f"{limit.total_seconds()}s"]
+    if isinstance(limit, Iterable) and not isinstance(limit, str):
+        return [text for one in limit for text in _limits(one)]
+    return [str(limit)]
 
 
 def computed_table(name: str, answer: _core.Answer) -> Table:
@@ -93,8 +109,8 @@ class Tables:
     def factors(self) -> Table:
         """One row for each run with its settings, such as ``fault_kind``, ``fault_value`` and ``rate_per_s``.
 
-        ``fault_value`` is the fault's strength: percent for loss, milliseconds for a delay. To add the settings to a table with a row
-        for each run or operation, use ``frame.merge(runs.factors().to_pandas()[["run", "fault_value"]], on="run")``.
+        ``fault_value`` is the fault's strength: percent for loss, milliseconds for a delay. Other tables have it too, with
+        ``fault_kind``, ``repeat`` and each setting that differs between the runs.
         ``laggard.columns("factors")`` describes all columns.
 
         Raises:
@@ -123,6 +139,8 @@ class Tables:
     def throughput(self, by: _Keys = "run", *, where: str | None = None) -> Table:
         """Operations in each second after the warm-up, by outcome; with ``by="member"`` one row for each second and member.
 
+        ``since_fault_s`` counts the seconds from the fault's start. :meth:`latency` has the percentiles of each second.
+
         Args:
             by, where: As in :meth:`summary`.
 
@@ -132,6 +150,21 @@ class Tables:
             ArgumentError: An argument is invalid.
         """
         return computed_table("throughput", _core.throughput(self._selected(), _keys(by), where))
+
+    def latency(self, by: _Keys = "run", *, where: str | None = None) -> Table:
+        """Percentiles, such as ``response_due_p99_ms``, of the operations that were due in each second after the warm-up.
+
+        While all clients of a closed loop wait, none is due. Such a second has no percentiles, and causes a warning.
+
+        Args:
+            by, where: As in :meth:`summary`.
+
+        Raises:
+            NoRunsError: No run has the required data; the message explains why.
+            UnreadableRunError: All runs are damaged.
+            ArgumentError: An argument is invalid.
+        """
+        return computed_table("latency_by_second", _core.latency(self._selected(), _keys(by), where))
 
     def cdf(self, by: _Keys = None, *, where: str | None = None) -> Table:
         """Distributions of service and response time (ms) by run, kind of operation and phase.
@@ -374,8 +407,11 @@ class Tables:
         xlabel: str | Iterable[str] | None = None,
         ylabel: str | Iterable[str] | None = None,
         rename: Mapping[str, str] | None = None,
+        limit: _Limit | Iterable[_Limit] | None = None,
+        ax: Any = None,
+        legend: bool = True,
     ) -> Plot:
-        """Draws a plot.
+        """Draws a plot. To go on in matplotlib, pass ``ax``, or call :meth:`Plot.to_matplotlib`.
 
         Args:
             kind: ``requests``, ``histogram``, ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``,
@@ -389,7 +425,7 @@ class Tables:
             from_s, to_s: The range of the time axis, in seconds or as in ``"1m30s"``.
             title: Replaces the heading; ``""`` removes it.
             width: Lays the plot out for a width, such as ``"85mm"``, ``"7in"`` or ``1200`` pixels.
-            metric: The panels of ``overview``, ``severity``, ``delta`` or ``latency``, such as ``"response_due_p99_ms"``.
+            metric: The panels of ``overview``, ``settings``, ``severity``, ``delta`` or ``latency``, such as ``"response_due_p99_ms"``.
             y_min, y_max: The ends of the y axis, in the unit of its labels. ``"2s"``, ``"90%"`` or ``"100/s"`` applies
                 to the panels with such a unit.
             notes: Whether notes and warnings are drawn. The plot's ``caption`` has them in either case.
@@ -397,6 +433,11 @@ class Tables:
             xlabel, ylabel: The label of the axis, or a list if the plot has different ones.
             rename: New names of legend entries, panels and axes, by their text or by the label of their runs.
                 ``""`` removes a text.
+            limit: Draws a labelled line at a latency or a throughput, such as ``"50ms"``, ``"100/s"`` or ``"SLO=50ms"``.
+            ax: matplotlib axes to draw into, one for each panel. Several experiments fit a single one as ``cdf``, ``throughput``,
+                ``latency``, ``overview`` or ``settings``; the last three then show p99, unless ``metric`` is given. Notes are not
+                drawn there; the result has them as its ``caption``.
+            legend: Whether ``ax`` gets a legend. Without one, ``ax.legend()`` or ``figure.legend()`` can place it.
 
         Raises:
             ArgumentError: The kind is unknown or needs a single run, an argument is invalid, or the plot does not fit.
@@ -408,13 +449,28 @@ class Tables:
             )
         if rename is not None and not isinstance(rename, Mapping):
             raise ArgumentError(f"rename={rename!r}: expected a dict, such as {{'baseline': 'no fault'}}")
+        if ax is None and not legend:
+            raise ArgumentError("legend=False only applies to ax\nhint: pass ax, or remove single entries with rename={'name': ''}")
         args: dict[str, object] = {"app": app, "title": title, "metric": words("metric", metric), "no_notes": not notes}
         args |= {"xlabel": words("xlabel", xlabel), "ylabel": words("ylabel", ylabel)}
         args["rename"] = [(str(old), str(new)) for old, new in (rename or {}).items()]
         scalars = {"from_s": from_s, "to_s": to_s, "width": width, "y_min": y_min, "y_max": y_max, "xscale": xscale, "yscale": yscale}
         for name, value in scalars.items():
             args[name] = None if value is None else str(value)
-        pictures, messages, caveats = _core.draw(self._selected(), kind, scale, _keys(by), where, args)
+        args["limit"] = _limits(limit)
+        keys = _keys(by)
+        pictures, messages, caveats = _core.draw(self._selected(), kind, scale, keys, where, args)
+        plot = Plot(kind or "throughput", pictures[0], messages)
+        if ax is not None:
+            axes = list_axes(ax)
+            if len(axes) == 1 and kind in _HAVE_ONE_PANEL and plot._count_panels() > 1:
+                if kind not in ("cdf", "throughput") and metric is None:
+                    args["metric"] = ["response_due_p99_ms"]
+                if kind not in ("overview", "settings") and by is None:
+                    keys = ["label"]
+                pictures, messages, caveats = _core.draw(self._selected(), kind, scale, keys, where, args)
+                plot = Plot(kind, pictures[0], messages)
+            plot._draw_into(axes, title, legend)
         for message in caveats:
             warnings.warn(message, LaggardWarning, stacklevel=3)
-        return Plot(kind or "throughput", pictures[0], messages)
+        return plot

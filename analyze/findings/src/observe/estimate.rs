@@ -35,14 +35,19 @@ impl Estimate {
     /// without requests, and if there is neither a response nor a deadline above 0.
     pub fn percentile(ok_ns: &Sorted, due: usize, quantile: f64, deadline_ms: f64) -> Option<Self> {
         let exact_ms = ok_ns.at(stats::nearest_rank(due, quantile)?).map(to_ms);
-        let bound_ms =
-            ok_ns.max().map(to_ms).filter(|&ms| ms > deadline_ms * DEADLINE_TOLERANCE).unwrap_or(deadline_ms);
         Some(Self {
-            value: exact_ms.or((bound_ms > 0.0).then_some(bound_ms))?,
+            value: exact_ms.or_else(|| Self::lower_bound_ms(ok_ns.max(), deadline_ms))?,
             interval: None,
             is_lower_bound: exact_ms.is_none(),
             is_supported: stats::is_supported(due, quantile),
         })
+    }
+
+    /// Returns the time that counts for a request that was not acknowledged; `None` without a deadline and a response.
+    pub fn lower_bound_ms(slowest_ok_ns: Option<i64>, deadline_ms: f64) -> Option<f64> {
+        let bound_ms =
+            slowest_ok_ns.map(to_ms).filter(|&ms| ms > deadline_ms * DEADLINE_TOLERANCE).unwrap_or(deadline_ms);
+        (bound_ms > 0.0).then_some(bound_ms)
     }
 
     /// Returns the value unless it is a lower bound.

@@ -5,7 +5,8 @@ pub use polars::frame::DataFrame as Frame;
 use polars::prelude::*;
 use polars_arrow::array::StructArray;
 use polars_arrow::datatypes::{ArrowDataType, Field};
-pub(crate) use polars_arrow::ffi::ArrowArrayStream;
+/// What [`stream`] returns.
+pub use polars_arrow::ffi::ArrowArrayStream;
 
 use crate::per_run::with_signed_integers;
 
@@ -15,14 +16,18 @@ pub fn stream(frame: &DataFrame) -> ArrowArrayStream {
     stream_at(frame, CompatLevel::oldest())
 }
 
-/// As [`stream`], with text in the layout of `level`.
-pub(super) fn stream_at(frame: &DataFrame, level: CompatLevel) -> ArrowArrayStream {
+/// As [`stream`], without a copy of the text, for a reader that knows string views.
+pub fn stream_views(frame: &DataFrame) -> ArrowArrayStream {
+    stream_at(frame, CompatLevel::newest())
+}
+
+fn stream_at(frame: &DataFrame, level: CompatLevel) -> ArrowArrayStream {
     let mut frame = with_signed_integers(frame);
     frame.align_chunks_par();
     let fields = frame.columns().iter().map(|column| column.field().to_arrow(level)).collect();
     let rows = ArrowDataType::Struct(fields);
     let batches: Vec<_> = frame
-        .iter_chunks(level, false)
+        .iter_chunks(level, true)
         .map(|batch| {
             let height = batch.len();
             Ok(StructArray::new(rows.clone(), height, batch.into_arrays(), None).boxed())

@@ -8,11 +8,11 @@ use parquet::errors::Result;
 use parquet::file::properties::WriterProperties;
 use polars::prelude::*;
 
-use super::arrow::stream_at;
+use super::arrow::stream_views;
 
 /// Writes the frame, compressed with zstd.
 pub fn write(frame: &DataFrame, out: &mut Vec<u8>) -> Result<()> {
-    let mut stream = stream_at(frame, CompatLevel::newest());
+    let mut stream = stream_views(frame);
     // SAFETY: the interface prescribes how both crates lay out the struct, and polars has just filled it in.
     let batches = unsafe { RecordBatchStreamReader::from_raw((&raw mut stream).cast()) }?;
     let compression = Compression::ZSTD(ZstdLevel::default());

@@ -91,6 +91,11 @@ impl FromStr for Key {
         if let Some(factor) = Factor::find(name) {
             return Ok(Self::Factor(factor));
         }
+        if name == "second" {
+            return Err("not a key\nhint: use the tables that have a row for each second: throughput, and \
+                latency_by_second in SQL or latency() in Python"
+                .to_owned());
+        }
         let usual: Vec<&str> = operation_keys.iter().map(|key| key.column()).chain(["run", "label"]).collect();
         let mut known = usual.clone();
         known.extend(FACTORS.iter().flat_map(|factor| factor.plan_name.into_iter().chain([factor.name])));

@@ -1,5 +1,7 @@
 //! The table `factors`: one row for each run, with a column for everything that a plan can vary.
 
+use std::cell::OnceCell;
+
 use analyze_read::load::Run;
 use polars::prelude::*;
 use run_folder::spec::{ClusterSpec, FaultSpec, KEEPALIVE_TIMEOUT_MS, SAMPLE_INTERVAL_MS, WorkloadSpec};
@@ -158,6 +160,8 @@ factors! {
     "election_timeout_ms", "ms", "the election timeout, if a flag sets it for all members",
         Computed(|run| etcd_flag(run, "election-timeout"));
     "heartbeat_interval_ms", "ms", "the heartbeat interval, likewise", Computed(|run| etcd_flag(run, "heartbeat-interval"));
+    "source", "text", "the run's folder or bundle as it was given, if several were; otherwise null",
+        Computed(|run| run.source.clone().into());
 }
 
 fn cluster(run: &Run) -> &ClusterSpec {
@@ -231,8 +235,7 @@ impl Factor {
         name.replace('_', " ")
     }
 
-    pub(crate) fn setting(&self, run: &Run) -> Setting {
-        let value = self.value(run);
+    fn setting(&self, run: &Run, value: Value) -> Setting {
         // A run without leases has 0 of them.
         let number = value.as_f64().or((self.unit == "count").then_some(0.0));
         let text = match number {
@@ -241,7 +244,7 @@ impl Factor {
             None if value.is_null() => "none".to_owned(),
             None => text(&value),
         };
-        Setting { name: self.name, text, number, unit: self.unit, value }
+        Setting { name: self.name, text, number, unit: self.unit }
     }
 
     /// Describes a run's value for a legend. Text stands for itself, and other values follow the title.
@@ -250,7 +253,7 @@ impl Factor {
             Value::Null if run.factors.fault.is_none() && self.is_about_faults() => "no fault".to_owned(),
             Value::Null if run.factors.is_imported => format!("unknown {}", self.title()),
             Value::Null => format!("no {}", self.title()),
-            Value::Number(_) | Value::Bool(_) => self.setting(run).describe(),
+            value @ (Value::Number(_) | Value::Bool(_)) => self.setting(run, value).describe(),
             value => text(&value),
         }
     }
@@ -259,6 +262,15 @@ impl Factor {
     fn is_about_faults(&self) -> bool {
         let from_fault = FACTORS.iter().map(|factor| factor.name).skip_while(|&name| name != "fault");
         from_fault.take_while(|&name| name != "app").any(|name| name == self.name)
+    }
+
+    /// Whether it describes how a run was made, and does not only identify it.
+    fn is_setting(&self) -> bool {
+        !["run", "label", "family", "repeat", "experiment", "source"].contains(&self.name)
+    }
+
+    pub(super) fn field(&self) -> Field {
+        Field::new(self.name.into(), self.dtype())
     }
 
     fn dtype(&self) -> DataType {
@@ -272,9 +284,17 @@ impl Factor {
     }
 
     fn value(&self, run: &Run) -> Value {
+        self.value_with(run, &OnceCell::new())
+    }
+
+    /// `spec` keeps the run's spec as JSON for further factors.
+    fn value_with(&self, run: &Run, spec: &OnceCell<Value>) -> Value {
         match self.source {
             Computed(compute) => compute(run),
-            Spec(pointer) => spec_value(run, pointer),
+            Spec(pointer) => {
+                let spec = spec.get_or_init(|| serde_json::json!(run.listed.manifest.spec));
+                known(run, &format!("spec{}", pointer.replace('/', ".")), spec.pointer(pointer).cloned())
+            }
         }
     }
 
@@ -304,7 +324,6 @@ pub struct Setting {
     /// The same as a number, if it is one.
     pub number: Option<f64>,
     unit: &'static str,
-    value: Value,
 }
 
 impl Setting {
@@ -355,26 +374,21 @@ impl Setting {
 
 /// Returns the factors that describe how a run was made, without those that only identify it.
 pub(crate) fn settings(run: &Run) -> Vec<Setting> {
-    let factors =
-        FACTORS.iter().filter(|factor| !["run", "label", "family", "repeat", "experiment"].contains(&factor.name));
-    factors.map(|factor| factor.setting(run)).collect()
+    let spec = OnceCell::new();
+    let factors = FACTORS.iter().filter(|factor| factor.is_setting());
+    factors.map(|factor| factor.setting(run, factor.value_with(run, &spec))).collect()
 }
 
-/// Appends a column for each setting that differs between the rows, unless the frame has it.
-pub fn append_varied(frame: &mut DataFrame, rows: &[&[Setting]]) -> PolarsResult<()> {
-    for (index, first) in rows.first().copied().unwrap_or_default().iter().enumerate() {
-        let Some(factor) = Factor::find(first.name) else { continue };
-        let values = rows.iter().map(|row| &row[index].value);
+/// Returns the settings that differ between these runs.
+pub(crate) fn varied(runs: &[&Run]) -> Vec<&'static Factor> {
+    let specs = vec![OnceCell::new(); runs.len()];
+    let factors = FACTORS.iter().filter(|factor| factor.is_setting()).filter(|factor| {
+        let values = runs.iter().zip(&specs).map(|(run, spec)| factor.value_with(run, spec));
         // That some runs have no fault does not make its options vary.
-        let mut given = values.clone().filter(|value| !(value.is_null() && factor.is_about_faults()));
-        let is_varied = given.next().is_some_and(|one| given.any(|other| other != one));
-        if is_varied && frame.column(factor.name).is_err() {
-            let cells: Vec<_> = values.map(|value| factor.cell(value)).collect();
-            let column = Series::from_any_values_and_dtype(factor.name.into(), &cells, &factor.dtype(), true)?;
-            frame.with_column(column.into())?;
-        }
-    }
-    Ok(())
+        let mut given = values.filter(|value| !(value.is_null() && factor.is_about_faults()));
+        given.next().is_some_and(|one| given.any(|other| other != one))
+    });
+    factors.collect()
 }
 
 /// Separates the options and values in a label that a sweep generated, such as `baseline_attachleader`. The label itself
@@ -389,11 +403,6 @@ pub fn spell_out_baseline(label: &str) -> String {
     format!("baseline, {}", settings.collect::<Vec<_>>().join(", "))
 }
 
-fn spec_value(run: &Run, pointer: &str) -> Value {
-    let value = serde_json::json!(run.listed.manifest.spec).pointer(pointer).cloned();
-    known(run, &format!("spec{}", pointer.replace('/', ".")), value)
-}
-
 fn text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
@@ -406,14 +415,16 @@ fn text(value: &Value) -> String {
 }
 
 pub(super) fn schema() -> Schema {
-    FACTORS.iter().map(|factor| Field::new(factor.name.into(), factor.dtype())).collect()
+    FACTORS.iter().map(Factor::field).collect()
 }
 
 /// Returns these factors of each run.
-pub fn table<'a>(factors: impl IntoIterator<Item = &'a Factor> + Clone, runs: &[Run]) -> PolarsResult<DataFrame> {
-    let rows = runs.iter().map(|run| {
-        let cells = factors.clone().into_iter().map(|factor| factor.column(run, 1).as_materialized_series().clone());
-        DataFrame::new(1, cells.map(Column::from).collect())
+pub fn table<'a>(factors: impl IntoIterator<Item = &'a Factor>, runs: &[Run]) -> PolarsResult<DataFrame> {
+    let specs = vec![OnceCell::new(); runs.len()];
+    let columns = factors.into_iter().map(|factor| {
+        let cells: Vec<_> =
+            runs.iter().zip(&specs).map(|(run, spec)| factor.cell(&factor.value_with(run, spec))).collect();
+        Ok(Series::from_any_values_and_dtype(factor.name.into(), &cells, &factor.dtype(), true)?.into())
     });
-    Ok(crate::per_run::stack(rows.collect::<PolarsResult<Vec<_>>>()?)?.unwrap_or_default())
+    DataFrame::new(runs.len(), columns.collect::<PolarsResult<_>>()?)
 }

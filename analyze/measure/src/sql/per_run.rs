@@ -18,8 +18,8 @@ pub(super) fn filter_while_reading(plan: &mut DslPlan) -> PolarsResult<()> {
     inputs(plan).into_iter().try_for_each(filter_while_reading)?;
     if let DslPlan::Filter { input, predicate } = plan
         && let Some(scan) = table_scan(input).filter(|scan| scan.filter.is_none())
-        && predicate.to_field(&scan.table.schema()).is_ok_and(|field| field.dtype.is_bool())
-        && is_row_wise(predicate, &scan.table.schema())
+        && predicate.to_field(&scan.schema).is_ok_and(|field| field.dtype.is_bool())
+        && is_row_wise(predicate, &scan.schema)
     {
         *plan = TableScan { filter: Some(predicate.clone()), ..scan.clone() }.lazy()?.logical_plan;
     }

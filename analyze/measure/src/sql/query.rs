@@ -9,7 +9,9 @@ use polars::prelude::*;
 use polars_plan::dsl::DslPlan;
 use run_folder::shell::quoted;
 
-use super::recorded::Recorded;
+use super::factors::{FACTORS, Factor};
+use super::recorded::{INTENDED_TIME, Recorded};
+use super::run_columns::RunColumns;
 use super::scan::{RunSet, TableScan};
 use super::syntax::{self, Names};
 use super::{join_size, per_run, plan, rewrite, widen};
@@ -64,11 +66,18 @@ impl Query {
         messages: &mut Messages,
     ) -> Result<DataFrame> {
         let set = RunSet::new(runs);
+        let recorded: Vec<_> = Recorded::ALL.into_iter().filter(|table| self.uses_table(table.name())).collect();
+        // In a join, the settings of the runs would be ambiguous.
+        let run_columns = (recorded.len() + computed.len() == 1).then(|| self.run_columns(selection)).transpose()?;
         let mut tables = Vec::new();
-        for table in Recorded::ALL.into_iter().filter(|table| self.uses_table(table.name())) {
-            tables.push((table.name(), TableScan::new(table, &set).lazy()?));
+        for table in recorded {
+            let schema = self.schema(table, run_columns.as_ref().map_or(&[], |columns| &columns.factors));
+            tables.push((table.name(), TableScan::new(table, schema, &set).lazy()?));
         }
-        for (name, frame) in computed {
+        for (name, mut frame) in computed {
+            if let Some(columns) = &run_columns {
+                columns.append_to(&mut frame, &[])?;
+            }
             tables.push((name, with_signed_integers(&frame).lazy()));
         }
         // polars panics on some SQL that it does not implement.
@@ -77,6 +86,28 @@ impl Query {
         interruption::check()?;
         set.take_errors().into_iter().for_each(|error| messages.add(error));
         with_plain_types(&result.map_err(|error| self.explain(&error, &mut tables, selection))?)
+    }
+
+    /// Returns the usual columns of the runs, and any other factor that the query names.
+    fn run_columns(&self, selection: &Selection) -> Result<RunColumns> {
+        let mut columns = RunColumns::load(selection)?;
+        columns.factors.extend(FACTORS.iter().filter(|factor| self.uses_column(factor.name)));
+        // Such a column would hide the name that the query defines.
+        columns.factors.retain(|factor| self.names.spelling(factor.name).is_none());
+        Ok(columns)
+    }
+
+    fn schema(&self, table: Recorded, factors: &[&Factor]) -> Schema {
+        let mut schema = table.schema();
+        if !self.uses_column(INTENDED_TIME) {
+            schema.shift_remove(INTENDED_TIME);
+        }
+        for Field { name, dtype } in factors.iter().map(|factor| factor.field()) {
+            if !schema.contains(&name) {
+                schema.with_column(name, dtype);
+            }
+        }
+        schema
     }
 
     fn plan(&self, tables: &[(&str, LazyFrame)]) -> PolarsResult<DslPlan> {
@@ -120,17 +151,20 @@ impl Query {
         Error::Sql(format!(
             "{}\nhint: {advice}\nhint: to run the query in DuckDB instead:\n{}",
             syntax::first_paragraph(error),
-            self.duckdb_commands(&names, selection)
+            self.duckdb_commands(&names, &schemas, selection)
         ))
     }
 
     /// Returns the commands that export `tables`, and run the query on them.
-    fn duckdb_commands(&self, tables: &[&str], selection: &Selection) -> String {
+    fn duckdb_commands(&self, tables: &[&str], schemas: &[SchemaRef], selection: &Selection) -> String {
         let mut options = selection.options(&selection.dir.to_string_lossy());
         let other_dirs = selection.other_dirs.iter().map(|dir| quoted(&dir.to_string_lossy()));
         options.extend(other_dirs.chain(selection.names.iter().cloned()).map(|arg| format!(" {arg}")));
-        let exports = tables.iter().map(|table| {
-            let query = quoted(&format!("SELECT * FROM {table}"));
+        let exports = tables.iter().zip(schemas).map(|(table, schema)| {
+            // With `*`, each export would have the settings of the runs, which are ambiguous in a join.
+            let names: Vec<_> = schema.iter_names().map(PlSmallStr::as_str).collect();
+            let columns = if tables.len() == 1 { "*".to_owned() } else { names.join(",") };
+            let query = quoted(&format!("SELECT {columns} FROM {table}"));
             format!("  analyze query {query} {options} --format parquet --output {table}.parquet\n")
         });
         // DuckDB takes both kinds of quotes, and the shell's own would need escaping.
@@ -175,7 +209,7 @@ mod tests {
     use crate::sql::Condition;
 
     fn tables() -> Vec<(&'static str, LazyFrame)> {
-        let operations = TableScan::new(Recorded::Operations, &RunSet::new(&[]));
+        let operations = TableScan::new(Recorded::Operations, Recorded::Operations.schema(), &RunSet::new(&[]));
         vec![("operations", operations.lazy().unwrap()), ("loads", df!("run" => ["a"], "load" => [1]).unwrap().lazy())]
     }
 

@@ -3,7 +3,7 @@
 use std::iter;
 
 use analyze_read::load::{Kinds, Run, RunInfo};
-use analyze_read::{Result, interruption};
+use analyze_read::{Error, Result, interruption};
 use findings::app::row_phase;
 use findings::cluster::leader_periods::Leadership;
 use polars::prelude::*;
@@ -12,8 +12,9 @@ use run_folder::phases::{Phase, counts_for_throughput};
 use run_folder::spec::Effect;
 use run_folder::{app, fault, operation, sample};
 
-use super::factors::Factor;
-use crate::per_run::{NS_PER_S, integers};
+use super::factors::{FACTORS, Factor};
+use super::response_due::LowerBounds;
+use crate::per_run::{NS_PER_S, integers, seconds};
 use crate::table_row::{Documented, documented};
 
 /// The derived columns of `operations`.
@@ -33,6 +34,13 @@ pub const OPERATIONS: &[Documented] = documented! {
     "role", "text",
         "not in the file: the member's role when the operation was scheduled, such as \"slow leader\" or \"healthy \
          follower\". \"slow\" means that a fault hit the member at some point in the run";
+    "response_due_ms", "ms",
+        "not in the file: response time, with the deadline for a request that was not acknowledged, or the slowest \
+         response of its kind and phase if that took longer. Its quantiles are the response_due percentiles";
+    "since_fault_s", "s",
+        "not in the file: time from the fault's measured start to the scheduled start; null without a fault";
+    "intended_time", "UTC",
+        "not in the file: intended_ns by the recording machine's clock; null if unknown; only if it is named";
 };
 
 /// The derived columns of `samples`.
@@ -42,6 +50,7 @@ pub const SAMPLES: &[Documented] = documented! {
         "not in the file: phase of the run when the sample was taken, such as before, during or after the fault";
     "second", "s", "not in the file: time_ns rounded down to seconds";
     "member_name", "text", "not in the file: name of the member";
+    "since_fault_s", "s", "not in the file: time from the fault's measured start to the sample; null without a fault";
 };
 
 /// The derived columns of `faults`.
@@ -61,6 +70,9 @@ pub const APP: &[Documented] = documented! {
     "response_ms", "ms",
         "not in the file: response time (from scheduled start to end) for any outcome; 0 for rows that are not requests";
 };
+
+/// The derived column that a table has only on request.
+pub const INTENDED_TIME: &str = "intended_time";
 
 /// The first and the last sample of the leader also stand for this much time outside of them.
 const SAMPLE_REACH_NS: u64 = 1_000_000_000;
@@ -111,21 +123,46 @@ impl Recorded {
             };
             Field::new(field.name().into(), dtype)
         });
-        let derived = match self {
-            Self::Operations => OPERATIONS,
-            Self::Samples => SAMPLES,
-            Self::Faults => FAULTS,
-            Self::App => APP,
-        };
-        let derived = derived.iter().map(|column| {
+        let derived = self.derived_columns().iter().map(|column| {
             let dtype = match column.unit {
-                "s" => DataType::Int64,
-                "ms" => DataType::Float64,
+                "s" if column.name == "second" => DataType::Int64,
+                "s" | "ms" => DataType::Float64,
+                "UTC" => clock_dtype(),
                 _ => DataType::String,
             };
             Field::new(column.name.into(), dtype)
         });
         recorded.chain(derived).collect()
+    }
+
+    /// Returns the columns that the table has unless others are requested: its own, and then these factors.
+    pub fn default_columns(self, factors: &[&Factor]) -> Vec<String> {
+        let mut columns: PlIndexSet<String> = self.schema().iter_names().map(ToString::to_string).collect();
+        columns.shift_remove(INTENDED_TIME);
+        columns.extend(factors.iter().map(|factor| factor.name.to_owned()));
+        columns.into_iter().collect()
+    }
+
+    /// Refuses a name that is neither a column of the table nor a factor.
+    pub fn check_columns(self, names: &[String]) -> Result<()> {
+        let schema = self.schema();
+        let own: Vec<&str> = schema.iter_names().map(PlSmallStr::as_str).collect();
+        let known: Vec<&str> = own.iter().copied().chain(FACTORS.iter().map(|factor| factor.name)).collect();
+        let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) else { return Ok(()) };
+        let hint = match cli_help::suggest(unknown, &known) {
+            Some(meant) => format!("use '{meant}'"),
+            None => format!("the columns are {}, and those of factors()", own.join(", ")),
+        };
+        Err(Error::usage(format!("unknown column '{unknown}'\nhint: {hint}")))
+    }
+
+    fn derived_columns(self) -> &'static [Documented] {
+        match self {
+            Self::Operations => OPERATIONS,
+            Self::Samples => SAMPLES,
+            Self::Faults => FAULTS,
+            Self::App => APP,
+        }
     }
 
     /// The column with the index of a row's member or, in an application's rows, of its copy.
@@ -146,10 +183,12 @@ impl Recorded {
             match column {
                 _ if file_schema.index_of(column).is_ok() => needed.push(column),
                 "member_name" => needed.push(self.member_index()),
-                "phase" | "second" if self == Self::Samples => needed.push("time_ns"),
+                "phase" | "second" | "since_fault_s" if self == Self::Samples => needed.push("time_ns"),
                 "phase" if self == Self::App => needed.extend(["kind", "intended_ns", "end_ns"]),
                 "phase" => needed.extend(["intended_ns", "end_ns", "outcome"]),
                 "second" | "response_ms" => needed.extend(["intended_ns", "end_ns"]),
+                "response_due_ms" => needed.extend(LowerBounds::COLUMNS_NEEDED),
+                "since_fault_s" | INTENDED_TIME => needed.push("intended_ns"),
                 "service_ms" => needed.extend(["start_ns", "end_ns"]),
                 "role" => needed.extend(["endpoint", "intended_ns"]),
                 _ => {}
@@ -170,6 +209,7 @@ impl Recorded {
     ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
         let needs_roles = self == Self::Operations && columns.contains(&"role");
         let leadership = if needs_roles { run.cluster(&info.phases)?.leadership } else { Leadership::default() };
+        let bounds = LowerBounds::default();
         let own = self.own_columns(columns);
         let file_columns = self.file_columns(&own);
         let parts: Box<dyn Iterator<Item = Result<DataFrame>>> = match self {
@@ -180,7 +220,7 @@ impl Recorded {
         };
         Ok(parts.map(move |part| {
             interruption::check()?;
-            let deriver = Deriver { table: self, info, run, leadership: &leadership };
+            let deriver = Deriver { table: self, info, run, leadership: &leadership, bounds: &bounds };
             Ok(self.with_factors(deriver.frame(part?, &own)?, run, columns)?)
         }))
     }
@@ -211,13 +251,20 @@ pub(super) struct Deriver<'a> {
     pub(super) run: &'a Run,
     pub(super) info: &'a RunInfo,
     pub(super) leadership: &'a Leadership,
+    pub(super) bounds: &'a LowerBounds,
 }
 
 impl Deriver<'_> {
-    pub(super) fn frame(&self, mut rows: DataFrame, columns: &[&str]) -> PolarsResult<DataFrame> {
+    pub(super) fn frame(&self, mut rows: DataFrame, columns: &[&str]) -> Result<DataFrame> {
         rows.rechunk_mut();
-        let columns = columns.iter().map(|&name| Ok(self.column(&rows, name)?.with_name(name.into())));
-        DataFrame::new(rows.height(), columns.collect::<PolarsResult<_>>()?)
+        let columns = columns.iter().map(|&name| {
+            let column = match name {
+                "response_due_ms" => self.bounds.response_due_ms(&rows, self.run, self.info)?,
+                _ => self.column(&rows, name)?,
+            };
+            Ok(column.with_name(name.into()))
+        });
+        Ok(DataFrame::new(rows.height(), columns.collect::<Result<_>>()?)?)
     }
 
     fn column(&self, rows: &DataFrame, name: &str) -> PolarsResult<Column> {
@@ -256,10 +303,30 @@ impl Deriver<'_> {
             }
             (_, "response_ms") => divide_exactly(&(rows.column("end_ns")? - rows.column("intended_ns")?)?, 1e6),
             (_, "service_ms") => divide_exactly(&(rows.column("end_ns")? - rows.column("start_ns")?)?, 1e6),
+            (Recorded::Samples, "since_fault_s") => Ok(self.since_fault_s(integers(rows, "time_ns")?)),
+            (_, "since_fault_s") => Ok(self.since_fault_s(integers(rows, "intended_ns")?)),
+            (_, INTENDED_TIME) => self.clock_times(integers(rows, "intended_ns")?),
             (_, "member_name") => texts(&self.info.members, self.members(rows)?),
             (_, "role") => self.roles(rows),
             _ => polars_bail!(ColumnNotFound: "{name}"),
         }
+    }
+
+    fn since_fault_s(&self, times_ns: &Int64Chunked) -> Column {
+        let Some(window) = self.info.phases.window() else {
+            return Column::full_null(PlSmallStr::EMPTY, times_ns.len(), &DataType::Float64);
+        };
+        let times_s = times_ns.data_views().flatten().map(|time_ns| seconds(time_ns.saturating_sub(window.from_ns)));
+        Float64Chunked::from_vec(PlSmallStr::EMPTY, times_s.collect()).into_column()
+    }
+
+    fn clock_times(&self, times_ns: &Int64Chunked) -> PolarsResult<Column> {
+        let manifest = &self.run.listed.manifest;
+        let origin_ns = manifest.clock.origin_unix_ns;
+        if origin_ns == 0 || !manifest.knows("clock.origin_unix_ns") {
+            return Ok(Column::full_null(PlSmallStr::EMPTY, times_ns.len(), &clock_dtype()));
+        }
+        times_ns.apply_values(|time_ns| origin_ns.saturating_add(time_ns)).into_column().cast(&clock_dtype())
     }
 
     fn app_phases(&self, rows: &DataFrame) -> PolarsResult<IdxCa> {
@@ -310,6 +377,10 @@ impl Deriver<'_> {
         });
         texts(&ROLES, indices.collect())
     }
+}
+
+fn clock_dtype() -> DataType {
+    DataType::Datetime(TimeUnit::Nanoseconds, Some(TimeZone::UTC))
 }
 
 fn due_and_end(rows: &DataFrame) -> PolarsResult<impl Iterator<Item = (i64, i64)>> {

@@ -86,6 +86,8 @@ pub(super) fn lazy_frame(scan: impl AnonymousScan + 'static, schema: SchemaRef) 
 #[derive(Clone)]
 pub(super) struct TableScan {
     pub(super) table: Recorded,
+    /// The columns that the query sees.
+    pub(super) schema: SchemaRef,
     pub(super) set: Arc<RunSet>,
     pub(super) runs: Range<usize>,
     /// A row-wise condition, applied to each part as it is read.
@@ -94,12 +96,12 @@ pub(super) struct TableScan {
 
 impl TableScan {
     /// Reads all rows of all runs.
-    pub(super) fn new(table: Recorded, set: &Arc<RunSet>) -> Self {
-        Self { table, set: Arc::clone(set), runs: 0..set.runs.len(), filter: None }
+    pub(super) fn new(table: Recorded, schema: Schema, set: &Arc<RunSet>) -> Self {
+        Self { table, schema: Arc::new(schema), set: Arc::clone(set), runs: 0..set.runs.len(), filter: None }
     }
 
     pub(super) fn lazy(self) -> PolarsResult<LazyFrame> {
-        let schema = Arc::new(self.table.schema());
+        let schema = Arc::clone(&self.schema);
         lazy_frame(self, schema)
     }
 

@@ -38,6 +38,8 @@ pub struct Entry {
     pub folder: RunFolder,
     /// `None` if it cannot be read.
     pub manifest: Option<Arc<Manifest>>,
+    /// Its results folder or bundle as the user named it, if several were selected.
+    pub source: Option<String>,
     /// Whether another recording of its part of a sweep counts instead.
     pub(super) is_superseded: bool,
 }
@@ -74,7 +76,7 @@ impl Entry {
             Some(manifest) => RunFolder::from_manifest(dir, manifest),
             None => RunFolder::from_name(dir)?,
         };
-        Some(Self { folder, manifest, is_superseded: false })
+        Some(Self { folder, manifest, source: None, is_superseded: false })
     }
 
     /// Returns the manifest, or why it cannot be read.

@@ -33,7 +33,8 @@ pub struct Matches {
 /// Finds the selected runs. It is an error if the folder or the sweep has none, or if a pattern matches none of them.
 pub fn find(selection: &Selection) -> Result<Matches> {
     let dir = &selection.dir;
-    let catalog = open_catalog(dir, &selection.other_dirs)?;
+    let mut catalog = open_catalog(dir, &selection.other_dirs)?;
+    name_sources(&mut catalog, selection);
     let sweep = selection.sweep.as_ref().map(|choice| resolve_sweep(&catalog, choice, dir)).transpose()?;
     let mut matches =
         Matches { entries: Vec::new(), selection: selection.clone(), sweep, catalog, widened: Vec::new() };
@@ -46,6 +47,15 @@ pub fn find(selection: &Selection) -> Result<Matches> {
     }
     matches.entries = matches.catalog.entries.iter().filter(|entry| matches.is_selected(entry)).cloned().collect();
     Ok(matches)
+}
+
+fn name_sources(catalog: &mut Catalog, selection: &Selection) {
+    let dirs = [&catalog.dir].into_iter().chain(&catalog.other_dirs);
+    for (dir, source) in dirs.zip(selection.sources()) {
+        for entry in catalog.entries.iter_mut().filter(|entry| entry.folder.dir().parent() == Some(dir)) {
+            entry.source = Some(source.clone());
+        }
+    }
 }
 
 /// Returns the id of the sweep that began last, even if none of its runs is there.

@@ -1,6 +1,6 @@
 //! The options that select runs: a folder, label patterns and a sweep.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -66,6 +66,8 @@ pub struct Selection {
     pub dir: PathBuf,
     /// More results folders or bundles, which are read as if their runs were in `dir`.
     pub other_dirs: Vec<PathBuf>,
+    /// How the user wrote these paths, where they have been resolved or unpacked since.
+    pub given_paths: BTreeMap<PathBuf, PathBuf>,
     /// Names of runs; empty for all runs.
     pub names: BTreeSet<String>,
     /// One entry for each filter that chose `names`, with the labels that it lets pass. A filter sees only recorded runs,
@@ -96,6 +98,7 @@ impl Selection {
         Self {
             dir: dir.into(),
             other_dirs: Vec::new(),
+            given_paths: BTreeMap::new(),
             names: BTreeSet::new(),
             filters: Vec::new(),
             patterns: Vec::new(),
@@ -103,6 +106,15 @@ impl Selection {
             include_failed: false,
             of_kind: None,
         }
+    }
+
+    /// Returns the folders and bundles as the user named them; none if there is only one.
+    pub fn sources(&self) -> Vec<String> {
+        if self.other_dirs.is_empty() {
+            return Vec::new();
+        }
+        let dirs = [&self.dir].into_iter().chain(&self.other_dirs);
+        dirs.map(|dir| self.given_paths.get(dir).unwrap_or(dir).display().to_string()).collect()
     }
 
     /// Returns the selection as options for a shell, without the names of runs and the other folders.
