@@ -104,6 +104,7 @@ fn argument(option: OptionName) -> &'static str {
         OptionName::Hold => "hold_s",
         OptionName::IncludeFailed => "include_failed=True",
         OptionName::Kind => "kind",
+        OptionName::Limit => "limit",
         OptionName::Margin => "margin",
         OptionName::Metric => "metric",
         OptionName::Pattern => "pattern",

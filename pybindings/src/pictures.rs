@@ -4,9 +4,10 @@ use std::io;
 use std::path::PathBuf;
 
 use analyze::commands;
+use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::Messages;
 use analyze_render::output::image::ImageFile;
-use analyze_render::plots::Rename;
+use analyze_render::plots::{Rename, Scene};
 use pyo3::prelude::*;
 use run_folder::units::Quantity;
 
@@ -29,10 +30,17 @@ pub(crate) struct Picture {
     #[pyo3(get)]
     run: Option<String>,
     tables: Vec<(&'static str, Py<Answer>)>,
+    scene: Option<Scene>,
 }
 
 #[pymethods]
 impl Picture {
+    /// What it shows, as JSON; `None` if its kind has no such description.
+    #[getter]
+    fn scene(&self) -> Option<String> {
+        self.scene.as_ref().map(Scene::to_json)
+    }
+
     /// The plotted tables by name; the first is the main one.
     #[getter]
     fn tables(&self, py: Python<'_>) -> Vec<(&'static str, Py<Answer>)> {
@@ -55,6 +63,7 @@ pub(crate) struct PlotArgs {
     metric: Option<Vec<String>>,
     y_min: Option<String>,
     y_max: Option<String>,
+    limit: Vec<String>,
     xscale: Option<String>,
     yscale: Option<String>,
     xlabel: Option<Vec<String>>,
@@ -96,6 +105,7 @@ pub(crate) fn draw(
         metrics: args.metric.unwrap_or_default(),
         y_min: y_limit(py, "y_min", args.y_min)?,
         y_max: y_limit(py, "y_max", args.y_max)?,
+        limits: args.limit.iter().map(|limit| parse(py, "limit", limit)).collect::<PyResult<_>>()?,
         xscale: args.xscale.map(|scale| choice(py, "xscale", &scale)).transpose()?,
         yscale: args.yscale.map(|scale| choice(py, "yscale", &scale)).transpose()?,
         xlabels: args.xlabel.unwrap_or_default(),
@@ -121,7 +131,13 @@ pub(crate) fn draw(
     })?;
     let pictures = drawn.into_iter().map(|(picture, run, tables)| {
         let tables = tables.into_iter().map(|(name, table)| Ok((name, Py::new(py, table)?)));
-        Ok(Picture { svg: picture.svg, caption: picture.caption, run, tables: tables.collect::<PyResult<Vec<_>>>()? })
+        Ok(Picture {
+            svg: picture.svg,
+            caption: picture.caption,
+            scene: picture.scene,
+            run,
+            tables: tables.collect::<PyResult<Vec<_>>>()?,
+        })
     });
     Ok((pictures.collect::<PyResult<Vec<_>>>()?, notes, warnings))
 }

@@ -113,8 +113,11 @@ def test_each_mistake_works_or_gets_a_next_step_that_works(home):
 
 
 def test_arguments_select_the_same_runs_as_options(home, analyze):
-    expected = analyze("summary", "--pattern", "loss5_mid", "--format", "json")
-    everything = analyze("summary", "--format", "json")
+    def summary(*args):
+        return [{**row, "source": None} for row in json.loads(analyze("summary", "--json", *args))]
+
+    expected = summary("--pattern", "loss5_mid")
+    everything = summary()
     folders = sorted(Path(RESULTS).glob("*_loss5_mid"))
     analyze("bundle", "loss5_mid", "--no-report", "-o", "five.tar.zst")
     for args in [
@@ -127,13 +130,13 @@ def test_arguments_select_the_same_runs_as_options(home, analyze):
         [RESULTS, "five.tar.zst", "loss5_mid"],
         [f"five.tar.zst:{folders[0].name}", *folders[1:]],
     ]:
-        assert analyze("summary", "--json", *args) == expected, args
-    assert analyze("summary", "--json", *Path(RESULTS).iterdir()) == everything
+        assert summary(*args) == expected, args
+    assert summary(*Path(RESULTS).iterdir()) == everything
 
     Path("other").mkdir()
     moved = shutil.move(RUN, "other")
     assert not attempt("analyze gate 'p50 < 5s'")[0]
     for args in [["other", RESULTS], [RESULTS, moved], ["--dir", RESULTS, "other"]]:
-        assert analyze("summary", "--json", *args) == everything, args
+        assert summary(*args) == everything, args
         assert "6 verdicts, all pass" in analyze("gate", "p50 < 5s", *args)
     assert not attempt(f"analyze summary {moved} loss20_mid")[0]

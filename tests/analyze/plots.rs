@@ -98,7 +98,12 @@ fn recorded_runs_are_drawn_in_every_kind_with_their_data() {
 
     let file = format!("members_{name}.csv");
     let samples = run(&mut place.analyze("samples --pattern delay60_mid --format csv")).expect_code(0).stdout;
-    assert_eq!(samples, fs::read_to_string(place.results().join("plots").join(&file)).expect("data"));
+    let plotted = fs::read_to_string(place.results().join("plots").join(&file)).expect("data");
+    // The settings that follow depend on which runs were selected.
+    let own_cells = |csv: &str| -> Vec<String> {
+        csv.lines().map(|line| line.split(',').take(8).collect::<Vec<_>>().join(",")).collect()
+    };
+    assert_eq!(own_cells(&samples), own_cells(&plotted));
     let members = data(&file);
     let sum = |metric: &str| members.iter().filter(|row| row["metric"] == metric).map(|row| number(row, "value")).sum();
     let (led_s, fsyncs): (f64, f64) = (sum("leads_share"), sum("wal_fsyncs_per_s"));

@@ -20,12 +20,13 @@ use std::path::{Path, PathBuf};
 
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::model::select::all;
+use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::load::{Listed, Run, Selection, SweepChoice};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::output::image::ImageFile;
 use analyze_render::output::text::TextTable;
 use analyze_render::output::{self, Destination, Format};
-use analyze_render::plots::{Figure, Picture, Wording, YLimits};
+use analyze_render::plots::{Figure, LimitLines, Picture, Wording, YLimits};
 use clap::Args;
 /// Lists and parses the kinds of plots.
 pub use clap::ValueEnum;
@@ -95,6 +96,7 @@ pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Message
         width: options.width,
         range: options.range(),
         y_limits: YLimits::new(options.y_min, options.y_max),
+        limit_lines: LimitLines::new(&options.limits, options.limit_unit())?,
         x_scale: options.xscale,
         y_scale: options.yscale,
         wording: Wording::new(options.renames.clone(), options.xlabels.clone(), options.ylabels.clone()),
@@ -104,6 +106,7 @@ pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Message
     let pictures = kinds::draw(selection, options, &figure, messages)?;
     figure.wording.check_used()?;
     figure.y_limits.check_used()?;
+    figure.limit_lines.check_used()?;
     for Drawn { picture, .. } in &pictures {
         if let Some(note) = size::describe_height(picture, options) {
             messages.note(note);

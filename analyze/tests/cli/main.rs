@@ -9,6 +9,7 @@ mod diagrams;
 mod gate;
 mod grouping;
 mod health;
+mod limit_lines;
 mod pictures;
 mod placements;
 mod planted;

@@ -40,7 +40,7 @@ fn sample(time_ns: i64, member: i8, metric: &str, label: Option<&str>, value: f6
 
 /// Gives a run of 30 s other samples: etcd1 leads, etcd2 from 15 s on; a sync takes 0.5 ms, that of etcd2 40 ms from 10 s
 /// to 20 s; etcd0 does not answer status requests from 10 s to 12 s.
-fn plant_samples(folder: &RunFolder) {
+pub(crate) fn plant_samples(folder: &RunFolder) {
     let mut rows = Vec::new();
     for second in 0..31 {
         for member in 0..3_i8 {

@@ -17,8 +17,10 @@ use super::axis::{Axis, extent, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GRID, INK, Stroke, VERMILLION, text_width};
 use super::events::Events;
 use super::heading::{Heading, Swatch};
+use super::lines::Measure;
 use super::marks::{Mark, PointShape, PointStyle, Side};
 use super::panels::{LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, join_notes};
+use super::scene::Direction;
 use super::{Figure, Picture, PlottedRun};
 
 const PANEL_HEIGHT: f64 = 110.0;
@@ -119,6 +121,7 @@ pub fn draw_svg(
                 0.8,
             )?;
             draw_requests(canvas, &panel, summary, requests)?;
+            figure.limit_lines.draw(canvas, &panel, Measure::Latency, Direction::Horizontal)?;
         }
         if !lanes.is_empty() {
             events.draw_faults(canvas, &lane_panel)?;

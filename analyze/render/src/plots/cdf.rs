@@ -54,6 +54,11 @@ impl Scale {
         }
     }
 
+    /// The inverse of [`Self::place`].
+    pub(super) fn fraction(self, position: f64) -> f64 {
+        if self == Self::Nines { 1.0 - 10_f64.powf(-position) } else { position }
+    }
+
     /// Returns the range of an axis that shows these positions. Limits are percentiles.
     pub(super) fn range(self, positions: impl Iterator<Item = f64>, options: AxisOptions) -> Result<(f64, f64)> {
         let top = positions.fold(1.0, f64::max) * if self == Self::Nines { 1.03 } else { 1.0 };
@@ -76,8 +81,7 @@ impl Scale {
         if ticks.len() > 1 {
             return ticks;
         }
-        let [from, to] = [range.0, range.1]
-            .map(|position| if self == Self::Nines { 1.0 - 10_f64.powf(-position) } else { position });
+        let [from, to] = [range.0, range.1].map(|position| self.fraction(position));
         let round = linear_ticks((100.0 * from, 100.0 * to), 5).into_iter();
         round.filter_map(|tick| Some(Tick { value: self.place(tick.value / 100.0)?, ..tick })).collect()
     }

@@ -4,10 +4,12 @@ use analyze_read::Result;
 use findings::design::group;
 use plotters::style::RGBColor;
 
-use super::canvas::{Anchor, Canvas, INK, LineStyle, Stroke, text_width};
+use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, INK, LineStyle, Stroke, text_width};
 use super::heading::{Heading, Swatch};
+use super::legend::Pen;
 use super::marks::Mark;
 use super::panels::{NOTE, Panel};
+use super::scene::{Colour, Direction, Shape};
 use super::{FaultPeriod, LeaderChange, PlottedRun, by_experiment};
 
 /// Where one of several faults starts or ends.
@@ -58,7 +60,7 @@ impl Events {
 
     pub(super) fn draw_faults(&self, canvas: &Canvas<'_>, panel: &Panel) -> Result<()> {
         for windows_s in &self.windows_s {
-            panel.shade(canvas, windows_s, if self.windows_s.len() > 1 { 0.5 } else { 1.0 })?;
+            panel.shade(canvas, windows_s, self.shade_alpha())?;
         }
         // The common shading hides where each of several faults starts and ends.
         let spans = self.faults.iter().flat_map(|fault| panel.spans(&fault.windows_s));
@@ -77,6 +79,30 @@ impl Events {
             moment.mark.draw(canvas, (x, panel.top()), moment.colour)?;
         }
         Ok(())
+    }
+
+    pub(super) fn fault_shapes(&self) -> Vec<Shape> {
+        let alpha = self.shade_alpha();
+        let spans = self.windows_s.iter().flatten();
+        let spans = spans.map(|&(start, end)| Shape::Span {
+            colour: Colour(FAULT),
+            edge: Colour(FAULT_EDGE),
+            alpha,
+            start,
+            end,
+        });
+        let bounds_s = self.faults.iter().flat_map(|fault| &fault.windows_s).flat_map(|&(from_s, to_s)| [from_s, to_s]);
+        let (colour, stroke) = FAULT_BOUND;
+        let style = Pen { colour, stroke, width: 0.8 }.into();
+        spans.chain(bounds_s.map(|value| Shape::Rule { direction: Direction::Vertical, value, style })).collect()
+    }
+
+    pub(super) fn moment_shapes(&self) -> impl Iterator<Item = Shape> {
+        self.moments.iter().map(|moment| Shape::mark(moment.mark, moment.colour, moment.at_s, None))
+    }
+
+    fn shade_alpha(&self) -> f64 {
+        if self.windows_s.len() > 1 { 0.5 } else { 1.0 }
     }
 
     /// Names the leaders above a panel. Changes that are too close for separate labels share one.

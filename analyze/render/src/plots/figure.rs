@@ -13,12 +13,13 @@ use run_folder::units::Unit;
 
 use super::panels::WIDTH;
 use super::scale::{AxisOptions, Domain, Transform};
-use super::{AxisScale, Rename, Wording, YLimits, canvas, distinct};
+use super::{AxisScale, LimitLines, Rename, Scene, Wording, YLimits, canvas, distinct};
 use crate::text::workload;
 
 /// Units and their length in CSS pixels.
-const UNITS: [(&str, f64); 4] = [("px", 1.0), ("mm", PX_PER_MM), ("cm", 10.0 * PX_PER_MM), ("in", 96.0)];
-pub(super) const PX_PER_MM: f64 = 96.0 / 25.4;
+const UNITS: [(&str, f64); 4] = [("px", 1.0), ("mm", PX_PER_MM), ("cm", 10.0 * PX_PER_MM), ("in", PX_PER_IN)];
+pub(super) const PX_PER_IN: f64 = 96.0;
+pub(super) const PX_PER_MM: f64 = PX_PER_IN / 25.4;
 /// A page has margins already, so a plot with a given width loses this much of its left and right one.
 const CROPPED: (f64, f64) = (16.0, 12.0);
 /// Pictures below this width are meant for one column of a page.
@@ -35,7 +36,7 @@ pub struct Width {
 }
 
 impl Width {
-    fn px(self) -> f64 {
+    pub(super) fn px(self) -> f64 {
         self.value * self.unit_px
     }
 
@@ -79,6 +80,8 @@ pub struct Picture {
     pub caption: String,
     /// Its height in print.
     pub height_mm: f64,
+    /// Absent for the kinds that draw straight onto their canvas.
+    pub scene: Option<Scene>,
 }
 
 /// What every kind of plot needs to know besides its data.
@@ -100,6 +103,8 @@ pub struct Figure {
     pub columns_max: usize,
     /// The ends of the y axes.
     pub y_limits: YLimits,
+    /// Lines at latencies or throughputs.
+    pub limit_lines: LimitLines,
     /// Replaces the plot's usual x scale.
     pub x_scale: Option<AxisScale>,
     /// Replaces the plot's usual y scale.
@@ -130,6 +135,7 @@ impl Figure {
             range: TimeRange::default(),
             columns_max: 4,
             y_limits: YLimits::default(),
+            limit_lines: LimitLines::default(),
             x_scale: None,
             y_scale: None,
             wording: Wording::default(),
@@ -159,7 +165,12 @@ impl Figure {
 
     /// Returns the y axis for log10 of milliseconds.
     pub(super) fn latency_domain(&self, default: (f64, f64)) -> Result<Domain> {
-        self.y_axis(Unit::MILLISECOND).for_logarithms(default)
+        self.y_axis(Unit::MILLISECOND).for_logarithms(self.limit_lines.widen_latencies(default))
+    }
+
+    /// Returns the x axis for log10 of milliseconds.
+    pub(super) fn latency_x_domain(&self, default: (f64, f64)) -> Result<Domain> {
+        self.x_axis().for_logarithms(self.limit_lines.widen_latencies(default))
     }
 
     pub(super) fn y_axis(&self, unit: Unit) -> AxisOptions {

@@ -4,10 +4,12 @@ use analyze_read::Result;
 use plotters::style::RGBColor;
 
 use super::canvas::{Anchor, Canvas, FAULT, Font, GREY, INK, LineStyle, draw, text_width, wrapped_anywhere};
-use super::figure::PX_PER_MM;
+use super::figure::{PX_PER_IN, PX_PER_MM, Width};
+use super::legend::Pen;
 use super::marks::{Mark, PointStyle, Side};
 use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE};
-use super::{Figure, Picture, PlottedRun, counted, distinct, shared, warnings};
+use super::scene::{Colour, Key, Sample, ScenePanel};
+use super::{Figure, Picture, PlottedRun, Scene, counted, distinct, shared, warnings};
 
 const TITLE: Font = Font::new(19.0, INK).bold();
 const NARROW_TITLE: Font = Font::new(14.0, INK).bold();
@@ -47,6 +49,17 @@ impl Swatch {
         }
     }
 
+    fn sample(self) -> Sample {
+        match self {
+            Self::Line((colour, stroke), width) => Sample::Line { style: Pen { colour, stroke, width }.into() },
+            Self::Area(colour, alpha) => Sample::Area { colour: Colour(colour), alpha },
+            Self::Point(style) => Sample::Area { colour: Colour(style.colour), alpha: 1.0 },
+            Self::Interval => Sample::Interval,
+            Self::Mark(MarkKey(mark)) => Sample::Mark { symbol: mark.symbol() },
+            Self::None => Sample::Title,
+        }
+    }
+
     fn draw(self, canvas: &Canvas<'_>, (x, y): (f64, f64)) -> Result<()> {
         let right = x + 22.0;
         match self {
@@ -67,6 +80,7 @@ impl Swatch {
 
 struct LegendEntry {
     swatch: Swatch,
+    text: String,
     lines: Vec<String>,
     x: f64,
     /// From the top of the legend.
@@ -122,7 +136,7 @@ impl Heading {
         } else {
             MARGIN
         };
-        Self {
+        let heading = Self {
             title: if shown.is_empty() { title } else { shown }.to_owned(),
             top: margin + title_lines.len() as f64 * TITLE_LINE,
             title_lines,
@@ -132,7 +146,8 @@ impl Heading {
             legend: Vec::new(),
             width,
             figure: figure.clone(),
-        }
+        };
+        figure.limit_lines.keys().fold(heading, |heading, (pen, text)| heading.key(pen.swatch(), &text))
     }
 
     /// Names what the runs have in common: label, fault and workload.
@@ -185,7 +200,7 @@ impl Heading {
             return self;
         }
         let lines = wrapped_anywhere(&text, LEGEND, self.room() - swatch.width());
-        let mut entry = LegendEntry { swatch, lines, x: MARGIN, y: 0.0 };
+        let mut entry = LegendEntry { swatch, text, lines, x: MARGIN, y: 0.0 };
         if let Some(last) = self.legend.last() {
             entry.x = last.right() + if self.figure.is_compact() { 8.0 } else { 12.0 };
             entry.y = last.y;
@@ -267,6 +282,24 @@ impl Heading {
         sentences.join(" ")
     }
 
+    /// Describes a picture with this heading.
+    pub(super) fn scene(&self, rows: Vec<Vec<ScenePanel>>, notes: &str) -> Scene {
+        // Its reader can move the ends of an axis, so nothing is marked as beyond them.
+        let keys = self.legend.iter().filter(|entry| !matches!(entry.swatch, Swatch::Mark(MarkKey(Mark::Outside(_)))));
+        let (notes, warnings) = if self.figure.has_notes { (notes, &self.figure.warnings[..]) } else { ("", &[][..]) };
+        Scene {
+            title: self.title_lines.join(" "),
+            context: self.context_lines.join(" "),
+            legend: keys.map(|entry| Key { text: entry.text.clone(), sample: entry.swatch.sample() }).collect(),
+            rows,
+            notes: notes.to_owned(),
+            warnings: warnings::lines(warnings, f64::INFINITY),
+            width_in: self.figure.width.map_or(self.width, Width::px) / PX_PER_IN,
+            has_y_limits: self.figure.y_limits.is_given(),
+            is_over_time: false,
+        }
+    }
+
     /// Draws a picture with this heading. `paint` draws down to `bottom`, where the notes and the warnings begin.
     pub(super) fn draw(
         &self,
@@ -300,6 +333,7 @@ impl Heading {
             svg: self.figure.crop(svg, height)?,
             caption: self.caption(notes),
             height_mm: height * self.figure.scale / PX_PER_MM,
+            scene: None,
         })
     }
 }

@@ -9,6 +9,7 @@ mod lanes;
 mod measure;
 mod overlay;
 mod paint;
+mod scene;
 
 use analyze_read::Result;
 pub(super) use bins::{Bin, Spread};
@@ -23,9 +24,10 @@ use super::heading::Heading;
 use super::marks::{Mark, Side};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, Panel};
 use super::scale::Domain;
+use super::scene::Direction;
 use super::sections::{Sections, Shape, left_of};
 use super::titles::Arrangement;
-use super::{Figure, Picture, PlottedRun};
+use super::{Figure, Picture, PlottedRun, Scene};
 
 const HEIGHT_MIN: f64 = 80.0;
 /// Of two graphs above each other: their least height together, the upper one's share of it, and the gap between them.
@@ -124,19 +126,33 @@ impl LinePlot {
             XAxis::Time { domain, .. } => domain,
             XAxis::ResponseTime => {
                 let points = self.main.graphs.iter().flat_map(Graph::points);
-                heading.figure.x_axis().for_logarithms(padded_extent(points.map(|(x, _)| x)))?
+                heading.figure.latency_x_domain(padded_extent(points.map(|(x, _)| x)))?
             }
         };
         let layout = Sections::new(&self.arrangement, &heading, self.left(&heading), shape, (x, self.main.y));
-        layout.draw(&heading, (&self.x.title(), None), notes, |canvas, index, area, labelled| {
-            let Some(lower) = &self.lower else { return self.draw_graph(canvas, &self.main, index, area, labelled) };
+        let figure = &heading.figure;
+        let picture = layout.draw(&heading, (&self.x.title(), None), notes, |canvas, index, area, labelled| {
+            let Some(lower) = &self.lower else {
+                return self.draw_graph(canvas, figure, (&self.main, index), area, labelled);
+            };
             let gap = PAIR_GAP + lower.header_height();
             let divide = area.top() + UPPER_SHARE * (area.bottom() - area.top() - gap);
             let above = Panel { y: Axis::new(self.main.y, (divide, area.top())), ..*area };
             let below = Panel { y: Axis::new(lower.y, (area.bottom(), divide + gap)), ..*area };
-            self.draw_graph(canvas, &self.main, index, &above, Labelled { x: false, ..labelled })?;
-            self.draw_graph(canvas, lower, index, &below, labelled)
-        })
+            self.draw_graph(canvas, figure, (&self.main, index), &above, Labelled { x: false, ..labelled })?;
+            self.draw_graph(canvas, figure, (lower, index), &below, labelled)
+        })?;
+        let rows = layout.rows().map(|row| row.map(|index| self.describe_panel(index, x, figure)).collect());
+        let is_over_time = matches!(self.x, XAxis::Time { .. });
+        Ok(Picture { scene: Some(Scene { is_over_time, ..heading.scene(rows.collect(), notes) }), ..picture })
+    }
+
+    /// Returns the axis on which a graph of this tier shows the user's limits.
+    fn limit_axis(&self, tier: &Tier) -> (Measure, Direction) {
+        match self.x {
+            XAxis::ResponseTime => (Measure::Latency, Direction::Vertical),
+            XAxis::Time { .. } => (tier.graphs[0].measure, Direction::Horizontal),
+        }
     }
 
     fn tiers(&self) -> impl Iterator<Item = &Tier> {
@@ -177,8 +193,8 @@ impl LinePlot {
     fn draw_graph(
         &self,
         canvas: &Canvas<'_>,
-        tier: &Tier,
-        index: usize,
+        figure: &Figure,
+        (tier, index): (&Tier, usize),
         panel: &Panel,
         labelled: Labelled,
     ) -> Result<()> {
@@ -190,6 +206,8 @@ impl LinePlot {
             panel.y_title(canvas, &tier.title)?;
         }
         let x_ticks = if labelled.x { self.x.ticks(&panel.x) } else { Vec::new() };
-        tier.graphs[index].draw(canvas, panel, &x_ticks, labelled)
+        tier.graphs[index].draw(canvas, panel, &x_ticks, labelled)?;
+        let (measure, direction) = self.limit_axis(tier);
+        figure.limit_lines.draw(canvas, panel, measure, direction)
     }
 }

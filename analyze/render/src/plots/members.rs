@@ -22,6 +22,7 @@ use super::legend::Pen;
 use super::lines::{Graph, Measure};
 use super::marks::{Mark, Side};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, join_notes};
+use super::scene::Direction;
 use super::throughput::spread;
 use super::{Figure, Picture, PlottedRun, grouped};
 
@@ -118,6 +119,7 @@ pub fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Result<Pi
         let x_ticks = panel.x.time_ticks();
         name_panel(canvas, &panel, "client throughput", "ops/s")?;
         throughput.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
+        figure.limit_lines.draw(canvas, &panel, Measure::Rate, Direction::Horizontal)?;
         let not_ok = match run.failed() {
             0 => "all acknowledged".to_owned(),
             count => format!("{} failed", grouped(count)),
@@ -127,6 +129,7 @@ pub fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Result<Pi
         let panel = panel_at(1, times);
         name_panel(canvas, &panel, "client response time", "ms")?;
         latency.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
+        figure.limit_lines.draw(canvas, &panel, Measure::Latency, Direction::Horizontal)?;
         let mut words = vec!["line: p50", "bands: p90, p99,", "min and max"];
         words.extend(has_service_times(&sampled.latency).then_some("dashed: service time"));
         side(canvas, &panel, &words)?;

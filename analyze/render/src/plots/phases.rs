@@ -11,6 +11,7 @@ use super::heading::{Heading, Swatch};
 use super::lines::Measure;
 use super::marks::{Mark, PointShape, PointStyle};
 use super::panels::{NOTE, Panel, WIDTH};
+use super::scene::Direction;
 use super::sections::{Sections, Shape, left_of};
 use super::titles::{Arrangement, PanelName};
 use super::{Figure, Picture, counted, counts, planned_fault};
@@ -112,7 +113,7 @@ pub fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: &Figure
         for level in &of_label {
             level.draw(canvas, panel, place(&places, level.phase))?;
         }
-        Ok(())
+        figure.limit_lines.draw(canvas, panel, Measure::Latency, Direction::Horizontal)
     })
 }
 

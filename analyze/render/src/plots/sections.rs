@@ -147,6 +147,11 @@ impl Sections {
         self.panel_size.0 + COLUMN_GAP / 2.0
     }
 
+    /// Returns the indices of the titles in each row.
+    pub(super) fn rows(&self) -> impl Iterator<Item = impl Iterator<Item = usize>> {
+        self.cells.chunk_by(|_, next| !next.is_first_column).map(|row| row.iter().map(|cell| cell.index))
+    }
+
     /// Draws the picture. `paint` draws the panel of the title with an index.
     pub(super) fn draw(
         &self,

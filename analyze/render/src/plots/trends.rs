@@ -15,6 +15,7 @@ use super::heading::{Heading, Swatch};
 use super::legend::Pen;
 use super::marks::Mark;
 use super::panels::{AXIS_TITLE, MARGIN, WIDTH, join_notes};
+use super::scene::ScenePanel;
 use super::{Figure, Picture, counted, counted_repeats, distinct};
 
 /// What is drawn against a setting without a fault.
@@ -46,17 +47,20 @@ fn reference(point: &Point, quantity: Quantity) -> Option<f64> {
     point.experiment.level(Phase::Before, quantity).map(|level| level.value)
 }
 
-/// Draws the plot of `--kind settings`.
-pub fn draw_by_setting(trend: &Trend, figure: &Figure) -> Result<Picture> {
+/// Draws the plot of `--kind settings`, with the usual quantities if none is chosen.
+pub fn draw_by_setting(trend: &Trend, chosen: &[Quantity], figure: &Figure) -> Result<Picture> {
     let trends = std::slice::from_ref(trend);
     let fault = trend.points[0].experiment.factors.fault.as_ref();
     // CPU and memory are known only for a whole run, not for the time of a fault.
-    let quantities = if fault.is_some() { default_quantities(trends) } else { BY_SETTING.to_vec() };
+    let usual = if fault.is_some() { default_quantities(trends) } else { BY_SETTING.to_vec() };
+    let quantities = if chosen.is_empty() { &usual } else { chosen };
     let notes = join_notes([
         Some("Geometric means over repeats."),
-        fault.is_none().then_some("CPU use is the sum over all members, and peak memory the largest member's."),
+        quantities
+            .contains(&Quantity::Cpu)
+            .then_some("CPU use is the sum over all members, and peak memory the largest member's."),
     ]);
-    let grid = Grid::new(trends, &quantities, figure)?;
+    let grid = Grid::new(trends, quantities, figure)?;
     let heading = Heading::for_figure(&format!("Performance by {}", trend.axis_label), grid.describe(), WIDTH, figure);
     let runs = fault.map_or("runs without a fault".to_owned(), |fault| format!("during {fault}"));
     grid.draw_figure(heading.context(&format!("{runs}; {}; {}", figure.subject, figure.workload)), &notes)
@@ -90,6 +94,10 @@ pub fn default_quantities(trends: &[Trend]) -> Vec<Quantity> {
     let has_failures = points(trends).filter_map(|point| level(point, Quantity::Failed)).any(|share| share.value > 0.0);
     let all = STRENGTH_METRICS.into_iter().map(|(_, quantity)| quantity);
     all.filter(|&quantity| quantity != Quantity::Failed || has_failures).collect()
+}
+
+fn x_title(trend: &Trend, has_log_x: bool) -> String {
+    trend.axis_label.clone() + if has_log_x { ", log scale" } else { "" }
 }
 
 /// A panel for each trend and quantity.
@@ -159,28 +167,50 @@ impl<'a> Grid<'a> {
         let heading = self.add_keys(heading);
         let free = (heading.free_height(notes) - X_TITLE_HEIGHT) / self.rows_per_trend() - ABOVE - BELOW;
         self.area_height = self.area_height.min(free).max(AREA_HEIGHT_MIN);
-        heading.draw(heading.content_top() + self.height(), notes, |canvas| {
+        let picture = heading.draw(heading.content_top() + self.height(), notes, |canvas| {
             self.draw(canvas, (MARGIN, heading.content_top()), &heading.figure)
-        })
+        })?;
+        Ok(Picture { scene: Some(heading.scene(self.describe_rows(&heading.figure)?, notes)), ..picture })
+    }
+
+    /// If the panels do not fill the rows, the first rows have fewer.
+    fn rows(&self) -> impl Iterator<Item = &[YScale]> {
+        self.scales.rchunks(self.columns).rev()
+    }
+
+    fn describe_rows(&self, figure: &Figure) -> Result<Vec<Vec<ScenePanel>>> {
+        let curves = curves(self.trends);
+        let mut rows = Vec::new();
+        for trend in self.trends {
+            let has_log_x = has_log_x(trend, figure)?;
+            let x_label = figure.wording.x_label(&x_title(trend, has_log_x));
+            for row in self.rows() {
+                let panels = row.iter().map(|scale| {
+                    let panel = TrendPanel::new(trend, has_log_x, scale, (0.0, 0.0), (self.width, self.area_height));
+                    ScenePanel { title: Vec::new(), graphs: vec![panel.describe(&curves, x_label.clone(), figure)] }
+                });
+                rows.push(panels.collect());
+            }
+        }
+        Ok(rows)
     }
 
     fn draw(&self, canvas: &Canvas<'_>, (left, mut top): (f64, f64), figure: &Figure) -> Result<()> {
         let curves = curves(self.trends);
         for trend in self.trends {
             let has_log_x = has_log_x(trend, figure)?;
-            // If the panels do not fill the rows, the first ones get wider.
-            for row in self.scales.rchunks(self.columns).rev() {
+            for row in self.rows() {
                 let width = self.width / row.len() as f64;
                 for (column, scale) in row.iter().enumerate() {
                     let left = left + column as f64 * width;
                     let title = canvas.wording.y_label(&scale.title());
                     canvas.text((left, top + ABOVE / 2.0 - 1.5), Anchor::Left, AXIS_TITLE.bold(), &title)?;
                     TrendPanel::new(trend, has_log_x, scale, (left, top + ABOVE), (width, self.area_height))
-                        .draw(canvas, &curves)?;
+                        .draw(canvas, &curves, figure)?;
                 }
                 top += ABOVE + self.area_height + BELOW;
             }
-            let title = trend.axis_label.clone() + if has_log_x { ", log scale" } else { "" };
+            let title = x_title(trend, has_log_x);
             canvas.x_label((left + self.width / 2.0 + 16.0, top + X_TITLE_HEIGHT / 2.0), &title)?;
             top += X_TITLE_HEIGHT;
         }

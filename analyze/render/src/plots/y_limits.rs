@@ -26,6 +26,10 @@ impl YLimits {
         Self(limits.map(|(option, value)| Some(Limit { option, value: value?, is_used: Arc::default() })))
     }
 
+    pub(super) fn is_given(&self) -> bool {
+        self.0.iter().any(Option::is_some)
+    }
+
     /// Returns the lower and the upper limit of an axis with this unit.
     pub(super) fn for_axis(&self, unit: Unit) -> [Option<f64>; 2] {
         self.0.each_ref().map(|limit| {

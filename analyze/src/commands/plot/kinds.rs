@@ -115,7 +115,7 @@ pub(super) fn draw(
         PlotKind::Placement => ratios::draw_placement(selection, figure, messages),
         PlotKind::Timeouts => draw_timeouts(selection, figure, messages),
         PlotKind::Overview => trends::draw_overview(selection, options, figure, messages),
-        PlotKind::Settings => trends::draw_settings(selection, figure, messages),
+        PlotKind::Settings => trends::draw_settings(selection, options, figure, messages),
         PlotKind::AppSeverity => app::draw_severity(selection, figure, messages),
         PlotKind::Members => return draw_members(selection, figure, messages),
         PlotKind::App => return app::draw_runs(selection, figure, messages),

@@ -1,11 +1,12 @@
 //! The options that choose a plot, on the command line and in Python.
 
+use analyze_judge::conclusions::trends::STRENGTH_METRICS;
 use analyze_measure::grouped::Grouping;
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::time_bins::TimeRange;
 use analyze_read::{Error, Message, OptionName, Result};
 use analyze_render::plots::cdf::Scale;
-use analyze_render::plots::{AxisScale, Rename, Width};
+use analyze_render::plots::{AxisScale, Limit, Rename, Width, shared};
 use clap::Args;
 use run_folder::units::{self, Quantity, Unit};
 
@@ -23,9 +24,9 @@ pub struct PlotOptions {
     /// Percentile axis scale for --kind cdf [default: nines]
     #[arg(long, value_enum)]
     pub scale: Option<Scale>,
-    /// Panels of --kind overview, severity, delta or latency, such as ops_per_s
+    /// Panels of --kind overview, settings, severity, delta or latency, such as ops_per_s
     ///
-    /// Use column names, such as response_due_p50_ms or response_due_p99_ms; overview also has not_ok_share. May be repeated.
+    /// Use column names, such as response_due_p50_ms or response_due_p99_ms; the first two kinds also have not_ok_share. May be repeated.
     /// With --kind latency, each panel has a line for each label, unless --by chooses other lines.
     #[arg(long = "metric", value_name = "NAME", value_delimiter = ',')]
     pub metrics: Vec<String>,
@@ -51,6 +52,11 @@ pub struct PlotOptions {
     /// Upper end of the y axis; data outside the axis is marked
     #[arg(long, value_name = "NUMBER", value_parser = parse_y_limit, allow_hyphen_values = true)]
     pub y_max: Option<Quantity>,
+    /// Draw a labelled line at a latency or throughput, such as 50ms or 100/s
+    ///
+    /// To name it, write SLO=50ms. May be repeated.
+    #[arg(long = "limit", value_name = "VALUE")]
+    pub limits: Vec<Limit>,
     /// Scale of the x axis
     #[arg(long, value_enum, value_name = "SCALE")]
     pub xscale: Option<AxisScale>,
@@ -118,6 +124,19 @@ impl PlotOptions {
         if self.yscale == Some(AxisScale::Linear) { Scale::Linear } else { self.scale.unwrap_or_default() }
     }
 
+    /// Returns the unit of a bare number in `--limit`, unless the plot may show both latency and throughput.
+    pub(super) fn limit_unit(&self) -> Option<Unit> {
+        let metrics = find_metrics(&self.metrics, &STRENGTH_METRICS.map(|(metric, _)| metric)).unwrap_or_default();
+        match self.kind? {
+            PlotKind::Throughput => Some(Unit::PER_SECOND),
+            PlotKind::Overview | PlotKind::Settings if !metrics.is_empty() => shared(
+                metrics.iter().map(|metric| if metric.is_latency() { Unit::MILLISECOND } else { Unit::PER_SECOND }),
+            ),
+            PlotKind::Overview | PlotKind::Settings | PlotKind::Members => None,
+            _ => Some(Unit::MILLISECOND),
+        }
+    }
+
     /// Returns the option of a limit that has no unit.
     pub(super) fn find_bare_limit(&self) -> Option<OptionName> {
         let mut limits = [(OptionName::YMin, self.y_min), (OptionName::YMax, self.y_max)].into_iter();
@@ -152,6 +171,7 @@ impl PlotOptions {
             }
         }
         match self.kind.unwrap_or_default() {
+            PlotKind::Settings if !self.metrics.is_empty() => Ok(()),
             PlotKind::Members | PlotKind::Settings => self.require_units("a unit, as in 100ms or 500/s"),
             PlotKind::AppSeverity | PlotKind::Timeouts => self.require_units("a unit, as in 50% or 5s"),
             PlotKind::Recovery => self.require_units("a unit, as in 150%"),
@@ -180,14 +200,14 @@ impl PlotOptions {
     /// Refuses options that the kind would ignore, and impossible times.
     pub(super) fn check(&self) -> Result<()> {
         use PlotKind::{
-            App, Cdf, Delta, Histogram, Latency, Members, Overview, Recovery, Requests, Severity, Throughput,
+            App, Cdf, Delta, Histogram, Latency, Members, Overview, Recovery, Requests, Settings, Severity, Throughput,
         };
         const RANGE_MIN_NS: i64 = 1_000_000;
 
         let kind = self.kind.unwrap_or_default();
         let over_time = [Requests, Histogram, Throughput, Latency, Members, Recovery, App];
         let restricted: [(bool, OptionName, &[PlotKind]); 5] = [
-            (!self.metrics.is_empty(), OptionName::Metric, &[Overview, Severity, Delta, Latency]),
+            (!self.metrics.is_empty(), OptionName::Metric, &[Overview, Settings, Severity, Delta, Latency]),
             (self.scale.is_some(), OptionName::Scale, &[Cdf]),
             (self.app, OptionName::App, &[Requests, Histogram]),
             (self.from_ns.is_some(), OptionName::From, &over_time),

@@ -55,7 +55,18 @@ fn check_curve_count(curves: usize) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn draw_settings(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
+pub(super) fn draw_settings(
+    selection: &Selection,
+    options: &PlotOptions,
+    figure: &Figure,
+    messages: &mut Messages,
+) -> Result<Drawn> {
+    let chosen = options.choose_metrics(&STRENGTH_METRICS.map(|(metric, _)| metric), &[])?;
+    let quantities: Vec<_> = STRENGTH_METRICS
+        .into_iter()
+        .filter(|(metric, _)| chosen.contains(metric))
+        .map(|(_, quantity)| quantity)
+        .collect();
     let analysis = Analysis::load(selection, &Needs::new(&[Need::Recording, Need::Settings]), messages)?;
     let trend = trends::by_setting(&overview::experiments(&analysis)).ok_or_else(|| {
         if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::Fault]) {
@@ -75,7 +86,7 @@ pub(super) fn draw_settings(selection: &Selection, figure: &Figure, messages: &m
         References::None,
         messages,
     );
-    let picture = figure.fit(|figure| plots::trends::draw_by_setting(&trend, figure))?;
+    let picture = figure.fit(|figure| plots::trends::draw_by_setting(&trend, &quantities, figure))?;
     let table = Data::new("labels", SettingRow::frame(&SettingRow::from_trend(&trend))?);
     Ok(Drawn { picture, run: None, tables: vec![table] })
 }

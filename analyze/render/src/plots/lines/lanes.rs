@@ -5,13 +5,17 @@ use findings::Unit;
 use findings::text::numbers;
 
 use super::Bin;
+use super::scene::bars;
+use crate::plots::Wording;
 use crate::plots::canvas::{Anchor, Canvas, Font, GRID, INK, elided, text_width};
 use crate::plots::legend::Pen;
 use crate::plots::panels::{NOTE, NOTE_LINE, Panel};
+use crate::plots::scene::SceneLane;
 
 /// Even a single failed request, or a task of a few milliseconds, must be visible.
 const BAR_SIZE_MIN: f64 = 1.5;
 const NAME_GAP: f64 = 8.0;
+const FAILURES_TITLE: &str = "share that failed (full row: all)";
 
 #[derive(PartialEq, Eq)]
 pub(in crate::plots) enum LaneKind {
@@ -64,9 +68,21 @@ impl Lanes {
         NOTE_LINE + self.lanes.len() as f64 * self.lane_height()
     }
 
+    pub(super) fn describe(&self, wording: &Wording) -> impl Iterator<Item = SceneLane> {
+        let title = match &self.kind {
+            LaneKind::Failures => FAILURES_TITLE.to_owned(),
+            LaneKind::Periods(title) => wording.name(title),
+        };
+        self.lanes.iter().map(move |lane| SceneLane {
+            title: title.clone(),
+            name: lane.name.clone(),
+            bars: bars(lane.pen.colour, &lane.bars),
+        })
+    }
+
     fn draw_title(&self, canvas: &Canvas<'_>, panel: &Panel, y: f64) -> Result<()> {
         let LaneKind::Periods(title) = &self.kind else {
-            let title = if panel.width() < 185.0 { "share that failed" } else { "share that failed (full row: all)" };
+            let title = if panel.width() < 185.0 { "share that failed" } else { FAILURES_TITLE };
             return canvas.text((panel.left(), y), Anchor::Left, NOTE, title);
         };
         let font = Font::new(11.0, INK);

@@ -39,11 +39,20 @@ impl Measure {
     }
 
     /// Returns the position of a value in the axis's domain.
-    pub(super) fn position(self, value: f64) -> f64 {
+    pub(in crate::plots) fn position(self, value: f64) -> f64 {
         match self {
             Self::Latency => log_ms(value),
             Self::Backlog => value.max(1.0).log10(),
             Self::Rate | Self::RelativeRate | Self::Percentile(_) => value,
+        }
+    }
+
+    /// The inverse of [`Self::position`], but with percentiles in per cent.
+    pub(super) fn value(self, position: f64) -> f64 {
+        match self {
+            Self::Latency | Self::Backlog => 10_f64.powf(position),
+            Self::Rate | Self::RelativeRate => position,
+            Self::Percentile(scale) => 100.0 * scale.fraction(position),
         }
     }
 
@@ -64,9 +73,10 @@ impl Measure {
             Self::Backlog => figure.y_axis(Unit::NONE).for_logarithms((0.0, 1.04 * positions.fold(1.0, f64::max))),
             Self::Rate | Self::RelativeRate => {
                 let tops = graphs.iter().filter_map(|graph| Some(graph.ceiling.min(1.06 * graph.highest()?.1)));
+                let tops = tops.chain(figure.limit_lines.values(self).map(|limit| 1.06 * limit));
                 let top = tops.filter(|&top| top > 0.0).reduce(f64::max).unwrap_or(1.0);
                 let unit = if self == Self::Rate { Unit::PER_SECOND } else { Unit::FRACTION };
-                figure.y_axis(unit).for_values(positions, top)
+                figure.y_axis(unit).for_values(positions.chain(figure.limit_lines.values(self)), top)
             }
             Self::Percentile(scale) => Ok(scale.range(positions, figure.y_axis(Unit::PERCENT))?.into()),
         }

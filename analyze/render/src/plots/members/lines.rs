@@ -81,7 +81,7 @@ impl MetricLines {
 
     pub(super) fn domain(&self, figure: &Figure) -> Result<Domain> {
         if is_log(self.metric) {
-            return figure.latency_domain(padded_extent(self.values()));
+            return figure.y_axis(Unit::MILLISECOND).for_logarithms(padded_extent(self.values()));
         }
         let highest = self.values().fold(0.0, f64::max);
         figure.y_axis(Unit::NONE).for_values(self.values(), if highest > 0.0 { 1.08 * highest } else { 1.0 })

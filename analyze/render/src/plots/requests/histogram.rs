@@ -12,8 +12,10 @@ use run_folder::units;
 use super::{COLOURS, RequestCounts, RequestPanel};
 use crate::plots::axis::{Axis, linear_ticks, log_ticks, milliseconds};
 use crate::plots::canvas::{Anchor, Canvas, FAULT, GRID, INK};
+use crate::plots::lines::Measure;
 use crate::plots::marks::Mark;
 use crate::plots::panels::{Labelled, NOTE, Panel};
+use crate::plots::scene::Direction;
 use crate::plots::sections::{Sections, Shape, left_of};
 use crate::plots::{Figure, Picture, counted, grouped};
 
@@ -144,7 +146,7 @@ pub fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Picture> {
         let highest = scales.entry(row.row(first)).or_default();
         *highest = row.percents().fold(*highest, f64::max);
     }
-    let x = figure.x_axis().for_logarithms(counts.latency_axis(|cell| cell.outcome == Outcome::Ok))?;
+    let x = figure.latency_x_domain(counts.latency_axis(|cell| cell.outcome == Outcome::Ok))?;
     let has_failures = rows.iter().any(|row| row.failed() > 0);
     let heading = counts.heading("Latency histogram", figure).mark_if(
         has_failures,
@@ -189,6 +191,7 @@ pub fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Picture> {
             }
             panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: above == 0, ..labelled })?;
             row.map_or(Ok(()), |row| row.draw(canvas, &panel, counts))?;
+            figure.limit_lines.draw(canvas, &panel, Measure::Latency, Direction::Vertical)?;
         }
         if has_failures {
             Mark::Failed.draw(canvas, (area.right() - FAILED_WIDTH / 2.0, area.bottom() + 16.0), INK)?;

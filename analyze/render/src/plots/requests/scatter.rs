@@ -17,6 +17,7 @@ use crate::plots::lines::Measure;
 use crate::plots::marks::{Mark, PointShape};
 use crate::plots::panels::Panel;
 use crate::plots::scale::{Domain, Transform};
+use crate::plots::scene::Direction;
 use crate::plots::sections::{Sections, Shape, left_of};
 use crate::plots::{Figure, Picture, grouped};
 
@@ -155,7 +156,7 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture
             events[index].draw_moments(canvas, area)?;
             draw_marks(canvas, &panel, counts, &clusters[index], resolution, spacing);
             area.hints(canvas, hints(requests, &counts.grid));
-            Ok(())
+            figure.limit_lines.draw(canvas, &panel, Measure::Latency, Direction::Horizontal)
         },
     )
 }

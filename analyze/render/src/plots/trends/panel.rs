@@ -1,5 +1,7 @@
 //! Draws one quantity of one trend.
 
+mod scene;
+
 use analyze_judge::conclusions::trends::{Point, Trend, interval_over_repeats};
 use analyze_judge::effects::severity::is_falling;
 use analyze_read::{Error, OptionName, Result};
@@ -12,9 +14,11 @@ use super::{REFERENCE, level, points, reference};
 use crate::plots::axis::{Tick, dense_log_ticks, extent, linear_ticks};
 use crate::plots::canvas::{Anchor, Canvas, INK, elided};
 use crate::plots::legend::Pen;
+use crate::plots::lines::Measure;
 use crate::plots::marks::Mark;
 use crate::plots::panels::{Labelled, Panel, TICK};
 use crate::plots::scale::Transform;
+use crate::plots::scene::Direction;
 use crate::plots::{AxisScale, Figure, distinct};
 
 /// Room to the left and to the right of a panel.
@@ -23,6 +27,7 @@ const RIGHT: f64 = 8.0;
 /// Throughput that spans a larger factor gets a logarithmic axis.
 const LINEAR_THROUGHPUT_SPAN_MAX: f64 = 100.0;
 const MARK_RADIUS: f64 = 2.8;
+const NOT_MEASURED: &str = "not in these recordings";
 
 /// The y axis of a quantity.
 pub(super) struct YScale {
@@ -43,7 +48,9 @@ impl YScale {
         });
         let levels: Vec<Level> = points(trends).filter_map(|point| level(point, quantity)).collect();
         let references = points(trends).filter_map(|point| reference(point, quantity));
-        let values: Vec<f64> = levels.iter().flat_map(Level::values).chain(references).collect();
+        let limits: Vec<f64> =
+            measure(quantity).into_iter().flat_map(|measure| figure.limit_lines.values(measure)).collect();
+        let values: Vec<f64> = levels.iter().flat_map(Level::values).chain(references).chain(limits).collect();
         let (low, high) = extent(values.iter().copied()).unwrap_or((0.0, 0.0));
         let intervals = levels.iter().filter_map(interval_over_repeats);
         let (lowest, highest) = intervals.fold((low, high), |all, ends| (all.0.min(ends.0), all.1.max(ends.1)));
@@ -71,8 +78,13 @@ impl YScale {
         Ok(scale)
     }
 
+    /// Converts a value to the unit of the axis.
+    fn shown(&self, value: f64) -> f64 {
+        if self.quantity.unit() == Unit::Share { 100.0 * value } else { value }
+    }
+
     fn position(&self, value: f64) -> f64 {
-        let shown = if self.quantity.unit() == Unit::Share { 100.0 * value } else { value };
+        let shown = self.shown(value);
         if self.is_logarithmic { Transform::Log10.apply(shown) } else { shown }
     }
 
@@ -86,6 +98,15 @@ impl YScale {
     }
 }
 
+/// Returns the kind of limit that applies to a quantity.
+fn measure(quantity: Quantity) -> Option<Measure> {
+    match quantity.unit() {
+        Unit::Ms => Some(Measure::Latency),
+        Unit::PerS => Some(Measure::Rate),
+        _ => None,
+    }
+}
+
 pub(super) struct TrendPanel<'a> {
     trend: &'a Trend,
     scale: &'a YScale,
@@ -94,6 +115,7 @@ pub(super) struct TrendPanel<'a> {
     positions: Vec<f64>,
     /// Settings without an order have nothing between them, so no line joins them.
     is_numeric: bool,
+    has_log_x: bool,
 }
 
 impl<'a> TrendPanel<'a> {
@@ -110,37 +132,43 @@ impl<'a> TrendPanel<'a> {
         let room = if is_numeric && high > low { 0.06 * (high - low) } else { 0.5 };
         let panel =
             Panel::new((left + LEFT, top), (width - LEFT - RIGHT, height), (low - room, high + room), scale.range);
-        Self { trend, scale, panel, positions, is_numeric }
+        Self { trend, scale, panel, positions, is_numeric, has_log_x }
     }
 
-    pub(super) fn draw(&self, canvas: &Canvas<'_>, curves: &[&str]) -> Result<()> {
+    pub(super) fn draw(&self, canvas: &Canvas<'_>, curves: &[&str], figure: &Figure) -> Result<()> {
         let Self { panel, scale, .. } = self;
         let steps = ((panel.bottom() - panel.top()) / 18.0).clamp(3.0, 6.0) as usize;
         let y_ticks =
             if scale.is_logarithmic { dense_log_ticks(scale.range) } else { linear_ticks(scale.range, steps) };
-        let is_measured = self.trend.points.iter().any(|point| level(point, scale.quantity).is_some());
+        let is_measured = self.is_measured();
         panel.axes(canvas, &self.x_ticks(), &panel.y.stacked(y_ticks), Labelled { x: true, y: is_measured })?;
         if !is_measured {
-            return canvas.text(
-                (panel.left() + 8.0, panel.top() + 12.0),
-                Anchor::Left,
-                TICK,
-                "not in these recordings",
-            );
+            return canvas.text((panel.left() + 8.0, panel.top() + 12.0), Anchor::Left, TICK, NOT_MEASURED);
         }
         for (index, curve) in curves.iter().enumerate() {
-            let references = self
-                .points(curve)
-                .filter_map(|(point, x)| Some((x, scale.position(reference(point, scale.quantity)?))));
-            let pen = Pen { stroke: Pen::categorical(index).stroke, ..REFERENCE };
-            pen.draw(canvas, panel, &references.collect::<Vec<_>>())?;
+            let references = self.references(curve).map(|(x, value)| (x, scale.position(value)));
+            reference_pen(index).draw(canvas, panel, &references.collect::<Vec<_>>())?;
         }
         for (index, curve) in curves.iter().enumerate() {
-            // Earlier marks are larger, so that equal values do not hide each other.
-            let radius = MARK_RADIUS + 0.7 * (curves.len() - 1 - index).min(3) as f64;
-            self.draw_curve(canvas, curve, Pen::categorical(index), radius)?;
+            self.draw_curve(canvas, curve, Pen::categorical(index), mark_radius(index, curves.len()))?;
         }
-        Ok(())
+        let Some(measure) = measure(scale.quantity) else { return Ok(()) };
+        figure.limit_lines.draw_at(canvas, panel, measure, Direction::Horizontal, |value| scale.position(value))
+    }
+
+    fn is_measured(&self) -> bool {
+        self.trend.points.iter().any(|point| level(point, self.scale.quantity).is_some())
+    }
+
+    /// Returns the position and the value without the fault of each point of a curve.
+    fn references(&self, curve: &str) -> impl Iterator<Item = (f64, f64)> {
+        self.points(curve).filter_map(|(point, x)| Some((x, reference(point, self.scale.quantity)?)))
+    }
+
+    /// Returns the position and the value of the points that a line joins.
+    fn joined(&self, curve: &str) -> impl Iterator<Item = (f64, f64)> {
+        let points = self.points(curve).filter(|(point, _)| self.is_numeric && !point.experiment.has_leader_change);
+        points.filter_map(|(point, x)| Some((x, level(point, self.scale.quantity)?.value)))
     }
 
     fn points(&self, curve: &str) -> impl Iterator<Item = (&Point, f64)> {
@@ -148,14 +176,11 @@ impl<'a> TrendPanel<'a> {
     }
 
     fn draw_curve(&self, canvas: &Canvas<'_>, curve: &str, pen: Pen, radius: f64) -> Result<()> {
-        let mut line = Vec::new();
         for (point, x) in self.points(curve) {
             let Some(level) = level(point, self.scale.quantity) else { continue };
             self.draw_mark(canvas, point, x, &level, pen.colour, radius)?;
-            if self.is_numeric && !point.experiment.has_leader_change {
-                line.push((x, self.scale.position(level.value)));
-            }
         }
+        let line: Vec<_> = self.joined(curve).map(|(x, value)| (x, self.scale.position(value))).collect();
         pen.draw(canvas, &self.panel, &line)
     }
 
@@ -206,6 +231,15 @@ impl<'a> TrendPanel<'a> {
         ticks.sort_by(|a, b| a.value.total_cmp(&b.value));
         axis.thinned(ticks)
     }
+}
+
+fn reference_pen(curve: usize) -> Pen {
+    Pen { stroke: Pen::categorical(curve).stroke, ..REFERENCE }
+}
+
+/// Earlier marks are larger, so that equal values do not hide each other.
+fn mark_radius(curve: usize, curves: usize) -> f64 {
+    MARK_RADIUS + 0.7 * (curves - 1 - curve).min(3) as f64
 }
 
 pub(super) fn has_log_x(trend: &Trend, figure: &Figure) -> Result<bool> {

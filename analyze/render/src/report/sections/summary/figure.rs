@@ -72,7 +72,7 @@ fn draw_trends(part: &Part, first: &Verdict, figure: &Figure) -> Result<Option<P
         let has_first = trend.points.iter().any(|point| point.name == first.row.experiment);
         has_first && plots::trends::curves(std::slice::from_ref(trend)).len() <= CURVES_MAX
     });
-    trend.map(|trend| plots::trends::draw_by_setting(&trend, figure)).transpose()
+    trend.map(|trend| plots::trends::draw_by_setting(&trend, &[], figure)).transpose()
 }
 
 /// Returns one of the headline's quantities for each experiment, or for each variant of etcd.
