@@ -24,9 +24,9 @@ pub struct PlotOptions {
     /// Percentile axis scale for --kind cdf [default: nines]
     #[arg(long, value_enum)]
     pub scale: Option<Scale>,
-    /// Panels of --kind overview, settings, severity, delta or latency, such as ops_per_s
+    /// Panels of --kind overview, settings, severity, delta or latency
     ///
-    /// Use column names, such as response_due_p50_ms or response_due_p99_ms; the first two kinds also have not_ok_share. May be repeated.
+    /// Use column names, such as ops_per_s or response_due_p99_ms; the first two kinds also have not_ok_share. May be repeated.
     /// With --kind latency, each panel has a line for each label, unless --by chooses other lines.
     #[arg(long = "metric", value_name = "NAME", value_delimiter = ',')]
     pub metrics: Vec<String>,
