@@ -121,6 +121,9 @@ impl Recording {
         let mut stretches = StretchCollector::new(manifest, faults, phases);
         let mut writes = Writes::new(manifest);
         let mut timeline = Timeline::new(&Member::list(manifest, faults));
+        if source.recovery.is_some() {
+            timeline.reserve(manifest.rows.operations);
+        }
         let is_selected = |kind| source.is_selected(kind);
         let summary = RunSummary::read_with(folder, manifest, compared, is_selected, |endpoint, kind, request| {
             groups.add(endpoint, kind, request);

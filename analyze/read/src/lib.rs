@@ -23,3 +23,9 @@ pub use crate::error::{Error, Message, Messages, OptionName, Result, Topic};
 // because the crates of the program and the Python module are not optimised.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// Returns freed memory to the system now. The allocator keeps it for a second, which adds up the peaks of large steps.
+pub fn release_memory() {
+    // SAFETY: it has no preconditions.
+    unsafe { libmimalloc_sys::mi_collect(true) }
+}

@@ -1,6 +1,6 @@
 //! Counts operations in flight: the maximum, and the average for Little's law.
 
-use super::history::{Entry, History};
+use super::history::History;
 use super::{Check, Counted, Finding, Violations};
 
 /// Checks that the number in flight never exceeds the workload's concurrency: the number of workers in a closed loop,
@@ -10,13 +10,13 @@ pub(super) fn at_most(history: &History, concurrency: u32) -> Finding {
         return Finding::not_checkable(Check::Concurrency, "the workload's concurrency is unknown");
     }
     let (mut on, mut violations) = (Counted::default(), Violations::default());
-    history.entries.iter().filter(|entry| !entry.is_attempt).for_each(|entry| on.add(entry.kind));
+    history.entries.iter().filter(|entry| !entry.is_attempt()).for_each(|entry| on.add(entry.kind));
     // Ends come before starts, so an operation that begins and ends at one time is subtracted before it is added.
     let (mut under_way, mut next) = (0_i64, 0);
-    for &at in history.by_start.iter().filter(|at| !history.at(**at).is_attempt) {
+    for &at in history.by_start.iter().filter(|at| !history.at(**at).is_attempt()) {
         let start_ns = history.at(at).start_ns;
         while history.by_end.get(next).is_some_and(|&ended| history.at(ended).end_ns <= start_ns) {
-            under_way -= i64::from(!history.at(history.by_end[next]).is_attempt);
+            under_way -= i64::from(!history.at(history.by_end[next]).is_attempt());
             next += 1;
         }
         under_way += 1;
@@ -64,7 +64,7 @@ pub(super) fn stretch(history: &History, from_ns: i64, to_ns: i64) -> Option<Str
     let (mut begun, mut unknown, mut at_edges) = (0_u64, 0, 0);
     let (mut service_ns, mut edges_ns) = (0.0, 0.0);
     for entry in history.entries.iter().filter(|entry| entry.is_logged()) {
-        let Entry { start_ns, end_ns, is_ok, .. } = *entry;
+        let (start_ns, end_ns, is_ok) = (entry.start_ns, entry.end_ns, entry.is_ok());
         if start_ns >= to_ns {
             continue;
         }

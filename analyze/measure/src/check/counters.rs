@@ -96,7 +96,7 @@ pub(super) fn growth(history: &History, points: &[Point], others: Option<&str>) 
         for (first, last) in of_members {
             let (name, member) = (counter.metric(), last.member);
             let least = count(history, |entry| {
-                let is_counted = if is_raft { entry.is_ok && entry.is_logged() } else { entry.has_put() };
+                let is_counted = if is_raft { entry.is_ok() && entry.is_logged() } else { entry.has_put() };
                 let is_within = entry.start_ns > first.time_ns && entry.end_ns < last.asked_ns;
                 is_counted && is_within && entry.member == Some(member)
             });
@@ -107,8 +107,9 @@ pub(super) fn growth(history: &History, points: &[Point], others: Option<&str>) 
                 });
             }
             let most = count(history, |entry| {
-                let may_count = entry.is_logged() && (is_raft || !entry.is_ok || entry.txn_succeeded != Some(false));
-                let is_in_base = entry.is_ok && entry.member == Some(base.member) && entry.end_ns < base.asked_ns;
+                let may_count =
+                    entry.is_logged() && (is_raft || !entry.is_ok() || entry.txn_succeeded() != Some(false));
+                let is_in_base = entry.is_ok() && entry.member == Some(base.member) && entry.end_ns < base.asked_ns;
                 may_count && !is_in_base && entry.start_ns <= last.time_ns
             });
             let most = if is_raft { most + history.logged_without_effect + own } else { most };
@@ -130,7 +131,7 @@ fn count(history: &History, is_wanted: impl Fn(&Entry) -> bool) -> u64 {
 
 /// Returns how often the term changed between answers.
 fn terms(history: &History) -> u64 {
-    let terms = || history.entries.iter().map(|entry| entry.raft_term).filter(|term| *term > 0);
+    let terms = || history.entries.iter().map(|entry| i64::from(entry.raft_term)).filter(|term| *term > 0);
     terms().max().unwrap_or(0).abs_diff(terms().min().unwrap_or(0))
 }
 

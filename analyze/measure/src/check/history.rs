@@ -1,4 +1,4 @@
-//! The operations of a run in the compact form that the checks sort: 64 bytes per row, and 12 for three orders.
+//! The operations of a run in the compact form that the checks sort: 48 bytes per row, and 12 for three orders.
 
 use run_folder::Operation;
 use run_folder::operation::{Kind, Outcome};
@@ -17,20 +17,20 @@ pub(crate) struct Entry {
     /// Modification revision of the key that the operation saw.
     seen: i64,
     /// Raft term of the answer; 0 without one.
-    pub(crate) raft_term: i64,
-    pub(crate) op_id: i64,
+    pub(crate) raft_term: u32,
+    /// Only for messages. The check of the rows reports an id that is out of range.
+    op_id: u32,
     pub(crate) key: i32,
     pub(crate) kind: Kind,
-    /// Whether it was acknowledged; otherwise it may have been applied.
-    pub(crate) is_ok: bool,
     /// The member that answered.
     pub(crate) member: Option<u8>,
-    /// Whether its comparison held.
-    pub(crate) txn_succeeded: Option<bool>,
-    /// Whether it is one of several attempts at an operation that has an entry of its own.
-    pub(crate) is_attempt: bool,
+    flags: u8,
 }
 
+const IS_OK: u8 = 1;
+const IS_ATTEMPT: u8 = 2;
+const TXN_SUCCEEDED: u8 = 4;
+const TXN_FAILED: u8 = 8;
 const NOTHING_SEEN: i64 = -1;
 
 impl Entry {
@@ -39,20 +39,39 @@ impl Entry {
         if !is_ok && row.outcome != Outcome::Unknown {
             return None;
         }
+        let flags = [
+            (IS_OK, is_ok),
+            (IS_ATTEMPT, !row.kind.is_of_mix()),
+            (TXN_SUCCEEDED, row.txn_succeeded == Some(true)),
+            (TXN_FAILED, row.txn_succeeded == Some(false)),
+        ];
         Some(Self {
             start_ns: row.start_ns?,
             end_ns: row.end_ns,
             revision: row.revision.unwrap_or(0),
             seen: row.seen_mod_revision.unwrap_or(NOTHING_SEEN),
-            raft_term: row.raft_term.unwrap_or(0),
-            op_id: row.op_id,
+            raft_term: row.raft_term.unwrap_or(0).clamp(0, u32::MAX.into()) as u32,
+            op_id: row.op_id as u32,
             key: row.key,
             kind: row.kind.attempted(),
-            is_ok,
             member: row.member,
-            txn_succeeded: row.txn_succeeded,
-            is_attempt: !row.kind.is_of_mix(),
+            flags: flags.into_iter().map(|(flag, is_set)| flag * u8::from(is_set)).sum(),
         })
+    }
+
+    /// Whether it was acknowledged; otherwise it may have been applied.
+    pub(crate) fn is_ok(&self) -> bool {
+        self.flags & IS_OK != 0
+    }
+
+    /// Whether it is one of several attempts at an operation that has an entry of its own.
+    pub(crate) fn is_attempt(&self) -> bool {
+        self.flags & IS_ATTEMPT != 0
+    }
+
+    /// Whether its comparison held.
+    pub(crate) fn txn_succeeded(&self) -> Option<bool> {
+        (self.flags & (TXN_SUCCEEDED | TXN_FAILED) != 0).then_some(self.flags & TXN_SUCCEEDED != 0)
     }
 
     /// Modification revision that the operation saw, 0 for an absent key; `None` when it did not read the key.
@@ -61,12 +80,13 @@ impl Entry {
     }
 
     pub(crate) fn has_revision(&self) -> bool {
-        self.is_ok && self.revision > 0
+        self.is_ok() && self.revision > 0
     }
 
     /// Whether it certainly wrote its key.
     pub(crate) fn has_put(&self) -> bool {
-        self.has_revision() && (self.kind == Kind::Put || (self.kind == Kind::Txn && self.txn_succeeded == Some(true)))
+        self.has_revision()
+            && (self.kind == Kind::Put || (self.kind == Kind::Txn && self.txn_succeeded() == Some(true)))
     }
 
     /// Whether it goes through the Raft log.
@@ -96,7 +116,7 @@ impl std::fmt::Display for Entry {
             true => write!(f, ", revision {}", self.revision)?,
             false => f.write_str(", outcome unknown")?,
         }
-        match (self.seen(), self.txn_succeeded) {
+        match (self.seen(), self.txn_succeeded()) {
             (Some(seen), Some(true)) => write!(f, ", compared with mod revision {seen})"),
             (Some(seen), _) => write!(f, ", saw mod revision {seen})"),
             (None, _) => f.write_str(")"),
@@ -125,7 +145,7 @@ pub(crate) struct History {
 impl History {
     /// Reserves room for the rows that a manifest announces, within reason.
     pub(crate) fn with_capacity(rows: u64) -> Self {
-        Self { entries: Vec::with_capacity(rows.min(1 << 20) as usize), ..Self::default() }
+        Self { entries: Vec::with_capacity(rows.min(1 << 24) as usize), ..Self::default() }
     }
 
     pub(crate) fn push(&mut self, row: &Operation) {
@@ -160,14 +180,17 @@ impl History {
 
     /// Sorts indices by a key of their entries, and keeps the order of equal ones.
     pub(super) fn sort(&self, indices: impl Iterator<Item = u32>, key: impl Fn(&Entry) -> i64) -> Vec<u32> {
-        let mut keyed: Vec<(i64, u32)> = indices.map(|at| (key(self.at(at)), at)).collect();
-        stats::sorted::bucket_sort(&mut keyed, |&(key, _)| key);
-        keyed.iter().map(|&(_, at)| at).collect()
+        let mut sorted = Vec::with_capacity(self.entries.len());
+        sorted.extend(indices);
+        stats::sorted::bucket_sort(&mut sorted, |&at| key(self.at(at)));
+        sorted
     }
 
     /// Returns the indices of the entries that certainly wrote their key, ordered by revision.
     pub(super) fn puts(&self) -> Vec<u32> {
-        self.by_revision.iter().copied().filter(|&at| self.at(at).has_put()).collect()
+        let mut puts = self.by_revision.clone();
+        puts.retain(|&at| self.at(at).has_put());
+        puts
     }
 
     /// The entry at an index.

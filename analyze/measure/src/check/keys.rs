@@ -43,7 +43,7 @@ pub(super) struct Deletes {
 /// final state is known, [`Check::FinalState`].
 pub(super) fn judge(history: &History, references: References<'_>) -> (Vec<Finding>, Deletes) {
     let acknowledged = history.sort(history.by_revision.iter().copied(), |entry| entry.key.into());
-    let mut unknown = history.indices(|entry| !entry.is_ok && entry.is_logged());
+    let mut unknown = history.indices(|entry| !entry.is_ok() && entry.is_logged());
     unknown.sort_by_key(|&at| history.at(at).key);
     let puts = history.puts();
     let mut judge = Judge {

@@ -72,11 +72,12 @@ pub(super) fn revisions(history: &History, revision_before: Option<i64>, deletes
 /// partitioned member reports its own term.
 pub(super) fn terms(history: &History) -> Finding {
     let (mut on, mut violations) = (Counted::default(), Violations::default());
-    let term =
-        |entry: &Entry| (entry.is_ok && entry.raft_term > 0 && entry.is_linearizable()).then_some((0, entry.raft_term));
+    let term = |entry: &Entry| {
+        (entry.is_ok() && entry.raft_term > 0 && entry.is_linearizable()).then_some((0, entry.raft_term.into()))
+    };
     compare_in_real_time(history, Highest::default(), term, |_, entry, before| {
         on.add(entry.kind);
-        if let Some(earlier) = before.entry.filter(|_| entry.raft_term < before.value) {
+        if let Some(earlier) = before.entry.filter(|_| i64::from(entry.raft_term) < before.value) {
             let (term, later) = (before.value, entry.raft_term);
             violations.add(|| {
                 format!(

@@ -46,7 +46,7 @@ pub(crate) fn judge(history: &History, subject: &Subject, recording: Vec<Finding
 
 /// Runs the checks that can find a wrong answer.
 pub(super) fn judge_responses(history: &History, subject: &Subject) -> Vec<Finding> {
-    let mut findings = if history.by_revision.is_empty() && history.entries.iter().any(|entry| entry.is_ok) {
+    let mut findings = if history.by_revision.is_empty() && history.entries.iter().any(|entry| entry.is_ok()) {
         OF_REVISIONS.map(|check| Finding::not_checkable(check, "the recording has no revisions")).into()
     } else {
         of_revisions(history, subject)
@@ -82,7 +82,7 @@ fn of_revisions(history: &History, subject: &Subject) -> Vec<Finding> {
     let (mut findings, deletes) = keys::judge(history, references);
     // Older recorders did not record what a successful comparison saw: that is unknown, not absent.
     let swaps = findings.iter_mut().find(|finding| finding.check == Check::CompareAndSwap);
-    let has_swaps = history.entries.iter().any(|entry| entry.txn_succeeded == Some(true));
+    let has_swaps = history.entries.iter().any(|entry| entry.txn_succeeded() == Some(true));
     if let Some(finding) = swaps.filter(|finding| has_swaps && finding.verdict == Verdict::NotApplicable) {
         let why = "this older recording lacks the revisions that successful transactions compared against";
         *finding = Finding::not_checkable(Check::CompareAndSwap, why);
@@ -151,7 +151,7 @@ fn growth(history: &History, references: &References<'_>, deletes: &Deletes, mor
     }
     let puts = history.entries.iter().filter(|entry| entry.has_put()).map(|entry| entry.revision);
     let certain = (puts.clone().count() + deletes.certain.len()) as i64;
-    let may_have = |entry: &Entry| entry.is_logged() && (!entry.is_ok || entry.kind == Kind::Delete);
+    let may_have = |entry: &Entry| entry.is_logged() && (!entry.is_ok() || entry.kind == Kind::Delete);
     let may_have = (history.indices(may_have).len() - deletes.certain.len()) as i64;
     let Some(from) = references.revision_before.or_else(|| Some(puts.min()? - 1)) else {
         let why = "no write was acknowledged, and the revision before the run is unknown";

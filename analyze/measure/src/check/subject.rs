@@ -30,9 +30,12 @@ pub fn check_run(run: &Run, samples: &DataFrame) -> Result<Vec<Finding>> {
 
 /// Runs only the checks that can find a wrong answer.
 pub(crate) fn check_responses(run: &Run) -> Result<Vec<Finding>> {
+    run.release_memory();
     let mut history = History::with_capacity(run.listed.manifest.rows.operations);
     run.each_operation(|row| history.push(row))?;
-    Ok(judge_responses(&history.sorted(), &read_subject(run)?))
+    let history = history.sorted();
+    run.release_memory();
+    Ok(judge_responses(&history, &read_subject(run)?))
 }
 
 fn read_subject(run: &Run) -> Result<Subject> {

@@ -39,6 +39,14 @@ impl Run {
         undamaged(&path, read)
     }
 
+    /// Returns the memory of a finished step to the system, if the run is long enough for that to pay.
+    pub fn release_memory(&self) {
+        const ROWS_MIN: u64 = 1_000_000;
+        if self.listed.manifest.rows.operations >= ROWS_MIN {
+            crate::release_memory();
+        }
+    }
+
     /// Whether its recorder was killed, and its tables were recovered.
     pub fn is_recovered(&self) -> bool {
         matches!(self.listed.manifest.status, Status::Failed { recovered: true, .. })

@@ -33,6 +33,13 @@ impl Timeline {
         Self { pinned: pinned.collect(), ..Self::default() }
     }
 
+    /// Makes room for the rows that a manifest announces, within reason. Growing would need twice the memory.
+    pub(crate) fn reserve(&mut self, rows: u64) {
+        let rows = rows.min(1 << 24) as usize;
+        self.acknowledged_ns.reserve(rows);
+        self.responses.reserve(rows);
+    }
+
     /// Adds a request that was sent to the member with the index `endpoint`.
     #[inline]
     pub fn add(&mut self, endpoint: usize, request: Timing) {
