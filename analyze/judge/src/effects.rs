@@ -9,6 +9,7 @@ pub mod curves;
 pub mod delta;
 pub mod levels;
 pub mod placement;
+mod references;
 pub mod severity;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};

@@ -15,6 +15,7 @@ use polars::prelude::*;
 use run_folder::phases::Phase;
 
 use super::comparison::{Compared, Comparison, IntervalKind, Repeats};
+use super::references::References;
 
 /// The metrics by which two runs are compared.
 const METRICS: [Metric; 5] =
@@ -80,6 +81,7 @@ impl RunEffect {
             return Self { estimate, logarithm, added: None };
         };
         let references = Vec::from_iter(summary.get(&changed.kind, Phase::Before));
+        let references = References::new(references);
         let repeats = Repeats(vec![Comparison { run, group: &summary.group, compared, changed, references }]);
         let [logarithm, added] = [Scale::Logarithm, Scale::Linear].map(|scale| repeats.contrast(metric, scale));
         Self { estimate: repeats.estimate(metric), logarithm, added }

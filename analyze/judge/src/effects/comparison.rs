@@ -11,6 +11,8 @@ use findings::{Against, Contrast, Estimate, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
+use super::references::References;
+
 named_enum! {
     /// The two sides of a comparison.
     pub enum Compared {
@@ -66,7 +68,7 @@ pub(super) struct Comparison<'a> {
     pub(super) compared: Compared,
     pub(super) changed: &'a SummaryRow,
     /// The same run before the fault, or its baselines, of which there may be none.
-    pub(super) references: Vec<&'a SummaryRow>,
+    pub(super) references: References<'a>,
 }
 
 /// Returns every comparison of a run, ordered by group and kind.
@@ -91,7 +93,7 @@ pub(super) fn comparisons<'a>(analysis: &'a Analysis, run: &'a RunAnalysis) -> V
             };
             // A single baseline has nothing to be compared with, which needs no row.
             if has_fault || !references.is_empty() {
-                comparisons.push(Comparison { run, group, compared, changed, references });
+                comparisons.push(Comparison { run, group, compared, changed, references: References::new(references) });
             }
         }
     }
@@ -138,18 +140,17 @@ impl<'a> Comparison<'a> {
         self.changed.estimate(metric).is_some_and(|estimate| estimate.is_lower_bound)
     }
 
-    /// Whether the reference is only a lower bound, with which nothing can be compared.
     fn has_open_reference(&self, metric: Metric) -> bool {
-        self.references.iter().filter_map(|row| row.estimate(metric)).any(|estimate| estimate.is_lower_bound)
+        self.references.pool(metric).is_open
     }
 
-    fn references_for(&self, metric: Metric) -> &[&'a SummaryRow] {
-        let is_other_size = self.group.has_other_size && self.compared == Compared::DuringBaseline;
-        if is_other_size && metric == Metric::Throughput { &[] } else { &self.references }
+    /// A group of another size has another throughput.
+    fn is_comparable(&self, metric: Metric) -> bool {
+        !(self.group.has_other_size && self.compared == Compared::DuringBaseline && metric == Metric::Throughput)
     }
 
     pub(super) fn reference(&self, metric: Metric) -> Option<f64> {
-        metric.pool(self.references_for(metric))
+        if self.is_comparable(metric) { self.references.pool(metric).value } else { None }
     }
 
     pub(super) fn ratio(&self, metric: Metric) -> Option<f64> {
@@ -158,13 +159,13 @@ impl<'a> Comparison<'a> {
     }
 
     fn measure_references(&self, metric: Metric) -> Vec<Bounded> {
-        if self.has_open_reference(metric) {
+        if self.has_open_reference(metric) || !self.is_comparable(metric) {
             return Vec::new();
         }
         if self.is_among_baselines() {
             return Vec::from_iter(self.reference(metric).map(Bounded::from));
         }
-        self.references_for(metric).iter().filter_map(|row| row.estimate(metric)).map(Bounded::from).collect()
+        self.references.iter().filter_map(|row| row.estimate(metric)).map(Bounded::from).collect()
     }
 }
 
@@ -184,6 +185,11 @@ impl<'a> Repeats<'a> {
     pub(super) fn new(mut comparisons: Vec<Comparison<'a>>) -> Self {
         if comparisons.iter().any(|run| !run.references.is_empty()) {
             comparisons.retain(|run| !run.references.is_empty());
+        }
+        for index in 1..comparisons.len() {
+            if comparisons[index].references.has_same_rows(&comparisons[index - 1].references) {
+                comparisons[index].references = comparisons[index - 1].references.clone();
+            }
         }
         Self(comparisons)
     }
@@ -250,12 +256,14 @@ impl<'a> Repeats<'a> {
     /// Returns [`Self::ratio`] with its certainty.
     pub(super) fn estimate(&self, metric: Metric) -> Option<Estimate> {
         let logs = self.contrast(metric, Scale::Logarithm).and_then(|contrast| contrast.interval());
-        let rows = self.0.iter().flat_map(|run| run.references.iter().chain([&run.changed]));
         Some(Estimate {
             value: self.ratio(metric)?,
             interval: logs.map(|(low, high)| (low.exp(), high.exp())),
             is_lower_bound: self.is_lower_bound(metric),
-            is_supported: rows.filter_map(|row| row.estimate(metric)).all(|estimate| estimate.is_supported),
+            is_supported: self.0.iter().all(|run| {
+                run.references.pool(metric).is_supported
+                    && run.changed.estimate(metric).is_none_or(|estimate| estimate.is_supported)
+            }),
         })
     }
 
@@ -268,7 +276,13 @@ impl<'a> Repeats<'a> {
     pub(super) fn contrast(&self, metric: Metric, scale: Scale) -> Option<Contrast> {
         let runs: Vec<Bounded> =
             self.0.iter().map(|repeat| repeat.changed.estimate(metric).map(Bounded::from)).collect::<Option<_>>()?;
-        let references: Vec<_> = self.0.iter().map(|repeat| repeat.measure_references(metric)).collect();
+        let has_one_list = self.share_references()
+            && self
+                .0
+                .iter()
+                .all(|run| run.is_comparable(metric) && run.references.has_same_rows(&self.first().references));
+        let distinct = if has_one_list { &self.0[..1] } else { &self.0 };
+        let references: Vec<_> = distinct.iter().map(|repeat| repeat.measure_references(metric)).collect();
         let against = if self.share_references() { Against::Shared(&references) } else { Against::Paired(&references) };
         Contrast::new(&runs, against, scale)
     }

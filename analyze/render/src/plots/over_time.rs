@@ -5,6 +5,8 @@
 
 mod experiment;
 
+use std::sync::Arc;
+
 use analyze_measure::per_run::latency::LatencyRow;
 use analyze_measure::per_run::split::SplitSeries;
 use analyze_measure::per_run::throughput::ThroughputRow;
@@ -34,7 +36,7 @@ const GROUP_COLOURS: [RGBColor; 5] = [ORDERED[5], GREEN, SERIES[3], RGBColor(0x7
 const MANY_EXPERIMENTS: usize = 20;
 
 /// What is plotted of a run.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Series {
     /// Latency in bins of time.
     pub latency: Vec<LatencyRow>,
@@ -45,11 +47,11 @@ pub struct Series {
     /// Says which members the clients use.
     pub clients: String,
     /// The overview's values for the run and its repeats, if they were measured.
-    pub p99: Option<Level>,
+    pub p99: Option<Arc<Level>>,
     /// The overview's share of failed requests.
-    pub failed_share: Option<Level>,
+    pub failed_share: Option<Arc<Level>>,
     /// Its throughput, at a fixed rate.
-    pub achieved_rate: Option<Level>,
+    pub achieved_rate: Option<Arc<Level>>,
     /// Whether other programs loaded the machine.
     pub is_disturbed: bool,
 }

@@ -1,6 +1,7 @@
 //! The plot of throughput over time, and the default plot, which adds latency to it.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use analyze_judge::conclusions::overview;
 use analyze_measure::model::select::all;
@@ -16,7 +17,6 @@ use analyze_render::plots;
 use analyze_render::plots::over_time::Series;
 use analyze_render::plots::{Figure, PlottedRun};
 use analyze_render::text::workload::describe_clients;
-use findings::overview::Experiment;
 use findings::text::enumerate;
 use findings::{Level, Quantity};
 use polars::prelude::{Column, DataFrame, PolarsResult};
@@ -151,24 +151,37 @@ pub(in crate::commands) fn read_series(
     range: TimeRange,
 ) -> Result<Vec<PlottedRun<Series>>> {
     let splits = read_splits(analysis, opened, range)?;
-    let experiments = overview::experiments(analysis);
-    Ok(PlottedRun::all_with_baselines(analysis, |run| Series {
-        latency: run.results.latency_line.to_vec(),
-        split: splits.get(run.name()).cloned(),
-        throughput: run.results.throughput_line.to_vec(),
-        clients: describe_clients(&run.listed.manifest),
-        p99: find_level(&experiments, run, Quantity::P99),
-        failed_share: find_level(&experiments, run, Quantity::Failed),
-        achieved_rate: find_level(&experiments, run, Quantity::AchievedRate),
-        is_disturbed: run.listed.manifest.interference.as_ref().is_some_and(Interference::is_disturbed),
+    let levels: Vec<_> = overview::experiments(analysis)
+        .into_iter()
+        .map(|(experiment, first)| {
+            let quantities = [Quantity::P99, Quantity::Failed, Quantity::AchievedRate];
+            (first, quantities.map(|quantity| experiment.level(Phase::During, quantity).map(Arc::new)))
+        })
+        .collect();
+    Ok(PlottedRun::all_with_baselines(analysis, |run| {
+        let [p99, failed_share, achieved_rate] = find_levels(&levels, run);
+        Series {
+            latency: run.results.latency_line.to_vec(),
+            split: splits.get(run.name()).cloned(),
+            throughput: run.results.throughput_line.to_vec(),
+            clients: describe_clients(&run.listed.manifest),
+            p99,
+            failed_share,
+            achieved_rate,
+            is_disturbed: run.listed.manifest.interference.as_ref().is_some_and(Interference::is_disturbed),
+        }
     }))
 }
 
-/// Returns the overview's value during the fault, in the row of this run.
-fn find_level(experiments: &[(Experiment, &RunAnalysis)], run: &RunAnalysis, quantity: Quantity) -> Option<Level> {
-    let mut rows = experiments.iter().filter(|(_, first)| first.experiment == run.experiment);
-    let (experiment, _) = rows.find(|(experiment, _)| experiment.has_leader_change == run.has_leader_change())?;
-    experiment.level(Phase::During, quantity)
+/// Repeats share them, because each has an observation for every repeat.
+type Levels = [Option<Arc<Level>>; 3];
+
+/// Returns the overview's values in the row of this run, given the first run of each row.
+fn find_levels(rows: &[(&RunAnalysis, Levels)], run: &RunAnalysis) -> Levels {
+    let row = rows
+        .iter()
+        .find(|(first, _)| first.experiment == run.experiment && first.has_leader_change() == run.has_leader_change());
+    row.map(|(_, levels)| levels.clone()).unwrap_or_default()
 }
 
 /// Reads the operations again, because a split is known only once all repeats are loaded.

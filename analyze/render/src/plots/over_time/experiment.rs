@@ -137,7 +137,7 @@ impl<'a> Experiment<'a> {
 
     /// Says how much of a fixed rate was answered if throughput was lost, in a long and a short wording.
     fn describe_shortfall(&self) -> Vec<String> {
-        let Some((rate, lost)) = self.runs[0].table.achieved_rate.as_ref().and_then(Level::lost_rate) else {
+        let Some((rate, lost)) = self.runs[0].table.achieved_rate.as_deref().and_then(Level::lost_rate) else {
             return Vec::new();
         };
         let runs = if lost < self.runs.len() { format!(" in {}", counted(lost, "run")) } else { String::new() };
