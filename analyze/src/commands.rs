@@ -391,15 +391,6 @@ fn find_metrics<T: Copy + ToString>(names: &[String], known: &[T]) -> Result<Vec
     found.collect()
 }
 
-/// Returns the metrics of a table's data. Next to the `usual` ones, it has the percentiles of acknowledged requests.
-fn metrics_of_data(shown: &[Metric], usual: &[Metric]) -> Vec<Metric> {
-    if shown != usual {
-        return shown.to_vec();
-    }
-    let (throughput, others) = usual.split_at(1);
-    [throughput, &Metric::ACKNOWLEDGED, others].concat()
-}
-
 /// Runs a command. Its data are written; everything else is in the returned messages.
 pub(crate) fn run(command: Command) -> Messages {
     let mut messages = Messages::default();

@@ -144,17 +144,18 @@ pub(crate) fn draw(
 
 /// Returns the report as HTML, with notes about it.
 #[pyfunction]
-#[pyo3(signature = (runs, title=None))]
+#[pyo3(signature = (runs, title=None, note=None))]
 pub(crate) fn report(
     py: Python<'_>,
     runs: &Selection,
     title: Option<String>,
+    note: Option<String>,
 ) -> PyResult<(String, Vec<String>, Vec<String>)> {
     let asked = runs.asked.clone();
     apart(py, move || {
         let mut messages = Messages::default();
-        let page =
-            commands::page(&asked, title.as_deref(), &mut messages).map_err(|error| Failure::of(error, &messages))?;
+        let page = commands::page(&asked, title.as_deref(), note.as_deref(), &mut messages)
+            .map_err(|error| Failure::of(error, &messages))?;
         let notes = messages.notes.iter().map(message_text).collect();
         Ok::<_, Failure>((page, notes, warning_texts(&messages)))
     })

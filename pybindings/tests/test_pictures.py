@@ -53,10 +53,10 @@ def test_saving_through_a_link_to_a_full_disk_fails(runs, tmp_path):
 
 def test_reports_need_nothing_else(runs: laggard.Runs, tmp_path: Path) -> None:
     few = runs.filter(label="delay20_mid")
-    path = few.report(tmp_path / "report.html")
+    path = few.report(tmp_path / "report.html", note="Staging <b>only</b>")
     page = path.read_text(encoding="utf-8")
     assert page.startswith("<!DOCTYPE html>") and all(run.name in page for run in few)
-    assert "<script" not in page
+    assert page.count("<script") == 1 and '<p class="note">Staging &lt;b&gt;only&lt;/b&gt;</p>' in page
     assert laggard.report(few[0], tmp_path / "one.html").exists()
 
 

@@ -71,7 +71,8 @@ impl Analysis {
     /// As [`Self::load`], for runs that are already open.
     pub fn from_runs(selected: &OpenRuns, needs: &Needs, messages: &mut Messages) -> Result<Self> {
         let OpenRuns { matches, missing, .. } = selected;
-        let mut runs = select::map(selected, messages, |run| read::read_selected(run, selected, needs))?;
+        let reader = read::Reader::new(selected, needs);
+        let mut runs = select::map(selected, messages, |run| reader.read_selected(run))?;
         let mut missing = missing.clone();
         if needs.has(Need::MissingRuns) {
             let loaded: HashSet<&str> = runs.iter().map(RunAnalysis::name).collect();
@@ -95,7 +96,7 @@ impl Analysis {
             run.unused_baseline = describe_unused_baseline(&run.factors, &baselines);
         }
         let references = whole_folder.open_references(selected, messages)?;
-        runs.extend(select::map_readable(&references, messages, |run| read::read_reference(run, selected, needs))?);
+        runs.extend(select::map_readable(&references, messages, |run| reader.read_reference(run))?);
         let has_faults = runs.iter().any(|run| run.is_selected && run.factors.fault.is_some());
         if has_faults && runs.iter().any(|run| !run.is_selected && is_partly_selected(run, &runs)) {
             messages.note(format!(

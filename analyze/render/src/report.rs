@@ -2,21 +2,30 @@
 //!
 //! A page has a part for each sweep, so that everything that was selected is shown. A part is a list of sections in
 //! reading order ([`sections::render`]). A section makes tables and plots from the part's data and describes them;
-//! this module reads no files. The page needs no other files: style and figures are embedded, and it has no script.
+//! this module reads no files. The page needs no other files, and its script only adds sorting and saving.
 //!
 //! Recorded text (labels, commands, warnings) is untrusted: it is escaped where it is written, and invalid characters
 //! are replaced once, over the whole page. The page is well-formed XML too, so that any parser can check it.
 
+mod anchors;
+mod commands;
+pub mod detail;
 pub mod diagnosis;
-mod figures;
+mod exports;
 mod glossary;
 mod methods;
 mod page;
 mod sections;
 mod tables;
+mod writer;
+
+use std::collections::HashMap;
 
 use analyze_judge::conclusions::verdict::Verdict;
 use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::sql::run_columns::RunColumns;
+use analyze_read::Result;
+use analyze_read::load::Selection;
 use findings::design::group;
 use maud::Markup;
 pub use page::html;
@@ -26,16 +35,19 @@ pub use tables::Tables;
 
 use crate::plots::over_time::Series;
 use crate::plots::requests::RequestCounts;
-use crate::plots::{Figure, PANELS_MAX, PlottedRun};
+use crate::plots::requests::scatter;
+use crate::plots::{Figure, Picture, PlottedRun};
 
 /// The content of a page.
 pub struct Report {
     /// The user's title.
     pub title: Option<String>,
+    /// The user's paragraph below the title.
+    pub note: Option<String>,
     /// Description of the runs.
     pub subject: String,
-    /// The command that makes the page again.
-    pub command: String,
+    /// Selects the runs of the page.
+    pub selection: Selection,
     /// The parts: one for each sweep, and one for the runs outside of sweeps.
     pub parts: Vec<Part>,
     /// See [`analyze_read::Messages`].
@@ -56,10 +68,16 @@ pub struct Part {
     pub plan: Option<SweepManifest>,
     /// The numbers of its runs.
     pub analysis: Analysis,
-    /// The runs of the default plot, if [`Self::has_default_plot`].
+    /// Selects its runs, for the commands that the page shows.
+    pub selection: Selection,
+    /// What its saved tables end with.
+    pub run_columns: RunColumns,
+    /// What it shows in detail.
+    pub detail: detail::Detail,
+    /// What the default plot draws of each run.
     pub over_time: Vec<PlottedRun<Series>>,
-    /// The requests of [`Self::worst_runs`].
-    pub requests: Option<RequestCounts>,
+    /// [`draw_requests`] of each run that has a section, by its name.
+    pub requests: HashMap<String, Picture>,
 }
 
 impl Part {
@@ -67,36 +85,25 @@ impl Part {
         self.analysis.selected()
     }
 
-    /// Returns the verdicts, the most harmful experiment first.
-    fn ranked_verdicts(&self) -> Vec<&Verdict> {
-        let mut verdicts = Vec::from_iter(&self.tables.verdicts);
-        verdicts.sort_by_key(|verdict| (verdict.row.factors.role != Role::Experiment, verdict.rank));
-        verdicts
-    }
-
     fn first_run(&self, verdict: &Verdict) -> Option<&RunAnalysis> {
         self.runs().find(|run| verdict.runs.first() == Some(&run.listed.run))
     }
 
-    /// Returns the runs of the default plot: the experiments, if there are any.
-    fn plotted_runs(&self) -> impl Iterator<Item = &RunAnalysis> {
+    /// Returns the runs that have a section.
+    pub fn detailed_runs(&self) -> impl Iterator<Item = &RunAnalysis> + Clone {
+        self.runs().filter(|run| self.detail.has_run(run))
+    }
+
+    /// Returns the runs of the default plot: the experiments if there are any, and nothing if there are too many.
+    fn default_plot(&self, panels_max: usize) -> Vec<PlottedRun<Series>> {
         let has_experiments = self.runs().any(|run| run.factors.role == Role::Experiment);
-        self.runs().filter(move |run| !has_experiments || run.factors.role == Role::Experiment)
-    }
-
-    fn count_panels(&self) -> usize {
-        group(self.plotted_runs(), |a, b| a.experiment == b.experiment).len()
-    }
-
-    /// Whether the default plot can be drawn.
-    pub fn has_default_plot(&self) -> bool {
-        self.count_panels() <= PANELS_MAX
-            && self.plotted_runs().all(|run| run.listed.manifest.knows("operations.end_ns"))
-    }
-
-    /// Returns the first run of each of the most harmful experiments.
-    pub fn worst_runs(&self) -> impl Iterator<Item = &RunAnalysis> {
-        self.ranked_verdicts().into_iter().filter_map(|verdict| self.first_run(verdict)).take(3)
+        let all = self.runs().zip(&self.over_time);
+        let runs = all.filter(|(run, _)| !has_experiments || run.factors.role == Role::Experiment);
+        let panels = group(runs.clone(), |(a, _), (b, _)| a.experiment == b.experiment).len();
+        if panels > panels_max || !runs.clone().all(|(run, _)| has_timestamps(run)) {
+            return Vec::new();
+        }
+        runs.map(|(_, plotted)| plotted.clone()).collect()
     }
 
     fn figure(&self) -> Figure {
@@ -107,6 +114,19 @@ impl Part {
     fn subject(&self) -> String {
         self.sweep.as_ref().map_or_else(|| "individual runs".to_owned(), |sweep| format!("sweep {sweep}"))
     }
+}
+
+/// Draws the requests of one run for its section. The picture is much smaller than the counts.
+pub fn draw_requests(part: &Part, run: &RunAnalysis, counts: &RequestCounts) -> Result<Picture> {
+    const WIDTH: f64 = 680.0;
+    const BYTES_MAX: usize = 20_000;
+    let figure = Figure::new(part.subject()).with_runs(&[&run.listed]).embedded(WIDTH);
+    scatter::draw_within(counts, &figure, BYTES_MAX)
+}
+
+/// Whether the default plot can show a run. Imported runs may lack the times of their requests.
+fn has_timestamps(run: &RunAnalysis) -> bool {
+    run.listed.manifest.knows("operations.end_ns")
 }
 
 /// A rendered section of the page.

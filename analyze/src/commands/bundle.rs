@@ -8,6 +8,7 @@ use analyze_read::bundle::{self, Parts, Reason};
 use analyze_read::load::{self, CapacityRuns, Catalog, Run, Selection, Terms};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::output::{self, Destination};
+use analyze_render::report;
 use clap::Args;
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
@@ -180,7 +181,7 @@ fn page(selection: &Selection, runs: &[Run], messages: &mut Messages) -> Result<
     matches.catalog.skipped.clear();
     // Runs that the report leaves out are listed in it.
     let mut of_page = Messages::default();
-    let page = super::report::page_of(matches, selection, None, &mut of_page);
+    let page = super::report::read(matches, selection, &mut of_page).and_then(|content| report::html(&content));
     messages.errors.append(&mut of_page.errors);
     match page {
         Ok(page) => Ok(Some(page.into_bytes())),

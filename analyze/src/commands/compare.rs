@@ -26,7 +26,7 @@ use run_folder::RunFolder;
 pub use side::NamedSelection;
 use side::Resolved;
 
-use super::{Answer, TableOutput, acknowledged, find_metrics, metrics_of_data};
+use super::{Answer, TableOutput, acknowledged, find_metrics};
 
 pub(super) const HELP: &str = "\
 A and B can each be any of the following. The first match is used, and a note is printed if the name is ambiguous.
@@ -191,7 +191,7 @@ impl Compare {
             effects.text.legends.extend(has_fixed_rate.then(|| load::FIXED_RATE_NOTE.to_owned()));
             text.appendices.push(effects.text);
         }
-        let all_metrics = metrics_of_data(metrics, &sets::USUAL);
+        let all_metrics = Metric::exported(metrics, &sets::USUAL);
         let hides_failures = sides.iter().any(|side| acknowledged::differs_in_runs(side, &all_metrics));
         let data_notes = [vec![text::compare::overall(&effects.rows)], sentences].concat();
         Ok(Answer { hides_failures, data_notes, ..Answer::new(effects.frame, text) })
@@ -239,7 +239,7 @@ impl Compare {
         metrics: &[Metric],
         messages: &mut Messages,
     ) -> Result<Effects> {
-        let mut compared = sets::compare_sets(pairing, names, &metrics_of_data(metrics, &sets::USUAL), self.margin);
+        let mut compared = sets::compare_sets(pairing, names, &Metric::exported(metrics, &sets::USUAL), self.margin);
         let frame = CompareRow::frame(&compared.rows)?.hstack(conclusion.value_columns(&compared.rows)?.columns())?;
         compared.rows.retain(|row| metrics.contains(&row.metric));
         if pairing.pairs.is_empty() {

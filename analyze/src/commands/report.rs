@@ -1,20 +1,23 @@
 //! `analyze report`: writes one page with all results of the selected runs.
 
+use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 
 use analyze_judge::effects::delta;
-use analyze_measure::model::select::open;
+use analyze_measure::model::select::{OpenRuns, map, open};
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::per_run::KindDetail;
 use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::per_run::time_bins::TimeRange;
-use analyze_read::load::{self, CapacityRuns, Matches, Selection};
+use analyze_measure::sql::run_columns::RunColumns;
+use analyze_read::load::{self, CapacityRuns, Matches, Run, Selection, SweepChoice};
 use analyze_read::{Messages, Result};
+use analyze_render::plots::Picture;
+use analyze_render::report::detail::{self, Detail};
 use analyze_render::report::{self, Part, Tables};
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use run_folder::SweepManifest;
-use run_folder::manifest::Role;
 use run_folder::message::one_line;
 
 use super::plot::{self, PlotOptions};
@@ -22,11 +25,13 @@ use super::{RunArgs, check_file_name};
 
 /// Text below the options in `--help`.
 pub(super) const HELP: &str = "\
-The report opens with the summary of the sweep, and the default plot. The other sections are Findings, Latency and \
-throughput, Detection and recovery, Setup and runs, and Method. Each sweep is reported separately; use --sweep to \
-select one.
+The report opens with the summary of the sweep. Its rows and plots link to a section for each experiment, and these to \
+their runs. Each sweep is reported separately; use --sweep to select one.
 
-The report is one HTML file that works offline and has no scripts. Collapsed details are expanded when you print it.";
+It is one HTML file that works offline. Tables can be sorted and saved as CSV, and figures saved as SVG. Collapsed \
+details are expanded when you print it.
+
+Only the 50 worst experiments of a sweep get plots. With over 200 runs, only the first repeats get a section.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Report {
@@ -35,6 +40,9 @@ pub(crate) struct Report {
     /// Title of the page
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     title: Option<String>,
+    /// Your own paragraph below the title
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    note: Option<String>,
     /// HTML file to write
     ///
     /// Default: a file in DIR/reports/, named after the sweep or the patterns.
@@ -46,7 +54,7 @@ impl Report {
     /// Writes the page and prints its path.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let selection = self.runs.selection(messages)?;
-        let page = page(&selection, self.title.as_deref(), messages)?;
+        let page = page(&selection, self.title.as_deref(), self.note.as_deref(), messages)?;
         check_file_name(self.output.as_deref(), "HTML", "a browser can print it as PDF", messages);
         let path = match &self.output {
             Some(path) => path.clone(),
@@ -64,44 +72,48 @@ impl Report {
 ///
 /// # Errors
 /// [`analyze_read::Error::Nothing`] when no run is valid, and errors of making tables and figures.
-pub fn page(selection: &Selection, title: Option<&str>, messages: &mut Messages) -> Result<String> {
-    page_of(load::find(selection)?, selection, title, messages)
+pub fn page(selection: &Selection, title: Option<&str>, note: Option<&str>, messages: &mut Messages) -> Result<String> {
+    let content = read(load::find(selection)?, selection, messages)?;
+    analyze_read::release_memory();
+    report::html(&report::Report { title: title.map(str::to_owned), note: note.map(str::to_owned), ..content })
 }
 
-/// Returns the page for these runs of a selection.
-pub(super) fn page_of(
-    matches: Matches,
-    selection: &Selection,
-    title: Option<&str>,
-    messages: &mut Messages,
-) -> Result<String> {
+/// Reads the content of the page for these runs of a selection.
+pub(super) fn read(matches: Matches, selection: &Selection, messages: &mut Messages) -> Result<report::Report> {
     let selected = open(matches, CapacityRuns::LeaveOut, messages)?;
     let plans = selected.matches.catalog.plans()?;
-    let analysis = Analysis::from_runs(&selected, &needs(), messages)?;
+    let analysis = Analysis::from_runs(&selected, &needs(&selected), messages)?;
     messages.warn_all(delta::warnings(&analysis));
+    let has_all_runs = selected.len() <= detail::RUNS_MAX;
+    let mut described = load::describe(&selected.matches)?;
+    let analyses = analysis.split_by_sweep();
+    let is_divided = analyses.len() > 1;
     let mut parts = Vec::new();
-    for analysis in analysis.split_by_sweep() {
+    for analysis in analyses {
         let sweep = analysis.runs()[0].factors.sweep.clone();
         // The model reports a plan that is absent or unreadable.
         let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(plans.get(sweep)?, sweep).ok());
-        let mut part =
-            Part { tables: Tables::new(&analysis), sweep, plan, analysis, over_time: Vec::new(), requests: None };
-        if part.has_default_plot() {
-            part.over_time = plot::over_time::read_series(&part.analysis, &selected, TimeRange::default())?;
-            if part.over_time.iter().any(|run| run.factors.role == Role::Experiment) {
-                part.over_time.retain(|run| run.factors.role == Role::Experiment);
-            }
-        }
-        let panels = Vec::from_iter(part.worst_runs().map(|run| vec![run]));
-        if !panels.is_empty() {
-            part.requests = Some(plot::requests::count(&panels, &selected, &PlotOptions::default(), messages)?);
-        }
+        let runs = described.extract_if(.., |run| !is_divided || run.factors.sweep == sweep).collect();
+        let tables = Tables::new(&analysis, has_all_runs);
+        let mut part = Part {
+            selection: narrow(selection, &selected, &analysis, is_divided),
+            run_columns: RunColumns::new(runs, selection),
+            detail: Detail::new(&tables, has_all_runs),
+            over_time: plot::over_time::read_series(&analysis, &selected, TimeRange::default())?,
+            requests: HashMap::new(),
+            tables,
+            sweep,
+            plan,
+            analysis,
+        };
+        part.requests = draw_requests(&part, &selected, messages)?;
         parts.push(part);
     }
-    report::html(&report::Report {
-        title: title.map(str::to_owned),
+    Ok(report::Report {
+        title: None,
+        note: None,
         subject: subject(selection, &parts),
-        command: command(selection),
+        selection: selection.clone(),
         parts,
         warnings: messages.warnings.iter().map(|warning| one_line(&warning.to_string())).collect(),
         notes: messages.notes.iter().map(|note| one_line(&note.to_string())).collect(),
@@ -109,17 +121,41 @@ pub(super) fn page_of(
     })
 }
 
-fn needs() -> Needs {
+fn needs(runs: &[Run]) -> Needs {
     use Need::*;
     let mut needs = Needs::for_findings(Rule::default());
-    needs.parts.extend([AppRows, Cdf, Checks, Detection, Latency, Members, Rates, RecoveryCurve, Settings, Throughput]);
-    needs.parts.extend([App, LatencyLine, Recovery, ThroughputLine]);
-    Needs {
-        kinds: KindDetail::Each,
-        bin_ns: |run, runs| plot::latency_bin_ns(runs.iter().filter(|other| other.factors.sweep == run.factors.sweep)),
-        examples: Some(16),
-        ..needs
+    needs.parts.extend([App, AppRows, CdfLine, Checks, Detection, LatencyLine, Members, Rates, Recovery]);
+    needs.parts.extend([RecoveryCurve, Settings, Throughput, ThroughputLine]);
+    let (examples, timelines) = (detail::choose_examples(runs), detail::choose_timelines(runs));
+    let limited_parts = BTreeMap::from([
+        (CdfLine, examples.clone()),
+        (RecoveryCurve, examples),
+        (AppRows, timelines.clone()),
+        (Members, timelines.clone()),
+        (Throughput, timelines),
+    ]);
+    Needs { kinds: KindDetail::Each, bin_ns: plot::latency_bin_ns, limited_parts, ..needs }
+}
+
+/// Returns the selection of one part, in a form that still holds when more sweeps are recorded.
+fn narrow(selection: &Selection, selected: &OpenRuns, part: &Analysis, is_divided: bool) -> Selection {
+    let sweep = part.runs()[0].factors.sweep.clone().map(SweepChoice::Id);
+    let mut narrowed = Selection { sweep, ..selection.clone() };
+    if selected.matches.catalog.is_single_run || !selection.names.is_empty() || (is_divided && narrowed.sweep.is_none())
+    {
+        narrowed.names = part.selected().map(|run| run.name().to_owned()).collect();
     }
+    narrowed
+}
+
+/// Plots the requests of each run that has a section.
+fn draw_requests(part: &Part, opened: &[Run], messages: &mut Messages) -> Result<HashMap<String, Picture>> {
+    let runs: Vec<_> = part.detailed_runs().collect();
+    let pictures = map(&runs, messages, |&run| {
+        let counts = plot::requests::count(&[vec![run]], opened, &PlotOptions::default(), &mut Messages::default())?;
+        Ok((run.name().to_owned(), report::draw_requests(part, run, &counts)?))
+    })?;
+    Ok(pictures.into_iter().collect())
 }
 
 /// Describes the runs of the page.
@@ -132,10 +168,4 @@ fn subject(selection: &Selection, parts: &[Part]) -> String {
         (sweeps, false) => format!("sweeps {}{labels}", sweeps.join(", ")),
         (sweeps, true) => format!("sweeps {}, and individual runs{labels}", sweeps.join(", ")),
     }
-}
-
-/// Returns the command that makes the page again, quoted for a shell.
-fn command(selection: &Selection) -> String {
-    let args = selection.other_dirs.iter().map(|_| "OTHER_DIR").chain(selection.names.iter().map(String::as_str));
-    format!("analyze report {}", Vec::from_iter(args.chain([selection.options("DIR").as_str()])).join(" "))
 }

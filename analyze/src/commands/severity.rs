@@ -3,6 +3,7 @@
 use analyze_judge::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
 use analyze_judge::effects::severity::{self, USUAL};
 use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs};
@@ -114,7 +115,7 @@ impl Query for Severity {
             ));
         }
         let analysis = super::load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
-        let all_metrics = &super::metrics_of_data(metrics, &USUAL);
+        let all_metrics = &Metric::exported(metrics, &USUAL);
         let (frame, text) = if *crossings {
             let mut rows = crossings::rows(&analysis, all_metrics, (*begins, *certain));
             let frame = CrossingRow::frame(&rows)?;

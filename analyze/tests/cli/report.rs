@@ -1,9 +1,10 @@
 //! `analyze report` on runs with known rows, read with a separate XML parser.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use percent_encoding::percent_decode_str;
 use roxmltree::{Document, Node, ParsingOptions};
 use run_folder::{FaultEvent, Manifest, RunFolder, Status, reader};
 
@@ -44,7 +45,8 @@ fn the_page_needs_nothing_else_and_everything_in_it_can_be_reached() {
     let tree = parsed(&page);
     assert_eq!(tree.root_element().attribute("lang"), Some("en"));
 
-    for forbidden in ["script", "link", "img", "iframe", "object", "embed", "audio", "video", "form", "base"] {
+    assert_eq!(named(&tree, "script").count(), 1);
+    for forbidden in ["link", "img", "iframe", "object", "embed", "audio", "video", "form", "base"] {
         assert_eq!(named(&tree, forbidden).count(), 0, "{forbidden}");
     }
     let ids: Vec<&str> = tree.descendants().filter_map(|node| node.attribute("id")).collect();
@@ -55,7 +57,7 @@ fn the_page_needs_nothing_else_and_everything_in_it_can_be_reached() {
             let (name, value) = (attribute.name(), attribute.value());
             assert!(!name.starts_with("on"), "{name}={value}");
             assert!(!matches!(name, "src" | "srcset" | "data" | "action" | "background" | "poster"), "{name}={value}");
-            if name == "href" {
+            if name == "href" && !value.starts_with("data:text/csv;") {
                 let target = value.strip_prefix('#').unwrap_or_else(|| panic!("{value} leads out of the page"));
                 assert!(distinct.contains(target), "{value} leads nowhere");
             }
@@ -85,13 +87,16 @@ fn every_section_is_there_in_reading_order() {
     let tree = parsed(&page);
     let anchors: Vec<&str> = named(&tree, "h2").filter_map(|node| node.attribute("id")).collect();
     // The planted sweep has no plan, which is noted under left-out.
-    assert_eq!(anchors, ["short", "verdicts", "performance", "recovery", "experiment", "left-out", "methods"]);
+    assert_eq!(
+        anchors,
+        ["short", "verdicts", "performance", "recovery", "experiment", "runs", "data", "left-out", "methods"]
+    );
     let linked: Vec<&str> = named(&tree, "nav")
         .flat_map(|nav| nav.descendants())
         .filter_map(|node| node.attribute("href")?.strip_prefix('#'))
         .collect();
     assert_eq!(linked, anchors, "the table of contents has them all");
-    for anchor in ["effects", "severity", "latency", "throughput", "levels", "distribution", "members"] {
+    for anchor in ["effects", "severity", "levels", "experiment-delay20_mid", "experiment-baseline"] {
         assert!(by_id(&tree, anchor).expect(anchor).descendants().any(|node| node.has_tag_name("figure")), "{anchor}");
     }
     for anchor in ["checks", "detection", "causes", "runs", "glossary", "again"] {
@@ -99,7 +104,7 @@ fn every_section_is_there_in_reading_order() {
     }
     for run in RunFolder::list(results.path()).expect("runs") {
         let id = format!("run-{}", run.name());
-        assert!(tree.descendants().any(|node| node.attribute("id") == Some(&id)), "no evidence of {}", run.name());
+        assert!(by_id(&tree, &id).expect(&id).descendants().any(|node| node.has_tag_name("figure")), "{id}");
     }
 }
 
@@ -112,7 +117,7 @@ fn omits_fault_topics_without_a_fault() {
     for anchor in ["severity", "recovery", "detection", "causes"] {
         assert!(by_id(&tree, anchor).is_none(), "{anchor}");
     }
-    assert!(by_id(&tree, "latency").is_some());
+    assert!(by_id(&tree, "experiment-baseline").is_some());
 }
 
 #[test]
@@ -151,6 +156,70 @@ fn stands_for(cell: &str, ratio: f64) -> bool {
     cell == format!("x{ratio:.decimals$}")
 }
 
+/// Runs a command that a page shows.
+fn run_shown(command: &str, results: &Path, more: &[&str]) -> Vec<u8> {
+    let words = command.split(' ').skip(1).map(|word| word.trim_matches('\''));
+    let words = words.map(|word| if word == "DIR" { results.to_str().unwrap() } else { word });
+    let output = analyze(&words.chain(more.iter().copied()).collect::<Vec<_>>());
+    // Planted runs lack some files, which `check` notices.
+    let code = if command.starts_with("analyze check") { 4 } else { 0 };
+    assert_eq!(output.status.code(), Some(code), "{command}: {}", String::from_utf8_lossy(&output.stderr));
+    output.stdout
+}
+
+#[test]
+fn saved_tables_equal_the_exports_and_the_commands_of_figures_work() {
+    let results = tempfile::tempdir().unwrap();
+    let results = results.path();
+    small_sweep(results, "20270115_080000_slow", 2, 0);
+    small_sweep(results, "20270117_080000_slow", 1, 2);
+    crate::app::add_harmed_app(&plant(results, "lone", &slow_middle(), true, |_| {}));
+    let (_, page, _) = report(results, &[]);
+    let tree = parsed(&page);
+
+    let files: Vec<_> = named(&tree, "a").filter(|link| link.has_attribute("download")).collect();
+    let names: BTreeSet<_> = files.iter().filter_map(|link| link.attribute("download")).collect();
+    assert!(names.len() >= 13, "{names:?}");
+    for link in files {
+        let command = text(link.parent().unwrap().next_sibling_element().unwrap());
+        let saved: Vec<u8> = percent_decode_str(link.attribute("href").unwrap().split_once(',').unwrap().1).collect();
+        assert!(saved == run_shown(&command, results, &[]), "{command}");
+    }
+
+    let commands = named(&tree, "code").filter(|code| code.attribute("class") == Some("command")).map(text);
+    // One of each kind is enough.
+    let by_kind: BTreeMap<_, _> = commands
+        .map(|command| (command.split_once("--kind ").map(|(_, rest)| rest[..3].to_owned()), command))
+        .collect();
+    assert!(by_kind.len() >= 8, "{by_kind:?}");
+    for command in by_kind.values() {
+        run_shown(command, results, &["--output", results.join("plot.svg").to_str().unwrap()]);
+    }
+}
+
+#[test]
+fn a_large_page_has_every_verdict_but_plots_only_the_worst_experiments() {
+    let results = tempfile::tempdir().unwrap();
+    let requests = |slow_ns: i64| -> Vec<_> {
+        (0..300).map(|index| put(index * S / 10, if (100..200).contains(&index) { slow_ns } else { S / 500 })).collect()
+    };
+    for number in 0..51 {
+        let slow_ns = if number == 7 { S / 500 } else { S / 20 };
+        for _ in 0..4 {
+            plant(results.path(), &format!("case{number}"), &requests(slow_ns), true, |_| {});
+        }
+    }
+    let (code, page, _) = report(results.path(), &[]);
+    assert_eq!(code, 0);
+    let tree = parsed(&page);
+    let [harmless, harmful] = ["experiment-case7", "experiment-case50"].map(|id| by_id(&tree, id).unwrap());
+    let figures = |section: Node<'_, '_>| section.descendants().filter(|node| node.has_tag_name("figure")).count();
+    assert_eq!((figures(harmless), figures(harmful)), (0, 2));
+    assert!(text(harmless).contains("analyze report --pattern 'case7' --dir DIR"), "{}", text(harmless));
+    assert!(text(harmful).contains("Only the first 3 of 4 runs"), "{}", text(harmful));
+    assert_eq!(named(&tree, "details").filter(|node| node.attribute("class") == Some("run")).count(), 50 * 3);
+}
+
 #[test]
 fn recorded_text_is_text() {
     let results = tempfile::tempdir().expect("a folder");
@@ -180,7 +249,7 @@ fn recorded_text_is_text() {
     let (code, page, _) = report(results.path(), &[]);
     assert_eq!(code, 0);
     let tree = parsed(&page);
-    assert_eq!(named(&tree, "script").count() + named(&tree, "img").count(), 0);
+    assert_eq!(named(&tree, "script").count() + named(&tree, "img").count(), 1, "only the page's own script");
     assert!(!page.contains(['\u{1b}', '\u{202e}']), "what cannot be seen is not in the page");
     let shown = "\"><script>alert(1)</script><img src=x onerror=alert(2)>'&amp;\u{fffd}[31m\u{fffd}";
     let texts: Vec<String> = tree.descendants().filter(Node::is_element).map(text).collect();
@@ -202,7 +271,9 @@ fn sweeps_have_parts_of_their_own() {
     for anchor in ["part1-effects", "part2-effects", "methods"] {
         assert!(tree.descendants().any(|node| node.attribute("id") == Some(anchor)), "no {anchor}");
     }
-    assert_eq!(named(&tree, "svg").count(), 22, "ten figures of each sweep, the first at two widths; no severity");
+    for anchor in ["part1-experiment-delay20_mid", "part2-experiment-delay20_mid"] {
+        assert!(named(&tree, "a").any(|link| link.attribute("href") == Some(&format!("#{anchor}"))), "{anchor}");
+    }
 }
 
 #[test]

@@ -58,14 +58,16 @@ def columns(table: str | None = None) -> Table:
     return Table("columns", _core.columns(table))
 
 
-def report(runs: Runs | Run, path: str | os.PathLike[str] = "report.html", *, title: str | None = None) -> Path:
-    """Writes a report of the runs to one self-contained HTML file, and returns its path. ``title`` heads the page.
+def report(runs: Runs | Run, path: str | os.PathLike[str] = "report.html", *, title: str | None = None, note: str | None = None) -> Path:
+    """Writes a report of the runs to one self-contained HTML file, and returns its path.
+
+    ``title`` heads the page, and ``note`` is a paragraph below it.
 
     Raises:
         NoRunsError: None of the runs is usable.
         OutputError: The file cannot be written.
     """
-    return write_report(runs, path, title)
+    return write_report(runs, path, title, note)
 
 
 # Type checkers would accept every attribute.

@@ -431,9 +431,9 @@ class Runs(Tables, Sequence["Run"]):
         """
         return computed_table("operations", _core.operations(self._selected(), words("columns", columns)))
 
-    def report(self, path: _StrPath, *, title: str | None = None) -> Path:
+    def report(self, path: _StrPath, *, title: str | None = None, note: str | None = None) -> Path:
         """Writes a report of these runs to one HTML file; see :func:`laggard.report`."""
-        return write_report(self, path, title)
+        return write_report(self, path, title, note)
 
     def __repr__(self) -> str:
         runs = "1 run" if len(self) == 1 else f"{len(self)} runs"
@@ -478,9 +478,9 @@ def _flattened(fields: Mapping[str, Any], before: str = "") -> Iterator[tuple[st
             yield from _flattened(value, f"{before}{name}.")
 
 
-def write_report(runs: Run | Runs, path: _StrPath, title: str | None = None) -> Path:
+def write_report(runs: Run | Runs, path: _StrPath, title: str | None = None, note: str | None = None) -> Path:
     """Writes a report; a warning of it is about the line that called who calls this."""
-    page, _, caveats = _core.report(runs._selected(), title or None)
+    page, _, caveats = _core.report(runs._selected(), title or None, note or None)
     for message in caveats:
         warnings.warn(message, LaggardWarning, stacklevel=3)
     return write_text(path, page)

@@ -49,12 +49,19 @@ pub struct Section {
     pub sentences: String,
     /// Its values, from the mildest fault to the strongest.
     pub table: TextTable,
+    /// For each row of the table, the name of its experiment, if it has one. Empty if the rows begin with these names.
+    pub experiments: Vec<Option<String>>,
 }
 
 impl Section {
     fn new(title: String, sentences: String, series: &Series<'_>) -> Self {
         let sentences: Vec<_> = [sentences].into_iter().chain(table::describe_steady_leader(series)).collect();
-        Self { title, sentences: sentences.join(" "), table: table::build(series) }
+        Self {
+            title,
+            sentences: sentences.join(" "),
+            table: table::build(series),
+            experiments: table::experiments(series),
+        }
     }
 }
 
@@ -91,7 +98,7 @@ impl Summary {
     pub fn to_text(&self) -> TextTable {
         let opening = self.doubts.iter().chain(&self.setup).chain(&self.comparisons);
         let mut text = TextTable::from_sentences(opening.cloned().collect());
-        for Section { title, sentences, table } in &self.sections {
+        for Section { title, sentences, table, .. } in &self.sections {
             text.appendices.push(TextTable { leads: vec![title.clone(), sentences.clone()], ..table.clone() });
         }
         let closing = TextTable::from_sentences(self.closing());

@@ -1,5 +1,7 @@
 //! Reduces the files of one run to the results that a command needs.
 
+use std::collections::{BTreeMap, HashSet};
+
 use analyze_read::Result;
 use analyze_read::load::Run;
 use findings::cluster::ClusterHistory;
@@ -18,7 +20,7 @@ use crate::per_run::interrupted::{self, InterruptedRequests};
 
 use crate::per_run::recovery::{self, Rule, curve};
 use crate::per_run::summary::{self, Summary};
-use crate::per_run::time_bins::{Bins, TimeRange};
+use crate::per_run::time_bins::{Bins, LatencyBins, TimeRange};
 use crate::per_run::{
     ALL_KINDS, KindDetail, NS_PER_S, causes, cdf, closed_loop, detection, latency, samples, throughput,
 };
@@ -39,6 +41,8 @@ pub enum Need {
     AppRows,
     Causes,
     Cdf,
+    /// Only the rows of [`Self::Cdf`] that plots draw.
+    CdfLine,
     /// All checks.
     Checks,
     /// Only the checks that can find a wrong answer.
@@ -79,7 +83,7 @@ impl Need {
     /// Returns the columns of `operations` that it reads.
     fn columns(self) -> &'static [&'static str] {
         match self {
-            Self::Summary | Self::Intervals | Self::Cdf => &summary::COLUMNS_NEEDED,
+            Self::Summary | Self::Intervals | Self::Cdf | Self::CdfLine => &summary::COLUMNS_NEEDED,
             Self::Recovery | Self::RecoveryCurve => &recovery::COLUMNS_NEEDED,
             Self::ClosedLoop => &closed_loop::COLUMNS_NEEDED,
             Self::Detection => &detection::COLUMNS_NEEDED,
@@ -101,12 +105,12 @@ pub struct Needs {
     pub grouping: Option<Grouping>,
     /// What counts as recovered.
     pub recovery: Rule,
-    /// Returns the length of a run's latency bins, given all selected runs.
-    pub bin_ns: fn(&Run, &[Run]) -> i64,
+    /// Returns the length of the latency bins of runs that are drawn together.
+    pub bin_ns: fn(&[Run]) -> i64,
     /// The time that latency and throughput are binned for.
     pub range: TimeRange,
-    /// Limits [`Need::Members`] and [`Need::AppRows`], which are large, to the first run of this many experiments.
-    pub examples: Option<usize>,
+    /// Parts that are too large to hold for every selected run, with the names of the runs that get them.
+    pub limited_parts: BTreeMap<Need, HashSet<String>>,
 }
 
 impl Needs {
@@ -117,9 +121,9 @@ impl Needs {
             kinds: KindDetail::Each,
             grouping: None,
             recovery: Rule::default(),
-            bin_ns: |_, _| 1_000_000_000,
+            bin_ns: |_| NS_PER_S,
             range: TimeRange::default(),
-            examples: None,
+            limited_parts: BTreeMap::new(),
         }
     }
 
@@ -133,76 +137,139 @@ impl Needs {
     pub(super) fn has(&self, need: Need) -> bool {
         self.parts.contains(&need)
     }
-}
 
-/// Reads one of the `selected` runs.
-pub(super) fn read_selected(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
-    let mut needs = needs.clone();
-    if needs.examples.is_some_and(|count| !examples(selected).take(count).any(|example| example.folder == run.folder)) {
-        needs.parts.retain(|need| !matches!(need, Need::Members | Need::AppRows));
+    /// Whether only the summary reads the operations, so that they need not all be in memory.
+    fn can_stream(&self) -> bool {
+        let has_intervals = self.has(Need::Recording) && self.kinds == KindDetail::Total;
+        let mut others = self.parts.iter().filter(|need| !matches!(need, Need::Summary | Need::Intervals));
+        self.has(Need::Summary) && has_intervals && others.all(|need| need.columns().is_empty())
     }
-    read(run, selected, &needs)
 }
 
-/// Reads only what other runs are compared with.
-pub(super) fn read_reference(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
-    use Need::*;
-    let mut needs = needs.clone();
-    needs.parts.retain(|need| match need {
-        Summary | Intervals | App | Causes | Cdf | ClosedLoop | Recording | Disks => true,
-        // Plots draw baselines behind a whole-run fault.
-        Latency | LatencyLine | Rates | ThroughputLine => run.factors.role == Role::Baseline,
-        _ => false,
-    });
-    Ok(RunAnalysis { is_selected: false, ..read(run, selected, &needs)? })
+/// The bins of time that all runs share.
+struct SharedBins<'a> {
+    latency: LatencyBins<'a>,
+    latency_line: Bins,
+    throughput: Bins,
+    throughput_line: Bins,
 }
 
-/// Returns the first run of each experiment.
-fn examples(runs: &[Run]) -> impl Iterator<Item = &Run> {
-    let mut experiments = PlHashSet::default();
-    runs.iter().filter(move |Run { factors, experiment, .. }| {
-        factors.role == Role::Experiment && factors.fault.is_some() && experiments.insert(experiment.to_string())
-    })
+/// Reads the selected runs and their references.
+pub(super) struct Reader<'a> {
+    needs: &'a Needs,
+    bins: SharedBins<'a>,
 }
 
-fn read(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
+impl<'a> Reader<'a> {
+    pub(super) fn new(selected: &'a [Run], needs: &'a Needs) -> Self {
+        let bins = SharedBins {
+            latency: needs.range.latency_bins((needs.bin_ns)(selected), selected),
+            latency_line: needs.range.latency_line_bins(selected),
+            throughput: needs.range.throughput_bins(selected),
+            throughput_line: needs.range.throughput_line_bins(selected),
+        };
+        Self { needs, bins }
+    }
+
+    pub(super) fn read_selected(&self, run: &Run) -> Result<RunAnalysis> {
+        self.read(run, |need| self.needs.limited_parts.get(need).is_none_or(|runs| runs.contains(&run.listed.run)))
+    }
+
+    /// Reads only what other runs are compared with.
+    pub(super) fn read_reference(&self, run: &Run) -> Result<RunAnalysis> {
+        use Need::*;
+        let analysis = self.read(run, |need| match need {
+            Summary | Intervals | App | Causes | Cdf | CdfLine | ClosedLoop | Recording | Disks => true,
+            // Plots draw baselines behind a whole-run fault.
+            Latency | LatencyLine | Rates | ThroughputLine => run.factors.role == Role::Baseline,
+            _ => false,
+        })?;
+        Ok(RunAnalysis { is_selected: false, ..analysis })
+    }
+
+    fn read(&self, run: &Run, is_wanted: impl Fn(&Need) -> bool) -> Result<RunAnalysis> {
+        let Needs { kinds, recovery, bin_ns, range, .. } = *self.needs;
+        let parts: Vec<Need> = self.needs.parts.iter().copied().filter(is_wanted).collect();
+        let grouping = self.needs.grouping.clone();
+        read(run, &self.bins, &Needs { kinds, grouping, recovery, bin_ns, range, ..Needs::new(&parts) })
+    }
+}
+
+fn read(run: &Run, bins: &SharedBins<'_>, needs: &Needs) -> Result<RunAnalysis> {
     let mut analysis = RunAnalysis::new(run.listed.clone(), run.factors.clone(), run.facts_beforehand()?);
     let cluster = run.cluster(&analysis.info.phases)?;
     analysis.leader_changes.clone_from(&cluster.leader_changes);
     analysis.leader_losses.clone_from(&cluster.leadership.changes);
     analysis.gaps.unsampled = cluster.leadership.unsampled.clone();
     analysis.gaps.has_open_election = cluster.has_open_election(analysis.info.phases.end_ns());
-    let has_samples =
-        [Need::Checks, Need::Causes, Need::Detection, Need::Disks, Need::Members].iter().any(|&need| needs.has(need));
-    let samples = if has_samples { run.samples(&samples::COLUMNS_NEEDED)? } else { DataFrame::empty() };
     if run.factors.is_failed {
         analysis.gaps.interrupted = InterruptedRequests::find(run.operations(&interrupted::COLUMNS_NEEDED)?)?;
     }
 
     // The checks stream every column. They come first, so that their history and the frame below are never held together.
+    let mut samples = None;
     if needs.has(Need::Checks) {
-        analysis.results.checks = check_run(run, &samples)?.into();
+        analysis.results.checks = check_run(run, samples.insert(run.samples(&samples::COLUMNS_NEEDED)?))?.into();
     } else if needs.has(Need::ResponseChecks) {
         analysis.results.checks = check_responses(run)?.into();
     }
+    run.release_memory();
     if needs.has(Need::Recording) {
         let rule = needs.has(Need::RecordedRecovery).then_some(needs.recovery);
         analysis.results.recording =
             run.recording(analysis.info.phases, &cluster, needs.has(Need::Intervals), rule)?.into();
     }
+    run.release_memory();
     if let Some(grouping) = &needs.grouping {
         analysis.results.groups =
             grouped::delta::summarise(&PooledRun { run, info: analysis.compared_info() }, grouping)?;
     }
 
     let columns: PlIndexSet<&str> = needs.parts.iter().flat_map(|need| need.columns()).copied().collect();
-    let operations = if columns.is_empty() { DataFrame::empty() } else { run.operations(&Vec::from_iter(columns))? };
+    let mut ends = Ends::default();
+    let mut operations = DataFrame::empty();
+    if needs.can_stream() {
+        let info = analysis.compared_info();
+        let mut parts = summary::Parts::new(&info);
+        run.operations_in_parts(&summary::COLUMNS_NEEDED, usize::MAX, &mut |part| {
+            ends.add(part);
+            parts.add(part)
+        })?;
+        analysis.results.summary = Summary { rows: parts.rows(), ..Summary::default() }.into();
+    } else if !columns.is_empty() {
+        operations = run.operations(&Vec::from_iter(columns))?;
+        ends.add(&operations);
+    }
+    let has_samples = [Need::Causes, Need::Detection, Need::Disks, Need::Members].iter().any(|&need| needs.has(need));
+    let samples = match samples {
+        None if has_samples => run.samples(&samples::COLUMNS_NEEDED)?,
+        read => read.unwrap_or_default(),
+    };
     let rows = RawRows { run, operations, samples, cluster };
-    analysis.gaps.cut_off_ns = rows.cut_off_ns(&analysis);
+    analysis.gaps.cut_off_ns = rows.cut_off_ns(&analysis, ends);
     for &need in &needs.parts {
-        rows.compute(need, needs, selected, &mut analysis)?;
+        rows.compute(need, needs, bins, &mut analysis)?;
     }
     Ok(analysis)
+}
+
+/// When the operations of a run ended.
+#[derive(Debug, Clone, Copy, Default)]
+struct Ends {
+    first_ns: Option<i64>,
+    last_ns: Option<i64>,
+    count: usize,
+}
+
+impl Ends {
+    /// Does nothing if the column was not read.
+    fn add(&mut self, operations: &DataFrame) {
+        if let Ok(ends_ns) = operations.column("end_ns").and_then(Column::i64) {
+            self.first_ns = self.first_ns.into_iter().chain(ends_ns.min()).min();
+            self.last_ns = self.last_ns.max(ends_ns.max());
+            self.count += ends_ns.len();
+        }
+    }
 }
 
 /// The raw rows of a run.
@@ -214,7 +281,7 @@ struct RawRows<'a> {
 }
 
 impl RawRows<'_> {
-    fn compute(&self, need: Need, needs: &Needs, selected: &[Run], analysis: &mut RunAnalysis) -> Result<()> {
+    fn compute(&self, need: Need, needs: &Needs, bins: &SharedBins<'_>, analysis: &mut RunAnalysis) -> Result<()> {
         let Self { run, operations, samples, cluster } = self;
         let leadership = &cluster.leadership;
         let compared = &analysis.compared_info();
@@ -224,7 +291,9 @@ impl RawRows<'_> {
             Need::References | Need::MissingRuns | Need::Intervals | Need::Checks | Need::ResponseChecks => {}
             Need::Recording | Need::RecordedRecovery => {}
             Need::Summary => {
-                results.summary = Summary::new(operations, compared)?.into();
+                if !needs.can_stream() {
+                    results.summary = Summary::new(operations, compared)?.into();
+                }
                 let kind = results.summary.main_kind().to_owned();
                 let needs_only_total = needs.kinds == KindDetail::Total || kind != ALL_KINDS;
                 if let Some(recording) = results.recording.if_requested().filter(|_| needs_only_total) {
@@ -262,6 +331,7 @@ impl RawRows<'_> {
                 gaps.lacks_scrapes = disks.iter().any(|disk| !disk.covers(&fault_ns));
             }
             Need::Cdf => results.cdf = cdf::table(operations, info)?.into(),
+            Need::CdfLine => results.cdf = cdf::plotted_table(operations, info)?.into(),
             Need::ClosedLoop => results.closed_loop = ClosedLoop::new(operations, &run.listed, info)?.into(),
             Need::Detection => {
                 let context = detection::Context { factors, leader_changes, leader_losses: &leadership.changes };
@@ -273,18 +343,15 @@ impl RawRows<'_> {
             }
             Need::Settings => results.settings = settings(run).into(),
             Need::SetupLimit => results.setup_limit = run.setup_limit(cluster.resources)?.into(),
-            Need::Latency => {
-                let bins = needs.range.latency_bins((needs.bin_ns)(run, selected), selected);
-                results.latency = latency::rows(operations, info, &bins.divide(info))?.into();
-            }
+            Need::Latency => results.latency = latency::rows(operations, info, &bins.latency.divide(info))?.into(),
             Need::LatencyLine => {
-                let bins = needs.range.latency_line_bins(selected).cut_at_faults(&run.listed, info);
+                let bins = bins.latency_line.cut_at_faults(&run.listed, info);
                 results.latency_line = latency::rows(operations, info, &bins)?.into();
             }
             Need::Members => {
                 /// Latency in shorter bins could not be compared with samples taken once a second.
                 const BIN_NS_MIN: i64 = 100_000_000;
-                let bin_ns = (needs.bin_ns)(run, std::slice::from_ref(run)).max(BIN_NS_MIN);
+                let bin_ns = (needs.bin_ns)(std::slice::from_ref(run)).max(BIN_NS_MIN);
                 let mut seconds = samples::rows(samples, leadership, info, &run.listed.manifest.cluster.members)?;
                 let phases = samples::by_phase(&seconds, info);
                 if needs.range.is_zoomed() {
@@ -329,11 +396,11 @@ impl RawRows<'_> {
             }
             Need::RecoveryCurve => results.recovery_curve = curve::rows(operations, compared, &needs.recovery)?.into(),
             Need::Throughput => {
-                let bins = needs.range.throughput_bins(selected).divide(info);
+                let bins = bins.throughput.divide(info);
                 results.throughput = throughput::rows(operations, info, bins)?.into();
             }
             Need::ThroughputLine => {
-                let bins = needs.range.throughput_line_bins(selected).cut_at_faults(&run.listed, info);
+                let bins = bins.throughput_line.cut_at_faults(&run.listed, info);
                 results.throughput_line = throughput::rows(operations, info, bins)?.into();
             }
         }
@@ -341,7 +408,7 @@ impl RawRows<'_> {
     }
 
     /// Returns when the operations end, if the run was planned to go on.
-    fn cut_off_ns(&self, analysis: &RunAnalysis) -> Option<i64> {
+    fn cut_off_ns(&self, analysis: &RunAnalysis, ends: Ends) -> Option<i64> {
         /// Random arrivals leave a pause of this many mean intervals once in 500 million runs.
         const PAUSE_INTERVALS: i64 = 20;
         const PAUSE_MIN_NS: i64 = 500_000_000;
@@ -360,10 +427,12 @@ impl RawRows<'_> {
             return Some(end_ns);
         }
         // With --of, other kinds may have gone on.
-        let ends_ns = self.operations.column("end_ns").ok().filter(|_| self.run.of_kind.is_none())?.i64().ok()?;
-        let last_ns = ends_ns.max()?;
-        let pause_ns = (last_ns.saturating_sub(ends_ns.min()?) / (ends_ns.len() as i64 - 1).max(1))
-            .saturating_mul(PAUSE_INTERVALS);
+        if self.run.of_kind.is_some() {
+            return None;
+        }
+        let last_ns = ends.last_ns?;
+        let pause_ns =
+            (last_ns.saturating_sub(ends.first_ns?) / (ends.count as i64 - 1).max(1)).saturating_mul(PAUSE_INTERVALS);
         (last_ns < end_ns - pause_ns.max(PAUSE_MIN_NS)).then_some(last_ns)
     }
 }

@@ -45,10 +45,22 @@ table_row! {
 /// that loses every slow operation would look fast). It has the fractions of the grid that the number of operations
 /// supports: below the maximum, those with at least one operation above. `operations` has the columns [`COLUMNS_NEEDED`].
 pub fn table(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<DataFrame> {
+    rows(operations, facts, |_, _| true)
+}
+
+/// Returns only the rows of [`table`] that plots draw.
+pub fn plotted_table(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<DataFrame> {
+    rows(operations, facts, |is_total, time| is_total && time == "response_due")
+}
+
+/// `is_wanted` gets whether a row covers all requests, and its time.
+fn rows(operations: &DataFrame, facts: &RunInfo, is_wanted: fn(bool, &str) -> bool) -> PolarsResult<DataFrame> {
     let fractions = fractions();
+    let groups = groups::by_kind_and_phase(operations, facts)?;
+    let total = super::summary::main_kind_of(groups.keys().map(|((_, kind), _)| kind.as_str()));
     let mut rows: Vec<CdfRow> = Vec::new();
-    for (((_, kind), phase), group) in &groups::by_kind_and_phase(operations, facts)? {
-        for time in ["service", "response", "response_due"] {
+    for (((_, kind), phase), group) in &groups {
+        for time in ["service", "response", "response_due"].into_iter().filter(|time| is_wanted(kind == total, time)) {
             let sorted = if time == "service" { &group.service_ns } else { &group.response_ns };
             let count = if time == "response_due" { group.counts.due() as usize } else { sorted.len() };
             let row = |&fraction: &f64| {

@@ -90,6 +90,15 @@ impl Metric {
     pub const ACKNOWLEDGED: [Self; 2] =
         [Self::Latency(Time::Response, Statistic::P50), Self::Latency(Time::Response, Statistic::P99)];
 
+    /// Returns the metrics of a table's data. Next to the `usual` ones, it has the percentiles of acknowledged requests.
+    pub fn exported(shown: &[Self], usual: &[Self]) -> Vec<Self> {
+        if shown != usual {
+            return shown.to_vec();
+        }
+        let (throughput, others) = usual.split_at(1);
+        [throughput, &Self::ACKNOWLEDGED, others].concat()
+    }
+
     /// Returns the name of its column.
     pub fn column(self) -> &'static str {
         match self {

@@ -15,8 +15,15 @@ const NOWRAP_CHARS_MAX: usize = 34;
 /// aligned right, and marks behind them get an explanation. Hints, which are about the command line, are left out.
 ///
 /// The caption is outside of the box, so that it does not scroll away; `id` links the two.
-pub(crate) fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup {
+/// `find_anchor` returns where a heading leads to, given its text and, unless it heads a group, the index of its row.
+pub(crate) fn table(
+    table: &TextTable,
+    id: &str,
+    caption: impl Render,
+    find_anchor: &dyn Fn(&str, Option<usize>) -> Option<String>,
+) -> Markup {
     let spans = table.spans();
+    let mut indices = 0..;
     let has_spans = spans.iter().any(|(_, above)| !above.is_empty());
     html! {
         @for lead in &table.leads { p { (lead) } }
@@ -36,11 +43,12 @@ pub(crate) fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup
                 @for rows in table.groups() {
                     tbody {
                         @if let Some(group) = &rows[0].group {
-                            tr .group { th colspan=(table.columns.len()) scope="rowgroup" { (group) } }
+                            tr .group { th colspan=(table.columns.len()) scope="rowgroup" { (linked(group, find_anchor(group, None))) } }
                         }
                         @for row in rows { tr {
                             @for (at, text) in row.cells.iter().enumerate() {
-                                (cell(text, at == 0, table.columns[at].is_right, has_spans && begins_span(&spans, at)))
+                                @let anchor = if at == 0 { find_anchor(text.trim(), indices.next()) } else { None };
+                                (cell(text, at == 0, table.columns[at].is_right, has_spans && begins_span(&spans, at), anchor))
                             }
                         } }
                     }
@@ -55,7 +63,7 @@ pub(crate) fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup
 
 /// Returns a table for a notebook, with its style and without references to other elements.
 pub fn standalone(table: &TextTable) -> String {
-    let rows = html! { @for part in table.parts() { (self::table(part, "", "")) } };
+    let rows = html! { @for part in table.parts() { (self::table(part, "", "", &|_, _| None)) } };
     html! { div .laggard { style { (maud::PreEscaped(STYLE)) } (rows) } }.into_string()
 }
 
@@ -87,7 +95,11 @@ fn class(is_right: bool, begins_span: bool) -> Option<&'static str> {
     }
 }
 
-fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool) -> Markup {
+fn linked(text: &str, anchor: Option<String>) -> Markup {
+    html! { @if let Some(anchor) = anchor { a href={ "#" (anchor) } { (text) } } @else { (text) } }
+}
+
+fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool, anchor: Option<String>) -> Markup {
     let text = text.trim();
     let within_noise = text.strip_suffix('~').filter(|_| is_right && !is_first);
     let mut classes: Vec<&str> = class(is_right, begins_span).into_iter().collect();
@@ -95,7 +107,7 @@ fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool) -> Markup
     classes.extend((text.chars().count() > NOWRAP_CHARS_MAX).then_some("long"));
     let class = (!classes.is_empty()).then(|| classes.join(" "));
     html! {
-        @if is_first { th scope="row" class=[class] { (text) } }
+        @if is_first { th scope="row" class=[class] { (linked(text, anchor)) } }
         @else if let Some(number) = within_noise {
             td class=[class] { (number) abbr title="within normal variation" { "~" } }
         }
@@ -118,7 +130,7 @@ mod tests {
         let text = text.number("from", |row| Some(row.2)).under("p99, ms");
         let mut text = text.right("ratio", |row| or_missing(row.3)).under("p99, ms").table();
         edit(&mut text);
-        format!("<div>{}</div>", table(&text, "t", "caption").into_string())
+        format!("<div>{}</div>", table(&text, "t", "caption", &|_, _| None).into_string())
     }
 
     #[test]

@@ -2,6 +2,8 @@
 //!
 //! The backend uses whole pixels, so everything is drawn ten times as large and scaled down by the view box.
 
+mod areas;
+
 use std::cell::{Cell, RefCell};
 
 use analyze_read::{Error, Result};
@@ -12,6 +14,7 @@ use plotters::element::{Circle, PathElement, Polygon, Rectangle, Text};
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use plotters::style::{Color, FontStyle, FontTransform, IntoFont, RGBColor, ShapeStyle, TextStyle};
 
+use self::areas::Area;
 use super::Wording;
 use super::legibility::{TextBox, find_illegible};
 use super::panels::{AXIS_TITLE, NOTE_LINE};
@@ -135,7 +138,9 @@ const STROKE_STEP: u32 = 1_000_000;
 pub(super) struct Canvas<'a> {
     area: DrawingArea<SVGBackend<'a>, Shift>,
     /// Invisible rectangles above the drawing, see [`Canvas::hint`].
-    hints: RefCell<String>,
+    hints: RefCell<Vec<(Area, String)>>,
+    /// Areas that lead to an anchor of the page, see [`Canvas::link`].
+    links: RefCell<Vec<(Area, String)>>,
     /// Marks with their words, see [`Canvas::hint_at`].
     marks: RefCell<Vec<((f64, f64), String)>>,
     /// Paths above the drawing, see [`Canvas::overlay`].
@@ -163,6 +168,7 @@ pub(super) fn draw(
     let canvas = Canvas {
         area,
         hints: RefCell::default(),
+        links: RefCell::default(),
         marks: RefCell::default(),
         overlays: RefCell::default(),
         texts: RefCell::default(),
@@ -176,7 +182,8 @@ pub(super) fn draw(
     for ((x, y), words) in canvas.marks.take() {
         canvas.hint((x - MARK_REACH, y - MARK_REACH), (x + MARK_REACH, y + MARK_REACH), &words);
     }
-    let hints = canvas.hints.take();
+    let hints = if wording.omits_hints { Vec::new() } else { canvas.hints.take() };
+    let hints = areas::to_svg(&canvas.links.take(), &hints);
     let overlays = canvas.overlays.take();
     drop(canvas);
     let svg = dashed(&svg);
@@ -314,14 +321,22 @@ impl Canvas<'_> {
 
     /// Words that a browser shows while the pointer is within a rectangle.
     pub(super) fn hint(&self, from: (f64, f64), to: (f64, f64), words: &str) {
-        let ((left, top), (right, bottom)) = (pixel(from), pixel(to));
-        let (width, height) = (right - left, bottom - top);
         // Each line by itself, because control characters are removed.
         let words: Vec<String> = words.lines().map(escaped).collect();
-        *self.hints.borrow_mut() += &format!(
-            "<rect x=\"{left}\" y=\"{top}\" width=\"{width}\" height=\"{height}\"><title>{}</title></rect>\n",
-            words.join("\n")
-        );
+        self.hints.borrow_mut().push((Area::new(pixel(from), pixel(to)), words.join("\n")));
+    }
+
+    /// Makes a rectangle lead to the section of an experiment, if the picture is on a page that has one. `name` is
+    /// that of the experiment or of one of its runs.
+    pub(super) fn link(&self, from: (f64, f64), to: (f64, f64), name: &str) {
+        if let Some(anchor) = self.wording.anchors.get(name) {
+            self.links.borrow_mut().push((Area::new(pixel(from), pixel(to)), anchor.clone()));
+        }
+    }
+
+    /// As [`Self::link`], for a mark.
+    pub(super) fn link_at(&self, (x, y): (f64, f64), name: &str) {
+        self.link((x - MARK_REACH, y - MARK_REACH), (x + MARK_REACH, y + MARK_REACH), name);
     }
 
     /// Words that a browser shows while the pointer is at a mark. Those of marks that cover each other are together.

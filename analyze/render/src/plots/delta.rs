@@ -75,6 +75,8 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figu
                 // Long names often differ only at their end, so they shrink instead of being cut.
                 let font = Font { size: NAME.size * (names / text_width(&row.name, NAME)).min(1.0), ..NAME };
                 canvas.text((left - 12.0, y), Anchor::Right, font, &row.name)?;
+                let experiment = row.first.experiment.within_sweep();
+                canvas.link((MARGIN, y - ROW / 2.0), (heading.width - MARGIN, y + ROW / 2.0), &experiment);
             }
             let from = left + (at % columns) as f64 * (width + PANEL_GAP);
             let axis = Axis::new(

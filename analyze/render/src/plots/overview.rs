@@ -18,14 +18,22 @@ const BOTH_AXES: Labelled = Labelled { x: true, y: true };
 /// Below this width, the names of rows stand above their marks.
 const NARROW: f64 = 500.0;
 
-/// Draws a row for each named finding, all about one quantity, with a dot for each run and for each reference.
-pub(crate) fn draw_rows(rows: &[(String, &Finding)], has_references: bool, width: f64) -> Result<String> {
-    let Some((_, first)) = rows.first() else { return Ok(String::new()) };
+/// A named finding.
+pub(crate) struct Row<'a> {
+    pub(crate) name: String,
+    pub(crate) finding: &'a Finding,
+    /// A run of its experiment.
+    pub(crate) run: Option<&'a str>,
+}
+
+/// Draws findings about one quantity, with a dot for each run and for each reference.
+pub(crate) fn draw_rows(rows: &[Row<'_>], has_references: bool, width: f64, wording: &Wording) -> Result<String> {
+    let Some(Row { finding: first, .. }) = rows.first() else { return Ok(String::new()) };
     let unit = first.quantity.unit();
     let scale = Scale { unit, is_logarithmic: first.ratio.is_some() };
-    let levels = rows
-        .iter()
-        .flat_map(|(_, finding)| finding.level.iter().chain(finding.reference.iter().filter(|_| has_references)));
+    let levels = rows.iter().flat_map(|Row { finding, .. }| {
+        finding.level.iter().chain(finding.reference.iter().filter(|_| has_references))
+    });
     let (lowest, highest) =
         extent(levels.flat_map(|level| level.values()).map(|value| scale.at(value))).unwrap_or((0.0, 1.0));
     let x = if scale.is_logarithmic {
@@ -33,23 +41,29 @@ pub(crate) fn draw_rows(rows: &[(String, &Finding)], has_references: bool, width
     } else {
         (-0.03 * highest.max(1.0), 1.05 * highest.max(1.0))
     };
-    let names_width = rows.iter().map(|(name, _)| text_width(name, NAME)).fold(0.0, f64::max) + 14.0;
+    let names_width = rows.iter().map(|row| text_width(&row.name, NAME)).fold(0.0, f64::max) + 14.0;
     let is_stacked = width < NARROW || names_width > width / 2.0;
     let (left, row_height) =
         if is_stacked { (10.0, 32.0) } else { (names_width, (220.0 / rows.len() as f64).clamp(17.0, 44.0)) };
     let height = (row_height * rows.len() as f64).max(80.0);
     let panel = Panel::new((left, TOP), (width - left - 20.0, height), x, (0.0, rows.len() as f64));
     let title = format!("{}, {}", first.quantity.title(), if unit == Unit::Share { "%" } else { unit.as_str() });
-    let description: Vec<String> =
-        rows.iter().map(|(name, finding)| format!("{name}: {}.", findings::text::describe(finding))).collect();
-    canvas::draw((width, TOP + height + BOTTOM), &title, &description.join(" "), &Wording::default(), |canvas| {
+    let description: Vec<String> = rows
+        .iter()
+        .map(|Row { name, finding, .. }| format!("{name}: {}.", findings::text::describe(finding)))
+        .collect();
+    canvas::draw((width, TOP + height + BOTTOM), &title, &description.join(" "), wording, |canvas| {
         let ticks = scale.ticks(x, width);
         for tick in ticks.iter().filter(|tick| tick.label.is_some()) {
             panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8)?;
         }
         panel.axes(canvas, &ticks, &[], BOTH_AXES)?;
         draw_key(canvas, &title, has_references)?;
-        for (row, (name, finding)) in rows.iter().enumerate() {
+        for (row, Row { name, finding, run }) in rows.iter().enumerate() {
+            if let Some(run) = run {
+                let top = TOP + row as f64 * height / rows.len() as f64;
+                canvas.link((0.0, top), (width, top + height / rows.len() as f64), run);
+            }
             let y = panel.y.at((rows.len() - row) as f64 - if is_stacked { 0.72 } else { 0.5 });
             canvas.line(&[(panel.left(), y), (panel.right(), y)], GRID, 1.0, 0.5)?;
             if is_stacked {

@@ -245,5 +245,12 @@ fn name_panel<'a>(label: &LabelLevels<'a>, levels: &[&Level]) -> PanelName<'a> {
     };
     let factors = &label.first.factors;
     let fault = planned_fault(&label.first.listed.manifest);
-    PanelName { factors, fault, details: label.first.experiment.details(), label: factors.label.clone(), numbers }
+    PanelName {
+        factors,
+        run: label.first.name(),
+        fault,
+        details: label.first.experiment.details(),
+        label: factors.label.clone(),
+        numbers,
+    }
 }

@@ -49,6 +49,8 @@ struct Cell {
     is_first_column: bool,
     title: Vec<TitleLine>,
     title_top: f64,
+    /// See [`Title::run`].
+    run: Option<String>,
 }
 
 /// The layout of all panels.
@@ -99,7 +101,8 @@ impl Sections {
             for (column, (&index, title)) in row.iter().zip(texts).enumerate() {
                 let panel = Panel::new((left + column as f64 * (width + COLUMN_GAP), top), (width, height), x, y);
                 let title_top = titles_bottom - title.len() as f64 * NOTE_LINE;
-                layout.cells.push(Cell { index, panel, is_first_column: column == 0, title, title_top });
+                let run = titles[index].run.clone();
+                layout.cells.push(Cell { index, panel, is_first_column: column == 0, title, title_top, run });
             }
             layout.bottom = top + height + BELOW;
         }
@@ -179,6 +182,9 @@ impl Sections {
 
 impl Cell {
     fn draw_title(&self, canvas: &Canvas<'_>) -> Result<()> {
+        if let Some(run) = &self.run {
+            canvas.link((self.panel.left(), self.title_top - 4.0), (self.panel.right(), self.panel.bottom()), run);
+        }
         for (index, line) in self.title.iter().enumerate() {
             let y = self.title_top + 4.0 + index as f64 * NOTE_LINE;
             canvas.text((self.panel.left(), y), Anchor::Left, line.font, &line.text)?;

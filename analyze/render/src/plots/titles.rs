@@ -7,6 +7,8 @@ use super::{Figure, PlottedRun, Wording, distinct, group_by_key, shared};
 /// What can be said about the runs of a panel.
 pub(super) struct PanelName<'a> {
     pub(super) factors: &'a Factors,
+    /// The name of one of its runs.
+    pub(super) run: &'a str,
     pub(super) fault: String,
     pub(super) label: String,
     /// What tells the experiment from others with its label.
@@ -19,8 +21,15 @@ impl<'a> PanelName<'a> {
     /// Names the runs of one experiment.
     pub(super) fn new<T>(runs: &[&'a PlottedRun<T>], numbers: Vec<String>) -> Self {
         let fault = shared(runs.iter().map(|run| run.planned_fault.as_str())).unwrap_or("different faults");
-        let PlottedRun { factors, experiment, .. } = runs[0];
-        Self { factors, fault: fault.to_owned(), label: factors.label.clone(), details: experiment.details(), numbers }
+        let PlottedRun { run, factors, experiment, .. } = runs[0];
+        Self {
+            factors,
+            run,
+            fault: fault.to_owned(),
+            label: factors.label.clone(),
+            details: experiment.details(),
+            numbers,
+        }
     }
 
     /// Puts in bold what tells the panel from the others, or the user's name for it.
@@ -29,7 +38,7 @@ impl<'a> PanelName<'a> {
         names.extend(self.details.iter().flat_map(|details| details.split(", ")).map(|detail| wording.name(detail)));
         let repeat = self.label.strip_prefix(&self.factors.label).unwrap_or_default();
         let shared_name = wording.find(&[&self.factors.label, &self.fault]).map(|name| name + repeat);
-        let title = Title { numbers: self.numbers.clone(), ..Title::default() };
+        let title = Title { numbers: self.numbers.clone(), run: Some(self.run.to_owned()), ..Title::default() };
         if let Some(name) = wording.find(&[&self.label]).or(shared_name) {
             Title { bold: vec![name], plain: names.split_off(1), ..title }
         } else if faults_differ {
@@ -51,6 +60,8 @@ pub(super) struct Title {
     pub(super) numbers: Vec<String>,
     /// Room between the title and the panel.
     pub(super) clearance: f64,
+    /// A run whose experiment the panel shows.
+    pub(super) run: Option<String>,
 }
 
 pub(super) struct Arrangement {

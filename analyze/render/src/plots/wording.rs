@@ -1,5 +1,6 @@
 //! The names and axis labels that a user chose for a figure.
 
+use std::collections::HashMap;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -67,6 +68,10 @@ pub struct Wording {
     y_labels: Vec<String>,
     /// Readable forms of generated labels, which may be part of a longer text.
     pub(super) generated_labels: Vec<Rename>,
+    /// In a report, the anchor of each experiment, by its name and by the names of its runs.
+    pub(crate) anchors: Arc<HashMap<String, String>>,
+    /// Leaves out the words under the pointer, which are most of a large picture.
+    pub(crate) omits_hints: bool,
     /// Shared by all copies of a figure.
     defaults: Arc<Mutex<DefaultTexts>>,
 }

@@ -2,13 +2,17 @@
 
 use analyze_read::Result;
 use analyze_read::numbers::counted;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use maud::{Markup, PreEscaped, html};
+use sha2::{Digest, Sha256};
 
-use super::figures::Numbers;
 use super::sections::{self, appendix};
+use super::writer::{Counters, Writer};
 use super::{Report, Section};
 
 pub(super) const STYLE: &str = include_str!("style.css");
+/// XML parsers read it as character data, and browsers ignore the comments that say so.
+const SCRIPT: &str = concat!("//<![CDATA[\n", include_str!("script.js"), "//]]>");
 
 /// Elements without content are closed, so that the page is well-formed XML too, and any parser can read it.
 pub(super) const HEAD: &str = "<meta charset=\"utf-8\"/>\
@@ -22,15 +26,21 @@ struct Written {
     sections: Vec<Section>,
 }
 
+impl Written {
+    fn anchor(&self) -> &str {
+        self.prefix.trim_end_matches('-')
+    }
+}
+
 /// Writes the page.
 pub fn html(report: &Report) -> Result<String> {
-    let numbers = Numbers::default();
+    let counters = Counters::default();
     let several = report.parts.len() > 1;
     let mut parts = Vec::new();
     for (at, part) in report.parts.iter().enumerate() {
         let prefix = if several { format!("part{}-", at + 1) } else { String::new() };
         let title = part.sweep.as_ref().map_or("Individual runs".to_owned(), |sweep| format!("Sweep {sweep}"));
-        let sections = sections::render(part, &numbers, &prefix)?;
+        let sections = sections::render(part, &Writer::new(part, &counters, prefix.clone()))?;
         parts.push(Written { title, prefix, sections });
     }
 
@@ -42,6 +52,7 @@ pub fn html(report: &Report) -> Result<String> {
         html lang="en" {
             head {
                 (PreEscaped(HEAD))
+                (policy())
                 title { (title) }
                 style { (PreEscaped(STYLE)) }
             }
@@ -54,17 +65,29 @@ pub fn html(report: &Report) -> Result<String> {
                         @if warnings > 0 { "; " a href="#left-out" { (counted(warnings, "warning")) } }
                     }
                 }
+                @if let Some(note) = &report.note { p .note { (note.replace("\r\n", "\n")) } }
                 main id="content" {
-                    @for (number, part) in parts.iter().enumerate() {
-                        @if several { h2 .part id=(part.prefix.trim_end_matches('-')) { (part.title) } }
-                        @for (at, section) in part.sections.iter().enumerate() {
-                            (written(section, &part.prefix, several))
-                            // The answer comes before the table of contents.
-                            @if number == 0 && at == 0 { nav aria-label="Contents" { (contents(&parts, &last, several)) } }
-                        }
+                    @if several {
+                        nav aria-label="Contents" { ol {
+                            @for part in &parts { li { a href={ "#" (part.anchor()) } { (part.title) } } }
+                            (links(&last, ""))
+                        } }
+                    } @else {
+                        nav .sticky aria-label="Contents" { ol .scroll { (links(&parts[0].sections, "")) (links(&last, "")) } }
                     }
+                    @for part in &parts { div {
+                        @if several {
+                            h2 .part id=(part.anchor()) { (part.title) }
+                            nav .sticky aria-label=(part.title) { ol .scroll {
+                                (links(&part.sections, &part.prefix))
+                                li { a href="#content" { "All sweeps" } }
+                            } }
+                        }
+                        @for section in &part.sections { (written(section, &part.prefix, several)) }
+                    } }
                     @for section in &last { (written(section, "", false)) }
                 }
+                script { (PreEscaped(SCRIPT)) }
             }
         }
     };
@@ -81,24 +104,17 @@ fn written(section: &Section, prefix: &str, is_deep: bool) -> Markup {
     }
 }
 
-fn contents(parts: &[Written], last: &[Section], several: bool) -> Markup {
-    let links = |sections: &[Section], prefix: &str| {
-        html! { @for section in sections { li { a href={ "#" (prefix) (section.anchor) } { (section.title) } } } }
-    };
-    html! {
-        p .contents { "Contents" }
-        ol {
-            @for part in parts {
-                @if several {
-                    li {
-                        a href={ "#" (part.prefix.trim_end_matches('-')) } { (part.title) }
-                        ol { (links(&part.sections, &part.prefix)) }
-                    }
-                } @else { (links(&part.sections, &part.prefix)) }
-            }
-            (links(last, ""))
-        }
-    }
+fn links(sections: &[Section], prefix: &str) -> Markup {
+    html! { @for section in sections { li { a href={ "#" (prefix) (section.anchor) } { (section.title) } } } }
+}
+
+/// Lets the page run its own script and no other, and load nothing.
+fn policy() -> Markup {
+    let hash = BASE64_STANDARD.encode(Sha256::digest(SCRIPT));
+    PreEscaped(format!(
+        "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'; \
+         script-src 'sha256-{hash}'; base-uri 'none'; form-action 'none'\"/>"
+    ))
 }
 
 /// Removes characters that HTML or XML does not allow, and those that change the direction of writing: recorded text

@@ -2,19 +2,21 @@
 
 mod app;
 pub(super) mod appendix;
-mod experiment;
+mod data;
+mod experiments;
 mod results;
 mod runs;
+mod setup;
 mod summary;
 
 use analyze_read::Result;
 use maud::{Markup, html};
 
-use super::figures::Numbers;
+use super::writer::Writer;
 use super::{Part, Section};
 
 /// Renders a topic; `None` if it has nothing to say about these runs.
-type Render = fn(&Part, &Numbers) -> Result<Option<Markup>>;
+type Render = fn(&Part, &Writer<'_>) -> Result<Option<Markup>>;
 
 /// A piece of a section.
 enum Topic {
@@ -31,9 +33,9 @@ const SECTIONS: &[(&str, &str, &[Topic])] = &[
     ("short", "Summary", &[Topic::Lead(summary::section)]),
     (
         "verdicts",
-        "Findings",
+        "Experiments",
         &[
-            Topic::Lead(results::verdicts),
+            Topic::Lead(experiments::section),
             Topic::Open("app", "Application", app::section),
             Topic::Open("checks", "Consistency checks", results::checks),
         ],
@@ -44,12 +46,9 @@ const SECTIONS: &[(&str, &str, &[Topic])] = &[
         &[
             Topic::Open("effects", "Relative change", results::effects),
             Topic::Open("severity", "Effect by fault strength", results::severity),
-            Topic::Open("requests", "Every request", results::requests),
-            Topic::Open("latency", "Latency over time", results::latency),
+            Topic::Folded("latency", "All timelines side by side", results::timelines),
             Topic::Folded("overview", "Every phase of each experiment", results::overview),
-            Topic::Folded("throughput", "Throughput over time", results::throughput),
             Topic::Folded("levels", "Response time before, during and after the fault", results::levels),
-            Topic::Folded("distribution", "Response time distribution", results::distribution),
         ],
     ),
     (
@@ -59,26 +58,24 @@ const SECTIONS: &[(&str, &str, &[Topic])] = &[
             Topic::Lead(results::recovery),
             Topic::Folded("detection", "Time to detect the fault", results::detection),
             Topic::Folded("causes", "Member metrics during the fault", results::causes),
-            Topic::Folded("members", "Member timelines", results::members),
         ],
     ),
-    (
-        "experiment",
-        "Setup and runs",
-        &[
-            Topic::Lead(experiment::section),
-            Topic::Folded("runs", "All runs, with evidence and warnings", runs::section),
-        ],
-    ),
+    ("experiment", "Setup", &[Topic::Lead(setup::section)]),
+    ("runs", "Runs", &[Topic::Lead(runs::section)]),
+    // It comes last, because it has the files that the tables above link to.
+    ("data", "Data", &[Topic::Lead(data::section)]),
 ];
 
-/// Renders the sections that have content. `prefix` starts each anchor, and is empty if the page has only one part.
-pub(super) fn render(part: &Part, numbers: &Numbers, prefix: &str) -> Result<Vec<Section>> {
+/// Renders the sections that have content.
+pub(super) fn render(part: &Part, writer: &Writer<'_>) -> Result<Vec<Section>> {
     let mut sections = Vec::new();
     for &(anchor, title, topics) in SECTIONS {
         let mut rendered = Vec::new();
         for topic in topics {
-            rendered.extend(topic.render(part, numbers, prefix)?);
+            rendered.extend(topic.render(part, writer)?);
+            if !part.detail.has_all_runs {
+                analyze_read::release_memory();
+            }
         }
         if !rendered.is_empty() {
             sections.push(Section { anchor, title, content: html! { @for topic in rendered { (topic) } } });
@@ -88,10 +85,11 @@ pub(super) fn render(part: &Part, numbers: &Numbers, prefix: &str) -> Result<Vec
 }
 
 impl Topic {
-    fn render(&self, part: &Part, numbers: &Numbers, prefix: &str) -> Result<Option<Markup>> {
+    fn render(&self, part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+        let prefix = &writer.anchors.prefix;
         Ok(match *self {
-            Self::Lead(render) => render(part, numbers)?,
-            Self::Open(anchor, title, render) => render(part, numbers)?.map(|content| {
+            Self::Lead(render) => render(part, writer)?,
+            Self::Open(anchor, title, render) => render(part, writer)?.map(|content| {
                 html! {
                     div id={ (prefix) (anchor) } {
                         @if prefix.is_empty() { h3 { (title) } } @else { h4 { (title) } }
@@ -100,7 +98,7 @@ impl Topic {
                 }
             }),
             Self::Folded(anchor, title, render) => {
-                render(part, numbers)?.map(|content| folded(&format!("{prefix}{anchor}"), title, &content))
+                render(part, writer)?.map(|content| folded(&format!("{prefix}{anchor}"), title, &content))
             }
         })
     }

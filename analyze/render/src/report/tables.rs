@@ -6,12 +6,13 @@ use analyze_judge::effects::delta::{self, DeltaRow};
 use analyze_judge::effects::severity::crossings::{self, CrossingRow};
 use analyze_judge::effects::severity::{self, SeverityRow};
 use analyze_measure::model::{Analysis, Pooling};
+use run_folder::manifest::Role;
 
 /// The tables over all runs of a part.
 pub struct Tables {
     /// [`delta::by_label`].
     pub(super) effects: Vec<DeltaRow>,
-    /// [`delta::by_run`].
+    /// [`delta::by_run`]; empty on a page without all runs.
     pub(super) effects_by_run: Vec<DeltaRow>,
     /// The warnings about its ratios.
     pub(super) notes: Vec<String>,
@@ -20,7 +21,7 @@ pub struct Tables {
     /// [`crossings::rows`].
     pub(super) crossings: Vec<CrossingRow>,
 
-    /// The verdict on each run.
+    /// The verdict on each run, likewise.
     pub(super) verdicts_by_run: Vec<Verdict>,
     /// The verdict on each label.
     pub(super) verdicts: Vec<Verdict>,
@@ -30,7 +31,7 @@ pub struct Tables {
 
 impl Tables {
     /// Computes the tables of a part.
-    pub fn new(analysis: &Analysis) -> Self {
+    pub fn new(analysis: &Analysis, has_all_runs: bool) -> Self {
         let verdicts = verdict::by_repeats(analysis, Pooling::Repeats);
         let mut variants = etcd::experiments(analysis);
         variants.sort_by_key(|experiment| {
@@ -51,11 +52,18 @@ impl Tables {
                 .collect(),
             severity: severity::rows(analysis, &severity::USUAL),
             crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT),
-            verdicts_by_run: verdict::by_repeats(analysis, Pooling::Run),
+            verdicts_by_run: if has_all_runs { verdict::by_repeats(analysis, Pooling::Run) } else { Vec::new() },
             variants,
             verdicts,
             effects: delta::by_label(analysis),
-            effects_by_run: delta::by_run(analysis),
+            effects_by_run: if has_all_runs { delta::by_run(analysis) } else { Vec::new() },
         }
+    }
+
+    /// Returns the verdicts, the most harmful experiment first.
+    pub(super) fn ranked_verdicts(&self) -> Vec<&Verdict> {
+        let mut verdicts: Vec<_> = self.verdicts.iter().collect();
+        verdicts.sort_by_key(|verdict| (verdict.row.factors.role != Role::Experiment, verdict.rank));
+        verdicts
     }
 }

@@ -124,8 +124,8 @@ pub(super) fn draw(
 }
 
 /// Returns one length of latency bins for all these runs, so that repeats can be drawn over each other.
-pub(in crate::commands) fn latency_bin_ns<'a>(runs: impl Iterator<Item = &'a Run> + Clone) -> i64 {
-    latency::bin_ns(longest_ns(runs.clone()), plots::latency::bins(runs.count()))
+pub(in crate::commands) fn latency_bin_ns(runs: &[Run]) -> i64 {
+    latency::bin_ns(longest_ns(runs.iter()), plots::latency::bins(runs.len()))
 }
 
 /// Checks the number of runs for a kind that draws one picture for each.
@@ -178,7 +178,7 @@ fn draw_latency(
     messages: &mut Messages,
 ) -> Result<Drawn> {
     let mut needs = Needs {
-        bin_ns: |_, runs| latency_bin_ns(runs.iter()),
+        bin_ns: latency_bin_ns,
         range: figure.range,
         ..Needs::new(&[Need::Rates, Need::Latency, Need::Summary])
     };
@@ -312,7 +312,7 @@ fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages)
     let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
     check_picture_count(PlotKind::Members, runs.len())?;
     let needs = Needs {
-        bin_ns: |_, runs| latency_bin_ns(runs.iter()),
+        bin_ns: latency_bin_ns,
         range: figure.range,
         ..Needs::new(&[Need::Rates, Need::Throughput, Need::Members])
     };

@@ -15,7 +15,7 @@ use super::context::{References, annotate};
 use super::{Data, Drawn, PlotOptions, groups};
 use crate::commands::placement::no_placement;
 use crate::commands::severity::no_severity;
-use crate::commands::{acknowledged, grouped, load_ratios, metrics_of_data};
+use crate::commands::{acknowledged, grouped, load_ratios};
 
 fn shown_metrics(options: &PlotOptions) -> Result<Vec<Metric>> {
     options.choose_metrics(&severity::metrics().collect::<Vec<_>>(), &severity::USUAL)
@@ -56,7 +56,7 @@ pub(super) fn draw_severity(
 ) -> Result<Drawn> {
     let shown = shown_metrics(options)?;
     let analysis = load_ratios(selection, &Needs::new(Need::ANSWERS), messages)?;
-    let metrics = metrics_of_data(&shown, &severity::USUAL);
+    let metrics = Metric::exported(&shown, &severity::USUAL);
     let mut points = severity::rows(&analysis, &metrics);
     if points.is_empty() {
         return Err(no_severity(selection, &analysis));

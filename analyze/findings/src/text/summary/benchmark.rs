@@ -58,6 +58,7 @@ impl<'a> Benchmark<'a> {
         let table = overview::without_fault(&self.shown.iter().map(|judged| &judged.experiment).collect::<Vec<_>>())?;
         Some(Section {
             title: table.caption.to_owned(),
+            experiments: Vec::new(),
             sentences: benchmark_headline(&self.variants)
                 .unwrap_or_else(|| "There is nothing to compare them with.".to_owned()),
             table: table.to_text(),

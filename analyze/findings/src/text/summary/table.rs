@@ -100,6 +100,15 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
     table.with_importance(Importance::High, &["failed", WORST_MEMBER, LEADER_CHANGES])
 }
 
+/// Returns the experiment of each row of [`build`].
+pub(super) fn experiments(series: &Series<'_>) -> Vec<Option<String>> {
+    let names = rows(series).into_iter().map(|row| match row {
+        Row::Recorded(_, part) => Some(part.experiment.label.clone()),
+        Row::Reference | Row::Missing(_) => None,
+    });
+    names.collect()
+}
+
 /// Whether the reader of a table of settings will want to know if the leader stayed.
 fn shows_leader_changes(series: &Series<'_>) -> bool {
     let mut faults = series.first().factors().condition.faults.iter();

@@ -108,10 +108,11 @@ pub(crate) fn draw_within(counts: &RequestCounts, figure: &Figure, bytes_max: us
     let mut spacing = DOT_SPACING.0;
     loop {
         let picture = draw(counts, figure, spacing)?;
-        spacing *= 1.3;
-        if picture.svg.len() <= bytes_max || spacing > DOT_SPACING.1 {
+        if picture.svg.len() <= bytes_max || spacing >= DOT_SPACING.1 {
             return Ok(picture);
         }
+        // The size falls about in line with the spacing, because dots form lines.
+        spacing = (1.3 * spacing * picture.svg.len() as f64 / bytes_max as f64).min(DOT_SPACING.1);
     }
 }
 

@@ -250,6 +250,9 @@ impl Line<'_> {
             }
             self.style.draw(canvas, (x, panel.y.at(point.ratio)), 3.8)?;
             canvas.hint_at((x, panel.y.at(point.ratio)), &format!("{}: {}", self.name, describe_point(point.row)));
+            if let Some(run) = point.row.run_names.first() {
+                canvas.link_at((x, panel.y.at(point.ratio)), run);
+            }
             if point.row.leader_changes > 0 {
                 Mark::ChangedRun.draw(canvas, panel.at((x, point.ratio)), INK)?;
             }

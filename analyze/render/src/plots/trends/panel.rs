@@ -208,6 +208,7 @@ impl<'a> TrendPanel<'a> {
         let mean = scale.position(level.value);
         let (x, y) = panel.at((x, mean));
         canvas.hint_at((x, y), &hint);
+        canvas.link_at((x, y), &point.name.within_sweep());
         if !panel.shows(mean) {
             return Ok(());
         }

@@ -6,11 +6,12 @@ use analyze_read::Result;
 use maud::{Markup, html};
 
 use crate::plots::PlottedRun;
-use crate::report::Part;
-use crate::report::figures::Numbers;
+use crate::report::exports::Export;
+use crate::report::writer::{CaptionedSvg, Writer};
+use crate::report::{Part, commands};
 use crate::{plots, text};
 
-pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
     let rows = app::by_repeats(&part.analysis, Pooling::Repeats);
     if rows.is_empty() {
         return Ok(None);
@@ -20,13 +21,15 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         .then(|| plots::app::severity::draw_svg(&points, &part.figure()))
         .transpose()?
         .map(|picture| picture.svg);
-    let severity = severity.map(|svg| numbers.figure(&svg, "Application outcome at each fault strength."));
+    let severity = severity.map(|svg| writer.plot("app-severity", svg, "Application outcome at each fault strength."));
     let mut timelines = Vec::new();
     for run in part.runs() {
         let (Some(app), Some(Some(rows))) = (&*run.results.app, run.results.app_rows.if_requested()) else { continue };
         let svg =
             plots::app::draw_svg(&PlottedRun::new(run, ()), app, rows, run.info.members.len(), &part.figure())?.svg;
-        timelines.push((run.name(), numbers.figure(&svg, &format!("The application in {}.", run.name()))));
+        let caption = format!("The application in {}.", run.name());
+        let command = Some(commands::for_runs("plot --kind app", part, &[run]));
+        timelines.push((run.name(), writer.figure(&CaptionedSvg { svg, caption, command })));
     }
     Ok(Some(html! {
         p {
@@ -38,6 +41,6 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         @for (run, figure) in &timelines {
             details open=[(timelines.len() == 1).then_some("open")] { summary { (run) } (figure) }
         }
-        (numbers.table(&text::app::table(&rows), "Application results by label, with repeats pooled."))
+        (writer.table(&text::app::table(&rows), "Application results by label, with repeats pooled.", Export::App))
     }))
 }

@@ -1,58 +1,107 @@
 //! Section: a list of all runs, each with the evidence that it is what it claims to be, from its manifest and fault
 //! rows.
 
-use analyze_judge::conclusions::verdict::Verdict;
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_measure::per_run::{runs, seconds};
 use analyze_measure::table_row::TableRow;
-use analyze_read::Result;
 use analyze_read::numbers::{counted, grouped};
+use analyze_read::{Result, load};
 use maud::{Markup, html};
 use run_folder::spec::Shape;
 use run_folder::{FaultEvent, Manifest};
 
-use super::experiment::time;
-use crate::plots::PlottedRun;
-use crate::report::Part;
-use crate::report::figures::Numbers;
+use super::experiments::list_findings;
+use super::setup::time;
+use crate::plots::{Figure, Picture, PlottedRun};
+use crate::report::detail::RUNS_MAX;
+use crate::report::exports::Export;
+use crate::report::writer::{CaptionedSvg, Writer};
+use crate::report::{Part, anchors, commands};
 use crate::text::workload;
-use crate::{output, text};
+use crate::{plots, text};
 
-pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
     let table = text::runs::table(&runs::rows(part.runs().map(|run| &run.listed)), false)?;
-    let details = part.runs().map(|run| details(run, &part.tables.verdicts_by_run)).collect::<Result<Vec<_>>>()?;
+    let detailed: Vec<_> = part.detailed_runs().collect();
+    let figure = part.figure();
+    let plots = load::each(&detailed, |run| draw(part, run, &figure));
     Ok(Some(html! {
         p {
             "Times are seconds since the end of the warm-up. Latencies are in milliseconds. They cover all \
              operations that were due, unless stated otherwise. A value marked >= is a lower bound, because some \
              operations got no response."
         }
-        (numbers.table(&table, "Fault, target and the fault's measured start and end, for each run."))
-        div .runs { @for run in details { (run) } }
+        details .topic { summary { "Table of all runs" }
+            (writer.table(&table, "Fault, target and the fault's measured start and end, for each run.", Export::List))
+        }
+        @if !part.detail.has_all_runs {
+            p {
+                "With over " (RUNS_MAX) " runs, only the first repeats of the worst experiments have a section. For another, run "
+                code { "analyze report RUN --dir DIR" } "."
+            }
+        }
+        div .runs { @for (run, plots) in detailed.iter().zip(plots) { (details(part, writer, run, &plots?)?) } }
     }))
 }
 
+/// Returns what a reader must know before relying on a run.
+pub(super) fn flags(run: &RunAnalysis) -> Vec<String> {
+    let manifest = &run.listed.manifest;
+    let flags = [
+        (!run.leader_changes.is_empty(), "leader changed".to_owned()),
+        (runs::client_saturated(manifest).is_some(), "client saturated".to_owned()),
+        (manifest.disturbed_by().is_some(), "disturbed".to_owned()),
+        (!manifest.warnings.is_empty(), counted(manifest.warnings.len(), "warning")),
+    ];
+    flags.into_iter().filter(|(applies, _)| *applies).map(|(_, flag)| flag).collect()
+}
+
+/// Draws the requests of a run, and its members if they were read.
+fn draw(part: &Part, run: &RunAnalysis, figure: &Figure) -> Result<Vec<CaptionedSvg>> {
+    let figure = figure.with_runs(&[&run.listed]);
+    let mut plots = Vec::new();
+    if let Some(Picture { svg, caption, .. }) = part.requests.get(run.name()).cloned() {
+        let command = Some(commands::for_runs("plot --kind requests", part, &[run]));
+        plots.push(CaptionedSvg { svg, caption, command });
+    }
+    if let Some(sampled) = run.results.members.if_requested() {
+        let clients = PlottedRun::new(run, run.results.throughput.to_vec());
+        plots.push(CaptionedSvg {
+            svg: plots::members::draw_svg(&clients, sampled, &figure)?.svg,
+            caption: "Each member's view of the leader, its disk and peer latency, and its replication lag.".to_owned(),
+            command: Some(commands::for_runs("plot --kind members", part, &[run])),
+        });
+    }
+    Ok(plots)
+}
+
 /// A run, folded.
-fn details(run: &RunAnalysis, verdicts: &[Verdict]) -> Result<Markup> {
-    let (name, manifest) = (&run.listed.run, &run.listed.manifest);
-    let table = text::summary::table(&SummaryRow::frame(&Vec::from_iter(run.summary_rows().cloned()))?, false)?.bare();
-    let changes = run.leader_changes.len();
+fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[CaptionedSvg]) -> Result<Markup> {
+    let name = &run.listed.run;
+    let rows: Vec<_> = run.summary_rows().cloned().collect();
+    let table = text::summary::table(&SummaryRow::frame(&rows)?, false)?.bare();
+    let verdict = part.tables.verdicts_by_run.iter().find(|verdict| verdict.row.run.as_ref() == Some(name));
+    let anchor = anchors::of_run(run);
     Ok(html! {
-        details .run id={ "run-" (name) } {
+        details .run {
             summary {
                 b { (name) }
                 " " (runs::fault_in_words(&run.listed))
-                @if changes > 0 { " " span .flag { "leader changed" } }
-                @if runs::client_saturated(manifest).is_some() { " " span .flag { "client saturated" } }
-                @if manifest.disturbed_by().is_some() { " " span .flag { "disturbed" } }
-                @if !manifest.warnings.is_empty() {
-                    " " span .flag { (counted(manifest.warnings.len(), "warning")) }
+                @for flag in flags(run) { " " span .flag { (flag) } }
+            }
+            div id=(anchor) {
+                @if let Some(verdict) = verdict { p .verdict { (verdict.headline()) } (list_findings(verdict)) }
+                @for plot in plots { (writer.figure(plot)) }
+                (evidence(run))
+                (writer.table(&table, &format!("Counts and percentiles of {name}."), Export::Summary))
+                dl .facts {
+                    div { dt { "Experiment" } dd {
+                        a href={ "#" (writer.anchors.of_experiment(run)) } { (run.experiment) }
+                    } }
+                    div { dt { "Link" } dd { a href={ "#" (anchor) } { "#" (anchor) } } }
                 }
             }
-            @for verdict in verdicts.iter().filter(|verdict| verdict.row.run.as_ref() == Some(name)) { p .verdict { (verdict.headline()) } (super::results::list(verdict)) }
-            (evidence(run))
-            (output::html::table(&table, &format!("numbers-{name}"), format!("Counts and percentiles of {name}")))
         }
     })
 }

@@ -12,16 +12,15 @@ use maud::{Markup, html};
 use run_folder::manifest::Role;
 
 use crate::report::Part;
-use crate::report::figures::Numbers;
+use crate::report::writer::Writer;
 
-pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let verdicts = part.ranked_verdicts();
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+    let verdicts = part.tables.ranked_verdicts();
     let (Some(first), Some((_, summary))) = (verdicts.first(), summary::by_sweep(&part.analysis).pop()) else {
         return Ok(None);
     };
-    let opening = figure::draw(part, &verdicts)?;
-    let over_time = figure::draw_over_time(part, opening.as_ref())?;
-    let opening = html! { @if let Some(figure) = opening { (numbers.responsive_figure(&figure)) } };
+    let opening = figure::draw(part, &verdicts, writer)?;
+    let opening = html! { @if let Some(figure) = opening { (writer.responsive_figure(&figure)) } };
     let remarks = html! {
         @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
         @for note in part.analysis.limit_notes() { p .aside { "Note: " (note) "." } }
@@ -34,10 +33,11 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         } @else {
             p .answer { (first.headline()) } (remarks) (opening)
         }
-        @for section in &summary.sections { (numbers.table(&section.table, &format!("{}.", section.title))) }
+        @for section in &summary.sections {
+            (writer.table_of_experiments(&section.table, &format!("{}.", section.title), &section.experiments))
+        }
         @for legend in &summary.legends { p .aside { (legend) } }
         @for sentence in summary.closing() { p { (sentence) } }
-        @if let Some(figure) = over_time { (numbers.figure(&figure.svg, &figure.caption)) }
         (amount(part))
     }))
 }
@@ -71,7 +71,7 @@ fn amount(part: &Part) -> Markup {
             (counted(part.runs().count(), "run")) " (" (roles.join(", ")) "), "
             (grouped(operations)) " operations, " (format!("{:.1}", seconds / 60.0)) " minutes measured. "
             @if changed > 0 { "The leader changed in " (counted(changed, "run")) "; such runs are analyzed separately. " }
-            @if warned > 0 { (counted(warned, "run")) @if warned == 1 { " has" } @else { " have" } " warnings; see “Setup and runs”." }
+            @if warned > 0 { (counted(warned, "run")) @if warned == 1 { " has" } @else { " have" } " warnings; see “Runs”." }
         }
     }
 }

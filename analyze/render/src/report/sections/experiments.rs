@@ -1,0 +1,173 @@
+//! The section that lists the experiments. Each unfolds to its findings, plots, repeats and evidence.
+
+use analyze_judge::conclusions::verdict::Verdict;
+use analyze_judge::effects::reference_cdf;
+use analyze_measure::model::{Pooling, RunAnalysis};
+use analyze_read::numbers::counted;
+use analyze_read::{Result, load};
+use findings::Quantity;
+use findings::text::numbers;
+use maud::{Markup, html};
+use polars::prelude::{DataFrame, PolarsResult};
+use run_folder::phases::Phase;
+
+use super::runs::flags;
+use crate::output::text::{TextTable, or_missing};
+use crate::plots::cdf::Scale;
+use crate::plots::{Figure, Picture, PlottedRun};
+use crate::report::detail::EXPERIMENTS_MAX;
+use crate::report::exports::Export;
+use crate::report::writer::{CaptionedSvg, Writer};
+use crate::report::{Part, commands, has_timestamps};
+use crate::{plots, text};
+
+/// A plot fits a phone. Wider screens enlarge it.
+const PLOT_WIDTH: f64 = 350.0;
+
+pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
+    let variants = &part.tables.variants;
+    let experiments = part.analysis.repeats(Pooling::Experiment);
+    let figure = part.figure().embedded(PLOT_WIDTH);
+    let opening = writer.opening_timelines.get().and_then(|experiments| plots::shared(experiments.iter()));
+    let plots = load::each(&experiments, |runs| draw(part, runs, &figure, opening != Some(&runs[0].experiment)));
+    let findings = part.tables.verdicts.iter().flat_map(|verdict| &verdict.findings);
+    Ok(Some(html! {
+        @if !variants.is_empty() {
+            (writer.table(&text::etcd::table(variants), "etcd versions and flags compared under the same fault.", Export::Etcd))
+        }
+        div .experiments {
+            @for (runs, plots) in experiments.iter().zip(plots) { (experiment(part, writer, runs, &plots?)) }
+        }
+        @for note in findings::text::notes(findings) { p .aside { (note) } }
+    }))
+}
+
+/// Returns the findings of a verdict, one per line.
+pub(super) fn list_findings(verdict: &Verdict) -> Markup {
+    html! { dl .facts { @for (title, text) in &verdict.lines { div { dt { (title) } dd { (text) } } } } }
+}
+
+fn experiment(part: &Part, writer: &Writer<'_>, runs: &[&RunAnalysis], plots: &[CaptionedSvg]) -> Markup {
+    // Repeats with a leader change have a verdict of their own.
+    let verdicts: Vec<_> =
+        part.tables.verdicts.iter().filter(|verdict| verdict.row.experiment == runs[0].experiment).collect();
+    let anchor = writer.anchors.of_experiment(runs[0]);
+    let detailed: Vec<_> = runs.iter().copied().filter(|run| part.detail.has_run(run)).collect();
+    html! {
+        details .experiment open=[(runs.len() == part.runs().count()).then_some("open")] {
+            summary {
+                @for verdict in &verdicts { span .line { b { (verdict.title()) } " " span { (verdict.headline()) } } }
+            }
+            div id=(anchor) {
+                div .plots { @for plot in plots { (writer.figure(plot)) } }
+                @if !part.detail.has_experiment(runs[0]) {
+                    p {
+                        "The report has plots only for the " (EXPERIMENTS_MAX) " worst experiments. For this one, run "
+                        code { (commands::for_runs("report", part, runs)) } "."
+                    }
+                }
+                @if !detailed.is_empty() {
+                    (writer.table(&repeats(part, &detailed), &caption_repeats(&detailed, runs), Export::Summary))
+                }
+                @for verdict in &verdicts {
+                    @if verdicts.len() > 1 { p .subheading { (verdict.title()) } }
+                    (list_findings(verdict))
+                }
+                dl .facts {
+                    (evidence(runs))
+                    @if let Some(command) = commands::to_record_again(runs[0]) {
+                        div { dt { "Record it again" } dd { code { (command) } " (for a bundle, unpack it and use its etcd_bench_results as DIR)" } }
+                    }
+                    div { dt { "Link" } dd { a href={ "#" (anchor) } { "#" (anchor) } } }
+                }
+            }
+        }
+    }
+}
+
+fn describe_choice(shown: &[&RunAnalysis], all: &[&RunAnalysis]) -> String {
+    if shown.len() < all.len() {
+        format!(" Only the first {} of {} runs.", shown.len(), all.len())
+    } else {
+        String::new()
+    }
+}
+
+fn caption_repeats(shown: &[&RunAnalysis], all: &[&RunAnalysis]) -> String {
+    let period = if all[0].factors.fault.is_some() { "during the fault" } else { "as a whole" };
+    format!("Each run {period}; > marks a lower bound.{}", describe_choice(shown, all))
+}
+
+fn repeats(part: &Part, runs: &[&RunAnalysis]) -> TextTable {
+    let study = part.analysis.study();
+    let rows: Vec<_> = runs.iter().map(|&run| (run, study.experiment(&[run.id], String::new()))).collect();
+    let mut table = TextTable::for_rows(&rows).text("run", |(run, _)| run.name().to_owned());
+    for (heading, quantity) in [
+        ("median", Quantity::Median),
+        ("p99", Quantity::P99),
+        ("failed", Quantity::Failed),
+        ("throughput", Quantity::Throughput),
+    ] {
+        table = table.right(heading, |(_, levels)| {
+            or_missing(levels.level(Phase::During, quantity).map(|level| numbers::cell(quantity, &level)).as_deref())
+        });
+    }
+    if runs.iter().any(|run| !flags(run).is_empty()) {
+        table = table.text("remarks", |(run, _)| flags(run).join(", "));
+    }
+    table.table()
+}
+
+/// Says in how many runs the faults were confirmed, and how in one of them: one that lacks that, if there is any.
+fn evidence(runs: &[&RunAnalysis]) -> Markup {
+    let (confirmed, others): (Vec<&RunAnalysis>, Vec<_>) = runs.iter().partition(|run| {
+        !run.listed.faults.is_empty() && run.listed.faults.iter().all(|fault| fault.confirmed == Some(true))
+    });
+    let example = others.first().copied().unwrap_or(runs[0]);
+    let mut faults = example.listed.faults.iter().filter(|fault| !fault.evidence.is_empty());
+    let fault = faults.clone().find(|fault| fault.confirmed != Some(true)).or_else(|| faults.next());
+    html! {
+        @if example.factors.fault.is_some() { div {
+            dt { "Evidence of the fault" }
+            dd { "Confirmed in " (confirmed.len()) " of " (counted(runs.len(), "run")) "." }
+            @if let Some(fault) = fault { dd { "In " (example.name()) ": " (fault.evidence) } }
+        } }
+    }
+}
+
+/// Draws the timeline and the distribution, unless the experiment is one of too many.
+fn draw(part: &Part, runs: &[&RunAnalysis], figure: &Figure, needs_timeline: bool) -> Result<Vec<CaptionedSvg>> {
+    if !part.detail.has_experiment(runs[0]) {
+        return Ok(Vec::new());
+    }
+    let figure = figure.with_runs(&runs.iter().map(|run| &run.listed).collect::<Vec<_>>());
+    let mut plots = Vec::new();
+    if needs_timeline {
+        plots.push(draw_timeline(part, runs, &figure)?);
+    }
+    let examples: Vec<_> = runs.iter().copied().filter(|run| part.detail.has_run(run)).collect();
+    if !examples.is_empty() {
+        let curves: Vec<_> =
+            examples.iter().map(|run| PlottedRun::new(run, DataFrame::clone(&run.results.cdf))).collect();
+        let references: Vec<_> =
+            examples.iter().map(|run| reference_cdf(&part.analysis, run)).collect::<PolarsResult<_>>()?;
+        let Picture { svg, caption, .. } = plots::cdf::draw_svg(&curves, &references, Scale::default(), &figure)?;
+        let command = Some(commands::for_runs("plot --kind cdf", part, &examples));
+        plots.push(CaptionedSvg { svg, caption: caption + &describe_choice(&examples, runs), command });
+    }
+    Ok(plots)
+}
+
+fn draw_timeline(part: &Part, runs: &[&RunAnalysis], figure: &Figure) -> Result<CaptionedSvg> {
+    let (command, Picture { svg, caption, .. }) = if runs.iter().all(|run| has_timestamps(run)) {
+        let mut series: Vec<_> =
+            part.over_time.iter().filter(|run| run.experiment == runs[0].experiment).cloned().collect();
+        // The command draws baselines only behind a whole-run fault.
+        series.iter_mut().filter(|run| !run.has_whole_run_fault).for_each(|run| run.baselines.clear());
+        ("plot", plots::over_time::draw_svg(&series, figure)?)
+    } else {
+        let rates: Vec<_> = runs.iter().map(|run| PlottedRun::new(run, run.results.throughput_line.to_vec())).collect();
+        ("plot --kind throughput", plots::throughput::draw_svg(&rates, figure)?)
+    };
+    Ok(CaptionedSvg { svg, caption, command: Some(commands::for_runs(command, part, runs)) })
+}

@@ -1,0 +1,167 @@
+//! Writes the figures and tables of a part, with their numbers, their links and the means to save them.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeSet;
+
+use findings::design::ExperimentName;
+use maud::{Markup, PreEscaped, html};
+
+use super::anchors::Anchors;
+use super::exports::Export;
+use super::{Part, commands};
+use crate::output::html;
+use crate::output::text::TextTable;
+use crate::plots::Figure;
+
+pub(super) struct CaptionedSvg {
+    pub(super) svg: String,
+    pub(super) caption: String,
+    /// The command that draws it; `None` if only the report does.
+    pub(super) command: Option<String>,
+}
+
+/// Counts the figures and tables of a page, in the order in which they are created.
+#[derive(Debug, Default)]
+pub(super) struct Counters {
+    figures: Cell<usize>,
+    tables: Cell<usize>,
+}
+
+pub(super) struct Writer<'a> {
+    part: &'a Part,
+    counters: &'a Counters,
+    pub(super) anchors: Anchors,
+    /// The experiment of each run in the opening figure, if that is the default plot, which is not shown again.
+    pub(super) opening_timelines: OnceCell<Vec<ExperimentName>>,
+    /// The files that the tables so far link to.
+    exports: RefCell<BTreeSet<Export>>,
+}
+
+impl<'a> Writer<'a> {
+    pub(super) fn new(part: &'a Part, counters: &'a Counters, prefix: String) -> Self {
+        Self {
+            part,
+            counters,
+            anchors: Anchors::new(part, prefix),
+            opening_timelines: OnceCell::new(),
+            exports: RefCell::default(),
+        }
+    }
+
+    /// Returns the figure for plots of the whole part, whose panels link to their experiments.
+    pub(super) fn linked_figure(&self) -> Figure {
+        let mut figure = self.part.figure();
+        figure.wording.anchors.clone_from(&self.anchors.experiments);
+        figure
+    }
+
+    /// Returns a numbered figure that shows a kind of plot for the whole part.
+    pub(super) fn plot(&self, kind: &str, svg: String, caption: &str) -> Markup {
+        let command = commands::for_selection(&format!("plot --kind {kind}"), &self.part.selection);
+        self.figure(&CaptionedSvg { svg, caption: caption.to_owned(), command: Some(command) })
+    }
+
+    /// Returns a numbered figure.
+    pub(super) fn figure(&self, drawn: &CaptionedSvg) -> Markup {
+        let number = next(&self.counters.figures);
+        html! {
+            figure id={ "figure-" (number) } {
+                div .scroll tabindex="0" role="group" aria-label={ "Figure " (number) ", scrolls sideways" } {
+                    (PreEscaped(embed(&drawn.svg, &format!("f{number}-"))))
+                }
+                figcaption { (caption(drawn, number)) }
+            }
+        }
+    }
+
+    /// Returns a numbered figure that was drawn twice, for wide and for narrow screens.
+    pub(super) fn responsive_figure(&self, versions: &[CaptionedSvg; 2]) -> Markup {
+        let number = next(&self.counters.figures);
+        html! {
+            figure id={ "figure-" (number) } {
+                @for (drawn, class) in versions.iter().zip(["wide", "narrow"]) {
+                    div class=(class) { (PreEscaped(embed(&drawn.svg, &format!("f{number}-{class}-")))) }
+                }
+                figcaption {
+                    @for (drawn, class) in versions.iter().zip(["wide", "narrow"]) {
+                        div class=(class) { (caption(drawn, number)) }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns a numbered table, whose headings link to the experiments and runs that they name.
+    pub(super) fn table(&self, table: &TextTable, caption: &str, export: Export) -> Markup {
+        self.write_table(table, caption, export, &|heading, _| self.anchors.find(heading))
+    }
+
+    /// As [`Self::table`], given the experiment of each row.
+    pub(super) fn table_of_experiments(&self, table: &TextTable, caption: &str, names: &[Option<String>]) -> Markup {
+        self.write_table(table, caption, Export::Overview, &|heading, row| match row.and_then(|row| names.get(row)) {
+            Some(name) => self.anchors.find(name.as_ref()?),
+            None => self.anchors.find(heading),
+        })
+    }
+
+    fn write_table(
+        &self,
+        table: &TextTable,
+        caption: &str,
+        export: Export,
+        find_anchor: &dyn Fn(&str, Option<usize>) -> Option<String>,
+    ) -> Markup {
+        let number = next(&self.counters.tables);
+        self.exports.borrow_mut().insert(export);
+        let caption = html! {
+            b { "Table " (number) ". " } (caption) " "
+            @if export.is_included(self.part) {
+                a .save href={ "#" (self.anchor_of(export)) } {
+                    @if export == Export::Summary { "Save all runs as CSV" } @else { "Save as CSV" }
+                }
+            } @else {
+                a href={ "#" (self.anchor_of(export)) } { "How to export it" }
+            }
+        };
+        html! { div .table { (html::table(table, &format!("table-{number}"), caption, find_anchor)) } }
+    }
+
+    pub(super) fn exports(&self) -> BTreeSet<Export> {
+        self.exports.borrow().clone()
+    }
+
+    pub(super) fn anchor_of(&self, export: Export) -> String {
+        format!("{}{}", self.anchors.prefix, export.names().0)
+    }
+}
+
+fn caption(drawn: &CaptionedSvg, number: usize) -> Markup {
+    html! {
+        b { "Figure " (number) ". " } (drawn.caption) " "
+        // The script reveals it.
+        button .save type="button" hidden="hidden" { "Save as SVG" }
+        @if let Some(command) = &drawn.command { " " code .command title="DIR is the folder or bundle with the recordings" { (command) } }
+    }
+}
+
+fn next(counter: &Cell<usize>) -> usize {
+    counter.set(counter.get() + 1);
+    counter.get()
+}
+
+/// Gives the ids of a picture a prefix, because every picture has the same, and drops what it says needlessly.
+fn embed(svg: &str, prefix: &str) -> String {
+    const FONT: &str = " font-family=\"sans-serif\"";
+    const DEFAULTS: [&str; 4] = [FONT, " opacity=\"1\"", " text-anchor=\"start\"", " stroke=\"none\""];
+    let mut short = String::with_capacity(svg.len());
+    for piece in svg.split_inclusive('>') {
+        // Text has neither bracket, because it is escaped.
+        let (text, tag) = piece.split_at(piece.find('<').unwrap_or(piece.len()));
+        short += text;
+        short += &DEFAULTS.iter().fold(tag.to_owned(), |tag, attribute| tag.replace(attribute, ""));
+    }
+    short
+        .replacen("\"title desc\"", &format!("\"{prefix}title {prefix}desc\"{FONT}"), 1)
+        .replacen("<title id=\"", &format!("<title id=\"{prefix}"), 1)
+        .replacen("<desc id=\"", &format!("<desc id=\"{prefix}"), 1)
+}
