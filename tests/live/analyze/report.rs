@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use end_to_end::chromium::Browser;
 use end_to_end::recorded::SWEEPS;
 use end_to_end::{Workplace, chromium, run, workspace};
 use run_folder::RunFolder;
@@ -35,6 +36,76 @@ fn a_recorded_sweep_becomes_a_page_for_screens_phones_and_paper() {
         on_screens(&place, &text);
         on_paper(&place, &page, &text);
     }
+}
+
+#[test]
+fn a_reader_follows_links_sorts_and_saves() {
+    if !chromium::is_there() {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let markup = "<img src=\"http:127.0.0.1:9\" onerror=alert(1)><script>alert(2)<!--";
+    let bundle = folder.path().join(markup).join("levels.tar.zst");
+    fs::create_dir(bundle.parent().unwrap()).unwrap();
+    fs::copy(workspace().join("docs/pictures/levels.tar.zst"), &bundle).unwrap();
+    let page = folder.path().join("report.html");
+    let place = Workplace::new();
+    let words = format!("{markup}--></script></title>");
+    let mut report = place.analyze("report");
+    run(report.arg(&bundle).args(["--title", &words, "--note", &words, "--output"]).arg(&page)).expect_code(0);
+    let export = run(place.analyze("verdict --overview --format csv").arg(&bundle)).expect_code(0).stdout;
+
+    let mut browser = Browser::start();
+    browser.open(&page, "");
+    let texts =
+        browser.evaluate("[document.title, ...['h1', '.note'].map((name) => document.querySelector(name).innerText)]");
+    assert_eq!(texts, json!([words, words, words]));
+    assert_eq!(browser.evaluate("document.querySelectorAll('img, script').length"), 1);
+
+    // The p99s are in ms and in s, and some are bounds.
+    let p99s = "[...document.querySelector('table').tBodies[0].rows].map((row) => row.cells[2].innerText)";
+    let recorded = browser.evaluate(p99s);
+    let mut sorted = vec!["49 ms", "80 ms", "108 ms", "263 ms", "566 ms", "> 1.2 s", "1.3 s", "1.4 s", "> 1.4 s"];
+    sorted.extend(["> 1.9 s", "> 2.0 s"]);
+    browser.click("table th:nth-child(3) button");
+    assert_eq!(browser.evaluate(p99s), json!(sorted));
+    browser.click("table th:nth-child(3) button");
+    sorted.reverse();
+    assert_eq!(browser.evaluate(p99s), json!(sorted));
+    browser.click("table th:nth-child(3) button");
+    assert_eq!(browser.evaluate(p99s), recorded);
+
+    assert_eq!(browser.save("#table-1 .save"), ("overview.csv".to_owned(), export));
+    let (name, svg) = browser.save("#figure-1 .wide .save");
+    assert_eq!(name, "figure-1.svg");
+    let svg = roxmltree::Document::parse(&svg).unwrap();
+    assert!(svg.descendants().any(|node| node.text().is_some_and(|text| text.trim() == "packet loss (%)")));
+
+    let target = "{ const target = document.querySelector(':target');
+                    const top = target.getBoundingClientRect().top;
+                    [target.id, target.querySelector('svg').checkVisibility() && top > 0 && top < innerHeight] }";
+    browser.click("table tr:nth-child(7) a");
+    assert_eq!(browser.evaluate(target), json!(["experiment-loss20_mid", true]));
+    browser.click(":target table a");
+    assert_eq!(browser.evaluate(target), json!(["run-20270102_115437_loss20_mid", true]));
+    assert_eq!(browser.evaluate("document.querySelector('nav').getBoundingClientRect().top"), 0);
+    browser.click("#figure-1 a[href$=loss30_mid]");
+    assert_eq!(browser.evaluate(target), json!(["experiment-loss30_mid", true]));
+
+    let requests = browser.events("Network.requestWillBeSent");
+    let urls: Vec<_> = requests.iter().map(|request| &request["request"]["url"]).collect();
+    assert_eq!(urls, [&json!(format!("file://{}", page.display()))]);
+    for problem in ["Log.entryAdded", "Runtime.exceptionThrown", "Page.javascriptDialogOpening"] {
+        assert_eq!(browser.events(problem), [] as [&Value; 0], "{problem}");
+    }
+    let injected = "document.body.append(Object.assign(document.createElement('script'), {text: 'window.ran = 1'})); \
+                    window.ran ?? 0";
+    assert_eq!(browser.evaluate(injected), 0, "the policy allows no other script");
+
+    let sent = folder.path().join("sent.html");
+    fs::copy(&page, &sent).unwrap();
+    browser.open(&sent, "#run-20270102_115437_loss20_mid");
+    assert_eq!(browser.evaluate(target), json!(["run-20270102_115437_loss20_mid", true]));
 }
 
 /// Measures the page as it stands on screens, folded and unfolded.

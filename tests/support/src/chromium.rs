@@ -1,9 +1,13 @@
 //! Runs headless Chromium, which measures the layout of pages on screens and on paper.
 
+mod browser;
+
 use std::fs::File;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+
+pub use browser::Browser;
 
 use crate::skip;
 
@@ -48,11 +52,8 @@ pub fn print(page: &Path, pdf: &Path) {
     assert!(pdf.is_file(), "no PDF was written: {log}");
 }
 
-/// Runs Chromium on a page with a profile of its own, and gives its standard output and standard error.
-fn chromium(arguments: &[&str], page: &Path) -> (String, String) {
-    let profile = tempfile::tempdir().expect("a profile");
-    let (out, err) = (profile.path().join("out"), profile.path().join("err"));
-    let mut command = Command::new("chromium");
+/// Adds the arguments for a headless Chromium that has its profile in a folder.
+fn isolate(command: &mut Command, folder: &Path) {
     command.args([
         "--headless",
         "--disable-gpu",
@@ -66,7 +67,15 @@ fn chromium(arguments: &[&str], page: &Path) -> (String, String) {
     if nix::unistd::geteuid().is_root() {
         command.arg("--no-sandbox");
     }
-    command.arg(format!("--user-data-dir={}", profile.path().join("profile").display()));
+    command.arg(format!("--user-data-dir={}", folder.join("profile").display()));
+}
+
+/// Runs Chromium on a page with a profile of its own, and gives its standard output and standard error.
+fn chromium(arguments: &[&str], page: &Path) -> (String, String) {
+    let profile = tempfile::tempdir().expect("a profile");
+    let (out, err) = (profile.path().join("out"), profile.path().join("err"));
+    let mut command = Command::new("chromium");
+    isolate(&mut command, profile.path());
     command.args(arguments).arg(format!("file://{}", page.display()));
     command.stdin(Stdio::null());
     command.stdout(File::create(&out).expect("a file")).stderr(File::create(&err).expect("a file"));
