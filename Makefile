@@ -373,6 +373,10 @@ bench-analyze: needs-bench-analyze ## Time and memory of analyze beside DuckDB, 
 	cargo build --profile $(PROFILE) --workspace --bin analyze --example generate-runs
 	$(BENCH_PYTHON)/bin/python tests/benches/compare --programs $(TARGET)/$(PROFILE) $(PARTS)
 
+bench-scale: ## How verdict, plot and report grow with runs and requests (4 minutes; PARTS='--before PROGRAM': also against an earlier analyze)
+	cargo build --release --workspace --bin analyze --example generate-runs
+	tests/benches/scale --programs $(TARGET)/release $(PARTS)
+
 needs-bench-analyze:
 	@python3 -m venv $(BENCH_PYTHON) && $(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --requirement tests/benches/requirements.txt
 
