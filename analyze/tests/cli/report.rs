@@ -221,6 +221,21 @@ fn a_large_page_has_every_verdict_but_plots_only_the_worst_experiments() {
 }
 
 #[test]
+fn an_unknown_confirmation_is_not_counted_as_a_failed_one() {
+    let results = tempfile::tempdir().unwrap();
+    for (confirmed, evidence) in [(Some(true), "seen"), (Some(false), "not seen"), (None, "")] {
+        let run = plant(results.path(), "delay20_mid", &slow_middle(), true, |_| {});
+        let fault = reader::faults(&run).unwrap().remove(0);
+        plant_faults(&run, &[FaultEvent { confirmed, evidence: evidence.to_owned(), ..fault }]);
+    }
+    let (_, page, _) = report(results.path(), &[]);
+    let tree = parsed(&page);
+    let section = text(by_id(&tree, "experiment-delay20_mid").unwrap());
+    let counts = "confirmed in 1 of 3 runs; unknown in 1 of 3 runs; not confirmed in 1 of 3 runs";
+    assert!(section.contains(counts) && section.contains("delay20_mid: not seen"), "{section}");
+}
+
+#[test]
 fn recorded_text_is_text() {
     let results = tempfile::tempdir().expect("a folder");
     let evil = "\"><script>alert(1)</script><img src=x onerror=alert(2)>'&amp;\u{1b}[31m\u{202e}";

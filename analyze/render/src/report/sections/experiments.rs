@@ -118,18 +118,32 @@ fn repeats(part: &Part, runs: &[&RunAnalysis]) -> TextTable {
     table.table()
 }
 
-/// Says in how many runs the faults were confirmed, and how in one of them: one that lacks that, if there is any.
+/// Returns whether all faults of a run were confirmed; `None` if that is unknown, as in an imported run.
+fn confirmation(run: &RunAnalysis) -> Option<bool> {
+    let faults = &run.listed.faults;
+    if faults.iter().any(|fault| fault.confirmed == Some(false)) {
+        return Some(false);
+    }
+    (!faults.is_empty() && faults.iter().all(|fault| fault.confirmed.is_some())).then_some(true)
+}
+
+/// Says in how many runs the faults were confirmed, and shows the evidence of the most doubtful one.
 fn evidence(runs: &[&RunAnalysis]) -> Markup {
-    let (confirmed, others): (Vec<&RunAnalysis>, Vec<_>) = runs.iter().partition(|run| {
-        !run.listed.faults.is_empty() && run.listed.faults.iter().all(|fault| fault.confirmed == Some(true))
-    });
-    let example = others.first().copied().unwrap_or(runs[0]);
+    let mut counts = Vec::new();
+    let mut example = runs[0];
+    for (state, words) in [(Some(true), "confirmed"), (None, "unknown"), (Some(false), "not confirmed")] {
+        let matching: Vec<_> = runs.iter().filter(|run| confirmation(run) == state).collect();
+        if let Some(first) = matching.first() {
+            counts.push(format!("{words} in {} of {}", matching.len(), counted(runs.len(), "run")));
+            example = first;
+        }
+    }
     let mut faults = example.listed.faults.iter().filter(|fault| !fault.evidence.is_empty());
     let fault = faults.clone().find(|fault| fault.confirmed != Some(true)).or_else(|| faults.next());
     html! {
         @if example.factors.fault.is_some() { div {
             dt { "Evidence of the fault" }
-            dd { "Confirmed in " (confirmed.len()) " of " (counted(runs.len(), "run")) "." }
+            dd { (counts.join("; ")) }
             @if let Some(fault) = fault { dd { "In " (example.name()) ": " (fault.evidence) } }
         } }
     }
@@ -153,7 +167,12 @@ fn draw(part: &Part, runs: &[&RunAnalysis], figure: &Figure, needs_timeline: boo
             examples.iter().map(|run| reference_cdf(&part.analysis, run)).collect::<PolarsResult<_>>()?;
         let Picture { svg, caption, .. } = plots::cdf::draw_svg(&curves, &references, Scale::default(), &figure)?;
         let command = Some(commands::for_runs("plot --kind cdf", part, &examples));
-        plots.push(CaptionedSvg { svg, caption: caption + &describe_choice(&examples, runs), command });
+        let mut caption = caption + &describe_choice(&examples, runs);
+        let lacks_baselines = part.analysis.baselines(runs[0]).any(|run| run.results.cdf.if_requested().is_none());
+        if lacks_baselines && references.iter().any(Option::is_some) {
+            caption += " Only the first baselines; the command uses all.";
+        }
+        plots.push(CaptionedSvg { svg, caption, command });
     }
     Ok(plots)
 }

@@ -208,7 +208,7 @@ pub(super) fn checks(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>>
             }
             @if !bad.is_empty() { (writer.table(&text::check::table(&bad, false), "Failed checks.", Export::Checks)) }
             details { summary { "All checks" }
-                (writer.table(&by_check(&checks), "Number of runs with each result, by consistency check. The file has each run.", Export::Checks))
+                (writer.table(&by_check(&checks), "Number of runs with each result, by consistency check. The export has each run.", Export::Checks))
             }
         }
     }))
