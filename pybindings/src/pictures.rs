@@ -123,7 +123,7 @@ pub(crate) fn draw(
         let run_columns = RunColumns::load(&asked)?;
         let mut pictures: Vec<Drawn> = Vec::with_capacity(drawn.len());
         for drawn in drawn {
-            let tables = drawn.tables.iter().map(|data| Ok((data.name, Answer::of_data(data, &run_columns)?)));
+            let tables = drawn.tables.iter().map(|data| Ok((data.name, Answer::from_data(data, &run_columns)?)));
             let tables = tables.collect::<analyze_read::Result<Vec<_>>>()?;
             pictures.push((drawn.picture, drawn.run, tables));
         }

@@ -57,7 +57,7 @@ impl Answer {
     }
 
     /// Creates the answer from a plotted table.
-    pub(crate) fn of_data(data: &commands::Data, run_columns: &RunColumns) -> Result<Self> {
+    pub(crate) fn from_data(data: &commands::Data, run_columns: &RunColumns) -> Result<Self> {
         Ok(Self::of(data.to_answer(data.text()?, run_columns)?, Messages::default()))
     }
 

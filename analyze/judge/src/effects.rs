@@ -34,7 +34,7 @@ pub fn reference_cdf(analysis: &Analysis, run: &RunAnalysis) -> PolarsResult<Opt
     if run.info.phases.window().is_none_or(|window| window.from_ns > 0) {
         return Ok(None);
     }
-    // The report of a large sweep has only those of its first baselines.
+    // The report of a large sweep reads the distributions of only its first baselines.
     let tables: Vec<_> = analysis.baselines(run).filter_map(|baseline| baseline.results.cdf.if_requested()).collect();
     cdf::geometric_mean(&tables)
 }

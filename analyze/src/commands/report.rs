@@ -126,7 +126,8 @@ fn needs(runs: &[Run]) -> Needs {
     let mut needs = Needs::for_findings(Rule::default());
     needs.parts.extend([App, AppRows, CdfLine, Checks, Detection, LatencyLine, Members, Rates, Recovery]);
     needs.parts.extend([RecoveryCurve, Settings, Throughput, ThroughputLine]);
-    let (examples, timelines) = (detail::choose_examples(runs), detail::choose_timelines(runs));
+    let examples = detail::choose_examples(runs);
+    let timelines = detail::choose_timelines(runs);
     let limited_parts = BTreeMap::from([
         (CdfLine, examples.clone()),
         (RecoveryCurve, examples),

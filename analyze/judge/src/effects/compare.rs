@@ -80,8 +80,7 @@ impl RunEffect {
                 estimate.and_then(|value| Contrast::new(&[value.into()], Against::Nothing, Scale::Logarithm));
             return Self { estimate, logarithm, added: None };
         };
-        let references = Vec::from_iter(summary.get(&changed.kind, Phase::Before));
-        let references = References::new(references);
+        let references = References::new(summary.get(&changed.kind, Phase::Before));
         let repeats = Repeats(vec![Comparison { run, group: &summary.group, compared, changed, references }]);
         let [logarithm, added] = [Scale::Logarithm, Scale::Linear].map(|scale| repeats.contrast(metric, scale));
         Self { estimate: repeats.estimate(metric), logarithm, added }

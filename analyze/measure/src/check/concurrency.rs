@@ -1,6 +1,6 @@
 //! Counts operations in flight: the maximum, and the average for Little's law.
 
-use super::history::History;
+use super::history::{Entry, History};
 use super::{Check, Counted, Finding, Violations};
 
 /// Checks that the number in flight never exceeds the workload's concurrency: the number of workers in a closed loop,
@@ -64,7 +64,8 @@ pub(super) fn stretch(history: &History, from_ns: i64, to_ns: i64) -> Option<Str
     let (mut begun, mut unknown, mut at_edges) = (0_u64, 0, 0);
     let (mut service_ns, mut edges_ns) = (0.0, 0.0);
     for entry in history.entries.iter().filter(|entry| entry.is_logged()) {
-        let (start_ns, end_ns, is_ok) = (entry.start_ns, entry.end_ns, entry.is_ok());
+        let Entry { start_ns, end_ns, .. } = *entry;
+        let is_ok = entry.is_ok();
         if start_ns >= to_ns {
             continue;
         }

@@ -77,7 +77,9 @@ pub(super) fn terms(history: &History) -> Finding {
     };
     compare_in_real_time(history, Highest::default(), term, |_, entry, before| {
         on.add(entry.kind);
-        if let Some(earlier) = before.entry.filter(|_| i64::from(entry.raft_term) < before.value) {
+        if i64::from(entry.raft_term) < before.value
+            && let Some(earlier) = before.entry
+        {
             let (term, later) = (before.value, entry.raft_term);
             violations.add(|| {
                 format!(

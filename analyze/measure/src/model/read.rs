@@ -237,7 +237,7 @@ fn read(run: &Run, bins: &SharedBins<'_>, needs: &Needs) -> Result<RunAnalysis> 
         })?;
         analysis.results.summary = Summary { rows: parts.rows(), ..Summary::default() }.into();
     } else if !columns.is_empty() {
-        operations = run.operations(&Vec::from_iter(columns))?;
+        operations = run.operations(&columns.into_iter().collect::<Vec<_>>())?;
         ends.add(&operations);
     }
     let has_samples = [Need::Causes, Need::Detection, Need::Disks, Need::Members].iter().any(|&need| needs.has(need));

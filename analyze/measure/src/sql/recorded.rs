@@ -151,7 +151,7 @@ impl Recorded {
         let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) else { return Ok(()) };
         let hint = match cli_help::suggest(unknown, &known) {
             Some(meant) => format!("use '{meant}'"),
-            None => format!("the columns are {}, and those of factors()", own.join(", ")),
+            None => format!("the columns are {}, and any column of factors()", own.join(", ")),
         };
         Err(Error::usage(format!("unknown column '{unknown}'\nhint: {hint}")))
     }

@@ -52,7 +52,7 @@ impl CategoryOrders {
             None if column == "outcome" => Outcome::ALL.iter().map(|outcome| outcome.as_str()).collect(),
             None => Vec::new(),
         };
-        let ranks = PlIndexSet::from_iter(known);
+        let ranks: PlIndexSet<_> = known.into_iter().collect();
         values.sort_by(|a, b| {
             let [rank_a, rank_b] = [a, b].map(|value| ranks.get_index_of(value.as_str()).unwrap_or(usize::MAX));
             rank_a.cmp(&rank_b).then_with(|| group_order(a, b))
@@ -83,7 +83,8 @@ impl RunColumns {
         let usable: Vec<_> = runs.iter().filter(|run| run.is_usable(selection.include_failed)).collect();
         // `fault` only repeats other settings in words.
         names.extend(factors::varied(&usable).iter().map(|factor| factor.name).filter(|&name| name != "fault"));
-        let factors = PlIndexSet::from_iter(names).into_iter().filter_map(Factor::find).collect();
+        let distinct: PlIndexSet<_> = names.into_iter().collect();
+        let factors = distinct.into_iter().filter_map(Factor::find).collect();
         Self { runs, include_failed: selection.include_failed, sources, factors }
     }
 

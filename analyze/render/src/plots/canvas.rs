@@ -326,8 +326,8 @@ impl Canvas<'_> {
         self.hints.borrow_mut().push((Area::new(pixel(from), pixel(to)), words.join("\n")));
     }
 
-    /// Makes a rectangle lead to the section of an experiment, if the picture is on a page that has one. `name` is
-    /// that of the experiment or of one of its runs.
+    /// Makes a rectangle lead to the section of an experiment, if the picture is on a page that has one. `name` names
+    /// the experiment or one of its runs.
     pub(super) fn link(&self, from: (f64, f64), to: (f64, f64), name: &str) {
         if let Some(anchor) = self.wording.anchors.get(name) {
             self.links.borrow_mut().push((Area::new(pixel(from), pixel(to)), anchor.clone()));

@@ -25,11 +25,11 @@ impl Anchors {
             let anchor = format!("{prefix}experiment-{}", encode(&name));
             experiments.extend([(run.name().to_owned(), anchor.clone()), (name, anchor)]);
         }
-        let runs = part.detailed_runs().map(|run| (run.name().to_owned(), of_run(run))).collect();
+        let runs = part.detailed_runs().map(|run| (run.name().to_owned(), run_anchor(run))).collect();
         Self { prefix, experiments: Arc::new(experiments), runs }
     }
 
-    pub(super) fn of_experiment(&self, run: &RunAnalysis) -> &str {
+    pub(super) fn experiment_anchor(&self, run: &RunAnalysis) -> &str {
         &self.experiments[run.name()]
     }
 
@@ -42,7 +42,7 @@ impl Anchors {
     }
 }
 
-pub(super) fn of_run(run: &RunAnalysis) -> String {
+pub(super) fn run_anchor(run: &RunAnalysis) -> String {
     format!("run-{}", encode(run.name()))
 }
 

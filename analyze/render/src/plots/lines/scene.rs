@@ -31,7 +31,8 @@ impl LinePlot {
         shapes.extend(graph.events.moment_shapes());
         let (measure, direction) = self.limit_axis(tier);
         shapes.extend(figure.limit_lines.shapes(measure, direction));
-        let (mut y, mut peak) = (tier.y, graph.peak.as_ref());
+        let mut y = tier.y;
+        let mut peak = graph.peak.as_ref();
         // Users go on to draw on these axes, so a burst is shown whole and needs no label.
         if graph.measure == Measure::Rate && !figure.y_limits.is_given() {
             let highest = tier.graphs.iter().filter_map(Graph::highest).map(|(_, rate)| 1.03 * rate);

@@ -51,7 +51,7 @@ fn experiment(part: &Part, writer: &Writer<'_>, runs: &[&RunAnalysis], plots: &[
     // Repeats with a leader change have a verdict of their own.
     let verdicts: Vec<_> =
         part.tables.verdicts.iter().filter(|verdict| verdict.row.experiment == runs[0].experiment).collect();
-    let anchor = writer.anchors.of_experiment(runs[0]);
+    let anchor = writer.anchors.experiment_anchor(runs[0]);
     let detailed: Vec<_> = runs.iter().copied().filter(|run| part.detail.has_run(run)).collect();
     html! {
         details .experiment open=[(runs.len() == part.runs().count()).then_some("open")] {

@@ -82,7 +82,7 @@ fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[Caption
     let rows: Vec<_> = run.summary_rows().cloned().collect();
     let table = text::summary::table(&SummaryRow::frame(&rows)?, false)?.bare();
     let verdict = part.tables.verdicts_by_run.iter().find(|verdict| verdict.row.run.as_ref() == Some(name));
-    let anchor = anchors::of_run(run);
+    let anchor = anchors::run_anchor(run);
     Ok(html! {
         details .run {
             summary {
@@ -97,7 +97,7 @@ fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[Caption
                 (writer.table(&table, &format!("Counts and percentiles of {name}."), Export::Summary))
                 dl .facts {
                     div { dt { "Experiment" } dd {
-                        a href={ "#" (writer.anchors.of_experiment(run)) } { (run.experiment) }
+                        a href={ "#" (writer.anchors.experiment_anchor(run)) } { (run.experiment) }
                     } }
                     div { dt { "Link" } dd { a href={ "#" (anchor) } { "#" (anchor) } } }
                 }
