@@ -18,6 +18,8 @@ use super::grouped::select_runs;
 use super::{Answer, Query};
 
 pub(super) const SUMMARY_HELP: &str = "\
+This is a table of each run's numbers. For the summary in words that ends a sweep, use `analyze verdict --by sweep`.
+
 An operation belongs to the phase in which it was due (scheduled to start). Near the fault's start or end, it \
 belongs to `during` if it failed or certainly met the fault, and otherwise to `edge`. `all` is the whole run without `warm_up`.
 
