@@ -272,7 +272,7 @@ needs-integration: needs-test needs-etcd
 	@.ci/mermaid >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 
 needs-all: needs-integration
-	@.ci/need parallel=parallel
+	@.ci/need parallel=parallel bindfs=bindfs
 	@.ci/kubernetes >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 
 # What CI installs while it compiles.

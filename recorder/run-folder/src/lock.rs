@@ -5,6 +5,8 @@ use std::fs::{File, TryLockError};
 use std::io;
 use std::path::Path;
 
+use crate::shared_folder;
+
 /// The lock on a run's operations journal. Keep it until the manifest has the run's final status.
 #[derive(Debug)]
 pub struct RunLock {
@@ -18,7 +20,7 @@ pub enum LockAttempt {
     Acquired,
     /// Another process has it.
     Busy,
-    /// The file system has no locks. A recording may go on, but nothing may be removed as unused.
+    /// The file system has no reliable locks. A recording may go on, but nothing may be removed as unused.
     Unavailable,
 }
 
@@ -30,6 +32,8 @@ pub fn open(path: &Path) -> io::Result<File> {
 /// Takes an exclusive lock without waiting.
 pub fn try_lock(file: &File) -> LockAttempt {
     match file.try_lock() {
+        // A shared folder may grant a lock that a recorder in another container or machine holds.
+        Ok(()) if shared_folder::contains(file) => LockAttempt::Unavailable,
         Ok(()) => LockAttempt::Acquired,
         Err(TryLockError::WouldBlock) => LockAttempt::Busy,
         // The code depends on the file system: ENOLCK for NFS without a lock service, ENOSYS for Lustre.

@@ -209,20 +209,20 @@ fn fsync(results: &Path) -> Finding {
     let substitute = data_dir::local_substitute(results);
     let place = existing(substitute.as_deref().unwrap_or(results));
     let kind = file_system::name(&place);
-    match fsync_ms(&place) {
-        Ok(_) if kind == "tmpfs" => Finding::Missing(format!(
+    match (fsync_ms(&place), file_system::file_server_at(results)) {
+        (Ok(_), _) if kind == "tmpfs" => Finding::Missing(format!(
             "{} is on tmpfs, where fsync does nothing; use a --dir on a real disk",
             place.display()
         )),
-        Ok(_) if file_system::is_on_network(&place) => Finding::Missing(format!(
-            "{} is on a network file system ({kind}), and no local disk was found; give runs one with --data-dir",
+        (Ok(_), Some(server)) if substitute.is_none() => Finding::Missing(format!(
+            "{} is on {server}, and no local disk was found; give runs one with --data-dir",
             place.display()
         )),
-        Ok(median_ms) if substitute.is_some() => Finding::Yes(format!(
-            "median {median_ms:.2} ms on {kind} in {}, because the results folder is on a network file system",
+        (Ok(median_ms), Some(server)) => Finding::Yes(format!(
+            "median {median_ms:.2} ms on {kind} in {}, because the results folder is on {server}",
             place.display()
         )),
-        Ok(median_ms) => Finding::Yes(format!("median {median_ms:.2} ms on {kind}")),
-        Err(error) => Finding::Needed(format!("{}: {error}; choose another --dir", place.display())),
+        (Ok(median_ms), None) => Finding::Yes(format!("median {median_ms:.2} ms on {kind}")),
+        (Err(error), _) => Finding::Needed(format!("{}: {error}; choose another --dir", place.display())),
     }
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use nix::sys::statfs::statfs;
 use nix::sys::statvfs::statvfs;
+use run_folder::shared_folder;
 
 /// Names by the magic numbers of `statfs`.
 const LOCAL: [(u32, &str); 5] =
@@ -27,14 +28,14 @@ const NETWORK: [(u32, &str); 11] = [
 pub fn name(path: &Path) -> String {
     let Ok(stat) = statfs(path) else { return String::new() };
     let magic = stat.filesystem_type().0 as u32;
-    let known = LOCAL.iter().chain(&NETWORK).find(|(known, _)| *known == magic);
+    let known = LOCAL.iter().chain(&NETWORK).chain(&shared_folder::FILE_SYSTEMS).find(|(known, _)| *known == magic);
     known.map_or_else(|| format!("{magic:#x}"), |(_, name)| (*name).to_owned())
 }
 
-/// Whether a path, which need not exist yet, is on a network file system.
-pub fn is_on_network(path: &Path) -> bool {
-    let path = std::path::absolute(path).unwrap_or_default();
-    path.ancestors().find(|folder| folder.exists()).is_some_and(|folder| is_network(&name(folder)))
+/// Describes the file system of a path, which need not exist yet, if a file server provides it.
+pub fn file_server_at(path: &Path) -> Option<String> {
+    let path = std::path::absolute(path).ok()?;
+    describe_file_server(&name(path.ancestors().find(|folder| folder.exists())?))
 }
 
 /// Returns the space that is available at a path, which need not exist yet; `None` if it is unknown.
@@ -44,20 +45,25 @@ pub fn free_bytes(path: &Path) -> Option<u64> {
     (disk.blocks() > 0).then(|| disk.blocks_available() * disk.fragment_size())
 }
 
-fn is_network(name: &str) -> bool {
-    NETWORK.iter().any(|(_, known)| *known == name)
+fn describe_file_server(name: &str) -> Option<String> {
+    if NETWORK.iter().any(|(_, known)| *known == name) {
+        Some(format!("a network file system ({name})"))
+    } else if shared_folder::FILE_SYSTEMS.iter().any(|(_, known)| *known == name) {
+        Some(format!("a shared folder ({name})"))
+    } else {
+        None
+    }
 }
 
 /// Returns a warning if a file system is unfit for members' data.
 pub fn warning(name: &str) -> Option<String> {
     if name == "tmpfs" {
-        Some("etcd's data is on a tmpfs, where fsync does nothing, so write latency is unrealistically low".to_owned())
-    } else if is_network(name) {
-        Some(format!(
-            "etcd's data is on a network file system ({name}), so every write waits for the file server; set --data-dir \
-             to a local disk"
-        ))
-    } else {
-        None
+        return Some(
+            "etcd's data is on a tmpfs, where fsync does nothing, so write latency is unrealistically low".to_owned(),
+        );
     }
+    let server = describe_file_server(name)?;
+    Some(format!(
+        "etcd's data is on {server}, so every write waits for the file server; set --data-dir to a local disk"
+    ))
 }

@@ -1,4 +1,5 @@
-//! Runs on a lab's machine. Mounting NFS needs root and a server, so `lab_machine.c` imitates its type and its locks.
+//! Runs on a lab's machine. Mounting NFS needs root and a server, so `lab_machine.c` imitates its type and its locks,
+//! and likewise a shared folder of Docker Desktop.
 
 use std::fs;
 use std::process::{Command, Stdio};
@@ -7,7 +8,8 @@ use std::time::Duration;
 use end_to_end::invariants::assert_nothing_left;
 use end_to_end::processes::{mentioning, signal, wait_until};
 use end_to_end::recorded::{Recorded, only_folder_in};
-use end_to_end::{Workplace, run, workspace};
+use end_to_end::requirements::{has_programs, has_user_namespaces};
+use end_to_end::{Workplace, run, workspace, wrapped};
 use nix::sys::signal::Signal;
 
 use super::crashes::{wait, wait_for_rows};
@@ -75,6 +77,43 @@ fn run_without_locks_survives_recover_and_a_closed_terminal() {
     assert!(refused.stderr.contains("still being recorded"), "{}", refused.stderr);
     assert!(folder.manifest().unwrap().status.to_string().contains("interrupted by SIGHUP"));
     assert!(!place.results().join(".laggard-data").exists());
+}
+
+#[test]
+fn second_recorder_in_a_shared_folder_leaves_the_first_alone() {
+    let place = lab();
+    let mut command = recorder(&place, &format!("{LONG_RUN} --data-dir etcd_bench_results"));
+    let child = command.env("FAKEOWNER", "1").spawn().unwrap();
+    wait_for_rows(&place);
+    let first = only_folder_in(&place.results());
+    let second = run(recorder(&place, "run second --nodes 1 --operations 5 --warm-up 0").env("FAKEOWNER", "1"));
+    let recovery = run(recorder(&place, "recover").env("FAKEOWNER", "1").arg(first.dir()));
+    let kept_data = fs::read_dir(place.results().join(".laggard-data")).map(Iterator::count);
+    signal(child.id() as i32, Signal::SIGINT);
+    wait(child).expect_code(130);
+
+    assert_eq!(kept_data.unwrap(), 1, "{}", second.stderr);
+    assert!(recovery.stderr.contains("still being recorded"), "{}", recovery.stderr);
+    assert!(second.expect_code(0).stderr.contains("so etcd's data goes to /"));
+    let warnings = first.manifest().unwrap().warnings;
+    assert!(warnings.iter().any(|warning| warning.contains("shared folder (fakeowner)")), "{warnings:?}");
+}
+
+#[test]
+#[ignore = "needs /dev/fuse: make test-all"]
+fn data_avoids_a_real_fuse_mount() {
+    if !has_programs("bindfs", "bindfs") || !has_user_namespaces() {
+        return;
+    }
+    let place = Workplace::new();
+    let script = r#"mkdir etcd_bench_results shared && bindfs --no-allow-other etcd_bench_results shared && "$@""#;
+    // The end of the namespace of processes also ends the mount.
+    let mut unshare = Command::new("unshare");
+    unshare.args(["--map-root-user", "--pid", "--fork", "--mount-proc", "sh", "-c", script, "sh"]);
+    let recorder = place.recorder("run quiet --nodes 1 --operations 5 --warm-up 0 --dir shared");
+    let finished = run(&mut wrapped(unshare, &recorder)).expect_code(0);
+    assert!(finished.stderr.contains("shared folder, so etcd's data goes to /"), "{}", finished.stderr);
+    assert_ne!(Recorded::only_one_in(&place.results()).manifest.cluster.data_file_system, "fuse");
 }
 
 #[test]

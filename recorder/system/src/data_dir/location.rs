@@ -48,9 +48,9 @@ pub fn inside(dir: &Path) -> PathBuf {
     dir.join(DATA_FOLDER)
 }
 
-/// Returns a folder on a local disk, if `results` is on a network file system and the machine has such a disk.
+/// Returns a folder on a local disk, if `results` is on a file server and the machine has such a disk.
 pub fn local_substitute(results: &Path) -> Option<PathBuf> {
-    if file_system::is_on_network(results) { LOCAL_FOLDER.clone() } else { None }
+    if file_system::file_server_at(results).is_some() { LOCAL_FOLDER.clone() } else { None }
 }
 
 /// Returns the folder for data if `--data-dir` is not set.
@@ -64,8 +64,8 @@ pub fn announce(folder: &Path) {
     if is_substitute(folder) {
         ONCE.call_once(|| {
             reporter::note(format_args!(
-                "the results folder is on a network file system, so etcd's data goes to {}; use --data-dir to choose \
-                 another disk",
+                "the results folder is on a network file system or shared folder, so etcd's data goes to {}; use \
+                 --data-dir to choose another disk",
                 folder.display()
             ));
         });
