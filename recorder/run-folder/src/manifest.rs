@@ -349,7 +349,10 @@ pub struct Host {
     pub id: String,
     /// Kernel release.
     pub kernel: String,
-    /// CPU model name.
+    /// As in `x86_64` or `aarch64`; empty where it is not known.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub architecture: String,
+    /// CPU model name; on ARM, its maker and part number.
     pub cpu: String,
     /// Number of CPUs that the recorder may use.
     pub cores: usize,

@@ -18,19 +18,57 @@ const SETTING_FILES: [(&str, &str); 4] = [
     ("transparent_hugepages", "/sys/kernel/mm/transparent_hugepage/enabled"),
 ];
 
+/// Makers of ARM processors by their code in `/proc/cpuinfo`.
+const ARM_MAKERS: [(&str, &str); 8] = [
+    ("0x41", "Arm"),
+    ("0x46", "Fujitsu"),
+    ("0x48", "HiSilicon"),
+    ("0x4e", "NVIDIA"),
+    ("0x51", "Qualcomm"),
+    ("0x61", "Apple"),
+    ("0x6d", "Microsoft"),
+    ("0xc0", "Ampere"),
+];
+
 /// Returns the machine's facts; those that cannot be read stay empty.
 pub fn facts() -> Host {
     Host {
         id: id(),
         kernel: nix::sys::utsname::uname()
             .map_or_else(|_| String::new(), |name| name.release().to_string_lossy().into()),
-        cpu: field("/proc/cpuinfo", "model name"),
+        architecture: std::env::consts::ARCH.to_owned(),
+        cpu: cpu_name(&fs::read_to_string("/proc/cpuinfo").unwrap_or_default()),
         cores: std::thread::available_parallelism().map_or(0, std::num::NonZero::get),
-        memory_bytes: field("/proc/meminfo", "MemTotal").trim_end_matches(" kB").parse().unwrap_or(0) * 1024,
+        memory_bytes: memory_bytes().unwrap_or(0),
         load_average: [load_average(); 2],
         steal_percent: 0.0,
         settings: inherited_settings(),
     }
+}
+
+fn cpu_name(cpuinfo: &str) -> String {
+    if let Some(model) = field(cpuinfo, "model name") {
+        return model.to_owned();
+    }
+    // A 64-bit ARM kernel prints only codes.
+    let (Some(code), Some(part)) = (field(cpuinfo, "CPU implementer"), field(cpuinfo, "CPU part")) else {
+        return String::new();
+    };
+    match ARM_MAKERS.iter().find(|(known, _)| *known == code) {
+        Some((_, maker)) => format!("{maker} part {part}"),
+        None => format!("maker {code} part {part}"),
+    }
+}
+
+fn memory_bytes() -> Option<u64> {
+    let meminfo = fs::read_to_string("/proc/meminfo").ok()?;
+    let kib: u64 = field(&meminfo, "MemTotal")?.trim_end_matches(" kB").parse().ok()?;
+    Some(kib * 1024)
+}
+
+/// Returns the size of a page of memory, which is 16 or 64 KiB with some ARM kernels.
+pub fn page_bytes() -> u64 {
+    procfs::page_size()
 }
 
 fn inherited_settings() -> BTreeMap<String, String> {
@@ -76,7 +114,7 @@ pub fn own_usage() -> (u64, u64) {
     let time = nix::time::clock_gettime(nix::time::ClockId::CLOCK_PROCESS_CPUTIME_ID);
     let cpu_ns = time.map_or(0, |time| (time.tv_sec() * 1_000_000_000 + time.tv_nsec()).unsigned_abs());
     let pages = Process::myself().and_then(|process| process.statm()).map_or(0, |statm| statm.resident);
-    (cpu_ns, pages * procfs::page_size())
+    (cpu_ns, pages * page_bytes())
 }
 
 /// Returns how long each of this process's threads named `name` has run or waited for a CPU, in nanoseconds by thread id.
@@ -92,15 +130,23 @@ pub fn thread_times(name: &str) -> BTreeMap<i32, u64> {
         .collect()
 }
 
-fn field(file: &str, name: &str) -> String {
-    let text = fs::read_to_string(file).unwrap_or_default();
-    let line = text.lines().find_map(|line| line.strip_prefix(name)?.split_once(':'));
-    line.map_or_else(String::new, |(_, value)| value.trim().to_owned())
+fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    let (_, value) = text.lines().find_map(|line| line.strip_prefix(name)?.split_once(':'))?;
+    Some(value.trim())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn names_processors_with_and_without_a_model_name() {
+        assert_eq!(cpu_name("processor\t: 0\nmodel\t\t: 17\nmodel name\t: AMD EPYC\n"), "AMD EPYC");
+        let arm = "processor\t: 0\nCPU implementer\t: 0x41\nCPU architecture: 8\nCPU part\t: 0xd0c\n";
+        assert_eq!(cpu_name(arm), "Arm part 0xd0c");
+        assert_eq!(cpu_name(&arm.replace("0x41", "0x70")), "maker 0x70 part 0xd0c");
+        assert_eq!(cpu_name(""), "");
+    }
 
     #[test]
     fn a_thread_that_works_shows_and_one_that_sleeps_does_not() {

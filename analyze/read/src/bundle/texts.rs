@@ -63,6 +63,7 @@ pub(super) fn environment(manifests: &[Manifest]) -> Vec<u8> {
     for Manifest { host, cluster, spec, tool_version, tool_commit, format_version, .. } in manifests {
         hosts.add(json!({
             "kernel": host.kernel, "cpu": host.cpu, "cores": host.cores, "memory_bytes": host.memory_bytes,
+            "architecture": (!host.architecture.is_empty()).then_some(&host.architecture),
         }));
         clusters.add(json!({
             "backend": cluster.backend, "nodes": spec.cluster.nodes, "etcd_version": cluster.etcd_version,

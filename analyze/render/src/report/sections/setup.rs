@@ -149,7 +149,9 @@ fn cluster(part: &Part) -> Markup {
 fn machine(run: &RunAnalysis) -> String {
     let host = &run.listed.manifest.host;
     let memory_gib = host.memory_bytes as f64 / f64::from(1 << 30);
-    format!("{}, {}, {memory_gib:.1} GiB of memory, Linux {}", host.cpu, counted(host.cores, "CPU"), host.kernel)
+    let cpu = if host.cpu.is_empty() { "unknown processor" } else { &host.cpu };
+    let architecture = if host.architecture.is_empty() { String::new() } else { format!(" ({})", host.architecture) };
+    format!("{cpu}{architecture}, {}, {memory_gib:.1} GiB of memory, Linux {}", counted(host.cores, "CPU"), host.kernel)
 }
 
 /// How quiet the machine was, and how well the recorder kept up.
