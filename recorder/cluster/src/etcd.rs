@@ -24,6 +24,10 @@ use run_folder::spec::is_version;
 /// Environment variables that members inherit, in addition to those that the manifest records.
 const ENVIRONMENT_KEPT: [&str; 4] = ["PATH", "HOME", "TMPDIR", "ETCD_UNSUPPORTED_ARCH"];
 
+/// Without it, the releases of etcd 3.4 for ARM exit before they even print their version.
+const ARCHITECTURE_CONSENT: Option<(&str, &str)> =
+    if cfg!(target_arch = "aarch64") { Some(("ETCD_UNSUPPORTED_ARCH", "arm64")) } else { None };
+
 /// Earlier versions lack flags that every member gets, such as `--logger`.
 const OLDEST_VERSION: [u32; 3] = [3, 4, 0];
 
@@ -141,7 +145,7 @@ impl Program {
 
     /// Returns the etcd at this path, with the version that it reports.
     fn at(path: &Path) -> Result<Self> {
-        let output = Command::new(path).arg("--version").stdin(Stdio::null()).output();
+        let output = Command::new(path).envs(ARCHITECTURE_CONSENT).arg("--version").stdin(Stdio::null()).output();
         let output = output.map_err(|error| {
             Error::environment(format!("cannot run {}: {error}", path.display()))
                 .hint("set --etcd to the path of a working etcd binary")
@@ -207,7 +211,7 @@ impl Program {
         let mut command = Command::new(&self.path);
         // Inherits only variables that are known to be harmless: `ETCD_NAME` and the like would override flags, and a
         // proxy would be put between the members.
-        command.env_clear();
+        command.env_clear().envs(ARCHITECTURE_CONSENT);
         for name in ENVIRONMENT_KEPT.into_iter().chain(host_info::GO_VARIABLES) {
             if let Some(value) = std::env::var_os(name) {
                 command.env(name, value);
