@@ -183,7 +183,8 @@ impl Engine {
         if let Some(folder) = &spec.socket_dir {
             mounts.push(lent(folder, SOCKET_DIR_INSIDE, false)?);
             let group = std::fs::metadata(folder).map_err(|error| unreadable(folder, &error))?.gid();
-            groups = Some(vec![group.to_string()]);
+            // A rootless engine maps the folder's owner to the container's root, and may have no id for its group.
+            groups = (!self.is_rootless()).then(|| vec![group.to_string()]);
         }
         let mut security = self.security_options();
         if self.has_selinux() {
