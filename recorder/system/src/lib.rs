@@ -2,6 +2,7 @@
 
 pub mod address;
 pub mod clock;
+pub mod container;
 
 pub mod data_dir;
 

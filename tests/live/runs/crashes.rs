@@ -240,7 +240,7 @@ fn a_user_namespace_in_which_nothing_may_be_done_is_refused_like_none() {
         exec setpriv --bounding-set=-all --inh-caps=-all "$1" run refused --duration 1 --fault loss --value 5%
     "#;
     let finished = in_own_mounts(&place, script).expect_code(3);
-    for part in ["/proc/self/setgroups", "/etc/apparmor.d/laggard", "apparmor_restrict_unprivileged_userns=0"] {
+    for part in ["/proc/self/setgroups", "apparmor_restrict_unprivileged_userns=0"] {
         assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
     }
 }

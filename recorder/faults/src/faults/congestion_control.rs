@@ -4,6 +4,7 @@
 
 use nix::errno::Errno;
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, setsockopt, socket, sockopt};
+use recorder_system::container::kernel_command;
 use recorder_system::error::{Error, Result};
 
 use super::connections;
@@ -21,8 +22,9 @@ pub fn check_available(algorithm: &str) -> Result<()> {
 
 /// Returns the error for an algorithm that the user chose, and that cannot be set.
 pub fn refusal(algorithm: &str, cause: &str) -> Error {
+    let command = kernel_command(&format!("sudo modprobe tcp_{algorithm}"));
     Error::environment(format!("cannot set --congestion-control {algorithm}: {cause}"))
-        .hint(format!("load it with `sudo modprobe tcp_{algorithm}`, or use --congestion-control host"))
+        .hint(format!("load it with {command}, or use --congestion-control host"))
 }
 
 /// Makes the TCP connections of the calling thread's namespace use `algorithm`. An existing connection with another one

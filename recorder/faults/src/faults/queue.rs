@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use recorder_system::clock::monotonic_ns;
+use recorder_system::container::kernel_command;
 use recorder_system::error::{Error, Result};
 use run_folder::spec::{Effect, Shape};
 
@@ -40,7 +41,7 @@ pub fn try_ipv6_here() -> Result<()> {
     chains.map_or(Ok(()), |chains| Rules::create(chains)?.remove()).map_err(|error| {
         Error::environment(error)
             .context("the members have IPv6 addresses, but this machine cannot intercept IPv6 packets")
-            .hint("run `sudo modprobe ip6table_mangle`, or use --fault pause")
+            .hint(format!("run {}, or use --fault pause", kernel_command("sudo modprobe ip6table_mangle")))
     })
 }
 

@@ -1,8 +1,8 @@
 //! Finds the setting that forbids user namespaces.
 
 use std::io::ErrorKind;
-use std::path::Path;
 
+use recorder_system::container;
 use recorder_system::error::Error;
 use run_folder::shell::quoted;
 
@@ -14,8 +14,6 @@ struct Restriction {
 }
 
 const APPARMOR: &str = "kernel.apparmor_restrict_unprivileged_userns";
-/// Docker and Podman create one of these files in each container.
-const CONTAINER_MARKERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 const CONTAINER_OPTIONS: &str =
     "`--security-opt seccomp=unconfined --security-opt apparmor=unconfined --security-opt systempaths=unconfined`";
 
@@ -33,28 +31,36 @@ impl Restriction {
             Err(error) => error.kind() == ErrorKind::PermissionDenied,
         }
     }
+
+    fn remedy(&self) -> String {
+        let Self { name, forbidding, allowing } = self;
+        format!(
+            "`sudo sysctl -w {name}={allowing}` allows them for all programs until the next boot, which exposes more of \
+             the kernel ({forbidding} undoes it)"
+        )
+    }
 }
 
 /// Returns the error for a refused user namespace, with the remedies that apply to this machine, the narrowest first.
 pub(super) fn namespaces_refused(problem: &str) -> Error {
-    let mut error = Error::environment(format!("this machine does not allow user namespaces ({problem})"));
-    let restriction = RESTRICTIONS.into_iter().find(Restriction::applies);
-    let is_container = CONTAINER_MARKERS.iter().any(|marker| Path::new(marker).exists());
-    if is_container {
-        error = error.hint(format!("to get them, start the container with {CONTAINER_OPTIONS}"));
-    }
+    let restriction = RESTRICTIONS.iter().find(|restriction| restriction.applies());
+    Error::environment(format!("this machine does not allow user namespaces ({problem})"))
+        .hints(remedies(restriction, container::is_inside()))
+}
+
+fn remedies(restriction: Option<&Restriction>, is_container: bool) -> Vec<String> {
     match restriction {
-        Some(Restriction { name, forbidding, allowing }) => {
-            if name == APPARMOR {
-                error = error.hints(apparmor_hint());
-            }
-            error.hint(format!(
-                "`sudo sysctl -w {name}={allowing}` allows them for all programs until the next boot, which exposes more \
-                 of the kernel ({forbidding} undoes it)"
-            ))
+        // A profile for the recorder would not help, since the host does not know its path.
+        Some(restriction) if is_container => vec![
+            format!("on the host of this container, {}", restriction.remedy()),
+            format!("the container also needs {CONTAINER_OPTIONS}, which the development container has"),
+        ],
+        Some(restriction) if restriction.name == APPARMOR => {
+            apparmor_hint().into_iter().chain([restriction.remedy()]).collect()
         }
-        None if is_container => error,
-        None => error.hint(format!("ask an administrator to allow them; a container needs {CONTAINER_OPTIONS}")),
+        Some(restriction) => vec![restriction.remedy()],
+        None if is_container => vec![format!("to get them, start the container with {CONTAINER_OPTIONS}")],
+        None => vec![format!("ask an administrator to allow them; a container needs {CONTAINER_OPTIONS}")],
     }
 }
 
@@ -70,4 +76,22 @@ fn apparmor_hint() -> Option<String> {
          -r /etc/apparmor.d/laggard`",
         quoted(&profile)
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn remedies_in_a_container_name_the_host() {
+        for restriction in &RESTRICTIONS {
+            let inside = remedies(Some(restriction), true);
+            assert!(inside[0].starts_with("on the host") && inside[0].contains(restriction.name), "{inside:?}");
+            assert!(!inside.concat().contains("apparmor_parser"), "{inside:?}");
+
+            let outside = remedies(Some(restriction), false).concat();
+            assert!(!outside.contains("container"), "{outside}");
+            assert_eq!(outside.contains("/etc/apparmor.d/laggard"), restriction.name == APPARMOR, "{outside}");
+        }
+    }
 }
