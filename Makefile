@@ -21,7 +21,7 @@ JUPYTER := $(TARGET)/python/jupyter
 LINTERS := $(TARGET)/python/linters
 
 # The etcd of tests and images. Once built, it comes before any other on PATH.
-CURRENT_ETCD := 3.7.4
+CURRENT_ETCD := 3.7.5
 USER_PATH := $(PATH)
 export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 
