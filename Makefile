@@ -35,7 +35,13 @@ INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm 
 	patroni=patroni /usr/lib/python3/dist-packages/etcd/__init__.py=python3-etcd /usr/share/doc/postgresql=postgresql \
 	prometheus=prometheus curl=curl
 PYTHON_NEEDS := python3=python3 python:ensurepip=python3-venv
-VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
+VM_TOOLS := mkfs.ext4=e2fsprogs depmod=kmod cpio=cpio setpriv=util-linux flock=util-linux
+QEMU_x86_64 := qemu-system-x86_64=qemu-system-x86
+QEMU_aarch64 := qemu-system-aarch64=qemu-system-arm
+VM_NEEDS = $(QEMU_$(shell uname -m)) $(VM_TOOLS)
+ARM_NEEDS := $(QEMU_aarch64) $(VM_TOOLS) aarch64-linux-gnu-gcc=gcc-aarch64-linux-gnu \
+	/usr/aarch64-linux-gnu/include/stdio.h=libc6-dev-arm64-cross
+ARM := aarch64-unknown-linux-gnu
 
 # Ubuntu 22.04's pip has no --config-settings.
 PIP := pip>=23.1
@@ -135,12 +141,12 @@ test-alone: needs-integration build-tests images ## Run the tests with upper bou
 
 # Begins with netem, since CI runs only a few of its cases.
 test-all: export REPORT_DIR = $(abspath $(TARGET))/reports
-test-all: needs-all build-tests images ## Run all tests, also the variants with other faults, backends and versions of etcd
+test-all: needs-all build-tests images ## Run all tests but test-arm, also the variants with other faults, backends and versions of etcd
 	rm -rf $(REPORT_DIR) && mkdir $(REPORT_DIR)
 	$(MAKE) test-netem
 	$(CARGO_TEST) --tests -- --quiet --include-ignored --skip ::timed::
 	$(CARGO_TEST) --test slow_disk
-	$(NEXTEST) $(LIVE_TARGETS) --run-ignored all --filterset 'not test(::netem::)'
+	$(NEXTEST) $(LIVE_TARGETS) --run-ignored all --filterset 'not (test(::netem::) | test(::arm::))'
 	$(NEXTEST) --lib --run-ignored only --filterset 'test(::timed::)'
 	$(MAKE) test-python test-python-older test-dist
 	.ci/rerun finish
@@ -203,6 +209,15 @@ test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a
 # .ci/rerun reads the message of a failure from the captured output.
 test-netem: needs-integration build ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
 	GRID=$(GRID) $(call defer,libtest) $(CARGO_TEST) --test live -- netem:: --ignored $(if $(REPORT_DIR),,--nocapture) $(if $(filter short,$(GRID)),--skip timelines)
+
+test-arm: export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER = aarch64-linux-gnu-gcc
+test-arm: needs-build ## Cross-build the recorder, confirm its faults in an emulated ARM machine, and analyze the runs
+	@.ci/need $(ARM_NEEDS)
+	@[ -d "$$(rustc --print target-libdir --target $(ARM))" ] || rustup target add $(ARM)
+	cargo build --workspace --bin recorder --target $(ARM)
+	etcd=$$(GOARCH=arm64 tests/support/etcd/build $(CURRENT_ETCD) etcd) && \
+		LAGGARD_ARM_ETCD=$$etcd LAGGARD_ARM_RECORDER=$(abspath $(TARGET))/$(ARM)/debug/recorder \
+		$(CARGO_TEST) --test live -- integration::arm:: --ignored
 
 lint: needs-python $(LINTERS)/made ## Check formatting and lints of Rust, Python and shell scripts
 	cargo fmt --all --check

@@ -12,7 +12,7 @@ jobs:
   build:
     strategy:
       matrix:
-        # ARM is untested.
+        # The jobs for ARM have never run.
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     # Programs built on Debian 12 run with glibc 2.34, whatever the runner has. The tests' sandbox needs the privileges.
@@ -29,7 +29,17 @@ jobs:
           path: target/dist/*
           if-no-files-found: error
 
-  # The container above has no Docker engine, so the wheel is tried with Compose on the runner itself.
+  # On real hardware, where `make test-arm` only emulates it.
+  test-arm:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install stable --profile minimal
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: make test
+
+  # The container of `build` has no Docker engine, so the wheel is tried with Compose on the runner itself.
   compose:
     needs: build
     runs-on: ubuntu-24.04
@@ -83,7 +93,7 @@ jobs:
           if-no-files-found: error
 
   release:
-    needs: [build, compose, build-analyze]
+    needs: [build, test-arm, compose, build-analyze]
     runs-on: ubuntu-latest
     permissions:
       contents: write

@@ -115,15 +115,9 @@ fn run_machine() -> Result<Outcome, String> {
     let runs: usize = plans.iter().map(|plan| plan.lines().count()).sum();
     vm::tell(&format!("vm: {runs} runs in two virtual machines, about {} minutes", 2 + runs * 3 / 4));
     // What hangs in there is ended in there. In CI, the machines get only the CPU time that other tests leave.
-    let ended = vm::run(&plans, docker, &place, Duration::from_secs(600 + 300 * runs as u64))?;
+    let ended = vm::run(&vm::Guest::native(), &plans, docker, &place, Duration::from_secs(600 + 300 * runs as u64))?;
     vm::tell(&format!("vm: took {:.0} s; run folders are in {}", ended.took.as_secs_f64(), ended.results.display()));
-    let mut seen = HashMap::new();
-    for line in ended.seen.lines() {
-        let mut parts = line.splitn(3, '\t').map(str::to_owned);
-        let key = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-        seen.insert(key, parts.next().unwrap_or_default());
-    }
-    Ok(Outcome { cases, docker, seen, results: ended.results.join(run_folder::DEFAULT_RESULTS_DIR) })
+    Ok(Outcome { cases, docker, seen: ended.seen, results: ended.results.join(run_folder::DEFAULT_RESULTS_DIR) })
 }
 
 /// Where it all stays until the next time, to be looked at.

@@ -1,6 +1,8 @@
-//! Builds, boots and watches the virtual machine whose kernel has sch_netem, and reads its results. Its parts are in
-//! `tests/support/vm`.
+//! Builds, boots and watches the virtual machines that have sch_netem or an ARM processor, and reads their results. Their
+//! parts are in `tests/support/vm`.
 
+use std::collections::HashMap;
+use std::env::consts::ARCH;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -13,23 +15,43 @@ use crate::{binaries, workspace};
 /// Room for what comes out of the machine; the file is sparse.
 const RESULTS_BYTES: u64 = 2 << 30;
 
+/// The architecture of a machine, and the programs that are built for it.
+#[derive(Debug)]
+pub struct Guest {
+    /// As `uname -m` prints it.
+    pub architecture: &'static str,
+    /// The recorder to test.
+    pub recorder: PathBuf,
+    /// The etcd on its PATH.
+    pub etcd: PathBuf,
+}
+
+impl Guest {
+    /// Returns a guest like this machine.
+    ///
+    /// # Panics
+    /// When there is an [`obstacle`].
+    pub fn native() -> Self {
+        let etcd = program("etcd").expect("etcd is installed");
+        Self { architecture: ARCH, recorder: binaries().recorder.clone(), etcd }
+    }
+}
+
 /// What machines that have ended left behind.
 #[derive(Debug)]
 pub struct Ended {
     /// What was in their `/results`, together.
     pub results: PathBuf,
-    /// The lines of their files `seen`.
-    pub seen: String,
+    /// The values in their files `seen`, by name and kind.
+    pub seen: HashMap<(String, String), String>,
     /// How long they were up.
     pub took: Duration,
 }
 
 /// Why there can be no machine here, if that is so.
 pub fn obstacle() -> Option<String> {
-    if cfg!(not(target_arch = "x86_64")) {
-        return Some("the virtual machine is made for x86_64".into());
-    }
-    let needed = ["qemu-system-x86_64", "apt-get", "dpkg-deb", "mkfs.ext4", "depmod", "setpriv", "flock", "etcd"];
+    let qemu = format!("qemu-system-{ARCH}");
+    let needed = [&qemu, "apt-get", "dpkg-deb", "mkfs.ext4", "depmod", "cpio", "setpriv", "flock", "etcd"];
     let missing = needed.iter().find(|name| program(name).is_none())?;
     Some(format!(
         "{missing} is missing, without which there is no virtual machine; `make needs-integration` installs it"
@@ -52,10 +74,10 @@ fn program(name: &str) -> Option<PathBuf> {
 ///
 /// # Panics
 /// When files of this test cannot be written.
-pub fn run(plans: &[String], docker: bool, place: &Path, timeout: Duration) -> Result<Ended, String> {
-    let image = made_by(&mut Command::new(workspace().join("tests/support/vm/build")))?;
+pub fn run(guest: &Guest, plans: &[String], docker: bool, place: &Path, timeout: Duration) -> Result<Ended, String> {
+    let image = made_by(Command::new(workspace().join("tests/support/vm/build")).arg(guest.architecture))?;
     let images = match docker {
-        true => Some(made_by(Command::new(workspace().join("tests/support/vm/images")).arg(&binaries().recorder))?),
+        true => Some(made_by(Command::new(workspace().join("tests/support/vm/images")).arg(&guest.recorder))?),
         false => None,
     };
     let began = Instant::now();
@@ -63,12 +85,13 @@ pub fn run(plans: &[String], docker: bool, place: &Path, timeout: Duration) -> R
         let mut machines = Vec::new();
         for (plan, number) in plans.iter().zip(1..) {
             let (image, images) = (&image, images.as_deref());
-            machines.push(scope.spawn(move || run_one(number, plan, image, images, place, timeout)));
+            machines.push(scope.spawn(move || run_one(guest, number, plan, image, images, place, timeout)));
         }
         machines.into_iter().map(|machine| machine.join().expect("a machine is watched to its end")).collect()
     });
     let took = began.elapsed();
-    let (results, mut seen) = (place.join("results"), String::new());
+    let results = place.join("results");
+    let mut seen = HashMap::new();
     fs::create_dir_all(&results).expect("a folder for results can be made");
     for archive in ended {
         let archive = archive?;
@@ -76,13 +99,18 @@ pub fn run(plans: &[String], docker: bool, place: &Path, timeout: Duration) -> R
         fs::remove_file(&archive).expect("the results are there");
         let own = fs::read_to_string(results.join("seen")).map_err(|error| format!("nothing seen: {error}"))?;
         fs::remove_file(results.join("seen")).expect("it was read");
-        seen += &own;
+        for line in own.lines() {
+            let mut parts = line.splitn(3, '\t').map(str::to_owned);
+            let key = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+            seen.insert(key, parts.next().unwrap_or_default());
+        }
     }
     Ok(Ended { results, seen, took })
 }
 
 /// Boots one machine in a folder of its own, and gives the archive of its results.
 fn run_one(
+    guest: &Guest,
     number: usize,
     plan: &str,
     image: &Path,
@@ -91,10 +119,10 @@ fn run_one(
     timeout: Duration,
 ) -> Result<PathBuf, String> {
     let own = place.join(format!("machine-{number}"));
-    let payload = payload(plan, images, &own);
+    let payload = payload(guest, plan, images, &own);
     let results = own.join("results.tar");
     File::create(&results).and_then(|file| file.set_len(RESULTS_BYTES)).expect("room for results can be made");
-    let ended = watch(number, image, &payload, &results, &own.join("console.log"), timeout);
+    let ended = watch(guest, number, image, &payload, &results, &own.join("console.log"), timeout);
     fs::remove_file(&payload).expect("the payload is there");
     if ended.is_err() {
         fs::remove_file(&results).expect("the results are there");
@@ -107,11 +135,11 @@ pub fn tell(what: &str) {
     writeln!(std::io::stderr(), "{what}").ok();
 }
 
-fn payload(plan: &str, images: Option<&Path>, place: &Path) -> PathBuf {
+fn payload(guest: &Guest, plan: &str, images: Option<&Path>, place: &Path) -> PathBuf {
     let content = place.join("payload");
     fs::create_dir_all(content.join("bin")).expect("a folder for the payload can be made");
-    fs::copy(&binaries().recorder, content.join("bin/recorder")).expect("the recorder can be copied");
-    fs::copy(program("etcd").expect("it was looked for"), content.join("bin/etcd")).expect("etcd can be copied");
+    fs::copy(&guest.recorder, content.join("bin/recorder")).expect("the recorder can be copied");
+    fs::copy(&guest.etcd, content.join("bin/etcd")).expect("etcd can be copied");
     fs::copy(workspace().join("tests/support/vm/inside"), content.join("run")).expect("what runs inside is there");
     fs::write(content.join("plan"), plan).expect("the plan can be written");
     if let Some(images) = images {
@@ -125,6 +153,7 @@ fn payload(plan: &str, images: Option<&Path>, place: &Path) -> PathBuf {
 
 /// Copies the console into a file, shows its lines that begin with `vm:`, and looks for the exit code in the last one.
 fn watch(
+    guest: &Guest,
     number: usize,
     image: &Path,
     payload: &Path,
@@ -133,6 +162,7 @@ fn watch(
     timeout: Duration,
 ) -> Result<(), String> {
     let mut machine = Command::new(workspace().join("tests/support/vm/boot"))
+        .arg(guest.architecture)
         .args([image, payload, results])
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
