@@ -77,7 +77,10 @@ install: needs-install ## Build optimised programs, and put them into ~/.local/b
 	install --strip --target-directory "$(BIN)" $(TARGET)/release/recorder $(TARGET)/release/analyze
 	@[ "$$(command -v analyze)" -ef "$(BIN)/analyze" ] || echo 'To use them: export PATH="$(BIN):$$PATH"'
 
-notebook: needs-python ## Open the quick start in Jupyter, with the demo's build (JUPYTER_FLAGS=--no-browser: only print its address)
+container: ## Open a shell in the development container, in which a Mac can record
+	@.devcontainer/shell
+
+notebook: needs-linux needs-python ## Open the quick start in Jupyter, with the demo's build (JUPYTER_FLAGS=--no-browser: only print its address)
 	python3 -m venv $(JUPYTER)
 	$(JUPYTER)/bin/pip install --quiet --disable-pip-version-check '$(PIP)'
 	$(JUPYTER)/bin/pip install --quiet --disable-pip-version-check --config-settings profile=$(PROFILE) '.[notebooks]'
@@ -239,7 +242,7 @@ check-packages: ## Check that each program compiles alone, as `cargo install` bu
 lint-workflows: ## Lint the workflows of GitHub Actions (needs Go)
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
-build: ## Build the two programs
+build: needs-linux ## Build the two programs
 	cargo build --workspace --bins
 
 build-tests:
@@ -249,10 +252,15 @@ build-tests:
 images: needs-images build ## Build the Docker images laggard/etcd and laggard/tools
 	compose/images/build all --recorder $(RECORDER)
 
+needs-linux:
+	@[ "$$(uname -s)" = Linux ] || { \
+		echo "error: recording needs Linux, but this is $$(uname -s)"; \
+		echo 'hint: run `make container`, and then this command in that container; see docs/install.md#macos'; exit 1; } >&2
+
 needs-rust:
 	@.ci/need-rust
 
-needs-build: needs-rust
+needs-build: needs-linux needs-rust
 	@.ci/need $(BUILD_NEEDS)
 
 needs-install: needs-build

@@ -37,7 +37,7 @@ def check_tools() -> None:
             "use the pip of a newer one (RHEL 9: dnf install python3.12-pip, then python3.12 -m pip install .)"
         )
     if sys.platform != "linux":
-        sys.exit("error: recorder needs Linux; `pip install ./pybindings` installs only the module")
+        sys.exit("error: recorder needs Linux (on a Mac: `make container`); `pip install ./pybindings` installs only the module")
     for tool, hint in [("cargo", "install Rust from https://rustup.rs"), (os.environ.get("PROTOC", "protoc"), PROTOC_HINT)]:
         if shutil.which(tool) is None:
             sys.exit(f"error: building Laggard needs {tool}; {hint}")

@@ -1,5 +1,6 @@
 //! Tests of the repository: its docs, its dependencies and its released interface.
 
+mod container;
 pub(crate) mod docs;
 mod edges;
 mod examples;

@@ -17,7 +17,7 @@ fn notebook_recordings_are_kept_if_bundling_fails() {
 }
 
 /// Runs a script at the top of the checkout. `stub NAME BODY` puts a program first on its PATH.
-fn run_with_stubs(script: &str) -> Finished {
+pub(super) fn run_with_stubs(script: &str) -> Finished {
     run_in_shell(&["bash"], script)
 }
 
