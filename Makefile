@@ -218,6 +218,7 @@ test-arm: needs-build ## Cross-build the recorder, confirm its faults in an emul
 	@.ci/need $(ARM_NEEDS)
 	@[ -d "$$(rustc --print target-libdir --target $(ARM))" ] || rustup target add $(ARM)
 	cargo build --workspace --bin recorder --target $(ARM)
+	cargo build --workspace --bin analyze
 	etcd=$$(GOARCH=arm64 tests/support/etcd/build $(CURRENT_ETCD) etcd) && \
 		LAGGARD_ARM_ETCD=$$etcd LAGGARD_ARM_RECORDER=$(abspath $(TARGET))/$(ARM)/debug/recorder \
 		$(CARGO_TEST) --test live -- integration::arm:: --ignored
