@@ -91,5 +91,8 @@ mod tests {
         for (value_bytes, measured) in [(1300, 2069), (1900, 2070), (2100, 4118), (5000, 6174), (20_000, 20_681)] {
             assert!(bytes_in_pages(value_bytes + 80, 4096).abs_diff(measured) < measured / 50, "{value_bytes}");
         }
+        for (value_bytes, measured) in [(5000, 8339), (8300, 16_531), (20_000, 24_920)] {
+            assert!(bytes_in_pages(value_bytes + 80, 16_384).abs_diff(measured) < measured / 50, "{value_bytes}");
+        }
     }
 }
