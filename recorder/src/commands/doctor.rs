@@ -18,6 +18,7 @@ use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::units::bytes_in_words;
 use recorder_system::{file_system, subprocess};
 use run_folder::known_faults::{self, version_numbers};
+use run_folder::reserve::RESERVE_BYTES;
 use run_folder::spec::ClusterSpec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -156,10 +157,19 @@ fn optional(requirement: Requirement, benefit: &str) -> Result<Finding> {
 
 fn space(results: &Path) -> Finding {
     let data = data_dir::default_for(results);
-    match (machine::check_space(&ClusterSpec::sandbox(Nodes::default().0), &data), file_system::free_bytes(&data)) {
-        (Err(error), _) => Finding::Needed(error.one_line()),
-        (Ok(()), Some(bytes)) => Finding::Yes(format!("{} free", bytes_in_words(bytes))),
-        (Ok(()), None) => Finding::Missing("unknown, because the file system reports no size".to_owned()),
+    if let Err(error) = machine::check_space(&ClusterSpec::sandbox(Nodes::default().0), &data) {
+        return Finding::Needed(error.one_line());
+    }
+    let is_elsewhere = data_dir::local_substitute(results).is_some();
+    match file_system::free_bytes(results) {
+        Some(bytes) if bytes < RESERVE_BYTES as u64 => Finding::Needed(format!(
+            "{} has only {} of free space; free some, or choose another --dir",
+            results.display(),
+            bytes_in_words(bytes)
+        )),
+        Some(bytes) if is_elsewhere => Finding::Yes(format!("{} free for the results", bytes_in_words(bytes))),
+        Some(bytes) => Finding::Yes(format!("{} free", bytes_in_words(bytes))),
+        None => Finding::Missing("unknown, because the file system reports no size".to_owned()),
     }
 }
 
@@ -207,6 +217,12 @@ fn fsync_ms(place: &Path) -> std::io::Result<f64> {
 
 fn fsync(results: &Path) -> Finding {
     let substitute = data_dir::local_substitute(results);
+    // The results must be writable too, wherever etcd's data goes.
+    if substitute.is_some()
+        && let Err(error) = fsync_ms(results)
+    {
+        return unwritable(&existing(results), &error);
+    }
     let place = existing(substitute.as_deref().unwrap_or(results));
     let kind = file_system::name(&place);
     match (fsync_ms(&place), file_system::file_server_at(results)) {
@@ -223,6 +239,10 @@ fn fsync(results: &Path) -> Finding {
             place.display()
         )),
         (Ok(median_ms), None) => Finding::Yes(format!("median {median_ms:.2} ms on {kind}")),
-        (Err(error), _) => Finding::Needed(format!("{}: {error}; choose another --dir", place.display())),
+        (Err(error), _) => unwritable(&place, &error),
     }
+}
+
+fn unwritable(folder: &Path, error: &std::io::Error) -> Finding {
+    Finding::Needed(format!("{}: {error}; choose another --dir", folder.display()))
 }

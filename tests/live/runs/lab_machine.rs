@@ -100,6 +100,21 @@ fn second_recorder_in_a_shared_folder_leaves_the_first_alone() {
 }
 
 #[test]
+fn doctor_checks_the_results_folder_when_the_data_goes_elsewhere() {
+    if !has_user_namespaces() {
+        return;
+    }
+    let place = lab();
+    for (options, problem) in [("size=64k", "space       NO "), ("ro", "Read-only file system")] {
+        let script = format!(r#"mount -t tmpfs -o {options} none etcd_bench_results && "$@""#);
+        let mut unshare = Command::new("unshare");
+        unshare.args(["--map-root-user", "--mount", "sh", "-c", &script, "sh"]);
+        let finished = run(&mut wrapped(unshare, &recorder(&place, "doctor"))).expect_code(3);
+        assert!(finished.stdout.contains(problem), "{}", finished.stdout);
+    }
+}
+
+#[test]
 #[ignore = "needs /dev/fuse: make test-all"]
 fn data_avoids_a_real_fuse_mount() {
     if !has_programs("bindfs", "bindfs") || !has_user_namespaces() {
