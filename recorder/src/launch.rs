@@ -15,6 +15,7 @@ use std::path::PathBuf;
 use std::thread::sleep;
 use std::time::Duration;
 
+use itertools::Itertools;
 use procfs::process::Process;
 use recorder_cluster::discovery::local_process::LocalProcess;
 use recorder_engine::run::source::ClusterSource;
@@ -134,9 +135,11 @@ fn require_single_thread() -> Result<()> {
 
 /// Forks the recording process, cleans up after it, and returns its exit code.
 fn fork_recorder(members: &ClusterSource, batch: &Batch, places: &Places, log: &FinishedLog) -> Result<u8> {
-    data_dir::remove_stale(&places.data_folder());
     // An earlier run may have had its data next to the results.
-    data_dir::remove_stale(&data_dir::inside(&places.dir));
+    for folder in [places.data_folder(), data_dir::inside(&places.dir)].iter().dedup() {
+        data_dir::remove_stale(folder);
+        data_dir::announce_unlockable(folder);
+    }
     // A CPU limit outlives a killed fault process. Its groups may be impossible to locate from within a sandbox.
     let groups = batch.faults().any(|fault| matches!(fault.effect, Effect::Cpu { .. })).then(Groups::find);
     if let Some(groups) = &groups {

@@ -11,6 +11,11 @@ pub const FILE_SYSTEMS: [(u32, &str); 5] = [
     (0xbacb_acbc, "vmhgfs"),
 ];
 
+/// Whether this is the name of one of them.
+pub fn is_name(name: &str) -> bool {
+    FILE_SYSTEMS.iter().any(|(_, known)| *known == name)
+}
+
 /// Whether a file is on one of them.
 #[cfg(target_os = "linux")]
 pub(crate) fn contains(file: &File) -> bool {

@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 
 use run_folder::folder::{remove_all, split_stamp};
 use run_folder::lock::{self, LockAttempt};
+use run_folder::shared_folder;
 
 pub use self::location::{announce, default_for, inside, local_substitute, name_for_run, unique_name};
 use crate::error::{Error, Result};
-use crate::reporter;
+use crate::{file_system, reporter};
 
 /// File that the recorder locks while it uses the folder.
 const LOCK_FILE: &str = "lock";
@@ -111,6 +112,17 @@ pub fn remove_stale(folder: &Path) {
         }
     }
     remove_if_empty(Some(folder));
+}
+
+/// Names the data in `folder` if no lock can tell whether it is in use, so that [`remove_stale`] leaves it.
+pub fn announce_unlockable(folder: &Path) {
+    let has_locks = !shared_folder::is_name(&file_system::name(folder));
+    if !has_locks && fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_some()) {
+        reporter::note(format_args!(
+            "{} has etcd's data of another run; delete it if no other recorder is running",
+            folder.display()
+        ));
+    }
 }
 
 /// Returns the lock of a folder that is ours and not in use.

@@ -94,6 +94,7 @@ fn second_recorder_in_a_shared_folder_leaves_the_first_alone() {
 
     assert_eq!(kept_data.unwrap(), 1, "{}", second.stderr);
     assert!(recovery.stderr.contains("still being recorded"), "{}", recovery.stderr);
+    assert!(second.stderr.contains("delete it if no other recorder is running"), "{}", second.stderr);
     assert!(second.expect_code(0).stderr.contains("so etcd's data goes to /"));
     let warnings = first.manifest().unwrap().warnings;
     assert!(warnings.iter().any(|warning| warning.contains("shared folder (fakeowner)")), "{warnings:?}");
