@@ -291,6 +291,13 @@ pub struct MeasuredFsync {
 }
 
 impl Cluster {
+    /// Returns the name of the data's file system. Versions before 0.6.2 recorded a shared folder's magic number instead.
+    pub fn data_file_system_name(&self) -> &str {
+        let recorded = &self.data_file_system;
+        let known = crate::shared_folder::FILE_SYSTEMS.iter().find(|(magic, _)| format!("{magic:#x}") == *recorded);
+        known.map_or(recorded, |(_, name)| name)
+    }
+
     /// Returns the number of voting members that are known not to be among `members`. Shared endpoints may all reach the
     /// same member, so with one of them the entries never count as a majority.
     pub fn unsampled_voters(&self) -> usize {

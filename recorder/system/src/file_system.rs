@@ -32,10 +32,15 @@ pub fn name(path: &Path) -> String {
     known.map_or_else(|| format!("{magic:#x}"), |(_, name)| (*name).to_owned())
 }
 
+/// Like [`name`], for a path that need not exist yet.
+pub fn name_at(path: &Path) -> String {
+    let path = std::path::absolute(path).unwrap_or_default();
+    path.ancestors().find(|folder| folder.exists()).map(name).unwrap_or_default()
+}
+
 /// Describes the file system of a path, which need not exist yet, if a file server provides it.
 pub fn file_server_at(path: &Path) -> Option<String> {
-    let path = std::path::absolute(path).ok()?;
-    describe_file_server(&name(path.ancestors().find(|folder| folder.exists())?))
+    describe_file_server(&name_at(path))
 }
 
 /// Returns the space that is available at a path, which need not exist yet; `None` if it is unknown.
@@ -48,7 +53,7 @@ pub fn free_bytes(path: &Path) -> Option<u64> {
 fn describe_file_server(name: &str) -> Option<String> {
     if NETWORK.iter().any(|(_, known)| *known == name) {
         Some(format!("a network file system ({name})"))
-    } else if shared_folder::FILE_SYSTEMS.iter().any(|(_, known)| *known == name) {
+    } else if shared_folder::is_name(name) {
         Some(format!("a shared folder ({name})"))
     } else {
         None

@@ -101,6 +101,22 @@ fn second_recorder_in_a_shared_folder_leaves_the_first_alone() {
 }
 
 #[test]
+fn sweep_that_began_in_a_shared_folder_is_not_silently_resumed_elsewhere() {
+    let place = lab();
+    let sweep = "sweep quick --fault none --cluster sandbox --nodes 1 --duration 1 --warm-up 0";
+    run(recorder(&place, &format!("{sweep} --data-dir etcd_bench_results")).env("FAKEOWNER", "1")).expect_code(0);
+    // As version 0.6.1 recorded it.
+    let manifest = only_folder_in(&place.results()).dir().join("manifest.json");
+    fs::write(&manifest, fs::read_to_string(&manifest).unwrap().replace("\"fakeowner\"", "\"0x6a656a63\"")).unwrap();
+
+    for (options, is_warned) in [("--data-dir etcd_bench_results", false), ("--data-dir .", true)] {
+        let args = format!("{sweep} --resume --repeat 2 --dry-run {options}");
+        let resumed = run(recorder(&place, &args).env("FAKEOWNER", "1")).expect_code(0);
+        assert_eq!(resumed.stderr.contains("had etcd's data on fakeowner"), is_warned, "{}", resumed.stderr);
+    }
+}
+
+#[test]
 fn doctor_checks_the_results_folder_when_the_data_goes_elsewhere() {
     if !has_user_namespaces() {
         return;

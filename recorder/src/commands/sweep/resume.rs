@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use itertools::{Itertools, iproduct};
 use recorder_engine::app::secrets;
 use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::file_system;
 use run_folder::manifest::Role;
 use run_folder::spec::{Backend, RunSpec};
 use run_folder::sweep::{Asked, SweepRun};
@@ -52,7 +53,11 @@ pub(super) fn check_cluster(earlier: &SweepManifest, cluster: &ResolvedCluster, 
     let mut finished = earlier.runs.iter().rev().filter_map(SweepRun::finished);
     // Runs that cannot be read are reported later, and recorded again.
     let run = finished.find_map(|run| RunFolder::open(&args.places.dir.join(run)).ok()?.manifest().ok());
-    let Some(change) = run.and_then(|run| cluster.describe_change(&run.cluster)) else { return Ok(()) };
+    let Some(run) = run else { return Ok(()) };
+    if cluster.backend() == Backend::Sandbox && !run.cluster.adopted {
+        warn_of_another_disk(run.cluster.data_file_system_name(), args);
+    }
+    let Some(change) = cluster.describe_change(&run.cluster) else { return Ok(()) };
     let problem = format!("sweep {} began on another cluster: {change}", earlier.id);
     if args.force {
         terminal::line(format_args!("warning: {problem}"));
@@ -61,6 +66,16 @@ pub(super) fn check_cluster(earlier: &SweepManifest, cluster: &ResolvedCluster, 
     Err(OptionError::invalid("--resume", problem)
         .hint("restore the cluster as it was, or replace --resume with --force to start a new sweep")
         .into())
+}
+
+fn warn_of_another_disk(earlier: &str, args: &SweepCommand) {
+    let current = file_system::name_at(&args.places.data_folder());
+    if current != earlier {
+        terminal::line(format_args!(
+            "warning: this sweep had etcd's data on {earlier}, but it now goes to {current}, so its runs are not \
+             comparable\nhint: name the earlier disk with --data-dir, or start a new sweep"
+        ));
+    }
 }
 
 /// How the members of a sweep's sandboxes are connected.

@@ -100,7 +100,7 @@ fn fields(run: &Listed) -> BTreeMap<String, String> {
         "tool_commit": manifest.tool_commit,
         "etcd_version": manifest.cluster.etcd_version,
         "flags": flags(&manifest.cluster.flags),
-        "data_file_system": manifest.cluster.data_file_system,
+        "data_file_system": manifest.cluster.data_file_system_name(),
         "earlier_runs": manifest.cluster.earlier_runs,
         "kernel": manifest.host.kernel,
         "cpu": manifest.host.cpu,

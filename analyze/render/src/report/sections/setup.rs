@@ -10,7 +10,7 @@ use chrono::{DateTime, SecondsFormat};
 use findings::text::{fault, interference};
 use maud::{Markup, html};
 use run_folder::spec::{Backend, FaultSpec, KeyDistribution, Loopback, WorkloadSpec};
-use run_folder::{Manifest, SweepManifest};
+use run_folder::{Manifest, SweepManifest, shared_folder};
 
 use crate::report::Part;
 use crate::report::writer::Writer;
@@ -137,9 +137,10 @@ fn cluster(part: &Part) -> Markup {
             run.listed.manifest.congestion_control().unwrap_or_else(|| "unknown".to_owned())
         })))
         (fact("Data file system", &values(part, |run| {
-            match run.listed.manifest.cluster.data_file_system.as_str() {
+            match run.listed.manifest.cluster.data_file_system_name() {
                 "" => "unknown".to_owned(),
                 "tmpfs" => "tmpfs (in memory, so no disk latency)".to_owned(),
+                name if shared_folder::is_name(name) => format!("{name} (a shared folder, which slows every write)"),
                 other => other.to_owned(),
             }
         })))
