@@ -119,9 +119,9 @@ fn remaining_throughput(file: &str, family: &str, delay_ms: u32) -> String {
 fn predicted_throughput(family: &str, delay_ms: u32) -> f64 {
     let added_ms = 2.0 * f64::from(delay_ms);
     let times_ms = match family {
-        "leader" | "pinned-leader" => [12.0, 22.0, 22.0].map(|healthy_ms| healthy_ms + added_ms),
-        "follower" | "pinned-follower" => [12.0, 22.0, 22.0 + added_ms],
-        _ => [22.0; 3],
+        "leader" | "pinned-leader" => [11.0, 21.0, 21.0].map(|healthy_ms| healthy_ms + added_ms),
+        "follower" | "pinned-follower" => [11.0, 21.0, 21.0 + added_ms],
+        _ => [21.0; 3],
     };
     if family.starts_with("pinned") {
         times_ms.iter().map(|ms| 1.0 / ms).sum()
