@@ -7,7 +7,10 @@ import (
 	"encoding/json"
 	"log"
 	"os"
+	"os/signal"
 	"strings"
+	"sync"
+	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -18,6 +21,8 @@ const (
 	leaseSeconds  = 5
 	writeInterval = 100 * time.Millisecond
 	writeTimeout  = 10 * time.Second
+	// The recorder kills a program 5 s after SIGTERM.
+	stopTimeout = 2 * time.Second
 )
 
 // operation is the line of JSON that the recorder turns into a row.
@@ -31,8 +36,8 @@ type operation struct {
 // Unlike an encoder, a logger may be used concurrently.
 var operations = log.New(os.Stdout, "", 0)
 
-func write(client *clientv3.Client, start time.Time) {
-	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
+func write(ctx context.Context, client *clientv3.Client, start time.Time) {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	_, err := client.Put(ctx, "writer/time", start.String())
 	report := operation{Name: "put", Start: float64(start.UnixNano()) / 1e9, Duration: time.Since(start).Seconds()}
@@ -44,6 +49,27 @@ func write(client *clientv3.Client, start time.Time) {
 		log.Fatal(err)
 	}
 	operations.Print(string(line))
+}
+
+// writeUntilStopped returns after SIGTERM, once every write has been reported, so that the slowest are not missing.
+func writeUntilStopped(client *clientv3.Client) {
+	stop := make(chan os.Signal, 1)
+	signal.Notify(stop, syscall.SIGTERM)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var writes sync.WaitGroup
+	ticks := time.Tick(writeInterval)
+	for {
+		select {
+		case start := <-ticks:
+			// Each write has its own goroutine, so that a slow one does not delay the next.
+			writes.Go(func() { write(ctx, client, start) })
+		case <-stop:
+			time.AfterFunc(stopTimeout, cancel)
+			writes.Wait()
+			return
+		}
+	}
 }
 
 func main() {
@@ -59,8 +85,5 @@ func main() {
 		<-session.Done()
 		log.Print("lost the lease")
 	}()
-	// Each write has its own goroutine, so that a slow one does not delay the next.
-	for start := range time.Tick(writeInterval) {
-		go write(client, start)
-	}
+	writeUntilStopped(client)
 }

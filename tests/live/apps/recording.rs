@@ -43,6 +43,30 @@ fn go_example_reports_its_writes_and_its_lost_lease() {
     assert!(refused.stderr.contains("--trust-app"), "{}", refused.stderr);
 }
 
+/// Reports nothing before SIGTERM; then one operation that began during the run, and one that begins now.
+const REPORTS_WHEN_STOPPED: &str = r#"report() {
+    printf '{"laggard_operation": "%s", "start_unix_s": %s, "duration_s": 3, "error": "no response"}\n' "$1" "$2"
+}
+trap 'report pending $start; report late $(date +%s.%N); echo stopping; exit' TERM
+sleep 1
+start=$(date +%s.%N)
+while sleep 0.1; do :; done"#;
+
+#[test]
+fn operation_under_way_at_the_end_is_a_row() {
+    let place = Workplace::new();
+    place.script("program", REPORTS_WHEN_STOPPED);
+    run(&mut place.recorder("run pending --duration 4 --warm-up 0 --app ./program --event stopping")).expect_code(0);
+
+    let recorded = Recorded::only_one_in(&place.results());
+    let operations = rows(&recorded, AppKind::Operation);
+    let [pending] = &operations[..] else { panic!("{operations:?}") };
+    assert_eq!((pending.name.as_str(), pending.outcome), ("pending", Some(AppOutcome::Failed)));
+    assert_eq!(rows(&recorded, AppKind::Event), []);
+    assert_eq!(rows(&recorded, AppKind::Exit), []);
+    run(&mut place.analyze("check")).expect_code(0);
+}
+
 /// Copy 2 is active and watches its own member. It exits when that member does not respond; then copy 0 takes over.
 const ELECTED: &str = r#"
 [[program]]

@@ -66,7 +66,13 @@ enum Stage {
         clock: RunClock,
         end_ns: i64,
     },
-    Ended,
+    /// The programs are being stopped. Only operations that began before `end_ns` are still recorded.
+    Stopping {
+        clock: RunClock,
+        end_ns: i64,
+    },
+    /// The programs are being stopped, and recording never began.
+    Abandoned,
 }
 
 impl Reporter {
@@ -87,9 +93,14 @@ impl Reporter {
         }
     }
 
-    /// Ignores everything from now on, because the programs are about to be stopped.
+    /// Ignores what stopping the programs causes. Operations that are under way still count: they are the slowest.
     pub(super) fn end(&self) {
-        lock(&self.state).stage = Stage::Ended;
+        let mut state = lock(&self.state);
+        state.stage = match state.stage {
+            Stage::Recording { clock, end_ns } => Stage::Stopping { clock, end_ns: end_ns.min(clock.now_ns()) },
+            Stage::Starting => Stage::Abandoned,
+            stage @ (Stage::Stopping { .. } | Stage::Abandoned) => stage,
+        };
     }
 
     pub(super) fn failure(&self) -> watch::Receiver<Option<Error>> {
@@ -141,7 +152,7 @@ impl Reporter {
                 let row = AppRow { name, detail: members, ..instance.row(AppKind::Event) };
                 match state.stage {
                     Stage::Starting => state.early_alerts.push(row),
-                    Stage::Recording { .. } | Stage::Ended => self.record(&mut state, row, monotonic_ns()),
+                    _ => self.record(&mut state, row, monotonic_ns()),
                 }
             }
         }
@@ -169,7 +180,7 @@ impl Reporter {
             Stage::Recording { clock, .. } if clock.from_monotonic_ns(at_monotonic_ns) < 0 => {
                 Some("during the warm-up")
             }
-            Stage::Recording { .. } | Stage::Ended => None,
+            Stage::Recording { .. } | Stage::Stopping { .. } | Stage::Abandoned => None,
         };
         if let Some(when) = when {
             let hint = status
@@ -183,7 +194,7 @@ impl Reporter {
 
     pub(super) fn operation(&self, instance: &InstanceName, operation: ReportedOperation) {
         let mut state = lock(&self.state);
-        let Stage::Recording { clock, .. } = state.stage else { return };
+        let (Stage::Recording { clock, .. } | Stage::Stopping { clock, .. }) = state.stage else { return };
         let start_ns = operation.start_unix_ns() - clock.origin_unix_ns();
         let row = AppRow {
             end_ns: operation.duration_ns(),
@@ -202,7 +213,11 @@ impl Reporter {
 
     /// Records a row whose times count from `at_monotonic_ns`, if that is within the run.
     fn record(&self, state: &mut State, row: AppRow, at_monotonic_ns: i64) {
-        let Stage::Recording { clock, end_ns } = state.stage else { return };
+        let (clock, end_ns) = match state.stage {
+            Stage::Recording { clock, end_ns } => (clock, end_ns),
+            Stage::Stopping { clock, end_ns } if row.kind == AppKind::Operation => (clock, end_ns),
+            Stage::Starting | Stage::Stopping { .. } | Stage::Abandoned => return,
+        };
         let at_ns = clock.from_monotonic_ns(at_monotonic_ns);
         if at_ns >= end_ns {
             return;
