@@ -66,11 +66,6 @@ enum Stage {
         clock: RunClock,
         end_ns: i64,
     },
-    /// The programs are being stopped. Only operations that began before `end_ns` are still recorded.
-    Stopping {
-        clock: RunClock,
-        end_ns: i64,
-    },
     /// The programs are being stopped, and recording never began.
     Abandoned,
 }
@@ -93,14 +88,13 @@ impl Reporter {
         }
     }
 
-    /// Ignores what stopping the programs causes. Operations that are under way still count: they are the slowest.
+    /// Ignores what begins from now on, because the programs are about to be stopped. Operations that are under way
+    /// still count: they are often the slowest.
     pub(super) fn end(&self) {
-        let mut state = lock(&self.state);
-        state.stage = match state.stage {
-            Stage::Recording { clock, end_ns } => Stage::Stopping { clock, end_ns: end_ns.min(clock.now_ns()) },
-            Stage::Starting => Stage::Abandoned,
-            stage @ (Stage::Stopping { .. } | Stage::Abandoned) => stage,
-        };
+        match &mut lock(&self.state).stage {
+            Stage::Recording { clock, end_ns } => *end_ns = clock.now_ns().min(*end_ns),
+            stage => *stage = Stage::Abandoned,
+        }
     }
 
     pub(super) fn failure(&self) -> watch::Receiver<Option<Error>> {
@@ -152,7 +146,7 @@ impl Reporter {
                 let row = AppRow { name, detail: members, ..instance.row(AppKind::Event) };
                 match state.stage {
                     Stage::Starting => state.early_alerts.push(row),
-                    _ => self.record(&mut state, row, monotonic_ns()),
+                    Stage::Recording { .. } | Stage::Abandoned => self.record(&mut state, row, monotonic_ns()),
                 }
             }
         }
@@ -177,10 +171,10 @@ impl Reporter {
         let mut state = lock(&self.state);
         let when = match state.stage {
             Stage::Starting => Some("before the application was ready"),
-            Stage::Recording { clock, .. } if clock.from_monotonic_ns(at_monotonic_ns) < 0 => {
+            Stage::Recording { clock, end_ns } if clock.from_monotonic_ns(at_monotonic_ns) < end_ns.min(0) => {
                 Some("during the warm-up")
             }
-            Stage::Recording { .. } | Stage::Stopping { .. } | Stage::Abandoned => None,
+            Stage::Recording { .. } | Stage::Abandoned => None,
         };
         if let Some(when) = when {
             let hint = status
@@ -194,7 +188,7 @@ impl Reporter {
 
     pub(super) fn operation(&self, instance: &InstanceName, operation: ReportedOperation) {
         let mut state = lock(&self.state);
-        let (Stage::Recording { clock, .. } | Stage::Stopping { clock, .. }) = state.stage else { return };
+        let Stage::Recording { clock, .. } = state.stage else { return };
         let start_ns = operation.start_unix_ns() - clock.origin_unix_ns();
         let row = AppRow {
             end_ns: operation.duration_ns(),
@@ -213,11 +207,7 @@ impl Reporter {
 
     /// Records a row whose times count from `at_monotonic_ns`, if that is within the run.
     fn record(&self, state: &mut State, row: AppRow, at_monotonic_ns: i64) {
-        let (clock, end_ns) = match state.stage {
-            Stage::Recording { clock, end_ns } => (clock, end_ns),
-            Stage::Stopping { clock, end_ns } if row.kind == AppKind::Operation => (clock, end_ns),
-            Stage::Starting | Stage::Stopping { .. } | Stage::Abandoned => return,
-        };
+        let Stage::Recording { clock, end_ns } = state.stage else { return };
         let at_ns = clock.from_monotonic_ns(at_monotonic_ns);
         if at_ns >= end_ns {
             return;
