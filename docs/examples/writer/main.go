@@ -21,7 +21,7 @@ const (
 	leaseSeconds  = 5
 	writeInterval = 100 * time.Millisecond
 	writeTimeout  = 10 * time.Second
-	// The recorder kills a program 5 s after SIGTERM.
+	// By default, the recorder kills a program 5 s after SIGTERM.
 	stopTimeout = 2 * time.Second
 )
 
