@@ -59,6 +59,20 @@ fn packages_are_installed_with_a_sudo_that_cannot_validate() {
 }
 
 #[test]
+fn only_services_that_a_package_brought_are_disabled() {
+    let script = r#"stub sudo 'exec "$@"'
+                    stub apt-get 'touch "$STUBS/installed"'
+                    stub systemctl 'case $* in
+                        list-unit-files*etcd.service) echo "etcd.service enabled" ;;
+                        list-unit-files*) [ -e "$STUBS/installed" ] && echo "$3 enabled" ;;
+                        *) echo "systemctl $*" ;;
+                    esac'
+                    .ci/need absent=etcd-server absent=munge"#;
+    let output = run_with_stubs(script).expect_code(0).stdout;
+    assert_eq!(output, "Installing etcd-server munge\nsystemctl disable --now munge.service\n");
+}
+
+#[test]
 fn old_protoc_is_refused_before_the_build() {
     if !has_programs("make", "make") {
         return;
