@@ -225,11 +225,7 @@ fn fsync(results: &Path) -> Finding {
     }
     let place = existing(substitute.as_deref().unwrap_or(results));
     let kind = file_system::name(&place);
-    match (fsync_ms(&place), file_system::file_server_at(results)) {
-        (Ok(_), _) if kind == "tmpfs" => Finding::Missing(format!(
-            "{} is on tmpfs, where fsync does nothing; use a --dir on a real disk",
-            place.display()
-        )),
+    match (fsync_ms(&place), file_system::describe_unfit_at(results)) {
         (Ok(_), Some(server)) if substitute.is_none() => Finding::Missing(format!(
             "{} is on {server}, and no local disk was found; give runs one with --data-dir",
             place.display()

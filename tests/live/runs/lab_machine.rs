@@ -11,6 +11,7 @@ use end_to_end::recorded::{Recorded, only_folder_in};
 use end_to_end::requirements::{has_programs, has_user_namespaces};
 use end_to_end::{Workplace, run, workspace, wrapped};
 use nix::sys::signal::Signal;
+use run_folder::Manifest;
 
 use super::crashes::{wait, wait_for_rows};
 
@@ -144,8 +145,32 @@ fn data_avoids_a_real_fuse_mount() {
     unshare.args(["--map-root-user", "--pid", "--fork", "--mount-proc", "sh", "-c", script, "sh"]);
     let recorder = place.recorder("run quiet --nodes 1 --operations 5 --warm-up 0 --dir shared");
     let finished = run(&mut wrapped(unshare, &recorder)).expect_code(0);
-    assert!(finished.stderr.contains("shared folder, so etcd's data goes to /"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("so etcd's data goes to /"), "{}", finished.stderr);
     assert_ne!(Recorded::only_one_in(&place.results()).manifest.cluster.data_file_system, "fuse");
+}
+
+#[test]
+fn data_avoids_file_systems_where_fsync_does_nothing() {
+    if !has_user_namespaces() {
+        return;
+    }
+    let overlay = "-t overlay -o volatile,lowerdir=layers/lower,upperdir=layers/upper,workdir=layers/work";
+    for (mount, name) in [("-t tmpfs", "tmpfs"), (overlay, "volatile overlay")] {
+        let place = Workplace::new();
+        // An overlay cannot lie on another one, as which a container has its /tmp.
+        let script = format!(
+            r#"mkdir layers fast && mount -t tmpfs none layers && mkdir layers/lower layers/upper layers/work &&
+               mount {mount} none fast && "$@" --dir fast && "$@" --data-dir fast && cp -r fast/2* default"#
+        );
+        let mut unshare = Command::new("unshare");
+        unshare.args(["--map-root-user", "--mount", "sh", "-c", &script, "sh"]);
+        let recorder = place.recorder("run quiet --nodes 1 --operations 5 --warm-up 0");
+        let stderr = run(&mut wrapped(unshare, &recorder)).expect_code(0).stderr;
+        assert_eq!(stderr.matches(&format!("fsync does nothing ({name})")).count(), 1, "{stderr}");
+        assert_eq!(Recorded::only_one_in(&place.results()).manifest.cluster.data_file_system, name);
+        let default = Manifest::read(&place.path().join("default/manifest.json")).unwrap();
+        assert_ne!(default.cluster.data_file_system, name);
+    }
 }
 
 #[test]

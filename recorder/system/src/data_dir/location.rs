@@ -1,4 +1,4 @@
-//! Chooses where members' data go: next to the results, or on a local disk if the results are on a file server.
+//! Chooses where members' data go: next to the results, or on a local disk if the results' file system is unfit.
 
 use std::fs::{self, DirBuilder};
 use std::hash::{BuildHasher, RandomState};
@@ -48,9 +48,9 @@ pub fn inside(dir: &Path) -> PathBuf {
     dir.join(DATA_FOLDER)
 }
 
-/// Returns a folder on a local disk, if `results` is on a file server and the machine has such a disk.
+/// Returns a folder on a local disk, if the file system of `results` is unfit and the machine has such a disk.
 pub fn local_substitute(results: &Path) -> Option<PathBuf> {
-    if file_system::file_server_at(results).is_some() { LOCAL_FOLDER.clone() } else { None }
+    if file_system::describe_unfit_at(results).is_some() { LOCAL_FOLDER.clone() } else { None }
 }
 
 /// Returns the folder for data if `--data-dir` is not set.
@@ -64,7 +64,7 @@ pub fn announce(folder: &Path) {
     if is_substitute(folder) {
         ONCE.call_once(|| {
             reporter::note(format_args!(
-                "the results folder is on a network file system or shared folder, so etcd's data goes to {}; use \
+                "the results folder's file system would distort latency, so etcd's data goes to {}; use \
                  --data-dir to choose another disk",
                 folder.display()
             ));

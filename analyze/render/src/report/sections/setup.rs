@@ -139,7 +139,7 @@ fn cluster(part: &Part) -> Markup {
         (fact("Data file system", &values(part, |run| {
             match run.listed.manifest.cluster.data_file_system_name() {
                 "" => "unknown".to_owned(),
-                "tmpfs" => "tmpfs (in memory, so no disk latency)".to_owned(),
+                name @ ("tmpfs" | "volatile overlay") => format!("{name} (fsync does nothing, so no disk latency)"),
                 name if shared_folder::is_name(name) => format!("{name} (a shared folder, which slows every write)"),
                 other => other.to_owned(),
             }
