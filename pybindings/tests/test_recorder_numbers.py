@@ -51,7 +51,8 @@ def test_end_of_a_run(record):
 
     summary = (run.folder / "summary.txt").read_text()
     ok = run.rows[run.rows.outcome == "ok"]
-    assert_printed(r"^max_ms=(.*)", summary, (ok.end_ns - ok.intended_ns).max() / 1e6)
+    assert_printed(r"^p50_ms=(.*)", summary, median_ms)
+    assert_printed(r"^p50_ms=(.*)", (run.folder / "metadata.txt").read_text(), median_ms)
     assert f"{len(run.rows) - len(ok)} of {len(run.rows)} requests failed" in summary
 
 

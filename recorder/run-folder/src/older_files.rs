@@ -1,6 +1,7 @@
 //! Writes the five files that the older shell scripts wrote, derived from `operations.parquet` and the manifest.
 //!
-//! They contain response times of acknowledged operations, without the warm-up. Existing programs for the scripts' files
+//! `latency.log` has the response times of acknowledged operations, and percentiles cover all, without the warm-up.
+//! Existing programs for the scripts' files
 //! reject numbers with decimals in some places. So in both logs, and wherever the scripts wrote the same key or
 //! line, milliseconds are whole numbers. Memory holds only a count per second and a histogram, so it does not grow with
 //! the number of rows.
@@ -22,7 +23,7 @@ const NS_PER_MS: u64 = 1_000_000;
 pub fn write(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     let mut quantiles = quantiles::Quantiles::new(&texts::PERCENTILES);
     let seconds = logs::write(folder, manifest, &mut quantiles)?;
-    quantiles.locate();
+    quantiles.locate(seconds.failed);
     // The histogram has the bucket of each quantile; a second pass over the rows finds its exact value.
     each_request(folder, |request| {
         if request.is_ok && !request.is_warm_up {

@@ -14,6 +14,17 @@ pub const ENDPOINT_UNKNOWN: u8 = i8::MAX as u8;
 /// Value of `worker`, `key` and `value_bytes` in imported runs.
 pub const UNKNOWN: i32 = -1;
 
+/// Timers are inexact, so times within this factor of the deadline count as the deadline.
+pub const DEADLINE_TOLERANCE: f64 = 1.05;
+
+/// Returns the time that counts for a request that was not acknowledged, which ranks behind all that were: the deadline,
+/// or the slowest response if that took clearly longer. `None` without a deadline and a response.
+pub fn lower_bound_ms(slowest_ok_ns: Option<i64>, deadline_ms: f64) -> Option<f64> {
+    let slowest_ms = slowest_ok_ns.map(|ns| ns as f64 / 1e6);
+    let bound_ms = slowest_ms.filter(|&ms| ms > deadline_ms * DEADLINE_TOLERANCE).unwrap_or(deadline_ms);
+    (bound_ms > 0.0).then_some(bound_ms)
+}
+
 /// One operation that was due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Operation {

@@ -173,8 +173,11 @@ impl Display {
         let now_s = self.run.clock.now_ns() as f64 / 1e9;
         let recent = self.run.sink.live().recent();
         let counts = self.run.sink.live().counts();
-        let p99 = recent.p99_ms.map_or_else(|| "-".into(), |p99_ms| format!("{p99_ms:.1} ms"));
-        let scope = if counts.not_ok > 0 && recent.ok > 0 { " of acknowledged" } else { "" };
+        let p99 = match recent.p99_ms {
+            None => "-".to_owned(),
+            Some(f64::INFINITY) => "failed".to_owned(),
+            Some(p99_ms) => format!("{p99_ms:.1} ms"),
+        };
         let planned_s = self.spec.planned_ms().map(|ms| ms as f64 / 1000.0);
         // The end is cut off on a narrow terminal, so the most important part comes first.
         let before = self.sweep_progress.map_or_else(String::new, |progress| {
@@ -192,7 +195,7 @@ impl Display {
             (None, None) => String::new(),
         };
         format!(
-            "{before}{now_s:5.1} s  {phase:8}  {:6.0} ops/s  p99 {p99:>9}{scope}  errors {}  {left}",
+            "{before}{now_s:5.1} s  {phase:8}  {:6.0} ops/s  p99 {p99:>9}  errors {}  {left}",
             recent.ok as f64 / recent.over.as_secs_f64().max(1e-3),
             counts.not_ok
         )

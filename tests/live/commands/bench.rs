@@ -288,6 +288,8 @@ fn endpoints_are_measured_with_a_dead_one_among_them_and_recorded() {
         let results = &report["results"][kind];
         assert_eq!(results["failures_by_error"]["connect"], 100, "a third was sent to it: {results}");
         assert_eq!(results["failures_by_outcome"]["failed"], 100, "it certainly did nothing: {results}");
+        assert_eq!((number(results, "/latency/p99_ms"), number(results, "/service_time/p90_ms")), (5000.0, 5000.0));
+        assert_eq!(results["typical"]["p99_ms"]["measured"], "above");
     }
     assert_only_users_keys(&foreign.endpoints[0]);
 
@@ -310,10 +312,10 @@ fn endpoints_are_measured_with_a_dead_one_among_them_and_recorded() {
         for quantile in ["p50", "p90", "p95", "p99", "max"] {
             let name = if quantile == "p50" { "median" } else { quantile };
             let (ours, theirs) =
-                (number(results, &format!("/latency/{name}_ms")), number(row, &format!("/response_{quantile}_ms")));
+                (number(results, &format!("/latency/{name}_ms")), number(row, &format!("/response_due_{quantile}_ms")));
             assert!((ours - theirs).abs() < 1e-6, "{kind} {quantile}: {ours} and {theirs}");
         }
-        assert_log_agrees(&log[kind], &acknowledged_ns(&recorded), kind);
+        assert_log_agrees(&log[kind], &ranked_ns(&recorded), kind);
     }
 
     let run_of_gets = home.place.results().join(report["results"]["get"]["run"].as_str().unwrap());
@@ -329,14 +331,15 @@ fn endpoints_are_measured_with_a_dead_one_among_them_and_recorded() {
     assert!(!found.is_empty() && found.iter().all(|seen| seen.is_some_and(|seen| seen > 0)), "gets find their keys");
 }
 
-/// Response times of acknowledged operations after the warm-up, in ascending order.
-fn acknowledged_ns(recorded: &Recorded) -> Vec<i64> {
+/// Response times after the warm-up, in ascending order and with the deadline for each failure.
+fn ranked_ns(recorded: &Recorded) -> Vec<i64> {
     let (intended, end, outcome) = (recorded.longs("intended_ns"), recorded.longs("end_ns"), recorded.texts("outcome"));
     let is_measured =
         |row: &usize| outcome[*row].as_deref() == Some("ok") && intended[*row].is_some_and(|intended| intended >= 0);
     let mut times: Vec<_> =
         (0..end.len()).filter(is_measured).map(|row| end[row].unwrap() - intended[row].unwrap()).collect();
     times.sort_unstable();
+    times.resize(recorded.due_after_warm_up(), recorded.manifest.spec.workload.deadline_ms as i64 * 1_000_000);
     times
 }
 

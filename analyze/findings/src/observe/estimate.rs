@@ -4,13 +4,11 @@
 //! A percentile that falls among these requests is a *lower bound*. Its value is the deadline, or the slowest response if
 //! that took clearly longer, as watch events can. It has no upper limit, and nothing is divided by it.
 
+use run_folder::operation::{DEADLINE_TOLERANCE, lower_bound_ms};
 use stats::QUANTILES;
 use stats::bootstrap::phase::Interval;
 use stats::intervals::Bounded;
 use stats::sorted::Sorted;
-
-/// Timers are inexact, so times within this factor of the deadline count as the deadline.
-const DEADLINE_TOLERANCE: f64 = 1.05;
 
 /// A number, with what is known of its certainty.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -36,18 +34,11 @@ impl Estimate {
     pub fn percentile(ok_ns: &Sorted, due: usize, quantile: f64, deadline_ms: f64) -> Option<Self> {
         let exact_ms = ok_ns.at(stats::nearest_rank(due, quantile)?).map(to_ms);
         Some(Self {
-            value: exact_ms.or_else(|| Self::lower_bound_ms(ok_ns.max(), deadline_ms))?,
+            value: exact_ms.or_else(|| lower_bound_ms(ok_ns.max(), deadline_ms))?,
             interval: None,
             is_lower_bound: exact_ms.is_none(),
             is_supported: stats::is_supported(due, quantile),
         })
-    }
-
-    /// Returns the time that counts for a request that was not acknowledged; `None` without a deadline and a response.
-    pub fn lower_bound_ms(slowest_ok_ns: Option<i64>, deadline_ms: f64) -> Option<f64> {
-        let bound_ms =
-            slowest_ok_ns.map(to_ms).filter(|&ms| ms > deadline_ms * DEADLINE_TOLERANCE).unwrap_or(deadline_ms);
-        (bound_ms > 0.0).then_some(bound_ms)
     }
 
     /// Returns the value unless it is a lower bound.

@@ -4,9 +4,8 @@ use std::sync::OnceLock;
 
 use analyze_read::Result;
 use analyze_read::load::{Kinds, Run, RunInfo};
-use findings::Estimate;
 use polars::prelude::*;
-use run_folder::operation::Outcome;
+use run_folder::operation::{Outcome, lower_bound_ms};
 use run_folder::phases::Phase;
 
 use super::recorded::divide_exactly;
@@ -35,7 +34,7 @@ impl LowerBounds {
                 return Some(ms(operation.response_ns()));
             }
             let slowest_ns = slowest.get(operation.kind).and_then(|phases| phases[phase_index(&operation, info)]);
-            Estimate::lower_bound_ms(slowest_ns, info.deadline_ms).or(last_resort_ms)
+            lower_bound_ms(slowest_ns, info.deadline_ms).or(last_resort_ms)
         });
         Ok(times_ms.collect::<Float64Chunked>().into_column())
     }

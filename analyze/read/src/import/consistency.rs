@@ -57,7 +57,9 @@ pub(super) fn cross_check(source: &Source, requests: &[Request], texts: &Texts, 
     }
     let is_said = |key: &str| texts.each().iter().any(|(_, pairs)| pairs.number(key).is_some());
     let mut took_ns: Vec<i64> = Vec::new();
-    if ["p50_ms", "p95_ms", "p99_ms", "max_ms"].into_iter().any(is_said) {
+    // The recorder's percentiles include failures, whose times the logs lack.
+    let ranks_failures = texts.metadata.is_recorded() && lines < requests.len() as u64;
+    if !ranks_failures && ["p50_ms", "p95_ms", "p99_ms", "max_ms"].into_iter().any(is_said) {
         took_ns = answers.map(|answer| answer.end_ns - answer.start_ns).collect();
         took_ns.sort_unstable();
     }

@@ -11,7 +11,7 @@ use run_folder::manifest::Generator;
 use run_folder::operation::Outcome;
 use run_folder::phases::counts_for_throughput;
 
-/// Upper limit of the histograms of latencies, in microseconds.
+/// Upper limit of the histograms of latencies, in microseconds. It stands for a failed operation.
 const LATENCY_US_MAX: u64 = 600_000_000;
 
 /// Time limit for the first answer.
@@ -98,7 +98,7 @@ pub struct Recent {
     pub over: Duration,
     /// Acknowledged operations.
     pub ok: u64,
-    /// 99th percentile of the response time of acknowledged operations, in milliseconds, if there were any.
+    /// 99th percentile of the response times in milliseconds, if any operation ended. It is infinite among failures.
     pub p99_ms: Option<f64>,
 }
 
@@ -124,6 +124,7 @@ impl Live {
                 state.counts.responses +=
                     u64::from(counts_for_throughput(operation.end_ns, self.end_ns.unwrap_or(i64::MAX)));
             } else {
+                state.recent_us.saturating_record(LATENCY_US_MAX);
                 state.counts.not_ok += u64::from(measured);
             }
             if let Some(start_ns) = operation.start_ns {
@@ -150,7 +151,10 @@ impl Live {
     /// Returns the counts since the last call. For a single caller, the progress display.
     pub fn recent(&self) -> Recent {
         let mut state = self.state();
-        let p99_ms = (!state.recent_us.is_empty()).then(|| state.recent_us.value_at_quantile(0.99) as f64 / 1000.0);
+        let p99_ms = (!state.recent_us.is_empty()).then(|| match state.recent_us.value_at_quantile(0.99) {
+            LATENCY_US_MAX.. => f64::INFINITY,
+            p99_us => p99_us as f64 / 1000.0,
+        });
         state.recent_us.reset();
         let over = std::mem::replace(&mut state.looked_at, Instant::now()).elapsed();
         Recent { over, ok: std::mem::take(&mut state.recent_ok), p99_ms }

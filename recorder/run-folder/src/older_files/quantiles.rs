@@ -41,20 +41,17 @@ impl Quantiles {
         self.max = self.max.max(Some(value));
     }
 
-    /// Between the passes: finds the buckets of the quantiles.
-    pub(super) fn locate(&mut self) {
-        if self.count == 0 {
-            return;
-        }
+    /// Between the passes: finds the buckets of the quantiles. `larger` unknown values rank behind those that were added.
+    pub(super) fn locate(&mut self, larger: u64) {
         for &percentile in &self.percentiles {
             // In 128 bits the product of any count and percentile is exact.
-            let mut rank = (u128::from(percentile) * u128::from(self.count)).div_ceil(100).max(1) as u64;
+            let mut rank = (u128::from(percentile) * u128::from(self.count + larger)).div_ceil(100).max(1) as u64;
             let bucket = self.buckets.iter().position(|&count| {
                 let is_here = rank <= count;
                 rank -= if is_here { 0 } else { count };
                 is_here
             });
-            let bucket = bucket.expect("ranks end at the count of all buckets");
+            let Some(bucket) = bucket else { continue };
             self.wanted.push(Wanted { percentile, bucket, rank, values: BTreeMap::new() });
         }
     }
@@ -77,7 +74,7 @@ impl Quantiles {
         self.max
     }
 
-    /// After both passes: returns one of the requested percentiles; `None` without values.
+    /// After both passes: returns one of the requested percentiles; `None` without values, or if it is among the unknown ones.
     pub(super) fn get(&self, percentile: u64) -> Option<u64> {
         let wanted = self.wanted.iter().find(|wanted| wanted.percentile == percentile)?;
         let mut rank = wanted.rank;
@@ -104,7 +101,7 @@ mod tests {
         let percentiles = [1, 50, 95, 99, 100];
         let mut quantiles = Quantiles::new(&percentiles);
         values.iter().for_each(|&value| quantiles.add(value));
-        quantiles.locate();
+        quantiles.locate(0);
         values.iter().for_each(|&value| quantiles.refine(value));
         let mut sorted = values.to_vec();
         sorted.sort_unstable();

@@ -6,6 +6,7 @@ use std::fs;
 use super::logs::Seconds;
 use super::quantiles::Quantiles;
 use super::whole_millis;
+use crate::operation::lower_bound_ms;
 use crate::{Error, Manifest, Result, RunFolder};
 
 /// Percentiles in the summary.
@@ -24,9 +25,11 @@ struct Totals {
 pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &Quantiles, seconds: &Seconds) -> Result<()> {
     let workload_ns = manifest.clock.workload_end_ns;
     let elapsed_ns = workload_ns.max(seconds.last_end_ns).max(0) as u64;
-    let of_percentile = |percentile: u64| (format!("p{percentile}"), quantiles.get(percentile));
+    let bound_ms = lower_bound_ms(quantiles.max().map(u64::cast_signed), manifest.spec.workload.deadline_ms as f64);
+    let failed_ns = if seconds.failed > 0 { bound_ms.map(|ms| (ms * 1e6).round() as u64) } else { None };
+    let percentiles = PERCENTILES.map(|percentile| (format!("p{percentile}"), quantiles.get(percentile).or(failed_ns)));
     let totals = Totals {
-        latencies: PERCENTILES.map(of_percentile).into_iter().chain([("max".to_owned(), quantiles.max())]).collect(),
+        latencies: percentiles.into_iter().chain([("max".to_owned(), failed_ns.or(quantiles.max()))]).collect(),
         acknowledged: quantiles.count(),
         failed: seconds.failed,
         elapsed_ns,
@@ -67,7 +70,11 @@ fn summary(totals: &Totals) -> String {
     if totals.failed > 0 {
         let Totals { failed, acknowledged, .. } = totals;
         let due = failed + acknowledged;
-        line(&mut text, "warning", format!("{failed} of {due} requests failed, and are missing from the percentiles"));
+        line(
+            &mut text,
+            "warning",
+            format!("{failed} of {due} requests failed, and count as the slowest in the percentiles"),
+        );
     }
     text
 }

@@ -74,6 +74,9 @@ fn they_agree_with_the_parquet() {
     let summary = lines(folder.summary_txt());
     let mut sorted: Vec<_> = ok.iter().map(response_ns).collect();
     sorted.sort_unstable();
+    let deadline_ns = i128::from(folder.manifest().unwrap().spec.workload.deadline_ms) * 1_000_000;
+    sorted.resize(due.len(), deadline_ns);
+    assert!(failed.len() * 100 > due.len() && failed.len() * 2 < due.len(), "the p99 is a failure, but not the median");
     for percent in [50_usize, 95, 99] {
         let rank = (percent * sorted.len()).div_ceil(100);
         assert_eq!(value_of(&summary, &format!("p{percent}_ms")), millis(sorted[rank - 1]));

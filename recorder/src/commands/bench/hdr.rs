@@ -63,7 +63,7 @@ fn log(intervals: &[Interval<'_>]) -> std::result::Result<Vec<u8>, Box<dyn std::
     let (mut log, mut serializer) = (Vec::new(), V2DeflateSerializer::new());
     let mut writer = IntervalLogWriterBuilder::new()
         .add_comment("[Histogram log format version 1.3]")
-        .add_comment("Values are nanoseconds from the scheduled start of each successful request to its response.")
+        .add_comment("Values are nanoseconds from the scheduled start of each request to its response, or to its deadline if it failed.")
         .with_start_time(SystemTime::UNIX_EPOCH + base)
         .with_base_time(SystemTime::UNIX_EPOCH + base)
         .with_max_value_divisor(MAX_VALUE_DIVISOR)

@@ -47,9 +47,11 @@ impl Typical {
             BenchKind::Get => ((0.5, 2.0), (5.0, 10.0), (2000.0, 5000.0)),
             BenchKind::Transaction => ((3.0, 8.0), (15.0, 30.0), (300.0, 600.0)),
         };
+        // A request that failed is slower than any typical one, however short its deadline was.
+        let judged = |quantile, ms| if results.is_lower_bound(quantile) { Some(f64::INFINITY) } else { ms };
         Self {
-            median_ms: Range::new(median_ms, results.latency.median_ms),
-            p99_ms: Range::new(p99_ms, results.latency.p99_ms),
+            median_ms: Range::new(median_ms, judged(0.5, results.latency.median_ms)),
+            p99_ms: Range::new(p99_ms, judged(0.99, results.latency.p99_ms)),
             ops_per_s: Range::new(ops_per_s, results.ops_per_s.filter(|_| shows_capacity)),
         }
     }

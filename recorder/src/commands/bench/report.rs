@@ -253,8 +253,7 @@ fn warnings_of(measured: &Measured) -> Vec<String> {
     let mut warnings = Vec::from_iter(load.map(|load| format!("{kind}: results may be distorted: {load}")));
     if results.failures > 0 && results.successes > 0 {
         warnings.push(format!(
-            "{kind}: {} of {} requests were not acknowledged; they are excluded from latency, but the time spent \
-             waiting for them counts against throughput",
+            "{kind}: {} of {} requests failed, and count as the slowest",
             results.failures, results.operations
         ));
     }

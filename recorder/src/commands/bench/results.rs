@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use recorder_system::error::Result;
-use run_folder::operation::Outcome;
+use run_folder::operation::{Outcome, lower_bound_ms};
 use run_folder::phases::counts_for_throughput;
 use run_folder::{Manifest, Operation, RunFolder, reader};
 use serde::Serialize;
@@ -26,10 +26,9 @@ pub(super) struct KindResults {
     pub(super) time_s: f64,
     /// Acknowledgements that arrived between the warm-up and the end of the workload, per second.
     pub(super) ops_per_s: Option<f64>,
-    /// Response times of acknowledged operations: from the time when each was due to its answer.
+    /// Response times: from the time when each was due to its answer.
     pub(super) latency: Latency,
-    /// Service times of acknowledged operations: from the time when each was sent to its answer. The same in a closed
-    /// loop.
+    /// Service times: from the time when each was sent to its answer. The same in a closed loop.
     pub(super) service_time: Latency,
     /// Acknowledged transactions whose comparison succeeded, so that they wrote; absent for other kinds.
     pub(super) comparisons_held: Option<u64>,
@@ -39,7 +38,8 @@ pub(super) struct KindResults {
     pub(super) not_found: Option<u64>,
 }
 
-/// A distribution of times, in milliseconds. Quantiles are nearest-rank, so each is a measured time.
+/// A distribution of times, in milliseconds. Quantiles are nearest-rank. Failed operations rank last, with their
+/// [`lower_bound_ms`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 pub(super) struct Latency {
     pub(super) min_ms: Option<f64>,
@@ -52,6 +52,13 @@ pub(super) struct Latency {
     pub(super) p99_ms: Option<f64>,
     pub(super) p99_9_ms: Option<f64>,
     pub(super) max_ms: Option<f64>,
+}
+
+impl KindResults {
+    /// Whether this quantile falls among the failed operations.
+    pub(super) fn is_lower_bound(&self, quantile: f64) -> bool {
+        stats::nearest_rank(self.operations as usize, quantile).is_some_and(|rank| rank as u64 >= self.successes)
+    }
 }
 
 impl Latency {
@@ -85,7 +92,7 @@ pub(super) struct Measured {
     /// Name of its folder.
     pub(super) run: String,
     pub(super) results: KindResults,
-    /// Response times of acknowledged operations after the warm-up, in nanoseconds and ascending order.
+    /// Response times of the operations after the warm-up, in nanoseconds and in the order of their ranks.
     pub(super) response_ns: Vec<i64>,
 }
 
@@ -95,7 +102,7 @@ impl Measured {
         let manifest = folder.manifest()?;
         let mut counted = Counted::new(manifest.clock.workload_end_ns);
         reader::each_operation(folder, |row| counted.add(&row))?;
-        let (results, response_ns) = counted.results(kind);
+        let (results, response_ns) = counted.results(kind, manifest.spec.workload.deadline_ms);
         Ok(Self { kind, manifest, run: folder.name(), results, response_ns })
     }
 }
@@ -144,11 +151,14 @@ impl Counted {
     }
 
     /// Returns the results, and the sorted response times.
-    fn results(mut self, kind: BenchKind) -> (KindResults, Vec<i64>) {
+    fn results(mut self, kind: BenchKind, deadline_ms: u64) -> (KindResults, Vec<i64>) {
         // An open loop above the cluster's capacity gets answers long after its schedule's end.
         let time_s = self.workload_end_ns.max(self.last_answer_ns) as f64 / 1e9;
-        self.response_ns.sort_unstable();
-        self.service_ns.sort_unstable();
+        for times_ns in [&mut self.response_ns, &mut self.service_ns] {
+            times_ns.sort_unstable();
+            let bound_ms = lower_bound_ms(times_ns.last().copied(), deadline_ms as f64).unwrap_or_default();
+            times_ns.extend(std::iter::repeat_n((bound_ms * 1e6).round() as i64, self.results.failures as usize));
+        }
         let successes = self.results.successes;
         let is_transaction = kind == BenchKind::Transaction;
         let results = KindResults {
@@ -197,7 +207,7 @@ mod tests {
     fn counted(kind: BenchKind, rows: &[Operation], workload_end_s: f64) -> (KindResults, Vec<i64>) {
         let mut counted = Counted::new((workload_end_s * 1e9) as i64);
         rows.iter().for_each(|row| counted.add(row));
-        counted.results(kind)
+        counted.results(kind, 5_000)
     }
 
     #[test]
@@ -238,8 +248,8 @@ mod tests {
     }
 
     #[test]
-    fn failures_are_counted_by_outcome_and_error_and_have_no_latency() {
-        let not_ok = |op_id, outcome, error| Operation { outcome, error: Some(error), ..put(op_id, 0, 5_000) };
+    fn failures_are_counted_by_outcome_and_error_and_rank_last() {
+        let not_ok = |op_id, outcome, error| Operation { outcome, error: Some(error), ..put(op_id, 0, 1) };
         let rows = [
             put(0, 0, 2),
             not_ok(1, Outcome::Failed, ErrorKind::Connect),
@@ -251,7 +261,9 @@ mod tests {
         assert_eq!((results.operations, results.successes, results.failures), (5, 1, 4));
         assert_eq!(results.failures_by_outcome, BTreeMap::from([("failed", 2), ("unknown", 1), ("unsent", 1)]));
         assert_eq!(results.failures_by_error, BTreeMap::from([("connect", 2), ("deadline", 2)]));
-        assert_eq!((results.latency.max_ms, results.latency.stddev_ms), (Some(2.0), None), "one has no deviation");
+        assert_eq!((results.latency.min_ms, results.latency.median_ms), (Some(2.0), Some(5000.0)));
+        assert_eq!((results.service_time.median_ms, results.latency.mean_ms), (Some(5000.0), Some(4000.4)));
+        assert_eq!([0.2, 0.21].map(|quantile| results.is_lower_bound(quantile)), [false, true]);
     }
 
     #[test]

@@ -13,6 +13,19 @@ use crate::plan::bench::BenchKind;
 /// Returns one value of a distribution.
 type Value = fn(&Latency) -> Option<f64>;
 
+/// The rows of a distribution, each with the highest quantile that it depends on.
+const STATISTICS: [(&str, Value, f64); 9] = [
+    ("min", |latency| latency.min_ms, 0.0),
+    ("mean", |latency| latency.mean_ms, 1.0),
+    ("standard deviation", |latency| latency.stddev_ms, 1.0),
+    ("median", |latency| latency.median_ms, 0.5),
+    ("p90", |latency| latency.p90_ms, 0.9),
+    ("p95", |latency| latency.p95_ms, 0.95),
+    ("p99", |latency| latency.p99_ms, 0.99),
+    ("p99.9", |latency| latency.p99_9_ms, 0.999),
+    ("max", |latency| latency.max_ms, 1.0),
+];
+
 /// Returns the whole page.
 pub(super) fn format(report: &Report, width: Width) -> String {
     let setup = wrap_message(&format!("{}\n{}", cluster(report), workload(report)), width);
@@ -83,22 +96,14 @@ fn results(report: &Report) -> TextTable {
     if kinds.iter().any(|(_, kind)| kind.results.not_found.is_some_and(|not_found| not_found > 0)) {
         rows.push(row("keys not found", &|kind| count(kind.results.not_found)));
     }
-    let of_acknowledged =
-        if kinds.iter().any(|(_, kind)| kind.results.failures > 0) { ", of acknowledged" } else { "" };
     let mut latency = |heading: &str, of: fn(&KindReport) -> Latency| {
-        rows.push(vec![format!("{heading}{of_acknowledged}")]);
-        let lines: [(&str, Value); 9] = [
-            ("min", |latency| latency.min_ms),
-            ("mean", |latency| latency.mean_ms),
-            ("standard deviation", |latency| latency.stddev_ms),
-            ("median", |latency| latency.median_ms),
-            ("p90", |latency| latency.p90_ms),
-            ("p95", |latency| latency.p95_ms),
-            ("p99", |latency| latency.p99_ms),
-            ("p99.9", |latency| latency.p99_9_ms),
-            ("max", |latency| latency.max_ms),
-        ];
-        rows.extend(lines.map(|(name, ms)| row(&format!("  {name}"), &|kind| number(ms(&of(kind)), 3))));
+        rows.push(vec![heading.to_owned()]);
+        for (name, value, quantile) in STATISTICS {
+            rows.push(row(&format!("  {name}"), &|kind| {
+                let mark = if kind.results.is_lower_bound(quantile) { ">= " } else { "" };
+                format!("{mark}{}", number(value(&of(kind)), 3))
+            }));
+        }
     };
     if report.workload.rate_per_s.is_some() {
         latency("latency in ms, from scheduled start", |kind| kind.results.latency);
