@@ -16,7 +16,6 @@ mod probe;
 mod reporter;
 pub mod secrets;
 mod startup;
-mod url_passwords;
 mod used_member;
 
 use std::path::Path;

@@ -41,6 +41,7 @@ pub mod reader;
 pub mod recover;
 pub mod reserve;
 pub mod sample;
+pub mod secrets;
 pub mod shared_folder;
 pub mod shell;
 pub mod spec;

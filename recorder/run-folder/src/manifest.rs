@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::interference::Interference;
+use crate::secrets::Secrets;
 use crate::{Error, FORMAT_VERSION, Part, Result, RunSpec, input, output};
 
 /// Size limit of a run's manifest, which normally has a few kB.
@@ -516,14 +517,23 @@ impl Manifest {
         crate::version::describe(&self.tool_version, self.tool_commit.as_deref())
     }
 
-    /// Reads a manifest, and checks its format version first.
+    /// Reads a manifest without its secrets, and checks its format version first.
     pub fn read(path: &Path) -> Result<Self> {
-        read_json(path, MANIFEST_MIB_MAX)
+        Self::read_with_secrets(path).map(|(manifest, _)| manifest)
     }
 
-    /// Replaces the manifest atomically, also with respect to power cuts.
+    /// As [`Self::read`], and returns the secrets that the file has.
+    pub fn read_with_secrets(path: &Path) -> Result<(Self, Secrets)> {
+        let mut manifest: Self = read_json(path, MANIFEST_MIB_MAX)?;
+        let secrets = manifest.take_secrets();
+        Ok((manifest, secrets))
+    }
+
+    /// Writes the manifest without its secrets. The file is replaced atomically, also with respect to power cuts.
     pub fn write(&self, path: &Path) -> Result<()> {
-        replace_json(path, self)
+        let mut manifest = self.clone();
+        manifest.take_secrets();
+        replace_json(path, &manifest)
     }
 
     /// Returns the congestion control that the connections used, if it is known.

@@ -9,6 +9,7 @@ use arrow_array::types::{Int8Type, Int64Type};
 use arrow_array::{Array, RecordBatch, RecordBatchReader};
 use arrow_schema::{DataType, Field, FieldRef, Fields, Schema};
 use bytes::Bytes;
+use itertools::Either;
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
 use parquet::file::reader::ChunkReader;
@@ -54,10 +55,16 @@ pub fn samples(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Ite
     batches(folder, &path, columns, BATCH_ROWS, open::<Sample>(folder, &path)?)
 }
 
-/// Reads `app.parquet` in the same way as [`operations`]. The run must have an application.
+/// Reads at least `columns` of `app.parquet`, as [`each_app_row`] has them.
 pub fn app(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Item = Result<RecordBatch>> + use<>> {
     let path = folder.app_parquet();
-    batches(folder, &path, columns, BATCH_ROWS, open::<AppRow>(folder, &path)?)
+    let table = open::<AppRow>(folder, &path)?;
+    if folder.secrets()?.found().is_empty() {
+        return Ok(Either::Left(batches(folder, &path, columns, BATCH_ROWS, table)?));
+    }
+    let mut rows = Vec::new();
+    each_app_row(folder, |row| rows.push(row))?;
+    Ok(Either::Right(std::iter::once(Ok(AppRow::batch(&rows)))))
 }
 
 /// Calls `take` with each operation, in the order in which operations ended.
@@ -93,9 +100,11 @@ pub fn each_sample(folder: &RunFolder, take: impl FnMut(Sample)) -> Result<()> {
     each_row(folder, &folder.samples_parquet(), take)
 }
 
-/// Calls `take` with each row of the application, in the order in which they were recorded. The run must have one.
-pub fn each_app_row(folder: &RunFolder, take: impl FnMut(AppRow)) -> Result<()> {
-    each_row(folder, &folder.app_parquet(), take)
+/// Calls `take` with each row of the application, in the order in which they were recorded, and without the secrets
+/// that its manifest has. The run must have an application.
+pub fn each_app_row(folder: &RunFolder, mut take: impl FnMut(AppRow)) -> Result<()> {
+    let mut secrets = folder.secrets()?;
+    each_row(folder, &folder.app_parquet(), |row| take(secrets.hide_in_row(row)))
 }
 
 /// Reads all of `faults.parquet`.

@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 pub use self::definition::{Asked, ClusterChoice, PlanChanges, PlanOrigin, SweepOptions};
 use crate::lock::LockAttempt;
 use crate::manifest::{Role, Status, format_version, read_json, replace_json};
+use crate::secrets::Secrets;
 use crate::{BASE_FORMAT_VERSION, Error, Label, Part, Result, RunSpec, folder, lock};
 
 /// Name of the folder in the results folder that holds the sweeps' manifests.
@@ -201,7 +202,9 @@ impl SweepManifest {
     fn write_to(&self, path: &Path) -> Result<()> {
         let versions = self.runs.iter().map(|run| format_version(&run.spec, run.extension));
         let format_version = versions.max().unwrap_or(BASE_FORMAT_VERSION);
-        replace_json(path, &Self { format_version, ..self.clone() })
+        let mut manifest = Self { format_version, ..self.clone() };
+        manifest.take_secrets();
+        replace_json(path, &manifest)
     }
 
     /// Writes the manifest of a sweep in parts, unless another part has done so. `part` is the one that writes.
@@ -268,12 +271,18 @@ impl SweepManifest {
         sweeps.find(|sweep| sweep.as_ref().map_or(true, |sweep| sweep.parts.is_none())).transpose()
     }
 
-    /// Reads a sweep by its id.
+    /// Reads a sweep by its id, without its secrets.
     pub fn read(results: &Path, id: &str) -> Result<Self> {
+        Self::read_with_secrets(results, id).map(|(manifest, _)| manifest)
+    }
+
+    /// As [`Self::read`], and returns the secrets that the file has.
+    pub fn read_with_secrets(results: &Path, id: &str) -> Result<(Self, Secrets)> {
         let path = path(results, id);
-        let manifest: Self = read_json(&path, MANIFEST_MIB_MAX)?;
+        let mut manifest: Self = read_json(&path, MANIFEST_MIB_MAX)?;
         if manifest.id == id {
-            return Ok(manifest);
+            let secrets = manifest.take_secrets();
+            return Ok((manifest, secrets));
         }
         Err(Error::corrupt_with_hint(
             &path,

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use recorder_engine::app::{definition, secrets};
+use recorder_engine::app::definition;
 use recorder_engine::run::PlannedRun;
 use recorder_system::error::{Error, Result};
 use run_folder::message::one_line;
@@ -27,7 +27,9 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
     }
     let mut spec = spec_to_repeat(&original, &manifest, places)?;
     let places = &Places { cluster: choose_kind(&mut spec, &manifest, places)?, ..places.clone() };
-    let request = Request { sets_nodes: true, ..Request::new(places, Purpose::Reproduce) };
+    let was_external = manifest.spec.cluster.backend == Backend::Endpoints;
+    let request =
+        Request { sets_nodes: true, inherits_load: !was_external, ..Request::new(places, Purpose::Reproduce) };
     let cluster = resolve::cluster(&request, &[&spec])?;
     let places = &cluster.pin(places);
     if spec.cluster.backend == Backend::Docker && cluster.backend() == Backend::Sandbox {
@@ -37,7 +39,6 @@ pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8>
         terminal::line("warning: unlike the original, this run can only use loopback ports, so its results may differ");
         forget_network(&mut spec);
     }
-    let was_external = manifest.spec.cluster.backend == Backend::Endpoints;
     if spec.workload.filled && !cluster.is_exclusive() && !was_external && manifest.command != plan::bench::COMMAND {
         spec.workload.filled = false;
         terminal::line(
@@ -89,10 +90,6 @@ fn check_reproducible(original: &RunFolder, manifest: &Manifest) -> Result<()> {
 fn spec_to_repeat(original: &RunFolder, manifest: &Manifest, places: &Places) -> Result<RunSpec> {
     let mut spec = manifest.spec.clone();
     spec.cluster.congestion_control.get_or_insert(CongestionControl::Host);
-    // Earlier releases recorded passwords within URLs.
-    if let Some(app) = &mut spec.workload.app {
-        secrets::hide_in_definition(app);
-    }
     if places.etcd.program.is_some() {
         spec.cluster.etcd.forget_programs();
     }

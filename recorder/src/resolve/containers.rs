@@ -12,6 +12,7 @@ use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::{runtime, signals, subprocess};
 use run_folder::manifest;
+use run_folder::secrets::Secrets;
 use serde::{Deserialize, Serialize};
 
 use super::in_use;
@@ -40,6 +41,15 @@ pub(super) struct ContainerSetup {
     image: String,
     flags: Vec<String>,
     settings: BTreeMap<String, String>,
+}
+
+impl ContainerSetup {
+    /// Returns the setup as a manifest has it.
+    fn new(cluster: &FoundCluster) -> Self {
+        let mut flags = cluster.flags.clone();
+        Secrets::default().mask_flags(&mut flags);
+        Self { image: cluster.describe_image(), flags, settings: cluster.settings.clone() }
+    }
 }
 
 /// Says how the running containers, if there are any, differ from the cluster of an earlier run.
@@ -141,11 +151,7 @@ async fn query_engine(places: &Places, search: Search) -> Result<Option<Containe
     Ok(Some(ContainerCluster {
         mechanisms: containers::mechanisms(&engine, &places.data_folder().join(data_dir::unique_name("probe"))).await?,
         pinned: running.as_ref().map(PinnedContainers::new).unwrap_or_default(),
-        setup: running.as_ref().map(|cluster| ContainerSetup {
-            image: cluster.describe_image(),
-            flags: cluster.flags.clone(),
-            settings: cluster.settings.clone(),
-        }),
+        setup: running.as_ref().map(ContainerSetup::new),
         is_own: running.as_ref().is_none_or(|cluster| cluster.made_by_us),
         members: running.map(|cluster| cluster.members.into_iter().map(|member| member.name).collect()),
         is_rootless: engine.is_rootless(),

@@ -14,6 +14,8 @@ const BASIC_AUTH: &str = "cm9vdDpNYWRlVXAvV29yZDE";
 const PRINTED_URLS: &str = r"db://h?user=me&password=MadeUp3 db://me:a@MadeUp4@h db:\/\/me:MadeUp5@h db;PWD=MadeUp6";
 /// One that it is given, with a password that is too short for an ordinary secret.
 const GIVEN_URL: &str = "db://h?pwd=M@de7";
+/// A password that only its option identifies.
+const GIVEN_OPTION: &str = "--db-password MadeUp0";
 
 /// Returns the content of all files below a folder, with the rows of Parquet files decoded.
 fn contents(folder: &Path) -> String {
@@ -51,7 +53,7 @@ fn secrets_that_an_application_prints_or_is_given_are_not_recorded() {
         r#"./leak "$@"; trap 'printf db://me:MadeUp8; exit' TERM; while echo "{operation}"; do sleep 0.2; done"#
     );
     place.script("server", &server);
-    let args = format!("{{password}} {PASSWORD} {TOKEN} {{secret}} {GIVEN_URL}");
+    let args = format!("{{password}} {PASSWORD} {TOKEN} {{secret}} {GIVEN_URL} {GIVEN_OPTION}");
     let plan = format!(
         "repeat = 1\n[[experiment]]\nlabel = 'planned{{ready}}'\nrate = 10\nduration = '1s'\nwarm-up = '0s'\n\
          app = './server {args}'\nready = 'true db://me:MadeUp9@h'"
@@ -77,20 +79,22 @@ fn secrets_that_an_application_prints_or_is_given_are_not_recorded() {
     let mut reproduce = recorder(&format!("reproduce {} --trust-app", probed.dir().display()));
     let refused = run(&mut reproduce).expect_code(3).stderr;
     assert!(refused.contains("hint: set the environment variable URL_1_PASSWORD"), "{refused}");
-    text += &run(reproduce.env("URL_1_PASSWORD", "M@de7")).expect_code(0).stderr;
+    text += &run(reproduce.envs([("URL_1_PASSWORD", "M@de7"), ("INLINE_1_PASSWORD", "MadeUp0")])).expect_code(0).stderr;
     run(&mut place.analyze("bundle --include-failed --output all.tar.zst")).expect_code(0);
     let bundle = zstd::Decoder::new(std::fs::File::open(place.path().join("all.tar.zst")).unwrap()).unwrap();
     tar::Archive::new(bundle).unpack(place.results().join("unpacked")).unwrap();
     text += &contents(&place.results());
 
-    assert!(text.contains(r#"detail: Some("code 1: leaked *** *** *** *** db://h?pwd=*** *** *** ***"#));
+    assert!(
+        text.contains(r#"detail: Some("code 1: leaked *** *** *** *** db://h?pwd=*** --db-password *** *** *** ***"#)
+    );
     assert!(text.contains(r#"detail: Some("db://h?pwd=***")"#), "operations are recorded");
     assert!(text.contains(r"db://h?user=me&password=*** db://me:***@h db:\/\/me:***@h db;PWD=***"));
     assert!(text.contains("db://me:***\n"), "the unfinished line is kept");
     for line in std::fs::read_to_string(place.path().join("witness")).unwrap().lines() {
         let generated = line
             .strip_prefix(&format!("{PASSWORD} {PASSWORD} {TOKEN} "))
-            .and_then(|rest| rest.strip_suffix(&format!(" {GIVEN_URL}")))
+            .and_then(|rest| rest.strip_suffix(&format!(" {GIVEN_URL} {GIVEN_OPTION}")))
             .expect("programs get the secrets");
         for secret in ["MadeUp", "M@de7", BASIC_AUTH, generated] {
             assert!(!text.contains(secret), "{secret} was recorded");

@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, TcpListener};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{LazyLock, Mutex};
+use std::sync::Mutex;
 
 use itertools::Itertools;
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::Cluster;
 use recorder_system::error::{Error, Result};
 use recorder_system::lock;
-use regex::bytes::Regex;
+use run_folder::secrets::BRACES;
 use strum::{EnumString, VariantNames};
 
-use super::log::compile;
 use super::secrets;
 
 /// The value of `{prefix}`. Keys below it are removed from a cluster that outlives the run.
@@ -22,12 +21,6 @@ pub const KEY_PREFIX: &str = "/laggard-app/";
 /// Below the range from which the kernel picks the ports of outgoing connections.
 const PORTS: Range<u16> = 20_000..32_000;
 const PORT_TRIES: usize = 100;
-/// A shorter secret may be part of another word by chance.
-const WORD_BYTES_MAX: usize = 8;
-
-/// Matches a shell's `${name}`, an escaped `{{name}}`, and a placeholder. Other braces, as in JSON, are plain text.
-static BRACES: LazyLock<Regex> =
-    LazyLock::new(|| compile(r"\$\{\w+\}|\{\{[a-z][\w.-]*\}\}|\{[a-z][\w.-]*\}").expect("the pattern is valid"));
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "kebab-case")]
@@ -110,34 +103,6 @@ fn parse_separator(name: &str) -> Option<&'static str> {
         "newline" => Some("\n"),
         _ => None,
     }
-}
-
-/// Replaces `value` with a placeholder for it, except within a longer word or within braces.
-pub(super) fn insert(text: &str, value: &str, placeholder: &str) -> String {
-    let mut replaced = text.to_owned();
-    for (start, _) in text.rmatch_indices(value) {
-        let end = start + value.len();
-        let is_in_word = value.len() < WORD_BYTES_MAX
-            && (text[..start].ends_with(char::is_alphanumeric) || text[end..].starts_with(char::is_alphanumeric));
-        let is_in_braces = BRACES.find_iter(text.as_bytes()).any(|braces| braces.start() < end && start < braces.end());
-        if !is_in_word && !is_in_braces {
-            replaced.replace_range(start..end, placeholder);
-        }
-    }
-    replaced
-}
-
-/// Returns the parts of a range of `text` that are outside of placeholders.
-pub(super) fn literal_parts(text: &str, range: Range<usize>) -> Vec<Range<usize>> {
-    let mut parts = Vec::new();
-    let mut start = range.start;
-    for braces in BRACES.find_iter(text.as_bytes()) {
-        parts.push(start..braces.start().min(range.end));
-        start = start.max(braces.end());
-    }
-    parts.push(start..range.end);
-    parts.retain(|part| !part.is_empty());
-    parts
 }
 
 /// Checks that the secrets and the members that a text refers to exist.

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::sync::{LazyLock, Mutex, OnceLock};
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine};
@@ -11,9 +10,10 @@ use recorder_cluster::access::credentials::Credentials;
 use recorder_system::error::{Error, Result};
 use recorder_system::lock;
 use regex::bytes::{Regex, RegexBuilder};
-use run_folder::spec::{AppSpec, ProbeSpec};
+use run_folder::secrets::{Secrets, is_generated_name, merge, urls};
+use run_folder::spec::AppSpec;
 
-use super::{definition, placeholders, url_passwords};
+use super::definition;
 
 /// Environment variables whose names end like this hold secrets.
 const SUFFIXES: [&str; 6] = ["PASSWORD", "PASSWD", "SECRET", "TOKEN", "API_KEY", "ACCESS_KEY"];
@@ -43,13 +43,8 @@ static NAMED: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     secrets.chain(password.map(|password| (ETCD_PASSWORD.to_owned(), password.0))).collect()
 });
 
-/// The passwords that were taken out of URLs in definitions, by the names that replace them. Each run is recorded by a
-/// fork of the process that planned it, and so inherits them.
-static FROM_URLS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
-
-/// What a shell replaces in a script: a variable, an argument, or the output of a command.
-static SHELL_EXPANSION: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"^\$(?:[({]|[A-Z_][A-Z0-9_]*$|[0-9]$)").expect("the pattern is valid"));
+/// What was taken out of definitions. Each run is recorded by a fork of the process that planned it, and so inherits it.
+static HIDDEN: LazyLock<Mutex<Secrets>> = LazyLock::new(|| Mutex::new(Secrets::new(NAMED.clone())));
 
 /// How a program's text ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,6 +56,7 @@ pub(super) enum Ending {
     Cut,
 }
 
+/// First used during a run, when all definitions have been read.
 static MASK: LazyLock<Mask> = LazyLock::new(|| {
     let options = ETCD_CREDENTIALS.get().cloned().unwrap_or_default();
     let basic_auth = options
@@ -69,7 +65,9 @@ static MASK: LazyLock<Mask> = LazyLock::new(|| {
         .map(|(user, password)| BASE64_STANDARD_NO_PAD.encode(format!("{}:{}", user.0, password.0)));
     // The application has our rights, so it cannot print a key that we cannot read.
     let key = options.key.and_then(|path| run_folder::input::read_text(&path, 1).ok());
-    Mask::new(NAMED.values().chain([&*GENERATED]).chain(&basic_auth).chain(&key))
+    let hidden = lock(&HIDDEN);
+    let found = hidden.found().values().filter(|secret| secret.len() >= BYTES_MIN);
+    Mask::new(NAMED.values().chain(found).chain([&*GENERATED]).chain(&basic_auth).chain(&key))
 });
 
 struct Mask {
@@ -94,7 +92,7 @@ impl Mask {
         let secrets = self.secrets.find_iter(text).map(|secret| secret.range());
         let mut masked = Vec::new();
         let mut position = 0;
-        for secret in merge(secrets.chain(url_passwords::find(text, ending != Ending::Complete))) {
+        for secret in merge(secrets.chain(urls::find(text, ending != Ending::Complete))) {
             masked.extend(&text[position..secret.start]);
             masked.extend(b"***");
             position = secret.end;
@@ -105,13 +103,6 @@ impl Mask {
         }
         masked
     }
-}
-
-/// Sorts ranges, and joins those that overlap.
-fn merge(ranges: impl Iterator<Item = Range<usize>>) -> impl Iterator<Item = Range<usize>> {
-    ranges.sorted_by_key(|range| range.start).coalesce(|first, next| {
-        if next.start < first.end { Ok(first.start..first.end.max(next.end)) } else { Err((first, next)) }
-    })
 }
 
 /// Returns a pattern for a character as it is, and as URLs, JSON and shells escape it.
@@ -132,18 +123,17 @@ pub(super) fn mask(text: &[u8], ending: Ending) -> Vec<u8> {
 }
 
 /// As [`mask`], for a whole message.
-pub fn mask_text(text: &str) -> String {
+pub(super) fn mask_text(text: &str) -> String {
     String::from_utf8_lossy(&mask(text.as_bytes(), Ending::Complete)).into_owned()
 }
 
 /// Returns the value of `{secret.NAME}`.
 pub(super) fn lookup(name: &str) -> Result<String> {
-    let number = name.strip_prefix("URL_").and_then(|rest| rest.strip_suffix("_PASSWORD"));
-    if number.is_some_and(|number| number.parse::<usize>().is_ok()) {
-        // It had any length in its URL.
-        return lock(&FROM_URLS).get(name).cloned().or_else(|| std::env::var(name).ok()).ok_or_else(|| {
-            Error::new(format!("{{secret.{name}}} stands for a password in a URL, which was not recorded"))
-                .hint(format!("set the environment variable {name} to that password, as it was written in the URL"))
+    if is_generated_name(name) {
+        // It had any length in the definition.
+        return lock(&HIDDEN).get(name).ok_or_else(|| {
+            Error::new(format!("{{secret.{name}}} stands for a secret in the application, which was not recorded"))
+                .hint(format!("set the environment variable {name} to that secret, as it was written"))
         });
     }
     NAMED.get(name).cloned().ok_or_else(|| {
@@ -158,58 +148,17 @@ pub fn hide_in_definition(app: &mut AppSpec) {
     if definition::shipped().any(|shipped| shipped == *app) {
         return;
     }
-    let mut texts: Vec<&mut String> = app.env.values_mut().collect();
-    texts.extend(app.setup.iter_mut().flat_map(|command| command.iter_mut().skip(1)));
-    texts.extend(app.probes.iter_mut().flat_map(probe_texts));
-    for program in &mut app.programs {
-        texts.extend(
-            program.command.iter_mut().skip(1).chain(program.env.values_mut()).chain(program.files.values_mut()),
-        );
-        texts.extend(program.ready.iter_mut().flat_map(probe_texts));
-    }
-    for text in texts {
-        *text = hide(text);
-    }
+    lock(&HIDDEN).hide_in_app(app);
 }
 
 /// Replaces the secrets in a text that the user wrote with `{secret.NAME}`.
 pub fn hide(text: &str) -> String {
-    let secrets = NAMED.iter().sorted_by_key(|(_, secret)| Reverse(secret.len()));
-    let text = secrets.fold(text.to_owned(), |text, (name, secret)| {
-        placeholders::insert(&text, secret, &format!("{{secret.{name}}}"))
-    });
-    hide_url_passwords(&text, &mut lock(&FROM_URLS))
+    lock(&HIDDEN).hide(text)
 }
 
-/// Replaces the passwords within URLs with `{secret.URL_1_PASSWORD}` and so on, and adds them to `passwords`.
-fn hide_url_passwords(text: &str, passwords: &mut BTreeMap<String, String>) -> String {
-    let found = merge(url_passwords::find(text.as_bytes(), false))
-        .filter(|password| !SHELL_EXPANSION.is_match(text[password.clone()].as_bytes()));
-    let mut hidden = String::new();
-    let mut position = 0;
-    for literal in found.flat_map(|password| placeholders::literal_parts(text, password)) {
-        let name = name_url_password(&text[literal.clone()], passwords);
-        hidden += &format!("{}{{secret.{name}}}", &text[position..literal.start]);
-        position = literal.end;
-    }
-    hidden + &text[position..]
-}
-
-/// Gives a password the first name that stands for no other one, in `passwords` or in the environment.
-fn name_url_password(password: &str, passwords: &mut BTreeMap<String, String>) -> String {
-    let name = (1_usize..)
-        .map(|number| format!("URL_{number}_PASSWORD"))
-        .find(|name| {
-            passwords.get(name).cloned().or_else(|| std::env::var(name).ok()).is_none_or(|other| other == password)
-        })
-        .expect("there are more numbers than passwords");
-    passwords.insert(name.clone(), password.to_owned());
-    name
-}
-
-fn probe_texts(probe: &mut ProbeSpec) -> impl Iterator<Item = &mut String> {
-    let texts = [&mut probe.name, &mut probe.body].into_iter().chain(&mut probe.url);
-    texts.chain(probe.headers.values_mut()).chain(probe.command.iter_mut().skip(1))
+/// Replaces the secrets in a text that the user wrote with `***`.
+pub fn mask_setting(text: &str) -> String {
+    lock(&HIDDEN).mask(text)
 }
 
 #[cfg(test)]
@@ -294,20 +243,6 @@ mod tests {
     }
 
     #[test]
-    fn definitions_get_placeholders_for_url_passwords() {
-        let mut passwords = BTreeMap::new();
-        assert_eq!(
-            hide_url_passwords("a://me:p@ss@db b://db?password=pw{copy} c://me:p@ss@db", &mut passwords),
-            "a://me:{secret.URL_1_PASSWORD}@db b://db?password={secret.URL_2_PASSWORD}{copy} \
-             c://me:{secret.URL_1_PASSWORD}@db"
-        );
-        assert!(passwords.values().eq(["p@ss", "pw"]));
-        let kept =
-            "a://{user}:{password}@{host}:{port.db} db;pwd={secret} db?password=$DB_PASS&pwd=${pw}&passwd=$(cat p)";
-        assert_eq!(hide_url_passwords(kept, &mut passwords), kept);
-    }
-
-    #[test]
     fn masks_escaped_and_overlapping_secrets() {
         assert_eq!(masked(&["p@ss w&é"], r"p%40ss+w%26%C3%A9, p@ss w\u0026\u00e9, p@ss\ w\&é"), "***, ***, ***");
         assert_eq!(masked(&["abc", "abcdef", "first\nsecond"], "abcdef second"), "*** ***");
@@ -326,14 +261,6 @@ mod tests {
                     prop_assert!(!masked_unterminated(&text[..end]).contains(['Q', 'X', 'Z']), "{}", &text[..end]);
                 }
             }
-        }
-
-        #[test]
-        fn hidden_url_passwords_can_be_restored(text in r"(://|me:|@|\?pwd=|;pwd=|&|\{copy\}|\{|\}|\$|'|é| ){0,12}") {
-            let mut passwords = BTreeMap::new();
-            let hidden = hide_url_passwords(&text, &mut passwords);
-            let restored = passwords.iter().fold(hidden, |text, (name, value)| text.replace(&format!("{{secret.{name}}}"), value));
-            prop_assert_eq!(restored, text);
         }
 
         #[test]

@@ -60,6 +60,10 @@ impl EtcdSpec {
         self.0.values_mut().filter_map(|etcd| etcd.program.as_mut())
     }
 
+    pub(crate) fn flags_mut(&mut self) -> impl Iterator<Item = &mut BTreeMap<String, String>> {
+        self.0.values_mut().map(|etcd| &mut etcd.flags)
+    }
+
     /// Returns the flags that were requested for a member.
     pub fn flags(&self, member: &str) -> BTreeMap<&str, &str> {
         let entries = [ALL, member].into_iter().filter_map(|name| self.0.get(name));

@@ -119,8 +119,7 @@ impl Draft {
         etcd_version: Option<String>,
     ) -> Result<(SweepManifest, Option<Until>)> {
         let mut dropped = Vec::new();
-        if let Some(earlier) = &mut self.earlier {
-            resume::hide_passwords(earlier);
+        if let Some(earlier) = &self.earlier {
             if !self.overrides.changes.is_empty() {
                 resume::keep_labels(&mut self.plan, earlier);
             }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeSet, HashSet};
 
 use itertools::{Itertools, iproduct};
-use recorder_engine::app::secrets;
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::file_system;
 use run_folder::manifest::Role;
@@ -203,12 +202,6 @@ pub(super) fn keep_labels(plan: &mut SweepPlan, earlier: &SweepManifest) {
             }
         }
     }
-}
-
-/// Earlier releases recorded passwords within URLs, which the planned runs no longer have.
-pub(super) fn hide_passwords(earlier: &mut SweepManifest) {
-    let apps = earlier.runs.iter_mut().filter_map(|run| run.spec.workload.app.as_deref_mut());
-    apps.for_each(secrets::hide_in_definition);
 }
 
 /// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders, and

@@ -65,7 +65,7 @@ pub(super) fn differing_keys<'a: 'b, 'b>(
 /// Returns a value with the versions of etcd binaries instead of their paths, and without the secrets of a command or a URL.
 fn shown(file: &PlanFile, setting: &Setting<'_>) -> String {
     if matches!(setting.key, "app" | "probe" | "ready") && setting.text.contains([' ', ':']) {
-        return secrets::mask_text(setting.text);
+        return secrets::mask_setting(setting.text);
     }
     let version = file.etcd_label_texts.get(setting.text).filter(|_| setting.key == "etcd");
     version.map_or(setting.text, String::as_str).to_owned()

@@ -5,6 +5,8 @@ use std::sync::LazyLock;
 
 use regex::bytes::Regex;
 
+use super::pattern;
+
 /// `://user:`, also with slashes that JSON has escaped. Some services have an `@` in their user names.
 static USER: LazyLock<Regex> = LazyLock::new(|| pattern(r#":\\*/\\*/[^\s/:?\["]*:"#));
 /// What follows an authority: a path, the end of the URL, or a parameter after a port or a host. A bare `?` or `#` does
@@ -13,8 +15,9 @@ static AUTHORITY_END: LazyLock<Regex> = LazyLock::new(|| pattern(r#"[\s/"]|(?:^\
 static PORT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\d{0,5}\W*$"));
 
 /// The separator and the name of a parameter. Some JSON encoders escape `&` and `=`.
-static PARAMETER: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"(?i)(?:[?&;]|\\u0026)(?:[\w.-]*passw(?:or)?d|pwd)(?:=|\\+u003d)"));
+static PARAMETER: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r"(?i)(?:[?&;]|\\u0026)(?:[\w.-]*(?:passw(?:or)?d|secret|token|api_?key)|pwd)(?:=|\\+u003d)")
+});
 /// The end of a value in a query. An apostrophe ends it only where it seems to close a string.
 static QUERY_VALUE_END: LazyLock<Regex> = LazyLock::new(|| pattern(r#"[\s&]|\\+u0026|\\*"|'+(?:[\s,:;)\]}]|$)"#));
 /// The same for JDBC's and ODBC's properties, which are separated by semicolons.
@@ -22,13 +25,9 @@ static PROPERTY_END: LazyLock<Regex> = LazyLock::new(|| pattern(r#"[\s;]|\\*"|'+
 /// A property in braces may contain separators, and `}}` for a brace.
 static BRACED: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\{(?:[^}\n]|\}\})*"));
 
-fn pattern(text: &str) -> Regex {
-    super::log::compile(text).expect("the pattern is valid")
-}
-
 /// Returns the positions of the passwords, which may overlap. If the text `may_continue`, a URL at its end may lack the
 /// `@` after its password.
-pub(super) fn find(text: &[u8], may_continue: bool) -> impl Iterator<Item = Range<usize>> {
+pub fn find(text: &[u8], may_continue: bool) -> impl Iterator<Item = Range<usize>> {
     let after_users = USER.find_iter(text).map(move |user| {
         let start = user.end();
         start..start + user_password_length(&text[start..], may_continue)
