@@ -49,6 +49,36 @@ fn fault_is_confirmed_with_clients_on_another_host() {
     assert!(faults[0].clock_error_us.is_some_and(|error_us| error_us > 0.0), "{faults:?}");
 }
 
+#[test]
+fn etcd_is_closed_to_other_machines_and_avoids_public_addresses() {
+    let place = Workplace::new();
+    // With two hosts as members, the third is an outsider. The last address is reserved for documentation.
+    let script = r#"
+        connects() { ssh $1 "timeout 1 bash -c '</dev/tcp/10.99.0.1/$2'"; }
+        has_rules() { ssh node1 'iptables-legacy-save; iptables-save' 2>/dev/null | grep -q LAGGARD; }
+        recorder run open --hosts node1,node2 --warm-up 0 --rate 10 --duration 60 2>log &
+        await_run log
+        for port in 2379 2380; do
+            connects node2 $port
+            if connects node3 $port; then echo "an outsider reached port $port"; exit 1; fi
+        done
+        has_rules
+        ssh node1 'pkill -9 --full "^[^ ]*/laggard/[0-9a-f]+ host$"'
+        wait $! || true
+        while has_rules; do sleep 0.1; done
+
+        ssh node3 'ip address add 203.0.113.3/32 dev eth0'
+        ip route add 203.0.113.3 dev nodes
+        printf 'Host cloud\n  HostName 203.0.113.3\n  HostKeyAlias 10.99.0.3\n' >>~/.ssh/config
+        recorder run public --hosts cloud --duration 1 2>refused && exit 1
+        recorder run typed --hosts cloud=203.0.113.3 --warm-up 0 --rate 10 --duration 1
+        ! ssh node3 'iptables-legacy-save; iptables-save' | grep LAGGARD"#;
+    let Some(finished) = beside_hosts(&place, &format!("{REMOTE}{script}")) else { return };
+    finished.expect_code(0);
+    let error = error_in(&place, "refused");
+    assert!(error.contains("public address 203.0.113.3") && error.contains("cloud=203.0.113.3"), "{error}");
+}
+
 /// Shell definitions for tests of `--client-at` with a single host, whose home is the folder `node1`.
 const REMOTE: &str = r#"
     ONE='--hosts node1 --client-at node1 --warm-up 0 --rate 50'

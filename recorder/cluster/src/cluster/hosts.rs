@@ -67,6 +67,12 @@ impl Cluster {
         let at = |port: u16| addresses.iter().map(move |address| SocketAddr::from((*address, port)));
         let clients = at(CLIENT_PORT).chain(hosts.iter().map(|host| host.forwarded_address()));
         let access = Access::to_own(flags, clients, at(PEER_PORT))?;
+        let with_root = hosts.iter().filter(|host| host.facts.is_root);
+        let firewalls = join_all(with_root.map(|host| host.admit_only(&addresses))).await;
+        let problems = firewalls.into_iter().filter_map(Result::err);
+        let setup_notes = problems
+            .map(|error| format!("cannot close etcd's ports to other machines: {}", error.one_line()))
+            .collect();
         let (mut members, mut first_flags) = (Vec::new(), Vec::new());
         for (index, (host, program)) in hosts.iter().zip(programs).enumerate() {
             let name = member_name(index);
@@ -99,6 +105,7 @@ impl Cluster {
             // A fault must not hit the connections by which it is controlled.
             ports: Ports { all: vec![CLIENT_PORT, PEER_PORT], ..Ports::default() },
             client_member,
+            setup_notes,
             congestion_control_problem: Some("Laggard does not change the settings of hosts".to_owned()),
             ..Self::new(members, client, Hosts { hosts, logs })
         };

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU32, Ordering};
@@ -15,11 +15,12 @@ use recorder_faults::docker::logs;
 use recorder_faults::faults::connections::Connection as TcpConnection;
 use recorder_faults::faults::fault_process::FaultProcess;
 use recorder_faults::faults::protocol as fault;
+use recorder_faults::faults::queue::rules::firewall::Admitted;
 use recorder_system::clock::{monotonic_ns, unix_ns};
 use recorder_system::data_dir::DataDir;
 use recorder_system::error::{Error, Result};
-use recorder_system::lock;
 use recorder_system::messages::Connection;
+use recorder_system::{CLIENT_PORT, PEER_PORT, lock};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::oneshot;
@@ -185,6 +186,16 @@ impl Host {
             tokio::time::sleep(STATE_INTERVAL / 20).await;
         }
         Ok(host)
+    }
+
+    /// Closes the member's ports to all machines but these members' and the clients'.
+    pub(crate) async fn admit_only(&self, members: &[Ipv4Addr]) -> Result<()> {
+        let mut sources = members.to_vec();
+        sources.extend(source_address(self.address()));
+        // Behind NAT, the host sees this address instead.
+        sources.extend(self.route.ssh_client);
+        self.ask(&Request::Admit(Admitted { address: self.address(), ports: vec![CLIENT_PORT, PEER_PORT], sources }))
+            .await
     }
 
     /// Starts the host's member.
@@ -418,6 +429,16 @@ impl Link {
         self.is_over.store(true, Ordering::Relaxed);
         // It fails when the connection is lost.
         let _ = lock(&self.out).shutdown(std::net::Shutdown::Write);
+    }
+}
+
+/// Returns the address from which this machine would connect to `target`. Nothing is sent.
+fn source_address(target: Ipv4Addr) -> Option<Ipv4Addr> {
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
+    socket.connect((target, CLIENT_PORT)).ok()?;
+    match socket.local_addr().ok()? {
+        SocketAddr::V4(source) => Some(*source.ip()),
+        SocketAddr::V6(_) => None,
     }
 }
 

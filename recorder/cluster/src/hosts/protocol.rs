@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
+use recorder_faults::faults::queue::rules::firewall::Admitted;
 use recorder_system::error::Error;
 use run_folder::manifest;
 use serde::{Deserialize, Serialize};
@@ -53,6 +54,8 @@ pub struct HostFacts {
 pub(super) enum Request {
     /// The host's clocks, and the state of its member: [`HostState`].
     State,
+    /// Close the member's ports to others, until the connection ends.
+    Admit(Admitted),
     /// Start the member. The answer is its process id.
     Start(Start),
     /// Act on the member. The answer is its process id afterwards, and why a restart had to kill it, if it had to.

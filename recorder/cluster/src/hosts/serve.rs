@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::queue::rules::firewall::Firewall;
 use recorder_faults::faults::{self, Mechanism, connections, leftovers};
 use recorder_system::clock::{monotonic_ns, unix_ns};
 use recorder_system::data_dir::{self, DataDir};
@@ -71,8 +72,9 @@ pub fn serve() -> Result<u8> {
     drop(tasks);
     drop(faults);
     // An error is a panic, which is in the log.
-    let _ = starter.join();
+    let firewall = starter.join();
     drop(member);
+    drop(firewall);
     drop(end_log);
     let _ = copier.join();
     Ok(0)
@@ -163,7 +165,7 @@ fn take_in(
             send(number, &Answer::Ok(HostState { monotonic_ns, unix_ns, ended }));
         }
         // It ends when the input does.
-        Request::Start(_) | Request::Act(_) => drop(tasks.send((number, request))),
+        Request::Admit(_) | Request::Start(_) | Request::Act(_) => drop(tasks.send((number, request))),
         Request::Connect { address, timeout_ms } => {
             std::thread::spawn(move || send(number, &Answer::Ok(connect(address, timeout_ms))));
         }
@@ -200,18 +202,21 @@ fn end_faults(ended: Option<(u32, FaultProcess)>) {
     });
 }
 
-/// Starts the member and acts on it, one request after the other.
-fn act(member: &OnceLock<MemberProcesses>, tasks: &Receiver<(u32, Request)>, log: &Path) {
+/// Starts the member and acts on it, one request after the other. Returns the firewall, which must outlive the member.
+fn act(member: &OnceLock<MemberProcesses>, tasks: &Receiver<(u32, Request)>, log: &Path) -> Option<Firewall> {
+    let mut firewall = None;
     while let Ok((number, request)) = tasks.recv() {
         match request {
+            Request::Admit(admitted) => send(number, &Firewall::new(&admitted).map(|rules| firewall = Some(rules))),
             Request::Start(start) => {
                 let started = start_member(start, log.to_owned()).map(|started| member.get_or_init(|| started).id(0));
                 send(number, &started);
             }
             Request::Act(action) => send(number, &act_on(member.get(), action)),
-            _ => return,
+            _ => break,
         }
     }
+    firewall
 }
 
 fn start_member(start: Start, log: PathBuf) -> Result<MemberProcesses> {

@@ -103,6 +103,8 @@ pub(super) fn sha256(path: &Path) -> io::Result<String> {
 #[derive(Debug)]
 pub(super) struct Prepared {
     pub(super) address: Ipv4Addr,
+    /// The address from which the SSH connection comes.
+    ssh_client: Option<Ipv4Addr>,
     /// Folder for the data of all runs.
     data: PathBuf,
     pub(super) etcd: PathBuf,
@@ -226,16 +228,44 @@ impl Ssh {
             )
         })?;
         let at = |program: &Program| Path::new(&folder).join(&program.sha256);
-        Ok(Prepared { address, data: data.into(), etcd: at(etcd), recorder: at(recorder), needs_sudo: user == "sudo" })
+        let ssh_client = connection.split(' ').next().and_then(|source| source.parse().ok());
+        Ok(Prepared {
+            address,
+            ssh_client,
+            data: data.into(),
+            etcd: at(etcd),
+            recorder: at(recorder),
+            needs_sudo: user == "sudo",
+        })
     }
 
     /// Forwards a port of this machine to the member, and returns how it is reached.
     pub(super) fn route(&self, prepared: &Prepared) -> Result<Route> {
+        self.refuse_public(prepared.address)?;
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
         let forwarded = listener.map_err(|error| self.failed(error.to_string()))?;
         self.forward("-L", forwarded, format_args!("127.0.0.1:{CLIENT_PORT}"))?;
-        let Prepared { address, data, etcd, .. } = prepared;
-        Ok(Route { address: *address, forwarded, data: data.clone(), etcd: etcd.clone(), socket: None })
+        let Prepared { address, ssh_client, data, etcd, .. } = prepared;
+        Ok(Route {
+            address: *address,
+            ssh_client: *ssh_client,
+            forwarded,
+            data: data.clone(),
+            etcd: etcd.clone(),
+            socket: None,
+        })
+    }
+
+    /// Refuses to open etcd, which has no login, on a public address that the user did not type.
+    fn refuse_public(&self, address: Ipv4Addr) -> Result<()> {
+        let host = &self.host;
+        let is_typed = self.address.is_some() || host.rsplit(['@', '/']).next() == Some(&address.to_string());
+        if is_typed || !is_public(address) {
+            return Ok(());
+        }
+        Err(Error::usage(format!("--hosts {host}: etcd would listen on the public address {address}")).hint(format!(
+            "add a private address of the host, as in {host}=10.0.0.7, or write {host}={address} to use the public one"
+        )))
     }
 
     /// Forwards connections from one socket to another: `-L` from this machine, `-R` from the host. Returns the port, if that
@@ -296,6 +326,12 @@ impl RemoteProcess {
             Err(error) => in_words(&error),
         }
     }
+}
+
+fn is_public(address: Ipv4Addr) -> bool {
+    // 100.64.0.0/10, which providers and VPNs such as Tailscale use internally.
+    let is_shared = matches!(address.octets(), [100, 64..=127, ..]);
+    !(address.is_private() || address.is_loopback() || address.is_link_local() || is_shared)
 }
 
 /// Moves to the end of [`BEGINNING`], which may follow what a login shell has printed.

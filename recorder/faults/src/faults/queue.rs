@@ -5,7 +5,7 @@
 
 mod link;
 mod nfqueue;
-pub(crate) mod rules;
+pub mod rules;
 mod shaper;
 pub mod standing;
 

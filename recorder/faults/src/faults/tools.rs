@@ -42,6 +42,16 @@ impl Tool {
         self.start()?.run(lines)
     }
 
+    /// Makes these changes when the result is dropped, or when this process ends in any way.
+    pub(super) fn run_at_end(&self, lines: &str) -> Result<StartedTool> {
+        const SCRIPT: &str = r#"trap '' HUP INT TERM; read -r _; printf %s "$0" | "$@""#;
+        let mut command = Command::new("/bin/sh");
+        command.args(["-c", SCRIPT, lines]).arg(&self.path).args(self.arguments);
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        let child = command.spawn().map_err(|error| self.failed(error))?;
+        Ok(StartedTool { child, tool: self.clone() })
+    }
+
     /// Returns what the program prints with other arguments.
     pub(super) fn output(&self, arguments: &[&str]) -> Result<String> {
         let output = Command::new(&self.path).args(arguments).stdin(Stdio::null()).output();
@@ -57,7 +67,7 @@ impl Tool {
     }
 }
 
-/// A program that is already running and waits for its lines. Dropping it changes nothing.
+/// A program that is already running and waits for its input. Dropping it closes the input.
 #[derive(Debug)]
 pub(super) struct StartedTool {
     child: Child,

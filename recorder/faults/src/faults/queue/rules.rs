@@ -5,11 +5,13 @@
 //! the unhooking. Kernels differ in what they support: [`iptables`] or [`nft`]. Both keep the rules of IPv4 and IPv6
 //! apart, so there is a set of [`Chains`] for each [`Family`].
 
+pub mod firewall;
 mod iptables;
 mod nft;
 
 use recorder_system::error::{Error, Result, all_done};
 
+use self::firewall::Admitted;
 use crate::faults::protocol::{Hook, IPV4_HEADER_BYTES, IPV6_HEADER_BYTES, Selector};
 use crate::faults::tools::{StartedTool, Tool};
 
@@ -29,6 +31,8 @@ struct Syntax {
     show: &'static [&'static str],
     /// Returns the lines that create the chains with their rules.
     create: fn(&Chains) -> String,
+    /// Returns the lines that keep all other sources from a member's ports.
+    admit: fn(&Admitted) -> String,
     /// Returns the lines that hook the chains in.
     hook: fn(&Chains) -> String,
     /// Returns the lines that unhook the chains.
@@ -86,15 +90,19 @@ impl Filter {
     /// # Errors
     /// A run error with what each of them says.
     pub(super) fn prepare(chains: &Chains) -> Result<Self> {
+        Self::apply_with_first(chains.family, |syntax| (syntax.create)(chains))
+    }
+
+    fn apply_with_first(family: Family, lines: impl Fn(&Syntax) -> String) -> Result<Self> {
         let mut refused = Vec::new();
-        for filter in Self::find()?.into_iter().filter(|filter| filter.family == chains.family) {
-            match filter.change.run(&(filter.syntax.create)(chains)) {
+        for filter in Self::find()?.into_iter().filter(|filter| filter.family == family) {
+            match filter.change.run(&lines(filter.syntax)) {
                 Ok(()) => return Ok(filter),
                 Err(error) => refused.push(error),
             }
         }
         if refused.is_empty() {
-            let program = iptables::program(chains.family);
+            let program = iptables::program(family);
             return Err(Error::environment(format!("neither {program} nor nft is on PATH"))
                 .hint("install one, for example with `sudo apt install iptables`"));
         }

@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 
-use super::{CHAIN_PREFIX, Chains, Family, Syntax};
+use super::{Admitted, CHAIN_PREFIX, Chains, Family, Syntax};
 use crate::faults::protocol::{Hook, Way};
 
 /// The syntax of `iptables-restore` and `iptables-save`.
@@ -10,6 +10,7 @@ pub(super) const SYNTAX: Syntax = Syntax {
     change: &["--noflush", "-w", "5"],
     show: &["-c", "-t", "mangle"],
     create,
+    admit,
     hook,
     unhook,
     remove,
@@ -34,6 +35,18 @@ fn transaction(lines: &str) -> String {
 fn create(chains: &Chains) -> String {
     let names = chains.lines(|number| format!(":{} - [0:0]", chains.name(number)));
     transaction(&(names + &chains.lines(|number| rule(chains, number))))
+}
+
+fn admit(Admitted { address, ports, sources }: &Admitted) -> String {
+    let chain = format!("{CHAIN_PREFIX}-FIREWALL");
+    let ports = ports.iter().join(",");
+    let sources = sources.iter().join(",");
+    transaction(&format!(
+        ":{chain} - [0:0]\n\
+         -A {chain} -s {sources} -j RETURN\n\
+         -A {chain} -j DROP\n\
+         -I INPUT ! -i lo -d {address} -p tcp -m multiport --dports {ports} -j {chain}\n"
+    ))
 }
 
 fn hook(chains: &Chains) -> String {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 
-use super::{CHAIN_PREFIX, Chains, Family, Syntax};
+use super::{Admitted, CHAIN_PREFIX, Chains, Family, Syntax};
 use crate::faults::protocol::{Hook, Way};
 
 /// The syntax of `nft`.
@@ -13,6 +13,7 @@ pub(super) const SYNTAX: Syntax = Syntax {
     change: &["-f", "-"],
     show: &["list", "ruleset"],
     create,
+    admit,
     hook,
     unhook,
     remove,
@@ -36,6 +37,17 @@ fn create(chains: &Chains) -> String {
     let table = table(chains);
     let made = format!("add table {table}\n") + &chains.lines(|number| format!("add chain {table} c{number}"));
     made + &chains.lines(|number| rules(chains, number).join("\n"))
+}
+
+fn admit(Admitted { address, ports, sources }: &Admitted) -> String {
+    let table = table_prefix(Family::Ipv4, CHAIN_PREFIX) + "_firewall";
+    let ports = ports.iter().join(", ");
+    let sources = sources.iter().join(", ");
+    format!(
+        "add table {table}\n\
+         add chain {table} input {{ type filter hook input priority -150 ; }}\n\
+         add rule {table} input iifname != \"lo\" ip daddr {address} tcp dport {{ {ports} }} ip saddr != {{ {sources} }} drop\n"
+    )
 }
 
 /// Returns the rules of a chain. A port may be at either end, which takes two rules.
