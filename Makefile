@@ -90,7 +90,7 @@ notebook: needs-linux needs-python ## Open the quick start in Jupyter, with the 
 # The tests of tests/live that `make test` runs. They are short, need no daemon, and work with every supported etcd.
 SHORT_TESTS := runs::bad_input:: runs::crashes:: runs::debug_log:: runs::early_checks:: runs::full_output:: \
 	clusters::access:: clusters::persistent_cluster:: clusters::persistent_programs:: faults::fault_evidence:: \
-	clusters::loopback:: analyze::recorded_runs:: analyze::repairs:: repo:: schedule::
+	clusters::loopback:: clusters::other_users:: analyze::recorded_runs:: analyze::repairs:: repo:: schedule::
 CARGO_TEST = cargo test --workspace --no-fail-fast $(CARGO_TEST_FLAGS)
 # The etcd that `make demo` uses.
 WITH_ETCD = PATH="$$(.ci/need-etcd $(CURRENT_ETCD))"

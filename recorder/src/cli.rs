@@ -50,8 +50,8 @@ use up::{DownCommand, ExecCommand, FaultsCommand, MemberCommand, UpCommand};
 /// Record what a slow member does to the clients of an etcd cluster.
 ///
 /// Each run sends a workload to a real etcd cluster, injects a fault, confirms it, removes it, and writes a run folder
-/// for `analyze`. It uses etcd containers if any are running; otherwise it starts a sandbox, which needs neither Docker
-/// nor root.
+/// for `analyze`. It uses the etcd containers of the Compose project in this folder, or starts a sandbox, which needs
+/// neither Docker nor root. It asks before it uses other containers.
 #[derive(Debug, Parser)]
 #[command(name = "recorder", version = run_folder::version::current(), max_term_width = 110, after_long_help = EXIT_CODES)]
 pub struct Cli {

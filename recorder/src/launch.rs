@@ -79,6 +79,11 @@ impl Launcher {
         Ok(Self { supervisor: Supervisor::new()?, places: places.clone() })
     }
 
+    /// Returns where the batches are recorded.
+    pub(crate) fn places(&self) -> &Places {
+        &self.places
+    }
+
     /// Records a batch. Its members are looked up again, because they may have restarted since the previous one.
     pub(crate) fn record(&mut self, batch: &Batch) -> Result<Outcome> {
         require_single_thread()?;

@@ -10,7 +10,7 @@ mod containers;
 mod external;
 mod fit;
 mod ignored;
-mod in_use;
+pub(crate) mod in_use;
 mod keys;
 pub(crate) mod machine;
 mod policy;
@@ -46,17 +46,19 @@ pub(crate) struct Request<'a> {
     /// The options that choose the cluster.
     pub places: &'a Places,
     /// What the cluster is for.
-    pub purpose: Purpose<'a>,
+    pub purpose: Purpose,
     /// Whether the user gave the number of members.
     pub sets_nodes: bool,
     /// Whether nothing will be recorded, so that the user need not be asked.
     pub is_dry_run: bool,
+    /// Whether a preset or an earlier run sets the number of clients, instead of the user.
+    pub inherits_load: bool,
 }
 
 impl<'a> Request<'a> {
     /// Returns a request for a cluster of any size.
-    pub(crate) fn new(places: &'a Places, purpose: Purpose<'a>) -> Self {
-        Self { places, purpose, sets_nodes: false, is_dry_run: false }
+    pub(crate) fn new(places: &'a Places, purpose: Purpose) -> Self {
+        Self { places, purpose, sets_nodes: false, is_dry_run: false, inherits_load: false }
     }
 }
 
@@ -148,6 +150,11 @@ pub(crate) fn cluster(request: &Request<'_>, specs: &[&RunSpec]) -> Result<Resol
         }
     };
     congestion_control::check(request, &cluster.location, specs)?;
+    if let Some(endpoints) = &places.endpoints
+        && specs.iter().any(|spec| in_use::is_unlimited(&spec.workload, request.inherits_load))
+    {
+        in_use::refuse_unlimited_load(endpoints, &places.credentials)?;
+    }
     // An error would break scripts that pass the default.
     if let Some(size) = cluster.location.size().filter(|size| Nodes(*size) != Nodes::default())
         && request.sets_nodes
@@ -163,7 +170,7 @@ pub(crate) fn cluster(request: &Request<'_>, specs: &[&RunSpec]) -> Result<Resol
 
 /// Returns whether a command may use the running containers, which no option has chosen. Fails if they have other
 /// clients that it would hurt. It may fork, so the process must have a single thread.
-pub(crate) fn may_use_running_containers(purpose: Purpose<'_>, credentials: &Credentials) -> Result<bool> {
+pub(crate) fn may_use_running_containers(purpose: Purpose, credentials: &Credentials) -> Result<bool> {
     let is_allowed = consent::allows_containers(purpose, Prompt::open())?;
     if is_allowed && policy::requires_idle(purpose) {
         runtime()?.block_on(containers::refuse_if_in_use(credentials))?;

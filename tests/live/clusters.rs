@@ -11,6 +11,7 @@ mod large_values;
 mod loopback;
 mod members;
 mod metrics_port;
+mod other_users;
 mod outside_leader;
 mod persistent_cluster;
 mod persistent_programs;

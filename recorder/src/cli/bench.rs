@@ -12,10 +12,11 @@ use super::{ClusterParser, EtcdOptions, ExternalOptions};
 pub(super) const BENCH_HELP: &str = "\
 Runs three workloads in sequence on one cluster: puts, linearizable gets of the same keys, and compare-and-swap \
 transactions. Each has a short warm-up, then the same number of operations (or the same duration), sent round-robin \
-to all members. Latency covers acknowledged operations, from when each was scheduled until its response.
+to all members. Latency counts from when a request was scheduled, and failed requests count as the slowest.
 
-Without --endpoints, the benchmark uses the sandbox started by `recorder up`, or running containers that no other \
-program uses. If there are neither, it starts a temporary sandbox.
+Without --endpoints, the benchmark uses the sandbox started by `recorder up`, or running containers as \
+`recorder run` does. If there are neither, it starts a temporary sandbox. At --endpoints, a cluster that other clients \
+use needs --rate or --concurrency.
 
 Only keys under laggard/bench/ are written. They are deleted before and after the benchmark; after kill -9, the next \
 benchmark deletes them. Run one benchmark at a time. The writes take up space until the cluster compacts its \

@@ -48,8 +48,9 @@ impl ClusterParser {
     pub(super) const FOR_RUNS: Self = Self(&[
         (
             "auto",
-            "Running etcd containers if there are any, otherwise a temporary sandbox. On a terminal, the recorder asks \
-             before using containers. It exits with an error if other clients are using them",
+            "Running etcd containers if Laggard or the Compose project in this folder started them, or a temporary sandbox \
+             if there are none. For other containers, the recorder asks, or stops if it cannot. It also stops if other \
+             clients are using them",
         ),
         ("docker", "Containers on this machine, even if other clients use them; starts new ones if none are running"),
         NEW_SANDBOX,

@@ -9,7 +9,7 @@ use super::{ClusterKind, ClusterParser, EtcdOptions};
 
 pub(super) const TEST_HELP: &str = "\
 Tests the running cluster (from `recorder up` or docker-compose), or starts one if there is none. The cluster keeps \
-running afterwards; use --cleanup to remove it. The checks only write keys under laggard/test/, and delete them \
+running afterwards; --cleanup removes it if a test started it. The checks only write keys under laggard/test/, and delete them \
 afterwards.
 
 The member-failure check kills and restarts the leader, which causes an election and disconnects its clients. On \
@@ -51,8 +51,8 @@ pub struct TestCommand {
     /// Start a cluster, test it, and remove it
     #[arg(long, conflicts_with = "cleanup")]
     pub once: bool,
-    /// Remove the cluster left by an earlier test, and exit
-    #[arg(long, conflicts_with_all = ["nodes", "json", "skip", "etcd", "etcd_version", "etcd_flag", "is_tls", "has_users", "image", "dir", "endpoints"])]
+    /// Remove the cluster that an earlier test started, and exit
+    #[arg(long, conflicts_with_all = ["nodes", "json", "skip", "etcd", "etcd_version", "etcd_flag", "is_tls", "has_users", "image", "endpoints"])]
     pub cleanup: bool,
     /// Test the external cluster at these addresses
     #[arg(

@@ -120,6 +120,11 @@ impl Places {
         self.own_data_dir().map_or_else(|| data_dir::default_for(&self.dir), |dir| data_dir::inside(dir))
     }
 
+    /// Whether the runs use containers that were up before the command, once that is resolved.
+    pub fn has_running_containers(&self) -> bool {
+        self.containers.as_ref().is_some_and(PinnedContainers::are_running)
+    }
+
     /// Returns `--data-dir` if it is a folder of this machine.
     pub fn own_data_dir(&self) -> Option<&PathBuf> {
         self.data_dir.as_ref().filter(|_| self.hosts.is_empty())

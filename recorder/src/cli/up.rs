@@ -127,8 +127,8 @@ pub enum FaultsAction {
 
 pub(super) const MEMBER_HELP: &str = "\
 `follower` is the second member, or the third if the second is the leader. The command uses the running sandbox if \
-there is one, otherwise the running containers. If other programs use those containers, it requires --cluster \
-docker.
+there is one, otherwise the running containers. It asks first if they belong to another folder's project, and \
+requires --cluster docker if other programs use them.
 
 Exit codes:
   0    success; after restart, the member responds and reports a leader

@@ -83,7 +83,7 @@ async fn test_and_remove(
 ) -> Result<u8> {
     let code = run_checks(typed, skipped, cluster, signals).await;
     let (true, Some(kind)) = (typed.once, cluster.kept.clone()) else {
-        if cluster.is_ours {
+        if cluster.is_new {
             terminal::line("note: the cluster is still running; remove it with `recorder test --cleanup`");
         }
         return code;
@@ -282,5 +282,5 @@ fn aborted(cluster: &TestedCluster) -> Error {
     let restart = "a killed member may still be down; check `recorder status` and use `recorder restart MEMBER`";
     Error::interrupted("aborted without cleaning up; the test keys will expire within minutes")
         .hints(cluster.kept.is_some().then_some(restart))
-        .hints(cluster.is_ours.then_some("remove the cluster with `recorder test --cleanup`"))
+        .hints(cluster.is_new.then_some("remove the cluster with `recorder test --cleanup`"))
 }

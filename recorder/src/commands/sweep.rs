@@ -108,8 +108,13 @@ fn resolve_cluster(draft: &Draft, source: &PlanSource, args: &SweepCommand) -> R
     } else {
         Purpose::Record
     };
-    let request =
-        Request { places: &args.places, purpose, sets_nodes: source.file.sets("nodes"), is_dry_run: args.dry_run };
+    let request = Request {
+        places: &args.places,
+        purpose,
+        sets_nodes: source.file.sets("nodes"),
+        is_dry_run: args.dry_run,
+        inherits_load: source.is_preset && !PlanChanges::from(args.changes.clone()).has_load(),
+    };
     resolve::cluster(&request, &draft.specs())
 }
 

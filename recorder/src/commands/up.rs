@@ -45,11 +45,11 @@ pub(crate) fn up(typed: &UpCommand, credentials: &Credentials) -> Result<u8> {
     Ok(0)
 }
 
-/// Starts a cluster as [`up`] does, without printing its addresses. Containers are labelled with the session's name.
+/// Starts a cluster as [`up`] does, without printing its addresses. It is labelled with the session's name.
 /// Must be called while the process has a single thread.
 pub(super) fn bring_up(typed: &UpCommand, session: &str, credentials: &Credentials) -> Result<()> {
     match typed.cluster {
-        UpKind::Sandbox => match sandbox::bring_up(typed)? {
+        UpKind::Sandbox => match sandbox::bring_up(typed, session)? {
             0 => Ok(()),
             code => Err(Error::already_reported(code)),
         },
@@ -63,24 +63,25 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str, credentials: &Credentia
 /// Returns the status of the running cluster; `None` when there is none. Members that do not answer are no error.
 /// Starts a runtime, so async tasks must call it by `spawn_blocking`.
 pub(super) fn status(cluster: &ClusterKind, credentials: &Credentials) -> Result<Option<ClusterStatus>> {
-    find(cluster, sandbox::status, || containers::status(&cluster.selection(), credentials))
+    find(cluster, sandbox::status, || containers::status(cluster, credentials))
 }
 
-/// As [`status`], for a command that will load the cluster: `None` also if the user declines containers that were found
-/// automatically. Must be called while the process has a single thread.
+/// As [`status`], for a command that will load or disturb the cluster: `None` also if the user prefers a sandbox to
+/// containers that were found automatically. Must be called while the process has a single thread.
 pub(super) fn status_for_load(
     cluster: &ClusterKind,
-    purpose: Purpose<'_>,
+    purpose: Purpose,
     credentials: &Credentials,
 ) -> Result<Option<ClusterStatus>> {
     let Some(status) = subprocess::find_out(|| status(cluster, credentials))? else { return Ok(None) };
-    if *cluster == ClusterKind::Auto
-        && status.backend == Backend::Docker
-        && !resolve::may_use_running_containers(purpose, credentials)?
-    {
+    if *cluster != ClusterKind::Auto || status.backend != Backend::Docker {
+        return Ok(Some(status));
+    }
+    if !resolve::may_use_running_containers(purpose, credentials)? {
         return Ok(None);
     }
-    Ok(Some(status))
+    // The first request may have lacked the credentials.
+    subprocess::find_out(|| self::status(&cluster.pinned_to(Backend::Docker), credentials))
 }
 
 /// Returns how the members of the running cluster with this status are spoken to.
@@ -137,16 +138,15 @@ fn options_of_etcdctl(flags: &[String]) -> impl Iterator<Item = (&'static str, S
 /// Removes the running cluster, and returns the exit code.
 pub(crate) fn down(typed: &DownCommand) -> Result<u8> {
     leftovers::release_groups();
-    take_down(&typed.cluster, typed.volumes, None).map(|()| 0)
-}
-
-/// Removes the running cluster. The data of containers are removed with `volumes`, or if a session of the name `session`
-/// started them; those of a sandbox always.
-pub(super) fn take_down(cluster: &ClusterKind, volumes: bool, session: Option<&str>) -> Result<()> {
-    if find(cluster, sandbox::down, || containers::down(volumes, session))?.is_none() {
+    if find(&typed.cluster, sandbox::down, || containers::down(typed.volumes))?.is_none() {
         terminal::line("no cluster is running");
     }
-    Ok(())
+    Ok(0)
+}
+
+/// Removes the running cluster with its data, if a session of this name started it. Returns whether it did.
+pub(super) fn take_down(cluster: &ClusterKind, session: &str) -> Result<bool> {
+    Ok(find(cluster, || sandbox::down_session(session), || containers::down_session(session))?.is_some())
 }
 
 /// How programs reach a running cluster.
@@ -176,8 +176,12 @@ pub(crate) fn exec(typed: &ExecCommand, credentials: &Credentials) -> Result<u8>
         let authority = sandbox::authority()?;
         Ok(sandbox::enter(&typed.at)?.map(|endpoints| Reached { endpoints, flags: Some(flags), authority }))
     };
-    let found =
-        find(&typed.cluster, sandbox, || containers::endpoints(&typed.cluster.selection(), &typed.at, credentials))?;
+    let found = find(&typed.cluster, sandbox, || {
+        if typed.cluster == ClusterKind::Auto && !resolve::may_use_running_containers(Purpose::Exec, credentials)? {
+            return Ok(None);
+        }
+        containers::endpoints(&typed.cluster.selection(), &typed.at, credentials)
+    })?;
     let Reached { endpoints, flags, authority } = found.ok_or_else(nothing_up)?;
     let (program, arguments) = typed.program.split_first().expect("clap asks for one");
     let mut command = Command::new(program);

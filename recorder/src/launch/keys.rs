@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use recorder_cluster::access::Access;
-use recorder_cluster::cluster::containers;
-use recorder_cluster::transport::addresses::Endpoint;
+use recorder_cluster::cluster::containers::members::while_locked;
 use recorder_engine::run::source::ClusterSource;
 use recorder_engine::workload::cleanup::{self, Left};
 use recorder_system::error::{ErrorKind, Result};
-use recorder_system::signals;
+use recorder_system::{data_dir, signals};
 
 use super::Batch;
 use crate::cli::Places;
@@ -17,7 +15,7 @@ use crate::ui::terminal;
 /// Time limit for removing keys after a signal.
 const INTERRUPTED_TIMEOUT: Duration = Duration::from_secs(5);
 /// If removing keys takes longer than this, a message says so.
-const ANNOUNCE_AFTER: Duration = Duration::from_secs(1);
+const ANNOUNCE_AFTER: Duration = Duration::from_secs(3);
 
 /// Removes keys left behind by a killed recorder.
 pub(super) async fn remove_earlier(batch: &Batch, members: &ClusterSource, places: &Places) {
@@ -61,7 +59,7 @@ pub(super) async fn remove_own(
     }
 }
 
-/// Removes the batch's keys from an external cluster, and logs that if it takes long.
+/// Removes the batch's keys if the cluster outlives it, and logs that if it takes long.
 async fn remove_keys(batch: &Batch, members: &ClusterSource, places: &Places) -> std::result::Result<(), Left> {
     let prefix = key_prefix(batch);
     if prefix.is_empty() {
@@ -70,12 +68,13 @@ async fn remove_keys(batch: &Batch, members: &ClusterSource, places: &Places) ->
     let removing = async {
         match members {
             ClusterSource::Endpoints(running) => cleanup::remove(&running.endpoints, &running.access, prefix).await,
-            ClusterSource::Containers(selection) if places.endpoints.is_some() => {
-                let remove =
-                    async |endpoints: &[Endpoint], access: &Access| cleanup::remove(endpoints, access, prefix).await;
+            ClusterSource::Containers(selection) if places.has_running_containers() => {
+                let folder = places.data_folder().join(data_dir::unique_name("keys"));
                 // Another recorder that has them locked removes the keys, which are its own.
-                let removed = containers::members::while_locked(selection, remove, &places.credentials).await;
-                removed.map_err(|error| Left::Unserved(error.one_line()))?.unwrap_or(Ok(()))
+                let removed = while_locked(selection, &folder, &places.credentials, async |members, sockets| {
+                    cleanup::remove_at(members, sockets, prefix).await
+                });
+                removed.await.map_err(|error| Left::Unserved(error.one_line()))?.unwrap_or(Ok(()))
             }
             ClusterSource::Programs(_) | ClusterSource::Containers(_) | ClusterSource::Hosts(..) => Ok(()),
         }

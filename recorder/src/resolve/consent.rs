@@ -5,37 +5,34 @@ use std::time::Duration;
 use itertools::Itertools;
 use nix::errno::Errno;
 use nix::sys::signal::SigSet;
-use recorder_faults::docker::{Engine, Selection};
+use recorder_faults::docker::{Engine, Listed, Owner, Selection};
 use recorder_system::error::{Error, Result};
 use recorder_system::{runtime, subprocess};
 use serde::{Deserialize, Serialize};
 
-use super::policy::{Decision, Owner, Purpose, decide};
+use super::policy::{Decision, Purpose, decide};
 use crate::ui::prompt::Prompt;
 use crate::ui::terminal;
 
-/// Without an answer in this time, the default applies.
+/// A script on a terminal never answers.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 const LOAD_WARNING: &str =
     "This command would write to them, and any load or fault will slow down their other clients.";
 
-/// The containers in which etcd runs.
+/// The containers that a command would use.
 #[derive(Debug, Serialize, Deserialize)]
-struct RunningContainers {
+struct Candidates {
     /// Their names and their image.
     description: String,
     owner: Owner,
 }
 
-/// Returns whether the command may go on to look for containers; otherwise it has to leave them alone.
-pub(super) fn allows_containers(purpose: Purpose<'_>, prompt: Option<Prompt>) -> Result<bool> {
-    if decide(purpose, Owner::Other, prompt.is_some()) == Decision::Use {
-        // Then their owner does not matter.
-        return Ok(true);
-    }
+/// Returns whether the command may go on to look for containers; otherwise it has to leave them alone. Fails if only the
+/// user can decide that, and gives no answer.
+pub(super) fn allows_containers(purpose: Purpose, prompt: Option<Prompt>) -> Result<bool> {
     // Both the lookup and the question block signals, which must still end the command afterwards.
     let mask = SigSet::thread_get_mask().map_err(mask_error)?;
-    let is_allowed = match subprocess::find_out(|| Ok(runtime()?.block_on(find_running())))? {
+    let is_allowed = match subprocess::find_out(|| Ok(runtime()?.block_on(find_candidates(purpose))))? {
         Some(containers) => apply_policy(purpose, &containers, prompt)?,
         None => purpose != Purpose::DefaultSweep,
     };
@@ -47,47 +44,59 @@ fn mask_error(errno: Errno) -> Error {
     Error::environment(format!("cannot restore the signal mask: {errno}"))
 }
 
-async fn find_running() -> Option<RunningContainers> {
+async fn find_candidates(purpose: Purpose) -> Option<Candidates> {
     // A command that goes on to use containers repeats this lookup, and handles its errors.
-    let cluster = Engine::connect().await.ok()?.find_members(&Selection::Automatic).await.ok()?.0?;
-    let owner = if cluster.is_from_our_compose_file {
-        Owner::OurComposeFile
-    } else if cluster.made_by_us {
-        Owner::Recorder
-    } else {
-        Owner::Other
-    };
-    let names = cluster.members.iter().map(|member| &member.name).join(", ");
-    Some(RunningContainers { description: format!("{names} ({})", cluster.image), owner })
-}
-
-fn apply_policy(purpose: Purpose<'_>, containers: &RunningContainers, prompt: Option<Prompt>) -> Result<bool> {
-    let description = &containers.description;
-    let is_allowed = match (decide(purpose, containers.owner, prompt.is_some()), prompt) {
-        (Decision::Ask { default }, Some(mut prompt)) => {
-            prompt.confirm(&question(purpose, description, default), ANSWER_TIMEOUT)?.unwrap_or(default)
-        }
-        (decision, _) => decision == Decision::Use,
-    };
-    if !is_allowed && purpose == Purpose::DefaultSweep {
-        terminal::line(format_args!("using a sandbox; add --cluster docker to use the containers {description}"));
+    let engine = Engine::connect().await.ok()?;
+    let members = engine.list(&engine.names(&Selection::Automatic).await.ok()?).await.ok()?;
+    // Only an action can affect containers that are stopped or paused.
+    if !matches!(purpose, Purpose::Act(_)) && !members.iter().any(|member| member.state.is_running()) {
+        return None;
     }
-    Ok(is_allowed)
+    let owner = members.iter().map(Listed::owner).max()?;
+    let names = members.iter().map(|member| &member.name).join(", ");
+    Some(Candidates { description: format!("{names} ({})", members[0].image), owner })
 }
 
-fn question(purpose: Purpose<'_>, containers: &str, default: bool) -> String {
-    let foreign = "containers that Laggard did not start";
-    let (found, effect, alternative) = match purpose {
-        Purpose::Act(action, member) => {
-            (foreign, format!("This command would {action} {member}."), "do nothing; `recorder up` starts a sandbox")
-        }
-        Purpose::DefaultSweep => ("containers", LOAD_WARNING.to_owned(), "use a sandbox (--cluster sandbox)"),
-        _ => (foreign, LOAD_WARNING.to_owned(), "use a sandbox instead (--cluster sandbox)"),
+fn apply_policy(purpose: Purpose, containers: &Candidates, prompt: Option<Prompt>) -> Result<bool> {
+    let description = &containers.description;
+    let decision = decide(purpose, containers.owner);
+    if decision == Decision::Use {
+        return Ok(true);
+    }
+    let answer = match prompt {
+        Some(mut prompt) => prompt.confirm(&question(purpose, description), ANSWER_TIMEOUT)?,
+        None => None,
     };
-    let automatic = format!(", chosen automatically after {} s", ANSWER_TIMEOUT.as_secs());
-    let (if_yes, if_no) = if default { (automatic.as_str(), "") } else { ("", automatic.as_str()) };
+    match (answer, decision) {
+        (Some(true), _) => Ok(true),
+        (_, Decision::AskOrAvoid) => {
+            terminal::line(format_args!("using a sandbox; add --cluster docker to use the containers {description}"));
+            Ok(false)
+        }
+        (Some(false), _) if !matches!(purpose, Purpose::Act(_) | Purpose::Exec) => Ok(false),
+        _ => Err(Error::environment(format!(
+            "the etcd containers {description} may belong to another project: neither Laggard nor a Compose project \
+             in this folder started them"
+        ))
+        .hint("add --cluster docker to use them, or --cluster sandbox to use a sandbox instead")),
+    }
+}
+
+fn question(purpose: Purpose, containers: &str) -> String {
+    let effect = match purpose {
+        Purpose::Act(action) => format!("This command would {action} one of them."),
+        Purpose::Exec => "The program would get their addresses, and your credentials for etcd.".to_owned(),
+        _ => LOAD_WARNING.to_owned(),
+    };
+    let alternative = match purpose {
+        Purpose::Act(_) | Purpose::Exec => "do nothing; `recorder up` starts a sandbox".to_owned(),
+        Purpose::DefaultSweep => {
+            format!("use a sandbox (--cluster sandbox), chosen automatically after {} s", ANSWER_TIMEOUT.as_secs())
+        }
+        _ => "use a sandbox instead (--cluster sandbox)".to_owned(),
+    };
     format!(
-        "Found etcd running in {found}: {containers}\n{effect}\n  y: use these containers (--cluster docker){if_yes}\n  \
-         n: {alternative}{if_no}\nUse the containers?"
+        "Found etcd in containers that you have not chosen: {containers}\n{effect}\n  \
+         y: use these containers (--cluster docker)\n  n: {alternative}\nUse the containers?"
     )
 }

@@ -19,7 +19,7 @@ use crate::plan::small_clusters::{self, check_partners};
 use crate::plan::{self, value_size};
 use crate::ui::terminal;
 
-/// Key prefix of runs that share a cluster with other clients, and of nothing else, so that the next run removes the
+/// Key prefix of runs that may share a cluster with other clients, and of nothing else, so that the next run removes the
 /// keys of one that was killed.
 const KEY_PREFIX: &str = "laggard/run/";
 
@@ -49,7 +49,7 @@ impl ResolvedCluster {
         }
         let mut notes = Vec::new();
         for spec in specs {
-            if self.has_endpoints || spec.workload.app.is_some() {
+            if self.outlives_runs() || spec.workload.app.is_some() {
                 use_own_keys(&mut spec.workload);
             }
             spec.cluster.nodes = size.unwrap_or(spec.cluster.nodes);
@@ -68,6 +68,10 @@ impl ResolvedCluster {
         }
         notes.iter().unique().for_each(terminal::line);
         Ok(())
+    }
+
+    fn outlives_runs(&self) -> bool {
+        self.location.running_members().is_some()
     }
 
     /// Whether the cluster is the recorder's and is not used as an external one, so that no other user needs protection.

@@ -117,11 +117,11 @@ fn goes_through_its_life(home: &Home) {
     assert_no_key_left(&listeners[2]);
     home.status(0);
 
-    let cleanup = home.recorder("test --cleanup").expect_code(0);
+    let cleanup = home.recorder("test --cleanup --dir etcd_bench_results").expect_code(0);
     assert!(cleanup.stderr.contains("etcd0, etcd1, etcd2"), "{}", cleanup.stderr);
     home.assert_nothing_left();
     let cleanup = home.recorder("test --cleanup").expect_code(0);
-    assert!(cleanup.stderr.contains("no cluster is running"), "{}", cleanup.stderr);
+    assert!(cleanup.stderr.contains("no cluster that a test started"), "{}", cleanup.stderr);
 }
 
 #[test]

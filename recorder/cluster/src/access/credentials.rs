@@ -46,6 +46,16 @@ impl Credentials {
         }
     }
 
+    /// Whether a user, a password or a client certificate is given.
+    pub fn has_identity(&self) -> bool {
+        self.user.is_some() || self.password.is_some() || self.cert.is_some()
+    }
+
+    /// Returns only the settings that verify the members.
+    pub fn without_identity(&self) -> Self {
+        Self { cacert: self.cacert.clone(), insecure_skip_tls_verify: self.insecure_skip_tls_verify, ..Self::default() }
+    }
+
     /// Whether any setting for TLS is given, which then applies to endpoints without a scheme.
     pub(crate) fn uses_tls(&self) -> bool {
         self.insecure_skip_tls_verify || self.cacert.is_some() || self.cert.is_some() || self.key.is_some()

@@ -1,4 +1,4 @@
-//! Removes a workload's keys, and no others, from an external cluster, before and after the workload.
+//! Removes a workload's keys, and no others, from a cluster that outlives the run.
 
 use std::time::{Duration, Instant};
 
@@ -42,7 +42,7 @@ pub async fn remove(endpoints: &[Endpoint], access: &Access, prefix: &str) -> Re
 }
 
 /// As [`remove`], at the members with these names and addresses.
-pub(crate) async fn remove_at(members: &[(String, Address)], sockets: &Sockets, prefix: &str) -> Result<(), Left> {
+pub async fn remove_at(members: &[(String, Address)], sockets: &Sockets, prefix: &str) -> Result<(), Left> {
     let removed = async {
         let serving = serving(members, sockets).await.map_err(Left::Unserved)?;
         tracing::debug!(prefix, members = serving.len(), "removing the keys");

@@ -1,12 +1,15 @@
 //! Finds a cluster by the names of its containers.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::env;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::Path;
 
 use bollard::models::{ContainerInspectResponse, PortBinding};
 use itertools::Itertools;
 use recorder_system::error::{Error, Result};
 use recorder_system::{CLIENT_PORT, PEER_PORT};
+use serde::{Deserialize, Serialize};
 
 use super::naming::MEMBERS_USUAL;
 use super::state::ContainerState;
@@ -14,11 +17,26 @@ use super::{Engine, Naming, labels};
 
 /// The label with which docker-compose marks its containers.
 pub(super) const COMPOSE_PROJECT: &str = "com.docker.compose.project";
+/// The label with the folder of a Compose project.
+const COMPOSE_FOLDER: &str = "com.docker.compose.project.working_dir";
 /// The `--initial-cluster-token` of the files in `compose/`.
 const COMPOSE_FILE_TOKEN: &str = "laggard";
 
 /// The engine's own networks, in which containers have no names or no addresses.
 const NETWORKS_WITHOUT_ADDRESSES: [&str; 2] = ["host", "none"];
+
+/// Who started containers. Later variants need more consent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Owner {
+    /// One of the files in `compose/`.
+    OurComposeFile,
+    /// A recorder.
+    Recorder,
+    /// The Compose project in the current folder.
+    CurrentFolder,
+    /// Any other program or project.
+    Other,
+}
 
 /// A cluster with all members running.
 #[derive(Debug, Clone)]
@@ -33,8 +51,8 @@ pub struct FoundCluster {
     pub network_id: String,
     /// Whether the recorder created it. Other clusters are left running.
     pub made_by_us: bool,
-    /// Whether one of the files in `compose/` started it.
-    pub is_from_our_compose_file: bool,
+    /// Who started it.
+    pub owner: Owner,
     /// The first member's image, as it was requested.
     pub image: String,
     /// That image's id.
@@ -120,10 +138,25 @@ impl Listed {
         self.label(labels::SESSION).filter(|_| self.made_by_us)
     }
 
-    fn is_from_our_compose_file(&self) -> bool {
-        self.label(COMPOSE_PROJECT).is_some()
-            && setting(&self.inspected, "initial-cluster-token").is_some_and(|token| token == COMPOSE_FILE_TOKEN)
+    /// Returns who started it.
+    pub fn owner(&self) -> Owner {
+        let has_our_token = setting(&self.inspected, "initial-cluster-token").as_deref() == Some(COMPOSE_FILE_TOKEN);
+        if self.made_by_us {
+            Owner::Recorder
+        } else if has_our_token && self.label(COMPOSE_PROJECT).is_some() {
+            Owner::OurComposeFile
+        } else if self.label(COMPOSE_FOLDER).is_some_and(is_current_folder) {
+            Owner::CurrentFolder
+        } else {
+            Owner::Other
+        }
     }
+}
+
+/// Compose keeps the symbolic links in a project's path. A relative path would match in every folder.
+fn is_current_folder(folder: &str) -> bool {
+    let folder = Path::new(folder);
+    folder.is_absolute() && folder.canonicalize().is_ok_and(|folder| env::current_dir().is_ok_and(|own| own == folder))
 }
 
 /// Says how to remove these containers. Compose's own command would need the user's files and variables.
@@ -210,7 +243,7 @@ fn cluster_of(names: &Naming, listed: &[Listed]) -> Result<FoundCluster> {
         network,
         network_id,
         made_by_us: listed.iter().all(|member| member.made_by_us),
-        is_from_our_compose_file: listed.iter().all(Listed::is_from_our_compose_file),
+        owner: listed.iter().map(Listed::owner).max().unwrap_or(Owner::Other),
         image: first.image.clone(),
         image_id: first.inspected.image.clone().unwrap_or_default(),
         made_in: first.label(labels::MADE_IN).map(str::to_owned),

@@ -19,6 +19,11 @@ impl PinnedContainers {
         Self { names, ids }
     }
 
+    /// Whether the containers ran before the command, and so outlive its runs.
+    pub fn are_running(&self) -> bool {
+        !self.ids.is_empty()
+    }
+
     pub(super) fn naming(&self) -> Naming {
         super::clusters::naming(self.names.clone())
     }
@@ -40,7 +45,7 @@ impl Engine {
     pub async fn find_selected(&self, selection: &Selection) -> Result<Option<FoundCluster>> {
         let names = self.names(selection).await?;
         let Selection::Pinned(pinned) = selection else { return self.find_cluster(&names).await };
-        if pinned.ids.is_empty() {
+        if !pinned.are_running() {
             return Ok(None);
         }
         let listed = self.list(&names).await?;

@@ -27,6 +27,8 @@ const INFO: u16 = 2;
 const CONGESTION_CONTROL: u16 = 4;
 /// All states except those without a remote end (closed, listening) or without a process (`TIME_WAIT`, half open).
 const STATES: u32 = 1 << 1 | 1 << 2 | 1 << 4 | 1 << 5 | 1 << 8 | 1 << 9 | 1 << 11;
+const NO_COOKIE: u64 = u64::MAX;
+const USER: usize = 64;
 const ENTRY_BYTES: usize = 72;
 const OPTIONS: usize = 5;
 const OPTION_TIMESTAMPS: u8 = 1;
@@ -105,7 +107,32 @@ pub fn socket_inodes(pid: i32) -> impl Iterator<Item = u64> {
 /// # Errors
 /// The kernel's error, for example when it lacks `CONFIG_INET_DIAG_DESTROY`.
 pub(crate) fn close(lister: &OwnedFd, connection: &Connection) -> io::Result<()> {
-    let ends = [connection.local, connection.remote];
+    send(lister, &request_for_one(SOCK_DESTROY, ACK, [connection.local, connection.remote], connection.cookie))?;
+    let mut buffer = [0; 1024];
+    let length = recv(lister.as_raw_fd(), &mut buffer, MsgFlags::empty())?;
+    match Messages(&buffer[..length]).next().map_or(libc::EPROTO, |(_, body)| errno(body)) {
+        0 | libc::ENOENT | libc::ESTALE => Ok(()),
+        errno => Err(io::Error::from_raw_os_error(errno)),
+    }
+}
+
+/// Returns the id of the user whose socket has these ends; `None` if no process has such a socket open.
+///
+/// # Errors
+/// The kernel's error.
+pub fn find_user(lister: &OwnedFd, local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u32>> {
+    send(lister, &request_for_one(SOCK_DIAG_BY_FAMILY, 0, [local, remote], NO_COOKIE))?;
+    let mut buffer = [0; 2048];
+    let length = recv(lister.as_raw_fd(), &mut buffer, MsgFlags::empty())?;
+    let Some((SOCK_DIAG_BY_FAMILY, entry)) = Messages(&buffer[..length]).next() else { return Ok(None) };
+    // The kernel reports root for a socket that was closed, and offers a listener in place of a missing connection.
+    let is_open = connection_of(entry).is_some_and(|found| found.inode != 0 && found.remote == remote);
+    let user = entry.get(USER..).and_then(<[u8]>::first_chunk).copied().map(u32::from_ne_bytes);
+    Ok(if is_open { user } else { None })
+}
+
+/// Builds a request about the connection with this local and this remote end.
+fn request_for_one(kind: u16, flags: u16, ends: [SocketAddr; 2], cookie: u64) -> Vec<u8> {
     let mut id: Vec<u8> = ends.iter().flat_map(|end| end.port().to_be_bytes()).collect();
     for end in ends {
         match end.ip() {
@@ -115,15 +142,9 @@ pub(crate) fn close(lister: &OwnedFd, connection: &Connection) -> io::Result<()>
     }
     // Any interface.
     id.extend([0; 4]);
-    id.extend(connection.cookie.to_ne_bytes());
-    let family = if connection.local.is_ipv4() { libc::AF_INET } else { libc::AF_INET6 };
-    send(lister, &request(SOCK_DESTROY, ACK, family, &id))?;
-    let mut buffer = [0; 1024];
-    let length = recv(lister.as_raw_fd(), &mut buffer, MsgFlags::empty())?;
-    match Messages(&buffer[..length]).next().map_or(libc::EPROTO, |(_, body)| errno(body)) {
-        0 | libc::ENOENT | libc::ESTALE => Ok(()),
-        errno => Err(io::Error::from_raw_os_error(errno)),
-    }
+    id.extend(cookie.to_ne_bytes());
+    let family = if ends[0].is_ipv4() { libc::AF_INET } else { libc::AF_INET6 };
+    request(kind, flags, family, &id)
 }
 
 fn errno(error_message: &[u8]) -> i32 {
@@ -294,6 +315,23 @@ mod tests {
         // The handshake is acknowledged too.
         assert_eq!(own.acked, 1001);
         assert!(own.rtt_us > 0);
+    }
+
+    #[test]
+    fn finds_the_user_of_a_connection_only_while_it_is_open() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let server = listener.local_addr().unwrap();
+        let client = TcpStream::connect(server).unwrap();
+        let local = client.local_addr().unwrap();
+        let lister = lister().unwrap();
+        assert_eq!(find_user(&lister, local, server).unwrap(), Some(nix::unistd::geteuid().as_raw()));
+        assert_eq!(find_user(&lister, server, "127.0.0.1:1".parse().unwrap()).unwrap(), None, "only a listener");
+        // A child that another test is starting may hold the socket for a moment.
+        drop(client);
+        while find_user(&lister, local, server).unwrap().is_some() {
+            let is_held = list(&lister).unwrap().iter().any(|one| one.local == local && one.inode != 0);
+            assert!(is_held || find_user(&lister, local, server).unwrap().is_none());
+        }
     }
 
     fn connection(cookie: u64, remote: &str, sent: u64) -> Connection {

@@ -20,7 +20,7 @@ use crate::cli::ClusterKind;
 use crate::cli::Places;
 use crate::cli::bench::BenchCommand;
 use crate::commands::up;
-use crate::resolve::{self, Purpose, Request};
+use crate::resolve::{self, Purpose, Request, in_use};
 use crate::ui::terminal;
 
 /// Chooses the cluster and plans the specs for it. Returns the members of a running cluster, and `None` for a new one.
@@ -30,6 +30,9 @@ pub(super) fn choose(typed: &BenchCommand, places: &Places, specs: &mut [RunSpec
         let endpoints = addresses::parse(text)?;
         endpoints::check(&endpoints, typed.allow_remote)?;
         let (survey, access) = resolve::survey(endpoints, &places.credentials)?;
+        if specs.iter().any(|spec| in_use::is_unlimited(&spec.workload, false)) {
+            in_use::refuse_unlimited_load(text, &places.credentials)?;
+        }
         let endpoints = survey.endpoints();
         let mut notes = survey.notes;
         notes.extend(note_on_listeners(&endpoints, &places.credentials));

@@ -23,7 +23,7 @@ use crate::commands::up;
 use crate::resolve::{self, Purpose};
 use crate::ui::terminal;
 
-/// Label of the containers that a test starts, so that they and their data can be removed together.
+/// Label of a cluster that a test starts, by which `--cleanup` recognises it.
 pub(super) const SESSION: &str = "test";
 
 /// The cluster, and how to reach it.
@@ -34,8 +34,10 @@ pub(super) struct TestedCluster {
     pub(super) access: Access,
     /// The backend that can kill and restart its members; `None` for an external cluster.
     pub(super) kept: Option<ClusterKind>,
-    /// Whether `recorder test --cleanup` may remove it.
+    /// Whether a recorder started it.
     pub(super) is_ours: bool,
+    /// Whether this test started it.
+    pub(super) is_new: bool,
     pub(super) reach: Reach,
 }
 
@@ -103,7 +105,15 @@ impl TestedCluster {
                 )?;
                 let nodes = survey.endpoints().into_iter().map(|endpoint| Node::external(endpoint, &access)).collect();
                 let reach = Reach::from_survey(&survey);
-                return Ok(Self { backend: Backend::Endpoints, nodes, access, kept: None, is_ours: false, reach });
+                return Ok(Self {
+                    backend: Backend::Endpoints,
+                    nodes,
+                    access,
+                    kept: None,
+                    is_ours: false,
+                    is_new: false,
+                    reach,
+                });
             };
             kind = ClusterKind::Docker(selection);
         }
@@ -147,7 +157,7 @@ impl TestedCluster {
                     .hint("run `recorder doctor` to check this machine")
             })?;
             terminal::line(&status.about);
-            Self::running(kind, status, credentials)
+            Ok(Self { is_new: true, ..Self::running(kind, status, credentials)? })
         });
         if found.is_err() && typed.once {
             remove(kind)?;
@@ -160,7 +170,7 @@ impl TestedCluster {
         let is_ours = kind == ClusterKind::Sandbox || up::containers::are_made_by_recorder(&kind.selection())?;
         let access = up::access(&kind, &status, credentials)?;
         let nodes = status.members.into_iter().map(|row| Node::running(row, &access)).collect();
-        Ok(Self { backend: status.backend, nodes, access, kept: Some(kind), is_ours, reach: Reach::All })
+        Ok(Self { backend: status.backend, nodes, access, kept: Some(kind), is_ours, is_new: false, reach: Reach::All })
     }
 }
 
@@ -181,9 +191,12 @@ impl Node {
     }
 }
 
-/// Removes the cluster that the test started.
+/// Removes the cluster that a test started, and no other.
 pub(super) fn remove(cluster: &ClusterKind) -> Result<()> {
-    up::take_down(cluster, false, Some(SESSION))
+    if !up::take_down(cluster, SESSION)? {
+        terminal::line("no cluster that a test started is running; `recorder down` stops one from `recorder up`");
+    }
+    Ok(())
 }
 
 /// Returns the requested number of members, and the option or variable that requests it. An empty variable counts as

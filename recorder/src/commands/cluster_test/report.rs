@@ -234,6 +234,7 @@ skipped   lease             0.0 s  not selected";
             reach: crate::commands::cluster_test::cluster_source::Reach::All,
             kept: None,
             is_ours: true,
+            is_new: true,
         };
         let results = results();
         let report = TestReport::new(&cluster, Some("3.4.23"), &results, &[("etcd0".to_owned(), true)]);

@@ -178,7 +178,9 @@ impl<'a> RunningSweep<'a> {
     }
 
     fn can_share_cluster(&self, one: &SweepRun, other: &SweepRun) -> bool {
-        self.series.manifest.reuse_cluster
+        // Keys are removed after each batch. Filling running containers again would make their database grow.
+        let keeps_database = self.series.has_running_containers() && one.spec.cluster.database.is_some();
+        (self.series.manifest.reuse_cluster || keeps_database)
             && (one.role == Role::Capacity) == (other.role == Role::Capacity)
             && one.spec.workload.client_at == other.spec.workload.client_at
             && one.spec.cluster == other.spec.cluster

@@ -13,7 +13,7 @@ use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow}
 use recorder_cluster::discovery::query;
 use recorder_cluster::transport::sockets::Sockets;
 use recorder_faults::docker::{
-    ClusterLock, Engine, FoundCluster, Listed, Naming, PublishPorts, Selection, SessionLabel, Status, UpSpec,
+    ClusterLock, Engine, FoundCluster, Naming, Owner, PublishPorts, Removed, Selection, SessionLabel, Status, UpSpec,
 };
 use recorder_faults::faults::process;
 use recorder_system::error::{Error, Result};
@@ -22,6 +22,7 @@ use run_folder::shell::quoted;
 use run_folder::spec::Backend;
 
 use super::Reached;
+use crate::cli::ClusterKind;
 use crate::cli::up::{FaultsAction, UpCommand};
 use crate::commands::block_on;
 use crate::plan;
@@ -108,7 +109,7 @@ pub(super) fn print_addresses() -> Result<()> {
         let listener = member.published_client.unwrap_or_else(|| member.client_address());
         if let Err(error) = terminal::data(format_args!("{}  http://{listener}", member.name)) {
             // Keeps the volumes, which may be older.
-            down(false, None)?;
+            down(false)?;
             return Err(error);
         }
     }
@@ -173,20 +174,26 @@ async fn wait_until_ready(
     }
 }
 
-/// Returns the containers' status; `None` when there are none.
-pub(super) fn status(selection: &Selection, credentials: &Credentials) -> Result<Option<ClusterStatus>> {
+/// Returns the containers' status; `None` when there are none. Containers that the user has not chosen get no login.
+pub(super) fn status(kind: &ClusterKind, credentials: &Credentials) -> Result<Option<ClusterStatus>> {
     block_on(async {
         let time = chrono::Utc::now();
         let engine = Engine::connect().await?;
-        let (cluster, idle) = engine.find_members(selection).await?;
+        let (cluster, idle) = engine.find_members(&kind.selection()).await?;
         let (image, made_by_us) = match (&cluster, idle.first()) {
             (Some(cluster), _) => (&cluster.image, cluster.made_by_us),
             (None, Some(idle)) => (&idle.image, idle.made_by_us),
             (None, None) => return Ok(None),
         };
         let maker = if made_by_us { "created by the recorder" } else { "not created by the recorder" };
-        let about = format!("containers on Docker engine {}, image {image}, {maker}", engine.version());
+        let mut about = format!("containers on Docker engine {}, image {image}, {maker}", engine.version());
         let mut members = match &cluster {
+            Some(cluster)
+                if *kind == ClusterKind::Auto && cluster.owner == Owner::Other && credentials.has_identity() =>
+            {
+                about += "; add --cluster docker to send them your credentials";
+                rows(cluster, &credentials.without_identity()).await?
+            }
             Some(cluster) => rows(cluster, credentials).await?,
             None => Vec::new(),
         };
@@ -226,24 +233,30 @@ pub(in crate::commands) fn are_made_by_recorder(selection: &Selection) -> Result
     })
 }
 
-/// Removes the containers that the recorder created; `None` when there were none. Their data are removed with `volumes`,
-/// or if a session of the name `session` created them.
-pub(super) fn down(volumes: bool, session: Option<&str>) -> Result<Option<()>> {
+/// Removes the containers that the recorder created, and with `volumes` their data; `None` when there were none.
+pub(super) fn down(volumes: bool) -> Result<Option<()>> {
     block_on(async {
-        let (engine, naming) = (Engine::connect().await?, Naming::etcd());
+        let engine = Engine::connect().await?;
         undo_left(&engine).await?;
-        let listed = engine.list(&naming).await?;
-        let is_of_session = |member: &Listed| session.is_some() && member.session() == session;
-        let removed = match !listed.is_empty() && listed.iter().all(is_of_session) {
-            true => engine.down_with_own_data(&naming).await?,
-            false => engine.down(&naming, volumes).await?,
-        };
-        if removed.is_empty() {
+        Ok(announce(&engine.down(&Naming::etcd(), volumes).await?))
+    })
+}
+
+/// Removes the containers that a session of this name created, with their data; `None` when there were none.
+pub(super) fn down_session(session: &str) -> Result<Option<()>> {
+    block_on(async {
+        let engine = Engine::connect().await?;
+        let listed = engine.list(&Naming::etcd()).await?;
+        if listed.is_empty() || listed.iter().any(|member| member.session() != Some(session)) {
             return Ok(None);
         }
-        terminal::line(format_args!("removed {removed}"));
-        Ok(Some(()))
+        undo_left(&engine).await?;
+        Ok(announce(&engine.down_with_own_data(&Naming::etcd()).await?))
     })
+}
+
+fn announce(removed: &Removed) -> Option<()> {
+    (!removed.is_empty()).then(|| terminal::line(format_args!("removed {removed}")))
 }
 
 /// Locks the containers, if some run, against other recorders, until the lock is released or this process ends.

@@ -16,7 +16,7 @@ use super::{nothing_up, sandbox};
 use crate::cli::ClusterKind;
 use crate::cli::up::MemberCommand;
 use crate::commands::block_on;
-use crate::resolve::{Purpose, may_use_running_containers};
+use crate::resolve::Purpose;
 use crate::ui::terminal;
 
 /// Time limit for a started member to answer and to know a leader.
@@ -28,7 +28,10 @@ const ENDED_FOR_GOOD: Duration = Duration::from_millis(500);
 /// Executes a command, and returns the exit code.
 pub(crate) fn execute(action: MemberAction, typed: &MemberCommand, credentials: &Credentials) -> Result<u8> {
     let (member, cluster) = act(&typed.cluster, action, &typed.member, credentials)?;
-    let argument = quoted(&member);
+    let mut argument = quoted(&member);
+    if typed.cluster.is_docker() {
+        argument += &format!(" --cluster docker:{argument}");
+    }
     match action {
         MemberAction::Kill => terminal::line(format_args!(
             "killed {member}; monitor the cluster with `recorder status --watch`, or restart the member with \
@@ -61,13 +64,16 @@ pub(in crate::commands) fn act(
     member: &str,
     credentials: &Credentials,
 ) -> Result<(String, ClusterKind)> {
-    let status = super::status(typed, credentials)?.ok_or_else(nothing_up)?;
+    let status = match (typed, action) {
+        // Resuming only ends a fault. `recorder test` calls this next to other threads, for a cluster that it has chosen.
+        (ClusterKind::Sandbox | ClusterKind::Docker(_), _) | (_, MemberAction::Resume) => {
+            super::status(typed, credentials)?
+        }
+        (ClusterKind::Auto, _) => super::status_for_load(typed, Purpose::Act(action), credentials)?,
+    };
+    let status = status.ok_or_else(nothing_up)?;
     let member = resolve(member, &status)?.member.clone();
     let killed = if status.backend == Backend::Docker {
-        if *typed == ClusterKind::Auto && !may_use_running_containers(Purpose::Act(action, &member), credentials)? {
-            return Err(Error::environment("cancelled: changing the running containers requires confirmation")
-                .hint("use --cluster docker to skip the confirmation, or start a sandbox with `recorder up`"));
-        }
         let act = async { cluster::containers::members::act(&Engine::connect().await?, action, &member).await };
         block_on(act)?
     } else {

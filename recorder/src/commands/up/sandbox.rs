@@ -131,6 +131,12 @@ pub(super) fn down() -> Result<Option<()>> {
     networks.end_guests().map(Some)
 }
 
+/// As [`down`], if a session of this name started the sandbox.
+pub(super) fn down_session(session: &str) -> Result<Option<()>> {
+    let state = StateFolder::open()?.and_then(|folder| folder.state());
+    if state.is_some_and(|state| state.session == session) { down() } else { Ok(None) }
+}
+
 /// Adds the networks of the members and the clients to `networks`.
 fn open_networks(folder: &StateFolder, networks: &mut Networks) -> Result<()> {
     for at in places(folder) {

@@ -84,13 +84,18 @@ fn members_are_found_whatever_their_names_ports_and_networks() {
     assert!(unknown.stderr.contains(&format!("the members are {}", names.join(", "))), "{}", unknown.stderr);
     // What others use is left alone, unless it is asked for.
     let watch = format!("exec {} etcdctl --endpoints http://rome:4001 watch key", names[1]);
+    let in_project = |arguments: &str| {
+        let mut command = place.recorder_beside_engine(arguments);
+        run(command.current_dir(workspace().join("tests/fixtures/clusters")))
+    };
+    let short_run = format!("run x --duration 1 --warm-up 0 --dir {}", place.results().display());
     let mut watcher = docker(&watch).spawn().expect("docker runs");
     wait_until("a client is connected", Duration::from_secs(20), || {
-        let refused = recorder(&place, "run x --duration 1 --warm-up 0");
+        let refused = in_project(&short_run);
         let expected = format!("{} has connections from", names[2]);
         refused.code == Some(3) && refused.stderr.contains(&expected) && refused.stderr.contains("--cluster docker")
     });
-    let spared = recorder(&place, "kill leader").expect_code(3);
+    let spared = in_project("kill leader").expect_code(3);
     assert!(spared.stderr.contains("has connections from"), "{}", spared.stderr);
     recorder(&place, "run asked --cluster docker --duration 1 --warm-up 0 --rate 50").expect_code(0);
     watcher.kill().and_then(|()| watcher.wait()).expect("docker ends");

@@ -157,7 +157,11 @@ fn sweep_on(members: usize) {
     let shown = run(&mut place.recorder_beside_engine("faults show")).expect_code(0);
     assert_eq!(shown.stdout.lines().filter(|line| line.ends_with(": no fault")).count(), members, "{}", shown.stdout);
     let kept = run(&mut place.recorder_beside_engine("down --cluster docker")).expect_code(3);
-    assert!(kept.stderr.contains("did not create"), "{}", kept.stderr);
+    assert!(
+        kept.stderr.contains("did not create") && kept.stderr.contains("`docker rm --force etcd0"),
+        "{}",
+        kept.stderr
+    );
 }
 
 /// Tests the containers that are up, one of which is killed and started again, and leaves them up.
@@ -168,12 +172,8 @@ fn test_on(members: usize) {
     let tested: serde_json::Value = serde_json::from_str(&tested.stdout).expect("one JSON object");
     assert_eq!((&tested["passed"], &tested["cluster"]["backend"]), (&true.into(), &"docker".into()));
     assert_eq!(tested["cluster"]["nodes"].as_array().map(Vec::len), Some(members));
-    let kept = run(&mut place.recorder_beside_engine("test --cleanup")).expect_code(3);
-    assert!(
-        kept.stderr.contains("did not create") && kept.stderr.contains("`docker rm --force etcd0 etcd1 etcd2"),
-        "{}",
-        kept.stderr
-    );
+    let kept = run(&mut place.recorder_beside_engine("test --cleanup")).expect_code(0);
+    assert!(kept.stderr.contains("no cluster that a test started"), "{}", kept.stderr);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! On a terminal, commands ask before they use containers that Laggard did not start.
+//! Containers get load, faults and credentials only if the user chose them, and keep their data.
 
 use std::fs::File;
 use std::io::Write;
@@ -10,11 +10,11 @@ use end_to_end::engine::{Kept, docker, lines_of, ready};
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
-use end_to_end::{Finished, binaries, run};
+use end_to_end::{Finished, binaries, run, workspace};
 use run_folder::RunFolder;
 use run_folder::spec::Backend;
 
-use super::compose::Project;
+use super::compose::{Project, kinds};
 
 const QUESTION: &str = "Use the containers? [y/n]";
 const CTRL_C: &str = "\x03";
@@ -25,10 +25,14 @@ struct LoneMember;
 
 impl LoneMember {
     fn start(docker_options: &str) -> Self {
+        Self::with_flags(docker_options, "")
+    }
+
+    fn with_flags(docker_options: &str, flags: &str) -> Self {
         lines_of(&format!(
             "run --detach --name etcd0 {docker_options} laggard/etcd:latest etcd --name=shop --data-dir=/data \
              --listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://etcd0:2379 \
-             --initial-cluster=shop=http://localhost:2380"
+             --initial-cluster=shop=http://localhost:2380 {flags}"
         ));
         let member = Self;
         wait_until("the member responds", Duration::from_secs(30), || {
@@ -46,6 +50,15 @@ impl LoneMember {
             }
         });
         wait_until("the client writes", Duration::from_secs(30), || self.revision() > revision);
+    }
+
+    /// Returns how often a client has tried to log in. Its port must be published.
+    fn logins(&self) -> u64 {
+        let url = format!("http://{}/metrics", lines_of("port etcd0 2379")[0]);
+        let page = run(Command::new("curl").args(["--silent", "--noproxy", "*", &url])).expect_code(0).stdout;
+        let is_counter =
+            |line: &&str| line.starts_with("grpc_server_started_total") && line.contains("\"Authenticate\"");
+        page.lines().find(is_counter).unwrap().rsplit(' ').next().unwrap().parse().unwrap()
     }
 
     /// Returns its revision, which every write increases.
@@ -158,6 +171,7 @@ fn declined_containers_are_left_alone() {
         "kill etcd0",
         "pause leader",
         "restart etcd0",
+        "exec -- etcdctl put key value",
     ] {
         let screen = Terminal::recorder(&home, command).answer(QUESTION, CTRL_C).expect_code(130);
         assert!(screen.contains("etcd0 (laggard/etcd:latest)") && screen.contains("nothing was started"), "{screen}");
@@ -197,7 +211,78 @@ fn default_sweep_uses_others_containers_only_after_yes() {
 }
 
 #[test]
-fn containers_are_used_after_yes_without_an_answer_and_without_a_terminal() {
+fn silence_is_not_consent() {
+    let Some(_) = ready() else { return };
+    let home = Home::new();
+    let member = LoneMember::start("--publish 127.0.0.1::2379");
+    let process = lines_of("inspect --format {{.State.Pid}},{{.State.Status}} etcd0");
+    let with_password = |arguments: &str| {
+        let mut command = home.place.recorder_beside_engine(arguments);
+        command.envs([("ETCDCTL_USER", "root"), ("ETCDCTL_PASSWORD", "of-production")]);
+        run(command.env("XDG_RUNTIME_DIR", home.runtime_folder()))
+    };
+
+    for command in ["run x", "sweep quick", "bench", "test", "kill leader", "pause etcd0", "exec -- etcdctl put a b"] {
+        let refused = with_password(command).expect_code(3);
+        assert!(["--cluster docker", "--cluster sandbox"].iter().all(|option| refused.error().contains(option)));
+    }
+    assert!(with_password("status").expect_code(0).stderr.contains("add --cluster docker"));
+    // Ctrl-D closes the input, and a background job cannot ask.
+    Terminal::recorder(&home, "bench").answer(QUESTION, "\x04").expect_code(3);
+    Terminal::shell(&home, "set -m; \"$RECORDER\" bench & wait $!").expect_code(3);
+    let began = Instant::now();
+    let screen = Terminal::recorder(&home, "bench").expect_code(3);
+    assert!(screen.contains("no answer") && began.elapsed() >= Duration::from_secs(15), "{screen}");
+    lines_of("pause etcd0");
+    with_password("kill etcd0").expect_code(3);
+    with_password("resume etcd0").expect_code(0);
+
+    assert_eq!((member.revision(), member.logins()), (1, 0));
+    assert_eq!(lines_of("inspect --format {{.State.Pid}},{{.State.Status}} etcd0"), process);
+    with_password("status --cluster docker");
+    assert!(member.logins() > 0);
+}
+
+#[test]
+fn chosen_containers_keep_their_keys_and_their_secrets() {
+    let Some(_) = ready() else { return };
+    let home = Home::new();
+    let _member = LoneMember::with_flags("", "--discovery-password=MadeUp1");
+    for key in ["0000000000000001", "0000000000000042/address", "lease/0", "lock/leader", "fill/00000001"] {
+        lines_of(&format!("exec etcd0 etcdctl put {key} customer-data"));
+    }
+    let all_keys = || lines_of("exec etcd0 etcdctl get 0 --from-key");
+    let before = all_keys();
+
+    let clients = "--key-distribution sequential --leases 2 --lease-kind kubernetes --lock election --db-size 1MB";
+    let recorded = without_terminal(&home, &format!("run all {SHORT_RUN} {clients} --cluster docker")).expect_code(0);
+    assert_eq!(all_keys(), before, "{}", recorded.stderr);
+    let folder = Recorded::only_one_in(&home.place.results()).folder;
+    let manifest = std::fs::read_to_string(folder.manifest_json()).unwrap();
+    assert!(manifest.contains("--discovery-password=***") && !manifest.contains("MadeUp1"), "{manifest}");
+}
+
+#[test]
+fn older_scripts_workflow_needs_no_option_in_the_folder_of_its_compose_file() {
+    let Some(_) = ready() else { return };
+    let Some(kind) = kinds().pop() else { return };
+    let home = Home::new();
+    let file = home.place.path().join("docker-compose.yml");
+    std::fs::copy(workspace().join("tests/fixtures/clusters/numbered-from-1.yml"), &file).unwrap();
+    let project = Project::new(kind, file.to_str().unwrap(), 3);
+    project.compose("up --detach").expect_code(0);
+
+    let mut elsewhere = home.place.recorder_beside_engine("kill etcd1");
+    assert!(run(elsewhere.current_dir("/")).expect_code(3).error().contains("may belong to another project"));
+    without_terminal(&home, "slow-follower 200ms 4 mine delay 2 --warm-up 1").expect_code(0);
+    assert_eq!(backend(&home, "mine"), Backend::Docker);
+    assert!(without_terminal(&home, "sweep --dry-run").expect_code(0).stderr.contains("using a sandbox"));
+    project.compose("down --volumes").expect_code(0);
+    assert_eq!(project.remains(), [""; 0]);
+}
+
+#[test]
+fn containers_are_used_after_yes() {
     let Some(_) = ready() else { return };
     let home = Home::new();
     let member = LoneMember::start("");
@@ -205,20 +290,7 @@ fn containers_are_used_after_yes_without_an_answer_and_without_a_terminal() {
     let asked = Terminal::recorder(&home, &format!("run accepted {SHORT_RUN}")).answer(QUESTION, "what?\n");
     asked.answer("Please answer y or n", "y\n").expect_code(0);
     assert_eq!(backend(&home, "accepted"), Backend::Docker);
-
-    let revision = member.revision();
-    let began = Instant::now();
-    let screen = Terminal::recorder(&home, "bench --operations 20").expect_code(0);
-    assert!(screen.contains("no answer") && began.elapsed() >= Duration::from_secs(15), "{screen}");
-    assert!(member.revision() > revision);
-
-    let revision = member.revision();
-    without_terminal(&home, "bench --operations 20").expect_code(0);
-    assert!(member.revision() > revision);
-
     Terminal::recorder(&home, "bench --operations 20 --cluster docker").expect_no_question();
-    Terminal::recorder(&home, "bench --operations 20 </dev/null").expect_no_question();
-    Terminal::shell(&home, "set -m; \"$RECORDER\" bench --operations 20 & wait $!").expect_no_question();
 
     // A run from containers is reproduced in containers, so that asks too.
     let revision = member.revision();
@@ -250,12 +322,12 @@ fn reproduce_refuses_busy_containers_unless_they_are_chosen() {
     let Some(_) = ready() else { return };
     let home = Home::new();
     let member = LoneMember::start("");
-    without_terminal(&home, &format!("run original {SHORT_RUN}")).expect_code(0);
+    without_terminal(&home, &format!("run original {SHORT_RUN} --cluster docker")).expect_code(0);
     let original = Recorded::labelled(&home.place.results(), "original").folder;
     let reproduce = format!("reproduce {} --dir again", original.dir().display());
     member.add_writer();
 
-    let refused = without_terminal(&home, &reproduce).expect_code(3).stderr;
+    let refused = Terminal::recorder(&home, &reproduce).answer(QUESTION, "y\n").expect_code(3);
     assert!(refused.contains("in use by other clients"), "{refused}");
     assert!(RunFolder::list(&home.place.path().join("again")).unwrap_or_default().is_empty());
     without_terminal(&home, &format!("{reproduce} --cluster docker")).expect_code(0);
@@ -265,7 +337,7 @@ fn reproduce_refuses_busy_containers_unless_they_are_chosen() {
 fn decision(output: &str) -> &'static str {
     let signs = [
         ("in use by other clients", "refuses"),
-        ("cancelled", "cancels"),
+        ("may belong to another project", "stops"),
         ("using the containers", "containers"),
         ("the running cluster", "containers"),
         ("paused etcd0", "containers"),
@@ -297,7 +369,7 @@ fn choice_of_cluster_for_each_command() {
     let Some(_) = ready() else { return };
     let home = Home::new();
     let member = LoneMember::start("");
-    without_terminal(&home, &format!("run original {SHORT_RUN}")).expect_code(0);
+    without_terminal(&home, &format!("run original {SHORT_RUN} --cluster docker")).expect_code(0);
     let original = Recorded::labelled(&home.place.results(), "original").folder;
     let plan = "repeat = 1\n[[experiment]]\nlabel = 'one'\nrate = 20\nduration = 1\nwarm-up = 0\n";
     std::fs::write(home.place.path().join("plan.toml"), plan).unwrap();

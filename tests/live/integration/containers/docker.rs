@@ -97,6 +97,7 @@ fn a_kept_cluster_is_shown_used_and_ended() {
     let again = recorder(&place, "up --cluster docker").expect_code(2);
     assert!(again.stderr.contains("are already running"), "{}", again.stderr);
 
+    recorder(&place, "test --cleanup").expect_code(0);
     // Found without being asked for, from within a member, and left up.
     let options = "run loss20_mid --fault loss --value 20% --scope peers --at 1 --for 3 --duration 5 --warm-up 1 \
                    --rate 200 --mechanism queue --client-at etcd1 --target etcd1";
@@ -109,6 +110,7 @@ fn a_kept_cluster_is_shown_used_and_ended() {
     assert_eq!(recorded.manifest.spec.workload.client_at, ClientPlace::Member("etcd1".into()));
     assert_eq!(recorded.faults[0].confirmed, Some(true));
     assert_eq!((kept.ids(), helpers_left()), (ids, vec![]));
+    assert_eq!(recorder(&place, "exec -- etcdctl get 0 --from-key --keys-only").stdout.trim(), "slow");
 
     run(&mut docker("stop --time 1 etcd2")).expect_code(0);
     let status = recorder(&place, "status").expect_code(1);

@@ -74,5 +74,6 @@ fn run_waits_for_a_stalled_follower_and_then_warns() {
     let healed = recorder(&place, &format!("run healed {options} --attach {follower}")).expect_code(0);
     assert!(!healed.stderr.contains("did not catch up"), "{}", healed.stderr);
     let store = Recorded::labelled(&place.results(), "healed").manifest.store.unwrap();
-    assert_eq!((store.revision_before, store.revision_after), (Some(1 + 20), Some(1 + 2 * 20)));
+    // The first run's keys were removed in one revision.
+    assert_eq!((store.revision_before, store.revision_after), (Some(1 + 20 + 1), Some(1 + 20 + 1 + 20)));
 }

@@ -1,19 +1,21 @@
-//! Operations on members in containers for which the Docker engine is enough, without agents.
+//! Operations on members in containers outside of a run.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use futures_util::future::join_all;
 use recorder_faults::docker::{Engine, FoundCluster, MemberContainer, Selection, SessionLabel, Sidecar, Status};
+use recorder_system::address::Address;
+use recorder_system::data_dir::DataDir;
 use recorder_system::error::{Error, Result};
 use tracing::debug;
 
+use super::agents::start_agents;
 use crate::access::Access;
 use crate::access::credentials::Credentials;
 use crate::cluster::Footprint;
 use crate::discovery::member_status::MemberStatusRow;
 use crate::discovery::query;
 use crate::etcd::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
-use crate::transport::addresses::Endpoint;
 use crate::transport::sockets::Sockets;
 
 /// Returns how the members are spoken to: as the options say, or in plain text if the recorder created them.
@@ -40,28 +42,32 @@ pub(super) fn data_path(cluster: &FoundCluster) -> Option<PathBuf> {
     cluster.members.first()?.mounts.iter().find_map(|mount| mount.split(' ').nth(1)).map(PathBuf::from)
 }
 
-/// Calls `act` with the addresses of the running members, and how they are spoken to; `None` if another recorder has locked
-/// them.
+/// Calls `act` with the running members, and with sockets in their network, which this machine may be unable to reach;
+/// `None` if another recorder has locked them. `folder` is created for the agent that lends the sockets, and removed.
 pub async fn while_locked<T>(
     selection: &Selection,
-    act: impl AsyncFnOnce(&[Endpoint], &Access) -> T,
+    folder: &Path,
     credentials: &Credentials,
+    act: impl AsyncFnOnce(&[(String, Address)], &Sockets) -> T,
 ) -> Result<Option<T>> {
     let engine = Engine::connect().await?;
-    let cluster = engine
-        .find_members(selection)
-        .await?
-        .0
-        .ok_or_else(|| Error::run("none of the cluster's containers is running"))?;
-    let Ok(lock) = engine.lock(&cluster, &SessionLabel::of_this_process("keys")).await else { return Ok(None) };
-    let endpoint = |member: &MemberContainer| {
-        let name = member.name.clone();
-        member.client_addresses().map(move |address| Endpoint::new(name.clone(), address))
+    let (cluster, _) = engine.find_members(selection).await?;
+    let cluster = cluster.ok_or_else(|| Error::run("none of the cluster's containers is running"))?;
+    let session = SessionLabel::of_this_process("keys");
+    let Ok(lock) = engine.lock(&cluster, &session).await else { return Ok(None) };
+    let result = async {
+        let folder = DataDir::create(folder)?;
+        let mut first = cluster.clone();
+        first.members.truncate(1);
+        let (agents, _, _sidecars) = start_agents(&engine, &first, &session, folder.path(), None).await?;
+        let sockets = Sockets::lent(agents[0].clone(), access_to(&cluster, credentials)?);
+        let members = cluster.members.iter().map(|member| (member.name.clone(), member.client_address().into()));
+        Ok(Some(act(&members.collect::<Vec<_>>(), &sockets).await))
     };
-    let endpoints: Vec<_> = cluster.members.iter().flat_map(endpoint).collect();
-    let acted = act(&endpoints, &access_to(&cluster, credentials)?).await;
+    let result = result.await;
+    engine.remove_session(&session).await?;
     engine.unlock(lock).await?;
-    Ok(Some(acted))
+    result
 }
 
 /// Requests the status of all members at once, so that one without an answer delays nothing.

@@ -22,9 +22,10 @@ use run_folder::spec::{Backend, ClusterSpec};
 use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 
+use super::listeners::{self, OwnerGate};
 use super::protocol::{self, Request, StatusResponse, respond};
+use super::start;
 use super::state::{State, StateFolder};
-use super::{listeners, start};
 use crate::commands::block_on;
 use crate::ui::terminal;
 
@@ -41,6 +42,7 @@ pub(super) fn run_cluster(
     folder: &StateFolder,
     state: &State,
     listeners: Vec<TcpListener>,
+    gate: OwnerGate,
     starter: UnixStream,
 ) -> Result<()> {
     block_on(async {
@@ -65,7 +67,7 @@ pub(super) fn run_cluster(
         if let Some(problem) = &cluster.congestion_control_problem {
             crate::commands::up::report_congestion_control(problem, spec.congestion_control)?;
         }
-        listeners::forward(listeners, &cluster).await?;
+        listeners::forward(listeners, gate, &cluster).await?;
         let (stop, mut stopped) = watch::channel(false);
         let served = Served { cluster: Arc::new(cluster), state: Arc::new(state.clone()), stop };
         folder.remove_control_socket();

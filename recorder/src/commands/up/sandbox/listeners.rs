@@ -1,16 +1,18 @@
 //! Listeners on the host's loopback that forward connections to the members. All data pass through the recorder, so
 //! they must not be used for measurements.
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::sync::Arc;
+use std::os::fd::OwnedFd;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use nix::unistd::geteuid;
 use recorder_cluster::cluster::Cluster;
 use recorder_cluster::transport::sockets;
-use recorder_system::CLIENT_PORT;
+use recorder_faults::faults::connections;
 use recorder_system::error::{Error, Result};
-use recorder_system::open_files;
+use recorder_system::{CLIENT_PORT, lock, open_files};
 use tokio::sync::Semaphore;
 
 use crate::ui::terminal;
@@ -43,6 +45,32 @@ pub(super) fn open(nodes: u8) -> Result<Vec<TcpListener>> {
     Err(Error::environment(format!("cannot find {nodes} free ports on 127.0.0.1 at or above {CLIENT_PORT}")))
 }
 
+/// Admits the connections of the sandbox's owner and of root.
+pub(super) struct OwnerGate {
+    owner: u32,
+    lister: Option<Mutex<OwnedFd>>,
+}
+
+impl OwnerGate {
+    /// Must be called in the host's namespaces, whose connections and user ids the gate then sees.
+    pub(super) fn new() -> Self {
+        let lister = connections::lister().and_then(|lister| connections::list(&lister).map(|_| lister));
+        if let Err(error) = &lister {
+            terminal::line(format_args!(
+                "warning: the forwarded ports admit no client, because the kernel does not tell the user of a connection \
+                 ({error}); run clients with `recorder exec`"
+            ));
+        }
+        Self { owner: geteuid().as_raw(), lister: lister.ok().map(Mutex::new) }
+    }
+
+    fn admits(&self, client: &tokio::net::TcpStream) -> io::Result<bool> {
+        let Some(lister) = &self.lister else { return Ok(false) };
+        let user = connections::find_user(&lock(lister), client.peer_addr()?, client.local_addr()?)?;
+        Ok(user.is_some_and(|user| user == self.owner || user == 0))
+    }
+}
+
 /// Raises the limit of open files, and returns how many connections the listeners can have in total.
 fn capacity() -> Result<u64> {
     let files = open_files::raise_limit(RESERVED_FILES + 2 * CONNECTIONS_MAX)?;
@@ -62,19 +90,20 @@ pub(super) fn warn_of_low_capacity() -> Result<()> {
 }
 
 /// Forwards connections to the members from the clients' location, so that faults affect them as they affect clients.
-pub(super) async fn forward(listeners: Vec<TcpListener>, cluster: &Cluster) -> Result<()> {
+pub(super) async fn forward(listeners: Vec<TcpListener>, gate: OwnerGate, cluster: &Cluster) -> Result<()> {
+    let gate = Arc::new(gate);
     let free = Arc::new(Semaphore::new(capacity()? as usize));
     for (listener, member) in listeners.into_iter().zip(&cluster.members) {
-        let failed = |error: std::io::Error| Error::run(format!("cannot forward a port to the sandbox: {error}"));
+        let failed = |error: io::Error| Error::run(format!("cannot forward a port to the sandbox: {error}"));
         listener.set_nonblocking(true).map_err(failed)?;
         let listener = cluster.client.run(async move { tokio::net::TcpListener::from_std(listener) }).await?;
         let address = member.client_address.tcp().expect("members of a sandbox listen on TCP");
-        cluster.client.spawn(serve(listener.map_err(failed)?, address, free.clone()));
+        cluster.client.spawn(serve(listener.map_err(failed)?, address, gate.clone(), free.clone()));
     }
     Ok(())
 }
 
-async fn serve(listener: tokio::net::TcpListener, member: SocketAddr, free: Arc<Semaphore>) {
+async fn serve(listener: tokio::net::TcpListener, member: SocketAddr, gate: Arc<OwnerGate>, free: Arc<Semaphore>) {
     loop {
         let client = match listener.accept().await {
             Ok((client, _)) => client,
@@ -84,6 +113,9 @@ async fn serve(listener: tokio::net::TcpListener, member: SocketAddr, free: Arc<
                 continue;
             }
         };
+        if !gate.admits(&client).unwrap_or(false) {
+            continue;
+        }
         // The semaphore is never closed. Until there is a free slot, further connections wait in the kernel.
         let Ok(slot) = free.clone().acquire_owned().await else { return };
         tokio::spawn(async move {

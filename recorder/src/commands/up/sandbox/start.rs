@@ -21,7 +21,7 @@ use recorder_system::{data_dir, file_system, reporter};
 use run_folder::spec::ClusterSpec;
 
 use super::daemon::run_cluster;
-use super::listeners;
+use super::listeners::{self, OwnerGate};
 use super::state::{Listener, ProcessIdentity, State, StateFolder};
 use crate::cli::up::UpCommand;
 use crate::commands::temporary_folder;
@@ -70,18 +70,18 @@ impl Planned {
 
 /// Starts the daemon and waits until its cluster is ready; returns the exit code. The daemon's errors are printed from
 /// its log. Must be called while the process has a single thread.
-pub(in super::super) fn bring_up(typed: &UpCommand) -> Result<u8> {
+pub(in super::super) fn bring_up(typed: &UpCommand, session: &str) -> Result<u8> {
     let inherited = inherited_files();
     let folder = super::claim()?;
     // From here on, the folder belongs to this command, which removes it after a failure.
-    let started = start(typed, &folder, &inherited);
+    let started = start(typed, session, &folder, &inherited);
     if !matches!(started, Ok(0)) {
         folder.remove_with_data();
     }
     started
 }
 
-fn start(typed: &UpCommand, folder: &StateFolder, inherited: &[i32]) -> Result<u8> {
+fn start(typed: &UpCommand, session: &str, folder: &StateFolder, inherited: &[i32]) -> Result<u8> {
     let planned = Planned::new(typed)?;
     let log = folder.new_log()?;
     pthread_sigmask(SigmaskHow::SIG_BLOCK, Some(&signals::handled()), None)
@@ -92,7 +92,7 @@ fn start(typed: &UpCommand, folder: &StateFolder, inherited: &[i32]) -> Result<u
     match unsafe { fork() }.map_err(|errno| failed("fork", errno))? {
         ForkResult::Child => {
             drop(starter);
-            let ended = become_daemon(&log, inherited).and_then(|()| run(&planned, folder, daemons_end));
+            let ended = become_daemon(&log, inherited).and_then(|()| run(&planned, session, folder, daemons_end));
             let code = ended.unwrap_or_else(print_error);
             if code == 0 {
                 folder.remove_with_data();
@@ -121,9 +121,10 @@ fn print_error(error: Error) -> u8 {
 }
 
 /// Runs the daemon. It is the sandbox's parent: when it ends, so does the sandbox.
-fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u8> {
+fn run(planned: &Planned, session: &str, folder: &StateFolder, starter: UnixStream) -> Result<u8> {
     // Opened here because the process leaves the host's network below.
     let listeners = listeners::open(planned.programs.len() as u8)?;
+    let gate = OwnerGate::new();
     let member = |(index, listener): (usize, &TcpListener)| {
         let address = listener
             .local_addr()
@@ -134,6 +135,7 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
         process: ProcessIdentity::of(std::process::id() as i32)
             .ok_or_else(|| Error::environment("cannot read /proc/self/stat").hint("check that /proc is mounted"))?,
         started: chrono::Utc::now().format("%Y-%m-%d %H:%M:%S UTC").to_string(),
+        session: session.to_owned(),
         etcd_version: etcd::common_version(planned.programs.iter().map(|program| program.version.as_str())),
         flags: planned.programs.first().map_or_else(Vec::new, |program| program.flags().to_vec()),
         members: listeners.iter().enumerate().map(member).collect::<Result<_>>()?,
@@ -143,7 +145,7 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
     };
     folder.write_state(&state)?;
     let ended = sandbox::run_for(&planned.cluster, || {
-        run_cluster(&planned.programs, &planned.cluster, folder, &state, listeners, starter)
+        run_cluster(&planned.programs, &planned.cluster, folder, &state, listeners, gate, starter)
             .map_or_else(print_error, |()| 0)
     });
     // These errors are worded for runs, and offer to recover results that do not exist here.

@@ -39,6 +39,9 @@ pub(super) struct State {
     /// The process whose end ends the sandbox.
     pub(super) process: ProcessIdentity,
     pub(super) started: String,
+    /// The command that started it.
+    #[serde(default)]
+    pub(super) session: String,
     pub(super) etcd_version: String,
     /// Flags that the user gave the members.
     #[serde(default)]
