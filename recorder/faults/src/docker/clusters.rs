@@ -8,7 +8,7 @@ use bollard::models::{ContainerInspectResponse, ContainerSummary};
 use recorder_system::error::{Error, Result};
 use recorder_system::is_own_address;
 
-use super::find::{COMPOSE_PROJECT, labels_of, setting};
+use super::find::{COMPOSE_PROJECT, is_from_current_folder, labels_of, setting};
 use super::state::ContainerState;
 use super::{Engine, Naming, PinnedContainers, labels};
 
@@ -53,6 +53,7 @@ struct Member {
     name: String,
     made_by_us: bool,
     is_up: bool,
+    is_from_current_folder: bool,
     /// Its Compose project.
     project: Option<String>,
     networks: BTreeSet<String>,
@@ -80,6 +81,7 @@ impl Member {
                 name: container.name.as_deref().unwrap_or_default().trim_start_matches('/').to_owned(),
                 made_by_us: labels_of(container).is_some_and(labels::are_ours),
                 is_up: ContainerState::of(container).is_up(),
+                is_from_current_folder: is_from_current_folder(container),
                 project: label(COMPOSE_PROJECT),
                 networks: networks().filter_map(|(_, endpoint)| endpoint.network_id.clone()).collect(),
                 addresses: networks().filter_map(|(_, endpoint)| endpoint.ip_address.as_ref()?.parse().ok()).collect(),
@@ -151,9 +153,9 @@ fn clusters_of(members: Vec<Member>) -> Vec<Vec<Member>> {
     clusters
 }
 
-/// Chooses the cluster: the requested one, else the recorder's own, else the only running one. A single container
-/// probably belongs to another program, and is chosen only if containers were requested. Without a choice, the result
-/// is the recorder's own names, under which callers also find a single `etcd0`.
+/// Chooses the cluster: the requested one, else the recorder's own, else the current folder's, else the only running one.
+/// A single container probably belongs to another program, and is chosen only if containers were requested. Without a
+/// choice, the result is the recorder's own names, under which callers also find a single `etcd0`.
 fn choose(clusters: Vec<Vec<Member>>, selection: &Selection) -> Result<Naming> {
     let names = |cluster: &[Member]| cluster.iter().map(|member| member.name.clone()).collect::<Vec<_>>();
     let list = |clusters: &[Vec<Member>]| {
@@ -193,11 +195,14 @@ fn choose(clusters: Vec<Vec<Member>>, selection: &Selection) -> Result<Naming> {
     if clusters.iter().flatten().any(|member| member.made_by_us && own.index_of(&member.name).is_some()) {
         return Ok(own);
     }
-    let up: Vec<_> = clusters
+    let mut up: Vec<_> = clusters
         .into_iter()
         .filter(|cluster| cluster.iter().any(|member| member.is_up))
         .filter(|cluster| cluster.len() > 1 || *selection == Selection::Any)
         .collect();
+    if up.iter().any(|cluster| cluster[0].is_from_current_folder) {
+        up.retain(|cluster| cluster[0].is_from_current_folder);
+    }
     match &up[..] {
         [] => Ok(own),
         [cluster] => Ok(naming(names(cluster))),
@@ -301,6 +306,9 @@ mod tests {
         assert_eq!(chosen(&both, Some(Some("green"))).unwrap(), "green-a, green-b");
         assert_eq!(chosen(&both, Some(Some("blue-b"))).unwrap(), "blue-a, blue-b");
         assert!(chosen(&both, Some(Some("red"))).unwrap_err().contains("there is no such cluster"));
+        let here =
+            both.iter().cloned().map(|one| Member { is_from_current_folder: one.name.starts_with("green"), ..one });
+        assert_eq!(chosen(&here.collect::<Vec<_>>(), None).unwrap(), "green-a, green-b");
         let own = Member { made_by_us: true, ..member("etcd0", "", &["x"]) };
         assert_eq!(chosen(&[&both[..], &[own]].concat(), None).unwrap(), "etcd0, etcd1, ...", "ours comes first");
         let stopped = both.iter().cloned().map(|one| Member { is_up: one.project.as_deref() == Some("blue"), ..one });

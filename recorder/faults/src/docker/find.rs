@@ -145,7 +145,7 @@ impl Listed {
             Owner::Recorder
         } else if has_our_token && self.label(COMPOSE_PROJECT).is_some() {
             Owner::OurComposeFile
-        } else if self.label(COMPOSE_FOLDER).is_some_and(is_current_folder) {
+        } else if is_from_current_folder(&self.inspected) {
             Owner::CurrentFolder
         } else {
             Owner::Other
@@ -153,9 +153,12 @@ impl Listed {
     }
 }
 
-/// Compose keeps the symbolic links in a project's path. A relative path would match in every folder.
-fn is_current_folder(folder: &str) -> bool {
-    let folder = Path::new(folder);
+/// Whether the Compose project in the current folder started a container.
+pub(super) fn is_from_current_folder(container: &ContainerInspectResponse) -> bool {
+    let Some(folder) = labels_of(container).and_then(|labels| labels.get(COMPOSE_FOLDER)).map(Path::new) else {
+        return false;
+    };
+    // Compose keeps the symbolic links in the path. A relative one would match in every folder.
     folder.is_absolute() && folder.canonicalize().is_ok_and(|folder| env::current_dir().is_ok_and(|own| own == folder))
 }
 
