@@ -30,6 +30,28 @@ fn recorded_sweeps_give_the_same_tables_from_a_bundle() {
 }
 
 #[test]
+fn secrets_of_an_older_recording_are_masked_in_reports_and_bundles() {
+    // Version 0.6.2 recorded its passwords, which all begin with `MadeUp`.
+    let place = Workplace::with_runs("tests/fixtures/secrets.tar.zst", &["served"]);
+    let original = Recorded::only_one_in(&place.results()).folder;
+    run(&mut place.analyze("report --output report.html")).expect_code(0);
+    run(&mut place.analyze("bundle --output masked.tar.zst")).expect_code(0);
+
+    let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();
+    assert!(report.contains("--discovery-password=***") && !report.contains("MadeUp"));
+    let archive = zstd::decode_all(std::fs::File::open(place.path().join("masked.tar.zst")).unwrap()).unwrap();
+    assert!(!String::from_utf8_lossy(&archive).contains("MadeUp"));
+    tar::Archive::new(&archive[..]).unpack(place.path()).unwrap();
+    // Its manifest no longer has secrets, so these are the rows as they are stored.
+    let copy = Recorded::only_one_in(&place.path().join("laggard-bundle/etcd_bench_results")).folder;
+    let mut rows = String::new();
+    run_folder::reader::each_app_row(&copy, |row| rows += &format!("{row:?}")).unwrap();
+    assert!(rows.contains("access denied for ***") && !rows.contains("MadeUp"), "{rows}");
+    assert_eq!(place.table("app masked.tar.zst"), place.table("app"));
+    assert!(std::fs::read_to_string(original.manifest_json()).unwrap().contains("MadeUp"));
+}
+
+#[test]
 fn a_recording_of_format_1_opens_whole() {
     let place = Workplace::new();
     let bundle = end_to_end::workspace().join(FORMAT_1);

@@ -28,9 +28,9 @@ yourself, run `zstd -d < FILE | tar x`, then `sha256sum -c SHA256SUMS` in laggar
 `recorder reproduce` on one of its runs.
 
 A bundle reveals the machine's kernel, CPU model, cores, memory and load; etcd's version, flags (including the data \
-directory) and member addresses; the container image and engine; the plan and the sweep's options, without passwords; and the iptables and tc commands. For an \
+directory) and member addresses; the container image and engine; the plan and the sweep's options; and the iptables and tc commands. For an \
 application, it has the definition with its commands and variables, and the rows with their error texts, but not the \
-logs. It has no etcd values, and of the environment only a few settings such as GOMAXPROCS. Host and user names \
+logs. Passwords and tokens are masked. It has no etcd values, and of the environment only a few settings such as GOMAXPROCS. Host and user names \
 appear only where a plan, an option or a path has them. The checksums detect corruption but do not prove who wrote the bundle, \
 so publish the printed SHA-256 as well.";
 

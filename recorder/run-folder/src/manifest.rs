@@ -458,9 +458,13 @@ pub struct MemberHash {
 
 /// Replaces a JSON file atomically, also with respect to power cuts.
 pub(crate) fn replace_json(path: &Path, value: &impl Serialize) -> Result<()> {
-    let text = serde_json::to_string_pretty(value).expect("a manifest has only string keys") + "\n";
-    output::replace(path, &path.with_extension("json.new"), text.as_bytes())
+    output::replace(path, &path.with_extension("json.new"), &to_json(value))
         .map_err(Error::io(path, "cannot write the manifest"))
+}
+
+/// Returns the content of the file of a run's or a sweep's manifest.
+pub fn to_json(manifest: &impl Serialize) -> Vec<u8> {
+    (serde_json::to_string_pretty(manifest).expect("a manifest has only string keys") + "\n").into_bytes()
 }
 
 /// Reads a JSON file of the format, and checks its version first.
@@ -523,7 +527,7 @@ impl Manifest {
     }
 
     /// As [`Self::read`], and returns the secrets that the file has.
-    pub fn read_with_secrets(path: &Path) -> Result<(Self, Secrets)> {
+    pub(crate) fn read_with_secrets(path: &Path) -> Result<(Self, Secrets)> {
         let mut manifest: Self = read_json(path, MANIFEST_MIB_MAX)?;
         let secrets = manifest.take_secrets();
         Ok((manifest, secrets))

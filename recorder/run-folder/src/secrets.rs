@@ -2,6 +2,7 @@
 //! and what is only shown gets `***`.
 
 mod named;
+mod recordings;
 #[cfg(test)]
 mod tests;
 pub mod urls;
@@ -14,9 +15,7 @@ use std::sync::LazyLock;
 use itertools::Itertools;
 use regex::bytes::{Regex, RegexBuilder};
 
-use crate::app::AppKind;
 use crate::spec::{AppSpec, ProbeSpec};
-use crate::{AppRow, Manifest, Result, RunFolder, RunSpec, Status, SweepManifest};
 
 /// What is shown in place of a secret.
 pub const MASK: &str = "***";
@@ -134,24 +133,6 @@ impl Secrets {
         longest_first(&self.found).fold(text.to_owned(), |text, (_, secret)| replace_word(&text, secret, MASK))
     }
 
-    /// Returns a row of an application whose definition had the secrets that were found.
-    pub(crate) fn hide_in_row(&mut self, row: AppRow) -> AppRow {
-        if self.found.is_empty() {
-            return row;
-        }
-        // A probe from the command line is named by its command.
-        let name = if row.kind == AppKind::Probe { self.hide(&row.name) } else { row.name };
-        AppRow { name, detail: row.detail.map(|detail| self.mask_found(&detail)), ..row }
-    }
-
-    fn hide_in_spec(&mut self, spec: &mut RunSpec) {
-        for flags in spec.cluster.etcd.flags_mut() {
-            self.hide_in_variables(flags);
-            flags.values_mut().for_each(|value| *value = self.mask_placeholders(value));
-        }
-        spec.workload.app.iter_mut().for_each(|app| self.hide_in_app(app));
-    }
-
     /// Replaces these parts of a text with placeholders, except where they already have one.
     fn replace(&mut self, text: &str, secrets: impl IntoIterator<Item = Range<usize>>, origin: &str) -> String {
         let mut hidden = String::new();
@@ -188,44 +169,6 @@ impl Secrets {
 /// Whether [`Secrets`] gives this name to a secret that it finds.
 pub fn is_generated_name(name: &str) -> bool {
     matches!(name.split('_').collect_vec()[..], [IN_URL | INLINE, number, "PASSWORD"] if number.parse::<usize>().is_ok())
-}
-
-impl Manifest {
-    /// Takes the secrets out, and returns them. Versions before 0.7.0 recorded some.
-    pub(crate) fn take_secrets(&mut self) -> Secrets {
-        let mut secrets = Secrets::default();
-        secrets.hide_in_spec(&mut self.spec);
-        secrets.mask_flags(&mut self.cluster.flags);
-        self.warnings.iter_mut().for_each(|warning| *warning = secrets.mask_found(warning));
-        if let Status::Failed { reason, .. } = &mut self.status {
-            *reason = secrets.mask_found(reason);
-        }
-        secrets
-    }
-}
-
-impl RunFolder {
-    /// Returns the secrets in the run's manifest.
-    pub fn secrets(&self) -> Result<Secrets> {
-        Manifest::read_with_secrets(&self.manifest_json()).map(|(_, secrets)| secrets)
-    }
-}
-
-impl SweepManifest {
-    /// As [`Manifest::take_secrets`].
-    pub(crate) fn take_secrets(&mut self) -> Secrets {
-        let mut secrets = Secrets::default();
-        self.runs.iter_mut().for_each(|run| secrets.hide_in_spec(&mut run.spec));
-        for flag in self.options.iter_mut().flat_map(|options| &mut options.etcd_flags) {
-            *flag = secrets.mask(flag);
-        }
-        // Both have only what the runs have, unless they are a search's, which plans its runs as it goes.
-        if !secrets.found.is_empty() || self.runs.is_empty() {
-            self.plan = secrets.hide(&self.plan);
-            self.asked.changes.settings.values_mut().flatten().for_each(|text| *text = secrets.hide(text));
-        }
-        secrets
-    }
 }
 
 fn placeholder(name: &str) -> String {

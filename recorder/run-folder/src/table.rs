@@ -79,7 +79,7 @@ impl Table for Sample {
     const STATISTICS: &'static [&'static str] = &["time_ns"];
 }
 
-fn properties<Row: Table>(group_rows: usize) -> WriterProperties {
+fn options<Row: Table>(group_rows: usize) -> ArrowWriterOptions {
     let zstd = Compression::ZSTD(ZstdLevel::default());
     let mut properties = WriterProperties::builder()
         .set_compression(if Row::IS_COMPRESSED { zstd } else { Compression::UNCOMPRESSED })
@@ -96,7 +96,15 @@ fn properties<Row: Table>(group_rows: usize) -> WriterProperties {
     for &column in Row::STATISTICS {
         properties = properties.set_column_statistics_enabled(column.into(), EnabledStatistics::Chunk);
     }
-    properties.build()
+    // Without Arrow's schema in the metadata, readers take the column types from Parquet's: plain strings.
+    ArrowWriterOptions::new().with_properties(properties.build()).with_skip_arrow_metadata(true)
+}
+
+/// Returns a Parquet file with these rows.
+pub(crate) fn to_bytes<Row: Table>(rows: &[Row]) -> parquet::errors::Result<Vec<u8>> {
+    let mut file = ArrowWriter::try_new_with_options(Vec::new(), Row::schema(), options::<Row>(ROW_GROUP_ROWS))?;
+    file.write(&Row::batch(rows))?;
+    file.into_inner()
 }
 
 /// Writes a stream of rows to a Parquet file.
@@ -119,9 +127,7 @@ impl<Row: Table> TableWriter<Row> {
         let group_rows = group_rows.max(1);
         let file = File::create(&path).map_err(Error::io(&path, "cannot create the table"))?;
         let file = ChecksummedFile::new(file);
-        // Without Arrow's schema in the metadata, readers take the column types from Parquet's: plain strings.
-        let options =
-            ArrowWriterOptions::new().with_properties(properties::<Row>(group_rows)).with_skip_arrow_metadata(true);
+        let options = options::<Row>(group_rows);
         let file =
             ArrowWriter::try_new_with_options(file, Row::schema(), options).map_err(Error::parquet(&path, WRITE))?;
         Ok(Self { path, file, waiting: Vec::with_capacity(BATCH_ROWS), rows: 0, group_rows })

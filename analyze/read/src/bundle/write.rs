@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
-use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, SweepManifest, output};
+use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, SweepManifest, manifest, output};
 use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
 
@@ -134,11 +134,15 @@ fn plan(mut parts: Parts) -> Result<(Contents, Vec<Entry>)> {
     }
     let sweeps: BTreeSet<&str> = manifests.iter().filter_map(|run| Some(run.sweep.as_ref()?.sweep.as_str())).collect();
     for id in sweeps {
-        match SweepManifest::read(&parts.results, id) {
-            Ok(sweep) => {
+        match SweepManifest::read_with_secrets(&parts.results, id) {
+            Ok((sweep, secrets)) => {
                 let time_s = seconds(sweep.ended_unix_ns.unwrap_or(sweep.started_unix_ns));
                 let path = format!("{DEFAULT_RESULTS_DIR}/sweeps/{id}.json");
-                listed.push(file(path, sweep.path(&parts.results), time_s)?);
+                listed.push(if secrets.found().is_empty() {
+                    file(path, sweep.path(&parts.results), time_s)?
+                } else {
+                    text(&path, manifest::to_json(&sweep))
+                });
             }
             // The runs are complete without the sweep's manifest, since each contains its own definition.
             Err(_) => parts.left_out.push(format!("sweeps/{id}.json: the sweep manifest is missing or unreadable")),
@@ -175,9 +179,15 @@ fn files_of(
     }
     let mut names: Vec<&str> = RunFolder::RECORDED.into_iter().chain(RunFolder::OLDER).collect();
     names.sort_unstable();
+    let mut masked = folder.masked_files()?;
     for name in names {
         if there.remove(name) {
-            listed.push(file(format!("{DEFAULT_RESULTS_DIR}/{run}/{name}"), folder.dir().join(name), time_s)?);
+            let path = format!("{DEFAULT_RESULTS_DIR}/{run}/{name}");
+            let original = folder.dir().join(name);
+            listed.push(match masked.remove(&original) {
+                Some(content) => text(&path, content),
+                None => file(path, original, time_s)?,
+            });
         } else if !RunFolder::OPTIONAL.contains(&name) {
             left_out.push(format!("{run}/{name}: file not found"));
         }

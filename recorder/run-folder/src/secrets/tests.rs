@@ -81,6 +81,7 @@ proptest! {
     ) {
         let mut secrets = Secrets::default();
         let hidden = secrets.hide(&text);
+        prop_assert_eq!(Secrets::default().hide(&hidden), hidden.clone(), "no secret is left");
         let restored = secrets.found().iter().fold(hidden, |text, (name, value)| text.replace(&placeholder(name), value));
         prop_assert_eq!(restored, text);
     }
