@@ -153,7 +153,10 @@ pub(crate) fn cluster(request: &Request<'_>, specs: &[&RunSpec]) -> Result<Resol
     if let Some(endpoints) = &places.endpoints
         && specs.iter().any(|spec| in_use::is_unlimited(&spec.workload, request.inherits_load))
     {
-        in_use::refuse_unlimited_load(endpoints, &places.credentials)?;
+        let is_reproduced = request.purpose == Purpose::Reproduce;
+        in_use::refuse_unlimited_load(endpoints, &places.credentials).map_err(|error| {
+            error.hints(is_reproduced.then_some("`recorder reproduce` has neither option, so use `recorder run`"))
+        })?;
     }
     // An error would break scripts that pass the default.
     if let Some(size) = cluster.location.size().filter(|size| Nodes(*size) != Nodes::default())

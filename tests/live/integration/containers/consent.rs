@@ -254,7 +254,8 @@ fn chosen_containers_keep_their_keys_and_their_secrets() {
     let all_keys = || lines_of("exec etcd0 etcdctl get 0 --from-key");
     let before = all_keys();
 
-    let clients = "--key-distribution sequential --leases 2 --lease-kind kubernetes --lock etcd --db-size 1MB";
+    let clients =
+        "--key-distribution sequential --leases 2 --lease-kind kubernetes --lock etcd --candidates 2 --db-size 1MB";
     let recorded = without_terminal(&home, &format!("run all {SHORT_RUN} {clients} --cluster docker")).expect_code(0);
     assert_eq!(all_keys(), before, "{}", recorded.stderr);
     let folder = Recorded::only_one_in(&home.place.results()).folder;
