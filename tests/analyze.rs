@@ -4,6 +4,7 @@ mod analyze_check;
 mod bad_runs;
 mod bundle;
 mod cases;
+mod checksums;
 mod claims;
 mod clients;
 mod conclusions;

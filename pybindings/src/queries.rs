@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use analyze::commands::{self, Query, RecoveryOptions};
-use analyze_read::Messages;
+use analyze_read::{Messages, load};
 use pyo3::prelude::*;
 
 use crate::arguments::{choice, grouping, parse};
@@ -199,7 +199,12 @@ fn etcd(py: Python<'_>, runs: &Selection, findings: bool, hold_s: f64, share: f6
 #[pyfunction]
 fn gate(py: Python<'_>, runs: &Selection, rules: Vec<String>, file: Option<PathBuf>) -> PyResult<Answer> {
     let rules = rules.iter().map(|rule| parse(py, "rule", rule)).collect::<PyResult<_>>()?;
-    answer(py, runs, commands::Gate { file, rules })
+    let mut selection = runs.asked.clone();
+    compute(py, move |messages| {
+        // `laggard.open` has left damaged runs out of the names, and the gate must not pass for that.
+        selection.damaged = load::find(&selection)?.find_damaged();
+        commands::Gate { file, rules }.export(&selection, messages)
+    })
 }
 
 #[pyfunction]

@@ -91,6 +91,9 @@ impl Rows {
     /// Opens `columns`, or all of them if none is named.
     fn open(path: &Path, table: RecordedTable, columns: &[String], range: Range<u64>) -> Result<Self, Failure> {
         let folder = RunFolder::open(path)?;
+        if let Ok(manifest) = folder.manifest() {
+            manifest.verify_table(&table.path(&folder))?;
+        }
         let in_file = names(&Source::open(&folder, table, &[], 0..0)?.schema());
         let sql_table = match table {
             RecordedTable::Operations => Some(Recorded::Operations),

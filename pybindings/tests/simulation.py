@@ -5,6 +5,7 @@ import itertools
 import json
 import random
 import shutil
+import zlib
 
 import pandas as pd
 import pyarrow
@@ -58,6 +59,14 @@ def closed_loop(cluster, clients=CLIENTS):
 
 def replace_rows(path, rows):
     parquet.write_table(pyarrow.Table.from_pandas(rows, parquet.read_schema(path), False), path, compression="zstd")
+    update_checksum(path)
+
+
+def update_checksum(path):
+    manifest_path = path.with_name("manifest.json")
+    manifest = json.loads(manifest_path.read_text())
+    manifest.setdefault("crc32", {})[path.name] = f"{zlib.crc32(path.read_bytes()):08x}"
+    manifest_path.write_text(json.dumps(manifest))
 
 
 def simulate(template, folder, seed):

@@ -13,6 +13,7 @@ import subprocess
 import pytest
 from conftest import FIXTURES, RECORDED, unpack
 from pyarrow import compute, parquet
+from simulation import update_checksum
 
 import laggard
 
@@ -40,6 +41,7 @@ def keep_rows(run, table, condition):
     path = run / f"{table}.parquet"
     rows = parquet.read_table(path).filter(condition)
     parquet.write_table(rows, path, compression="zstd")
+    update_checksum(path)
     edit_json(run / "manifest.json", lambda manifest: manifest["rows"].update({table: len(rows)}))
 
 

@@ -8,7 +8,6 @@ import sys
 from pathlib import Path
 
 import duckdb
-import fastparquet
 import polars
 import polars.testing
 import pyarrow
@@ -86,6 +85,32 @@ def test_a_damaged_file_is_an_error_and_no_crash(tmp_path: Path, runs: laggard.R
         opened.operations()
 
 
+@pytest.mark.parametrize("table", ["operations", "samples", "faults"])
+def test_flipped_bit_is_an_error(tmp_path: Path, generate, table: str) -> None:
+    generate(tmp_path, "--runs", "2", "--rows", "2000")
+    runs = laggard.open(tmp_path)
+    run = runs[1]
+    assert runs.gate("p99 < 1h").verdict == "pass"
+    path = run.path / f"{table}.parquet"
+    content = bytearray(path.read_bytes())
+    content[100] ^= 1
+    path.write_bytes(content)
+    read_rows = {"operations": run.operations, "samples": run.samples, "faults": lambda: run.faults}[table]
+    for read in (read_rows, run.summary, run.verdict, run.check):
+        with pytest.raises(errors.UnreadableRunError, match=f"{path.name}.*checksum"):
+            read()
+    for selected in (runs, laggard.open(tmp_path)):
+        assert selected.gate("p99 < 1h").verdict == "cannot tell"
+        assert selected.filter(label=runs[0].label).gate("p99 < 1h").verdict == "pass"
+
+
+def test_polars_gets_the_rows_of_all_runs(runs: laggard.Runs) -> None:
+    selected = runs.filter(label="delay20_mid")
+    operations = selected.operations()
+    for frame in (operations.to_polars(), polars.DataFrame(operations)):
+        assert frame.height == len(operations) and frame["run"].n_unique() == len(selected) > 1
+
+
 def test_a_name_of_a_column_is_text_and_no_page(tmp_path: Path, runs: laggard.Runs) -> None:
     place = tmp_path / runs[0].name
     shutil.copytree(runs[0].path, place)
@@ -99,6 +124,8 @@ def test_a_name_of_a_column_is_text_and_no_page(tmp_path: Path, runs: laggard.Ru
 @pytest.mark.live
 def test_other_readers_take_every_table(tmp_path, recorder):
     """DuckDB and fastparquet do not know every encoding of Parquet."""
+    import fastparquet
+
     options = "run other --fault delay --value 100ms --at 1 --for 1 --duration 3 --warm-up 0 --rate 100 --mix put=1,get=1"
     command = [recorder, *options.split(), "--cluster", "sandbox", "--dir", tmp_path]
     subprocess.run(command, check=True, capture_output=True)

@@ -55,12 +55,13 @@ fn tampered(run: &RunFolder, results: &Path, change: impl FnOnce(&mut Content)) 
     if content.manifest.rows.operations == rows {
         content.manifest.rows.operations = written;
     }
-    content.manifest.write(&folder.manifest_json()).expect("the manifest can be written");
     folder.remove_journals().expect("the journal can be removed");
     std::fs::remove_file(folder.final_state_parquet()).expect("it is there");
     if let Some(keys) = content.final_state {
         final_state::write(&folder, &keys).expect("it can be written");
     }
+    content.manifest.update_checksums(&folder).expect("the tables can be read");
+    content.manifest.write(&folder.manifest_json()).expect("the manifest can be written");
     dir
 }
 

@@ -68,7 +68,10 @@ fn operations(folder: &RunFolder, change: impl Fn(Operation) -> Option<Operation
     let mut writer = OperationsWriter::create(folder).expect("a writer");
     writer.push(&kept).expect("rows can be written");
     let rows = writer.finish().expect("a table");
-    edit(folder, |manifest| manifest.rows.operations = rows);
+    edit(folder, |manifest| {
+        manifest.rows.operations = rows;
+        manifest.update_checksums(folder).expect("checksums");
+    });
     folder.remove_journals().expect("no journals");
 }
 

@@ -98,6 +98,7 @@ impl Recording {
     /// When the folder cannot be read.
     pub fn read(folder: &RunFolder) -> Result<Self> {
         let manifest = &folder.manifest()?;
+        manifest.verify_tables(folder)?;
         let faults = &reader::faults(folder)?;
         let phases = reader::phases(folder, manifest)?;
         let cluster = &ClusterHistory::read(folder, manifest, faults, phases.end_ns())?;
@@ -285,6 +286,7 @@ fn elections(cluster: &ClusterHistory) -> Elections {
 /// # Errors
 /// When the folder cannot be read.
 pub fn read_facts(folder: &RunFolder, manifest: &Manifest) -> Result<RunFacts> {
+    manifest.verify_tables(folder)?;
     let faults = reader::faults(folder)?;
     let cluster = ClusterHistory::read(folder, manifest, &faults, manifest.clock.workload_end_ns)?;
     Ok(RunFacts { factors: Factors::new(manifest, &faults), elections: elections(&cluster), is_selected: true })

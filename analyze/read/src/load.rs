@@ -117,8 +117,9 @@ pub fn open(entries: &[Entry], terms: Terms, messages: &mut Messages) -> Vec<Run
 pub fn describe(matches: &Matches) -> Result<Vec<Run>> {
     let entries: Vec<_> = matches.entries.iter().filter(|entry| entry.manifest.is_some()).collect();
     let runs = each(&entries, |entry| {
-        let faults = reader::faults_with(&entry.folder, &FAULT_COLUMNS_NEEDED).unwrap_or_default();
-        Ok(Run::new(entry, entry.try_manifest()?, faults, matches.selection.of_kind))
+        let manifest = entry.try_manifest()?;
+        let faults = reader::faults_with(&entry.folder, &manifest, &FAULT_COLUMNS_NEEDED).unwrap_or_default();
+        Ok(Run::new(entry, manifest, faults, matches.selection.of_kind))
     });
     let mut runs = runs.into_iter().collect::<Result<Vec<_>>>()?;
     assign_experiments(runs.iter_mut().filter(|run| run.is_usable(matches.selection.include_failed)).collect());
@@ -209,7 +210,7 @@ pub fn list(entries: &[Entry], messages: &mut Messages) -> Vec<Listed> {
         let manifest = entry.try_manifest()?;
         let faults = match manifest.status {
             Status::Running => Ok(Vec::new()),
-            _ => reader::faults_with(&entry.folder, &FAULT_COLUMNS_NEEDED),
+            _ => reader::faults_with(&entry.folder, &manifest, &FAULT_COLUMNS_NEEDED),
         };
         Ok((manifest, faults))
     });

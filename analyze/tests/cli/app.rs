@@ -95,6 +95,7 @@ fn add_app(folder: &RunFolder, spec: AppSpec, rows: &[AppRow]) {
     writer.push(rows).expect("rows");
     let mut manifest = folder.manifest().expect("a manifest");
     manifest.rows.app = Some(writer.finish().expect("a table"));
+    manifest.update_checksums(folder).expect("checksums");
     manifest.spec.workload.app = Some(Box::new(spec));
     manifest.write(&folder.manifest_json()).expect("a manifest");
     folder.remove_journals().expect("no journals");

@@ -517,6 +517,9 @@ fn runs_that_are_read_in_several_parts_have_all_their_rows() {
     let now = chrono::DateTime::from_timestamp(1_800_000_000, 0).expect("a time");
     let folder = synthetic::write_run(results.path(), &Shape::busy(20_000, 3), now).expect("a run");
     in_row_groups_of(7000, &folder.operations_parquet());
+    let mut manifest = folder.manifest().expect("a manifest");
+    manifest.update_checksums(&folder).expect("checksums");
+    manifest.write(&folder.manifest_json()).expect("a manifest");
     let mut took_ns: Vec<i64> = Vec::new();
     for batch in reader::operations(&folder, &[]).expect("operations") {
         let rows = operation::from_batch(&batch.expect("a batch")).expect("rows");

@@ -68,6 +68,7 @@ pub(crate) fn plant_samples(folder: &RunFolder) {
     writer.push(&rows).expect("rows");
     let mut manifest = folder.manifest().expect("a manifest");
     manifest.rows.samples = writer.finish().expect("a table");
+    manifest.update_checksums(folder).expect("checksums");
     manifest.write(&folder.manifest_json()).expect("a manifest");
     folder.remove_journals().expect("no journals");
 }

@@ -66,6 +66,7 @@ pub(crate) fn plant(
         operations.iter().enumerate().map(|(at, row)| Operation { op_id: at as i64, ..*row }).collect();
     writer.push(&numbered).expect("rows");
     manifest.rows.operations = writer.finish().expect("a table");
+    manifest.update_checksums(&folder).expect("checksums");
     manifest.spec.workload.warm_up_ms = 1000;
     manifest.clock.workload_end_ns = 30 * S;
     edit(&mut manifest);
@@ -151,6 +152,7 @@ pub(crate) fn plant_samples(folder: &RunFolder, rows: &[Sample]) {
     writer.push(rows).expect("rows");
     let mut manifest = folder.manifest().expect("a manifest");
     manifest.rows.samples = writer.finish().expect("a table");
+    manifest.update_checksums(folder).expect("checksums");
     manifest.write(&folder.manifest_json()).expect("a manifest");
     folder.remove_journals().expect("no journals");
 }
@@ -162,6 +164,7 @@ pub(crate) fn plant_faults(folder: &RunFolder, events: &[FaultEvent]) {
     let mut writer = FaultsWriter::create(folder).expect("a writer");
     events.iter().try_for_each(|event| writer.push(event)).expect("rows");
     manifest.rows.faults = writer.finish().expect("a table");
+    manifest.update_checksums(folder).expect("checksums");
     manifest.write(&folder.manifest_json()).expect("a manifest");
     folder.remove_journals().expect("no journals");
 }

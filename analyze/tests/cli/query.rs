@@ -91,6 +91,10 @@ fn only_the_columns_of_a_query_are_read_and_a_damaged_run_is_named() {
     let mut bytes = fs::read(&path).unwrap();
     bytes[start as usize..(start + length) as usize].fill(0xFF);
     fs::write(&path, bytes).unwrap();
+    // As in older recordings, only decoding can find the damage.
+    let mut manifest = run.manifest().unwrap();
+    manifest.crc32.clear();
+    manifest.write(&run.manifest_json()).unwrap();
 
     let sql = "SELECT COUNT(response_ms) FROM (SELECT * FROM operations WHERE phase = 'during') t";
     assert_eq!(column(results.path(), sql), json!([600]));

@@ -23,6 +23,7 @@ pub mod final_state;
 pub mod folder;
 pub mod in_words;
 pub mod input;
+mod integrity;
 pub mod interference;
 pub mod journal;
 pub mod known_faults;

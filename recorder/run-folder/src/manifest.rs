@@ -61,6 +61,9 @@ pub struct Manifest {
     pub generator: Option<Generator>,
     /// Number of rows in each table.
     pub rows: Rows,
+    /// CRC-32 of each table in hexadecimal, by file name. Empty until the tables are complete, and in older recordings.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub crc32: BTreeMap<String, String>,
     /// The key-value store before the first operation and after the last; absent in folders of older recorders.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<Store>,
@@ -508,6 +511,7 @@ impl Manifest {
             was_stalled: false,
             generator: None,
             rows: Rows::default(),
+            crc32: BTreeMap::new(),
             store: None,
             space: None,
             silent_programs: Vec::new(),

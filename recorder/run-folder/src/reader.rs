@@ -1,4 +1,6 @@
 //! Reads tables as Arrow batches or rows, and checks that a folder is complete.
+//!
+//! A command reads a table several times, so the readers do not verify its checksum. Call [`check`] once for each run.
 
 use std::fs::File;
 use std::path::Path;
@@ -113,8 +115,9 @@ pub fn faults(folder: &RunFolder) -> Result<Vec<FaultEvent>> {
 }
 
 /// As [`faults`], but of the columns that may be null only `optional`; the other fields are `None`. A table has few rows,
-/// so that the time to read it grows with its columns.
-pub fn faults_with(folder: &RunFolder, optional: &[&str]) -> Result<Vec<FaultEvent>> {
+/// so that the time to read it grows with its columns. It verifies the table, so it needs no [`check`].
+pub fn faults_with(folder: &RunFolder, manifest: &Manifest, optional: &[&str]) -> Result<Vec<FaultEvent>> {
+    manifest.verify_table(&folder.faults_parquet())?;
     all_rows(folder, &folder.faults_parquet(), |field| {
         !field.is_nullable() || optional.contains(&field.name().as_str())
     })
@@ -165,14 +168,14 @@ fn each_row_of<Row: TableRow, R: ChunkReader + 'static>(
     Ok(())
 }
 
-/// Checks that a folder is complete: the tables can be read, have the expected columns, and as many rows as the
-/// manifest says.
+/// Checks that a folder is complete: the tables match their checksums, have the expected columns, and as many rows as
+/// the manifest says.
 pub fn check(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
-    check_rows(folder, &folder.operations_parquet(), open::<Operation>, manifest.rows.operations)?;
-    check_but_operations(folder, manifest)
+    check_but_operations(folder, manifest)?;
+    check_rows(folder, &folder.operations_parquet(), open::<Operation>, manifest.rows.operations)
 }
 
-/// As [`check`], but also decodes every row, which finds damage within a file.
+/// As [`check`], but also decodes every row, which finds some damage in tables without a checksum.
 pub(crate) fn verify(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     // The decoder panics on some kinds of damage.
     let decoded = std::panic::catch_unwind(|| {
@@ -187,8 +190,9 @@ pub(crate) fn verify(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     decoded.unwrap_or_else(|_| Err(damaged(folder, folder.dir(), "a table cannot be decoded".to_owned())))
 }
 
-/// As [`check`], but without counting the operations, for callers that do so anyway. Only their columns are checked.
+/// As [`check`], but without counting the operations, for callers that do so anyway.
 pub fn check_but_operations(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
+    manifest.verify_tables(folder)?;
     open::<Operation>(folder, &folder.operations_parquet())?;
     check_rows(folder, &folder.faults_parquet(), open::<FaultEvent>, manifest.rows.faults)?;
     if let Some(rows) = manifest.rows.app {

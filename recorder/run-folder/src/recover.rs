@@ -55,12 +55,13 @@ pub(crate) fn recover_in_groups(folder: &RunFolder, group_rows: usize) -> Result
     let is_whole = match manifest.status {
         Status::Running => false,
         Status::Finished => true,
-        // A recorder that could not complete its tables, for example on a full disk, leaves the journals.
-        Status::Failed { recovered, .. } => recovered || journal.is_none(),
+        // A recorder that could not complete its tables, for example on a full disk, leaves the journals and no checksums.
+        Status::Failed { recovered, .. } => recovered || journal.is_none() || !manifest.crc32.is_empty(),
     };
     if !is_whole {
         return rebuild(folder, &mut manifest, journal.as_ref(), group_rows);
     }
+    manifest.verify_tables(folder)?;
     let was_interrupted = journal.is_some();
     clean_up(folder)?;
     match &manifest.status {
@@ -124,6 +125,7 @@ fn rebuild(folder: &RunFolder, manifest: &mut Manifest, journal: Option<&File>, 
         reason += &format!("; discarded {} bytes of partly written rows", found.dropped_bytes);
     }
     manifest.rows = rows;
+    manifest.update_checksums(folder)?;
     set_clock(manifest, &found, modified);
     set_targets(manifest, &reader::faults(folder)?);
     manifest.status = Status::Failed { reason: reason.clone(), recovered: true };

@@ -155,6 +155,7 @@ pub fn write_run(results: &Path, run: &Shape, now: DateTime<Utc>) -> Result<RunF
     let mut samples = SamplesWriter::create(&folder)?;
     tables::samples(run, end_ns, |rows| samples.push(rows))?;
     manifest.rows.samples = samples.finish()?;
+    manifest.update_checksums(&folder)?;
 
     manifest.clock.workload_end_ns = end_ns;
     manifest.clock.ended_unix_ns = manifest.clock.origin_unix_ns + last_end_ns.max(end_ns);

@@ -4,8 +4,8 @@
 //! no queue and nothing is asynchronous: the recorder calls the writers from one thread.
 //!
 //! Call order in a run: [`OperationsWriter::create`] right after the folder is created (it takes the lock that marks a
-//! live recorder), rows, `finish` of all writers, [`crate::older_files::write`], the manifest, and last
-//! [`RunFolder::remove_journals`].
+//! live recorder), rows, `finish` of all writers, [`crate::Manifest::update_checksums`],
+//! [`crate::older_files::write`], the manifest, and last [`RunFolder::remove_journals`].
 
 use std::collections::BTreeMap;
 

@@ -103,6 +103,7 @@ fn spec_to_repeat(original: &RunFolder, manifest: &Manifest, places: &Places) ->
             spec.workload.concurrency = plan::OPEN_CONCURRENCY;
         }
     } else {
+        manifest.verify_table(&original.faults_parquet())?;
         spec = spec.with_used_mechanisms(&reader::faults(original)?);
     }
     if spec.cluster.loopback.is_some()

@@ -44,6 +44,11 @@ impl Recorded {
     pub fn assert_consistent(&self) {
         let rows = self.operations.num_rows();
         assert_eq!(rows as u64, self.manifest.rows.operations, "rows in the table and in the manifest");
+        if self.manifest.tool_version == run_folder::version::NUMBER {
+            let mut current = self.manifest.clone();
+            current.update_checksums(&self.folder).expect("the tables can be read");
+            assert_eq!(self.manifest.crc32, current.crc32, "every table has its checksum");
+        }
         let mut numbers: Vec<_> = self.longs("op_id").into_iter().flatten().collect();
         numbers.sort_unstable();
         assert!(numbers.iter().copied().eq(0..rows as i64), "operation numbers have gaps or repeat");

@@ -12,6 +12,7 @@ use crate::judge::design::{Factors, describe_unused_baseline};
 /// When the run, or the list of the runs next to it, cannot be read.
 pub fn judge_run(folder: &RunFolder, operations_max: u64) -> Result<Option<RunVerdict>> {
     let manifest = folder.manifest()?;
+    manifest.verify_table(&folder.faults_parquet())?;
     let factors = Factors::new(&manifest, &reader::faults(folder)?);
     let is_whole_run = manifest.spec.faults().any(|fault| fault.at_ms == 0);
     let others = if is_whole_run { neighbours(folder, &manifest)? } else { Vec::new() };

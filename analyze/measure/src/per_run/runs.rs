@@ -261,6 +261,9 @@ mod tests {
         let mut writer = FaultsWriter::create(&folder).unwrap();
         faults.iter().for_each(|fault| writer.push(fault).unwrap());
         writer.finish().unwrap();
+        let mut manifest = folder.manifest().unwrap();
+        manifest.update_checksums(&folder).unwrap();
+        manifest.write(&folder.manifest_json()).unwrap();
         let listed = list(&[analyze_read::load::Entry::read(folder.dir()).unwrap()], &mut Messages::default());
         assert_ne!(listed[0].faults, faults, "some columns are not read");
         assert_eq!(rows(&listed), rows(&[Listed { faults, ..listed[0].clone() }]));

@@ -84,6 +84,7 @@ fn write(folder: &RunFolder, older: Older) -> Result<Manifest> {
     }
     manifest.rows.faults = writer.finish()?;
     manifest.rows.samples = SamplesWriter::create(folder)?.finish()?;
+    manifest.update_checksums(folder)?;
     manifest.status = status;
     older_files::write(folder, &manifest)?;
     manifest.write(&folder.manifest_json())?;

@@ -9,7 +9,7 @@ use run_folder::manifest::Role;
 use run_folder::message::one_line;
 use run_folder::spec::FaultSpec;
 use run_folder::sweep::LeftOut;
-use run_folder::{Part, Status, SweepManifest};
+use run_folder::{Part, Status, SweepManifest, reader};
 
 use super::catalog::{Entry, SkipReason};
 use super::matches::{Matches, describe_skipped};
@@ -99,6 +99,23 @@ impl Matches {
         self.is_expected(entry) && self.find_problem(entry).is_none()
     }
 
+    /// Returns the finished runs whose tables are damaged, of those that only the selection's names leave out.
+    pub fn find_damaged(&self) -> BTreeSet<String> {
+        let mut damaged = BTreeSet::new();
+        for entry in &self.catalog.entries {
+            if let Some(manifest) = &entry.manifest
+                && manifest.status == Status::Finished
+                && self.is_in_sweep(entry)
+                && self.selection.has_label(&entry.labels())
+                && !self.is_selected(entry)
+                && reader::check(&entry.folder, manifest).is_err()
+            {
+                damaged.insert(entry.folder.name());
+            }
+        }
+        damaged
+    }
+
     /// Whether the selection wants results from such a run, whatever its state.
     fn is_expected(&self, entry: &Entry) -> bool {
         !entry.is_superseded
@@ -111,6 +128,9 @@ impl Matches {
     fn find_problem(&self, entry: &Entry) -> Option<MissingRun> {
         let Some(manifest) = &entry.manifest else { return Some(MissingRun::unreadable(entry)) };
         let reason = match &manifest.status {
+            Status::Finished if self.selection.damaged.contains(&entry.folder.name()) => {
+                "the run is damaged".to_owned()
+            }
             Status::Finished => return None,
             Status::Failed { .. } if self.selection.include_failed && self.is_selected(entry) => return None,
             Status::Failed { reason, .. } => format!("the run failed: {}", one_line(reason)),

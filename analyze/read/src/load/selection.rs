@@ -73,6 +73,8 @@ pub struct Selection {
     /// One entry for each filter that chose `names`, with the labels that it lets pass. A filter sees only recorded runs,
     /// so these decide which missing runs belong to the selection.
     pub filters: Vec<Vec<Pattern>>,
+    /// Runs outside `names` whose tables are damaged. Like failed runs, they count as missing where `names` implies them.
+    pub damaged: BTreeSet<String>,
     /// Patterns of labels; empty for all labels.
     pub patterns: Vec<Pattern>,
     /// The sweep; `None` for all runs.
@@ -101,6 +103,7 @@ impl Selection {
             given_paths: BTreeMap::new(),
             names: BTreeSet::new(),
             filters: Vec::new(),
+            damaged: BTreeSet::new(),
             patterns: Vec::new(),
             sweep: None,
             include_failed: false,

@@ -82,8 +82,9 @@ pub(super) async fn record_final_state(
     store.problem = Some(problem);
 }
 
-/// Writes the older scripts' files, and warns if the load was not the one that was requested.
+/// Stores the tables' checksums, writes the older scripts' files, and warns if the load was not the one that was requested.
 fn derive_from_rows(folder: &RunFolder, manifest: &mut Manifest) -> run_folder::Result<()> {
+    manifest.update_checksums(folder)?;
     manifest.warnings.extend(findings::HeldBack::read(folder, manifest)?.map(|held| held.to_string()));
     manifest.warnings.extend(findings::NoOps::read(folder, manifest)?.warnings());
     older_files::write(folder, manifest)

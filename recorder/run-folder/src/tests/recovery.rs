@@ -23,6 +23,7 @@ impl Killed {
         let mut manifest = finished.manifest().unwrap();
         manifest.status = Status::Running;
         manifest.rows = Rows::default();
+        manifest.crc32.clear();
         manifest.clock.ended_unix_ns = 0;
         manifest.clock.workload_end_ns = 0;
         manifest.fault_targets.clear();
@@ -51,6 +52,8 @@ impl Killed {
         }
         let manifest = killed.manifest().unwrap();
         assert_eq!(manifest.rows, finished.manifest().unwrap().rows);
+        assert_eq!(manifest.crc32.len(), 3);
+        assert_eq!(manifest.crc32, finished.manifest().unwrap().crc32);
         reader::check(killed, &manifest).unwrap();
         assert_eq!(fs::read_dir(killed.dir()).unwrap().count(), 9, "journals or the reserve are still there");
     }
@@ -131,6 +134,23 @@ fn a_run_that_is_whole_is_left_alone() {
     assert_eq!(fs::read(runs.finished.manifest_json()).unwrap(), before);
     recover(&runs.killed).unwrap();
     assert!(matches!(recover(&runs.killed).unwrap_err(), Error::NothingToRecover { .. }));
+}
+
+#[test]
+fn recovery_gives_no_new_checksum_to_a_damaged_table() {
+    let runs = Killed::new();
+    let folder = &runs.finished;
+    // The recorder of a failed run was killed while it removed the journals.
+    let mut manifest = folder.manifest().unwrap();
+    manifest.status = Status::Failed { reason: "interrupted".into(), recovered: false };
+    manifest.write(&folder.manifest_json()).unwrap();
+    fs::copy(runs.killed.operations_journal(), folder.operations_journal()).unwrap();
+    let mut samples = fs::read(folder.samples_parquet()).unwrap();
+    samples[100] ^= 1;
+    fs::write(folder.samples_parquet(), samples).unwrap();
+    let error = recover(folder).unwrap_err().to_string();
+    assert!(error.contains("samples.parquet") && error.contains("checksum"), "{error}");
+    assert_eq!(folder.manifest().unwrap(), manifest);
 }
 
 #[test]
