@@ -13,10 +13,11 @@ ANALYZE := $(PROGRAMS)/analyze
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 BENCH_PYTHON := $(TARGET)/bench-python
 WHEELS := $(TARGET)/wheels
-# Environments for building wheels, for testing the newest wheel, and for testing it with the older pandas.
+# Environments for building wheels, for testing the newest wheel, and for testing it with the oldest libraries.
 MATURIN := $(TARGET)/python/maturin
 TESTED := $(TARGET)/python/tested
 OLDER := $(TARGET)/python/older
+OLDER_TESTS := dataframes frames matplotlib recorded tables
 JUPYTER := $(TARGET)/python/jupyter
 LINTERS := $(TARGET)/python/linters
 
@@ -184,12 +185,15 @@ pytest-module:
 	nice -n 19 $(TESTED)/bin/python -m pytest -q --timeout 1200 --numprocesses 2 --dist loadfile -m 'not live' pybindings/tests \
 		$(if $(REPORT_DIR),--junit-xml $(REPORT_DIR)/module.xml)
 
-test-python-older: wheel ## Test tables with the older pandas
+# uv takes the oldest versions that have wheels for this Python: with 3.10 and 3.11, the minimums themselves.
+test-python-older: wheel ## Test with the oldest libraries that the module's extras allow
 	cargo build --workspace --bins --example generate-runs
 	rm -rf $(OLDER)
 	python3 -m venv $(OLDER)
-	$(OLDER)/bin/pip install --quiet --disable-pip-version-check $(NEWEST_WHEEL) 'pandas<3' polars pyarrow duckdb pytest
-	$(OLDER)/bin/python -m pytest -q pybindings/tests/test_tables.py
+	$(OLDER)/bin/pip install --quiet --disable-pip-version-check $(NEWEST_WHEEL) uv duckdb pytest
+	grep -oE '"[a-z]+>=[0-9.]+"' pybindings/pyproject.toml | tr -d '"' | \
+		$(OLDER)/bin/uv pip install --python $(OLDER) --resolution lowest-direct --only-binary :all: --requirement -
+	$(OLDER)/bin/python -m pytest -q -m 'not live' $(OLDER_TESTS:%=pybindings/tests/test_%.py)
 
 wheel: needs-python ## Build the wheel of `import laggard` into target/wheels (PROFILE=release: for recordings of millions of rows)
 	@[ -x $(MATURIN)/bin/maturin ] || { python3 -m venv $(MATURIN) && $(MATURIN)/bin/pip install --quiet --disable-pip-version-check 'maturin>=1.9,<2'; }
