@@ -6,6 +6,7 @@ mod edges;
 mod examples;
 mod help;
 mod interface;
+mod outputs;
 mod release;
 mod rerun;
 mod scripts;

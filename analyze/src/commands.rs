@@ -46,7 +46,7 @@ use analyze_read::load::Selection;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::columns::{DocumentedTable, other_tables};
 use analyze_render::output::text::TextTable;
-use analyze_render::output::{self, Destination, Format};
+use analyze_render::output::{self, CommandFiles, Destination, Format};
 use analyze_render::text;
 pub use app::{App, AppBy};
 pub use causes::Causes;
@@ -232,13 +232,14 @@ pub(crate) struct Table<Q: Args> {
 
 impl<Q: Args + Query> Table<Q> {
     fn write(&self, messages: &mut Messages) -> Result<()> {
+        let writer = self.output.open(&mut self.runs.files(), messages)?;
         let selection = self.runs.selection(messages)?;
-        let answer = if self.output.is_data() {
-            self.query.export(&selection, messages)?
-        } else {
+        let answer = if writer.format.is_text() {
             self.query.answer(&selection, messages)?
+        } else {
+            self.query.export(&selection, messages)?
         };
-        self.output.write(answer, messages)
+        writer.write(answer, messages)
     }
 }
 
@@ -278,35 +279,43 @@ fn check_file_name(output: Option<&Path>, default: &str, advice: &str, messages:
 }
 
 impl TableOutput {
-    fn new(format: Option<Format>, output: Option<PathBuf>) -> Self {
-        Self { format, shortcuts: FormatShortcuts::default(), output }
+    fn open(&self, files: &mut CommandFiles, messages: &mut Messages) -> Result<TableWriter> {
+        let output = self.output.as_deref();
+        let format = self.shortcuts.resolve(self.format, output);
+        let writer = TableWriter::open(format.unwrap_or(Format::Table), output, files)?;
+        if format.is_none() {
+            check_table_name(output, messages);
+        }
+        Ok(writer)
     }
+}
 
-    /// Whether it gets the frame, and not the text.
-    fn is_data(&self) -> bool {
-        self.shortcuts.resolve(self.format, self.output.as_deref()).is_some_and(|format: Format| !format.is_text())
+fn check_table_name(output: Option<&Path>, messages: &mut Messages) {
+    check_file_name(output, "aligned text", "use --format json, csv, parquet or markdown", messages);
+}
+
+/// The opened destination of a table.
+struct TableWriter {
+    format: Format,
+    destination: Destination,
+}
+
+impl TableWriter {
+    fn open(format: Format, output: Option<&Path>, files: &mut CommandFiles) -> Result<Self> {
+        Ok(Self { format, destination: files.destination(output, format.file_type())? })
     }
 
     /// Writes a table. Text has the warnings below it. They also stay in `messages`, for standard error, unless the
     /// reader would then see them twice.
     fn write(&self, mut answer: Answer, messages: &mut Messages) -> Result<()> {
-        let destination = Destination::new(self.output.clone());
-        let format = self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or_else(|| {
-            check_file_name(
-                self.output.as_deref(),
-                "aligned text",
-                "use --format json, csv, parquet or markdown",
-                messages,
-            );
-            Format::Table
-        });
+        let Self { format, destination } = self;
         if !format.is_text() {
             messages.warn_all(answer.data_warning());
             messages.note_all(answer.data_notes);
         }
         let text = &mut answer.text;
         text.add_warnings(messages.warning_lines(Message::to_string));
-        output::write(&answer.frame, text, format, &destination)?;
+        output::write(&answer.frame, text, *format, destination)?;
         if format.is_text() {
             messages.notes.retain(|note| !text.leads.iter().chain(&text.notes).any(|line| *line == note.to_string()));
             if destination.is_shared_with_stderr() {
@@ -404,7 +413,7 @@ pub(crate) fn run(command: Command) -> Messages {
 fn write(command: Command, messages: &mut Messages) -> Result<()> {
     match command {
         Command::Table(command) => command.write(messages),
-        Command::Compare(compare) => compare.output.write(compare.answer(messages)?, messages),
+        Command::Compare(compare) => compare.write(messages),
         Command::Diagnose(args) => args.write(messages),
         Command::Plot(plot) => plot.write(messages),
         Command::Diagram(asked) => diagram::diagram(&asked, messages),

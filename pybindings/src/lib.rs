@@ -29,6 +29,8 @@ mod _core {
     #[pymodule_export]
     use crate::pictures::Picture;
     #[pymodule_export]
+    use crate::pictures::check_file;
+    #[pymodule_export]
     use crate::pictures::draw;
     #[pymodule_export]
     use crate::pictures::report;

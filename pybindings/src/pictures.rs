@@ -1,7 +1,6 @@
 //! Makes plots and reports.
 
-use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use analyze::commands;
 use analyze_measure::sql::run_columns::RunColumns;
@@ -9,10 +8,11 @@ use analyze_read::Messages;
 use analyze_render::output::image::ImageFile;
 use analyze_render::plots::{Rename, Scene};
 use pyo3::prelude::*;
+use run_folder::output::{FileType, OpenError, OutputFile};
 use run_folder::units::Quantity;
 
 use crate::arguments::{choice, grouping, invalid, parse};
-use crate::errors::{Failure, message_text, warning_texts};
+use crate::errors::{Failure, message_text, named, raised, warning_texts};
 use crate::selection::Selection;
 use crate::tables::Answer;
 use crate::work::apart;
@@ -164,18 +164,36 @@ pub(crate) fn report(
 /// Saves a plot in the format that the path's suffix names, and returns any warnings.
 #[pyfunction]
 pub(crate) fn write_image(py: Python<'_>, path: PathBuf, svg: String) -> PyResult<Vec<String>> {
-    let image = path.clone();
+    let image = ImageFile::new(&path).map_err(|error| raised(py, error.into()))?;
+    let file = open_output(py, &path, image.file_type())?;
     let (content, warnings) = apart(py, move || {
         let mut messages = Messages::default();
-        let content = ImageFile::new(&image)?.encode(&svg, &mut messages)?;
+        let content = image.encode(&svg, &mut messages)?;
         Ok::<_, Failure>((content, warning_texts(&messages)))
     })?;
-    py.detach(|| run_folder::output::write(&path, &content))?;
+    py.detach(|| file.write(&content))?;
     Ok(warnings)
+}
+
+/// Raises the error that [`write_file`] would raise, so that no report is made in vain.
+#[pyfunction]
+pub(crate) fn check_file(py: Python<'_>, path: PathBuf) -> PyResult<()> {
+    open_output(py, &path, FileType::Html).map(drop)
 }
 
 /// Saves a report in the same way as `analyze`.
 #[pyfunction]
-pub(crate) fn write_file(py: Python<'_>, path: PathBuf, text: &str) -> io::Result<()> {
-    py.detach(|| run_folder::output::write(&path, text.as_bytes()))
+pub(crate) fn write_file(py: Python<'_>, path: PathBuf, text: &str) -> PyResult<()> {
+    let file = open_output(py, &path, FileType::Html)?;
+    Ok(py.detach(|| file.write(text.as_bytes()))?)
+}
+
+fn open_output(py: Python<'_>, path: &Path, file_type: FileType) -> PyResult<OutputFile> {
+    // The inputs are recordings and bundles, which no picture or page may replace anyway.
+    OutputFile::open(path, file_type, &[]).map_err(|error| match error {
+        OpenError::Refused(refusal) => {
+            named(py, "OutputError", format!("writing {} {refusal}\nhint: {}", path.display(), refusal.hint()))
+        }
+        OpenError::Io(error) => error.into(),
+    })
 }

@@ -43,6 +43,24 @@ def test_pictures_of_one_run(runs: laggard.Runs) -> None:
         few.plot("cdf").save("/nowhere/plot.svg")
 
 
+def test_saving_keeps_recordings_and_other_files(generate, tmp_path, monkeypatch):
+    generate(tmp_path, "--runs", "1", "--rows", "2000")
+    runs = laggard.open(tmp_path)
+    run = runs[0]
+    plot = run.plot("cdf")
+    for save, name in [(plot.save, "plot.svg"), (plot.save, "plot.png"), (runs.report, "report.html")]:
+        assert save(tmp_path / name) == save(tmp_path / name)
+    (tmp_path / "notes").write_text("notes")
+    (tmp_path / "link.svg").symlink_to(run.path / "operations.parquet")
+    monkeypatch.setattr(laggard._core, "report", lambda *_: pytest.fail("the report was made before the refusal"))
+    for save in (plot.save, runs.report):
+        for name, cause in [("notes", "another type"), ("link.svg", "a recording")]:
+            before = (tmp_path / name).read_bytes()
+            with pytest.raises(errors.OutputError, match=f"{name} would .*{cause}.*\nhint: "):
+                save(tmp_path / name)
+            assert (tmp_path / name).read_bytes() == before
+
+
 def test_saving_through_a_link_to_a_full_disk_fails(runs, tmp_path):
     link = tmp_path / "plot.svg"
     link.symlink_to("/dev/full")

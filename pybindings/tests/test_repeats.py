@@ -53,8 +53,8 @@ def test_pooled_failures_show_their_range(analyze, copy, tmp_path):
         rows.loc[rows.intended_ns.between(*Run(run).spans["during"]) & (rows.op_id.astype(int) % 10 < tenths), "outcome"] = "unknown"
         replace_rows(run / "operations.parquet", rows)
     for command in ["delta", "verdict", "report"]:
-        analyze(command, "--dir", tmp_path, "--output", tmp_path / "out")
-        assert "0 to 80 % by run" in " ".join((tmp_path / "out").read_text("utf-8").split()), command
+        analyze(command, "--dir", tmp_path, "--output", tmp_path / command)
+        assert "0 to 80 % by run" in " ".join((tmp_path / command).read_text("utf-8").split()), command
     assert f"{runs[2].name} may be worse than {runs[1].name} in failed" in " ".join(analyze("compare", *runs[1:]).split())
 
 
@@ -63,8 +63,8 @@ def test_plot_singles_out_clients_only_if_the_verdict_does(analyze, copy, tmp_pa
     copy(label, tmp_path)
     for is_expected in [True, False]:
         for command in ["plot", "verdict"]:
-            analyze(command, "--dir", tmp_path, "--pattern", label, "--output", tmp_path / "out.svg")
-            assert ("puts through" in (tmp_path / "out.svg").read_text("utf-8")) == is_expected, command
+            analyze(command, "--dir", tmp_path, "--pattern", label, "--output", tmp_path / command)
+            assert ("puts through" in (tmp_path / command).read_text("utf-8")) == is_expected, command
         # A real fault stands for a very noisy control.
         for run in copy("leader_clients_round-robin", tmp_path):
             edit(run, {"spec.fault.effect": {"kind": "null"}})

@@ -38,8 +38,6 @@ fn wrong_arguments_are_named_before_anything_is_done() {
         "--rate -1",
         "--rate 5 --operations 5 --duration 5",
         "--endpoints tcp://etcd",
-        "--hdr missing/latency.hlog",
-        "--hdr .",
     ];
     let messages = cases.map(|options| format!("$ recorder bench {options}\n{}\n", usage_error(options)));
     insta::assert_snapshot!(messages.concat());

@@ -28,7 +28,7 @@ pub mod timeline;
 mod weighing;
 pub mod words;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use self::cluster::Cluster;
 pub use self::description::{Description, MemberDescription};
@@ -65,6 +65,11 @@ pub fn diagnose(paths: &[PathBuf], is_interrupted: &dyn Fn() -> bool) -> Result<
 /// Describes the cluster of the same input as [`diagnose`] takes.
 pub fn describe(paths: &[PathBuf]) -> Result<Description, Error> {
     Ok(Description::new(&read(paths, &|| false, |file| file.log_lines + file.samples > 0)?))
+}
+
+/// Whether a file has a log, metrics or a status. Errors of clients do not count, because a diagnosis quotes them.
+pub fn has_member_data(file: &Path) -> bool {
+    read(&[file.to_owned()], &|| false, |file| file.log_lines + file.samples > 0 || file.rows > 0).is_ok()
 }
 
 fn read(

@@ -35,7 +35,7 @@ pub use read::verify;
 use sha2::{Digest, Sha256};
 pub use unpacked::{Session, Unpacked, results};
 use write::Hashed;
-pub use write::{Parts, write};
+pub use write::{Parts, check_is_new, write};
 
 /// The archive's only top-level folder.
 const TOP: &str = "laggard-bundle/";

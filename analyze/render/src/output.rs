@@ -15,7 +15,7 @@ use analyze_measure::export::{csv, json, parquet};
 use analyze_read::{Error, Result};
 use clap::ValueEnum;
 use polars::prelude::*;
-use run_folder::output;
+use run_folder::output::{self, FileType, OpenError, OutputFile};
 
 /// The format of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -37,6 +37,49 @@ impl Format {
     pub fn is_text(self) -> bool {
         matches!(self, Self::Table | Self::Markdown)
     }
+
+    /// Returns the type of a file in this format.
+    pub fn file_type(self) -> FileType {
+        match self {
+            Self::Table | Self::Markdown => FileType::Text,
+            Self::Json => FileType::Json,
+            Self::Csv => FileType::Csv,
+            Self::Parquet => FileType::Parquet,
+        }
+    }
+}
+
+/// The files of one command. It opens the outputs, so that none replaces an input or another output.
+#[derive(Debug, Default)]
+pub struct CommandFiles {
+    in_use: Vec<PathBuf>,
+}
+
+impl CommandFiles {
+    /// Begins with the command's inputs. Arguments that name no file may be among them.
+    pub fn new(inputs: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
+        Self { in_use: inputs.into_iter().map(Into::into).filter(|input| input.is_file()).collect() }
+    }
+
+    /// Opens the file that `option` names.
+    pub fn open(&mut self, option: &str, path: &Path, file_type: FileType) -> Result<OutputFile> {
+        let file = OutputFile::open(path, file_type, &self.in_use).map_err(|error| match error {
+            OpenError::Refused(refusal) => {
+                Error::usage(format!("{option} {} {refusal}\nhint: {}", path.display(), refusal.hint()))
+            }
+            OpenError::Io(error) => write_error(option, path, error),
+        })?;
+        self.in_use.push(path.to_owned());
+        Ok(file)
+    }
+
+    /// Opens the file of `--output` if there is one, else standard output.
+    pub fn destination(&mut self, output: Option<&Path>, file_type: FileType) -> Result<Destination> {
+        match output {
+            Some(path) => self.open("--output", path, file_type).map(Destination::File),
+            None => Ok(Destination::Stdout),
+        }
+    }
 }
 
 /// The destination of a result.
@@ -44,16 +87,11 @@ impl Format {
 pub enum Destination {
     /// Standard output.
     Stdout,
-    /// A file, which is replaced as by [`output::write`].
-    File(PathBuf),
+    /// The file of `--output`.
+    File(OutputFile),
 }
 
 impl Destination {
-    /// Returns the file if one is given, else standard output.
-    pub fn new(file: Option<PathBuf>) -> Self {
-        file.map_or(Self::Stdout, Self::File)
-    }
-
     /// Returns the room for text.
     pub fn width(&self) -> text::Width {
         if *self == Self::Stdout { text::Width::for_stdout() } else { text::Width::FILE }
@@ -96,11 +134,15 @@ pub fn write_bytes(bytes: &[u8], to: &Destination) -> Result<()> {
             let hint = "free up disk space, or redirect the output elsewhere".to_owned();
             output::to_stdout(bytes).map(drop).map_err(Error::output_with_hint("standard output", hint))
         }
-        Destination::File(path) => output::write(path, bytes).map_err(Error::output(path)),
+        Destination::File(file) => write_file(bytes, "--output", file),
     }
 }
 
-/// Writes the file that an option other than `--output` names.
-pub fn write_extra_file(bytes: &[u8], option: &str, path: &Path) -> Result<()> {
-    output::write(path, bytes).map_err(Error::output_with_hint(path, format!("choose another path for {option}")))
+/// Writes the file that `option` names.
+pub fn write_file(bytes: &[u8], option: &str, file: &OutputFile) -> Result<()> {
+    file.write(bytes).map_err(|error| write_error(option, file.path(), error))
+}
+
+fn write_error(option: &str, path: &Path, error: io::Error) -> Error {
+    Error::output_with_hint(path, format!("use {option} to choose another path"))(error)
 }

@@ -11,6 +11,7 @@ use analyze_render::output::{self, Destination};
 use analyze_render::report;
 use clap::Args;
 use run_folder::message::one_line;
+use run_folder::output::FileType;
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, Status};
 
@@ -41,7 +42,7 @@ pub(crate) struct Bundle {
     /// Bundle file to write, such as paper.tar.zst
     #[arg(long, short, value_name = "FILE", required_unless_present = "verify")]
     output: Option<PathBuf>,
-    /// Replace an existing file
+    /// Replace an existing bundle
     #[arg(long)]
     force: bool,
     /// Omit the HTML report
@@ -76,7 +77,11 @@ impl Bundle {
             );
         }
         if let Some(to) = &self.output {
-            let written = bundle::write(self.parts(messages)?, to, self.force)?;
+            let file = self.runs.files().open("--output", to, FileType::Bundle)?;
+            if !self.force {
+                bundle::check_is_new(&file)?;
+            }
+            let written = bundle::write(self.parts(messages)?, &file, self.force)?;
             messages.note_all(written.contents.left_out.iter().map(|what| format!("left out {what}")));
             let compared = written.contents.runs.iter().filter(|run| run.reason == Reason::Compared).count();
             messages.note(format!(

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use analyze_read::load::sort_by_likeness;
 use analyze_read::{Error, Result};
 use analyze_render::columns::{self, DocumentedTable};
-use analyze_render::output::{self, Destination, Format};
+use analyze_render::output::{self, CommandFiles, Format};
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 
@@ -49,16 +49,18 @@ enum ColumnsFormat {
 impl Columns {
     pub(super) fn write(&self) -> Result<()> {
         let table = self.table.as_deref();
-        let to = Destination::new(self.output.clone());
-        let format = match self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or(ColumnsFormat::Table) {
-            ColumnsFormat::Markdown => {
-                return output::write_bytes(columns::markdown(&find_tables(table)?).as_bytes(), &to);
-            }
+        let output = self.output.as_deref();
+        let format = match self.shortcuts.resolve(self.format, output).unwrap_or(ColumnsFormat::Table) {
+            ColumnsFormat::Markdown => Format::Markdown,
             ColumnsFormat::Table => Format::Table,
             ColumnsFormat::Json => Format::Json,
             ColumnsFormat::Csv => Format::Csv,
             ColumnsFormat::Parquet => Format::Parquet,
         };
+        let to = CommandFiles::default().destination(output, format.file_type())?;
+        if format == Format::Markdown {
+            return output::write_bytes(columns::markdown(&find_tables(table)?).as_bytes(), &to);
+        }
         let Answer { frame, text, .. } = describe_columns(table)?;
         output::write(&frame, &text, format, &to)
     }

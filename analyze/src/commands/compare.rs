@@ -16,6 +16,7 @@ use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::Catalog;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::output::CommandFiles;
 use analyze_render::output::image::ImageFile;
 use analyze_render::output::text::TextTable;
 use analyze_render::{output, plots, text};
@@ -85,7 +86,7 @@ pub(crate) struct CompareArgs {
     #[command(flatten)]
     options: Compare,
     #[command(flatten)]
-    pub(super) output: TableOutput,
+    output: TableOutput,
 }
 
 /// The options of `analyze compare`.
@@ -126,8 +127,18 @@ impl Default for Compare {
 }
 
 impl CompareArgs {
+    pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
+        let sides = std::iter::once(&self.a).chain(&self.b).map(Path::new);
+        let mut files = CommandFiles::new(sides.chain([self.dir.as_path()]));
+        let writer = self.output.open(&mut files, messages)?;
+        if let Some(path) = &self.options.plot {
+            files.open("--plot", path, ImageFile::new(path)?.file_type())?;
+        }
+        writer.write(self.answer(messages)?, messages)
+    }
+
     /// Finds the two sides and compares them, the original first.
-    pub(super) fn answer(&self, messages: &mut Messages) -> Result<Answer> {
+    fn answer(&self, messages: &mut Messages) -> Result<Answer> {
         let metrics = self.options.validate()?;
         let first = side::resolve("A", &self.a, &self.dir, self.include_failed, messages)?;
         let (a, b) = match (&self.b, &first.run) {
@@ -324,7 +335,9 @@ fn write_plot(
     });
     let figure = plots::Figure { warnings: messages.plot_warnings(), ..plots::Figure::new("") };
     let svg = plots::compare::draw_svg(rows, (name_a, name_b), &text::compare::overall(rows), (a, b), &figure)?.svg;
-    output::write_extra_file(&ImageFile::new(path)?.encode(&svg, messages)?, "--plot", path)
+    let image = ImageFile::new(path)?;
+    let file = CommandFiles::default().open("--plot", path, image.file_type())?;
+    output::write_file(&image.encode(&svg, messages)?, "--plot", &file)
 }
 
 /// Returns why two sets cannot be compared, with the experiments of each.

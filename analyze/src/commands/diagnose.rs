@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use analyze_read::{Error, Messages, Result, import, interruption, load};
 use analyze_render::output::image::ImageFile;
 use analyze_render::output::text::Width;
-use analyze_render::output::{self, Destination};
+use analyze_render::output::{self, CommandFiles};
 use analyze_render::{plots, report, text};
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use diagnosis::Diagnosis;
+use run_folder::output::FileType;
 use run_folder::shell::quoted;
 
 pub(super) const HELP: &str = "\
@@ -108,21 +109,29 @@ fn hint_for_recordings(path: &Path) -> Option<String> {
 
 impl Diagnose {
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        self.check_outputs()?;
-        let timeline = self.svg.as_deref().map(ImageFile::new).transpose()?;
-        if self.paths.iter().any(|path| path == Path::new("-")) && io::stdin().is_terminal() {
+        let output = self.output.as_deref();
+        let format = self.shortcuts.resolve(self.format, output);
+        let file_type = if format == Some(DiagnosisFormat::Json) { FileType::Json } else { FileType::Text };
+        let mut files = self.files();
+        let destination = files.destination(output, file_type)?;
+        let mut timeline = None;
+        if let Some(path) = &self.svg {
+            let image = ImageFile::new(path)?;
+            timeline = Some((files.open("--svg", path, image.file_type())?, image));
+        }
+        let page = self.html.as_deref().map(|path| files.open("--html", path, FileType::Html)).transpose()?;
+        if self.reads_stdin() && io::stdin().is_terminal() {
             let _ = writeln!(io::stderr(), "Paste the log, then press Ctrl-D.");
         }
-        let destination = Destination::new(self.output.clone());
         let rendered = diagnose_for_width(&self.paths, destination.width())?;
-        if let Some((path, timeline)) = self.svg.as_ref().zip(timeline) {
-            output::write_extra_file(&timeline.encode(&rendered.svg, messages)?, "--svg", path)?;
+        if let Some((file, image)) = &timeline {
+            output::write_file(&image.encode(&rendered.svg, messages)?, "--svg", file)?;
         }
-        if let Some(path) = &self.html {
-            output::write_extra_file(rendered.html.as_bytes(), "--html", path)?;
+        if let Some(file) = &page {
+            output::write_file(rendered.html.as_bytes(), "--html", file)?;
         }
-        let format = self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or_else(|| {
-            super::check_file_name(self.output.as_deref(), "text", "use --json, --html or --svg", messages);
+        let format = format.unwrap_or_else(|| {
+            super::check_file_name(output, "text", "use --json, --html or --svg", messages);
             DiagnosisFormat::Text
         });
         let findings = match format {
@@ -135,29 +144,23 @@ impl Diagnose {
         output::write_bytes(findings.as_bytes(), &destination)
     }
 
-    /// Refuses outputs that cannot be written or would replace another file of the command, before any input is used up.
-    fn check_outputs(&self) -> Result<()> {
-        let mut taken: Vec<_> = self.paths.iter().map(|path| resolve(path)).collect();
-        for (option, path) in [("--output", &self.output), ("--svg", &self.svg), ("--html", &self.html)] {
-            let Some(path) = path else { continue };
-            if taken.contains(&resolve(path)) {
-                let path = path.display();
-                return Err(Error::usage(format!(
-                    "{option} {path} would overwrite an input or another output\nhint: choose a different file name"
-                )));
-            }
-            run_folder::output::check(path).map_err(|error| {
-                Error::usage(format!(
-                    "cannot write {option} {}: {error}\nhint: choose a different path",
-                    path.display()
-                ))
-            })?;
-            taken.push(resolve(path));
-        }
-        Ok(())
+    fn reads_stdin(&self) -> bool {
+        self.paths.iter().any(|path| path == Path::new("-"))
     }
-}
 
-fn resolve(path: &Path) -> PathBuf {
-    path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_else(|_| path.to_owned())
+    /// Returns the files that the command reads, or was meant to read.
+    fn files(&self) -> CommandFiles {
+        let mut inputs = self.paths.clone();
+        if self.reads_stdin() {
+            inputs.push("/dev/stdin".into());
+        }
+        // Evidence is text or JSON too. It may be in a folder that is read, or the first match of `--output *.json`.
+        if let Some(output) = &self.output
+            && output.is_file()
+            && diagnosis::has_member_data(output)
+        {
+            inputs.push(output.clone());
+        }
+        CommandFiles::new(inputs)
+    }
 }

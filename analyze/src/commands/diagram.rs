@@ -9,12 +9,13 @@ use analyze_read::{Error, Messages, Result};
 use analyze_render::diagrams::recorded::{self, Recorded};
 use analyze_render::diagrams::{Drawing, Form, Subject, ascii, graphviz, mermaid, textbook};
 use analyze_render::output::image::ImageFile;
-use analyze_render::output::{self, Destination};
+use analyze_render::output::{self, CommandFiles};
 use analyze_render::plots;
 use analyze_render::text::workload;
 use clap::builder::{EnumValueParser, TypedValueParser as _};
 use clap::{Args, ValueEnum};
 use findings::cluster::replication;
+use run_folder::output::FileType;
 
 pub(super) const HELP: &str = "\
 Without --run, the diagram shows textbook Raft. With --run, it shows the leader and log position that each member \
@@ -111,6 +112,13 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
             file.display()
         )));
     }
+    let image = picture.map(|path| ImageFile::new(path)).transpose()?;
+    let file_type = match &image {
+        Some(image) => image.file_type(),
+        None if language == Language::Svg => FileType::Svg,
+        None => FileType::Text,
+    };
+    let destination = CommandFiles::new([&asked.dir]).destination(asked.output.as_deref(), file_type)?;
     let drawing = match &asked.run {
         None => textbook::drawing(asked.subject),
         Some(run) => {
@@ -126,11 +134,11 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
              graphviz"
         ));
     }
-    let bytes = match picture {
-        Some(path) => ImageFile::new(path)?.encode(&text, messages)?,
+    let bytes = match image {
+        Some(image) => image.encode(&text, messages)?,
         None => text.into_bytes(),
     };
-    output::write_bytes(&bytes, &Destination::new(asked.output.clone()))
+    output::write_bytes(&bytes, &destination)
 }
 
 fn written(drawing: &Drawing, language: Language) -> Result<String> {

@@ -13,13 +13,14 @@ use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::{self, CapacityRuns, Entry, Matches, Selection};
 use analyze_read::{Error, Message, Messages, OptionName, Result, bundle};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::output::{self, Destination, Format};
+use analyze_render::output::{self, Format};
 use analyze_render::text;
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use run_folder::message::one_line;
+use run_folder::output::FileType;
 
-use super::{Answer, CANNOT_TELL, FAILED, Query, RunArgs, TableOutput};
+use super::{Answer, CANNOT_TELL, FAILED, Query, RunArgs, TableWriter};
 
 pub(super) const HELP: &str = "\
 A rule is QUANTITY OP LIMIT:
@@ -137,6 +138,18 @@ enum GateFormat {
     Junit,
 }
 
+impl GateFormat {
+    fn file_type(self) -> FileType {
+        match self {
+            Self::Table | Self::Markdown => FileType::Text,
+            Self::Json => FileType::Json,
+            Self::Csv => FileType::Csv,
+            Self::Parquet => FileType::Parquet,
+            Self::Junit => FileType::Junit,
+        }
+    }
+}
+
 impl GateArgs {
     /// Separates the arguments that are rules from those that select runs.
     fn split_args(&self) -> Result<(Gate, RunArgs)> {
@@ -159,40 +172,51 @@ impl GateArgs {
 
     /// Checks the runs and writes the verdicts.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let mut selected = None;
-        let judged =
-            self.split_args().and_then(|(gate, runs)| gate.judge(selected.insert(runs.selection(messages)?), messages));
+        let mut files = self.runs.files();
+        let format = self.shortcuts.resolve(self.format, self.output.as_deref());
+        let mut destination =
+            files.destination(self.output.as_deref(), format.unwrap_or(GateFormat::Table).file_type());
+        let mut reports = Vec::new();
+        for (option, path, format) in
+            [("--markdown", &self.markdown, GateFormat::Markdown), ("--junit", &self.junit, GateFormat::Junit)]
+        {
+            let Some(path) = path else { continue };
+            match files.open(option, path, format.file_type()) {
+                Ok(file) => reports.push((option, file, format)),
+                Err(error) => destination = destination.and(Err(error)),
+            }
+        }
+        let judged = destination.and_then(|destination| {
+            let (gate, runs) = self.split_args()?;
+            let selection = runs.selection(messages)?;
+            Ok((gate.judge(&selection, messages)?, selection, destination))
+        });
         let warnings = &messages.warning_lines(Message::to_string);
         // The files are written first, so that they do not depend on a reader of standard output. They are written after an
         // error too, or a pass from an earlier job would remain in them.
-        for (option, file, format) in
-            [("--markdown", &self.markdown, GateFormat::Markdown), ("--junit", &self.junit, GateFormat::Junit)]
-        {
-            if let Some(file) = file {
-                let report = format_report(format, judged.as_deref(), warnings)?;
-                messages.errors.extend(output::write_extra_file(report.as_bytes(), option, file).err());
-            }
+        for (option, file, format) in reports {
+            let report = format_report(format, judged.as_ref().map(|(rows, ..)| rows.as_slice()), warnings)?;
+            messages.errors.extend(output::write_file(report.as_bytes(), option, &file).err());
         }
-        let rows = judged?;
-        let to = Destination::new(self.output.clone());
-        let format = match self.shortcuts.resolve(self.format, self.output.as_deref()) {
+        let (rows, selection, destination) = judged?;
+        let format = match format {
             Some(format @ (GateFormat::Markdown | GateFormat::Junit)) => {
-                return output::write_bytes(format_report(format, Ok(&rows), warnings)?.as_bytes(), &to);
+                return output::write_bytes(format_report(format, Ok(&rows), warnings)?.as_bytes(), &destination);
             }
-            Some(GateFormat::Table) => Some(Format::Table),
-            Some(GateFormat::Json) => Some(Format::Json),
-            Some(GateFormat::Csv) => Some(Format::Csv),
-            Some(GateFormat::Parquet) => Some(Format::Parquet),
-            None => None,
+            Some(GateFormat::Table) => Format::Table,
+            Some(GateFormat::Json) => Format::Json,
+            Some(GateFormat::Csv) => Format::Csv,
+            Some(GateFormat::Parquet) => Format::Parquet,
+            None => {
+                super::check_table_name(self.output.as_deref(), messages);
+                Format::Table
+            }
         };
-        let output = TableOutput::new(format, self.output.clone());
         let mut answer = Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows));
-        if output.is_data()
-            && let Some(selection) = &selected
-        {
-            answer = answer.with_run_columns(&RunColumns::load(selection)?)?;
+        if !format.is_text() {
+            answer = answer.with_run_columns(&RunColumns::load(&selection)?)?;
         }
-        output.write(answer, messages)
+        TableWriter { format, destination }.write(answer, messages)
     }
 }
 

@@ -25,7 +25,7 @@ use analyze_read::load::{Listed, Run, Selection, SweepChoice};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::output::image::ImageFile;
 use analyze_render::output::text::TextTable;
-use analyze_render::output::{self, Destination, Format};
+use analyze_render::output::{self, CommandFiles, Destination, Format};
 use analyze_render::plots::{Figure, LimitLines, Picture, Wording, YLimits};
 use clap::Args;
 /// Lists and parses the kinds of plots.
@@ -36,8 +36,9 @@ pub use kinds::PlotKind;
 pub(super) use kinds::latency_bin_ns;
 pub use options::{PlotOptions, parse_time_ns, parse_y_limit};
 use polars::prelude::*;
+use run_folder::output::{FileType, OutputFile};
 
-use super::{Answer, RunArgs, TableOutput, check_file_name};
+use super::{Answer, RunArgs, TableWriter, check_file_name};
 
 #[derive(Debug, Args)]
 pub(crate) struct Plot {
@@ -180,9 +181,11 @@ impl Plot {
                 "--with-data only works with --format svg\nhint: remove --format to get the plot and CSV files",
             ));
         }
+        let mut files = self.runs.files();
+        let table = format.map(|format| TableWriter::open(format, self.output.as_deref(), &mut files)).transpose()?;
         if let (Some(path), None) = (&self.output, format) {
-            // Fails before the runs are read.
-            ImageFile::new(path)?;
+            // Fails before the runs are read. The names of further tables are known only afterwards.
+            PictureFiles::open(path, self.with_data.then_some(None), &mut files)?;
             if !ImageFile::has_image_suffix(path) {
                 check_file_name(Some(path), "SVG", "use a name that ends in .svg, .png or .pdf", messages);
             }
@@ -190,23 +193,22 @@ impl Plot {
         let selection = self.runs.selection(messages)?;
         let options = PlotOptions { is_data_only: format.is_some(), ..*self.options.clone() };
         let drawn = draw(&selection, &options, messages)?;
-        match format {
-            Some(format) => self.write_table(drawn, &selection, format, messages),
+        match table {
+            Some(writer) => Self::write_table(drawn, &selection, &writer, messages),
             None => self.write_pictures(drawn, &selection, messages),
         }
     }
 
     /// Writes the first table of each picture.
     fn write_table(
-        &self,
         drawn: Vec<Drawn>,
         selection: &Selection,
-        format: Format,
+        writer: &TableWriter,
         messages: &mut Messages,
     ) -> Result<()> {
         let first: Vec<Data> = drawn.into_iter().filter_map(|drawn| drawn.tables.into_iter().next()).collect();
         let mut text = TextTable::default();
-        if format.is_text() {
+        if writer.format.is_text() {
             let texts = first.iter().map(Data::text).collect::<Result<Vec<_>>>()?;
             text = texts.into_iter().reduce(TextTable::followed_by).unwrap_or_default();
         }
@@ -214,7 +216,7 @@ impl Plot {
         let frame = all(first.into_iter().map(|data| data.frame).collect())?;
         let answer =
             Answer { hides_failures, ..Answer::new(frame, text) }.with_run_columns(&RunColumns::load(selection)?)?;
-        TableOutput::new(Some(format), self.output.clone()).write(answer, messages)
+        writer.write(answer, messages)
     }
 
     /// Writes pictures, and their tables if requested, and prints the path of each file.
@@ -233,23 +235,49 @@ impl Plot {
                 Some(path) => path.clone(),
                 None => files::claim_default_path(selection, &self.options, &mut drawn)?,
             };
-            write_file(&ImageFile::new(&path)?.encode(&drawn.picture.svg, messages)?, &path)?;
+            let tables = if self.with_data { drawn.tables.as_slice() } else { &[] };
+            let names = tables.iter().enumerate().map(|(index, data)| (index > 0).then_some(data.name));
+            let files = PictureFiles::open(&path, names, &mut self.runs.files())?;
+            write_file(&files.image.encode(&drawn.picture.svg, messages)?, &files.picture)?;
             let Some(run_columns) = &run_columns else { continue };
-            for (at, data) in drawn.tables.into_iter().enumerate() {
-                let path = files::data_path(&path, (at > 0).then_some(data.name));
-                TableOutput::new(Some(Format::Csv), Some(path.clone()))
-                    .write(data.to_answer(TextTable::default(), run_columns)?, messages)?;
-                print_path(&path)?;
+            for (data, file) in drawn.tables.into_iter().zip(files.tables) {
+                let writer = TableWriter { format: Format::Csv, destination: Destination::File(file.clone()) };
+                writer.write(data.to_answer(TextTable::default(), run_columns)?, messages)?;
+                print_path(file.path())?;
             }
         }
         Ok(())
     }
 }
 
+/// The opened files of a picture and its tables.
+struct PictureFiles {
+    image: ImageFile,
+    picture: OutputFile,
+    tables: Vec<OutputFile>,
+}
+
+impl PictureFiles {
+    /// `table_names` has `None` for the main table.
+    fn open<'a>(
+        path: &Path,
+        table_names: impl IntoIterator<Item = Option<&'a str>>,
+        files: &mut CommandFiles,
+    ) -> Result<Self> {
+        let image = ImageFile::new(path)?;
+        let picture = files.open("--output", path, image.file_type())?;
+        let mut tables = Vec::new();
+        for name in table_names {
+            tables.push(files.open("--output", &files::data_path(path, name), FileType::Csv)?);
+        }
+        Ok(Self { image, picture, tables })
+    }
+}
+
 /// Writes a file and prints its path.
-pub(super) fn write_file(content: &[u8], path: &Path) -> Result<()> {
-    output::write_bytes(content, &Destination::File(path.to_path_buf()))?;
-    print_path(path)
+pub(super) fn write_file(content: &[u8], file: &OutputFile) -> Result<()> {
+    output::write_file(content, "--output", file)?;
+    print_path(file.path())
 }
 
 fn print_path(path: &Path) -> Result<()> {

@@ -19,6 +19,7 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use run_folder::SweepManifest;
 use run_folder::message::one_line;
+use run_folder::output::FileType;
 
 use super::plot::{self, PlotOptions};
 use super::{RunArgs, check_file_name};
@@ -53,17 +54,20 @@ pub(crate) struct Report {
 impl Report {
     /// Writes the page and prints its path.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
+        let mut files = self.runs.files();
+        let chosen = self.output.as_deref().map(|path| files.open("--output", path, FileType::Html)).transpose()?;
         let selection = self.runs.selection(messages)?;
         let page = page(&selection, self.title.as_deref(), self.note.as_deref(), messages)?;
         check_file_name(self.output.as_deref(), "HTML", "a browser can print it as PDF", messages);
-        let path = match &self.output {
-            Some(path) => path.clone(),
+        let file = match chosen {
+            Some(file) => file,
             None => {
                 let subject = plot::file_name(&selection);
-                plot::path_beside(&selection.dir, "reports", subject, |name| format!("{name}.html"))?
+                let path = plot::path_beside(&selection.dir, "reports", subject, |name| format!("{name}.html"))?;
+                files.open("--output", &path, FileType::Html)?
             }
         };
-        plot::write_file(page.as_bytes(), &path)
+        plot::write_file(page.as_bytes(), &file)
     }
 }
 

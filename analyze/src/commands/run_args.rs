@@ -7,6 +7,7 @@ use analyze_read::load::{
     self, Catalog, Entry, Pattern, Selection, SweepChoice, is_run_folder, open_catalog, parent_dir,
 };
 use analyze_read::{Error, Messages, Result, bundle};
+use analyze_render::output::CommandFiles;
 use clap::{Args, ValueEnum};
 use run_folder::folder::split_stamp;
 use run_folder::operation::Kind;
@@ -66,6 +67,11 @@ struct NamedRun {
 }
 
 impl RunArgs {
+    /// Returns the files that the arguments name, for opening the outputs.
+    pub(super) fn files(&self) -> CommandFiles {
+        CommandFiles::new(self.args.iter().chain(&self.dir))
+    }
+
     pub(super) fn selection(&self, messages: &mut Messages) -> Result<Selection> {
         // In a results folder, the shell expands `--pattern *loss*` to names of runs.
         let (run_names, patterns): (Vec<_>, Vec<_>) =

@@ -302,14 +302,15 @@ fn what_does_not_belong_is_left_out_and_named() {
 #[test]
 fn a_file_that_is_there_is_replaced_on_request_only() {
     let place = Place::with_two_runs();
-    fs::write(place.path("paper.tar.zst"), "dear to me").expect("a file");
+    place.bundle(&["--no-report"], "paper.tar.zst");
+    let earlier = fs::read(place.path("paper.tar.zst")).expect("a file");
     let (code, _, err) = place.run(&["bundle", "--dir", "results", "-o", "paper.tar.zst"]);
     assert_eq!(code, 2);
     assert_snapshot!(err, @"
     error: --output paper.tar.zst: the file already exists
     hint: choose another name, or use --force to overwrite it
     ");
-    assert_eq!(fs::read(place.path("paper.tar.zst")).expect("a file"), b"dear to me");
+    assert_eq!(fs::read(place.path("paper.tar.zst")).expect("a file"), earlier);
     place.bundle(&["--force"], "paper.tar.zst");
     let (code, out, _) = place.run(&["bundle", "--verify", "paper.tar.zst"]);
     assert_eq!(code, 0);

@@ -47,7 +47,7 @@ class Plot:
 
         Raises:
             ArgumentError: The suffix names another image format.
-            OutputError: The file cannot be written.
+            OutputError: The file cannot be written, belongs to a recording, or exists with another type of content.
         """
         return _write(_core.write_image, path, self.svg)
 
@@ -122,8 +122,13 @@ def list_axes(ax: object) -> list[Axes]:
     raise ArgumentError(f"ax={ax!r}: expected matplotlib axes\nhint: create them with figure, ax = matplotlib.pyplot.subplots()")
 
 
+def check_report_path(path: str | os.PathLike[str]) -> None:
+    """Raises ``OutputError`` if ``write_text`` would refuse the path."""
+    _write(lambda place, _: _core.check_file(place), path, "")
+
+
 def write_text(path: str | os.PathLike[str], text: str) -> Path:
-    """Writes a file atomically. Links, pipes and devices are written through."""
+    """Writes an HTML page atomically. Links, pipes and devices are written through."""
     return _write(_core.write_file, path, text)
 
 

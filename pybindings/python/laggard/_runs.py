@@ -19,7 +19,7 @@ from typing import Any, overload
 from laggard import _core, errors
 from laggard._filter import label_globs, matching_names
 from laggard._hints import explain_arguments
-from laggard._plot import write_text
+from laggard._plot import check_report_path, write_text
 from laggard._table import Table
 from laggard._tables import Tables, computed_table, words
 from laggard.errors import AmbiguousLabelError, ArgumentError, FolderNotFoundError, LaggardWarning, NoRunsError
@@ -480,6 +480,7 @@ def _flattened(fields: Mapping[str, Any], before: str = "") -> Iterator[tuple[st
 
 def write_report(runs: Run | Runs, path: _StrPath, title: str | None = None, note: str | None = None) -> Path:
     """Writes a report; a warning of it is about the line that called who calls this."""
+    check_report_path(path)
     page, _, caveats = _core.report(runs._selected(), title or None, note or None)
     for message in caveats:
         warnings.warn(message, LaggardWarning, stacklevel=3)

@@ -269,6 +269,26 @@ impl RunFolder {
     pub const OLDER: [&str; 5] = ["anomaly.log", "latency.log", "metadata.txt", "summary.txt", "throughput.csv"];
 }
 
+/// Whether a path, without links in its folders, is a sweep's manifest or has the name and location of a file of a run.
+pub(crate) fn is_recording_file(path: &Path) -> bool {
+    let Some((dir, name)) = path.parent().zip(path.file_name()) else { return false };
+    let name = name.to_string_lossy().to_ascii_lowercase();
+    if dir.ends_with(crate::sweep::SWEEPS) && name.strip_suffix(".json").is_some_and(is_run_name) {
+        return path.exists();
+    }
+    let is_reserved = RunFolder::RECORDED.iter().chain(&RunFolder::OLDER).any(|reserved| name == *reserved)
+        || [".journal", ".checkpoint", ".damaged"].iter().any(|suffix| name.ends_with(suffix));
+    let mut log_folders = dir.ancestors().filter(|folder| folder.ends_with("app") || folder.ends_with("raw"));
+    (is_reserved && has_run(dir)) || log_folders.any(|folder| folder.parent().is_some_and(has_run))
+}
+
+/// Whether a folder holds a run, which may be renamed, damaged or from the older scripts.
+fn has_run(dir: &Path) -> bool {
+    // Other folders may have one such file.
+    const SIGNS: [&str; 5] = [MANIFEST, "faults.parquet", "latency.log", "metadata.txt", "anomaly.log"];
+    SIGNS.iter().filter(|name| dir.join(name).exists()).count() >= 2
+}
+
 /// Removes the reservation of a killed recorder. A live one holds it for milliseconds only.
 fn remove_if_stale(reservation: &Path) {
     const HELD_AT_MOST: std::time::Duration = std::time::Duration::from_secs(60);

@@ -1,20 +1,118 @@
 //! Writes results to standard output, and to files that are replaced atomically.
+//!
+//! Both programs and the Python module open every output as an [`OutputFile`], which protects the user's other files.
+
+mod file_type;
 
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+pub use file_type::FileType;
+
+use crate::folder::is_recording_file;
+
 /// Longest chain of symbolic links that is followed; operating systems allow fewer.
 const LINKS_MAX: usize = 40;
 /// Environment variable with the file to which steps of a GitHub job append their summaries.
 const JOB_SUMMARY: &str = "GITHUB_STEP_SUMMARY";
 
-/// Writes a result to a file atomically: after an error the old content is still there. Links are followed. Pipes,
-/// devices and open streams (`/dev/stdout`) are written to directly. The summary of a GitHub job is appended to,
-/// because several steps write it.
-pub fn write(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    write_at(&end_of_links(file), bytes, std::env::var_os(JOB_SUMMARY).as_deref())
+/// Why an output cannot be opened.
+#[derive(Debug, thiserror::Error)]
+pub enum OpenError {
+    /// Writing it would destroy data.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// It is not writable.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+/// What an output would destroy. The message follows the output's path.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    /// Another file of the same command.
+    #[error("would overwrite an input or another output")]
+    InUse,
+    /// A file of a run, or a sweep's manifest.
+    #[error("would change a recording")]
+    Recording,
+    /// A file that is not of the output's type.
+    #[error("would replace a file of another type with {0}")]
+    OtherType(FileType),
+}
+
+impl Refusal {
+    /// Returns the next step for the user.
+    pub fn hint(&self) -> &'static str {
+        match self {
+            Self::InUse => "choose a different file name",
+            Self::Recording => "choose a path outside the recording",
+            Self::OtherType(_) => "choose a different file name, or delete the file first",
+        }
+    }
+}
+
+/// A path that a result may be written to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OutputFile {
+    path: PathBuf,
+}
+
+impl OutputFile {
+    /// Checks that `path` is writable, and is not a file of a recording, an existing file of another type, or one of the
+    /// command's inputs and other outputs, which are `in_use`. Call it before the work. It leaves no file behind.
+    pub fn open(path: &Path, file_type: FileType, in_use: &[PathBuf]) -> Result<Self, OpenError> {
+        let target = end_of_links(path);
+        if target.is_dir() {
+            return Err(io::Error::from(io::ErrorKind::IsADirectory).into());
+        }
+        if is_replaceable(&target) {
+            // A run's file may itself be a link, as with git-annex.
+            if follow_links(path).any(|step| is_recording_file(&resolve_folder(&step))) {
+                return Err(Refusal::Recording.into());
+            }
+            let is_appended_to =
+                std::env::var_os(JOB_SUMMARY).is_some_and(|summary| is_same(summary.as_ref(), &target));
+            if !is_appended_to {
+                check_replaceable(&target, file_type, in_use)?;
+            }
+            check_writable(&target)?;
+        }
+        Ok(Self { path: path.to_owned() })
+    }
+
+    /// The path as the user gave it.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Writes the file atomically: after an error the old content is still there. Links are followed. Pipes, devices and
+    /// open streams (`/dev/stdout`) are written to directly. The summary of a GitHub job is appended to, because several
+    /// steps write it.
+    pub fn write(&self, bytes: &[u8]) -> io::Result<()> {
+        write_at(&end_of_links(&self.path), bytes, std::env::var_os(JOB_SUMMARY).as_deref())
+    }
+}
+
+fn check_replaceable(target: &Path, file_type: FileType, in_use: &[PathBuf]) -> Result<(), OpenError> {
+    if in_use.iter().any(|other| is_same(other, target)) {
+        return Err(Refusal::InUse.into());
+    }
+    if target.exists() && !file_type.matches(target)? {
+        return Err(Refusal::OtherType(file_type).into());
+    }
+    Ok(())
+}
+
+fn check_writable(target: &Path) -> io::Result<()> {
+    let new = new_beside(target)?;
+    match File::create_new(&new) {
+        Ok(_) => fs::remove_file(new),
+        Err(error) if must_stay(target, &error) => OpenOptions::new().append(true).open(target).map(drop),
+        Err(error) => Err(error),
+    }
 }
 
 fn write_at(at: &Path, bytes: &[u8], job_summary: Option<&OsStr>) -> io::Result<()> {
@@ -36,23 +134,6 @@ fn write_at(at: &Path, bytes: &[u8], job_summary: Option<&OsStr>) -> io::Result<
     }
 }
 
-/// Checks whether [`write()`] could write there, and leaves no file behind.
-pub fn check(file: &Path) -> io::Result<()> {
-    let at = end_of_links(file);
-    if at.is_dir() {
-        return Err(io::ErrorKind::IsADirectory.into());
-    }
-    if !is_replaceable(&at) {
-        return Ok(());
-    }
-    let new = new_beside(&at)?;
-    match File::create_new(&new) {
-        Ok(_) => fs::remove_file(new),
-        Err(error) if must_stay(&at, &error) => OpenOptions::new().append(true).open(&at).map(drop),
-        Err(error) => Err(error),
-    }
-}
-
 /// Writes to standard output. Returns `false` when the reader has closed it, as `head` does, which is no error.
 pub fn to_stdout(bytes: &[u8]) -> io::Result<bool> {
     let mut out = io::stdout().lock();
@@ -65,13 +146,25 @@ pub fn to_stdout(bytes: &[u8]) -> io::Result<bool> {
 
 /// Resolves symbolic links in a path, whose target may not exist.
 pub fn end_of_links(path: &Path) -> PathBuf {
-    let mut at = path.to_owned();
-    for _ in 0..LINKS_MAX {
+    follow_links(path).last().expect("the chain begins with the path")
+}
+
+/// Returns a path, and the target of each symbolic link in the chain that it begins.
+fn follow_links(path: &Path) -> impl Iterator<Item = PathBuf> {
+    let chain = std::iter::successors(Some(path.to_owned()), |link| {
         // The link of a stream leads to the file behind it, which is not the stream.
-        let Some(target) = fs::read_link(&at).ok().filter(|_| stream(&at).is_none()) else { break };
-        at = at.parent().unwrap_or(Path::new("")).join(target);
-    }
-    at
+        if stream(link).is_some() {
+            return None;
+        }
+        Some(link.parent()?.join(fs::read_link(link).ok()?))
+    });
+    chain.take(LINKS_MAX)
+}
+
+/// Makes the folder of a path canonical. The file itself may be missing or a link.
+fn resolve_folder(path: &Path) -> PathBuf {
+    let folder = path.parent().and_then(|folder| Path::new(".").join(folder).canonicalize().ok());
+    folder.zip(path.file_name()).map_or_else(|| path.to_owned(), |(folder, name)| folder.join(name))
 }
 
 /// Whether the path may be replaced by another file: it does not exist, or is a regular file.
@@ -86,8 +179,13 @@ fn stream(at: &Path) -> Option<u32> {
     at.file_name()?.to_str()?.parse().ok().filter(|_| is_one)
 }
 
+/// Whether two paths lead to the same file, which may not exist yet.
 fn is_same(one: &Path, other: &Path) -> bool {
-    one.canonicalize().ok().zip(other.canonicalize().ok()).is_some_and(|(one, other)| one == other)
+    // The comparison opens both, which would block on a pipe.
+    if one.is_file() && other.is_file() {
+        return same_file::is_same_file(one, other).unwrap_or(false);
+    }
+    resolve_folder(&end_of_links(one)) == resolve_folder(&end_of_links(other))
 }
 
 /// Appends a paragraph to a text file.
@@ -121,9 +219,15 @@ pub(crate) fn replace(at: &Path, new: &Path, bytes: &[u8]) -> io::Result<()> {
     })
 }
 
-/// Whether the file is writable but its folder is not, so that the file cannot be replaced.
+/// Whether the file must be written in place, because its folder is not writable. That would also change its hard links,
+/// which may be files of a run, so it must have none.
 fn must_stay(at: &Path, error: &io::Error) -> bool {
-    error.kind() == io::ErrorKind::PermissionDenied && at.is_file()
+    let Ok(metadata) = at.metadata() else { return false };
+    #[cfg(unix)]
+    if std::os::unix::fs::MetadataExt::nlink(&metadata) > 1 {
+        return false;
+    }
+    error.kind() == io::ErrorKind::PermissionDenied && metadata.is_file()
 }
 
 /// Returns a path in the same folder that no other process uses.
@@ -139,6 +243,83 @@ mod tests {
     use std::process::Command;
 
     use super::*;
+
+    fn check(path: &Path) -> Result<OutputFile, OpenError> {
+        OutputFile::open(path, FileType::Text, &[])
+    }
+
+    fn write(path: &Path, bytes: &[u8]) -> Result<(), OpenError> {
+        Ok(check(path)?.write(bytes)?)
+    }
+
+    fn refusal(path: &Path, in_use: &[PathBuf]) -> Option<Refusal> {
+        match OutputFile::open(path, FileType::Text, in_use) {
+            Ok(_) => None,
+            Err(OpenError::Refused(refusal)) => Some(refusal),
+            Err(error) => panic!("{}: {error}", path.display()),
+        }
+    }
+
+    #[test]
+    fn refuses_files_in_use_under_any_name() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name: &str| dir.path().join(name);
+        fs::create_dir(path("sub")).unwrap();
+        fs::write(path("input"), "text").unwrap();
+        fs::hard_link(path("input"), path("hard")).unwrap();
+        symlink("input", path("soft")).unwrap();
+        symlink("planned", path("dangling")).unwrap();
+        let in_use = [path("input"), path("planned")];
+        for name in ["input", "hard", "soft", "sub/../input", "planned", "dangling", "sub/../planned"] {
+            assert_eq!(refusal(&path(name), &in_use), Some(Refusal::InUse), "{name}");
+            assert_eq!(refusal(&path(name), &[path("other")]), None, "{name}");
+        }
+    }
+
+    #[test]
+    fn refuses_files_of_recordings() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name: &str| dir.path().join(name);
+        let recorded = [
+            "run/manifest.json",
+            "run/faults.parquet",
+            "run/summary.txt",
+            "run/operations.journal",
+            "run/raw/etcd0/log",
+            "run/app/server.log",
+            "older/latency.log",
+            "older/metadata.txt",
+            "sweeps/20270115_080000_loss.json",
+        ];
+        let unrelated = ["run/notes.txt", "site/manifest.json", "site/summary.txt", "site/app/notes.txt", "stored"];
+        for name in recorded.iter().chain(&unrelated) {
+            fs::create_dir_all(path(name).parent().unwrap()).unwrap();
+            fs::write(path(name), "text").unwrap();
+        }
+        symlink("run", path("folder_link")).unwrap();
+        symlink("../stored", path("run/throughput.csv")).unwrap();
+        symlink("run/throughput.csv", path("file_link")).unwrap();
+        let indirect = ["run/app.parquet", "folder_link/summary.txt", "run/throughput.csv", "file_link"];
+        for name in recorded.iter().chain(&indirect) {
+            assert_eq!(refusal(&path(name), &[]), Some(Refusal::Recording), "{name}");
+        }
+        for name in unrelated {
+            assert_eq!(refusal(&path(name), &[]), None, "{name}");
+        }
+    }
+
+    #[test]
+    fn hard_links_keep_their_content() {
+        let dir = tempfile::tempdir().unwrap();
+        let original = dir.path().join("original");
+        let link = dir.path().join("link");
+        fs::write(&original, "old").unwrap();
+        assert!(must_stay(&original, &io::ErrorKind::PermissionDenied.into()));
+        fs::hard_link(&original, &link).unwrap();
+        assert!(!must_stay(&link, &io::ErrorKind::PermissionDenied.into()));
+        write(&link, b"new").unwrap();
+        assert_eq!(fs::read_to_string(original).unwrap(), "old");
+    }
 
     #[test]
     fn links_and_pipes_stay_and_are_written_through() {

@@ -23,7 +23,7 @@ use crate::secrets::Secrets;
 use crate::{BASE_FORMAT_VERSION, Error, Label, Part, Result, RunSpec, folder, lock};
 
 /// Name of the folder in the results folder that holds the sweeps' manifests.
-const SWEEPS: &str = "sweeps";
+pub(crate) const SWEEPS: &str = "sweeps";
 /// Size limit of a sweep's manifest, which has some 2 kB for each of up to 100,000 runs.
 const MANIFEST_MIB_MAX: u64 = 512;
 

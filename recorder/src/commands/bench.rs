@@ -19,6 +19,7 @@ use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::signals;
 use run_folder::RunFolder;
+use run_folder::output::FileType;
 use terminal_text::Width;
 
 use self::report::Report;
@@ -36,7 +37,8 @@ use crate::ui::terminal;
 pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<u8> {
     let mut specs = plan::bench::bench(typed)?;
     // Checked before the runs, so that no results are lost.
-    typed.hdr.as_ref().map_or(Ok(()), |file| hdr::check(file))?;
+    let hdr_file =
+        typed.hdr.as_deref().map(|path| super::open_output("--hdr", path, FileType::HistogramLog)).transpose()?;
     // Checked first, because the search for an engine may create the folder.
     let was_there = typed.dir.exists();
     let mut places = Places {
@@ -93,7 +95,7 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
         terminal::data(table::format(&report, Width::for_stdout()))
     };
     report.warnings.iter().for_each(|warning| terminal::line(format_args!("warning: {warning}")));
-    let written = typed.hdr.as_ref().map_or(Ok(()), |file| hdr::write(file, &measured));
+    let written = hdr_file.as_ref().map_or(Ok(()), |file| hdr::write(file, &measured));
     terminal::fail_if_unprinted(written.and_then(|()| report.check()).map(|()| 0), printed)
 }
 

@@ -7,9 +7,11 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use recorder_cluster::access::credentials::Credentials;
-use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::error::{OptionError, Result};
 use recorder_system::signals::{self, unless_interrupted};
 use run_folder::shell::quoted;
+
+use run_folder::output::FileType;
 
 use crate::cli::collect::CollectCommand;
 use crate::ui::terminal;
@@ -53,8 +55,6 @@ fn create_folder(folder: &Path) -> Result<bool> {
         .into())
 }
 
-fn write_file(path: &Path, bytes: &[u8]) -> Result<()> {
-    run_folder::output::write(path, bytes).map_err(|error| {
-        Error::run(format!("--output: cannot write {}: {error}", path.display())).hint("choose another folder")
-    })
+fn write_json(path: &Path, bytes: &[u8]) -> Result<()> {
+    super::write_output("--output", &super::open_output("--output", path, FileType::Json)?, bytes)
 }

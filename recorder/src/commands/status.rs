@@ -7,7 +7,6 @@ mod source;
 mod table;
 mod watch;
 
-use std::path::Path;
 use std::time::Duration;
 
 use recorder_cluster::access::credentials::Credentials;
@@ -16,7 +15,7 @@ use recorder_cluster::discovery::member_status::ClusterStatus;
 use recorder_cluster::transport::addresses;
 use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::units;
-use run_folder::output;
+use run_folder::output::{FileType, OutputFile};
 use run_folder::spec::Backend;
 use terminal_text::Width;
 
@@ -34,13 +33,15 @@ pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u
     if let Some(problem) = typed.describe_misleading_output() {
         terminal::line(format_args!("note: {problem}; for a picture, use --format graphviz and convert it with `dot`"));
     }
+    let file_type = if typed.format() == StatusFormat::Json { FileType::Json } else { FileType::Text };
+    let file = typed.output.as_deref().map(|path| super::open_output("--output", path, file_type)).transpose()?;
     let mut source = match &typed.endpoints {
         Some(endpoints) => Source::Endpoints(EndpointMembers::new(addresses::parse(endpoints)?, credentials)?),
         None => Source::Running(typed.cluster.clone(), credentials.clone()),
     };
     let Some(interval) = &typed.watch else {
         let status = super::block_on(source.status())?.ok_or_else(up::nothing_up)?;
-        return print(&status, typed);
+        return print(&status, typed, file.as_ref());
     };
     let interval_us = parse_option::<units::Micros>("--watch", interval)?.0;
     if interval_us < INTERVAL_MS_MIN * 1000 {
@@ -53,14 +54,14 @@ pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u
         );
     }
     let runtime = super::runtime()?;
-    let code = runtime.block_on(watch::watch(typed, Duration::from_micros(interval_us), source));
+    let code = runtime.block_on(watch::watch(typed, file.as_ref(), Duration::from_micros(interval_us), source));
     // Does not wait for a daemon that does not answer.
     runtime.shutdown_background();
     code
 }
 
 /// Writes a status, with the problems on standard error; returns the exit code.
-fn print(status: &ClusterStatus, typed: &StatusCommand) -> Result<u8> {
+fn print(status: &ClusterStatus, typed: &StatusCommand, file: Option<&OutputFile>) -> Result<u8> {
     if typed.format() == StatusFormat::Table {
         terminal::line(&status.about);
         // The table has no row for a leader that was not queried.
@@ -71,7 +72,7 @@ fn print(status: &ClusterStatus, typed: &StatusCommand) -> Result<u8> {
         }
     }
     let width = if typed.output.is_some() { Width::FILE } else { Width::for_stdout() };
-    write(&text(status, typed.format(), width).join("\n"), typed.output.as_deref())?;
+    write(&text(status, typed.format(), width).join("\n"), file)?;
     for alarm in &status.other_alarms {
         terminal::line(format_args!("alarm {alarm}"));
     }
@@ -88,11 +89,9 @@ fn print(status: &ClusterStatus, typed: &StatusCommand) -> Result<u8> {
 }
 
 /// Writes text to the file of `--output`, or to standard output.
-fn write(text: &str, file: Option<&Path>) -> Result<()> {
+fn write(text: &str, file: Option<&OutputFile>) -> Result<()> {
     let Some(file) = file else { return terminal::data(text) };
-    output::write(file, format!("{text}\n").as_bytes()).map_err(|error| {
-        Error::run(format!("--output: cannot write {}: {error}", file.display())).hint("choose another file")
-    })
+    super::write_output("--output", file, format!("{text}\n").as_bytes())
 }
 
 /// Formats the status, line by line.

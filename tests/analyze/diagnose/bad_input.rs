@@ -147,7 +147,7 @@ fn other_files_and_wrong_paths_get_one_message() {
         ("logs.zip", 3),
         ("missing", 2),
         ("etcd.log --html etcd.log", 2),
-        ("etcd.log --svg missing/a.svg", 2),
+        ("etcd.log --svg missing/a.svg", 1),
     ];
     let messages = refusals.map(|(arguments, code)| diagnose(place.path(), arguments).expect_code(code).stderr);
     insta::assert_snapshot!(messages.concat());

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
+use run_folder::output::OutputFile;
 use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, SweepManifest, manifest, output};
 use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
@@ -41,19 +42,23 @@ pub struct Written {
     pub sha256: String,
 }
 
-/// Writes a bundle to `to`, first under a temporary name beside it, so that a partial bundle is never visible there. An
-/// existing file is replaced only with `replace`.
-pub fn write(parts: Parts, to: &Path, replace: bool) -> Result<Written> {
-    let taken = || {
-        Error::usage(format!(
-            "--output {}: the file already exists\nhint: choose another name, or use --force to overwrite it",
-            to.display()
-        ))
-    };
-    let to = &output::end_of_links(to);
-    if !replace && to.symlink_metadata().is_ok() && output::is_replaceable(to) {
-        return Err(taken());
-    }
+/// Refuses to replace an earlier bundle, which may be the only copy of its runs.
+pub fn check_is_new(file: &OutputFile) -> Result<()> {
+    let target = output::end_of_links(file.path());
+    if target.exists() && output::is_replaceable(&target) { Err(already_exists(file)) } else { Ok(()) }
+}
+
+fn already_exists(file: &OutputFile) -> Error {
+    Error::usage(format!(
+        "--output {}: the file already exists\nhint: choose another name, or use --force to overwrite it",
+        file.path().display()
+    ))
+}
+
+/// Writes a bundle, first under a temporary name, so that a partial bundle is never visible. An existing file is replaced
+/// only with `replace`.
+pub fn write(parts: Parts, destination: &OutputFile, replace: bool) -> Result<Written> {
+    let to = &output::end_of_links(destination.path());
     let (contents, entries) = plan(parts)?;
     let json = serde_json::to_string_pretty(&contents).expect("all keys are strings") + "\n";
     let sums = contents.sha256sums(json.as_bytes());
@@ -94,7 +99,7 @@ pub fn write(parts: Parts, to: &Path, replace: bool) -> Result<Written> {
     } else {
         // Another process may have created the file meanwhile.
         file.persist_noclobber(to).map_err(|error| match error.error.kind() {
-            io::ErrorKind::AlreadyExists => taken(),
+            io::ErrorKind::AlreadyExists => already_exists(destination),
             _ => cannot_write(error.error),
         })?;
     }

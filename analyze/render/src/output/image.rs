@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use analyze_read::{Error, Messages, Result};
 use resvg::tiny_skia::{Color, Pixmap, Transform};
 use resvg::usvg::{Options, Tree};
+use run_folder::output::FileType;
 use svg2pdf::{ConversionOptions, PageOptions};
 
 use super::fonts;
@@ -52,6 +53,15 @@ impl ImageFile {
             _ => ImageFormat::Svg,
         };
         Ok(Self { path: path.to_owned(), format })
+    }
+
+    /// Returns the type of the file's content.
+    pub fn file_type(&self) -> FileType {
+        match self.format {
+            ImageFormat::Svg => FileType::Svg,
+            ImageFormat::Png => FileType::Png,
+            ImageFormat::Pdf => FileType::Pdf,
+        }
     }
 
     /// Whether the suffix names an image format, supported or not.

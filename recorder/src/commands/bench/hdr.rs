@@ -1,15 +1,15 @@
 //! Writes HdrHistogram logs, in the format of the reference implementation's `HistogramLogReader` and of its plotters.
 
-use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
-use recorder_system::error::{Error, Result};
-use run_folder::output;
+use recorder_system::error::Result;
+use run_folder::output::OutputFile;
 
 use super::results::Measured;
+use crate::commands::{write_error, write_output};
 use crate::plan::bench::BenchKind;
 
 /// Significant decimal digits of each value.
@@ -17,22 +17,12 @@ const DIGITS: u8 = 3;
 /// Divisor for the maxima in a log: converts nanoseconds to milliseconds.
 const MAX_VALUE_DIVISOR: f64 = 1e6;
 
-/// Checks that a log can be written to `file`, without creating it.
-pub(super) fn check(file: &Path) -> Result<()> {
-    let refused =
-        |error| Error::usage(format!("--hdr: cannot write {}: {error}", file.display())).hint("choose another path");
-    output::check(file).map_err(refused)
-}
-
 /// Writes the log of a benchmark: an interval for each kind, tagged with its name. The file is replaced at once, so
 /// that readers never see a part of it.
-pub(super) fn write(file: &Path, measured: &[Measured]) -> Result<()> {
+pub(super) fn write(file: &OutputFile, measured: &[Measured]) -> Result<()> {
     let intervals: Vec<_> = measured.iter().map(Interval::of).collect();
-    let failed = |problem: &dyn std::fmt::Display| {
-        Error::run(format!("--hdr: cannot write {}: {problem}", file.display())).hint("choose another path")
-    };
-    let log = log(&intervals).map_err(|error| failed(&error))?;
-    output::write(file, &log).map_err(|error| failed(&error))
+    let log = log(&intervals).map_err(|error| write_error("--hdr", file.path(), &error))?;
+    write_output("--hdr", file, &log)
 }
 
 /// The log's entry for one kind.
@@ -123,14 +113,5 @@ mod tests {
         assert_eq!((entries[0].0, entries[0].1), (Some("put"), Duration::ZERO));
         assert!((entries[0].2 - expected_max).abs() < 0.001, "{}", entries[0].2);
         assert_eq!(entries[1], (Some("transaction"), Duration::from_millis(1_500), 0.0));
-    }
-
-    #[test]
-    fn a_place_that_cannot_be_written_is_refused_before_anything_is_measured() {
-        let place = tempfile::tempdir().unwrap();
-        for file in [place.path().join("missing/a.hlog"), place.path().to_owned()] {
-            let message = check(&file).expect_err("it is none").to_string();
-            assert!(message.contains("--hdr") && message.contains(&*file.to_string_lossy()), "{message}");
-        }
     }
 }

@@ -18,7 +18,7 @@ use run_folder::spec::Backend;
 use serde_json::json;
 use tokio::time::MissedTickBehavior;
 
-use super::write_file;
+use super::write_json;
 use crate::cli::collect::CollectCommand;
 use crate::ui::terminal;
 
@@ -107,7 +107,7 @@ fn save_member_list(
     });
     let header = json!({"cluster_id": list.header().map(|header| header.cluster_id())});
     let text = format!("{:#}\n", json!({"header": header, "members": members.collect_vec()}));
-    write_file(&args.output.join("member_list.json"), text.as_bytes())?;
+    write_json(&args.output.join("member_list.json"), text.as_bytes())?;
     let named = list.members().iter().filter(|member| !member.name().is_empty());
     Ok(named.map(|member| (hexadecimal(member.id()), printable(member.name()))).collect())
 }

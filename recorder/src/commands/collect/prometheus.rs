@@ -27,7 +27,7 @@ use telemetry::metrics::Metric;
 use telemetry::metrics::prometheus::{Labels, QueryResult, Response};
 use telemetry::time::SECOND;
 
-use super::write_file;
+use super::write_json;
 use crate::cli::collect::CollectCommand;
 use crate::ui::terminal;
 
@@ -72,7 +72,7 @@ pub(super) async fn collect(url: &str, args: &CollectCommand, credentials: &Cred
                 Ok((data, _)) if data.result.is_empty() => start_s += length_s,
                 Ok((_, body)) => {
                     files += 1;
-                    write_file(&args.output.join(format!("prometheus-{files:05}.json")), &body)?;
+                    write_json(&args.output.join(format!("prometheus-{files:05}.json")), &body)?;
                     start_s += length_s;
                 }
                 Err(Failure::TooLarge(_)) if length_s > 1 => window_s = length_s / 2,

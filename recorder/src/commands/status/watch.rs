@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use recorder_cluster::discovery::member_status::ClusterStatus;
 use recorder_system::error::{Error, Result};
 use recorder_system::signals;
+use run_folder::output::OutputFile;
 use terminal_text::Width;
 
 use super::changes::{Change, Observer};
@@ -25,7 +26,12 @@ const CHANGES_KEPT: usize = 50;
 const GONE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Updates the status until a signal arrives or the output is closed, and returns the exit code.
-pub(super) async fn watch(typed: &StatusCommand, interval: Duration, mut source: Source) -> Result<u8> {
+pub(super) async fn watch(
+    typed: &StatusCommand,
+    file: Option<&OutputFile>,
+    interval: Duration,
+    mut source: Source,
+) -> Result<u8> {
     let mut signals = signals::install()?;
     let mut observer = Observer::default();
     let is_drawn = matches!(typed.format(), StatusFormat::Table | StatusFormat::Ascii);
@@ -50,7 +56,7 @@ pub(super) async fn watch(typed: &StatusCommand, interval: Duration, mut source:
         let changes = observer.compare(&status, Instant::now());
         let is_open = match &mut screen {
             Some(screen) => screen.redraw(&status, changes, &observer, typed.format(), interval),
-            None => print(typed, &status, &changes, is_first)?,
+            None => print(typed, file, &status, &changes, is_first)?,
         };
         if !is_open {
             return Ok(0);
@@ -70,10 +76,16 @@ async fn request_status(source: &mut Source) -> Result<Option<ClusterStatus>> {
 }
 
 /// Writes a status or its changes to a file or to standard output; `false` when the output is closed.
-fn print(typed: &StatusCommand, status: &ClusterStatus, changes: &[Change], is_first: bool) -> Result<bool> {
+fn print(
+    typed: &StatusCommand,
+    file: Option<&OutputFile>,
+    status: &ClusterStatus,
+    changes: &[Change],
+    is_first: bool,
+) -> Result<bool> {
     let lines = changes.iter().map(|change| format!("{}  {}", change.time, change.text));
-    if typed.output.is_some() {
-        super::write(&super::text(status, typed.format(), Width::FILE).join("\n"), typed.output.as_deref())?;
+    if file.is_some() {
+        super::write(&super::text(status, typed.format(), Width::FILE).join("\n"), file)?;
         lines.for_each(terminal::line);
         return Ok(true);
     }

@@ -1,0 +1,179 @@
+//! Decides whether an existing file has the same type as an output.
+//!
+//! The content decides wherever it can, because users may give an output any name.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::Path;
+
+use serde::de::IgnoredAny;
+
+/// How much of a file is examined.
+const HEAD_BYTES: u64 = 4096;
+/// Extensions of settings, source code and metrics, whose content looks like any other text.
+const FOREIGN_EXTENSIONS: [&str; 18] = [
+    "c", "cfg", "conf", "go", "ini", "ipynb", "js", "metrics", "prom", "py", "r", "rs", "sbatch", "sh", "sql", "toml",
+    "yaml", "yml",
+];
+/// Beginnings of lines in scripts, keys, certificates and pages of metrics.
+const FOREIGN_LINES: [&str; 4] = ["#!", "-----BEGIN ", "# HELP ", "# TYPE "];
+/// A log line has its time within this many bytes.
+const LOG_PREFIX_BYTES: usize = 48;
+
+/// The type of an output's content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+pub enum FileType {
+    /// Text tables, prose, Markdown, and the source of diagrams.
+    #[strum(to_string = "text")]
+    Text,
+    /// CSV with a header row.
+    #[strum(to_string = "CSV")]
+    Csv,
+    /// A single JSON value.
+    #[strum(to_string = "JSON")]
+    Json,
+    /// A Parquet table.
+    Parquet,
+    /// An SVG image.
+    #[strum(to_string = "SVG")]
+    Svg,
+    /// A PNG image.
+    #[strum(to_string = "PNG")]
+    Png,
+    /// A PDF document.
+    #[strum(to_string = "PDF")]
+    Pdf,
+    /// An HTML page.
+    #[strum(to_string = "HTML")]
+    Html,
+    /// Test results.
+    #[strum(to_string = "JUnit XML")]
+    Junit,
+    /// An interval log of HdrHistogram.
+    #[strum(to_string = "a histogram log")]
+    HistogramLog,
+    /// A bundle of runs.
+    #[strum(to_string = "a bundle")]
+    Bundle,
+}
+
+impl FileType {
+    /// Whether a regular file has this type. An empty file, as from `mktemp`, has every type.
+    pub(super) fn matches(self, path: &Path) -> io::Result<bool> {
+        let mut head = Vec::new();
+        File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head)?;
+        let extension = path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+        Ok(head.trim_ascii().is_empty() || self.matches_head(&head, &extension))
+    }
+
+    fn matches_head(self, head: &[u8], extension: &str) -> bool {
+        let detected = detect(head);
+        match (self, detected) {
+            (Self::Text | Self::Csv | Self::Json, _) if FOREIGN_EXTENSIONS.contains(&extension) => false,
+            // The header of a query's result can have a single column, or spaces.
+            (Self::Csv, Some(Self::Text)) => extension == "csv" || !first_line(head).contains(&b' '),
+            _ => detected == Some(self),
+        }
+    }
+}
+
+/// Returns the type of a file that begins with `head`, or `None` if Laggard writes no such outputs.
+fn detect(head: &[u8]) -> Option<FileType> {
+    match head {
+        [b'P', b'A', b'R', b'1', ..] => Some(FileType::Parquet),
+        [b'%', b'P', b'D', b'F', ..] => Some(FileType::Pdf),
+        [0x89, b'P', b'N', b'G', ..] => Some(FileType::Png),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => Some(FileType::Bundle),
+        _ if is_binary(head) => None,
+        _ => detect_text(String::from_utf8_lossy(head).trim_start_matches('\u{feff}').trim_start()),
+    }
+}
+
+fn is_binary(head: &[u8]) -> bool {
+    // The head may end within a character.
+    head.contains(&0) || str::from_utf8(head).is_err_and(|error| error.error_len().is_some())
+}
+
+fn detect_text(text: &str) -> Option<FileType> {
+    if text.starts_with('<') {
+        let text = text.to_ascii_lowercase();
+        // A page may contain images, so the order matters.
+        let roots = [("<html", FileType::Html), ("<svg", FileType::Svg), ("<testsuite", FileType::Junit)];
+        return roots.into_iter().find(|(tag, _)| text.contains(tag)).map(|(_, file_type)| file_type);
+    }
+    if text.starts_with("#[Histogram log") {
+        return Some(FileType::HistogramLog);
+    }
+    if text.starts_with(['[', '{']) {
+        let is_one_value = serde_json::from_str::<IgnoredAny>(text).err().is_none_or(|error| error.is_eof());
+        return is_one_value.then_some(FileType::Json);
+    }
+    let header = first_line(text.as_bytes());
+    if header.contains(&b',') && !header.contains(&b' ') {
+        return Some(FileType::Csv);
+    }
+    let is_foreign = text.lines().any(|line| FOREIGN_LINES.iter().any(|start| line.starts_with(start)));
+    if is_foreign || is_log(text) { None } else { Some(FileType::Text) }
+}
+
+fn first_line(head: &[u8]) -> &[u8] {
+    head.split(|&byte| byte == b'\n').next().unwrap_or_default()
+}
+
+/// Whether most lines are log records. The rows of a table may have times too, but follow a header of aligned columns.
+fn is_log(text: &str) -> bool {
+    let has_table_header = text.lines().next().is_some_and(|line| line.contains("  ") && !is_log_record(line));
+    let records = text.lines().filter(|line| is_log_record(line)).count();
+    !has_table_header && 2 * records > text.lines().count()
+}
+
+fn is_log_record(line: &str) -> bool {
+    let prefix = &line.as_bytes()[..line.len().min(LOG_PREFIX_BYTES)];
+    let has_time = prefix.windows(8).any(|bytes| match bytes {
+        [h1, h2, b':', m1, m2, b':', s1, s2] => [h1, h2, m1, m2, s1, s2].into_iter().all(u8::is_ascii_digit),
+        _ => false,
+    });
+    has_time || line.contains("{\"")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::FileType::*;
+    use super::*;
+
+    #[test]
+    fn detects_types_by_content() {
+        let cases: [(&[u8], _); 19] = [
+            (b"run  p99_ms\na       1.5\n", Some(Text)),
+            (b"Slow, but no request failed.\n", Some(Text)),
+            (b"time      n\n10:00:00  1\n10:00:01  2\n", Some(Text)),
+            (b"cut within \xc3", Some(Text)),
+            (b"run,p99_ms\na,1.5\n", Some(Csv)),
+            (b"[\n{\"a\":1},\n{\"a", Some(Json)),
+            (b"\xef\xbb\xbf{}\n", Some(Json)),
+            (b"<!DOCTYPE html>\n<HTML><svg>", Some(Html)),
+            (b"<?xml version=\"1.0\"?>\n<svg>", Some(Svg)),
+            (b"<?xml version=\"1.0\"?>\n<testsuites>", Some(Junit)),
+            (b"<?xml version=\"1.0\"?>\n<project>", None),
+            (b"[[rule]]\n", None),
+            (b"{\"level\":\"info\"}\n{\"level\":\"warn\"}\n", None),
+            (b"Jan  5 10:00:00 host etcd[1]: ready\n", None),
+            (b"Defaulted container \"etcd\"\n{\"level\":\"info\"}\n{\"level\":\"warn\"}\n", None),
+            (b"# HELP up Whether it is up.\nup 1\n", None),
+            (b"Bag Attributes\n-----BEGIN PRIVATE KEY-----\n", None),
+            (b"\x1f\x8b\x08", None),
+            (b"a\0b", None),
+        ];
+        for (head, expected) in cases {
+            assert_eq!(detect(head), expected, "{}", String::from_utf8_lossy(head));
+        }
+    }
+
+    #[test]
+    fn extension_decides_where_content_cannot() {
+        assert!(Text.matches_head(b"repeat = 3\n", "log") && !Text.matches_head(b"repeat = 3\n", "toml"));
+        assert!(Json.matches_head(b"{}", "json") && !Json.matches_head(b"{}", "ipynb"));
+        assert!(Csv.matches_head(b"p99 in ms\n", "csv") && !Csv.matches_head(b"p99 in ms\n", "txt"));
+        assert!(Csv.matches_head(b"count\n3\n", "txt"));
+    }
+}
