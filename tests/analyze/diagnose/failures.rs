@@ -88,6 +88,8 @@ fn each_failure_of_old_and_current_etcd_is_named() {
             ("member-down", "member_unreachable"),
         ] {
             for form in ["metrics", "simple", "table", "json"] {
+                // etcdctl cannot list alarms as a table, so that file has only its error.
+                let cause = if (case, form) == ("healthy", "table") { "unknown" } else { cause };
                 assert_eq!(findings(&folder, &format!("{case}-{form}"))[0]["cause"], cause, "{version} {case} {form}");
             }
         }

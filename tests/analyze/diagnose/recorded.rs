@@ -28,6 +28,7 @@ fn whole_input_gives_the_injected_member_and_cause() {
     let incidents = incidents(&place);
     assert!(incidents.len() >= 8);
     for (folder, label) in incidents {
+        fs::remove_file(folder.join("label.json")).unwrap();
         let findings = findings(&folder, ".");
         assert!(is_right(&findings[0], &label), "{label}: {findings:#?}");
     }

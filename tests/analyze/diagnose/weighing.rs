@@ -205,8 +205,10 @@ fn misleading_inputs_get_true_statements() {
     );
 
     fs::write(place.path().join("first-start-called-trouble/m3.log"), "in another format\n").unwrap();
-    let summary = findings(place.path(), "first-start-called-trouble")[0]["summary"].to_string();
-    assert!(summary.contains("Nothing was read from first-start-called-trouble/m3.log"), "{summary}");
+    let finding = findings(place.path(), "first-start-called-trouble")[0].clone();
+    let summary = finding["summary"].as_str().unwrap();
+    assert!(summary.starts_with("Cannot tell: nothing was read from first-start-called-trouble/m3.log"), "{summary}");
+    assert_eq!(finding["cause"], "unknown");
 }
 
 #[test]

@@ -57,6 +57,14 @@ pub(super) fn parse(text: &str) -> Vec<Row> {
     lists.into_iter().filter_map(Value::as_array).flatten().filter_map(parse_object).collect()
 }
 
+/// Whether it is the JSON of `alarm list` without an alarm.
+pub(super) fn is_empty_response(text: &str) -> bool {
+    text == "{}"
+        || text.starts_with("{\"header\":")
+            && serde_json::from_str::<Value>(text)
+                .is_ok_and(|document| document.as_object().is_some_and(|keys| keys.len() == 1))
+}
+
 fn parse_line(text: &str) -> Option<Row> {
     if let Some(rest) = text.strip_prefix("Failed to get the status of endpoint ") {
         let (url, error) = rest.split_once(' ')?;

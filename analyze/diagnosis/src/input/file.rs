@@ -1,7 +1,9 @@
 //! Files, their lines, and the errors of reading them.
 
 use std::io;
+use std::path::Path;
 
+use super::paths;
 use crate::error::Error;
 
 /// The path that means standard input.
@@ -45,9 +47,17 @@ impl FileSummary {
         self.log_lines + self.samples + self.client_errors > 0 || self.rows > 0 || self.has_used_entries
     }
 
-    /// Whether nothing in it was used, although it has lines or the user named it.
+    /// Whether nothing in it was used, although it may show trouble or the user expects it to.
     pub(crate) fn is_skipped(&self) -> bool {
-        !self.is_used() && (self.is_named || self.other_lines > 0)
+        let path = Path::new(&self.path);
+        if self.is_used() {
+            false
+        } else if self.other_lines == 0 {
+            // Without an alarm, `etcdctl alarm list` prints nothing.
+            self.is_named && !path.file_name().is_some_and(|name| name.to_string_lossy().contains("alarm"))
+        } else {
+            self.is_named || !paths::is_unrelated(path)
+        }
     }
 
     /// Whether the user can expect that it was read, and all or a part of it was not.

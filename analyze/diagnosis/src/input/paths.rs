@@ -45,6 +45,12 @@ pub(super) fn pod(path: &Path) -> Option<String> {
     Some(printable(folder.split('_').nth(1).unwrap_or(folder)))
 }
 
+/// Whether a file is documentation, a manifest, or the log of another pod than etcd's.
+pub(super) fn is_unrelated(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| ["md", "yaml", "yml"].iter().any(|known| extension == *known))
+        || pod(path).is_some_and(|pod| !pod.contains("etcd"))
+}
+
 /// Returns the path without what differs between the files of one member: `cp1.log`, `cp1.log.2.gz`, `cp1.metrics`.
 /// Its separator is `/` on every system, as in archives.
 pub(super) fn stem(path: &str) -> String {

@@ -118,6 +118,9 @@ impl TextReader<'_> {
             self.input.summary().problem =
                 Some("has a line or a JSON document of more than 32 MiB; export one record per line".to_owned());
         }
+        if etcdctl::is_empty_response(text) {
+            return Ok(());
+        }
         let rows = if text.starts_with("{\"level\"") { Vec::new() } else { etcdctl::parse(text) };
         if !rows.is_empty() {
             return rows.into_iter().try_for_each(|row| self.input.add_row(row, location));

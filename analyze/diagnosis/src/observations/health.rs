@@ -1,4 +1,4 @@
-//! What to say when no rule applies. "Nothing wrong" needs evidence that the members were working.
+//! What to say when no rule applies. "Nothing wrong" needs evidence that the members were working, and every file.
 
 use itertools::Itertools;
 use telemetry::log::{EventKind, ProblemKind};
@@ -54,6 +54,7 @@ pub(super) fn describe(cluster: &Cluster) -> Observation {
     let has_only_logs = cluster.members.iter().all(|member| member.metrics.pages == 0 && member.statuses.is_empty());
     let absent = labels(cluster, |member| !member.has_input());
     let is_incomplete = cluster.files.iter().any(|file| file.is_not_understood());
+    let skipped = cluster.files.iter().filter(|file| file.is_skipped()).collect_vec();
     if observation.evidence.is_empty() || !unproven.is_empty() || is_incomplete {
         observation.cause = Cause::Unknown;
         let checks =
@@ -74,6 +75,15 @@ pub(super) fn describe(cluster: &Cluster) -> Observation {
         observation.cause = Cause::Unknown;
         observation.headline =
             Some("Cannot tell: these metrics are incomplete, and lack the count of slow requests".to_owned());
+    } else if let Some(file) = skipped.first() {
+        let others = if skipped.len() > 1 {
+            format!(" and {}", counted(skipped.len() - 1, "other file"))
+        } else {
+            String::new()
+        };
+        observation.cause = Cause::Unknown;
+        observation.headline =
+            Some(format!("Cannot tell: nothing was read from {}{others}, and the rest shows no trouble", file.path));
     } else if slow > 0 {
         observation.headline =
             Some(format!("Nothing of concern: {} in {}", counted(slow, "slightly slow request"), duration(logged_s)));

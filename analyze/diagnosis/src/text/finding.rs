@@ -80,15 +80,12 @@ pub struct Finding {
 pub(crate) fn findings(cluster: &Cluster, weighed: &[Weighed], paths: &[PathBuf]) -> Vec<Finding> {
     let mut requested = BTreeSet::new();
     let mut findings = weighed.iter().map(|one| finding(cluster, one, paths, &mut requested)).collect_vec();
-    // An all-clear also depends on the files that were only in a folder, or empty.
-    let is_all_clear = findings[0].cause == Cause::None;
-    let mut unread = cluster.files.iter().filter(|file| file.is_not_understood() || is_all_clear && file.is_skipped());
+    let mut unread = cluster.files.iter().filter(|file| file.is_not_understood());
     if let Some(file) = unread.next() {
         let others = Some(unread.count())
             .filter(|count| *count > 0)
             .map(|count| format!(" and {}", counted(count, "other file")));
-        let problem = if is_all_clear { "Nothing was read from" } else { "Could not fully parse" };
-        findings[0].summary += &format!(". {problem} {}{}", file.path, others.unwrap_or_default());
+        findings[0].summary += &format!(". Could not fully parse {}{}", file.path, others.unwrap_or_default());
     }
     findings
 }
