@@ -296,7 +296,6 @@ fn options_overrule_names() {
         ("healthy", "--fault none", json!([null, null, null]), ""),
         ("disk_full", "--inject-at 10 --inject-for 10", json!(["unknown", 10, 20]), ""),
         ("loss20_mid", "--inject-at 10", json!(["loss 20%", 10, 59]), ""),
-        ("loss20_mid", "--inject-for 10", json!(["loss 20%", null, null]), "--inject-for is ignored"),
         ("loss20_full", "--inject-at 10", json!(["loss 20%", 10, 59]), "but 0.0 s according to the name"),
         ("loss20_full", "--fault delay=5ms", json!(["delay 5ms", 0, 59]), "but loss 20% according to the name"),
         ("baseline", "--inject-at 10", json!(["unknown", 10, 59]), "but none according to the name"),
@@ -390,5 +389,48 @@ fn control_characters_reach_no_output() {
         let finished = run(&mut place.analyze(command)).expect_code(0);
         let output = finished.stdout + &finished.stderr;
         assert!(!output.contains(['\x1b', '\x07', '\u{9b}']), "{command}: {output:?}");
+    }
+}
+
+#[test]
+fn usual_marks_of_success_in_a_column_of_errors_are_no_failures() {
+    for (column, success, failure) in [
+        ("error_code", "200", "503"),
+        ("error", "undefined", "timeout"),
+        ("error", "no error", "EOF"),
+        ("errors", "[]", "2"),
+    ] {
+        let row = |second| format!("5,{}", if second % 10 == 0 { failure } else { success });
+        let place = place_with("probe.csv", &probe(&format!("start_ms,latency_ms,{column}"), row));
+        run(&mut place.analyze("import probe.csv --fault none")).expect_code(0);
+        let summary = place.table("summary").remove(0);
+        assert_eq!([&summary["count"], &summary["ok"]], [60, 54], "{success}");
+    }
+}
+
+#[test]
+fn unknown_word_does_not_make_every_request_fail() {
+    for (column, success, remedy) in [("error", "fine", "replace it with 0"), ("rc", "200", "--column rc=status")] {
+        let row = |second| format!("5,{}", if second % 10 == 0 { "503" } else { success });
+        let place = place_with("probe.csv", &probe(&format!("start_ms,latency_ms,{column}"), row));
+        let error = run(&mut place.analyze("import probe.csv --fault none")).expect_code(1).stderr;
+        assert!(error.contains("every request would count as failed") && error.contains(remedy), "{error}");
+        let confirmation = error.trim().rsplit_once("confirm it with ").unwrap().1;
+        run(&mut place.analyze(&format!("import probe.csv --fault none {confirmation}"))).expect_code(0);
+        assert_eq!(place.table("summary")[0]["ok"], 0);
+    }
+}
+
+#[test]
+fn options_that_cannot_apply_are_refused() {
+    let place = place_with("probe.csv", &plain_log(5));
+    fs::write(place.path().join("untimed.csv"), log("latency_ms", |row| (5 + row % 3).to_string())).unwrap();
+    for (args, cause) in [
+        ("probe.csv --fault none --inject-at 10", "--fault none contradicts"),
+        ("probe.csv --fault kill --inject-for 10", "--inject-for needs the fault's start"),
+        ("untimed.csv --fault kill --inject-at 0.1", "need a log with timestamps"),
+    ] {
+        let error = run(&mut place.analyze(&format!("import {args}"))).expect_code(1).stderr;
+        assert!(error.contains(cause), "{error}");
     }
 }

@@ -107,8 +107,11 @@ fn time_before_the_first_request_is_not_part_of_the_run() {
         fs::write(place.path().join(format!("{first_ms}.csv")), text).unwrap();
     }
     let options = "--fault delay=10ms --label slow --inject-at";
-    let error = run(&mut place.analyze(&format!("import 30000.csv {options} 10 --inject-for 5"))).expect_code(1).stderr;
-    assert!(error.contains("ends before the first request that counts (30.0 s)"), "{error}");
+    for time in ["10", "10 --inject-for 5", "10 --inject-for 40", "0 --inject-for 40"] {
+        let error = run(&mut place.analyze(&format!("import 30000.csv {options} {time}"))).expect_code(1).stderr;
+        assert!(error.contains("before the log's first request, which is at 30.0 s"), "{error}");
+    }
+    run(&mut place.analyze(&format!("import 30000.csv {options} 0 --dir whole"))).expect_code(0);
 
     let notes =
         run(&mut place.analyze(&format!("import 0.csv 30000.csv 30420.csv {options} 60"))).expect_code(0).stderr;

@@ -22,7 +22,7 @@ A header or --column gives the meanings of the columns. Other columns are named 
   status     ok, success, failed, timeout and similar words, or an HTTP status
   success    true, 1 or HTTP's 200 for a success
   exit_code  0 for a success
-  error      empty for a success
+  error      empty, 0, null, undefined or HTTP's 200 for a success
   operation  put, get, txn, delete, list, or YCSB's names such as READ and UPDATE-FAILED
   phase      during or fault; before, baseline or after; warmup
   unused     ignored

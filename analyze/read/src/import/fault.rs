@@ -22,6 +22,8 @@ const COUNTING_HINT: &str =
 pub(super) struct RunSpan {
     /// Time 0 on the log's clock.
     pub(super) zero_ns: i64,
+    /// The time of its first request after time 0, if the log's clock began earlier; else 0.
+    pub(super) lead_ns: i64,
     /// After time 0.
     pub(super) end_ns: i64,
     /// False if the times of its requests are made up.
@@ -97,6 +99,12 @@ pub(super) fn decide(
     };
     let name = Statement::from_name(name, stated.is_some(), notes);
     let is_baseline = stated.or(name.fault) == Some(Fault::None);
+    if options.fault == Some(Fault::None) && (options.has_window() || options.target.is_some()) {
+        return Err("--fault none contradicts --inject-at, --inject-for and --target\n\
+                    hint: omit them for a baseline, or name the fault"
+            .to_owned());
+    }
+    let is_batch = options.is_batch;
     let options = Statement::from_options(options, is_uniform, span, notes)?;
     let mut statements = [options, phases, metadata, name];
     if is_baseline {
@@ -105,7 +113,13 @@ pub(super) fn decide(
             statement.fault.get_or_insert(Fault::Unknown);
         }
     }
-    combine(&statements, span, notes)
+    let fault = combine(&statements, span, notes)?;
+    if !is_batch && statements[0].end.is_some() && fault.start_ns.is_none() {
+        return Err(
+            "--inject-for needs the fault's start, which the files do not give\nhint: set --inject-at too".to_owned()
+        );
+    }
+    Ok(fault)
 }
 
 /// Combines statements that are in the order of precedence, the options first.
@@ -217,8 +231,19 @@ impl Statement {
             options.start_ns.is_some_and(|ns| ns > 0) || options.end.is_some_and(|end| end != FaultEnd::WithRun);
         let obstacle = if options.has_window() && options.is_batch && is_uniform {
             "this is a baseline or a `_full` run; import it alone to apply them"
-        } else if is_partial && !span.is_timed {
+        } else if is_partial && !span.is_timed && options.is_batch {
             "the log has no timestamps"
+        } else if is_partial && !span.is_timed {
+            return Err("--inject-at and --inject-for need a log with timestamps\n\
+                        hint: omit them, or name the column of times with --column"
+                .to_owned());
+        } else if is_partial && options.start_ns.is_some_and(|start_ns| start_ns + PHASE_OVERLAP_NS < span.lead_ns) {
+            let first = Moment(span.lead_ns);
+            return Err(format!(
+                "--inject-at is before the log's first request, which is at {first} on its clock\n\
+                 hint: in this log, --inject-at counts from 0 on that clock; add {first} to a time that counts from the \
+                 first request"
+            ));
         } else if options.start_ns.is_some_and(|start_ns| start_ns >= span.end_ns) {
             let end = Moment(span.end_ns);
             return Err(format!("--inject-at is after the end of the log ({end})\nhint: {COUNTING_HINT}"));

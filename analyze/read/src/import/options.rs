@@ -32,7 +32,10 @@ pub struct Options {
     /// Target of the fault: leader, follower, all, or a member's name
     #[arg(long, value_parser = fault_names::parse_target)]
     pub(super) target: Option<Target>,
-    /// When the fault started, in seconds into the run
+    /// When the fault started, in seconds on the log's clock
+    ///
+    /// If that clock is beyond 60 s at the first request, as the time of day is, the seconds count from that request.
+    /// 0 without --inject-for means the whole run.
     #[arg(long = "inject-at", value_name = "SECONDS", value_parser = parse_ns)]
     pub(super) start_ns: Option<i64>,
     /// Duration of the fault in seconds, or `end`

@@ -44,6 +44,7 @@ impl<'a> RowParser<'a> {
                 _ => ignored.push(column),
             }
         }
+        statuses.iter().try_for_each(|&(column, status)| check_has_successes(&profiles[column.index], status))?;
         Ok(Self { table, profiles, choice, statuses, kind, phase, ignored })
     }
 
@@ -222,6 +223,33 @@ impl<'a> RowParser<'a> {
             RowError::Ambiguous(text)
         })
     }
+}
+
+/// In a column of errors or exit codes, any unknown word is a failure. If all are, one probably means a success.
+fn check_has_successes(profile: &Profile<'_>, status: StatusColumn) -> Result<(), String> {
+    let column = profile.column;
+    let mut cells = profile.words.keys().filter(|cell| **cell != column.name);
+    let is_open_ended = matches!(status, StatusColumn::Error | StatusColumn::ExitCode);
+    if !is_open_ended
+        || column.is_stated
+        || !profile.has_all_words()
+        || cells.clone().any(|cell| status.is_failure(cell) != Ok(true))
+    {
+        return Ok(());
+    }
+    let Some(cell) = cells.find(|cell| !words::mentions_failure(cell)) else { return Ok(()) };
+    let remedy = if profile.count_failures(StatusColumn::Status).is_some() {
+        format!("use {}", column.option("status"))
+    } else {
+        "replace it with 0".to_owned()
+    };
+    Err(format!(
+        "every request would count as failed, including those with {:?} in the column {:?}\n\
+         hint: if that means a success, {remedy}; if all requests did fail, confirm it with {}",
+        shortened(cell),
+        column.name,
+        column.option(status.name())
+    ))
 }
 
 /// Returns the column with a role, of which a log can have only one.

@@ -79,10 +79,10 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
     if !requests.has_duration {
         unknown.extend("clock", "workload_end_ns");
     }
-    let span = RunSpan { zero_ns, end_ns, is_timed: requests.are_timed };
     let warm_up_end_ns = warm_up::end_ns(&requests.all, &mut notes).map_err(|problem| Error::import(&log, problem))?;
     let first_request_ms = first_request_ms(first_ns, zero_ns, &mut notes);
     let lead_ns = first_request_ms.map_or(0, |ms| ms as i64 * NS_PER_MS);
+    let span = RunSpan { zero_ns, lead_ns, end_ns, is_timed: requests.are_timed };
     let skipped_ns = warm_up_end_ns.map_or(lead_ns, |ns| (ns - zero_ns).max(lead_ns));
     let fault = fault::decide(options, &requests.all, metadata, name.as_str(), &span, &mut notes)
         .and_then(|fault| fault.skip(skipped_ns))

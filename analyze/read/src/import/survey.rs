@@ -130,6 +130,11 @@ impl<'a> Profile<'a> {
         self.words.iter().map(|(word, count)| Some(usize::from(status.is_failure(word).ok()?) * count)).sum()
     }
 
+    /// Whether it has so few different cells that all were counted.
+    pub(super) fn has_all_words(&self) -> bool {
+        self.words.len() < WORDS_MAX
+    }
+
     fn has_word(&self, wanted: &str) -> bool {
         self.words.keys().any(|word| is_among(&word.to_lowercase(), wanted))
     }

@@ -7,7 +7,7 @@ use super::operations::LoggedPhase;
 const SUCCESS: &str = "ok pass passed succeeded success successful true yes";
 const FAILURE: &str = "aborted canceled cancelled deadline err error fail failed failure false ko no refused timed \
                        timeout unavailable unknown unsent";
-const NO_ERROR: &str = "0 false n_a na nan nil no none null ok success";
+const NO_ERROR: &str = "0 200_ok false n n_a na nan nil no no_error noerror none null ok success undefined";
 const KINDS: [(Kind, &str); 6] = [
     (Kind::Put, "insert put set update write"),
     (Kind::Get, "get range read"),
@@ -28,7 +28,7 @@ pub(super) enum StatusColumn {
     Failed,
     /// 0 for a success.
     ExitCode,
-    /// Empty, false or 0 for a success.
+    /// Empty, false, 0 or an HTTP status of success for a success.
     Error,
 }
 
@@ -60,8 +60,9 @@ impl StatusColumn {
         let word = snake_case(cell);
         // pandas saves whole numbers as `0.0`.
         match (self, cell.strip_suffix(".0").unwrap_or(cell).parse::<i64>()) {
+            (Self::Error, Ok(200..300)) => Ok(false),
             (Self::Error | Self::ExitCode, Ok(code)) => Ok(code != 0),
-            (Self::Error, _) => Ok(!(cell.is_empty() || cell == "-" || is_among(&word, NO_ERROR))),
+            (Self::Error, _) => Ok(!(cell.chars().all(|c| "-[]{}".contains(c)) || is_among(&word, NO_ERROR))),
             // curl and vegeta write the HTTP status 0 if no response came.
             (Self::Success, Ok(code @ (0 | 1 | 200..300 | 400..600))) => Ok(code == 0 || code >= 400),
             (Self::Failed, _) if is_among(&word, "0 0_0 false no") => Ok(false),
