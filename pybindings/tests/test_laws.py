@@ -114,10 +114,18 @@ def verdict(table, runs):
 
 
 def compare(table, runs):
+    # A run cannot be compared with itself, so each gets a twin with another seed.
+    folder = next(iter(runs.values())).folder.parent
+    twins = folder.with_name(f"{folder.name}_twins")
+    if not twins.exists():
+        for path in shutil.copytree(folder, twins).glob("*/manifest.json"):
+            manifest = json.loads(path.read_text("utf-8"))
+            manifest["spec"]["seed"] ^= 1
+            path.write_text(json.dumps(manifest), "utf-8")
     rows = []
     for run in list(runs.values())[::3]:
-        rows += [{**row, "label": run.label} for row in table("compare", run.folder, run.folder)]
-    rows += [{**row, "label": row["label_a"]} for row in table("compare", run.folder.parent, run.folder.parent)]
+        rows += [{**row, "label": run.label} for row in table("compare", run.folder, twins / run.folder.name)]
+    rows += [{**row, "label": row["label_a"]} for row in table("compare", folder, twins)]
     for row in rows:
         if quantity := COLUMNS.get(row["metric"]):
             yield claim(row, quantity, row["compared"], row["effect_a"], row["effect_a_is_at_least"])

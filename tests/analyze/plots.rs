@@ -30,12 +30,13 @@ fn recorded_application_is_drawn_with_its_gap() {
 fn images_have_the_format_of_their_suffix_or_are_not_written() {
     let place = Workplace::with_runs(FORMAT_7, &["stacked"]);
     let name = Recorded::only_one_in(&place.results()).folder.name();
+    let other = Workplace::with_runs(FIXTURE, &["delay60_mid"]);
     fs::write(place.path().join("metrics.txt"), "etcd_server_has_leader 1\n").unwrap();
     // Makes the folder a PATH with which the tests can start programs, but which has no converter.
     std::os::unix::fs::symlink("/usr/bin/nice", place.path().join("nice")).unwrap();
     let commands = [
         "plot --output".to_owned(),
-        format!("compare {name} {name} --plot"),
+        format!("compare {name} {} --plot", other.results().display()),
         format!("diagram --type timeline --run {name} --output"),
         "diagnose metrics.txt --svg".to_owned(),
     ];

@@ -30,7 +30,7 @@ use side::Resolved;
 use super::{Answer, TableOutput, acknowledged, find_metrics};
 
 pub(super) const HELP: &str = "\
-A and B can each be any of the following. The first match is used, and a note is printed if the name is ambiguous.
+A and B can each be any of the following. The first match is used. They must have no run in common.
   - a run: its folder, its name in --dir, or BUNDLE:NAME
   - a results folder or a bundle, with all its runs
   - a sweep: its manifest (sweeps/ID.json), its plan file, its id, or `latest`
@@ -140,9 +140,9 @@ impl CompareArgs {
     /// Finds the two sides and compares them, the original first.
     fn answer(&self, messages: &mut Messages) -> Result<Answer> {
         let metrics = self.options.validate()?;
-        let first = side::resolve("A", &self.a, &self.dir, self.include_failed, messages)?;
+        let first = side::resolve("A", &self.a, &self.dir, self.include_failed)?;
         let (a, b) = match (&self.b, &first.run) {
-            (Some(b), _) => (first, side::resolve("B", b, &self.dir, self.include_failed, messages)?),
+            (Some(b), _) => (first, side::resolve("B", b, &self.dir, self.include_failed)?),
             (None, Some(repeat)) => (Resolved::of_run(original_of(repeat)?, self.include_failed), first),
             (None, None) => {
                 return Err(Error::usage(format!(
@@ -178,8 +178,8 @@ impl Compare {
     fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[Metric], messages: &mut Messages) -> Result<Answer> {
         let sides = [self.load("A", &a, messages)?, self.load("B", &b, messages)?];
         let pairing = Pairing::new(sides.each_ref());
+        refuse_shared_runs(&pairing, [&a.name, &b.name])?;
         let conclusion = Conclusion::new(&pairing, side::short_names([&a, &b]), self.margin);
-        messages.warn_all(describe_shared_runs(&pairing, &conclusion.sides));
         messages.warn_all(describe_different_loads(&pairing, &conclusion.sides));
         let mut effects = if a.run.is_some() && b.run.is_some() {
             self.two_runs(&pairing, &conclusion, messages)?
@@ -314,12 +314,15 @@ fn describe_different_loads(pairing: &Pairing<'_>, [name_a, name_b]: &[String; 2
     })
 }
 
-fn describe_shared_runs(pairing: &Pairing<'_>, [name_a, name_b]: &[String; 2]) -> Option<String> {
+fn refuse_shared_runs(pairing: &Pairing<'_>, [name_a, name_b]: [&str; 2]) -> Result<()> {
     let [mut shared, runs_b] = pairing.runs();
     shared.retain(|a| runs_b.iter().any(|b| a.listed.manifest == b.listed.manifest));
-    let first = shared.iter().map(|run| run.name()).min()?;
+    let Some(first) = shared.iter().map(|run| run.name()).min() else { return Ok(()) };
     let more = if shared.len() > 1 { format!(" and {} more", shared.len() - 1) } else { String::new() };
-    Some(format!("{name_a} and {name_b} both include {first}{more}, which makes them look more similar than they are"))
+    Err(Error::usage(format!(
+        "cannot compare runs with themselves: A ({name_a}) and B ({name_b}) both include {first}{more}\n\
+         hint: select different runs for each side, such as two labels or two sweeps"
+    )))
 }
 
 /// Draws the comparison from its tables.

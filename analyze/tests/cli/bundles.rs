@@ -341,8 +341,8 @@ fn runs_of_a_bundle_have_names() {
         assert_eq!(compare(a, b).1, expected, "{a} {b}");
     }
     // Without a name it is all its runs.
-    let (code, out, err) = compare("all.tar.zst", baseline);
-    assert!(code == 0 && out.contains("all.tar.zst"), "{code} {out} {err}");
+    let (code, _, err) = compare("all.tar.zst", baseline);
+    assert!(code == 2 && err.contains(&format!("(bundle all.tar.zst) and B (run {baseline}) both include")), "{err}");
     let (code, _, err) = compare("all.tar.zst:20270115_080000_base", baseline);
     assert_eq!(code, 3);
     assert_snapshot!(err, @"

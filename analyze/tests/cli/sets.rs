@@ -9,9 +9,7 @@ use run_folder::synthetic::SweepShape;
 use run_folder::{Label, Manifest, RunFolder, Status, SweepManifest};
 
 use crate::Picture;
-use crate::planted::{
-    S, analyze_in, delays, plant_leaders, plant_steady_leader, plant_sweep, refusal, refusals, without_dir,
-};
+use crate::planted::{S, analyze_in, delays, plant_leaders, plant_steady_leader, plant_sweep, refusal, refusals};
 
 const FIRST: &str = "20270115_080000_slow";
 const SECOND: &str = "20270116_080000_slow";
@@ -141,12 +139,17 @@ fn sweeps_patterns_and_folders_against_each_other() {
     assert!(out.contains(&row) && out.contains(",differ"), "{out}");
     assert!(err.contains("note: differ: ") && err.contains("each set has a single label"), "{err}");
 
-    // A run against its label, and another results folder.
+    // A run against a label, and another results folder.
     let run =
         RunFolder::list(results.path()).expect("runs").into_iter().find(|run| run.label().as_str() == "delay20_mid");
-    let (code, out, err) = compare(&[&run.expect("a run").name(), "delay20_mid", "--wide"]);
+    let run = run.expect("a run").name();
+    let (code, out, err) = compare(&[&run, "delay5_mid", "--wide"]);
     assert!(code == 0 && out.contains(", 1 run\n") && out.contains("1, 6"), "{out}{err}");
-    assert!(err.contains(" both include 2027"), "{err}");
+    let folder = results.path().to_str().expect("a path");
+    for [a, b] in [[&run[..], "delay20_mid"], [&run, &run], [folder, "delay20_mid"], [FIRST, "delay5_mid"]] {
+        let err = refusal(results.path(), &["compare", a, b], 2);
+        assert!(err.contains("cannot compare runs with themselves") && err.contains(" both include 2027"), "{err}");
+    }
     let other = tempfile::tempdir().expect("a folder");
     sweep(other.path(), FIRST, 0, 3, Some(COMPARED));
     let (code, out, err) = compare(&[FIRST, other.path().to_str().expect("a path"), "--wide"]);
@@ -198,13 +201,12 @@ fn a_name_that_is_two_things() {
     let results = tempfile::tempdir().expect("a folder");
     sweep(results.path(), FIRST, 0, 1, Some(&["delay20_mid"]));
     sweep(&results.path().join("delay20_mid"), FIRST, 0, 2, Some(&["delay20_mid"]));
-    let (code, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mid", "--wide"]);
-    assert_eq!(code, 0);
-    assert!(out.contains("B: results folder "), "{out}");
-    assert_snapshot!("ambiguous_name", without_dir(&err, results.path()));
-    let (_, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mi?", "--wide"]);
-    assert!(out.contains("B: labels delay20_mi?, 3 runs") && !err.contains("is ambiguous"), "{out}{err}");
-    assert!(err.contains(" both include 2027"), "{err}");
+    assert_snapshot!("ambiguous_name", refusal(results.path(), &["compare", FIRST, "delay20_mid"], 2));
+    let (code, out, err) = analyze_in(results.path(), &["compare", "./delay20_mid", "delay20_mi?", "--wide"]);
+    assert!(
+        code == 0 && out.contains("A: results folder ") && out.contains("B: labels delay20_mi?, 3 runs"),
+        "{out}{err}"
+    );
 }
 
 #[test]

@@ -41,6 +41,8 @@ fn tables_for_people_fit_120_characters() {
             generator.client_saturated = Some(format!("{}: {because}", manifest.spec.seed));
         });
     }
+    let other = tempfile::tempdir().expect("a folder");
+    plant_sweep(other.path(), &delays(SWEEP, 2), 5, Some(&labels[4..]));
     let sure = "during.throughput >= 0.8 * before";
     for args in [
         &["list"][..],
@@ -60,7 +62,7 @@ fn tables_for_people_fit_120_characters() {
         &["samples", "--pattern", "delay50_mid"],
         &["check"],
         &["gate", "--rule", "during.put.response.p99 <= 3 * before", "--rule", sure, "--rule", "recovery <= 5s"],
-        &["compare", "delay*", "delay5*"],
+        &["compare", "delay*", other.path().to_str().expect("a path")],
         &["compare", "delay5_mid", "delay100_mid"],
     ] {
         let (code, out, err) = analyze_in(results.path(), args);

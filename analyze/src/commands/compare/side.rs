@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use analyze_measure::model::select::named;
 use analyze_read::load::{self, Catalog, Pattern, Selection, SweepChoice};
-use analyze_read::{Error, Messages, Result, bundle, import};
+use analyze_read::{Error, Result, bundle, import};
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, SweepManifest, input};
@@ -77,14 +77,8 @@ pub(super) fn short_names(sides: [&Resolved; 2]) -> [String; 2] {
 ///    or `latest`
 /// 4. a pattern of labels in the results folder
 ///
-/// If a label is the same word as what was found, there is a note about how to select that label.
-pub(super) fn resolve(
-    name: &str,
-    typed: &str,
-    dir: &Path,
-    include_failed: bool,
-    messages: &mut Messages,
-) -> Result<Resolved> {
+/// A word that is a label and also something else is refused.
+pub(super) fn resolve(name: &str, typed: &str, dir: &Path, include_failed: bool) -> Result<Resolved> {
     let results = if dir.exists() { bundle::results(dir)? } else { dir.to_path_buf() };
     let pattern: Option<Pattern> = typed.parse().ok();
     let catalog = if results.exists() {
@@ -105,15 +99,22 @@ pub(super) fn resolve(
         let selection = Selection { patterns: pattern.into_iter().collect(), ..all(&results) };
         return Ok(Resolved::of_set(format!("labels {typed}"), selection).named(typed));
     };
-    if labelled > 0 && !typed.contains(['*', '?']) {
-        let runs = if labelled == 1 { "1 run".to_owned() } else { format!("{labelled} runs") };
-        messages.note(format!(
-            "{name}: '{typed}' is ambiguous, using the {}; to select the {runs} with that label in {}, use a wildcard \
-             such as '{}?'",
+    // A run folder may simply be named after its label.
+    let is_only_labelled_run = found.run.as_ref().is_some_and(|run| {
+        labelled == 1
+            && catalog.get(&run.name()).is_some()
+            && run.manifest().is_ok_and(|run| run.spec.label.as_str() == typed)
+    });
+    if labelled > 0 && !typed.contains(['*', '?']) && !is_only_labelled_run {
+        let mut wildcard = typed.to_owned();
+        wildcard.pop();
+        return Err(Error::usage(format!(
+            "argument {name} ({typed}) is ambiguous: it is the {}, and a label in {}\n\
+             hint: for the label, use a wildcard such as '{wildcard}?'; otherwise use a path with a slash, such as \
+             ./{typed} or sweeps/ID.json",
             found.name,
             results.display(),
-            &typed[..typed.len() - 1]
-        ));
+        )));
     }
     Ok(found.named(typed))
 }
