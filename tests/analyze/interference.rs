@@ -2,6 +2,8 @@
 
 use end_to_end::recorded::{Recorded, SWEEPS};
 use end_to_end::{Workplace, run};
+use run_folder::RunFolder;
+use run_folder::interference::{Episode, Interference, Resource};
 
 const NEIGHBOURS: &str = "tests/fixtures/neighbours.tar.zst";
 
@@ -41,6 +43,47 @@ fn gate_keeps_its_exit_code_and_names_the_load() {
             assert!(printed.contains("MB/s"), "{printed}");
         }
     }
+}
+
+/// Busy loops ran before the fault, and raised the p99 from 5 ms to 4.4 s. The delay then gave 30 ms.
+#[test]
+fn delay_is_not_better_than_a_disturbed_time() {
+    let place = Workplace::with_runs("tests/fixtures/disturbed-before.tar.zst", &["slow"]);
+    for (rule, code) in [("during.put.p99 <= 3 * before", 5), ("during.put.p99 <= 50ms", 0), ("during.p99 <= 10ms", 4)]
+    {
+        run(place.analyze("gate --rule").arg(rule)).expect_code(code);
+    }
+    let delta = place.table("delta").remove(0);
+    for metric in ["response_due_p50_ms", "response_due_p99_ms"] {
+        assert_eq!(delta[format!("{metric}_answer")], "cannot tell", "{delta}");
+    }
+    let verdict = place.table("verdict").remove(0);
+    assert!(verdict.get("has_effect").unwrap().is_null(), "{verdict}");
+    let headline = verdict["headline"].as_str().unwrap();
+    assert!(headline.contains("instead of 4.4 s") && headline.ends_with("which may hide a slowdown."), "{headline}");
+}
+
+#[test]
+fn demo_on_a_busy_machine_says_what_delay_and_loss_did() {
+    let labels = ["baseline", "delay50_mid", "loss5_mid", "loss20_mid", "null_mid", "unusedlink_mid"];
+    let place = Workplace::with_runs("docs/pictures/start.tar.zst", &labels);
+    for folder in RunFolder::list(&place.results()).unwrap() {
+        let mut manifest = folder.manifest().unwrap();
+        let load = Episode { resource: Resource::Cpu, from_ns: 0, to_ns: manifest.clock.workload_end_ns, mean: 1.8 };
+        manifest.interference = Some(Interference { cpus: 2, is_disk_measured: true, episodes: vec![load] });
+        manifest.write(&folder.manifest_json()).unwrap();
+    }
+    let verdicts = place.table("verdict");
+    for (label, answer) in [("delay50_mid", "worse"), ("loss20_mid", "worse"), ("null_mid", "cannot tell")] {
+        let verdict = verdicts.iter().find(|row| row["label"] == label).unwrap();
+        assert_eq!(verdict["response_due_p50_ms_answer"], answer, "{verdict}");
+    }
+    let summary = place.table("verdict --by sweep")[0]["summary"].to_string();
+    assert!(
+        summary.contains("The median rose to 106 ms") && summary.contains("Already at 5 %, the p99 rose"),
+        "{summary}"
+    );
+    assert!(summary.contains("puts a second were answered") && !summary.contains("No harm to requests"), "{summary}");
 }
 
 #[test]

@@ -13,7 +13,8 @@
 //! | all clients were waiting; there was a leader again | `observe::outage` |
 //! | etcd applied writes that timed out | `observe::revisions` |
 //! | the fault did this | [`reference::FailingReference::find`] |
-//! | other programs may be the cause | [`interference::Disturbance::find`] |
+//! | other programs may be the cause | [`interference`] |
+//! | better or unchanged, despite a disturbed reference or a gap in a log | [`bad_evidence`] |
 //! | busy CPUs explain a gain; there is no baseline | [`caveats`] |
 //! | the setup limited a run | [`SetupLimit::find`] |
 //! | harm begins at a level | [`onset::Extent`] |
@@ -21,6 +22,7 @@
 
 pub(crate) mod action;
 mod all_clear;
+pub(crate) mod bad_evidence;
 pub(crate) mod caveats;
 mod evidence;
 pub(crate) mod groups;

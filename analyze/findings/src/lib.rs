@@ -22,6 +22,6 @@ pub use judge::{
 };
 pub use observe::{
     Estimate, HeldBack, MARGIN, NoOps, Observation, Observations, Period, Periods, PhaseLevels, Quantity, Rate,
-    ResponseTimes, StaleReads, Unit, app, bootstrap, cluster, flow, members, outage, recovery, resources, summary,
-    why_unmeasured, why_unsampled,
+    ResponseTimes, StaleReads, Unit, app, bootstrap, cluster, distortion, flow, log_gaps, members, outage, recovery,
+    resources, summary, why_unmeasured, why_unsampled,
 };

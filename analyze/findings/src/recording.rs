@@ -4,6 +4,7 @@ mod references;
 mod run_summary;
 mod study;
 mod sweep;
+mod undisturbed;
 
 use std::collections::BTreeMap;
 
@@ -22,6 +23,7 @@ use crate::judge::overview::RunLevels;
 use crate::observe::app::AppSummary;
 use crate::observe::bootstrap::{Bootstrap, PhaseIntervals};
 use crate::observe::cluster::ClusterHistory;
+use crate::observe::distortion::{Distortion, phase_ns};
 use crate::observe::failures::Failures;
 use crate::observe::groups::{GroupCollector, RunGroups};
 use crate::observe::members::Member;
@@ -29,7 +31,7 @@ use crate::observe::outage::Writes;
 use crate::observe::recovery::{self, OtherRecoveries, Recovery, Rule, Timeline};
 use crate::observe::resources::Resources;
 use crate::observe::stretches::StretchCollector;
-use crate::observe::{Observations, PhaseLevels, Quantity, watches, why_unsampled};
+use crate::observe::{Observations, PhaseLevels, Quantity, log_gaps, watches, why_unsampled};
 
 /// A run, and how much of it to read.
 #[derive(Debug, Clone, Copy)]
@@ -56,6 +58,15 @@ impl RunSource<'_> {
     fn is_selected(&self, kind: Kind) -> bool {
         self.kind.map_or(kind.is_of_mix(), |selected| selected == kind)
     }
+}
+
+/// How much of a reference counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReferenceTime {
+    /// All of it, as in the numbers that are shown.
+    Measured,
+    /// Its undisturbed repeats, and the undisturbed seconds of those that were mostly undisturbed.
+    Undisturbed,
 }
 
 /// What was observed in a run.
@@ -88,6 +99,10 @@ pub struct Recording {
     during: Observations,
     before: Option<Observations>,
     whole: Observations,
+    distortion: Distortion,
+    /// Takes the place of `before` and `whole` as a reference, if they were disturbed. It has their undisturbed seconds if
+    /// these are most of the time, and else nothing.
+    undisturbed: BTreeMap<Phase, Observations>,
     groups: RunGroups,
 }
 
@@ -170,9 +185,15 @@ impl Recording {
             during: Observations::default(),
             before: None,
             whole: Observations::default(),
+            distortion: Distortion {
+                gaps_ns: log_gaps::read(folder, manifest, faults, &phases)?,
+                ..Distortion::new(manifest, &phases)
+            },
+            undisturbed: BTreeMap::new(),
             groups,
         };
         drop(summary);
+        run.observe_undisturbed(source, &compared)?;
         run.observe_requests(AppSummary::read(folder, manifest, phases)?.as_ref());
         stretches.finish().observe(&failures, &mut run.during);
         run.events.set_other_clients(&other_clients, manifest);
@@ -185,6 +206,27 @@ impl Recording {
             run.observe_recovery(source, timeline, &rule)?;
         }
         Ok(run)
+    }
+
+    fn observe_undisturbed(&mut self, source: &RunSource<'_>, compared: &Phases) -> Result<()> {
+        let can_be_baseline = !self.manifest.spec.has_fault() || self.manifest.spec.is_control();
+        let phases: &[Phase] = if can_be_baseline { &[Phase::Before, Phase::All] } else { &[Phase::Before] };
+        for &phase in phases {
+            let time_ns = phase_ns(compared, phase);
+            if !time_ns.is_empty() && self.distortion.disturbed_share(&time_ns) > 0.0 {
+                let part = self.distortion.undisturbed_part(&time_ns);
+                let observations = part.map(|part| undisturbed::observe(source, &part)).transpose()?;
+                self.undisturbed.insert(phase, observations.unwrap_or_default());
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the time before the fault, or the whole run, as a reference.
+    fn observe_reference(&self, phase: Phase, time: ReferenceTime) -> Observations {
+        let measured = if phase == Phase::Before { self.before.as_ref() } else { Some(&self.whole) };
+        let undisturbed = if time == ReferenceTime::Undisturbed { self.undisturbed.get(&phase) } else { None };
+        undisturbed.or(measured).cloned().unwrap_or_default()
     }
 
     fn observe_requests(&mut self, app: Option<&AppSummary>) {
@@ -256,12 +298,17 @@ impl Recording {
         let mut observations = self.observe(!self.manifest.may_have_fault());
         let whole = self.levels.get(&Phase::All).filter(|_| observations.get(Quantity::Throughput).is_some());
         self.resources.observe(&mut observations, whole.and_then(|whole| whole.ops_per_s));
+        observations.distortion.clone_from(&self.distortion);
         observations
     }
 
     /// Returns what the tables of the overview need.
     pub fn run_levels(&self) -> RunLevels {
-        RunLevels::new(&self.manifest, |phase| self.levels.get(&phase).cloned(), self.resources)
+        let mut levels = RunLevels::new(&self.manifest, |phase| self.levels.get(&phase).cloned(), self.resources);
+        levels.has_disturbed_throughput = [Phase::Before, Phase::During]
+            .into_iter()
+            .any(|phase| self.distortion.may_worsen_in(Quantity::Throughput, &phase_ns(&self.phases, phase)));
+        levels
     }
 
     /// Returns a quantity that has a noise floor, unless it is a lower bound.

@@ -491,21 +491,15 @@ fn only_a_failed_recovery_is_described_as_one() {
 }
 
 #[test]
-fn single_saturated_run_is_never_worse() {
-    for (repeats, is_saturated, is_worse) in [(1, false, true), (1, true, false), (3, true, true)] {
+fn saturated_variant_can_win_but_not_lose() {
+    for (repeats, saturated_ms, is_worse) in [(1, 0.0, true), (1, 30.0, false), (3, 30.0, false), (1, 3.0, true)] {
         let [slow, fast] = [30.0, 3.0].map(|ms| {
             let mut observations = Observations::default();
             observations.set(Quantity::Median, Observation { count: 1000, ..Observation::new(ms) });
-            Variant {
-                name: format!("{ms} ms"),
-                condition: None,
-                runs: vec![observations; repeats],
-                faults: Vec::new(),
-                is_incomplete: false,
-                is_saturated,
-            }
+            observations.distortion.is_saturated = ms == saturated_ms;
+            Variant { runs: vec![observations; repeats], ..Variant::default() }
         });
-        assert_eq!(slow.compare(&fast, 1, MARGIN).findings[0].is_harm(), is_worse, "{repeats} repeats");
+        assert_eq!(slow.compare(&fast, 1, MARGIN).findings[0].is_harm(), is_worse, "{repeats}, {saturated_ms}");
     }
 }
 

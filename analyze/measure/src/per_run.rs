@@ -26,6 +26,7 @@ pub mod summary;
 pub mod throughput;
 pub mod time_bins;
 pub mod timeouts;
+pub mod undisturbed;
 pub mod writes;
 
 use findings::summary::Counts;

@@ -292,6 +292,14 @@ impl Run {
         undamaged(&self.folder.operations_parquet(), || Ok(NoOps::read(&self.folder, &self.listed.manifest)?))
     }
 
+    /// Returns the unusual times without a request in an imported log.
+    pub fn log_gaps(&self, phases: &Phases) -> Result<Vec<std::ops::Range<i64>>> {
+        let Listed { manifest, faults, .. } = &self.listed;
+        undamaged(&self.folder.operations_parquet(), || {
+            Ok(findings::log_gaps::read(&self.folder, manifest, faults, phases)?)
+        })
+    }
+
     /// Returns what in the setup limited the run.
     pub fn setup_limit(&self, resources: Resources) -> Result<Option<SetupLimit>> {
         let run = RunContext { manifest: &self.listed.manifest, faults: &self.listed.faults, resources };

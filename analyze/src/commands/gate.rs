@@ -73,6 +73,8 @@ The verdict is `pass` (exit code 0) if the limit is met and `fail` (4) if it is 
   - no operation was acknowledged, or a member or the leader was not sampled
   - a run is missing, failed, was cut short, is in a subfolder or was not imported
   - the rule is about a phase, and an imported log's times may be starts instead of ends
+  - the limit is met, but is relative to a time that other programs disturbed
+  - the limit is met, but an imported log has an unusual gap that is longer
   - the value is only a lower bound that does not settle the rule
   - the limit and the p99 fall in the same bucket of etcd's histogram
   - a latency depends on unacknowledged requests, which rank as the slowest

@@ -2,6 +2,7 @@
 //! analyzer's rules. `CLAIM_CASES=5000` runs more cases.
 
 mod answers;
+mod evidence;
 mod exports;
 mod model;
 mod onsets;

@@ -16,6 +16,7 @@ pub(super) fn holds(findings: &[&Finding], assessment: &Assessment) -> bool {
         && !assessment.has_uncertain_phases
         && !findings.iter().any(|finding| may_hide_failures(finding))
         && FailingReference::find(findings.iter().copied()).is_none()
+        && !stretches.clone().any(Finding::has_bad_evidence)
         && !findings.iter().copied().chain(stretches).any(points_to_harm)
 }
 
@@ -23,8 +24,10 @@ fn may_hide_failures(finding: &Finding) -> bool {
     finding.quantity == Quantity::Failed && finding.level.as_ref().is_some_and(Level::is_lower_bound)
 }
 
-pub(super) fn is_compared<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> bool {
-    findings.into_iter().any(|finding| finding.quantity == Quantity::Median && finding.ratio.is_some())
+/// Whether requests were compared with a reference, and both are good evidence.
+pub(super) fn is_compared<'a>(findings: impl IntoIterator<Item = &'a Finding> + Clone) -> bool {
+    findings.clone().into_iter().any(|finding| finding.quantity == Quantity::Median && finding.ratio.is_some())
+        && !findings.into_iter().any(Finding::has_bad_evidence)
 }
 
 /// Whether a finding stands against an all-clear.

@@ -23,6 +23,8 @@ pub(crate) enum Caveat<'a> {
     Incomplete,
     /// A fault that is not known to have acted on anything.
     IdleFault(&'a FaultEvent),
+    /// An imported log has an unusual time without requests.
+    LogGap,
     /// An imported delay on the leader had less than half of the effect that it should have.
     WeakDelay,
     /// Nothing confirms an imported fault, and it shows no harm.
@@ -35,14 +37,16 @@ pub(crate) enum Caveat<'a> {
 
 /// Returns the caveats of a measurement, the most important first.
 pub(super) fn find<'a>(evidence: &'a Evidence<'_>, measurement: &Measurement<'_>) -> Vec<Caveat<'a>> {
+    let findings = &evidence.assessment.findings;
     let no_ops = &evidence.no_ops;
     let has_misleading_load = no_ops.counts().any(|count| count.is_misleading()) || no_ops.drift().is_some();
     let caveats = [
         (evidence.basis == Basis::Untimed).then_some(Caveat::Untimed),
         lacks_baseline(evidence).then_some(Caveat::NoBaseline(evidence.unused_baseline)),
         evidence.is_incomplete.then_some(Caveat::Incomplete),
+        findings.iter().any(|finding| finding.answer.doubt() == Some(Doubt::LogGap)).then_some(Caveat::LogGap),
         evidence.runs.iter().find_map(|run| idle_fault(run.faults)).map(Caveat::IdleFault),
-        evidence.runs.first().and_then(|run| unconfirmed_fault(run.manifest, &evidence.assessment.findings)),
+        evidence.runs.first().and_then(|run| unconfirmed_fault(run.manifest, findings)),
         busy_cpus(evidence, measurement).map(Caveat::BusyCpus),
         evidence.held_back.map(Caveat::HeldBack),
         has_misleading_load.then_some(Caveat::NoOps(no_ops)),

@@ -15,7 +15,7 @@ use super::survival::Survival;
 use super::variants::{self, Comparison};
 use super::{Basis, Evidence, RunContext, all_clear};
 use crate::judge::design::group;
-use crate::judge::{Answer, Finding, Harm, StretchFindings};
+use crate::judge::{Answer, Doubt, Finding, Harm, StretchFindings};
 use crate::observe::stretches::StretchTime;
 use crate::observe::{MARGIN, Quantity};
 
@@ -205,6 +205,7 @@ fn suspect<'a>(findings: &[&'a Finding], harms: &[&Finding]) -> Option<&'a Findi
         finding.is_suspect()
             && !Measurement::covers(finding.quantity)
             && finding.quantity != Quantity::PinnedThroughput
+            && (finding.quantity.is_incident() || finding.answer.doubt() != Some(Doubt::Disturbed))
             && !is_implied(finding, harms)
             && !is_part_of_recovery(finding, findings)
     })?;

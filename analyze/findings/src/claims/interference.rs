@@ -1,12 +1,13 @@
-//! Decides whether other programs on the machine may be the cause of a harm.
+//! Decides whether other programs on the machine, or a saturated load generator, may be the cause of a harm.
 
 use run_folder::Manifest;
-use run_folder::phases::{Phases, Window};
+use run_folder::phases::Phases;
 use run_folder::spec::{Direction, Effect, FaultSpec};
 
-use super::relevance::{distinct_harms, is_late};
+use super::relevance::{distinct, distinct_harms, is_late};
 use super::{Evidence, RunContext};
-use crate::judge::Finding;
+use crate::judge::{Assessment, Certainty, Doubt, Finding};
+use crate::observe::distortion::Distortion;
 use crate::observe::quantity::Scale;
 use crate::observe::{MARGIN, Quantity, Unit};
 
@@ -25,10 +26,12 @@ const RETRANSMISSION_MS: f64 = 200.0;
 pub(crate) enum Disturbance {
     /// These harms may come from it.
     PossibleCause(Vec<Quantity>),
-    /// No harm is certain, and a disturbed reference can hide one.
-    Distortion,
-    /// The baselines were disturbed.
+    /// It slowed down the time before the fault, which may hide harm.
+    SlowBefore,
+    /// The same for the baselines.
     SlowBaselines,
+    /// The answers about these quantities are those of the undisturbed repeats and seconds.
+    Settled(Vec<Quantity>),
 }
 
 impl Disturbance {
@@ -37,28 +40,61 @@ impl Disturbance {
         let findings: Vec<&Finding> = evidence.assessment.findings.iter().collect();
         let harms = distinct_harms(&findings);
         if evidence.runs.iter().any(|run| is_disturbed(run.manifest)) {
-            let suspects = findings.iter().filter(|finding| finding.is_suspect() && harms.is_empty());
-            let explained = harms.iter().chain(suspects).filter(|harm| may_explain(harm, &evidence.runs, &findings));
+            let candidates = distinct(&findings, |finding| {
+                finding.is_harm()
+                    || finding.is_suspect() && (harms.is_empty() || finding.answer.doubt() == Some(Doubt::Disturbed))
+            });
+            let explained = candidates.iter().filter(|harm| may_explain(harm, &evidence.runs, &findings));
             let quantities: Vec<_> = explained.map(|harm| harm.quantity).collect();
             if !quantities.is_empty() {
                 return Some(Self::PossibleCause(quantities));
             }
-            if harms.is_empty() {
-                return Some(Self::Distortion);
-            }
+        }
+        let settled = findings.iter().filter(|finding| {
+            finding.quantity.is_ratio() && finding.answer.certainty() == Some(Certainty::UndisturbedPart)
+        });
+        let settled: Vec<_> = settled.map(|finding| finding.quantity).collect();
+        if !settled.is_empty() {
+            return Some(Self::Settled(settled));
+        }
+        let is_withdrawn = findings.iter().any(|finding| finding.answer.doubt() == Some(Doubt::DisturbedReference));
+        if !evidence.baselines.iter().any(|baseline| is_disturbed(baseline)) {
+            return (is_withdrawn && harms.is_empty()).then_some(Self::SlowBefore);
         }
         // Slow baselines can only hide a slowdown, and one of most requests was found all the same.
         let is_slower = findings.iter().any(|finding| finding.is_harm() && finding.quantity == Quantity::Median);
-        (!is_slower && evidence.baselines.iter().any(|baseline| is_disturbed(baseline))).then_some(Self::SlowBaselines)
+        (!is_slower && (is_withdrawn || !harms.is_empty())).then_some(Self::SlowBaselines)
     }
 
     /// Whether it concerns failures, latency or throughput.
     pub(super) fn is_about_requests(&self) -> bool {
         match self {
             Self::PossibleCause(quantities) => quantities.iter().any(|quantity| quantity.is_about_requests()),
-            Self::Distortion | Self::SlowBaselines => true,
+            Self::SlowBefore | Self::SlowBaselines | Self::Settled(_) => true,
         }
     }
+}
+
+/// Withdraws the harms that a disturbance may have caused. Events such as elections remain, because they did happen.
+pub(crate) fn withdraw_explained_harms(assessment: &mut Assessment, runs: &[RunContext<'_>]) {
+    let has_other_programs = runs.iter().any(|run| is_disturbed(run.manifest));
+    let doubt = if has_other_programs { Doubt::Disturbed } else { Doubt::ClientSaturated };
+    let stretches = assessment.stretches.iter_mut().map(|stretch| &mut stretch.findings);
+    for findings in stretches.chain([&mut assessment.findings]) {
+        for index in 0..findings.len() {
+            let harm = &findings[index];
+            if harm.is_harm()
+                && !is_event(harm.quantity)
+                && may_explain(harm, runs, &findings.iter().collect::<Vec<_>>())
+            {
+                findings[index].withdraw(doubt);
+            }
+        }
+    }
+}
+
+fn is_event(quantity: Quantity) -> bool {
+    quantity.measure().is_incident() || matches!(quantity, Quantity::LeaderChanges | Quantity::Reelections)
 }
 
 fn is_disturbed(run: &Manifest) -> bool {
@@ -66,34 +102,35 @@ fn is_disturbed(run: &Manifest) -> bool {
 }
 
 fn may_explain(harm: &Finding, runs: &[RunContext<'_>], findings: &[&Finding]) -> bool {
+    let distortions: Vec<_> = runs.iter().map(find_distortion).collect();
+    let spared: Vec<usize> = (0..runs.len()).filter(|&index| !can_have_met(harm, &distortions[index])).collect();
     // No load excuses a wrong answer.
-    if harm.quantity == Quantity::WrongAnswers || !runs.iter().any(|run| can_have_met(harm, run)) {
+    if harm.quantity == Quantity::WrongAnswers
+        || spared.len() == runs.len()
+        || !spared.into_iter().all(|index| lacks_effect(harm, index, runs.len()))
+    {
         return false;
     }
-    let undisturbed: Vec<usize> = (0..runs.len()).filter(|&index| !is_disturbed(runs[index].manifest)).collect();
-    if undisturbed.is_empty() {
-        !runs.iter().any(|run| may_be_due_to_fault(harm, run, findings))
-    } else {
-        undisturbed.into_iter().all(|index| lacks_effect(harm, index, runs.len()))
-    }
+    !distortions.iter().all(Distortion::is_disturbed)
+        || !runs.iter().any(|run| may_be_due_to_fault(harm, run, findings))
+}
+
+fn find_distortion(run: &RunContext<'_>) -> Distortion {
+    Distortion::new(run.manifest, &Phases::derive(run.faults, 0, run.manifest.clock.workload_end_ns))
 }
 
 /// Whether the load came at the time of the harm, and lasted long enough for half as many requests as were harmed.
-fn can_have_met(harm: &Finding, run: &RunContext<'_>) -> bool {
-    let Some(interference) = run.manifest.disturbed_by() else { return false };
-    let end_ns = run.manifest.clock.workload_end_ns;
-    let Some(fault) = Phases::derive(run.faults, 0, end_ns).window() else { return true };
+fn can_have_met(harm: &Finding, distortion: &Distortion) -> bool {
     let is_during = harm.quantity.is_about_requests() && !is_late(harm);
-    let time = if is_during { fault } else { Window { to_ns: end_ns, ..fault } };
-    let overlaps_ns =
-        interference.episodes.iter().map(|load| load.to_ns.min(time.to_ns) - load.from_ns.max(time.from_ns));
-    let disturbed_ns: i64 = overlaps_ns.map(|overlap_ns| overlap_ns.max(0)).sum();
+    let end_ns = if is_during { distortion.fault_ns.end } else { distortion.end_ns };
     let harmed_share = match harm.quantity {
         Quantity::Median => 0.5,
         Quantity::Failed => harm.severity(),
+        // At most, the clients got nothing done meanwhile.
+        Quantity::Throughput | Quantity::AchievedRate => (1.0 - 1.0 / harm.severity()).max(0.0),
         _ => 0.0,
     };
-    2.0 * disturbed_ns as f64 > harmed_share * (time.to_ns - time.from_ns) as f64
+    2.0 * distortion.disturbed_share(&(distortion.fault_ns.start..end_ns)) > harmed_share
 }
 
 /// Whether one of `count` repeats is known not to have a harm.

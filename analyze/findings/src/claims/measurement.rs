@@ -62,7 +62,9 @@ impl<'a> Measurement<'a> {
 
     /// Returns the numbers that point to harm without showing it.
     pub(super) fn doubtful(&self) -> Vec<&'a Finding> {
-        let open = self.findings.iter().copied().filter(|finding| matches!(finding.answer, Answer::CannotTell { .. }));
+        // Other programs get a sentence of their own.
+        let doubts = self.findings.iter().copied().filter_map(|finding| Some((finding, finding.answer.doubt()?)));
+        let open = doubts.filter(|(_, doubt)| *doubt != Doubt::Disturbed).map(|(finding, _)| finding);
         open.filter(|finding| finding.reference.is_some() && points_to_harm(finding)).collect()
     }
 

@@ -63,8 +63,13 @@ pub(crate) fn is_redundant(finding: &Finding, findings: &[Finding]) -> bool {
 
 /// Returns the harms that do not merely repeat a worse one.
 pub(crate) fn distinct_harms<'a>(findings: &[&'a Finding]) -> Vec<&'a Finding> {
+    distinct(findings, Finding::is_harm)
+}
+
+/// The same for another definition of harm.
+pub(super) fn distinct<'a>(findings: &[&'a Finding], is_harm: impl Fn(&Finding) -> bool) -> Vec<&'a Finding> {
     let mut harms = Vec::new();
-    for &finding in findings.iter().filter(|finding| finding.is_harm()) {
+    for &finding in findings.iter().filter(|finding| is_harm(finding)) {
         if !is_implied(finding, &harms) && !is_part_of_recovery(finding, findings) {
             harms.push(finding);
         }

@@ -92,7 +92,6 @@ pub(crate) fn to_variant(parts: &[&JudgedExperiment<'_>], absent: &[AbsentRun]) 
         runs,
         faults: factors.condition.faults.clone(),
         is_incomplete: absent.iter().any(|run| run.may_repeat(factors)),
-        is_saturated: parts.iter().flat_map(|part| &part.manifests).any(|run| run.is_client_saturated()),
         condition: factors.planned_condition(),
     }
 }

@@ -39,7 +39,7 @@ pub(crate) struct Cell<'a> {
     condition: Condition,
     /// The logarithm of the throughput during the fault divided by the throughput before it.
     pub(crate) effect: Contrast,
-    /// The same in each run, as its throughput.
+    /// The same in each undisturbed run, as its throughput.
     shares: Variant,
 }
 
@@ -60,18 +60,17 @@ impl<'a> Cell<'a> {
         condition.faults[0].target = Target::Leader;
         condition.setup.workload.attachment = Attachment::RoundRobin;
 
-        let mut shares = Variant {
-            faults: experiment.factors.condition.faults.clone(),
-            is_saturated: experiment.manifest.is_client_saturated(),
-            ..Variant::default()
-        };
+        let mut shares = Variant { faults: experiment.factors.condition.faults.clone(), ..Variant::default() };
         let mut values = Vec::new();
         for run in &experiment.runs {
             let [during, before] = [Phase::During, Phase::Before].map(|phase| run.observe(phase, Quantity::Throughput));
             let share = during?.value / before.filter(|before| before.value > 0.0)?.value;
             let mut observations = Observations::default();
             observations.set(Quantity::Throughput, Observation::new(share));
-            shares.runs.push(observations);
+            // A disturbance raises the share if it came before the fault, and lowers it otherwise.
+            if !run.has_disturbed_throughput {
+                shares.runs.push(observations);
+            }
             values.push(Bounded::from(share));
         }
         let effect = Contrast::new(&values, Against::Nothing, Scale::Logarithm)?;
@@ -103,10 +102,11 @@ impl Row<'_> {
         if !has_same_clients && follower.slow_member != SlowMember::FollowerWithoutClients {
             return None;
         }
-        Some(match leader.shares.compare(&follower.shares, 1, MARGIN).findings.first()?.answer {
-            Answer::Worse(_) => LeaderCost::More,
-            Answer::Better(_) => LeaderCost::Less,
-            Answer::Unchanged { .. } => LeaderCost::Same,
+        let findings = leader.shares.compare(&follower.shares, 1, MARGIN).findings;
+        Some(match findings.first().map(|finding| finding.answer) {
+            Some(Answer::Worse(_)) => LeaderCost::More,
+            Some(Answer::Better(_)) => LeaderCost::Less,
+            Some(Answer::Unchanged { .. }) => LeaderCost::Same,
             _ => LeaderCost::Unknown,
         })
     }

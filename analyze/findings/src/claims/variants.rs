@@ -59,7 +59,8 @@ pub(crate) fn comparisons(pairs: &[Variants]) -> Vec<Comparison<'_>> {
     let mut comparisons: Vec<_> = worse.into_iter().map(Comparison::Worse).collect();
     if comparisons.is_empty() && !pairs.is_empty() {
         let undecided = undecided(all_findings(pairs));
-        comparisons.push(Comparison::NoDifference { pairs, has_suspect: suspect.is_some(), undecided });
+        let has_suspect = suspect.is_some() || all_findings(pairs).any(Finding::has_bad_evidence);
+        comparisons.push(Comparison::NoDifference { pairs, has_suspect, undecided });
     }
     comparisons.extend(suspect.map(|&(pair, finding)| Comparison::Suspect(pair, finding)));
     // Too few repeats cannot show that elections differ, but their counts are always stated.

@@ -39,6 +39,12 @@ impl Assessment {
         Self { findings: stretches::apply(findings, &stretches), stretches, has_uncertain_phases }
     }
 
+    /// Restores the reading order after answers have changed.
+    pub(crate) fn sort(&mut self) {
+        self.findings.sort_by(Finding::reading_order);
+        self.stretches.iter_mut().for_each(|stretch| stretch.findings.sort_by(Finding::reading_order));
+    }
+
     /// Relates leader changes to all of an experiment's repeats, because those with one are judged apart from the others.
     pub fn among_repeats(mut self, repeats: usize) -> Self {
         let changes = self.findings.iter_mut().find(|finding| finding.quantity == Quantity::LeaderChanges);

@@ -72,6 +72,8 @@ pub enum Certainty {
     WithinRun,
     /// No interval shows it, but every run shows a large effect by itself.
     EveryRun,
+    /// The undisturbed repeats or seconds show it, although the numbers, which cover all of them, do not.
+    UndisturbedPart,
 }
 
 /// Why the runs do not tell whether a quantity changed.
@@ -89,8 +91,14 @@ pub enum Doubt {
     TooFewFailures,
     /// The same groups of requests failed as often before the fault.
     FailedBefore,
-    /// The load generator may have caused the difference.
+    /// The load generator may have caused or hidden a difference.
     ClientSaturated,
+    /// So may other programs.
+    Disturbed,
+    /// Other programs slowed down the time without the fault, which may hide harm.
+    DisturbedReference,
+    /// An imported log has an unusual time without requests.
+    LogGap,
     /// The clients of a closed loop sent fewer requests, which makes these faster.
     LowerLoad,
     /// Only a lower bound is known.
@@ -117,6 +125,7 @@ impl Certainty {
             Self::BetweenRuns => "between-run",
             Self::WithinRun => "within-run",
             Self::EveryRun => "every run",
+            Self::UndisturbedPart => "undisturbed part",
         }
     }
 }
@@ -132,6 +141,9 @@ impl Doubt {
             Self::TooFewFailures => "too few failures",
             Self::FailedBefore => "the same clients already failed before the fault",
             Self::ClientSaturated => "the load generator was saturated",
+            Self::Disturbed => "other programs loaded the machine",
+            Self::DisturbedReference => "other programs disturbed the time without the fault",
+            Self::LogGap => "the log has a gap",
             Self::LowerLoad => "the load was lower",
             Self::LowerBound => "only a lower bound is known",
             Self::WithinNoise => "runs without a fault differ as much",
@@ -141,6 +153,11 @@ impl Doubt {
             Self::TooFewRuns => "too few runs",
             Self::RunsVary => "the runs vary too much",
         }
+    }
+
+    /// Whether the numbers themselves may mislead.
+    pub fn is_bad_evidence(self) -> bool {
+        matches!(self, Self::ClientSaturated | Self::Disturbed | Self::DisturbedReference | Self::LogGap)
     }
 }
 
@@ -289,6 +306,31 @@ impl Finding {
         Self { has_sign_of_harm, ..self }
     }
 
+    /// Replaces an answer that rests on bad evidence. What was harm remains [suspect](Self::is_suspect).
+    pub(crate) fn withdraw(&mut self, doubt: Doubt) {
+        self.has_sign_of_harm |= self.is_harm();
+        self.answer = Answer::cannot_tell(doubt);
+    }
+
+    /// Takes the answer of the undisturbed repeats or seconds, if it is another one.
+    pub(crate) fn settle(&mut self, answer: Answer) {
+        if std::mem::discriminant(&answer) == std::mem::discriminant(&self.answer) {
+            return;
+        }
+        let certainty = Certainty::UndisturbedPart;
+        self.answer = match answer {
+            Answer::Worse(_) => Answer::Worse(certainty),
+            Answer::Better(_) => Answer::Better(certainty),
+            Answer::Unchanged { margin, .. } => Answer::Unchanged { margin, certainty },
+            other => other,
+        };
+    }
+
+    /// Whether its answer was withdrawn, because its numbers may mislead.
+    pub fn has_bad_evidence(&self) -> bool {
+        self.answer.doubt().is_some_and(Doubt::is_bad_evidence)
+    }
+
     /// Returns what the runs showed of the same quantity before their faults began, if anything.
     pub(crate) fn before_fault(&self) -> Option<Self> {
         let runs = self.level.iter().flat_map(|level| &level.observations);
@@ -309,7 +351,9 @@ impl Finding {
     /// Whether the runs cannot tell, but their values are far worse than the reference.
     pub fn is_suspect(&self) -> bool {
         let Answer::CannotTell { doubt, .. } = self.answer else { return false };
-        let (Some(level), Some(reference)) = (&self.level, &self.reference) else { return false };
+        let (Some(level), Some(reference)) = (&self.level, &self.reference) else {
+            return self.has_sign_of_harm && doubt.is_bad_evidence();
+        };
         self.has_sign_of_harm
             || !matches!(doubt, Doubt::WithinNoise | Doubt::FailedBefore)
                 && match self.quantity.scale() {

@@ -19,6 +19,8 @@ pub struct RunLevels {
     /// In the order of [`PHASES`].
     phases: [Option<Observations>; PHASES.len()],
     resources: Resources,
+    /// Whether a disturbance may have changed its throughput before or during the fault.
+    pub(crate) has_disturbed_throughput: bool,
 }
 
 impl RunLevels {
@@ -33,7 +35,7 @@ impl RunLevels {
             }
             Some(observations.without_unmeasured(manifest))
         });
-        Self { phases, resources }
+        Self { phases, resources, has_disturbed_throughput: false }
     }
 
     fn phase(&self, phase: Phase) -> Option<&Observations> {

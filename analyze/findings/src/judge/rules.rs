@@ -175,16 +175,6 @@ pub fn mark_incomplete(findings: Vec<Finding>) -> Vec<Finding> {
     }))
 }
 
-/// Withdraws every difference, because it may be the load generator's.
-pub(crate) fn mark_saturated(findings: Vec<Finding>) -> Vec<Finding> {
-    ranked(findings.into_iter().map(|finding| match finding.answer {
-        Answer::Worse(_) | Answer::Better(_) => {
-            Finding { answer: Answer::cannot_tell(Doubt::ClientSaturated), ..finding }
-        }
-        _ => finding,
-    }))
-}
-
 /// Withdraws the differences between single runs that are within `factor`.
 pub(crate) fn mark_chance(findings: Vec<Finding>, factor: f64) -> Vec<Finding> {
     ranked(findings.into_iter().map(|finding| match (finding.answer, finding.ratio) {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use run_folder::spec::{Effect, FaultKind, FaultSpec};
 
 use crate::judge::design::{Condition, SettingTable};
-use crate::judge::rules::{mark_chance, mark_incomplete, mark_saturated};
+use crate::judge::rules::{mark_chance, mark_incomplete};
 use crate::judge::stretches;
-use crate::judge::{Finding, Level, compare};
+use crate::judge::{Answer, Certainty, Doubt, Finding, Level, compare};
 use crate::observe::{MARGIN, Observations, Quantity};
 
 /// With more variants than this, a benchmark compares only those that are the best or the worst in something.
@@ -37,8 +37,6 @@ pub struct Variant {
     pub faults: Vec<FaultSpec>,
     /// Whether planned repeats, or the end of a recording, are missing.
     pub is_incomplete: bool,
-    /// Whether the load generator was saturated in some run.
-    pub is_saturated: bool,
     /// Its settings; `None` unless it belongs to a sweep, whose settings were chosen.
     pub condition: Option<Arc<Condition>>,
 }
@@ -51,26 +49,92 @@ impl Variant {
 
     /// Returns how it differs from `other`. `tests` is the number of pairs that are compared in all.
     pub fn compare(&self, other: &Self, tests: usize, margin: f64) -> Variants {
+        let mut findings = self.compare_as_measured(other, tests, margin);
+        for finding in &mut findings {
+            if let Some(doubt) = self.find_doubt(other, finding) {
+                finding.withdraw(doubt);
+            }
+        }
+        if self.has_repeats_to_drop() || other.has_repeats_to_drop() {
+            let [own, other] = [self, other].map(Self::without_disturbed_repeats);
+            let mut settled = own.compare_as_measured(&other, tests, margin);
+            // Events that the other repeats had did happen.
+            settled.retain(|settled| {
+                let is_decided =
+                    settled.answer.is_change() || (settled.ratio.is_some() && settled.answer.doubt().is_none());
+                is_decided && own.find_doubt(&other, settled).is_none()
+            });
+            for finding in findings.iter_mut().filter(|finding| finding.answer.doubt().is_some()) {
+                if let Some(settled) = settled.iter().find(|settled| settled.quantity == finding.quantity) {
+                    finding.settle(settled.answer);
+                }
+            }
+        }
+        findings.sort_by(Finding::reading_order);
+        Variants { name: self.name.clone(), other: other.name.clone(), findings }
+    }
+
+    fn compare_as_measured(&self, other: &Self, tests: usize, margin: f64) -> Vec<Finding> {
         let by_stretch = stretches::compare(&self.runs, &other.runs, tests, margin);
         let mut findings = stretches::apply(compare(&self.runs, &other.runs, tests, margin), &by_stretch);
         if self.is_incomplete || other.is_incomplete {
             findings = mark_incomplete(findings);
         }
         if self.runs.len().min(other.runs.len()) == 1 {
-            if self.is_saturated || other.is_saturated {
-                findings = mark_saturated(findings);
-            }
             let elections = (self.has_election() && other.has_election()).then_some(BETWEEN_ELECTIONS);
             if let Some(factor) = chance_factor(&self.faults, &other.faults).or(elections) {
                 findings = mark_chance(findings, factor);
             }
         }
-        Variants { name: self.name.clone(), other: other.name.clone(), findings }
+        findings
+    }
+
+    /// Returns why an answer may be an artefact. A disturbed variant can win, but not lose; one with a gap only lose.
+    fn find_doubt(&self, other: &Self, finding: &Finding) -> Option<Doubt> {
+        let quantity = finding.quantity;
+        let looks_worse = self.why_too_slow(quantity).or(other.why_too_fast(quantity));
+        let looks_better = self.why_too_fast(quantity).or(other.why_too_slow(quantity));
+        match finding.answer {
+            Answer::Worse(_) => looks_worse,
+            Answer::Better(_) => looks_better,
+            // Neither had any harm.
+            Answer::Unchanged { certainty: Certainty::Observed, .. } => {
+                self.why_too_fast(quantity).or(other.why_too_fast(quantity))
+            }
+            Answer::Unchanged { .. } => looks_worse.or(looks_better),
+            _ => None,
+        }
+    }
+
+    fn why_too_slow(&self, quantity: Quantity) -> Option<Doubt> {
+        let run = self.runs.iter().find(|run| run.distortion.may_worsen(quantity))?;
+        Some(if run.distortion.is_saturated { Doubt::ClientSaturated } else { Doubt::Disturbed })
+    }
+
+    fn why_too_fast(&self, quantity: Quantity) -> Option<Doubt> {
+        self.runs.iter().any(|run| run.distortion.may_hide(quantity)).then_some(Doubt::LogGap)
+    }
+
+    /// Whether some repeats were disturbed while they were measured, but not all.
+    fn has_repeats_to_drop(&self) -> bool {
+        self.runs.iter().any(is_disturbed) && !self.runs.iter().all(is_disturbed)
+    }
+
+    fn without_disturbed_repeats(&self) -> Self {
+        let mut variant = self.clone();
+        if self.has_repeats_to_drop() {
+            variant.runs.retain(|run| !is_disturbed(run));
+        }
+        variant
     }
 
     fn has_election(&self) -> bool {
         self.level(Quantity::LeaderChanges).is_some_and(|changes| changes.events() > 0)
     }
+}
+
+fn is_disturbed(run: &Observations) -> bool {
+    run.distortion.may_worsen(Quantity::Slowest)
 }
 
 /// Returns the factor by which single runs with these faults may differ by chance, if either drops packets at random.

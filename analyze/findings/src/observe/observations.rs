@@ -8,6 +8,7 @@ use run_folder::phases::Phases;
 use run_folder::{Manifest, Status};
 use stats::bootstrap::phase::Interval;
 
+use crate::observe::distortion::Distortion;
 use crate::observe::failures::{Failures, Reasons};
 
 use crate::observe::outage::OutageContext;
@@ -135,6 +136,8 @@ pub struct Observations {
     pub(crate) pinned: Vec<PinnedThroughput>,
     /// Whether requests may be in the wrong phase, because an imported log's times may be starts.
     pub(crate) has_uncertain_phases: bool,
+    /// When the run was distorted; set only if it is compared as a variant.
+    pub distortion: Distortion,
 }
 
 impl Observations {

@@ -6,12 +6,12 @@ use run_folder::Manifest;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 
-use super::Recording;
-use crate::claims::{Basis, Evidence, RunContext, is_all_clear};
+use super::{Recording, ReferenceTime};
+use crate::claims::{Basis, Evidence, RunContext, bad_evidence, interference, is_all_clear};
 use crate::judge::design::{Design, Elections, PhaseValues, Pooling, RatioTo, RunId};
 use crate::judge::overview::Experiment;
 use crate::judge::variants::Variant;
-use crate::judge::{Assessment, JudgedExperiment, Reference, Split, mark_incomplete, pool_baselines};
+use crate::judge::{Assessment, Doubt, JudgedExperiment, Reference, Split, mark_incomplete, pool_baselines};
 use crate::observe::groups::RunGroups;
 use crate::observe::{Observations, Quantity};
 use crate::text::fault::{describe_faults, task_ms};
@@ -56,38 +56,68 @@ impl<'a> Study<'a> {
 
     pub(super) fn assess_on(&self, basis: Basis<'_>, repeats: &[RunId]) -> Assessment {
         let is_compared = matches!(basis, Basis::Fault | Basis::Thirds);
-        let reference = if !is_compared {
-            Reference::Independent(&[])
-        } else if repeats.iter().any(|&run| self.runs[run].before.is_some()) {
-            Reference::Paired(&self.map(repeats, |run| run.before.clone().unwrap_or_default()))
-        } else if self.design.factors(repeats[0]).block.is_none() {
-            Reference::Independent(&self.observe_baselines(repeats[0]))
+        let mut assessment = self.compare(repeats, is_compared.then_some(ReferenceTime::Measured));
+        if is_compared {
+            if let Some(doubt) = self.doubt_reference(repeats) {
+                let undisturbed = self.compare(repeats, Some(ReferenceTime::Undisturbed));
+                bad_evidence::correct_for_reference(&mut assessment, &undisturbed, doubt);
+            }
+            interference::withdraw_explained_harms(&mut assessment, &self.contexts(repeats));
+        }
+        bad_evidence::correct_for_gaps(&mut assessment, &self.map(repeats, |run| &run.distortion));
+        assessment.sort();
+        assessment
+    }
+
+    /// Returns what disturbed the reference of repeats, if anything did.
+    fn doubt_reference(&self, repeats: &[RunId]) -> Option<Doubt> {
+        let (runs, phase) = if self.has_before(repeats) {
+            (repeats.to_vec(), Phase::Before)
         } else {
-            let pooled = repeats.iter().map(|&run| pool_baselines(&self.observe_baselines(run)));
-            Reference::Paired(&pooled.collect::<Vec<_>>())
+            (self.baselines(repeats), Phase::All)
         };
-        let runs = self.map(repeats, |run| run.observe(!is_compared));
+        let disturbed = runs.iter().map(|&run| self.runs[run]).find(|run| run.undisturbed.contains_key(&phase))?;
+        Some(if disturbed.distortion.is_saturated { Doubt::ClientSaturated } else { Doubt::DisturbedReference })
+    }
+
+    fn has_before(&self, repeats: &[RunId]) -> bool {
+        repeats.iter().any(|&run| self.runs[run].before.is_some())
+    }
+
+    /// Compares repeats with this time of their reference. Without one, it observes them as a whole.
+    fn compare(&self, repeats: &[RunId], time: Option<ReferenceTime>) -> Assessment {
+        let reference = match time {
+            None => Reference::Independent(&[]),
+            Some(time) if self.has_before(repeats) => {
+                Reference::Paired(&self.map(repeats, |run| run.observe_reference(Phase::Before, time)))
+            }
+            Some(time) if self.design.factors(repeats[0]).block.is_none() => {
+                Reference::Independent(&self.observe_baselines(repeats[0], time))
+            }
+            Some(time) => {
+                let pooled = repeats.iter().map(|&run| pool_baselines(&self.observe_baselines(run, time)));
+                Reference::Paired(&pooled.collect::<Vec<_>>())
+            }
+        };
+        let runs = self.map(repeats, |run| run.observe(time.is_none()));
         let baselines = self.groups(&self.baselines(repeats));
         Assessment::new(&runs, reference, &self.groups(repeats), &baselines, |quantity| {
-            self.noise(repeats[0], quantity)
+            self.noise(repeats[0], quantity, time.unwrap_or(ReferenceTime::Measured))
         })
     }
 
     /// Returns how the members' clients or the kinds of request fared differently in repeats, if they did.
     pub fn find_split(&self, repeats: &[RunId]) -> Option<Split> {
         let baselines = self.groups(&self.baselines(repeats));
-        Split::find(&self.groups(repeats), &baselines, |quantity| self.noise(repeats[0], quantity))
+        Split::find(&self.groups(repeats), &baselines, |quantity| {
+            self.noise(repeats[0], quantity, ReferenceTime::Measured)
+        })
     }
 
     /// Returns the findings of repeats, with the circumstances that their recordings show.
     pub fn evidence(&self, repeats: &[RunId], assessment: &'a Assessment, basis: Basis<'a>) -> Evidence<'a> {
-        let runs = self.map(repeats, |run| RunContext {
-            manifest: &run.manifest,
-            faults: &run.faults,
-            resources: run.resources,
-        });
         let baselines = if basis == Basis::Fault { self.baseline_manifests(repeats) } else { Vec::new() };
-        Evidence { runs, baselines, ..Evidence::new(assessment, basis) }
+        Evidence { runs: self.contexts(repeats), baselines, ..Evidence::new(assessment, basis) }
     }
 
     /// Words the evidence. It names the members that the fault hit only if these are the same in all repeats.
@@ -119,7 +149,6 @@ impl<'a> Study<'a> {
             runs: self.map(repeats, Recording::observe_as_variant),
             faults: self.design.factors(repeats[0]).condition.faults.clone(),
             is_incomplete,
-            is_saturated: repeats.iter().any(|&run| self.runs[run].manifest.is_client_saturated()),
             condition: self.design.factors(repeats[0]).planned_condition(),
         }
     }
@@ -156,16 +185,26 @@ impl<'a> Study<'a> {
         if has_before { RatioTo::Before } else { RatioTo::Baselines }
     }
 
-    fn observe_baselines(&self, run: RunId) -> Vec<Observations> {
-        self.design.baselines(run).map(|baseline| self.runs[baseline].whole.clone()).collect()
+    fn observe_baselines(&self, run: RunId, time: ReferenceTime) -> Vec<Observations> {
+        self.design.baselines(run).map(|baseline| self.runs[baseline].observe_reference(Phase::All, time)).collect()
+    }
+
+    fn contexts(&self, runs: &[RunId]) -> Vec<RunContext<'a>> {
+        self.map(runs, |run| RunContext { manifest: &run.manifest, faults: &run.faults, resources: run.resources })
     }
 
     fn groups(&self, runs: &[RunId]) -> Vec<&'a RunGroups> {
         self.map(runs, |run| &run.groups)
     }
 
-    fn noise(&self, run: RunId, quantity: Quantity) -> Option<f64> {
-        let values = |quiet: RunId| vec![PhaseValues::new(|phase| self.runs[quiet].value(phase, quantity))];
+    fn noise(&self, run: RunId, quantity: Quantity, time: ReferenceTime) -> Option<f64> {
+        let values = |quiet: RunId| {
+            let quiet = self.runs[quiet];
+            if time == ReferenceTime::Undisturbed && quiet.distortion.is_disturbed() {
+                return Vec::new();
+            }
+            vec![PhaseValues::new(|phase| quiet.value(phase, quantity))]
+        };
         self.design.noise(run, self.ratio_to(run), values)
     }
 

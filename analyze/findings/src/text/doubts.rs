@@ -13,10 +13,10 @@ const ADVISED_REPEATS_MAX: u32 = 20;
 
 /// Returns the doubt of a finding and the repeats that it needs, if other findings are likely to have the same doubt.
 pub(super) fn shared_doubt(finding: &Finding) -> Option<(Doubt, Option<u32>)> {
-    use Doubt::{ClientSaturated, Incomplete, RunsVary, TooFewOperations, TooFewRuns, WithinNoise};
+    use Doubt::{Incomplete, RunsVary, TooFewOperations, TooFewRuns, WithinNoise};
     let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return None };
     let is_shared =
-        matches!(doubt, ClientSaturated | Incomplete | RunsVary | TooFewOperations | TooFewRuns | WithinNoise);
+        doubt.is_bad_evidence() || matches!(doubt, Incomplete | RunsVary | TooFewOperations | TooFewRuns | WithinNoise);
     (is_shared && finding.level.is_some() && !is_plain_count(finding)).then_some((doubt, more_repeats))
 }
 

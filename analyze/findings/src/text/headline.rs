@@ -218,6 +218,7 @@ impl Narrator<'_> {
                 format!("there is no baseline to compare that with: the most similar one has {difference}")
             }
             Caveat::Incomplete => "the recording is incomplete".to_owned(),
+            Caveat::LogGap => "the log has a gap, so these numbers may lack requests that hung or failed".to_owned(),
             Caveat::IdleFault(event) => fault::describe_idle(event),
             Caveat::WeakDelay => {
                 "the median rose by less than half of the delay, so that member may not have been the \

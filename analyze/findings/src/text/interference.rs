@@ -77,7 +77,13 @@ pub(super) fn clause(disturbance: &Disturbance, evidence: &Evidence<'_>) -> Stri
                 if quantities.iter().all(|quantity| quantity.is_about_requests()) { "change in" } else { "result for" };
             format!("{load}, so the {noun} {} may come from them", enumerate(&names, QUANTITIES_MAX))
         }
-        Disturbance::Distortion => format!("{load}, which may distort these times"),
+        Disturbance::Settled(quantities) => {
+            let names: Vec<_> = quantities.iter().copied().map(quantity_name).collect();
+            let load = describe_runs(&evidence.baselines, "baseline run").unwrap_or(load);
+            let names = enumerate(&names, QUANTITIES_MAX);
+            format!("{load}, so only the undisturbed time without the fault counts for the change in {names}")
+        }
+        Disturbance::SlowBefore => format!("{load}, which may hide a slowdown"),
         Disturbance::SlowBaselines => {
             let place = if evidence.baselines.len() == 1 { "in the baseline run, " } else { "" };
             let load = describe_runs(&evidence.baselines, "baseline run").unwrap_or_default();

@@ -119,6 +119,9 @@ pub fn describe(finding: &Finding) -> String {
     match finding.answer {
         _ if finding.level.is_none() || is_plain_count(finding) || quantity == Quantity::Alerts => text,
         Answer::CannotTell { doubt: Doubt::NoReference, .. } if quantity.is_ratio() => text,
+        answer if answer.certainty() == Some(Certainty::UndisturbedPart) => {
+            format!("{text}: {}, if the disturbed time is left out", answer.as_str())
+        }
         Answer::Worse(Certainty::EveryRun) => format!("{text} ({})", every_run(finding)),
         Answer::Better(Certainty::EveryRun) => format!("{text} ({}): better", every_run(finding)),
         Answer::Unchanged { margin, certainty } if certainty != Certainty::Observed => match quantity.scale() {

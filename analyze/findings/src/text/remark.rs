@@ -13,16 +13,18 @@ const WEAK_EVIDENCE: &str = "weak evidence";
 const SMALL: &str = "small";
 const DELAYED: &str = "delayed";
 const BELOW_RATE: &str = "below the rate";
+const UNDISTURBED_PART: &str = "undisturbed part";
 const AS_BEFORE: &str = "as without fault";
 
 /// The remarks that the reason of their answer does not explain, with their meanings.
-pub const REMARKS: [(&str, &str); 6] = [
+pub const REMARKS: [(&str, &str); 7] = [
     (LARGE_EFFECT, "each run shows one by itself, although they vary too much for a narrow interval"),
     (WEAK_EVIDENCE, "the interval suggests a change, but an answer needs stronger evidence, such as more repeats"),
     (SMALL, "the change is probably real, but may be within the margin"),
     (DELAYED, "the last responses arrived just after the fault ended, and do not count as missing"),
     (BELOW_RATE, "less than 90 % of the fixed rate was answered, so it does not matter that the interval includes 1"),
     (AS_BEFORE, "the cluster missed the rate as much without the fault"),
+    (UNDISTURBED_PART, "the answer rests on the undisturbed repeats and seconds, while the numbers cover all of them"),
 ];
 
 /// Returns `None` if the answer needs no reason next to this interval of the ratio.
@@ -31,6 +33,10 @@ pub fn remark(finding: &Finding, interval: Option<(f64, f64)>) -> Option<String>
     let lost = finding.level.as_ref().filter(|_| finding.quantity.is_ratio()).and_then(Level::lost_rate);
     let ratio = finding.ratio.map_or(1.0, |ratio| ratio.value);
     let remark = match (finding.answer, lost) {
+        _ if finding.answer.certainty() == Some(Certainty::UndisturbedPart) => UNDISTURBED_PART,
+        (Answer::CannotTell { doubt: Doubt::Disturbed | Doubt::DisturbedReference, .. }, _) => "disturbed",
+        (Answer::CannotTell { doubt: Doubt::ClientSaturated, .. }, _) => "saturated",
+        (Answer::CannotTell { doubt: Doubt::LogGap, .. }, _) => "gap in the log",
         (Answer::Worse(Certainty::Observed), Some((_, runs))) if runs < finding.runs => {
             return Some(in_some_runs(runs, finding.runs).trim_start().to_owned());
         }
@@ -47,7 +53,6 @@ pub fn remark(finding: &Finding, interval: Option<(f64, f64)>) -> Option<String>
             _ if includes_one => return None,
             Doubt::WithinNoise => "within noise",
             Doubt::LowerLoad => "lower load",
-            Doubt::ClientSaturated => "saturated",
             _ if ratio.ln().abs() <= MARGIN.ln() => SMALL,
             _ => WEAK_EVIDENCE,
         },

@@ -21,8 +21,8 @@ table_row! {
              throughput at a fixed rate also \"kept up\" or \"fell short\"";
         certainty: Option<&'static str>, "text",
             "evidence for the finding: \"observed\" (counted or timed), \"between-run\" (confidence interval over \
-             repeats), \"within-run\" (interval from one run) or \"every run\" (a large change in each run); null for \
-             \"cannot tell\"";
+             repeats), \"within-run\" (interval from one run), \"every run\" (a large change in each run) or \
+             \"undisturbed part\" (the repeats and seconds that were not disturbed); null for \"cannot tell\"";
         reason: Option<&'static str>, "text", "why the answer is \"cannot tell\"";
         more_repeats: Option<u64>, "count",
             "number of additional repeats that may give a conclusive answer; null if they would not help or are not \

@@ -224,6 +224,7 @@ pub fn compare_runs(
             rows.push(
                 row.rejudge_by_added_time(effects.each_ref().map(|effect| effect.added.as_ref()))
                     .allow_for_random_loss([a, b].map(|run| &run.factors.condition.faults[..]))
+                    .allow_for_disturbance([&[a], &[b]])
                     .with_bounds([effect_a, effect_b].map(|effect| effect.is_some_and(|effect| effect.is_lower_bound))),
             );
         }

@@ -10,6 +10,7 @@
 
 mod app;
 mod clients;
+mod evidence;
 mod health;
 mod recovery;
 mod requests;
@@ -23,6 +24,7 @@ use analyze_measure::table_row::{enum_cells, table_row};
 use analyze_read::load::Entry;
 use analyze_read::numbers::number;
 use findings::HeldBack;
+use findings::recording::ReferenceTime;
 use findings::text::interference::describe_runs;
 use run_folder::Manifest;
 use run_folder::manifest::Role;
@@ -102,7 +104,7 @@ table_row! {
         observed_at_most: Option<f64>, "number",
             "upper bound of the observed value if only a range is known, such as a histogram bucket";
         interference: Option<String>, "text",
-            "load of other programs that may have distorted the runs or their baselines; it never changes the verdict";
+            "load of other programs that may have distorted the runs or their baselines";
         held_back: Option<String>, "text",
             "how the recorder's limit on requests in flight delayed requests, if it did; it never changes the verdict";
         experiment: ExperimentColumns;
@@ -141,7 +143,10 @@ pub fn needs(rules: &[Rule]) -> Needs {
         };
         needs.parts.push(by_source);
         if let Source::Summary(_) = rule.condition.quantity.source {
-            needs.parts.push(Need::ClosedLoop);
+            needs.parts.extend([Need::ClosedLoop, Need::LogGaps]);
+            if let Limit::Relative { .. } = rule.condition.limit {
+                needs.parts.push(Need::Undisturbed);
+            }
         }
         if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
             needs.parts.push(Need::References);
@@ -266,11 +271,7 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
         held_back: HeldBack::sum(used.iter().filter_map(|run| run.listed.held_back)).map(|held| held.to_string()),
         ..nothing(rule, String::new())
     };
-    let judged = match rule.condition.quantity.source {
-        Source::Health(metric) => health::judge(rule, metric, group, analysis, blank.clone()),
-        Source::Recovery(metric) => recovery::pool(rule, metric, group).map(|pooled| pooled.judge(rule, blank.clone())),
-        Source::Summary(metric) => requests::judge(rule, metric, group, analysis, &blank),
-    };
+    let judged = evaluate(rule, group, analysis, &blank, ReferenceTime::Measured);
     let judged = match used.iter().find_map(|run| find_unmeasured(rule, &run.listed.manifest)) {
         // The failures that were recorded can still break a limit.
         Some(_) if judged.as_ref().is_ok_and(|row| has_too_many_failures(rule, row)) => judged,
@@ -286,7 +287,22 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
     }
     match find_gap(rule, group, analysis) {
         Some(gap) if row.verdict == Verdict::Pass => GateRow { verdict: Verdict::CannotTell, why: Some(gap), ..row },
-        _ => row,
+        _ => evidence::review(rule, group, analysis, row),
+    }
+}
+
+/// Completes `row`, with this time of the rule's reference.
+fn evaluate(
+    rule: &Rule,
+    group: &[&RunAnalysis],
+    analysis: &Analysis,
+    row: &GateRow,
+    time: ReferenceTime,
+) -> Reading<GateRow> {
+    match rule.condition.quantity.source {
+        Source::Health(metric) => health::judge(rule, metric, group, analysis, row.clone(), time),
+        Source::Recovery(metric) => Ok(recovery::pool(rule, metric, group)?.judge(rule, row.clone())),
+        Source::Summary(metric) => requests::judge(rule, metric, group, analysis, row, time),
     }
 }
 

@@ -22,7 +22,7 @@ use crate::per_run::recovery::{self, Rule, curve};
 use crate::per_run::summary::{self, Summary};
 use crate::per_run::time_bins::{Bins, LatencyBins, TimeRange};
 use crate::per_run::{
-    ALL_KINDS, KindDetail, NS_PER_S, causes, cdf, closed_loop, detection, latency, samples, throughput,
+    ALL_KINDS, KindDetail, NS_PER_S, causes, cdf, closed_loop, detection, latency, samples, throughput, undisturbed,
 };
 use crate::sql::factors::settings;
 
@@ -55,6 +55,7 @@ pub enum Need {
     Latency,
     /// Latency in bins that are cut at the faults.
     LatencyLine,
+    LogGaps,
     Members,
     NoOps,
     OtherClients,
@@ -70,6 +71,7 @@ pub enum Need {
     Throughput,
     /// Throughput in bins that are cut at the faults.
     ThroughputLine,
+    Undisturbed,
 }
 
 impl Need {
@@ -85,7 +87,7 @@ impl Need {
         match self {
             Self::Summary | Self::Intervals | Self::Cdf | Self::CdfLine => &summary::COLUMNS_NEEDED,
             Self::Recovery | Self::RecoveryCurve => &recovery::COLUMNS_NEEDED,
-            Self::ClosedLoop => &closed_loop::COLUMNS_NEEDED,
+            Self::ClosedLoop | Self::Undisturbed => &closed_loop::COLUMNS_NEEDED,
             Self::Detection => &detection::COLUMNS_NEEDED,
             Self::Latency | Self::LatencyLine | Self::Members => &latency::COLUMNS_NEEDED,
             Self::Rates | Self::Throughput | Self::ThroughputLine => &throughput::COLUMNS_NEEDED,
@@ -179,7 +181,7 @@ impl<'a> Reader<'a> {
     pub(super) fn read_reference(&self, run: &Run) -> Result<RunAnalysis> {
         use Need::*;
         let analysis = self.read(run, |need| match need {
-            Summary | Intervals | App | Causes | Cdf | CdfLine | ClosedLoop | Recording | Disks => true,
+            Summary | Intervals | App | Causes | Cdf | CdfLine | ClosedLoop | Recording | Disks | Undisturbed => true,
             // Plots draw baselines behind a whole-run fault.
             Latency | LatencyLine | Rates | ThroughputLine => run.factors.role == Role::Baseline,
             _ => false,
@@ -376,6 +378,8 @@ impl RawRows<'_> {
                     roles: samples::roles(&leadership.role_periods, info),
                 });
             }
+            Need::LogGaps => results.log_gaps_ns = run.log_gaps(&info.phases)?.into(),
+            Need::Undisturbed => results.undisturbed = undisturbed::phases(operations, &run.listed, info)?.into(),
             Need::NoOps => results.no_ops = run.no_ops()?.into(),
             Need::OtherClients => results.other_clients = run.other_clients()?.into(),
             Need::Rates => results.rates = throughput::by_phase(operations, info)?.into(),

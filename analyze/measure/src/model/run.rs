@@ -1,12 +1,14 @@
 //! What the model keeps of one run.
 
+use std::ops::Range;
+
 use analyze_read::load::{Factors, Listed, RunInfo};
 use findings::SetupLimit;
 use findings::app::AppSummary;
 use findings::cluster::leader_periods::{Change, reelections_ns};
 use findings::cluster::status_replies::Unsampled;
 use findings::design::{Elections, ExperimentName, PhaseValues, RatioTo, RunFacts, RunId};
-
+use findings::distortion::{Distortion, phase_ns};
 use findings::recording::Recording;
 use polars::prelude::DataFrame;
 use run_folder::AppRow;
@@ -31,6 +33,7 @@ use crate::per_run::recovery::curve::CurveRow;
 use crate::per_run::samples::{MemberPhaseRow, MemberSecond, RoleRow};
 use crate::per_run::summary::{Summary, SummaryRow, main_kind_of};
 use crate::per_run::throughput::{PhaseRate, ThroughputRow};
+use crate::per_run::undisturbed::UndisturbedPhase;
 use crate::sql::factors::Setting;
 
 /// A run, reduced to its results.
@@ -107,7 +110,8 @@ pub struct Results {
     pub latency: Requested<Vec<LatencyRow>>,
     /// Latency in bins that are cut at the faults.
     pub latency_line: Requested<Vec<LatencyRow>>,
-
+    /// See [`findings::log_gaps`].
+    pub log_gaps_ns: Requested<Vec<Range<i64>>>,
     /// What the plot of members shows.
     pub members: Requested<MemberSeries>,
     /// What became of leases, the lock and watches.
@@ -129,6 +133,8 @@ pub struct Results {
     pub throughput: Requested<Vec<ThroughputRow>>,
     /// Throughput in bins that are cut at the faults.
     pub throughput_line: Requested<Vec<ThroughputRow>>,
+    /// The undisturbed seconds of phases.
+    pub undisturbed: Requested<Vec<UndisturbedPhase>>,
 }
 
 /// The time series of a run's members.
@@ -226,6 +232,12 @@ impl RunAnalysis {
     /// Whether operations are known to become due regardless of earlier responses.
     pub fn is_open_loop(&self) -> bool {
         self.listed.manifest.is_open_loop()
+    }
+
+    /// Returns the share of a phase in which other programs or the load generator may have slowed requests down.
+    pub fn disturbed_share(&self, phase: Phase) -> f64 {
+        let phases = &self.info.phases;
+        Distortion::new(&self.listed.manifest, phases).disturbed_share(&phase_ns(phases, phase))
     }
 
     /// Whether the recording lasted until every request of a phase had a response or had timed out.

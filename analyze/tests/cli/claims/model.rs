@@ -25,8 +25,7 @@ pub(super) const FAULT_NS: Range<i64> = 3 * S..9 * S;
 const STALL_NS: Range<i64> = 3 * S..6 * S;
 const SECOND_FAULT_NS: Range<i64> = 5 * S..7 * S;
 const REMEDY_NS: Range<i64> = 6 * S..6 * S + 20 * MS;
-const DISTURBANCE_NS: Range<i64> = 4 * S..9 * S;
-const DISTURBANCE_MS: i64 = 60;
+const DISTURBANCE: Load = Load { from_ns: 4 * S, to_ns: 9 * S, delay_ms: 60, repeats: 1 };
 const RANDOM_STALL_NS: i64 = 200 * MS;
 const AFTERMATH_MS: i64 = 600;
 
@@ -59,6 +58,16 @@ pub(super) enum Second {
     Remedy { works: bool },
 }
 
+/// Other programs, which delay the requests that are due while they run.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Load {
+    pub(super) from_ns: i64,
+    pub(super) to_ns: i64,
+    pub(super) delay_ms: i64,
+    /// How many of the first repeats have it.
+    pub(super) repeats: u64,
+}
+
 /// An experiment, with everything that is true of it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Case {
@@ -86,6 +95,8 @@ pub(super) struct Setup {
     pub(super) work_ms: i64,
     /// For how long the slow member's responses stay slow after the fault.
     pub(super) aftermath_ms: i64,
+    /// Another load than that of [`Case::is_disturbed`].
+    pub(super) load: Option<Load>,
 }
 
 impl Setup {
@@ -96,6 +107,7 @@ impl Setup {
         round_trip_ms: None,
         work_ms: 0,
         aftermath_ms: 0,
+        load: None,
     };
 
     /// Returns when each client begins. They are spread over a round trip, which is their steady state.
@@ -193,6 +205,11 @@ impl Case {
         Random::seed_from_u64(self.seed << 16 | (time_ns / RANDOM_STALL_NS) as u64).random::<f64>() < share
     }
 
+    fn load(&self, repeat: u64) -> Option<Load> {
+        let load = if self.is_disturbed { DISTURBANCE } else { self.setup.load? };
+        (repeat < load.repeats).then_some(load)
+    }
+
     /// Returns by how many milliseconds the response to a request is delayed.
     fn delay_ms(&self, due_ns: i64, member: u8, repeat: u64) -> i64 {
         let first = match self.cause_at(due_ns) {
@@ -208,10 +225,10 @@ impl Case {
             }
             _ => 0,
         };
-        let is_disturbed = self.is_disturbed && repeat == 0 && DISTURBANCE_NS.contains(&due_ns);
+        let load = self.load(repeat).filter(|load| (load.from_ns..load.to_ns).contains(&due_ns));
         let is_aftermath = (0..self.setup.aftermath_ms * MS).contains(&(due_ns - FAULT_NS.end))
             && (member == FOLLOWER || !self.hits_follower());
-        first + second + if is_disturbed { DISTURBANCE_MS } else { 0 } + if is_aftermath { AFTERMATH_MS } else { 0 }
+        first + second + load.map_or(0, |load| load.delay_ms) + if is_aftermath { AFTERMATH_MS } else { 0 }
     }
 
     /// Returns the requests of a repeat, in the order in which they were due.
@@ -307,9 +324,10 @@ impl Case {
             workload.rate_per_s = Some(RATE as f64);
         }
         manifest.format_version = manifest.spec.format_version();
-        let load =
-            Episode { resource: Resource::Cpu, from_ns: DISTURBANCE_NS.start, to_ns: DISTURBANCE_NS.end, mean: 1.5 };
-        let episodes = if self.is_disturbed && repeat == 0 { vec![load] } else { Vec::new() };
+        let loads = self.load(repeat).into_iter();
+        let episodes = loads
+            .map(|Load { from_ns, to_ns, .. }| Episode { resource: Resource::Cpu, from_ns, to_ns, mean: 1.5 })
+            .collect();
         manifest.interference = Some(Interference { cpus: 2, is_disk_measured: true, episodes });
     }
 

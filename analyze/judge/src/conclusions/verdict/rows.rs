@@ -12,7 +12,7 @@ use analyze_read::numbers::counted;
 use findings::design::{ExperimentName, with_details};
 use findings::recovery::Recovery;
 use findings::variants::Variant;
-use findings::{Answer, Finding, Harm};
+use findings::{Answer, Certainty, Finding, Harm};
 use polars::prelude::*;
 use run_folder::other_clients::OtherClients;
 
@@ -181,6 +181,11 @@ fn verdict(
     let [p90, p99] = [p90, p99].map(|effect| effect.estimate.is_some_and(|ratio| ratio.is_supported).then_some(effect));
     let beyond_noise = [p50, throughput].into_iter().chain(p99.or(p90)).filter_map(is_beyond_noise);
     let has_harm = findings.iter().any(Finding::is_harm);
+    // Without harm, ratios that include a disturbed time or a gap show neither an effect nor its absence.
+    let is_misleading = !has_harm
+        && findings.iter().any(|finding| {
+            finding.has_bad_evidence() || finding.answer.certainty() == Some(Certainty::UndisturbedPart)
+        });
     let is_better =
         findings.iter().any(|finding| finding.compares_variants && matches!(finding.answer, Answer::Better(_)));
     let differs = (first.is_benchmark() && benchmark.len() > 1).then_some(is_better);
@@ -213,7 +218,11 @@ fn verdict(
         not_ok_share: not_ok.value.filter(|share| has_all_failures || *share > 0.0),
         not_ok_share_reference: not_ok.reference.filter(|_| has_all_failures),
         not_ok_p: effects.and_then(lost_p).filter(|_| has_all_failures),
-        has_effect: beyond_noise.chain(differs).chain(has_harm.then_some(true)).max(),
+        has_effect: if is_misleading {
+            None
+        } else {
+            beyond_noise.chain(differs).chain(has_harm.then_some(true)).max()
+        },
         baselines: effects.and_then(|row| row.baselines),
         leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),
         leaderless_s: causes

@@ -1,9 +1,11 @@
 //! Corrects verdicts for which the interval of B/A alone would mislead.
 
+use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::metric::Metric;
 use findings::text::numbers;
 use findings::variants::chance_factor;
 use findings::{Contrast, Unit};
+use run_folder::phases::Phase;
 use run_folder::spec::FaultSpec;
 
 use super::{CompareRow, Verdict};
@@ -55,6 +57,15 @@ impl CompareRow {
             return self;
         }
         Self { verdict: Verdict::CannotTell, because: Some("random loss needs repeats".to_owned()), ..self }
+    }
+
+    /// A disturbance can raise an effect or lower it. If it spared some repeats of a side, their interval shows that.
+    pub(super) fn allow_for_disturbance(self, sides: [&[&RunAnalysis]; 2]) -> Self {
+        let is_disturbed = sides.iter().any(|runs| runs.iter().all(|run| run.disturbed_share(Phase::All) > 0.0));
+        if !is_disturbed || self.verdict == Verdict::CannotTell {
+            return self;
+        }
+        Self { verdict: Verdict::CannotTell, because: Some("disturbed".to_owned()), ..self }
     }
 
     /// Withdraws what is unknown if the effect in A or in B is a lower bound. Such an effect never agrees with another,

@@ -40,6 +40,15 @@ impl Clients {
         self.pinned(run).map_or(&run.results.summary, |pinned| &pinned.summary)
     }
 
+    /// Summarises their requests in the undisturbed seconds of a phase, if these are most of it.
+    pub(super) fn undisturbed_summary(self, run: &RunAnalysis, phase: Phase) -> Option<&Summary> {
+        let part = run.results.undisturbed.iter().find(|part| part.phase == phase)?;
+        match self {
+            Self::All => Some(&part.summary),
+            Self::Pinned(position) => Some(&part.closed_loop.pinned.get(position)?.summary),
+        }
+    }
+
     /// Returns the clients of a baseline that stand for these clients of `run`.
     pub(super) fn in_baseline(self, run: &RunAnalysis, baseline: &RunAnalysis) -> Option<Self> {
         let Some(own) = self.pinned(run) else { return Some(Self::All) };
@@ -137,6 +146,6 @@ fn is_sent_by_clients(kind: &str) -> bool {
     Kind::named(kind).is_none_or(Kind::is_of_mix)
 }
 
-fn is_higher_better(metric: Metric) -> bool {
+pub(super) fn is_higher_better(metric: Metric) -> bool {
     matches!(metric, Metric::Throughput | Metric::Count(None | Some(Outcome::Ok)))
 }

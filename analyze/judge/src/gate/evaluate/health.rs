@@ -9,6 +9,7 @@ use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::disk_latency::DiskHistogram;
 use analyze_measure::per_run::seconds;
 use analyze_read::numbers::number;
+use findings::recording::ReferenceTime;
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 
@@ -172,7 +173,13 @@ struct Comparison {
     verdict: Verdict,
 }
 
-fn compare(rule: &Rule, metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Reading<Comparison> {
+fn compare(
+    rule: &Rule,
+    metric: HealthMetric,
+    run: &RunAnalysis,
+    analysis: &Analysis,
+    time: ReferenceTime,
+) -> Reading<Comparison> {
     let condition = &rule.condition;
     let phase = condition.quantity.phase;
     let value = match &condition.quantity.alert {
@@ -184,7 +191,7 @@ fn compare(rule: &Rule, metric: HealthMetric, run: &RunAnalysis, analysis: &Anal
         Limit::Relative { factor, to } => {
             let reference = match to {
                 Reference::Phase(phase) => measure(run, metric, phase)?,
-                Reference::Baseline => baseline(metric, run, analysis)?,
+                Reference::Baseline => baseline(metric, run, analysis, time)?,
             };
             Bounds { low: factor * reference.low, high: factor * reference.high, ..reference }
         }
@@ -194,8 +201,11 @@ fn compare(rule: &Rule, metric: HealthMetric, run: &RunAnalysis, analysis: &Anal
 }
 
 /// Returns the bounds of the geometric mean over the baselines of a run.
-fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Reading<Bounds> {
-    let baselines: Vec<_> = analysis.baselines(run).collect();
+fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis, time: ReferenceTime) -> Reading<Bounds> {
+    let mut baselines: Vec<_> = analysis.baselines(run).collect();
+    if time == ReferenceTime::Undisturbed {
+        baselines.retain(|baseline| baseline.disturbed_share(Phase::All) == 0.0);
+    }
     if baselines.is_empty() {
         return Err(no_baseline(run));
     }
@@ -211,9 +221,10 @@ pub(super) fn judge(
     group: &[&RunAnalysis],
     analysis: &Analysis,
     row: GateRow,
+    time: ReferenceTime,
 ) -> Reading<GateRow> {
     let op = rule.condition.op;
-    let (comparisons, unjudged) = read_each(group, |run| Ok((run, compare(rule, metric, run, analysis)?)))?;
+    let (comparisons, unjudged) = read_each(group, |run| Ok((run, compare(rule, metric, run, analysis, time)?)))?;
     let (run, Comparison { value, limit, verdict }) = comparisons
         .into_iter()
         .max_by(|(_, a), (_, b)| {

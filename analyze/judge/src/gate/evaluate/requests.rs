@@ -5,11 +5,12 @@ use analyze_measure::per_run::ALL_KINDS;
 use analyze_measure::per_run::metric::{Metric, Statistic, Time};
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_read::numbers::counted;
+use findings::recording::ReferenceTime;
 use findings::{Against, Contrast, Estimate, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
-use super::clients::Clients;
+use super::clients::{Clients, is_higher_better};
 use super::{GateRow, Pooled, Reading, no_baseline, read_each};
 use crate::effects::delta::IntervalKind;
 use crate::gate::rule::{Limit, Quantity, Reference, Rule};
@@ -24,13 +25,15 @@ pub(super) fn judge(
     group: &[&RunAnalysis],
     analysis: &Analysis,
     row: &GateRow,
+    time: ReferenceTime,
 ) -> Reading<GateRow> {
-    let mut worst = pool(rule, metric, Clients::All, rule.condition.limit, group, analysis)?.judge(rule, row.clone());
+    let mut worst =
+        pool(rule, metric, Clients::All, rule.condition.limit, group, analysis, time)?.judge(rule, row.clone());
     for clients in Clients::by_member(rule, group[0]) {
         let runs: Vec<_> = group.iter().copied().filter(|run| clients.pinned(run).is_some()).collect();
         let Some(name) = clients.member_name(&runs) else { continue };
         let Some(limit) = clients.limit(rule, metric, &runs, analysis) else { continue };
-        let judged = match pool(rule, metric, clients, limit, &runs, analysis) {
+        let judged = match pool(rule, metric, clients, limit, &runs, analysis, time) {
             Ok(pooled) => pooled.judge(rule, row.clone()),
             Err(why) => GateRow { why: Some(why), ..row.clone() },
         };
@@ -50,6 +53,7 @@ fn pool(
     limit: Limit,
     group: &[&RunAnalysis],
     analysis: &Analysis,
+    time: ReferenceTime,
 ) -> Reading<Pooled> {
     let quantity = &rule.condition.quantity;
     let metric = match metric {
@@ -58,17 +62,18 @@ fn pool(
         }
         other => other,
     };
+    let find_reference = if time == ReferenceTime::Undisturbed { find_undisturbed_row } else { find_row };
     let (pairs, mut doubt) = read_each(group, |run| {
         let row = find_row(quantity, metric, quantity.phase, run, clients)?;
         let references = match limit {
             Limit::Number(_) => return Ok((row, Vec::new())),
             Limit::Relative { to: Reference::Phase(phase), .. } => {
-                vec![find_row(quantity, metric, phase, run, clients)?]
+                vec![find_reference(quantity, metric, phase, run, clients)?]
             }
             Limit::Relative { to: Reference::Baseline, .. } => analysis
                 .baselines(run)
                 .filter_map(|baseline| {
-                    find_row(quantity, metric, Phase::All, baseline, clients.in_baseline(run, baseline)?).ok()
+                    find_reference(quantity, metric, Phase::All, baseline, clients.in_baseline(run, baseline)?).ok()
                 })
                 .collect(),
         };
@@ -163,6 +168,31 @@ fn find_row<'a>(
         0 => Err(format!("no {operations} were scheduled{when}")),
         _ if metric == Metric::Throughput => Err(format!("the duration of the {name:?} phase is unknown")),
         due => Err(format!("none of the {due} {operations} were acknowledged{when}")),
+    }
+}
+
+/// As [`find_row`], but without the time in which the phase was disturbed.
+pub(super) fn find_undisturbed_row<'a>(
+    quantity: &Quantity,
+    metric: Metric,
+    phase: Phase,
+    run: &'a RunAnalysis,
+    clients: Clients,
+) -> Reading<&'a SummaryRow> {
+    let row = find_row(quantity, metric, phase, run, clients)?;
+    let is_at_its_best = if is_higher_better(metric) {
+        run.is_open_loop() && row.has_kept_rate()
+    } else {
+        row.value(metric) == Some(0.0)
+    };
+    if is_at_its_best || run.disturbed_share(phase) == 0.0 {
+        return Ok(row);
+    }
+    let part = clients.undisturbed_summary(run, phase).and_then(|summary| summary.get(&row.kind, Phase::All));
+    match part {
+        // A count depends on the length of the time.
+        Some(part) if part.count > 0 && !matches!(metric, Metric::Count(_)) => Ok(part),
+        _ => Err(format!("the {:?} phase was disturbed", phase.as_str())),
     }
 }
 

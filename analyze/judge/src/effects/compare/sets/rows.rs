@@ -70,6 +70,7 @@ pub(super) fn row([a, b]: &[Effects; 2], arms: [&Arm<'_>; 2], names: [&str; 2], 
     (row.verdict, row.because) = verdict((a, b), &row);
     row.rejudge_by_added_time([a.added.as_ref(), b.added.as_ref()])
         .allow_for_random_loss(arms.map(|arm| &arm.factors().condition.faults[..]))
+        .allow_for_disturbance(arms.map(|arm| &arm.runs[..]))
         .with_bounds([a.is_lower_bound, b.is_lower_bound])
 }
 

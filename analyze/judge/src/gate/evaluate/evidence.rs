@@ -1,0 +1,105 @@
+//! Keeps a rule from passing on bad evidence: a disturbed reference, or a gap in an imported log.
+
+use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::per_run::metric::Metric;
+use analyze_read::numbers::number;
+use findings::distortion::phase_ns;
+use findings::log_gaps;
+use findings::recording::ReferenceTime;
+use run_folder::phases::Phase;
+
+use super::clients::{Clients, is_higher_better};
+use super::{GateRow, Verdict, evaluate, requests};
+use crate::gate::rule::{Limit, Op, RecoveryMetric, Reference, Rule, Source};
+
+/// Corrects the verdict of a row. Its numbers remain the measured ones.
+pub(super) fn review(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis, row: GateRow) -> GateRow {
+    if !limits_harm(rule) || row.verdict == Verdict::CannotTell {
+        return row;
+    }
+    if row.verdict == Verdict::Fail {
+        return explain_failure(rule, group, row);
+    }
+    if let Some(why) = describe_log_gap(rule, group, &row) {
+        return GateRow { verdict: Verdict::CannotTell, why: Some(why), ..row };
+    }
+    if !group.iter().flat_map(|run| references(rule, run, analysis)).any(is_disturbed) {
+        return row;
+    }
+    let runs: Vec<_> = group.iter().copied().filter(|run| has_usable_reference(rule, run, analysis)).collect();
+    let settled =
+        if runs.is_empty() { None } else { evaluate(rule, &runs, analysis, &row, ReferenceTime::Undisturbed).ok() };
+    let (verdict, why) = match settled {
+        Some(GateRow { verdict: Verdict::Pass, .. }) => return row,
+        Some(GateRow { verdict: Verdict::Fail, observed: Some(observed), limit: Some(limit), .. }) => {
+            let [observed, limit] = [observed, limit].map(number);
+            let unit = row.unit.as_str();
+            (Verdict::Fail, format!("without the disturbed time, {observed} {unit} breaks a limit of {limit} {unit}"))
+        }
+        _ => {
+            let why = "the time that the rule compares with was disturbed, which can hide harm; record the run again";
+            (Verdict::CannotTell, why.to_owned())
+        }
+    };
+    GateRow { verdict, why: Some(why), ..row }
+}
+
+/// False for a rule that expects harm. A disturbed reference can only make that one fail.
+fn limits_harm(rule: &Rule) -> bool {
+    let is_higher_better =
+        matches!(rule.condition.quantity.source, Source::Summary(metric) if is_higher_better(metric));
+    rule.condition.op == Op::Equal || rule.condition.op.is_upper() != is_higher_better
+}
+
+fn is_disturbed((run, phase): (&RunAnalysis, Phase)) -> bool {
+    run.disturbed_share(phase) > 0.0
+}
+
+/// Returns the times that a rule compares a run with.
+fn references<'a>(rule: &Rule, run: &'a RunAnalysis, analysis: &'a Analysis) -> Vec<(&'a RunAnalysis, Phase)> {
+    use RecoveryMetric::{Clients, OpsLost, P50, P99, Throughput};
+    match (rule.condition.limit, rule.condition.quantity.source) {
+        (Limit::Relative { to: Reference::Phase(phase), .. }, _) => vec![(run, phase)],
+        (Limit::Relative { to: Reference::Baseline, .. }, _) => {
+            analysis.baselines(run).map(|baseline| (baseline, Phase::All)).collect()
+        }
+        (Limit::Number(_), Source::Recovery(Clients | Throughput | P50 | P99 | OpsLost)) => vec![(run, Phase::Before)],
+        (Limit::Number(_), _) => Vec::new(),
+    }
+}
+
+fn has_usable_reference(rule: &Rule, run: &RunAnalysis, analysis: &Analysis) -> bool {
+    let quantity = &rule.condition.quantity;
+    references(rule, run, analysis).into_iter().any(|(run, phase)| match quantity.source {
+        Source::Summary(metric) => requests::find_undisturbed_row(quantity, metric, phase, run, Clients::All).is_ok(),
+        // It is measured against the usual level, which a few slow seconds do not change.
+        Source::Recovery(_) => run.disturbed_share(phase) < 0.5,
+        Source::Health(_) => !is_disturbed((run, phase)),
+    })
+}
+
+fn explain_failure(rule: &Rule, group: &[&RunAnalysis], row: GateRow) -> GateRow {
+    if !group.iter().all(|run| is_disturbed((run, rule.condition.quantity.phase))) {
+        return row;
+    }
+    let cause = if row.interference.is_some() { "other programs" } else { "a saturated load generator" };
+    let reasons: Vec<_> = row.why.iter().cloned().chain([format!("{cause} may be the cause")]).collect();
+    GateRow { why: Some(reasons.join("; ")), ..row }
+}
+
+/// A request that the log lacks may have taken as long as its gap, or may have failed.
+fn describe_log_gap(rule: &Rule, group: &[&RunAnalysis], row: &GateRow) -> Option<String> {
+    let limit_ms = match rule.condition.quantity.source {
+        Source::Summary(Metric::Latency(..)) => row.limit?,
+        Source::Summary(metric) if !is_higher_better(metric) => 0.0,
+        _ => return None,
+    };
+    let gaps_ns = group.iter().filter_map(|run| {
+        let time_ns = phase_ns(&run.info.phases, rule.condition.quantity.phase);
+        log_gaps::longest_ns(&run.results.log_gaps_ns, &time_ns)
+    });
+    let gap_ms = gaps_ns.max()? as f64 / 1e6;
+    (gap_ms > limit_ms).then(|| {
+        format!("the log has no request for {:.1} s, so it may lack requests that hung or failed", gap_ms / 1e3)
+    })
+}
