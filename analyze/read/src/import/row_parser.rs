@@ -237,7 +237,7 @@ fn check_has_successes(profile: &Profile<'_>, status: StatusColumn) -> Result<()
     {
         return Ok(());
     }
-    let Some(cell) = cells.find(|cell| !words::mentions_failure(cell)) else { return Ok(()) };
+    let Some(cell) = cells.find(|cell| words::may_mean_success(cell)) else { return Ok(()) };
     let remedy = if profile.count_failures(StatusColumn::Status).is_some() {
         format!("use {}", column.option("status"))
     } else {

@@ -89,6 +89,14 @@ pub(super) fn mentions_failure(cell: &str) -> bool {
     snake_case(cell).split('_').any(|part| is_among(part, FAILURE))
 }
 
+/// Whether a cell that counts as an error could have been meant otherwise, unlike `1`, `true` and `timeout`.
+pub(super) fn may_mean_success(cell: &str) -> bool {
+    match cell.parse::<f64>() {
+        Ok(code) => (200.0..300.0).contains(&code),
+        Err(_) => !mentions_failure(cell) && !is_among(&snake_case(cell), "true yes"),
+    }
+}
+
 /// Whether a cell names a failure, as `timeout` and `READ-FAILED` do.
 pub(super) fn names_failure(cell: &str) -> bool {
     check_ignored(cell).is_err() || parse_kind(cell).is_ok_and(|(_, has_failed)| has_failed)
