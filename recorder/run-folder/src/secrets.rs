@@ -15,6 +15,7 @@ use std::sync::LazyLock;
 use itertools::Itertools;
 use regex::bytes::{Regex, RegexBuilder};
 
+pub use self::named::is_secret_name;
 use crate::spec::{AppSpec, ProbeSpec};
 
 /// What is shown in place of a secret.

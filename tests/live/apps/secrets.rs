@@ -78,7 +78,7 @@ fn secrets_that_an_application_prints_or_is_given_are_not_recorded() {
     let probed = RunFolder::list(&place.results()).unwrap().remove(0);
     let mut reproduce = recorder(&format!("reproduce {} --trust-app", probed.dir().display()));
     let refused = run(&mut reproduce).expect_code(3).stderr;
-    assert!(refused.contains("hint: set the environment variable URL_1_PASSWORD"), "{refused}");
+    assert!(refused.contains("not recorded: INLINE_1_PASSWORD, URL_1_PASSWORD"), "{refused}");
     text += &run(reproduce.envs([("URL_1_PASSWORD", "M@de7"), ("INLINE_1_PASSWORD", "MadeUp0")])).expect_code(0).stderr;
     run(&mut place.analyze("bundle --include-failed --output all.tar.zst")).expect_code(0);
     let bundle = zstd::Decoder::new(std::fs::File::open(place.path().join("all.tar.zst")).unwrap()).unwrap();

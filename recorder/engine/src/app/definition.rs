@@ -254,7 +254,9 @@ pub(crate) fn uses_prefix(spec: &AppSpec) -> bool {
 /// Checks that the placeholders of an application have values, in this environment and with this many members.
 pub fn check_placeholders(spec: &AppSpec, members: usize) -> Result<()> {
     let requests = probes(spec).flat_map(|probe| probe.url.iter().chain([&probe.body]).chain(probe.headers.values()));
-    program_texts(spec).chain(requests).try_for_each(|text| placeholders::check_values(text, members))
+    let texts: Vec<_> = program_texts(spec).chain(requests).collect();
+    super::secrets::check_hidden(texts.iter().flat_map(|text| placeholders::secret_names(text)))?;
+    texts.iter().try_for_each(|text| placeholders::check_values(text, members))
 }
 
 /// Checks that the programs of an application are installed.

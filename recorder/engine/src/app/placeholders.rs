@@ -105,6 +105,14 @@ fn parse_separator(name: &str) -> Option<&'static str> {
     }
 }
 
+/// Returns the names of the secrets that a text refers to.
+pub(super) fn secret_names(text: &str) -> impl Iterator<Item = &str> {
+    parse(text).into_iter().flatten().filter_map(|piece| match piece {
+        Piece::Secret(name) => Some(name),
+        _ => None,
+    })
+}
+
 /// Checks that the secrets and the members that a text refers to exist.
 pub(super) fn check_values(text: &str, members: usize) -> Result<(), Error> {
     for piece in parse(text).map_err(Error::usage)? {
@@ -263,12 +271,6 @@ mod tests {
         let expected = "https://[::1]:2 a:1 ::1 1|https://a:1 https://[::1]:2|a:1;[::1]:2";
         assert_eq!(placeholders("/d").expand(text, 0).unwrap(), expected);
         insta::assert_snapshot!(placeholders("/d").expand("{endpoint.2}", 0).unwrap_err(), @"a placeholder refers to member 2, but the members are numbered 0 to 1");
-    }
-
-    #[test]
-    fn inserting_spares_words_and_placeholders() {
-        assert_eq!(insert("user {user} users me:user@", "user", "{x}"), "{x} {user} users me:{x}@");
-        assert_eq!(insert("-pLongSecret", "LongSecret", "{x}"), "-p{x}");
     }
 
     #[test]

@@ -10,14 +10,12 @@ use recorder_cluster::access::credentials::Credentials;
 use recorder_system::error::{Error, Result};
 use recorder_system::lock;
 use regex::bytes::{Regex, RegexBuilder};
-use run_folder::secrets::{Secrets, is_generated_name, merge, urls};
+use run_folder::secrets::{Secrets, is_generated_name, is_secret_name, merge, urls};
 use run_folder::spec::AppSpec;
 
 use super::definition;
 
-/// Environment variables whose names end like this hold secrets.
-const SUFFIXES: [&str; 6] = ["PASSWORD", "PASSWD", "SECRET", "TOKEN", "API_KEY", "ACCESS_KEY"];
-/// Their shorter values are switches, as in `USE_TOKEN=false`.
+/// Shorter values of variables are switches, as in `USE_TOKEN=false`.
 const BYTES_MIN: usize = 6;
 const ETCD_PASSWORD: &str = "ETCDCTL_PASSWORD";
 
@@ -36,8 +34,7 @@ pub fn register_credentials(credentials: &Credentials) {
 static NAMED: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let secrets = variables
-        .filter(|(name, value)| value.len() >= BYTES_MIN && SUFFIXES.iter().any(|suffix| name.ends_with(suffix)));
+    let secrets = variables.filter(|(name, value)| value.len() >= BYTES_MIN && is_secret_name(name));
     let password =
         ETCD_CREDENTIALS.get().cloned().unwrap_or_default().password.filter(|password| !password.0.is_empty());
     secrets.chain(password.map(|password| (ETCD_PASSWORD.to_owned(), password.0))).collect()
@@ -131,16 +128,26 @@ pub(super) fn mask_text(text: &str) -> String {
 pub(super) fn lookup(name: &str) -> Result<String> {
     if is_generated_name(name) {
         // It had any length in the definition.
-        return lock(&HIDDEN).get(name).ok_or_else(|| {
-            Error::new(format!("{{secret.{name}}} stands for a secret in the application, which was not recorded"))
-                .hint(format!("set the environment variable {name} to that secret, as it was written"))
-        });
+        return lock(&HIDDEN).get(name).ok_or_else(|| not_recorded(name));
     }
     NAMED.get(name).cloned().ok_or_else(|| {
         Error::new(format!("no usable value for the placeholder {{secret.{name}}}"))
             .hint(format!("set the environment variable {name} to a value of at least {BYTES_MIN} characters"))
-            .hint(format!("the variable's name must end in one of {}", SUFFIXES.join(", ")))
+            .hint("the variable's name must mark it as a secret, for example by ending in PASSWORD or TOKEN")
     })
+}
+
+/// Fails, with all their names, if secrets that were taken out of a definition are not in the environment.
+pub(super) fn check_hidden<'a>(names: impl Iterator<Item = &'a str>) -> Result<()> {
+    let hidden = lock(&HIDDEN);
+    let missing =
+        names.filter(|name| is_generated_name(name) && hidden.get(name).is_none()).sorted().dedup().join(", ");
+    if missing.is_empty() { Ok(()) } else { Err(Error::environment(not_recorded(&missing))) }
+}
+
+fn not_recorded(names: &str) -> Error {
+    Error::new(format!("the application needs secrets that were not recorded: {names}"))
+        .hint("set each as an environment variable, as it was written; manifest.json shows where it is used")
 }
 
 /// Replaces the secrets in a definition with `{secret.NAME}`, because the manifest has the definition.

@@ -8,12 +8,14 @@ use regex::bytes::Regex;
 use super::pattern;
 
 /// Endings of names, in lower case and with underscores.
-const SUFFIXES: [&str; 12] = [
+const SUFFIXES: [&str; 15] = [
     "password",
     "passwd",
     "passphrase",
     "_pass",
+    "_pw",
     "_pwd",
+    "_creds",
     "requirepass",
     "secret",
     "token",
@@ -21,6 +23,7 @@ const SUFFIXES: [&str; 12] = [
     "_api_key",
     "_access_key",
     "_secret_key",
+    "_secret_key_base",
 ];
 const SWITCHES: [&str; 6] = ["true", "false", "yes", "no", "on", "off"];
 
@@ -59,6 +62,11 @@ fn classify(name: &str) -> Option<Content> {
     }
 }
 
+/// Whether the value of a variable with this name is a secret.
+pub fn is_secret_name(name: &str) -> bool {
+    classify(name) == Some(Content::Secret)
+}
+
 /// Returns the secret part of the value of an option or a variable.
 pub(super) fn find_in_value(name: &str, value: &str) -> Option<Range<usize>> {
     let start = match classify(name)? {
@@ -76,7 +84,7 @@ pub(super) fn find_in_value(name: &str, value: &str) -> Option<Range<usize>> {
     // etcd's --auth-token chooses a kind of token.
     let is_token_kind = secret == "simple" || secret.starts_with("jwt,");
     let is_switch = SWITCHES.contains(&secret.to_ascii_lowercase().as_str());
-    let is_literal = !secret.is_empty() && !STRUCTURE.is_match(secret.as_bytes());
+    let is_literal = !secret.trim().is_empty() && !STRUCTURE.is_match(secret.as_bytes());
     (is_literal && !is_token_kind && !is_switch).then_some(start..value.len())
 }
 
@@ -97,8 +105,8 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Range<usize>> {
         let before = text[..end].trim_end_matches(is_name_character);
         let name = &text[before.len()..end];
         classify(name)?;
-        // Hosts, users and parameters of URLs have other rules.
-        if before.ends_with("//") || before.ends_with(['@', '?', '&']) {
+        // Parts of URLs have other rules, and a closing tag has no value.
+        if before.ends_with('/') || before.ends_with(['@', '?', '&']) {
             return None;
         }
         let value = shift(locate_value(name, &text[end..])?, end);
@@ -108,6 +116,10 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Range<usize>> {
 
 /// Returns the position of a name's value in the text after the name, without quotes.
 fn locate_value(name: &str, rest: &str) -> Option<Range<usize>> {
+    if let Some(content) = rest.strip_prefix('>') {
+        // An element of XML.
+        return Some(1..1 + content.find(&format!("</{name}>"))?);
+    }
     let start = match ASSIGNMENT.find(rest.as_bytes()) {
         Some(assignment) => assignment.end(),
         None if name.starts_with('-') => NEXT_ARGUMENT.find(rest.as_bytes())?.end(),

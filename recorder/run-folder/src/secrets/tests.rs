@@ -4,7 +4,7 @@ use proptest::test_runner::RngSeed;
 use super::*;
 
 /// Texts with `***` for their secrets.
-const TEXTS: [&str; 22] = [
+const TEXTS: [&str; 26] = [
     "./server --password *** --port 80",
     "./server --db-password=*** --port 80",
     "./server -token '***' --api-key \"***\"",
@@ -23,6 +23,10 @@ const TEXTS: [&str; 22] = [
     "password = \"***\"\nhost = \"db\"",
     "{\"user\": \"me\", \"apiKey\": \"***\", \"port\": 80}",
     "helm --set db.password=***",
+    "./server --db-pw *** --creds ***",
+    "SECRET_KEY_BASE=***",
+    "<user>me</user><password>***</password>",
+    "./server --dsn app:***@tcp(127.0.0.1:3306)/db",
     "postgresql://me:***@db/app",
     "postgresql://db/app?password=***&sslmode=require",
     "http://db/query?access_token=***&limit=1",
@@ -40,6 +44,7 @@ fn keeps_what_is_no_secret() {
         "--user root --user 1000:1000 PWD=/home bypass=1",
         "http://token:2379 ssh://me@secret:22 the password is wrong",
         "token: {\n}",
+        "<token>\n</token> <password></password> --google-credentials=/etc/key.json",
         "a://{user}:{password}@{host}:{port.db} db;pwd={secret} db?password=$DB_PASS&pwd=${pw}&passwd=$(cat p)",
     ] {
         assert_eq!(Secrets::default().hide(text), text);
@@ -63,6 +68,12 @@ fn an_argument_is_masked_whatever_it_contains() {
     let mut flags = ["--name", "a", "--password", secret, &format!("--discovery-password={secret}")].map(str::to_owned);
     Secrets::default().mask_flags(&mut flags);
     assert_eq!(flags, ["--name", "a", "--password", "***", "--discovery-password=***"]);
+}
+
+#[test]
+fn short_secret_spares_words_and_placeholders() {
+    assert_eq!(replace_word("user {user} users me:user@", "user", "{x}"), "{x} {user} users me:{x}@");
+    assert_eq!(replace_word("-pLongSecret", "LongSecret", "{x}"), "-p{x}");
 }
 
 proptest! {

@@ -14,6 +14,9 @@ static USER: LazyLock<Regex> = LazyLock::new(|| pattern(r#":\\*/\\*/[^\s/:?\["]*
 static AUTHORITY_END: LazyLock<Regex> = LazyLock::new(|| pattern(r#"[\s/"]|(?:^\d+|@[\w.:,\[\]-]+)[?;][\w.-]+="#));
 static PORT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\d{0,5}\W*$"));
 
+/// The password in a data source name of Go's MySQL driver, which has no scheme.
+static IN_DSN: LazyLock<Regex> = LazyLock::new(|| pattern(r#"\w:([^\s"]+)@(?:tcp[46]?|unix)\("#));
+
 /// The separator and the name of a parameter. Some JSON encoders escape `&` and `=`.
 static PARAMETER: LazyLock<Regex> = LazyLock::new(|| {
     pattern(r"(?i)(?:[?&;]|\\u0026)(?:[\w.-]*(?:passw(?:or)?d|secret|token|api_?key)|pwd)(?:=|\\+u003d)")
@@ -37,7 +40,8 @@ pub fn find(text: &[u8], may_continue: bool) -> impl Iterator<Item = Range<usize
         let is_property = text[name.start()] == b';' && !text[..name.start()].ends_with(b"&amp");
         start..start + parameter_length(&text[start..], is_property)
     });
-    after_users.chain(in_parameters).filter(|password| !password.is_empty())
+    let in_dsns = IN_DSN.captures_iter(text).filter_map(|dsn| Some(dsn.get(1)?.range()));
+    after_users.chain(in_parameters).chain(in_dsns).filter(|password| !password.is_empty())
 }
 
 /// Returns the length of the password at the start of `text`, which follows `://user:`; 0 if that is a port.
