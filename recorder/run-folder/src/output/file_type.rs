@@ -11,10 +11,11 @@ use serde::de::IgnoredAny;
 /// How much of a file is examined.
 const HEAD_BYTES: u64 = 4096;
 /// Extensions of settings, source code and metrics, whose content looks like any other text.
-const FOREIGN_EXTENSIONS: [&str; 18] = [
-    "c", "cfg", "conf", "go", "ini", "ipynb", "js", "metrics", "prom", "py", "r", "rs", "sbatch", "sh", "sql", "toml",
-    "yaml", "yml",
+const FOREIGN_EXTENSIONS: [&str; 19] = [
+    "c", "cfg", "conf", "env", "go", "ini", "ipynb", "js", "metrics", "prom", "py", "r", "rs", "sbatch", "sh", "sql",
+    "toml", "yaml", "yml",
 ];
+const FOREIGN_NAMES: [&str; 3] = ["Containerfile", "Dockerfile", "Makefile"];
 /// Beginnings of lines in scripts, keys, certificates and pages of metrics.
 const FOREIGN_LINES: [&str; 4] = ["#!", "-----BEGIN ", "# HELP ", "# TYPE "];
 /// A log line has its time within this many bytes.
@@ -63,7 +64,9 @@ impl FileType {
         let mut head = Vec::new();
         File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head)?;
         let extension = path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
-        Ok(head.trim_ascii().is_empty() || self.matches_head(&head, &extension))
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let is_configuration = name.starts_with('.') || FOREIGN_NAMES.contains(&&*name);
+        Ok(head.trim_ascii().is_empty() || !is_configuration && self.matches_head(&head, &extension))
     }
 
     fn matches_head(self, head: &[u8], extension: &str) -> bool {
@@ -166,6 +169,16 @@ mod tests {
         ];
         for (head, expected) in cases {
             assert_eq!(detect(head), expected, "{}", String::from_utf8_lossy(head));
+        }
+    }
+
+    #[test]
+    fn configuration_without_an_extension_is_no_text_of_ours() {
+        let folder = tempfile::tempdir().unwrap();
+        for (name, is_text) in [("notes", true), (".env", false), ("test.env", false), ("Dockerfile", false)] {
+            let path = folder.path().join(name);
+            std::fs::write(&path, "A=1\n").unwrap();
+            assert_eq!(Text.matches(&path).unwrap(), is_text, "{name}");
         }
     }
 
