@@ -204,11 +204,20 @@ fn misleading_inputs_get_true_statements() {
         "{text}"
     );
 
-    fs::write(place.path().join("first-start-called-trouble/m3.log"), "in another format\n").unwrap();
-    let finding = findings(place.path(), "first-start-called-trouble")[0].clone();
-    let summary = finding["summary"].as_str().unwrap();
-    assert!(summary.starts_with("Cannot tell: nothing was read from first-start-called-trouble/m3.log"), "{summary}");
-    assert_eq!(finding["cause"], "unknown");
+    let unreadable = place.path().join("first-start-called-trouble/m3.log");
+    for content in [Some("in another format\n"), Some(""), None] {
+        match content {
+            Some(content) => fs::write(&unreadable, content).unwrap(),
+            None => std::os::unix::fs::symlink("rotated-away.log", &unreadable).unwrap(),
+        }
+        let finding = findings(place.path(), "first-start-called-trouble")[0].clone();
+        let summary = finding["summary"].as_str().unwrap();
+        let reason = if content.is_some() { "nothing was read from" } else { "Could not fully parse" };
+        let names_file = summary.contains(&format!("{reason} first-start-called-trouble/m3.log"));
+        assert!(summary.starts_with("Cannot tell: ") && names_file, "{content:?}: {summary}");
+        assert_eq!(finding["cause"], "unknown");
+        fs::remove_file(&unreadable).unwrap();
+    }
 }
 
 #[test]

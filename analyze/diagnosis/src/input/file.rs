@@ -53,8 +53,9 @@ impl FileSummary {
         if self.is_used() {
             false
         } else if self.other_lines == 0 {
-            // Without an alarm, `etcdctl alarm list` prints nothing.
-            self.is_named && !path.file_name().is_some_and(|name| name.to_string_lossy().contains("alarm"))
+            // Pods have empty logs of earlier containers. Without an alarm, `etcdctl alarm list` prints nothing.
+            let is_log = path.extension().is_some_and(|extension| extension == "log") && paths::pod(path).is_none();
+            (self.is_named || is_log) && !path.file_name().is_some_and(|name| name.to_string_lossy().contains("alarm"))
         } else {
             self.is_named || !paths::is_unrelated(path)
         }

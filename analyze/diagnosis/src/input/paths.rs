@@ -20,7 +20,8 @@ pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
                     source: error.into(),
                 })?;
                 // Follows links to files, as in /var/log/containers. Reading a pipe in a folder would block.
-                if entry.path().is_file() {
+                // A broken link is reported when it is opened.
+                if entry.path().is_file() || !entry.path().exists() {
                     files.push(entry.into_path());
                 }
             }
