@@ -69,7 +69,7 @@ fn every_reader_names_a_damaged_table_once() {
         "gate --rule p99<1h",
         "plot --kind cdf",
         "report",
-        "bundle --force --output all.tar.zst",
+        "bundle --output all.tar.zst",
         "compare baseline damaged",
         &format!("diagram --type timeline --run {}", folder.name()),
     ];
@@ -87,6 +87,7 @@ fn every_reader_names_a_damaged_table_once() {
             assert_eq!(errors.len(), 1, "{reader:?}: {stderr}");
             assert!(errors[0].contains(table.file_name().unwrap().to_str().unwrap()), "{reader:?}: {stderr}");
         }
+        assert!(!place.path().join("all.tar.zst").exists());
         // The recorder's own summaries.
         assert!(Recording::read(&folder).is_err_and(|error| error.to_string().contains(CAUSE)));
         flip_bit(&table, 800);

@@ -21,7 +21,7 @@ pub(super) const HELP: &str = "\
 A bundle is a single file that contains runs, their sweep's plan, machine and version details, a report, and a SHA-256 \
 checksum of each file. The runs needed for comparison (baselines, null fault runs, originals of reruns) are \
 included, so the bundle yields the same numbers. Unfinished runs are skipped and listed, as are failed runs unless you \
-use --include-failed. The same runs always produce an identical file.
+use --include-failed. A damaged run is an error. The same runs always produce an identical file.
 
 You can use a bundle in place of a results folder (`analyze delta --dir FILE`), and refer to a run in it as FILE:RUN. \
 It is verified and unpacked to a temporary folder in $TMPDIR, which is deleted when the command exits. To unpack it \
@@ -136,6 +136,13 @@ impl Bundle {
                 selection.suggest("list")
             )));
         }
+        // A gate on the bundle would pass without it.
+        if !messages.errors.is_empty() {
+            return Err(Error::nothing(
+                "no bundle was written, because a run cannot be read\n\
+                 hint: restore that run, or move it into the subfolder excluded/",
+            ));
+        }
         let is_out = |folder: &&RunFolder| !opened.iter().any(|run| run.folder.name() == folder.name());
         let mut left_out: Vec<String> =
             found.iter().filter(is_out).map(|folder| format!("{}: {}", folder.name(), reason(folder))).collect();
@@ -173,8 +180,7 @@ fn reason(folder: &RunFolder) -> String {
     match folder.manifest().map(|manifest| manifest.status) {
         Ok(Status::Running) => "unfinished".to_owned(),
         Ok(Status::Failed { reason, .. }) => format!("failed: {}", one_line(&reason)),
-        Ok(Status::Finished) => "its tables cannot be read".to_owned(),
-        Err(_) => "its manifest cannot be read".to_owned(),
+        Ok(Status::Finished) | Err(_) => "it cannot be read".to_owned(),
     }
 }
 

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use recorder_system::error::{Error, Result};
 use run_folder::folder::{MANIFEST, subfolders};
-use run_folder::{Manifest, Status, SweepManifest};
+use run_folder::{Manifest, RunFolder, Status, SweepManifest, reader};
 
 use crate::hosts::ssh::sha256;
 
@@ -32,7 +32,14 @@ pub(super) fn create_archive(results: &Path) -> Result<File> {
     fs::create_dir_all(results).and_then(|()| tempfile::tempfile_in(results)).map_err(failed("write to", results))
 }
 
-/// Packs the manifests of sweeps and of finished runs; `None` if there are none.
+fn is_intact(folder: &Path) -> bool {
+    Manifest::read(&folder.join(MANIFEST)).is_ok_and(|manifest| {
+        manifest.status == Status::Finished
+            && reader::check(&RunFolder::from_manifest(folder, &manifest), &manifest).is_ok()
+    })
+}
+
+/// Packs the manifests of sweeps and of finished, undamaged runs; `None` if there are none.
 ///
 /// Other runs are left out. A resumed sweep would recover or move them, and with only a manifest to go by, it would
 /// produce empty tables.
@@ -41,8 +48,8 @@ pub(super) fn pack_manifests(results: &Path) -> Result<Option<File>> {
         return Ok(None);
     }
     let folders = subfolders(results).map_err(failed("read", results))?;
-    let mut paths: Vec<_> = folders.iter().map(|folder| folder.join(MANIFEST)).collect();
-    paths.retain(|path| Manifest::read(path).is_ok_and(|manifest| manifest.status == Status::Finished));
+    let mut paths: Vec<_> =
+        folders.iter().filter(|folder| is_intact(folder)).map(|folder| folder.join(MANIFEST)).collect();
     paths.extend(Some(SweepManifest::folder(results)).filter(|sweeps| sweeps.exists()));
     if paths.is_empty() {
         return Ok(None);
