@@ -35,8 +35,9 @@ fn millis(ns: i128) -> String {
 fn they_agree_with_the_parquet() {
     let results = tempfile::tempdir().unwrap();
     // Nothing gets through for long enough that whole seconds are without an answer.
-    let fault = Some(Fault { effect: Effect::Loss { loss_percent: 100.0 }, at_ms: 1300, for_ms: Some(100) });
-    let shape = Shape { fault, ..lossy_shape(30_000) };
+    let fault = Some(Fault { effect: Effect::Loss { loss_percent: 100.0 }, at_ms: 1300, for_ms: Some(500) });
+    // Each worker has about one failure.
+    let shape = Shape { fault, concurrency: 512, median_service_ns: 64_000_000, ..lossy_shape(30_000) };
     // A time of today, of which a float would lose digits.
     let now = chrono::DateTime::from_timestamp_nanos(1_800_000_000_123_456_789);
     let folder = synthetic::write_run(results.path(), &shape, now).unwrap();
