@@ -409,6 +409,26 @@ fn usual_marks_of_success_in_a_column_of_errors_are_no_failures() {
 }
 
 #[test]
+fn mark_in_place_of_a_latency_is_a_failure() {
+    for mark in ["NaN", "-1", "timeout", "ERROR"] {
+        let latency = |second| if second % 10 == 5 { mark } else { "5" }.to_owned();
+        let place = place_with("probe.csv", &probe("start_ms,latency_ms", latency));
+        import(&place, "probe.csv --fault none", 0);
+        let summary = place.table("summary").remove(0);
+        assert_eq!([&summary["count"], &summary["ok"]], [60, 54], "{mark}");
+    }
+}
+
+#[test]
+fn log_that_ends_during_its_fault_passes_no_gate_even_with_a_status() {
+    for (fault_s, code) in [(20, 0), (120, 5)] {
+        let place = place_with("probe.csv", &probe("start_ms,latency_ms,status", |_| "5,ok".into()));
+        import(&place, &format!("probe.csv --fault delay=1ms --inject-at 30 --inject-for {fault_s}"), 0);
+        run(&mut place.analyze("gate --rule during.p50<100ms")).expect_code(code);
+    }
+}
+
+#[test]
 fn unknown_word_does_not_make_every_request_fail() {
     for (column, success, remedy) in [("error", "fine", "replace it with 0"), ("rc", "200", "--column rc=status")] {
         let row = |second| format!("5,{}", if second % 10 == 0 { "503" } else { success });

@@ -29,7 +29,8 @@ A header or --column gives the meanings of the columns. Other columns are named 
 A start and an end also give the latency. Two columns without a header are end_ms,latency_ms, unless the rows show \
 otherwise. If the times may be starts, they are read as ends with a warning. If several columns or units fit, the \
 error has a command for each. \
-A latency of NaN is a failure. Without such a column or anomaly.log, failed requests count as not measured.
+A latency of NaN, -1 or a word such as timeout is a failure. \
+Without such a column or anomaly.log, failed requests count as not measured.
 
 Each folder becomes a run folder, named after its label and the time in its name (or the time of its first operation). \
 Source folders are never modified, and the same files are imported only once. Unreadable or inconsistent data is \

@@ -228,7 +228,7 @@ fn less_after_a_fault_than_must_be_held_has_no_recovery_and_no_bound() {
     let rows = every_5_ms(|due_ns| Some(due_ns + 2 * MS));
     let row = row_of(&rows, Some(28 * S + 100 * MS), true);
     assert_eq!((row.recovery, row.response_p50_recovery, row.response_p99_recovery), (None, None, None));
-    assert_eq!(row.why, Some("the run ended too soon after the fault (see --hold)"));
+    assert_eq!(row.why, Some("the run ended too soon after the fault"));
     assert_eq!(exact(row_of(&rows, Some(28 * S), true).recovery), Some(0.0));
 }
 

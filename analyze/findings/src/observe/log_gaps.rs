@@ -40,8 +40,8 @@ pub fn read(
         busy_until_ns = busy_until_ns.max(request.end_ns);
     }
     let usual_ns = longest_usual_ns(&pauses_ns, phases.window().map_or(0, |window| window.from_ns));
-    // An outage that lasts as long as the fault ends such a log early.
-    if !has_all_failures && let Some(fault_end_ns) = faults.iter().filter_map(|fault| fault.asked_clear_ns).max() {
+    // An outage that lasts as long as the fault can end a log early, and so can a crash of its client.
+    if let Some(fault_end_ns) = faults.iter().filter_map(|fault| fault.asked_clear_ns).max() {
         // The run ends with the log, and the gap must reach into it.
         pauses_ns.push(busy_until_ns.min(phases.end_ns() - 1)..fault_end_ns);
     }

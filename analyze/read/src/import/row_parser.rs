@@ -129,9 +129,8 @@ impl<'a> RowParser<'a> {
         };
         let kind = self.kind.map(|column| self.word(&cells, column, words::parse_kind));
         let (kind, is_failed_kind) = kind.transpose()?.unwrap_or((Kind::Put, false));
-        // The script for disk delays writes NaN for a failure.
-        let is_nan = reading.latency.column.cell(&cells).eq_ignore_ascii_case("nan") && self.statuses.is_empty();
-        let has_failed = is_failed_kind || is_nan || self.has_failed_status(&cells)?;
+        let is_marked = self.statuses.is_empty() && words::replaces_latency(reading.latency.column.cell(&cells));
+        let has_failed = is_failed_kind || is_marked || self.has_failed_status(&cells)?;
         let status = match (has_failed, latency_ns) {
             (false, Some(_)) => Status::Acknowledged,
             (true, Some(_)) => Status::Failed,

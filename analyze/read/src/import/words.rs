@@ -84,6 +84,11 @@ pub(super) fn check_ignored(cell: &str) -> Result<(), &'static str> {
     if is_failure { Err("use --column to call it status if it says which requests failed") } else { Ok(()) }
 }
 
+/// Whether a cell in the column of latencies stands for a failure. The script for disk delays writes NaN.
+pub(super) fn replaces_latency(cell: &str) -> bool {
+    cell.eq_ignore_ascii_case("nan") || cell == "-1" || mentions_failure(cell)
+}
+
 /// Whether a cell could be an error message, such as `connection refused`.
 pub(super) fn mentions_failure(cell: &str) -> bool {
     snake_case(cell).split('_').any(|part| is_among(part, FAILURE))

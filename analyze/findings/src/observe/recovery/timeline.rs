@@ -75,7 +75,7 @@ impl Timeline {
         let level = Level::before(&self.acknowledged_ns, window.from_ns, rule).ok_or(Recovery::NO_BEFORE)?;
         let hold_ns = level.hold_ns();
         if end_ns - window.to_ns < hold_ns {
-            return Err("the run ended too soon after the fault (see --hold)");
+            return Err("the run ended too soon after the fault");
         }
         let since_fault_s = |time_ns: i64| (time_ns - window.to_ns) as f64 / 1e9;
         let held = level.held_for_good(&self.acknowledged_ns, window.to_ns, end_ns);
