@@ -7,7 +7,7 @@ use crate::judge::{Answer, Assessment, Doubt, Finding};
 use crate::observe::Quantity;
 use crate::observe::distortion::Distortion;
 
-/// A disturbed reference looks slower than it was, so only harm stands against it. The other answers are those of
+/// A disturbed reference looks slower than it was, so only harm stands against it. The other answers come from
 /// `undisturbed`, which compares the same runs with the undisturbed repeats and seconds of the reference.
 pub(crate) fn correct_for_reference(assessment: &mut Assessment, undisturbed: &Assessment, doubt: Doubt) {
     correct(&mut assessment.findings, &undisturbed.findings, doubt);

@@ -30,7 +30,7 @@ pub(crate) enum Disturbance {
     SlowBefore,
     /// The same for the baselines.
     SlowBaselines,
-    /// The answers about these quantities are those of the undisturbed repeats and seconds.
+    /// The answers about these quantities come from the undisturbed repeats and seconds.
     Settled(Vec<Quantity>),
 }
 
