@@ -190,6 +190,7 @@ fn is_same(one: &Path, other: &Path) -> bool {
 
 /// Appends a paragraph to a text file.
 fn add(at: &Path, bytes: &[u8]) -> io::Result<()> {
+    let mut file = OpenOptions::new().create(true).append(true).open(at)?;
     let before = fs::read(at)?;
     let gap = match before.as_slice() {
         [] | [.., b'\n', b'\n'] => "",
@@ -197,7 +198,7 @@ fn add(at: &Path, bytes: &[u8]) -> io::Result<()> {
         _ => "\n\n",
     };
     // One write, so that text that others append at the same time is not mixed with it.
-    OpenOptions::new().append(true).open(at)?.write_all(&[gap.as_bytes(), bytes].concat())
+    file.write_all(&[gap.as_bytes(), bytes].concat())
 }
 
 /// Replaces a file atomically, also with respect to power cuts, by writing and renaming `new`, in the same folder.
