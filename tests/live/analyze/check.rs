@@ -16,7 +16,7 @@ use serde_json::Value;
 #[ignore = "the recorded run `killed` shows the same of `analyze check`; this test needs a live cluster"]
 fn a_killed_leader_loses_nothing_that_was_acknowledged() {
     let (place, mut foreign) = (Workplace::new(), Foreign::start(3, ""));
-    let options = format!("bench --endpoints {} --duration 5 --deadline 2s --record", foreign.typed());
+    let options = format!("bench --endpoints {} --concurrency 16 --duration 5 --deadline 2s --record", foreign.typed());
     let bench = place.recorder(&options).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it starts");
     // In the puts, which come first.
     wait_until("the first puts are there", Duration::from_secs(60), || {

@@ -19,6 +19,8 @@ use serde_json::Value;
 const KINDS: [&str; 3] = ["put", "get", "transaction"];
 /// The user's keys in persistent clusters, close to the prefix of benchmarks but outside of it.
 const USERS_KEYS: [&str; 4] = ["laggard/bench", "laggard/bench0", "laggard/benchmark", "mine"];
+/// A test that polls the keys is another client of the cluster.
+const DESPITE_POLLING: &str = "--concurrency 16";
 
 fn json(finished: &Finished) -> Value {
     serde_json::from_str(&finished.stdout).unwrap_or_else(|error| panic!("{error}: {}", finished.stdout))
@@ -416,8 +418,8 @@ fn requests_beyond_the_members_own_limit_are_a_clear_error() {
     }
     let report = json(&finished);
     assert_eq!(report["results"]["put"]["failures_by_error"]["refused"], 40);
-    assert!(report["results"]["put"]["latency"]["p99_ms"].is_null(), "what is missing is not zero: {report}");
-    assert!(report["results"]["put"]["typical"]["p99_ms"]["measured"].is_null());
+    assert_eq!(report["results"]["put"]["latency"]["p99_ms"], 5000.0, "a failure counts as the deadline: {report}");
+    assert_eq!(report["results"]["put"]["typical"]["p99_ms"]["measured"], "above");
     assert_eq!(report["results"]["get"]["not_found"], 40, "there was nothing to find");
     assert!(report["warnings"].to_string().contains("request is too large"), "{}", report["warnings"]);
     assert_eq!(keys(&foreign.endpoints[0]), BTreeSet::new());
@@ -462,9 +464,12 @@ fn ctrl_c_leaves_no_keys_no_cluster_and_nothing_half_written() {
     });
     let foreign = Foreign::start(3, "");
     put_users_keys(&foreign.endpoints[0]);
-    interrupted(home.command(&format!("bench --duration 60 --endpoints {}", foreign.typed())), &|| {
-        wait_for_keys(&foreign.endpoints[0]);
-    });
+    interrupted(
+        home.command(&format!("bench --duration 60 {DESPITE_POLLING} --endpoints {}", foreign.typed())),
+        &|| {
+            wait_for_keys(&foreign.endpoints[0]);
+        },
+    );
     assert_only_users_keys(&foreign.endpoints[1]);
 }
 
@@ -475,7 +480,7 @@ fn ctrl_c_while_keys_are_filled_ends_that_and_removes_them() {
     put_users_keys(listener);
     // The puts have no time for more than a few keys: the gets are to find all of them.
     let options = "--operations 200000 --duration 0.1 --warm-up 0 --value-size 1";
-    let bench = started(home.command(&format!("bench --endpoints {listener} {options}")));
+    let bench = started(home.command(&format!("bench --endpoints {listener} {options} {DESPITE_POLLING}")));
     wait_until("many keys are filled", Duration::from_secs(60), || count_of_keys(listener) > 10_000);
     signal(bench.id() as i32, Signal::SIGINT);
     let finished = ended(bench).expect_code(130);
@@ -490,7 +495,8 @@ fn ctrl_c_while_keys_are_filled_ends_that_and_removes_them() {
 fn the_next_benchmark_removes_what_a_killed_one_left() {
     let (home, foreign) = (Home::new(), Foreign::start(1, ""));
     put_users_keys(&foreign.endpoints[0]);
-    let bench = started(home.command(&format!("bench --duration 60 --endpoints {}", foreign.typed())));
+    let bench =
+        started(home.command(&format!("bench --duration 60 {DESPITE_POLLING} --endpoints {}", foreign.typed())));
     wait_for_keys(&foreign.endpoints[0]);
     signal(bench.id() as i32, Signal::SIGKILL);
     ended(bench);

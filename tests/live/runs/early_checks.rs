@@ -90,7 +90,8 @@ fn one_refusal_names_everything_that_is_missing() {
     let mut unshare = Command::new("unshare");
     let mount = r#"mkdir small && mount -t tmpfs -o size=250m tmpfs small && exec "$@""#;
     unshare.args(["--map-root-user", "--mount", "sh", "-c", mount, "sh"]);
-    let recorder = without_namespaces(place.recorder("run x --fault loss --value 5% --dir small --etcd /no/etcd"));
+    let args = "run x --fault loss --value 5% --data-dir small --etcd /no/etcd";
+    let recorder = without_namespaces(place.recorder(args));
     let finished = run(&mut wrapped(unshare, &recorder)).expect_code(ENVIRONMENT);
     for part in ["/no/etcd", "of free space", "user.max_user_namespaces=10000", "delay (through a relay), pause"] {
         assert!(finished.error().contains(part), "{part} in: {}", finished.stderr);
