@@ -41,7 +41,8 @@ def assert_printed(pattern, output, value):
 def test_end_of_a_run(record):
     output, [run] = record(f"run slow {OPTIONS} --value 50ms --duration 3")
     rate, _ = run.measure("throughput", "during")
-    assert_printed(r"answered only ([\d.]+) of 100 puts a second", output, rate)
+    # If other programs disturbed the run, only the list has the throughput.
+    assert_printed(r"(?:answered only|throughput) +([\d.]+) of 100 (?:puts|requests) a second", output, rate)
     assert_printed(r"(\d+) acknowledged per second", output, rate)
     median_ms, is_bound = run.measure(50, "during")
     assert is_bound

@@ -71,7 +71,7 @@ def test_overview_does_not_invent_failures_of_an_import(analyze, tmp_path):
         lambda runs: runs.cdf(),
         lambda runs: runs.placement(),
         lambda runs: runs.severity("response_p50_ms"),
-        lambda runs: runs[0].compare(runs[1]),
+        lambda runs: runs.compare(laggard.open(LOSS).filter(label="loss10_mid")),
         lambda runs: runs.query("SELECT * FROM summary"),
         lambda runs: runs.query("SELECT response_p50_ms AS median FROM summary"),
     ],
