@@ -95,7 +95,7 @@ pub(super) struct Setup {
     pub(super) work_ms: i64,
     /// For how long the slow member's responses stay slow after the fault.
     pub(super) aftermath_ms: i64,
-    /// Another load than that of [`Case::is_disturbed`].
+    /// A load that differs from the one that [`Case::is_disturbed`] adds.
     pub(super) load: Option<Load>,
 }
 
