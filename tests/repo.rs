@@ -1,4 +1,4 @@
-//! Tests of the repository: its docs, its dependencies and its released interface.
+//! Tests of the repository: its docs, its dependencies and its interface.
 
 mod container;
 pub(crate) mod docs;

@@ -1,7 +1,8 @@
 //! Runs the commands: each loads what it needs of the model, computes its result, and writes it.
 
-mod acknowledged;
+mod answer;
 mod app;
+mod bin_width;
 mod bundle;
 mod causes;
 mod check;
@@ -34,21 +35,19 @@ mod verdict;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use analyze_judge::conclusions::finding_rows::FindingRow;
 pub use analyze_judge::gate::rule::Rule as GateRule;
 use analyze_measure::model::{Analysis, Needs};
 use analyze_measure::per_run::metric::Metric;
-use analyze_measure::sql::factors::Factor;
-use analyze_measure::sql::run_columns::{CategoryOrders, RunColumns};
-use analyze_measure::table_row::TableRow;
+use analyze_measure::renamed;
+use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::bundle::Session;
 use analyze_read::load::Selection;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::columns::{DocumentedTable, other_tables};
-use analyze_render::output::text::TextTable;
 use analyze_render::output::{self, CommandFiles, Destination, Format};
-use analyze_render::text;
+pub use answer::Answer;
 pub use app::{App, AppBy};
+pub use bin_width::BinWidth;
 pub use causes::Causes;
 pub use check::Check;
 use clap::{Args, Subcommand};
@@ -65,7 +64,6 @@ pub use operations::operations;
 pub use per_run::{Cdf, List, Summary, Throughput};
 pub use placement::Placements;
 pub use plot::{Data, Drawn, PlotKind, PlotOptions, ValueEnum, draw, parse_time_ns, parse_y_limit};
-use polars::prelude::DataFrame;
 pub use query::Sql;
 pub use recovery::{Recovery, RecoveryBy, RecoveryOptions};
 pub use report::page;
@@ -157,7 +155,7 @@ macro_rules! tables {
             name: $sql_name,
             compute: |runs, messages| <$options>::default().answer(runs, messages),
             describe: <$options>::describe,
-        },)?)*];
+        },)?)* LATENCY_TABLE, FINDINGS_TABLE, OVERVIEW_TABLE];
     };
 }
 
@@ -189,7 +187,7 @@ tables! {
     /// Show each member's disk, network, replication and CPU metrics, second by second
     #[command(after_long_help = with_exit_codes(&samples::help()))]
     Samples(Samples) as "samples_by_second",
-    /// Show how long recovery took after a fault, and how many operations were lost
+    /// Show how long recovery took after a fault, and how long no write was acknowledged
     #[command(after_long_help = with_exit_codes(recovery::HELP))]
     Recovery(Recovery) as "recovery",
     /// Show how soon a fault affected clients, appeared in logs, or caused an election
@@ -212,12 +210,28 @@ tables! {
     Check(Check),
 }
 
-/// A table that SQL sees as its command prints it without options.
+/// A table that SQL sees with all its columns.
 struct SqlTable {
     name: &'static str,
     compute: fn(&Selection, &mut Messages) -> Result<Answer>,
     describe: fn() -> Vec<DocumentedTable>,
 }
+
+const LATENCY_TABLE: SqlTable = SqlTable {
+    name: "latency_by_second",
+    compute: |runs, messages| Latency::default().answer(runs, messages),
+    describe: Latency::describe,
+};
+const FINDINGS_TABLE: SqlTable = SqlTable {
+    name: "findings",
+    compute: |runs, messages| Verdict { findings: true, ..Verdict::default() }.answer(runs, messages),
+    describe: Verdict::describe,
+};
+const OVERVIEW_TABLE: SqlTable = SqlTable {
+    name: "overview",
+    compute: |runs, messages| Verdict { overview: true, wide: true, ..Verdict::default() }.export(runs, messages),
+    describe: Verdict::describe,
+};
 
 /// The arguments of a command that makes a table of runs.
 #[derive(Debug, Args)]
@@ -232,7 +246,7 @@ pub(crate) struct Table<Q: Args> {
 
 impl<Q: Args + Query> Table<Q> {
     fn write(&self, messages: &mut Messages) -> Result<()> {
-        let writer = self.output.open(&mut self.runs.files(), messages)?;
+        let writer = self.output.open(&mut self.runs.files())?;
         let selection = self.runs.selection(messages)?;
         let answer = if writer.format.is_text() {
             self.query.answer(&selection, messages)?
@@ -279,19 +293,26 @@ fn check_file_name(output: Option<&Path>, default: &str, advice: &str, messages:
 }
 
 impl TableOutput {
-    fn open(&self, files: &mut CommandFiles, messages: &mut Messages) -> Result<TableWriter> {
+    fn open(&self, files: &mut CommandFiles) -> Result<TableWriter> {
         let output = self.output.as_deref();
         let format = self.shortcuts.resolve(self.format, output);
-        let writer = TableWriter::open(format.unwrap_or(Format::Table), output, files)?;
         if format.is_none() {
-            check_table_name(output, messages);
+            check_table_name(output)?;
         }
-        Ok(writer)
+        TableWriter::open(format.unwrap_or(Format::Table), output, files)
     }
 }
 
-fn check_table_name(output: Option<&Path>, messages: &mut Messages) {
-    check_file_name(output, "aligned text", "use --format json, csv, parquet or markdown", messages);
+/// Refuses a file whose name promises a format that tables do not have.
+fn check_table_name(output: Option<&Path>) -> Result<()> {
+    let Some(path) = output.filter(|path| cli_help::misleading_file_name(path, "text").is_some()) else {
+        return Ok(());
+    };
+    Err(Error::usage(format!(
+        "--output {}: tables cannot be written in that format\n\
+         hint: use a name that ends in .csv, .json, .parquet, .md or .txt, or choose a --format",
+        path.display()
+    )))
 }
 
 /// The opened destination of a table.
@@ -310,7 +331,7 @@ impl TableWriter {
     fn write(&self, mut answer: Answer, messages: &mut Messages) -> Result<()> {
         let Self { format, destination } = self;
         if !format.is_text() {
-            messages.warn_all(answer.data_warning());
+            messages.warn_all(answer.bounds_warning());
             messages.note_all(answer.data_notes);
         }
         let text = &mut answer.text;
@@ -326,55 +347,6 @@ impl TableWriter {
     }
 }
 
-/// The table that a command makes.
-#[derive(Debug)]
-pub struct Answer {
-    /// The rows.
-    pub frame: DataFrame,
-    /// The same as a text table.
-    pub text: TextTable,
-    /// Whether it needs [`Self::data_warning`], for frames that do not show it.
-    hides_failures: bool,
-    /// What the text says in its own way, as notes that accompany the frame.
-    pub data_notes: Vec<String>,
-    /// The settings that name its rows, if they pool runs.
-    pool_factors: Vec<&'static Factor>,
-    /// The order of the values of some columns of text.
-    pub category_orders: CategoryOrders,
-}
-
-impl Answer {
-    fn new(frame: DataFrame, text: TextTable) -> Self {
-        Self {
-            frame,
-            text,
-            hides_failures: false,
-            data_notes: Vec::new(),
-            pool_factors: Vec::new(),
-            category_orders: CategoryOrders::default(),
-        }
-    }
-
-    /// Appends the settings of the runs that its rows are about.
-    pub fn with_run_columns(mut self, columns: &RunColumns) -> Result<Self> {
-        columns.append_to(&mut self.frame, &self.pool_factors)?;
-        Ok(Self { category_orders: columns.category_orders(), ..self })
-    }
-
-    fn from_findings(rows: &[FindingRow]) -> Result<Self> {
-        Ok(Self::new(FindingRow::frame(rows)?, text::finding_rows::table(rows)))
-    }
-
-    /// Adds explanations below the text, and to the notes that accompany other formats.
-    fn with_notes(mut self, notes: impl IntoIterator<Item = String>, messages: &mut Messages) -> Self {
-        for note in notes {
-            self.text.note(&note);
-            messages.note(note);
-        }
-        self
-    }
-}
-
 /// Loads what the ratios of the selected runs are computed from, and warns of runs that have none.
 fn load_ratios(selection: &Selection, needs: &Needs, messages: &mut Messages) -> Result<Analysis> {
     let analysis = Analysis::load(selection, needs, messages)?;
@@ -387,14 +359,10 @@ fn find_metrics<T: Copy + ToString>(names: &[String], known: &[T]) -> Result<Vec
     let found = names.iter().map(|name| {
         let column = Metric::from_short_name(name).map_or(name.as_str(), |metric| metric.column());
         known.iter().copied().find(|metric| metric.to_string() == column).ok_or_else(|| {
-            Error::invalid_value(
-                OptionName::Metric,
-                name,
-                format!(
-                    "unknown metric\nhint: use one of {}",
-                    Vec::from_iter(known.iter().map(T::to_string)).join(", ")
-                ),
-            )
+            let names: Vec<_> = known.iter().map(T::to_string).collect();
+            let names: Vec<_> = names.iter().map(String::as_str).collect();
+            let hint = renamed::hint(name, &names).unwrap_or_else(|| format!("use one of {}", names.join(", ")));
+            Error::invalid_value(OptionName::Metric, name, format!("unknown metric\nhint: {hint}"))
         })
     });
     found.collect()

@@ -3,17 +3,20 @@
 use std::sync::LazyLock;
 
 use analyze_judge::effects::delta;
-use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
+use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::summary::Summary;
 use analyze_measure::per_run::time_bins::Bins;
 use analyze_measure::per_run::{latency, throughput};
 use analyze_read::load::{Factors, Listed, RunInfo};
 use findings::design::Condition;
+use findings::recording::Recording;
 use polars::prelude::*;
 use run_folder::leaders::LeaderChange;
-use run_folder::phases::Phases;
+use run_folder::manifest::Role;
+use run_folder::phases::{Phase, Phases};
 use run_folder::spec::{Effect, FaultSpec, Pacing, Target};
-use run_folder::synthetic::{Shape, write_run};
+use run_folder::synthetic::{Fault, Shape, write_run};
 use run_folder::{FaultEvent, Manifest};
 
 #[path = "tables/causes.rs"]
@@ -105,6 +108,28 @@ fn condition(version: &str) -> Arc<Condition> {
     condition
 }
 
+/// The factors of a run outside of sweeps. The digits of its label are its value.
+fn factors(label: &str, fault: Option<&str>) -> Factors {
+    let digits: String = label.chars().filter(|char| char.is_ascii_digit() || *char == '.').collect();
+    let role = match fault {
+        None => Role::Baseline,
+        Some("null fault") => Role::Control,
+        Some(_) => Role::Experiment,
+    };
+    Factors {
+        label: label.to_owned(),
+        family: if digits.is_empty() { label.to_owned() } else { label.replace(&digits, "#") },
+        section: String::new(),
+        fault: fault.map(str::to_owned),
+        has_real_fault: role == Role::Experiment,
+        value: digits.parse().ok(),
+        etcd: None,
+        role,
+        condition: condition("a"),
+        ..Factors::new(&MANIFEST, &[])
+    }
+}
+
 /// A selected run whose fault, if it has one, is a delay on the leader.
 fn analysed(name: &str, factors: Factors, leader_changes: usize, summary: Summary) -> RunAnalysis {
     let mut manifest = MANIFEST.clone();
@@ -123,20 +148,53 @@ fn summarise(operations: &DataFrame, info: &RunInfo, is_baseline: bool) -> Summa
     summary
 }
 
+/// Reads a synthetic closed loop with a delay from `at_ms` on.
+fn record(at_ms: Option<u64>) -> Recording {
+    let results = tempfile::tempdir().unwrap();
+    let fault = at_ms.map(|at_ms| Fault { effect: Effect::delay(20_000), at_ms, for_ms: (at_ms > 0).then_some(1000) });
+    let shape = Shape { concurrency: 4, fault, duration_ms: Some(3000), ..Shape::busy(2400, 1) };
+    Recording::read(&write_run(results.path(), &shape, Default::default()).unwrap()).unwrap()
+}
+
+/// Gives each run a recording that has the requests of its summary, and no other events.
 fn model(runs: &[RunAnalysis]) -> Analysis {
+    static RECORDINGS: LazyLock<[Recording; 3]> = LazyLock::new(|| [None, Some(1000), Some(0)].map(record));
+    let [without_fault, mid_run, whole_run] = &*RECORDINGS;
     let mut runs = runs.to_vec();
-    for run in runs.iter_mut().filter(|run| run.factors.condition.faults.is_empty()) {
-        Arc::make_mut(&mut run.factors.condition).faults = run.listed.manifest.spec.faults().cloned().collect();
+    for run in &mut runs {
+        if run.factors.condition.faults.is_empty() {
+            Arc::make_mut(&mut run.factors.condition).faults = run.listed.manifest.spec.faults().cloned().collect();
+        }
+        let summary = &run.results.summary;
+        let recording = match (&run.factors.fault, summary.total(Phase::Before)) {
+            (None, _) => without_fault,
+            (Some(_), Some(_)) => mid_run,
+            (Some(_), None) => {
+                run.info.phases = whole_run_phases();
+                whole_run
+            }
+        };
+        let levels = Phase::ALL.into_iter().filter_map(|phase| Some((phase, summary.total(phase)?.levels()?)));
+        run.results.recording = recording.with_requests(levels.collect()).into();
     }
     Analysis::new(runs, Vec::new())
 }
 
+fn whole_run_phases() -> Phases {
+    Phases::derive(&[FaultEvent { applied_ns: Some(0), ..FaultEvent::default() }], 500, 3 * S)
+}
+
+fn delta_frame(runs: &[RunAnalysis], pooling: Pooling) -> DataFrame {
+    let metrics: Vec<_> = Metric::with_findings().collect();
+    delta::frame(&delta::rows(&model(runs), pooling, &metrics), pooling, &metrics).expect("a frame")
+}
+
 fn by_run(runs: &[RunAnalysis]) -> DataFrame {
-    delta::frame_by_run(&delta::by_run(&model(runs))).expect("a frame")
+    delta_frame(runs, Pooling::Run)
 }
 
 fn by_label(runs: &[RunAnalysis]) -> DataFrame {
-    delta::frame_by_label(&delta::by_label(&model(runs))).expect("a frame")
+    delta_frame(runs, Pooling::Repeats)
 }
 
 /// The cells of the row of a kind and a phase.
@@ -202,7 +260,7 @@ fn the_summary_of_a_known_run() {
     let table = summary::table(&operations(&planted), &facts(true)).expect("a table");
 
     assert_eq!(rows(&table), ["put warm_up", "put before", "put during", "put after", "put edge", "put all"]);
-    let counts = ["count", "ok", "failed", "unknown", "unsent", "length_s"];
+    let counts = ["count", "ok", "failed_not_applied", "failed_unknown", "failed_unsent", "length_s"];
     let check = |phase: &str, columns: &[&str], expected: &[f64]| {
         let expected: Vec<_> = expected.iter().copied().map(Some).collect();
         assert_eq!(cells(&table, "put", phase, columns), expected, "{phase} {columns:?}");
@@ -213,6 +271,9 @@ fn the_summary_of_a_known_run() {
     check("after", &counts, &[2.0, 1.0, 1.0, 0.0, 0.0, 0.995]);
     check("edge", &counts, &[2.0, 2.0, 0.0, 0.0, 0.0, 0.02]);
     check("all", &counts, &[16.0, 12.0, 1.0, 2.0, 1.0, 3.0]);
+    for (phase, failed) in [("before", 0.0), ("during", 3.0), ("after", 1.0), ("all", 4.0)] {
+        check(phase, &["failed"], &[failed]);
+    }
     // Of the edge's responses, one arrives in the guard band and counts only for `all`, and one under the fault.
     for (phase, in_flight, ops_per_s) in
         [("warm_up", 0.0, 2.0), ("before", 2.0, 1.0 / 0.995), ("during", 2.0, 9.0 / 0.99), ("after", 0.0, 1.0 / 0.995)]
@@ -223,15 +284,15 @@ fn the_summary_of_a_known_run() {
     assert_eq!(cells(&table, "put", "edge", &["in_flight", "ops_per_s"]), [None, None]);
     check(
         "before",
-        &["service_mean_ms", "service_p50_ms", "response_mean_ms", "response_p99_9_ms"],
+        &["service_mean_ms", "service_p50_ms", "response_due_mean_ms", "response_due_p99_9_ms"],
         &[3.0, 3.0, 5.0, 5.0],
     );
     let during = ["service_mean_ms", "service_p50_ms", "service_p90_ms", "service_p95_ms", "service_max_ms"];
-    check("during", &during, &[4.5, 4.0, 8.0, 8.0, 8.0]);
     // Of the eleven, the last three have no answer.
+    check("during", &during, &[(36.0 + 3.0 * 5000.0) / 11.0, 6.0, 5000.0, 5000.0, 5000.0]);
     check("during", &["response_due_p50_ms", "response_due_p90_ms", "response_due_max_ms"], &[6.0, 5000.0, 5000.0]);
-    // 1 to 8, 3, 2, 9 and 1 for service; the median of twelve is the sixth.
-    check("all", &["service_p50_ms", "response_p50_ms", "response_max_ms"], &[3.0, 4.0, 9.0]);
+    // 1 to 8, 3, 2, 9 and 1 for service; the median of sixteen is the eighth.
+    check("all", &["service_p50_ms", "response_due_p50_ms", "response_due_max_ms"], &[5.0, 5.0, 5000.0]);
 
     let bound_from: Vec<_> = table.column("response_due_bound_from").expect("it").str().expect("text").iter().collect();
     assert_eq!(bound_from, [None, None, Some("p90"), Some("p90"), None, Some("p90")]);
@@ -264,15 +325,15 @@ fn a_run_without_a_fault_has_only_the_phase_all() {
 fn nothing_at_all_has_counts_of_zero_and_no_percentiles() {
     let table = summary::table(&operations(&[]), &facts(true)).expect("a table");
     assert_eq!(rows(&table), ["all warm_up", "all before", "all during", "all after", "all edge", "all all"]);
-    let columns = ["count", "ops_per_s", "service_mean_ms", "response_p50_ms", "response_due_p50_ms"];
+    let columns = ["count", "ops_per_s", "service_mean_ms", "response_due_mean_ms", "response_due_p50_ms"];
     assert_eq!(cells(&table, "all", "during", &columns), [Some(0.0), Some(0.0), None, None, None]);
 }
 
 #[test]
 fn when_all_failed_only_lower_bounds_are_known() {
     let table = summary::table(&operations(&[("put", 1500, Some(1500), 1501, "failed", 0)]), &facts(true)).expect("it");
-    let columns = ["count", "ok", "response_p50_ms", "response_due_p50_ms"];
-    assert_eq!(cells(&table, "put", "during", &columns), [Some(1.0), Some(0.0), None, Some(5000.0)]);
+    let columns = ["count", "ok", "service_p50_ms", "response_due_p50_ms"];
+    assert_eq!(cells(&table, "put", "during", &columns), [1.0, 0.0, 5000.0, 5000.0].map(Some));
 }
 
 #[test]
@@ -298,8 +359,9 @@ fn every_second_is_there_and_what_ends_outside_of_the_workload_is_not() {
     let mut facts = facts(false);
     facts.phases = Phases::derive(&[], 0, 2_500 * MS);
     let rows = throughput::rows(&operations(&planted), &facts, Bins::SECONDS.divide(&facts)).expect("rows");
-    let found: Vec<_> = rows.iter().map(|row| (row.second, row.length_s, row.ok, row.unknown, row.unsent)).collect();
-    assert_eq!(found, [(0, 1.0, 2, 0, 0), (1, 1.0, 1, 0, 0), (2, 0.5, 1, 1, 0)]);
+    let found: Vec<_> =
+        rows.iter().map(|row| (row.bin.second, row.bin.length_s, row.outcomes.ok, row.outcomes.failed)).collect();
+    assert_eq!(found, [(0, 1.0, 2, 0), (1, 1.0, 1, 0), (2, 0.5, 1, 1)]);
     assert_eq!(rows.iter().map(|row| row.ops_per_s).collect::<Vec<_>>(), [2.0, 1.0, 2.0]);
 }
 
@@ -313,14 +375,11 @@ fn latency_bins_keep_the_outliers() {
         ("put", 3000, Some(3000), 3001, "ok", 0),
     ];
     let rows = latency::rows(&operations(&planted), &facts(false), &Bins::SECONDS.divide(&facts(false))).expect("rows");
-    let found: Vec<_> = rows.iter().map(|row| (row.from_s, row.ok, row.not_ok)).collect();
+    let found: Vec<_> = rows.iter().map(|row| (row.bin.from_s, row.ok, row.failed)).collect();
     assert_eq!(found, [(0.0, 2, 0), (1.0, 0, 1), (2.0, 1, 0)]);
-    let times: Vec<_> = rows
-        .iter()
-        .map(|row| row.times)
-        .map(|[response, service, _]| [response.min_ms, response.max_ms, service.p50_ms])
-        .collect();
-    assert_eq!(times, [[3.0, 1000.0, 2.0].map(Some), [None; 3], [7.0; 3].map(Some)]);
+    let times: Vec<_> =
+        rows.iter().map(|row| [row.response_due.min_ms, row.response_due.max_ms, row.service_p50_ms]).collect();
+    assert_eq!(times, [[3.0, 1000.0, 2.0].map(Some), [Some(5000.0); 3], [7.0; 3].map(Some)]);
 }
 
 #[test]
@@ -333,21 +392,20 @@ fn bins_have_round_lengths() {
 }
 
 #[test]
-fn columns_are_stable() {
-    let table = summary::table(&operations(&[]), &facts(false)).expect("a table");
-    let names: Vec<_> = table.columns().iter().map(|column| column.name().to_string()).collect();
-    let mut expected: Vec<String> =
-        ["run", "label", "kind", "phase", "length_s", "count", "ok", "failed", "unknown", "unsent", "in_flight"]
-            .map(str::to_owned)
-            .into();
-    expected.push("ops_per_s".to_owned());
-    let quantiles = ["p50", "p90", "p95", "p99", "p99_9"];
-    for time in ["service", "response"] {
-        expected.push(format!("{time}_mean_ms"));
-        expected.extend(quantiles.map(|q| format!("{time}_{q}_ms")));
-        expected.push(format!("{time}_max_ms"));
+fn a_bin_that_spans_an_end_of_the_fault_is_in_neither_phase() {
+    let fault = FaultEvent {
+        asked_ns: 1800 * MS,
+        applied_ns: Some(1800 * MS),
+        asked_clear_ns: Some(4 * S),
+        cleared_ns: Some(4 * S),
+        ..FaultEvent::default()
+    };
+    let info = RunInfo { phases: Phases::derive(&[fault], 0, 6 * S), ..facts(true) };
+    for (bins, expected) in [
+        (Bins::SECONDS, &["before", "edge", "during", "during", "after", "after"][..]),
+        (Bins::new(2 * S), &["edge", "during", "after"]),
+    ] {
+        let rows = throughput::rows(&operations(&[]), &info, bins.divide(&info)).unwrap();
+        assert_eq!(rows.iter().map(|row| row.bin.phase.as_str()).collect::<Vec<_>>(), expected);
     }
-    expected.extend(quantiles.map(|q| format!("response_due_{q}_ms")));
-    expected.extend(["response_due_max_ms", "response_due_bound_from"].map(str::to_owned));
-    assert_eq!(names, expected);
 }

@@ -97,6 +97,7 @@ fn argument(option: OptionName) -> &'static str {
     match option {
         OptionName::App => "app=True",
         OptionName::Begins => "begins",
+        OptionName::Bin => "bin",
         OptionName::By => "by",
         OptionName::Certain => "certain",
         OptionName::Dir => "path",

@@ -63,24 +63,35 @@ fn answer(py: Python<'_>, runs: &Selection, options: impl Query + Send + 'static
     compute(py, move |messages| options.export(&selection, messages))
 }
 
-#[pyfunction]
-fn list_runs(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
-    answer(py, runs, commands::List::default())
+fn bin_width(py: Python<'_>, text: &str) -> PyResult<commands::BinWidth> {
+    let text = text.to_owned();
+    apart(py, move || commands::BinWidth::parse(&text).map_err(|error| Failure::of(error, &Messages::default())))
 }
 
 #[pyfunction]
-fn summary(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
-    answer(py, runs, commands::Summary { grouping: grouping(py, &by, condition)?, wide: false })
+fn list_runs(py: Python<'_>, runs: &Selection, wide: bool) -> PyResult<Answer> {
+    answer(py, runs, commands::List { wide })
 }
 
 #[pyfunction]
-fn throughput(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
-    answer(py, runs, commands::Throughput { grouping: grouping(py, &by, condition)? })
+fn summary(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>, wide: bool) -> PyResult<Answer> {
+    answer(py, runs, commands::Summary { grouping: grouping(py, &by, condition)?, wide })
 }
 
 #[pyfunction]
-fn latency(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
-    answer(py, runs, commands::Latency { grouping: grouping(py, &by, condition)? })
+fn throughput(
+    py: Python<'_>,
+    runs: &Selection,
+    by: Vec<String>,
+    condition: Option<&str>,
+    bin: &str,
+) -> PyResult<Answer> {
+    answer(py, runs, commands::Throughput { grouping: grouping(py, &by, condition)?, bins: bin_width(py, bin)? })
+}
+
+#[pyfunction]
+fn latency(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>, bin: &str) -> PyResult<Answer> {
+    answer(py, runs, commands::Latency { grouping: grouping(py, &by, condition)?, bins: bin_width(py, bin)? })
 }
 
 #[pyfunction]
@@ -90,18 +101,18 @@ fn operations(py: Python<'_>, runs: &Selection, columns: Vec<String>) -> PyResul
 }
 
 #[pyfunction]
-fn cdf(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
-    answer(py, runs, commands::Cdf { grouping: grouping(py, &by, condition)? })
+fn cdf(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>, wide: bool) -> PyResult<Answer> {
+    answer(py, runs, commands::Cdf { grouping: grouping(py, &by, condition)?, wide })
 }
 
 #[pyfunction]
-fn delta(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
-    answer(py, runs, commands::Delta { grouping: grouping(py, &by, condition)?, wide: false })
+fn delta(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>, wide: bool) -> PyResult<Answer> {
+    answer(py, runs, commands::Delta { grouping: grouping(py, &by, condition)?, wide })
 }
 
 #[pyfunction]
-fn placement(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
-    answer(py, runs, commands::Placements::default())
+fn placement(py: Python<'_>, runs: &Selection, wide: bool) -> PyResult<Answer> {
+    answer(py, runs, commands::Placements { wide })
 }
 
 #[pyfunction]
@@ -110,13 +121,13 @@ fn check(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
 }
 
 #[pyfunction]
-fn detection(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
-    answer(py, runs, commands::Detection::default())
+fn detection(py: Python<'_>, runs: &Selection, wide: bool) -> PyResult<Answer> {
+    answer(py, runs, commands::Detection { wide })
 }
 
 #[pyfunction]
-fn app_summary(py: Python<'_>, runs: &Selection, by: &str) -> PyResult<Answer> {
-    answer(py, runs, commands::App { by: choice(py, "by", by)? })
+fn app_summary(py: Python<'_>, runs: &Selection, by: &str, wide: bool) -> PyResult<Answer> {
+    answer(py, runs, commands::App { by: choice(py, "by", by)?, wide })
 }
 
 #[pyfunction]
@@ -137,8 +148,9 @@ fn compare(
     metric: Vec<String>,
     margin: f64,
     findings: bool,
+    wide: bool,
 ) -> PyResult<Answer> {
-    let mut options = commands::Compare { margin, findings, ..Default::default() };
+    let mut options = commands::Compare { margin, findings, wide, ..Default::default() };
     if !metric.is_empty() {
         options.metrics = metric;
     }
@@ -155,8 +167,9 @@ fn severity(
     crossings: bool,
     begins: f64,
     certain: f64,
+    wide: bool,
 ) -> PyResult<Answer> {
-    let mut options = commands::Severity { crossings, begins, certain, ..Default::default() };
+    let mut options = commands::Severity { crossings, begins, certain, wide, ..Default::default() };
     if !metric.is_empty() {
         options.metrics = metric;
     }
@@ -169,26 +182,26 @@ fn samples(py: Python<'_>, runs: &Selection, metric: Vec<String>) -> PyResult<An
 }
 
 #[pyfunction]
-fn recovery(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
+fn recovery(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64, wide: bool) -> PyResult<Answer> {
     let rule = RecoveryOptions { hold_s, share };
-    answer(py, runs, commands::Recovery { by: choice(py, "by", by)?, rule, wide: false })
+    answer(py, runs, commands::Recovery { by: choice(py, "by", by)?, rule, wide })
 }
 
 #[pyfunction]
-fn verdict(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
+fn verdict(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64, wide: bool) -> PyResult<Answer> {
     let rule = RecoveryOptions { hold_s, share };
-    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, ..Default::default() })
+    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, wide, ..Default::default() })
 }
 
 #[pyfunction]
-fn overview(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
-    answer(py, runs, commands::Verdict { overview: true, ..Default::default() })
+fn overview(py: Python<'_>, runs: &Selection, wide: bool) -> PyResult<Answer> {
+    answer(py, runs, commands::Verdict { overview: true, wide, ..Default::default() })
 }
 
 #[pyfunction]
 fn findings(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
     let rule = RecoveryOptions { hold_s, share };
-    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, findings: true, overview: false })
+    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, findings: true, ..Default::default() })
 }
 
 #[pyfunction]

@@ -46,7 +46,7 @@ pub(crate) struct Answer {
 impl Answer {
     /// Creates the answer from a table and the messages about it.
     pub(crate) fn of(answer: commands::Answer, messages: Messages) -> Self {
-        let data_warning = answer.data_warning().map(str::to_owned);
+        let data_warning = answer.bounds_warning().map(str::to_owned);
         let commands::Answer { frame, mut text, data_notes, category_orders, .. } = answer;
         let unreadable = messages.errors.iter().map(error_text).collect();
         let warnings: Vec<_> = warning_texts(&messages).into_iter().chain(data_warning).unique().collect();

@@ -20,8 +20,8 @@ class Source:
 
 
 OPERATIONS = Source("operations", ["second", "member", "raft_term", "op_id"], ["response_ms", "service_ms"], ["run", "phase", "error"], ["run", "op_id"])
-THROUGHPUT = Source("throughput", ["second", "ok", "unknown"], ["ops_per_s", "not_ok_share"], ["run", "label"], ["run", "second"])
-SUMMARY = Source("summary", ["ok", "in_flight", "failed"], ["ops_per_s", "response_p50_ms"], ["run", "phase"], ["run", "kind", "phase"])
+THROUGHPUT = Source("throughput", ["second", "ok", "failed_unknown"], ["ops_per_s", "not_ok_share"], ["run", "label"], ["run", "second"])
+SUMMARY = Source("summary", ["ok", "in_flight", "failed"], ["ops_per_s", "response_due_p50_ms"], ["run", "phase"], ["run", "kind", "phase"])
 FAULTS = Source("faults", ["target", "peer"], ["delay_us"], ["run", "kind"], ["run", "fault_id"])
 FACTORS = Source("factors", ["at_ms", "members"], ["fault_value"], ["run", "label", "fault_kind"], ["run"])
 SMALL = [THROUGHPUT, SUMMARY, FAULTS, FACTORS]

@@ -11,14 +11,18 @@ GUARD_NS = 5_000_000
 MIX = ["put", "get", "get_serializable", "txn", "delete", "list"]
 
 
-def percentile(rows, percent, deadline_ms):
-    """Returns a percentile of all rows in ms, and whether it is a lower bound."""
+def ranked_ms(rows, deadline_ms, since="intended_ns"):
+    """Returns the times of all rows in order. Failed ones come last, with a lower bound."""
     ok = rows[rows.outcome == "ok"]
-    times_ms = sorted((ok.end_ns - ok.intended_ns) / 1e6)
+    times_ms = sorted((ok.end_ns - ok[since]) / 1e6)
+    bound_ms = max((ms for ms in times_ms if ms > 1.05 * deadline_ms), default=deadline_ms)
+    return times_ms + [bound_ms] * (len(rows) - len(ok))
+
+
+def percentile(rows, percent, deadline_ms, since="intended_ns"):
+    """Returns a percentile of all rows in ms, and whether it is a lower bound."""
     rank = max(1, math.ceil(len(rows) * Fraction(str(percent)) / 100))
-    if rank <= len(times_ms):
-        return times_ms[rank - 1], False
-    return max((ms for ms in times_ms if ms > 1.05 * deadline_ms), default=deadline_ms), True
+    return ranked_ms(rows, deadline_ms, since)[rank - 1], rank > (rows.outcome == "ok").sum()
 
 
 def phase_spans(faults, end_ns):
@@ -71,17 +75,22 @@ class Run:
         rows = self.rows
         rows = rows[rows.kind == kind] if kind in MIX else rows
         rows = rows[rows.member == member] if member else rows
-        start_ns, end_ns = self.spans.get(phase, phase)
         if quantity == "throughput":
+            start_ns, end_ns = self.spans.get(phase, phase)
             arrived = (rows.outcome == "ok") & rows.end_ns.between(start_ns, end_ns, "left")
             return arrived.sum() * S / (end_ns - start_ns), False
+        return percentile(self.select_due(rows, phase), quantity, self.deadline_ms)
+
+    def select_due(self, rows, phase):
+        """Returns the rows that count for a phase, or for a pair of times."""
+        start_ns, end_ns = self.spans.get(phase, phase)
         times_ns = self.binned_ns[rows.index] if isinstance(phase, tuple) else rows.intended_ns
         is_due = times_ns.between(start_ns, end_ns, "left")
         if phase == "before":
             is_due &= rows.end_ns <= end_ns
         elif phase in ("during", "all") and "during" in self.spans:
             is_due |= self.is_caught_by_fault(rows)
-        return percentile(rows[is_due], quantity, self.deadline_ms)
+        return rows[is_due]
 
     def is_caught_by_fault(self, rows):
         """Returns which rows failed near the fault, or were in flight while it was certainly in force."""

@@ -19,12 +19,13 @@ def losses():
 
 def test_operations_of_several_runs_are_the_rows_of_their_files(losses):
     frame = losses.operations().to_pandas()
+    assert "response_ms" not in frame
     assert list(frame["run"].unique()) == [run.name for run in losses]
     for run in losses:
         recorded = pandas.read_parquet(run.path / "operations.parquet")
         fault = pandas.read_parquet(run.path / "faults.parquet").iloc[0]
         rows = frame[frame["run"] == run.name]
-        assert rows["response_ms"].tolist() == ((recorded["end_ns"] - recorded["intended_ns"]) / 1e6).tolist()
+        assert rows["response_due_ms"].tolist() == ((recorded["end_ns"] - recorded["intended_ns"]) / 1e6).tolist()
         during = rows[rows["phase"] == "during"]
         assert len(during) > 0 and during["end_ns"].min() > fault["applied_ns"]
         assert during["intended_ns"].max() <= fault["cleared_ns"]
@@ -67,7 +68,7 @@ def test_frames_keep_notes_and_units(losses):
     table = losses.summary(where="kind = 'put'")
     attrs = table.head(2).to_pandas().attrs
     assert attrs["notes"] == table.notes and any("kind = 'put'" in note for note in attrs["notes"])
-    assert attrs["units"]["response_p99_ms"] == "ms" and attrs["units"]["ok"] == "count"
+    assert attrs["units"]["response_due_p99_ms"] == "ms" and attrs["units"]["ok"] == "count"
     assert losses.query("SELECT response_ms / 1000 FROM operations").units == {}
     run = losses[0]
     for table in (losses.factors(), losses.delta("run"), losses.severity(crossings=True), run.samples(), run.member_samples(), run.faults):

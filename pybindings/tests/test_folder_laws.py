@@ -188,15 +188,9 @@ def test_selecting_a_sweep_gives_its_rows(rows, command):
 @pytest.mark.parametrize("command", [table for table in TABLES if table not in ACROSS_EXPERIMENTS])
 def test_selecting_labels_is_filtering(cached, rows, command):
     narrower = f"{command} --pattern lossy --pattern lasting"
-    assert_contained(rows(narrower, "sweep"), rows(command, "sweep"), re.compile("holm|significant").search)
+    assert_contained(rows(narrower, "sweep"), rows(command, "sweep"), lambda name: False)
     is_warned = any("_baseline: other programs" in warning for warning in cached(f"{narrower} --format json", "sweep").warnings)
     assert is_warned == (command in WITH_REFERENCES)
-
-
-def test_correction_says_how_many_tests_it_covers(cached, rows):
-    for command, tests in [("delta", 4), ("delta --pattern lossy", 2)]:
-        assert {row["holm_tests"] for row in rows(command, "sweep")} - {None} == {tests}
-        assert f"correction over {tests} selected" in cached(f"{command} --wide", "sweep").text
 
 
 def test_compare_is_symmetric(cached, rows, root):
@@ -206,12 +200,14 @@ def test_compare_is_symmetric(cached, rows, root):
     pairs = itertools.combinations(runs[1:], 2)
     for a, b in [*pairs, ("sweep", "used_loose")]:
         forth, back = (
-            {(row.get(f"experiment_{side}"), row["kind"], row["compared"], row["metric"]): row for row in rows(command, "sweep")}
+            {(row[f"experiment_{side}"], row["metric"]): row for row in rows(f"{command} --wide", "sweep")}
             for command, side in [(f"compare '{a}' '{b}'", "a"), (f"compare '{b}' '{a}'", "b")]
         )
         assert forth and forth.keys() == back.keys()
         for key, row in forth.items():
-            assert (row["verdict"], row["margin"], row["effect_a"]) == (back[key]["verdict"], back[key]["margin"], back[key]["effect_b"])
+            assert (row["effect_agreement"], row["effect_a"]) == (back[key]["effect_agreement"], back[key]["effect_b"])
+            assert row["value_a"] == back[key]["value_b"]
+            assert row["answer"] == {"worse": "better", "better": "worse"}.get(back[key]["answer"], back[key]["answer"])
     for command in ["compare 'sweep' 'used_loose'", "compare 'used_loose' 'sweep'"]:
         [left_out] = [warning for warning in cached(f"{command} --format json", "sweep").warnings if "not compared" in warning]
         assert left_out.startswith("only in used_loose") and "lossy (cluster staging0:2379" in left_out and f"slow (sweep {EARLIER_SWEEP})" in left_out

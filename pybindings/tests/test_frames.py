@@ -2,13 +2,14 @@
 
 import io
 import shutil
-import warnings
+from datetime import timedelta
 
 import numpy
 import pandas
 import polars
 import pytest
 from conftest import FIXTURES, RECORDED, WORKSPACE, unpack
+from reference import Run, S
 
 import laggard
 from laggard import errors
@@ -72,7 +73,8 @@ def test_a_pool_has_only_the_values_that_its_runs_share(repeats):
 def test_exports_equal_frames(repeats, analyze, command):
     exported = pandas.read_csv(io.StringIO(analyze(*command, RECORDED, "--pattern", "loss*_mid", "--format", "csv")))
     frame = (repeats.operations() if command[0] == "query" else getattr(repeats, command[0])()).to_pandas()
-    assert list(exported) == list(frame)
+    # SQL has every column, and so both response times.
+    assert [name for name in exported if name != "response_ms"] == list(frame)
     pandas.testing.assert_series_equal(exported.fault_value, frame.fault_value)
 
 
@@ -138,14 +140,8 @@ def test_failures_of_a_log_without_a_deadline_rank_last(tmp_path, analyze):
     assert requests[requests.outcome != "ok"].response_due_ms.tolist() == [26] * 100
 
 
-def test_response_ms_warns_only_of_early_failures(repeats):
-    killed = laggard.open(MIXED, "killed")
-    with pytest.warns(laggard.LaggardWarning, match="use response_due_ms"):
-        killed.operations("response_ms")
-    with warnings.catch_warnings():
-        warnings.filterwarnings("error", "percentiles of response_ms")
-        assert any("lower bound" in note for note in killed.operations("response_due_ms").notes)
-        repeats.operations("response_ms")
+def test_requests_say_that_failures_are_lower_bounds():
+    assert any("lower bound" in note for note in laggard.open(MIXED, "killed").operations("response_due_ms").notes)
 
 
 def test_lower_bounds_in_the_overview_cause_a_warning(losses, repeats):
@@ -165,6 +161,28 @@ def test_latency_has_the_percentiles_of_each_second(losses):
     assert losses.query("SELECT * FROM latency_by_second").to_arrow().equals(losses.latency().to_arrow())
     with pytest.raises(errors.ArgumentError, match=r"latency\(\)"):
         losses.summary(by="second")
+
+
+@pytest.mark.parametrize(("width", "width_ns"), [(0.7, 700_000_000), ("2s", 2 * S), (timedelta(seconds=1.3), 1_300_000_000)])
+def test_bins_have_their_requests_and_phase(losses, width, width_ns):
+    run = losses["loss30_mid"]
+    reference = Run(run.path)
+    [fault] = reference.faults.itertuples()
+    end_ns = reference.spans["all"][1]
+    spans = [(start_ns, min(start_ns + width_ns, end_ns)) for start_ns in range(0, end_ns, width_ns)]
+    # Faults start and end a moment after their planned times, at which bins may begin.
+    start_ns, stop_ns = round(fault.applied_ns, -8), round(fault.cleared_ns, -8)
+    phases = numpy.select(
+        [[to <= start_ns for _, to in spans], [start_ns <= at and to <= stop_ns for at, to in spans], [at >= stop_ns for at, _ in spans]],
+        ["before", "during", "after"],
+        "edge",
+    )
+    assert set(phases) == {"before", "during", "after", "edge"}
+    for table, column, quantity in [(run.throughput(bin=width), "ops_per_s", "throughput"), (run.latency(bin=width), "response_due_p99_ms", 99)]:
+        bins = table.to_pandas()
+        assert bins.phase.tolist() == phases.tolist()
+        numpy.testing.assert_allclose(bins[["from_s", "length_s"]], [(at / S, (to - at) / S) for at, to in spans])
+        numpy.testing.assert_allclose(bins[column], [reference.measure(quantity, span)[0] for span in spans])
 
 
 def test_stalled_seconds_have_rows_and_a_warning():
@@ -190,3 +208,17 @@ def test_categories_are_ordered_and_change_no_value(losses):
     assert losses[0].operations().to_pandas(categories=True).phase.min() == "warm_up"
     assert laggard.open(MIXED).list().to_pandas(categories=True).label.min() == "baseline"
     assert losses.list().to_pandas(categories=["label"]).label.dtype == "category"
+
+
+def test_polars_frames_of_one_folder_can_be_concatenated(losses):
+    parts = [losses.filter(label="loss50_mid"), losses.filter(label="loss5_mid")]
+    for method in ["operations", "summary", "throughput", "delta"]:
+        joined, plain = (polars.concat(getattr(part, method)().to_polars(categories=flag) for part in parts) for flag in (True, False))
+        assert joined.cast(plain.schema).equals(plain), method
+        assert joined["label"].unique().sort().to_list() == ["loss5_mid", "loss50_mid"], method
+
+
+@pytest.mark.parametrize("command", ["list", "summary", "delta", "verdict"])
+def test_read_csv_keeps_the_fault_kind_of_a_control(analyze, command):
+    exported = pandas.read_csv(io.StringIO(analyze(command, RECORDED, "null_mid", "--format", "csv")))
+    assert set(exported.fault_kind) == {"null fault"}

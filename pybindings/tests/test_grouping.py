@@ -26,7 +26,7 @@ def run(runs: laggard.Runs) -> laggard.Run:
 
 def test_summary_by_member_shows_the_slow_follower(run: laggard.Run) -> None:
     summary = run.summary(by="member").to_pandas()
-    during = summary[summary["phase"] == "during"].set_index("member")["response_p50_ms"]
+    during = summary[summary["phase"] == "during"].set_index("member")["response_due_p50_ms"]
     [target] = run.manifest["fault_targets"]
     slow = run.manifest["cluster"]["members"][target]["name"]
     assert len(during) == 3
@@ -43,7 +43,7 @@ def test_summary_by_member_equals_plain_pandas(run: laggard.Run) -> None:
         "all": due_ns >= 0,
         "during": (operations["end_ns"] > fault["applied_ns"] + GUARD_NS) & (due_ns < fault["asked_clear_ns"] - GUARD_NS),
     }
-    summary = run.summary(by="member").to_pandas().set_index(["member", "phase"])
+    summary = run.summary(by="member", wide=True).to_pandas().set_index(["member", "phase"])
     for phase, is_in_phase in phases.items():
         groups = operations[is_in_phase].groupby("endpoint")
         assert len(groups) == 3
@@ -51,7 +51,7 @@ def test_summary_by_member_equals_plain_pandas(run: laggard.Run) -> None:
             row = summary.loc[members[endpoint]["name"], phase]
             ok = group[group["outcome"] == "ok"]
             assert (row["count"], row["ok"]) == (len(group), len(ok))
-            for time, start in [("response", "intended_ns"), ("service", "start_ns")]:
+            for time, start in [("response_due", "intended_ns"), ("service", "start_ns")]:
                 times_ms = numpy.sort(ok["end_ns"] - ok[start]) / 1e6
                 for name, fraction in PERCENTILES.items():
                     nearest_rank = times_ms[math.ceil(fraction * len(times_ms)) - 1]
@@ -73,8 +73,9 @@ def test_grouped_plots_equal_the_command_line(run: laggard.Run, analyze, kind: s
     + [(name, name) for name in "summary throughput cdf delta severity placement recovery detection causes verdict findings".split()],
 )
 def test_queries_see_computed_tables(run: laggard.Run, table: str, method: str) -> None:
+    options = {} if method in ("member_samples", "throughput", "causes", "findings") else {"wide": True}
     # Compared by value, because SQL makes unsigned columns signed.
-    assert run.query(f"SELECT * FROM {table}").to_arrow().to_pylist() == getattr(run, method)().to_arrow().to_pylist()
+    assert run.query(f"SELECT * FROM {table}").to_arrow().to_pylist() == getattr(run, method)(**options).to_arrow().to_pylist()
 
 
 @pytest.mark.parametrize(
@@ -142,14 +143,24 @@ def test_condition_on_a_factor_keeps_the_rates(runs, condition):
 
 @pytest.mark.parametrize("condition", ["fault_value = 50", "fault_value = 50 AND kind = 'put'"])
 def test_condition_on_a_factor_keeps_the_baselines(runs, condition):
-    selected = runs.filter(label="delay*_full").delta(where=condition).to_pandas()
+    selected = runs.filter(label="delay*_full").delta(where=condition, wide=True).to_pandas()
     assert list(selected["baselines"]) == [6]
-    expected = runs.filter(label="delay50_full").delta().to_pandas()
-    # A verdict is about all requests, so a condition on requests leaves no answers.
-    answers = list(expected.filter(regex="_(answer|reason|remark)$")) if "kind" in condition else []
-    assert selected.drop(columns=answers).equals(expected.drop(columns=answers))
+    pandas.testing.assert_frame_equal(selected, runs.filter(label="delay50_full").delta(wide=True).to_pandas())
 
 
-def test_rounding_of_a_fixed_rate_is_not_significant(runs):
-    effects = runs.filter(label="delay50_follower_clients_round-robin").delta(by="role").to_pandas()
-    assert effects["response_p50_ms_significant"].any() and not effects["ops_per_s_significant"].any()
+def test_delta_answers_for_each_role(runs):
+    effects = runs.filter(label="delay50_follower_clients_round-robin").delta(by="role").to_pandas().set_index("role")
+    assert sorted(effects.index) == ["healthy follower", "healthy leader", "slow follower"]
+    assert effects.filter(regex="_answer$").notna().all(axis=None)
+    assert effects.query("response_due_p50_ms_answer == 'worse'").index.tolist() == ["slow follower"]
+    assert (effects.response_due_p50_ms_reason.notna() == (effects.response_due_p50_ms_answer == "cannot tell")).all()
+    assert (effects.ops_per_s_answer == "kept up").all()
+
+
+@pytest.mark.parametrize("method", ["summary", "throughput", "latency", "cdf", "delta"])
+def test_grouping_by_value_keeps_unlike_faults_apart(runs, method):
+    both = getattr(runs.filter(label=["delay5_mid", "loss5_mid"]), method)(by="value").to_pandas()
+    assert set(both.fault_value) == {5} and set(both.fault_kind) == {"delay", "loss"}
+    for kind, rows in both.groupby("fault_kind"):
+        alone = getattr(runs.filter(label=f"{kind}5_mid"), method)(by="value").to_pandas().select_dtypes("number")
+        pandas.testing.assert_frame_equal(rows[alone.columns].reset_index(drop=True), alone)

@@ -31,17 +31,19 @@ def test_filter_selects_what_pandas_selects(study):
         ({"fault_value": factors.fault_value}, factors),
         ({"sweep": factors.sweep[0]}, factors),
         ({"target": "follower"}, factors[factors.target_asked == "follower"]),
-        ({"role": "baseline"}, factors[factors.label == "baseline"]),
+        ({"run_role": "baseline"}, factors[factors.label == "baseline"]),
     ]:
         assert names(study.filter(**fields)) == set(expected.run), fields
 
 
-def test_settings_have_one_name_in_all_tables(study):
+def test_settings_have_one_name_in_all_tables(runs):
     settings = ["fault_kind", "fault_value", "target_asked", "window", "attachment"]
-    run = study.filter(label="loss5_mid")[:1]
-    factors, listed, overview = (table.to_polars().select(settings).to_dicts() for table in (run.factors(), run.list(), run.overview()))
+    unlike = runs.filter(label=["loss5_mid", "slowleader_full2ms"])
+    run = unlike.filter(label="loss5_mid")[:1]
+    tables = (unlike.factors(), unlike.list(), unlike.overview())
+    factors, listed, overview = (table.to_polars().filter(label="loss5_mid").select(settings).unique().to_dicts() for table in tables)
     assert factors == listed == overview
-    assert names(run) <= names(study.filter(**factors[0]))
+    assert names(run) <= names(runs.filter(**factors[0]))
     assert set(run.summary(by="target_asked").to_pandas().target_asked) == {"follower"}
 
 
@@ -56,7 +58,7 @@ def test_paths_take_the_home_sign_and_messages_repeat_them(tmp_path, monkeypatch
 def test_comparison_names_its_sides(runs):
     table = runs.filter(label="delay20_mid").compare(runs.filter(label="slowleader_mid20ms"))
     assert "between delay20_mid and slowleader_mid20ms" in str(table)
-    assert set(table.to_polars()["a"]) == {"labels delay20_mid"}
+    assert table.to_polars().select("experiment_a", "experiment_b").unique().rows() == [("delay20_mid", "slowleader_mid20ms")]
 
 
 def test_labels_are_ordered_by_their_numbers(study):

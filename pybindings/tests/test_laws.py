@@ -8,12 +8,13 @@ import os
 import random
 import re
 import shutil
+import statistics
 from typing import NamedTuple
 
 import pandas as pd
 import pytest
 from conftest import FIXTURES, unpack
-from reference import MIX, Run, S, percentile
+from reference import MIX, Run, S, percentile, ranked_ms
 from simulation import DEADLINE_NS, plant_stalls, simulate, worsen
 
 SEED = int(os.environ.get("LAGGARD_SEED", "1"))
@@ -21,7 +22,7 @@ COLUMNS = {"ops_per_s": "throughput", "response_due_p50_ms": 50, "response_due_p
 FINDINGS = {"throughput": "throughput", "response_p50": 50, "response_p99": 99}
 PERCENTS = {"p50": 50, "p90": 90, "p95": 95, "p99": 99, "p99_9": 99.9, "max": 100, None: 101}
 RULES = {"during.throughput >= 80": "throughput", "during.p50 <= 500ms": 50, "during.p99 <= 1s": 99}
-WITHOUT_THESE_NUMBERS = {"list", "diagnose", "samples", "columns", "detection", "causes", "check", "diagram", "bundle", "import"}
+WITHOUT_THESE_NUMBERS = {"list", "diagnose", "samples", "columns", "detection", "recovery", "causes", "check", "diagram", "bundle", "import"}
 TESTED_SEPARATELY = {"app", "etcd", "report"}
 
 
@@ -41,9 +42,9 @@ def claim(row, quantity, phase, value, is_bound=None):
     return Claim(row["label"], quantity, phase, row.get("kind"), row.get("member"), value, is_bound)
 
 
-def wide_claims(row, phase, suffix=""):
+def wide_claims(row, phase, suffix="", bound_from="response_due_bound_from"):
     for column, quantity in COLUMNS.items():
-        is_bound = quantity != "throughput" and quantity >= PERCENTS[row["response_due_bound_from"]]
+        is_bound = quantity != "throughput" and quantity >= PERCENTS[row[bound_from]]
         yield claim(row, quantity, phase, row[column + suffix], is_bound)
 
 
@@ -62,22 +63,31 @@ def query(table, runs):
 
 
 def throughput(table, runs):
-    for row in table("throughput") + table("throughput", "--by", "member"):
-        yield claim(row, "throughput", span(row["second"], row["length_s"]), row["ops_per_s"])
+    for row in table("throughput") + table("throughput", "--by", "member") + table("throughput", "--bin", "700ms"):
+        yield claim(row, "throughput", span(row["from_s"], row["length_s"]), row["ops_per_s"])
 
 
 def cdf(table, runs):
     for row in table("cdf") + table("cdf", "--by", "member", "--where", "member = 'etcd1'"):
-        if row["time"] == "response_due" and row["fraction"] in (0.5, 0.99):
-            yield claim(row, round(row["fraction"] * 100), row["phase"], row["value_ms"], row["value_ms"] is None)
+        if row["fraction"] in (0.5, 0.99):
+            yield claim(row, round(row["fraction"] * 100), row["phase"], row["response_due_ms"], row["response_due_ms"] is None)
+
+
+def ratio_claims(row):
+    yield from wide_claims(row, row["compared"], "_ratio")
+    if PERCENTS[row["response_due_bound_from"]] <= 99:
+        assert row["response_due_p99_ms_ratio_high"] is None, "a lower bound has no upper limit"
 
 
 def effects(rows):
     for row in rows:
-        yield from wide_claims(row, row["compared"].split("/")[0])
-        yield from wide_claims(row, row["compared"], "_ratio")
-        if PERCENTS[row["response_due_bound_from"]] <= 99:
-            assert row["response_due_p99_ms_ratio_high"] is None, "a lower bound has no upper limit"
+        if row["compared"] is None:
+            continue
+        phase, reference = row["compared"].split("/")
+        yield from wide_claims(row, phase)
+        yield from wide_claims(row, reference, "_reference", "response_due_reference_bound_from")
+        yield from wide_claims(row, "after", "_after", "response_due_after_bound_from")
+        yield from ratio_claims(row)
 
 
 def delta(table, runs):
@@ -85,32 +95,30 @@ def delta(table, runs):
 
 
 def placement(table, runs):
-    return effects(table("placement"))
+    for row in table("placement", "--wide"):
+        yield from ratio_claims(row)
+        for column in ["response_due_p50_ms", "response_due_p99_ms"]:
+            yield claim(row, COLUMNS[column], "during", row[column], COLUMNS[column] >= PERCENTS[row["response_due_bound_from"]])
 
 
 def severity(table, runs):
-    for row in table("severity"):
+    for row in table("severity", "--wide"):
         if quantity := COLUMNS.get(row["metric"]):
             row["label"] = row["run_names"].split("_", 2)[2]
             yield claim(row, quantity, row["compared"], row["ratio"], row["is_at_least"])
             yield claim(row, quantity, row["compared"].split("/")[0], row["value"])
 
 
-def recovery(table, runs):
-    for row in table("recovery"):
-        yield claim(row, "throughput", "before", row["before_ops_per_s"])
-
-
 def verdict(table, runs):
-    for row in table("verdict"):
-        for name, quantity in FINDINGS.items():
-            yield claim(row, quantity, row["compared"], row[f"{name}_ratio"], row.get(f"{name}_is_at_least"))
-    for row in table("verdict", "--overview"):
+    for row in table("verdict", "--overview", "--wide"):
+        if "closed" in row["load"]:
+            yield claim(row, "throughput", "during/before", row["kept"])
         for phase in ["before", "during", "after"]:
             yield from wide_claims({name.removeprefix(f"{phase}_"): value for name, value in row.items()}, phase)
     for row in table("verdict", "--findings"):
         if row["quantity"] in FINDINGS and row["value"] is not None:
             yield claim({"label": row["subject"]}, FINDINGS[row["quantity"]], "during", row["value"], row["at_least"])
+            yield claim({"label": row["subject"]}, FINDINGS[row["quantity"]], "during/before", row["ratio"], row["at_least"])
 
 
 def compare(table, runs):
@@ -124,12 +132,13 @@ def compare(table, runs):
             path.write_text(json.dumps(manifest), "utf-8")
     rows = []
     for run in list(runs.values())[::3]:
-        rows += [{**row, "label": run.label} for row in table("compare", run.folder, twins / run.folder.name)]
-    rows += [{**row, "label": row["label_a"]} for row in table("compare", folder, twins)]
+        rows += [{**row, "label": run.label} for row in table("compare", run.folder, twins / run.folder.name, "--wide")]
+    rows += [{**row, "label": row["experiment_a"]} for row in table("compare", folder, twins, "--wide")]
     for row in rows:
         if quantity := COLUMNS.get(row["metric"]):
-            yield claim(row, quantity, row["compared"], row["effect_a"], row["effect_a_is_at_least"])
-            assert not (row["effect_a_is_at_least"] and row["verdict"] == "agree"), row
+            yield claim(row, quantity, "during", row["value_a"], row["value_a_is_at_least"])
+            yield claim(row, quantity, "during/before", row["effect_a"], row["value_a_is_at_least"])
+            assert not (row["value_a_is_at_least"] and row["effect_agreement"] == "agree"), row
 
 
 def gate(table, runs):
@@ -146,12 +155,11 @@ def plot(table, runs):
     for row in table("plot", "--kind", "latency")[::7] + table("plot", "--kind", "latency", "--by", "member")[::7]:
         yield claim(row, 50, span(row["from_s"], row["length_s"]), row["response_due_p50_ms"])
     for row in table("plot", "--kind", "phases"):
-        if row["time"] == "response_due":
-            yield claim(row, PERCENTS[row["quantile"]], row["phase"], row["value_ms"], row["is_at_least"])
+        yield claim(row, PERCENTS[row["quantile"]], row["phase"], row["response_due_ms"], row["is_at_least"])
     yield from effects(table("plot", "--kind", "delta"))
 
 
-COMMANDS = [summary, query, throughput, cdf, delta, placement, severity, recovery, verdict, compare, gate, plot]
+COMMANDS = [summary, query, throughput, cdf, delta, placement, severity, verdict, compare, gate, plot]
 
 
 class Results:
@@ -211,7 +219,34 @@ def test_rows_decide(results, command, name):
         assert found.is_bound in (None, is_bound), found
 
 
-@pytest.mark.parametrize("command", [command for command in COMMANDS if command not in (throughput, recovery)])
+def summary_groups(results):
+    """Yields each row of the summary with its requests and their deadline."""
+    summary = [row for row in results.table("summary", "--wide") if results.covers(claim(row, 50, row["phase"], None))]
+    assert any(row["failed"] for row in summary)
+    for row in summary:
+        run = results.runs[row["label"]]
+        rows = run.rows if row["kind"] == "all" else run.rows[run.rows.kind == row["kind"]]
+        yield row, run.select_due(rows, row["phase"]), run.deadline_ms
+
+
+@pytest.mark.parametrize("name", ["overload", "recorded", "simulated"])
+def test_counts_and_service_times_cover_all_requests(results, name):
+    for row, rows, deadline_ms in summary_groups(results[name]):
+        parts = [(rows.outcome == outcome).sum() for outcome in ["failed", "unknown", "unsent"]]
+        assert [row["failed_not_applied"], row["failed_unknown"], row["failed_unsent"], row["failed"]] == [*parts, sum(parts)], row
+        for quantile in ["p50", "p99", "max"]:
+            expected, _ = percentile(rows, PERCENTS[quantile], deadline_ms, "start_ns")
+            assert row[f"service_{quantile}_ms"] == pytest.approx(expected), (quantile, row)
+
+
+@pytest.mark.parametrize("name", ["overload", "recorded", "simulated"])
+def test_means_count_failures_as_percentiles_do(results, name):
+    for row, rows, deadline_ms in summary_groups(results[name]):
+        for column, since in [("response_due_mean_ms", "intended_ns"), ("service_mean_ms", "start_ns")]:
+            assert row[column] == pytest.approx(statistics.fmean(ranked_ms(rows, deadline_ms, since))), (column, row)
+
+
+@pytest.mark.parametrize("command", [command for command in COMMANDS if command is not throughput])
 def test_worse_never_looks_better(results, command):
     original = {found[:5]: found for found in results["simulated"].claims(command) if found.value is not None}
     changes = 0
@@ -227,7 +262,7 @@ def test_worse_never_looks_better(results, command):
     assert changes > 0
 
 
-@pytest.mark.parametrize("command", [command for command in COMMANDS if command not in (throughput, recovery)])
+@pytest.mark.parametrize("command", [command for command in COMMANDS if command is not throughput])
 def test_no_stall_hides_between_phases(results, command):
     least = {"during": 1500, "during/before": 10}
     tails = [found for found in results["stalls"].claims(command) if found.quantity == 99 and found.phase in least]
@@ -257,15 +292,14 @@ def test_a_ratio_has_one_interval(results):
         for args, column in [
             (["delta"], "response_due_p50_ms_ratio"),
             (["placement"], "response_due_p50_ms_ratio"),
-            (["verdict"], "response_p50_ratio"),
             (["verdict", "--findings"], "ratio"),
             (["severity", "--metric", "response_due_p50_ms"], "ratio"),
         ]
-        for row in table(*args, "--pattern", label)
+        for row in table(*args, "--pattern", label, "--wide")
         if row.get("compared") == "during/before" or row.get("quantity") == "response_p50"
     ]
     assert found[0][0] < found[0][1] < found[0][2]
-    assert found == [pytest.approx(found[0])] * 5
+    assert found == [pytest.approx(found[0])] * 4
 
 
 def test_only_a_growing_backlog_is_called_falling_behind(results, analyze, tmp_path):
@@ -291,9 +325,9 @@ def test_rows_decide_between_etcd_versions(results, analyze, tmp_path):
         (copy / "manifest.json").write_text(json.dumps({**run.manifest, "cluster": cluster}))
     rows = sorted(Results(tmp_path, analyze).table("etcd"), key=lambda row: row["etcd"])
     for row, folder in zip(rows, sorted(tmp_path.iterdir()), strict=True):
-        for column, quantity in [("ops_per_s", "throughput"), ("response_p50_ms", 50)]:
-            assert row[column] == pytest.approx(Run(folder).measure(quantity, "during")[0])
-        assert row["response_p50_is_at_least"] == Run(folder).measure(50, "during")[1]
+        for column, quantity in COLUMNS.items():
+            assert row[f"during_{column}"] == pytest.approx(Run(folder).measure(quantity, "during")[0])
+        assert (row["during_response_due_bound_from"] == "p50") == Run(folder).measure(50, "during")[1]
 
 
 def test_application_requests_follow_both_laws(analyze, tmp_path):

@@ -48,16 +48,16 @@ def test_default_plot_draws_its_data(losses):
     assert_passes_through(upper, "p99", latency, "response_due_p99_ms")
     assert_passes_through(upper, "median", latency, "response_due_p50_ms")
     assert_passes_through(lower, "throughput", plot.data["throughput"].to_pandas(), "ops_per_s")
-    failed = latency[latency.not_ok > 0]
-    numpy.testing.assert_allclose([bar.get_height() for bar in lower.containers[0]], failed.not_ok / failed.length_s)
+    failed = latency[latency.failed > 0]
+    numpy.testing.assert_allclose([bar.get_height() for bar in lower.containers[0]], failed.failed / failed.length_s)
 
 
 def test_cdf_draws_its_data_in_milliseconds_and_per_cent(losses, ax):
     plot = losses["loss30_mid"].plot("cdf", ax=ax)
-    rows = plot.data["runs"].to_pandas().query("time == 'response_due' and kind == 'put' and fraction < 1").dropna(subset="value_ms")
+    rows = plot.data["runs"].to_pandas().query("kind == 'put' and fraction < 1").dropna(subset="response_due_ms")
     for phase in ["before", "during", "after"]:
         curve = rows[rows.phase == phase]
-        numpy.testing.assert_allclose(line(ax, phase), [curve.value_ms, 100 * curve.fraction])
+        numpy.testing.assert_allclose(line(ax, phase), [curve.response_due_ms, 100 * curve.fraction])
     assert "the rest failed" in [text.get_text() for text in ax.get_legend().get_texts()]
     p90, p99, p999 = ax.transData.transform([(50, 90), (50, 99), (50, 99.9)])[:, 1]
     assert p99 - p90 == pytest.approx(p999 - p99)

@@ -187,7 +187,6 @@ def test_filter_treats_sweep_and_status_as_text(sweeps):
     latest = laggard.open(sweeps, sweep="latest")
     assert runs.filter(sweep="latest") == runs.filter(sweep=lambda name: name.endswith("_placement")) == latest != runs
     assert runs.filter(status=lambda status: status == "finished") == runs
-    assert runs.filter(sweep=lambda place: place["repeat"] == place.get("repeat") == 2) == runs.filter(repeat=2)
     with pytest.raises(laggard.errors.NoRunsError, match=r"values of sweep are '\d+_"):
         runs.filter(sweep="last")
 
@@ -224,8 +223,8 @@ def test_leadership_is_unknown_after_the_last_sample(gate, analyze, elections):
 def test_latency_rules_count_unacknowledged_requests(gate, elections):
     code, output = gate(elections, "--pattern", "killed", "--rule", "during.p50 < 10ms")
     assert code == 4 and " 199.8 ms" in output
-    for rule in ["during.service.p50 < 10ms", "during.mean < 10s"]:
-        assert gate(elections, "--pattern", "killed", "--rule", rule)[0] == 5
+    for rule, expected in [("during.service.p50 < 10ms", 4), ("during.service.p90 < 10s", 5), ("during.mean < 10s", 5)]:
+        assert gate(elections, "--pattern", "killed", "--rule", rule)[0] == expected, rule
 
 
 def test_unreadable_manifest_is_no_pass(gate, elections):
@@ -250,11 +249,15 @@ def test_failed_baseline_is_not_drawn_as_a_reference(analyze, sweeps, tmp_path):
             edit_json(manifest, lambda content: content.update(status={"state": "failed", "reason": "interrupted", "recovered": False}))
 
 
-def test_tables_agree_on_an_interval_against_a_single_baseline(analyze, sweeps):
+def test_tables_agree_on_an_interval_and_have_none_against_a_single_baseline(analyze, sweeps):
+    def upper_limits():
+        selection = ["--dir", sweeps, "--pattern", "slowleader_full20ms", "--format", "json"]
+        ends = [json.loads(analyze(table, *selection))[0]["response_due_p50_ms_ratio_high"] for table in ("delta", "placement")]
+        return {*ends, json.loads(analyze("severity", "--metric", "response_due_p50_ms", *selection))[0]["ratio_high"]}
+
+    [limit] = upper_limits()
+    assert limit is not None
     for run in list(sweeps.glob("*_baseline")):
         if run.name != "20261224_020700_baseline":
             shutil.rmtree(run)
-    selection = ["--dir", sweeps, "--pattern", "slowleader_full20ms", "--format", "json"]
-    ends = [json.loads(analyze(table, *selection))[0]["response_due_p50_ms_ratio_high"] for table in ("delta", "placement")]
-    ends.append(json.loads(analyze("severity", "--metric", "response_due_p50_ms", *selection))[0]["ratio_high"])
-    assert ends == pytest.approx([23.846] * 3, abs=0.001)
+    assert upper_limits() == {None}

@@ -59,7 +59,7 @@ MISTAKES = [
     ("recorder sweep quick --dry-run --cluster sandbox 2>/dev/null | grep -o -m1 baseline", None),
     (f">>> laggard.open('{RESULTS}/*loss*')", f">>> laggard.open('{RESULTS}', pattern='*loss*')"),
     (">>> bool(runs.gate('p99<1ms'))", None),
-    (">>> runs.summary()['response_p99_ms']", ">>> runs.summary().to_pandas()['response_p99_ms']"),
+    (">>> runs.summary()['response_due_p99_ms']", ">>> runs.summary().to_pandas()['response_due_p99_ms']"),
     (">>> runs.summary().to_csv('a.csv')", ">>> runs.summary().to_pandas().to_csv('a.csv')"),
     (">>> runs.operations(['latency_ms'])", ">>> runs.operations(['response_ms'])"),
     (">>> runs.filter(fault='loss')", ">>> runs.filter(fault_kind='loss')"),

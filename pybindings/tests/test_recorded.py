@@ -61,7 +61,7 @@ def test_columns_and_rows_can_be_chosen(generated) -> None:
     for rows in [slice(-5, None), slice(0, 10, 2), slice(5, 1), slice(0, 1.5), (0, 10)]:
         with pytest.raises(errors.ArgumentError, match="^rows=.*: expected a slice"):
             run.operations(rows=rows)
-    with pytest.raises(errors.ArgumentError, match="unknown column 'latency'\nhint: use 'response_ms'"):
+    with pytest.raises(errors.ArgumentError, match="unknown column 'latency'\nhint: use 'response_due_ms'"):
         run.operations(["latency"])
 
 

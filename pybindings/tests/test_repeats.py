@@ -41,9 +41,9 @@ def test_effects_on_two_machines_agree_if_a_delay_added_the_same_time(analyze, c
     builder = Builder(tmp_path / "sources", random.Random(2))
     for label, verdict in [("delay20_mid", "agree"), ("delay2_mid", "differ")]:
         builder.add(tmp_path / label, label, builder.pick(label, 3))
-        rows = json.loads(analyze("compare", tmp_path / "first", tmp_path / label, "--format", "json"))
+        rows = json.loads(analyze("compare", tmp_path / "first", tmp_path / label, "--wide", "--format", "json"))
         row = next(row for row in rows if row["metric"] == "response_due_p99_ms")
-        assert row["verdict"] == verdict and row["ratio_high"] < 0.8
+        assert row["effect_agreement"] == verdict and row["effect_change_high"] < 0.8
 
 
 def test_pooled_failures_show_their_range(analyze, copy, tmp_path):

@@ -7,6 +7,7 @@ import io
 import json
 import math
 import re
+from functools import partial
 from pathlib import Path
 
 import duckdb
@@ -25,6 +26,7 @@ QUESTIONS = [
     ("summary", {}, ["summary"]),
     ("throughput", {}, ["throughput"]),
     ("throughput", {"by": "member"}, ["throughput", "--by", "member"]),
+    ("throughput", {"bin": 0.25}, ["throughput", "--bin", "250ms"]),
     ("cdf", {}, ["cdf"]),
     ("delta", {}, ["delta"]),
     ("delta", {"by": "run"}, ["delta", "--by", "run"]),
@@ -75,6 +77,16 @@ def test_numbers_are_those_of_the_command_line(runs: laggard.Runs, analyze, meth
     agree(table, rows_of(analyze, *typed, "--dir", runs.folder, *patterns))
 
 
+@pytest.mark.parametrize("method", "list summary cdf delta recovery severity placement detection verdict overview".split())
+def test_wide_equals_the_export_and_only_adds_columns(runs: laggard.Runs, analyze, method: str) -> None:
+    make = getattr(laggard.open(runs.folder, pattern="loss*_mid"), method)
+    command = ["verdict", "--overview"] if method == "overview" else [method]
+    default, wide = make(), make(wide=True)
+    agree(wide, rows_of(analyze, *command, "--wide", "--dir", runs.folder, "--pattern", "loss*_mid"))
+    assert set(default.columns) < set(wide.columns)
+    assert wide.to_arrow().select(default.columns).equals(default.to_arrow())
+
+
 def agree(table: laggard.Table, rows: list[dict[str, object]]) -> None:
     python = table.to_arrow().to_pylist()
     assert len(python) == len(rows) == len(table) > 0
@@ -92,9 +104,10 @@ def test_one_run_has_the_same_tables(runs: laggard.Runs, analyze, method: str, a
 
 def test_comparisons_are_those_of_the_command_line(runs: laggard.Runs, analyze) -> None:
     follower, leader = (laggard.open(runs.folder, pattern=labels) for labels in ("delay*_mid", "slowleader_mid*"))
-    metrics = ["--metric", "response_p50_ms", "--metric", "not_ok_share"]
-    rows = rows_of(analyze, "compare", "delay*_mid", "slowleader_mid*", "--dir", runs.folder, *metrics)
-    agree(follower.compare(leader, metric=["response_p50_ms", "not_ok_share"]), rows)
+    metrics = ["--metric", "response_due_p50_ms", "--metric", "not_ok_share"]
+    rows = rows_of(analyze, "compare", "delay*_mid", "slowleader_mid*", "--dir", runs.folder, *metrics, "--wide")
+    agree(follower.compare(leader, metric=["response_due_p50_ms", "not_ok_share"], wide=True), rows)
+    agree(follower.compare(leader), rows_of(analyze, "compare", "delay*_mid", "slowleader_mid*", "--dir", runs.folder))
 
 
 def test_every_column_is_documented(runs: laggard.Runs) -> None:
@@ -123,16 +136,16 @@ def test_every_library_takes_a_table(runs: laggard.Runs) -> None:
         assert pandas.DataFrame.from_arrow(summary).shape == summary.shape
     counted = duckdb.sql("select sum(ok) as ok from summary").fetchall()
     assert counted[0][0] == sum(arrow["ok"].to_pylist())
-    assert frame["response_p99_ms"].tolist() == summary.to_polars()["response_p99_ms"].to_list()
+    assert frame["response_due_p99_ms"].tolist() == summary.to_polars()["response_due_p99_ms"].to_list()
 
 
 def test_percentiles_are_those_of_plain_pandas(runs: laggard.Runs) -> None:
     run = runs.filter(label="null_mid")[0]
     operations = run.operations(["kind", "intended_ns", "start_ns", "end_ns", "outcome"]).to_pandas()
     ok = operations[(operations["outcome"] == "ok") & (operations["intended_ns"] >= 0)]
-    summary = run.summary().to_pandas()
+    summary = run.summary(wide=True).to_pandas()
     row = summary[summary["phase"] == "all"].iloc[0]
-    for time, began in [("response", "intended_ns"), ("service", "start_ns")]:
+    for time, began in [("response_due", "intended_ns"), ("service", "start_ns")]:
         took_ms = (ok["end_ns"] - ok[began]).sort_values().to_numpy() / 1e6
         for name, q in [("p50", 0.5), ("p90", 0.9), ("p95", 0.95), ("p99", 0.99), ("p99_9", 0.999)]:
             rank = max(math.ceil(q * len(took_ms)), 1) - 1
@@ -153,17 +166,19 @@ def test_missing_is_null(runs: laggard.Runs) -> None:
 
 def test_comparisons(runs: laggard.Runs) -> None:
     follower, leader = runs.filter(label="delay*_mid"), runs.filter(label="slowleader_mid*")
-    table = follower.compare(leader)
+    table = follower.compare(leader, wide=True)
     rows = table.to_arrow().to_pylist()
-    assert {row["verdict"] for row in rows} <= {"agree", "differ", "cannot tell"} and len(rows) > 8
+    effects = [row["effect_agreement"] for row in rows if row["effect_agreement"]]
+    assert set(effects) <= {"agree", "differ", "cannot tell"} and len(effects) > 8
     assert any(note.startswith(("agree", "differ", "cannot tell")) for note in table.notes)
     single = follower[0].compare(follower[1])
-    assert single.to_arrow().to_pylist()[0]["a"] == follower[0].name
+    assert set(single.to_polars()["experiment_a"]) == {follower[0].label} and follower[0].name in repr(single)
     with pytest.raises(errors.ArgumentError, match="margin=0.5"):
         follower.compare(leader, margin=0.5)
     with pytest.raises(errors.ArgumentError, match='metric="tail": unknown metric\nhint: '):
         follower.compare(leader, metric="tail")
-    assert set(follower.compare(leader, metric="p99").to_polars()["metric"]) == {"response_due_p99_ms"}
+    effects = follower.compare(leader, metric="p99", wide=True).to_polars().drop_nulls("effect_agreement")
+    assert set(effects["metric"]) == {"response_due_p99_ms"}
 
 
 def test_gates_and_checks(runs: laggard.Runs) -> None:
@@ -196,6 +211,29 @@ def test_what_cannot_be_asked(runs: laggard.Runs) -> None:
         runs.filter(label="baseline").severity()
     with pytest.raises(errors.NoRunsError, match="cannot compare client placements"):
         runs.filter(label="baseline").placement()
+
+
+@pytest.mark.parametrize(
+    ("sql", "hint"),
+    [
+        ("SELECT response_p99_ms FROM summary", "use response_due_p99_ms"),
+        ("SELECT failed + unknown FROM summary", "use failed_unknown"),
+        ("SELECT ops_per_s_significant FROM delta", "ends in _answer"),
+        ("SELECT * FROM delta WHERE compared = 'after/before'", "end in _after"),
+        ("SELECT ops_lost FROM recovery", "use ops_shortfall"),
+        ("SELECT target FROM runs", "use target_members"),
+    ],
+)
+def test_removed_column_names_its_replacement(runs: laggard.Runs, sql: str, hint: str) -> None:
+    with pytest.raises(errors.ArgumentError, match=f"\nhint: .*{hint}"):
+        runs.filter(label="loss5_mid").query(sql)
+
+
+def test_removed_metric_names_its_replacement(runs: laggard.Runs) -> None:
+    few = runs.filter(label="loss*_mid")
+    for method in [few.severity, partial(few[:3].compare, few[3:]), partial(few.plot, "latency"), partial(few.plot, "overview")]:
+        with pytest.raises(errors.ArgumentError, match="\nhint: use response_due_p99_ms, which covers all requests"):
+            method(metric="response_p99_ms")
 
 
 def test_versions_of_etcd_are_compared_where_only_they_differ(generate, tmp_path: Path, analyze) -> None:

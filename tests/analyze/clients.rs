@@ -94,7 +94,7 @@ fn stale_reads_are_counted_but_are_no_violation() {
 #[test]
 fn recovery_waits_for_watchers_and_leases() {
     let place = Workplace::with_runs(CLIENTS, &["stale"]);
-    let row = place.table("recovery --by run").into_iter().find(|row| row["kind"] == "all").unwrap();
+    let row = place.table("recovery --by run").remove(0);
     let slowest_s = number(&row, "watch_recovery_s").max(number(&row, "lease_recovery_s"));
     assert!(slowest_s > 2.0 && number(&finding(&place, "recovery"), "value") >= slowest_s * 1e3 - 1.0, "{row}");
 }
@@ -125,7 +125,7 @@ fn experiments_without_a_fault_are_compared_with_each_other() {
     let sweep = read_sweep(&place, &sweep_ids(&place)[0]);
     let headline = sweep.summary(&[]).sections.remove(0).sentences;
     assert!(headline.starts_with("With attach leader instead of healthy-follower, median latency fell"), "{headline}");
-    assert!(place.table("verdict --by sweep")[0]["headline"].as_str().unwrap().contains(&headline));
+    assert!(run(&mut place.analyze("verdict --by sweep --format csv")).expect_code(0).stderr.contains(&headline));
 
     run(&mut place.analyze("report --output report.html")).expect_code(0);
     let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();

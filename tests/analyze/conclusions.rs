@@ -60,7 +60,7 @@ fn every_latency_finding_agrees_with_the_summary() {
         {
             continue;
         }
-        let column = format!("{}_ms", text(&row, "quantity"));
+        let column = format!("{}_ms", text(&row, "quantity").replace("response", "response_due"));
         let during = values_by_run(&summary, label, "during", &column);
         assert_eq!(row["value_min"].as_f64(), during.iter().copied().reduce(f64::min), "{row}");
         assert_eq!(row["value_max"].as_f64(), during.iter().copied().reduce(f64::max), "{row}");

@@ -17,7 +17,7 @@ fn first_s(recorded: &Recorded, metric: &str, is_it: impl Fn(f64) -> bool) -> f6
 fn a_leader_out_of_reach_is_noticed_by_clients_members_and_samples() {
     let place = Workplace::with_runs(FIXTURE, &["election"]);
     let recorded = Recorded::only_one_in(&place.results());
-    let row = &place.table("detection")[0];
+    let row = &place.table("detection --wide")[0];
     let number = |name: &str| row[name].as_f64().unwrap_or_else(|| panic!("{name} in {row}"));
     assert_eq!(row["signs_from"], "logs and counters", "{row}");
     for (column, metric) in [
@@ -39,7 +39,7 @@ fn a_leader_out_of_reach_is_noticed_by_clients_members_and_samples() {
 #[test]
 fn a_healthy_cluster_shows_no_election() {
     let place = Workplace::with_runs(FIXTURE, &["baseline"]);
-    let row = &place.table("detection")[0];
+    let row = &place.table("detection --wide")[0];
     assert_eq!(row["signs_from"], "logs and counters", "{row}");
     for name in ["election_s", "election_sign", "leader_change_s", "first_leader_lost_s", "first_leader_elected_s"] {
         assert_eq!(row[name], Value::Null, "{name} in {row}");

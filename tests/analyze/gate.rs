@@ -18,12 +18,15 @@ fn gate_fails_on_an_election() {
     run(&mut place.analyze("gate --rule leaderless<1m30s")).expect_code(0);
     assert_eq!(place.table("recovery --hold 1s500ms --share 80%"), place.table("recovery --hold 1.5 --share 80"));
 
-    let verdict = &place.table("verdict")[0];
-    for column in
-        ["leader_changes", "leaderless_s", "leases_lost", "lock_lost", "lock_free_s", "watch_late_s", "watch_missed"]
-    {
-        let gate = &place.table(&format!("gate --rule {column}>=0"))[0];
-        assert_eq!(gate["observed"].as_f64().expect(column), verdict[column].as_f64().expect(column), "{column}");
+    for (metric, quantity, factor) in [
+        ("leader_changes", "leader_changes", 1.0),
+        ("leaderless_s", "leaderless", 1e3),
+        ("lock_lost", "lock_lost", 1.0),
+        ("lock_free_s", "lock_free", 1e3),
+        ("watch_missed", "watch_missed", 1.0),
+    ] {
+        let observed = place.table(&format!("gate --rule {metric}>=0"))[0]["observed"].as_f64().expect(metric);
+        assert!((observed * factor - place.finding("", quantity).as_f64().expect(quantity)).abs() < 1e-6, "{metric}");
     }
 }
 

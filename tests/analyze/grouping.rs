@@ -50,7 +50,7 @@ fn polars_and_the_single_pass_agree_on_all_fixtures() {
 #[test]
 fn a_slow_follower_stands_out_among_round_robin_clients() {
     let place = Workplace::with_runs(RULES, &["slow"]);
-    let target = place.table("list")[0]["target"].clone();
+    let target = place.table("list")[0]["target_members"].clone();
     let rows = place.table("summary --by member");
     let during: Vec<&Value> = rows.iter().filter(|row| row["phase"] == "during").collect();
     let sql = "SELECT member_name, QUANTILE_DISC(response_ms, 0.5) AS p50_ms FROM operations \
@@ -59,8 +59,8 @@ fn a_slow_follower_stands_out_among_round_robin_clients() {
     assert_eq!((during.len(), queried.len()), (3, 3), "{during:?}");
     for (row, queried) in during.into_iter().zip(queried) {
         let is_target = row["member"] == target;
-        assert_eq!(row["response_p50_ms"].as_f64().unwrap() >= 200.0, is_target, "{row}");
-        assert_eq!((&row["member"], &row["response_p50_ms"]), (&queried["member_name"], &queried["p50_ms"]));
+        assert_eq!(row["response_due_p50_ms"].as_f64().unwrap() >= 200.0, is_target, "{row}");
+        assert_eq!((&row["member"], &row["response_due_p50_ms"]), (&queried["member_name"], &queried["p50_ms"]));
     }
     // On a busy machine the leader may be unknown for moments, and the role is then only slow or healthy.
     for row in place.table("summary --by member,role") {

@@ -49,9 +49,9 @@ fn a_folder_of_folders_is_imported_once() {
 
     let listed = run(&mut place.analyze("list")).expect_code(0);
     assert_eq!(listed.stdout.matches("  imported  ").count(), 4, "{}", listed.stdout);
-    let runs = by_label(place.table("list"));
+    let runs = by_label(place.table("list --wide"));
     let mid = &runs["slowleader_mid20ms"];
-    assert_eq!((mid["fault"].as_str(), mid["target"].as_str()), (Some("delay 20ms"), Some("etcd1")));
+    assert_eq!((mid["fault"].as_str(), mid["target_members"].as_str()), (Some("delay 20ms"), Some("etcd1")));
     assert_eq!((mid["from_s"].as_f64(), mid["to_s"].as_f64()), (Some(2.0), Some(4.0)));
     assert_eq!(mid["leader_injection"].as_str(), Some("etcd1"));
     for column in ["pacing", "concurrency", "attachment", "seed", "mechanism", "confirmed", "etcd_version"] {
@@ -74,8 +74,12 @@ fn numbers_are_those_of_the_files_and_what_they_are_is_said() {
     let phase = |phase: &str| rows.iter().find(|row| row["phase"] == phase).unwrap_or_else(|| panic!("no {phase}"));
     for (name, p50, unknown) in [("before", 2.0, 0), ("during", 22.0, 2), ("after", 2.0, 0)] {
         let row = phase(name);
-        assert_eq!((row["service_p50_ms"].as_f64(), row["unknown"].as_u64()), (Some(p50), Some(unknown)), "{row}");
-        assert_eq!(row["service_p99_ms"].as_f64().expect("a p99"), row["response_p99_ms"], "{row}");
+        assert_eq!(
+            (row["service_p50_ms"].as_f64(), row["failed_unknown"].as_u64()),
+            (Some(p50), Some(unknown)),
+            "{row}"
+        );
+        assert_eq!(row["service_p99_ms"].as_f64().expect("a p99"), row["response_due_p99_ms"], "{row}");
     }
     let all = phase("all");
     assert_eq!((all["ok"].as_u64(), all["ops_per_s"].as_f64()), (Some(120), Some(20.0)), "{all}");
@@ -229,7 +233,7 @@ fn older_files_of_a_recorded_run_give_its_numbers_back() {
     run(&mut place.analyze("import whole --dir again")).expect_code(0);
     let again = all("again");
     assert_eq!((&again["ok"], &again["length_s"]), (&before["ok"], &before["length_s"]));
-    for column in ["service_p50_ms", "service_p99_ms", "service_max_ms"] {
+    for column in ["service_p50_ms", "service_p99_ms", "response_due_max_ms"] {
         let off = again[column].as_f64().expect("a number") - before[column].as_f64().expect("a number");
         assert!(off.abs() <= 0.5, "{column} is {off} ms off");
     }
@@ -264,10 +268,13 @@ fn statuses_kinds_and_phases_are_read() {
         ("disk-delay-scripts/io", "put", "during", 97, 0, 165.0),
         ("per_op_latency.csv", "put", "all", 2, 1, 400.0),
     ] {
-        let rows = place.table(&format!("summary {}", import_path(&place, path)));
-        let row = rows.iter().find(|row| row["kind"] == kind && row["phase"] == phase).expect(path);
-        assert!(row["ok"] == ok && row["unknown"] == unknown, "{path}: {row}");
-        assert!((row["service_p50_ms"].as_f64().unwrap() / median_ms - 1.0).abs() < 0.05, "{path}: {row}");
+        let folder = import_path(&place, path);
+        let [row, successes] = ["", "--where outcome='ok'"].map(|filter| {
+            let rows = place.table(&format!("summary {folder} {filter}"));
+            rows.into_iter().find(|row| row["kind"] == kind && row["phase"] == phase).expect(path)
+        });
+        assert!(row["ok"] == ok && row["failed_unknown"] == unknown, "{path}: {row}");
+        assert!((successes["service_p50_ms"].as_f64().unwrap() / median_ms - 1.0).abs() < 0.05, "{path}: {row}");
     }
     assert_eq!(by_label(place.table("list"))["fs-delay-100ms"]["fault"], "fsync 100ms");
 }
@@ -288,7 +295,8 @@ fn what_a_log_lacks_passes_no_gate() {
         (&leader, "unknown==0", 5),
         (&leader, "p50<200ms", 0),
         (&status, "error_rate<1%", 4),
-        (&status, "failed==0", 5),
+        (&status, "failed==0", 4),
+        (&status, "failed_not_applied==0", 5),
         (&status, "before.error_rate<1%", 0),
         (&wal, "error_rate<1%", 0),
         (&wal, "throughput>1", 5),

@@ -34,7 +34,7 @@ fn import(place: &Workplace, args: &str, code: i32) -> String {
 
 fn assert_minute_of_successes(place: &Workplace, max_ms: f64) {
     let row = place.table("summary").into_iter().rfind(|row| row["phase"] == "all").unwrap();
-    assert!(row["ok"] == 60 && row["service_max_ms"] == max_ms, "{row}");
+    assert!(row["ok"] == 60 && row["response_due_max_ms"] == max_ms, "{row}");
     assert!((58.0..63.0).contains(&row["length_s"].as_f64().unwrap()), "{row}");
 }
 
@@ -154,7 +154,7 @@ fn late_stall_tells_starts_from_ends() {
     }
     let place = place_with("own.csv", &text);
     assert!(import(&place, "own.csv --inject-at 14", 0).contains("has the start of each request"));
-    assert_eq!(place.table("summary")[1]["service_max_ms"], 4000.0);
+    assert_eq!(place.table("summary")[1]["response_due_max_ms"], 4000.0);
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn marked_warm_up_is_not_the_reference() {
         import(&place, &format!("own.csv {options}"), 0);
         assert_eq!(fault(&place, "own"), json!(["unknown", 20, 39]));
         let rows = place.table("summary");
-        let maxima = Value::from_iter(rows[..3].iter().map(|row| json!([row["phase"], row["service_max_ms"]])));
+        let maxima = Value::from_iter(rows[..3].iter().map(|row| json!([row["phase"], row["response_due_max_ms"]])));
         assert_eq!(maxima, json!([["warm_up", 300.0], ["before", 5.0], ["during", 200.0]]));
     }
     let twice = probe("start_ms,latency_ms,phase", |second| phases[second as usize / 20 % 2].to_owned());
@@ -348,7 +348,7 @@ fn verdict_without_a_fault_time_gives_latencies_but_no_all_clear() {
     let row = place.table("verdict").remove(0);
     let headline = row["headline"].as_str().unwrap();
     assert!(headline.contains(" took 55 ms, and the slowest") && headline.contains("cannot be judged"), "{headline}");
-    assert_eq!(row.get("has_effect"), Some(&Value::Null));
+    assert_eq!(row["harm"], "cannot tell");
 }
 
 #[test]

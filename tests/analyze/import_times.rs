@@ -122,7 +122,7 @@ fn time_before_the_first_request_is_not_part_of_the_run() {
         assert_eq!(rows.len(), 3);
         for row in rows {
             assert!((row["ops_per_s"].as_f64().unwrap() - ops_per_s).abs() < 0.1, "{row}");
-            assert_eq!(row["service_max_ms"], max_ms, "{row}");
+            assert_eq!(row["response_due_max_ms"], max_ms, "{row}");
         }
     }
     assert!(run(&mut place.analyze("verdict")).expect_code(0).stdout.contains("(3 runs)"));

@@ -22,7 +22,7 @@ fn harm_is_reported_with_the_load_that_may_explain_it() {
     for (label, p99, load) in cases {
         let place = Workplace::with_runs(NEIGHBOURS, &[label]);
         let verdict = place.table("verdict").remove(0);
-        assert_eq!(verdict["disturbed"], 1);
+        assert_eq!(verdict["disturbed"], true);
         let headline = verdict["headline"].as_str().unwrap();
         assert!(headline.contains(&format!("took {p99} or more")), "{headline}");
         let blame =
@@ -58,7 +58,7 @@ fn delay_is_not_better_than_a_disturbed_time() {
         assert_eq!(delta[format!("{metric}_answer")], "cannot tell", "{delta}");
     }
     let verdict = place.table("verdict").remove(0);
-    assert!(verdict.get("has_effect").unwrap().is_null(), "{verdict}");
+    assert_eq!(verdict["harm"], "cannot tell", "{verdict}");
     let headline = verdict["headline"].as_str().unwrap();
     assert!(headline.contains("instead of 4.4 s") && headline.ends_with("which may hide a slowdown."), "{headline}");
 }
@@ -73,12 +73,12 @@ fn demo_on_a_busy_machine_says_what_delay_and_loss_did() {
         manifest.interference = Some(Interference { cpus: 2, is_disk_measured: true, episodes: vec![load] });
         manifest.write(&folder.manifest_json()).unwrap();
     }
-    let verdicts = place.table("verdict");
+    let verdicts = place.table("delta");
     for (label, answer) in [("delay50_mid", "worse"), ("loss20_mid", "worse"), ("null_mid", "cannot tell")] {
         let verdict = verdicts.iter().find(|row| row["label"] == label).unwrap();
         assert_eq!(verdict["response_due_p50_ms_answer"], answer, "{verdict}");
     }
-    let summary = place.table("verdict --by sweep")[0]["summary"].to_string();
+    let summary = run(&mut place.analyze("verdict --by sweep --format csv")).expect_code(0).stderr;
     assert!(
         summary.contains("The median rose to 106 ms") && summary.contains("Already at 5 %, the p99 rose"),
         "{summary}"

@@ -20,7 +20,7 @@ fn imported(place: &Workplace, source: &Path) -> (Vec<Value>, String) {
     let results = place.path().join(format!("results{}", fs::read_dir(place.path()).expect("a folder").count()));
     let command = format!("import {} --dir {}", source.display(), results.display());
     let said = run(&mut place.analyze(&command)).expect_code(0).stderr;
-    (place.table(&format!("summary --dir {}", results.display())), said)
+    (place.table(&format!("summary --wide --dir {}", results.display())), said)
 }
 
 /// Count, median and maximum of a phase.
@@ -40,7 +40,7 @@ fn a_folder_of_the_script_for_slow_followers_needs_no_option() {
     assert!(said.contains("fault started at 11.0 s") && !said.contains("ignored"), "{said}");
     let results = place.path().join("results0");
     let runs = place.table(&format!("list --dir {}", results.display()));
-    assert_eq!((&runs[0]["fault"], &runs[0]["target"]), (&Value::from("delay 60ms"), &Value::from("etcd1")));
+    assert_eq!((&runs[0]["fault"], &runs[0]["target_members"]), (&Value::from("delay 60ms"), &Value::from("etcd1")));
     let recorded = Recorded::only_one_in(&results);
     assert_eq!(recorded.manifest.spec.workload.client_at.to_string(), "etcd1");
 }

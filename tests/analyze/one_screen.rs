@@ -76,7 +76,7 @@ fn delta_gives_the_answers_of_the_verdict() {
     let tails = [("p99", "response_p99"), ("p99", "response_p90")];
     for (section, quantity) in tails.into_iter().chain([("median", "response_p50"), ("throughput", "throughput")]) {
         let rows = delta.split("\n\n").find(|rows| rows.starts_with(&format!("{section}\n"))).expect(section);
-        for finding in findings.iter().filter(|row| row["quantity"] == quantity) {
+        for finding in findings.iter().filter(|row| row["quantity"] == quantity && row["subject"] != "baseline") {
             let label = finding["subject"].as_str().unwrap();
             let Some(row) = rows.lines().find(|row| row.starts_with(&format!("{label} "))) else { continue };
             assert!(row.contains(finding["answer"].as_str().unwrap()), "{row}\n{finding}");

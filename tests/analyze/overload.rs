@@ -47,7 +47,7 @@ fn a_neighbour_that_cannot_change_the_conclusion_is_not_in_the_headline() {
         let headline = headline(label);
         assert!(!headline.contains("CPUs"), "{headline}");
     }
-    assert_eq!(Workplace::with_runs(OVERLOAD, &["switch"]).table("verdict")[0]["disturbed"], 1);
+    assert_eq!(Workplace::with_runs(OVERLOAD, &["switch"]).table("verdict")[0]["disturbed"], true);
 }
 
 /// By its log, etcd2 leads again from 17.40 s on. The others followed it a second earlier, because of old heartbeats.
@@ -68,7 +68,7 @@ fn the_end_of_a_run_has_the_outage_of_the_verdict() {
     let findings = judge_run(&Recorded::only_one_in(&place.results()).folder, u64::MAX).unwrap().unwrap().findings;
     let outage = findings.iter().find(|finding| finding.quantity == Quantity::LongestGap && finding.is_harm());
     let outage_s = outage.unwrap().level.as_ref().unwrap().value / 1e3;
-    assert!((outage_s - place.table("verdict")[0]["longest_gap_s"].as_f64().unwrap()).abs() < 1e-6);
+    assert!((outage_s - place.table("recovery")[0]["longest_gap_s"].as_f64().unwrap()).abs() < 1e-6);
 }
 
 /// The fixture has two runs of the preset `quick`, next to programs that used 1.7 of 2 CPUs.

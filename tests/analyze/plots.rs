@@ -90,9 +90,9 @@ fn recorded_runs_are_drawn_in_every_kind_with_their_data() {
     let phases = data("phases_all_runs.csv");
     for (phase, from_s, to_s) in [("before", 0.0, 2.95), ("during", 3.05, 5.95)] {
         let is_it = |row: &&BTreeMap<String, String>| {
-            [&row["run"], &row["phase"], &row["time"], &row["quantile"]] == [&name, phase, "service", "p50"]
+            [&row["run_names"], &row["phase"], &row["quantile"]] == [&name, phase, "p50"]
         };
-        let found = number(phases.iter().find(is_it).expect("a row"), "value_ms");
+        let found = number(phases.iter().find(is_it).expect("a row"), "response_due_ms");
         let expected = recorded.median_ms(from_s, to_s);
         assert!((found / expected - 1.0).abs() < 0.1, "{phase}: {expected} ms in the rows, {found} ms in the data");
     }

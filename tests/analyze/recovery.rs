@@ -21,16 +21,17 @@ fn a_killed_leader_is_recovered_from_as_its_rows_say() {
     puts.retain(|row| row.kind == Kind::Put && row.outcome == Outcome::Ok && row.end_ns >= 0);
     puts.sort_by_key(|row| row.end_ns);
     let first_write_ns = puts.iter().filter(|row| row.start_ns >= Some(healed_ns)).map(|row| row.end_ns).min();
-    let gap = puts.windows(2).map(|pair| (pair[1].end_ns - pair[0].end_ns, pair[0].end_ns)).max().expect("puts");
+    let gap = puts.windows(2).map(|pair| pair[1].end_ns - pair[0].end_ns).max().expect("puts");
 
-    let rows = place.table("recovery --by run");
-    let row = rows.iter().find(|row| row["kind"] == "put").unwrap_or_else(|| panic!("no puts in {rows:?}"));
+    let row = &place.table("recovery --by run --of put")[0];
     assert_near(row, "first_write_s", seconds(first_write_ns.expect("a put") - healed_ns), 1e-6);
-    assert_near(row, "longest_gap_s", seconds(gap.0), 1e-6);
-    assert_near(row, "longest_gap_from_s", seconds(gap.1), 1e-6);
-    assert_eq!((row["longest_gap_phase"].as_str(), row["leader_changes"].as_u64()), (Some("during"), Some(1)), "{row}");
-    assert!(row["recovery_s"].as_f64().is_some_and(|s| (0.0..3.0).contains(&s)), "it was seen to recover: {row}");
-    assert!(row["recovery_lower_bound_s"].is_null() && row["recovery_censored"] == false, "{row}");
+    assert_near(row, "longest_gap_s", seconds(gap), 1e-6);
+    assert_eq!(row["leader_changes"], 1, "{row}");
+    assert!(
+        row["throughput_recovery_s"].as_f64().is_some_and(|s| (0.0..3.0).contains(&s)),
+        "it was seen to recover: {row}"
+    );
+    assert!(!row["lower_bounds"].to_string().contains("throughput"), "{row}");
 }
 
 #[test]
@@ -56,16 +57,16 @@ fn a_slow_follower_is_explained_and_told() {
         assert!(sentence.contains(part), "{part:?} in {sentence}");
     }
     let factor = recorded.median_ms(3.05, 5.95) / recorded.median_ms(0.0, 2.95);
-    assert_near(verdict, "response_p50_ratio", factor, factor / 10.0);
+    assert_near(&place.table("delta")[0], "response_due_p50_ms_ratio", factor, factor / 10.0);
     let sweep = place.table("verdict --by sweep");
-    assert!(sweep[0]["sweep"].is_null() && sweep[0]["sentence"].as_str().is_some_and(|words| words.ends_with('.')));
+    assert!(sweep[0]["sweep"].is_null() && sweep[0]["label"] == "delay60_mid");
 }
 
 #[test]
 fn a_fault_to_the_end_has_no_recovery_to_draw() {
     let place = Workplace::with_runs(SWEEPS, &["delay20_full"]);
-    for row in place.table("recovery --by run") {
-        assert!(row["recovery_s"].is_null() && row["recovery_censored"].is_null(), "{row}");
+    for row in place.table("recovery --by run --wide") {
+        assert!(row["recovery_s"].is_null() && row["lower_bounds"].is_null(), "{row}");
         assert_eq!(row["why"], "the fault lasts to the end of the run");
     }
     let plot = run(&mut place.analyze("plot --kind recovery")).expect_code(3);

@@ -15,12 +15,14 @@ ROWS = f"""
 """
 PHASES = f"""
     read_csv('{phases}', types = {{'before_to_ns': 'BIGINT', 'during_from_ns': 'BIGINT', 'during_to_ns': 'BIGINT',
-        'after_from_ns': 'BIGINT', 'workload_end_ns': 'BIGINT'}})
+        'after_from_ns': 'BIGINT', 'workload_end_ns': 'BIGINT', 'deadline_ns': 'BIGINT'}})
 """
 SUMMARY = f"""
     with rows as ({ROWS}),
     phased as (
-        select rows.*, case
+        select run, kind, if(outcome = 'ok', end_ns - start_ns, deadline_ns) as service_ns,
+            if(outcome = 'ok', end_ns - intended_ns, deadline_ns) as response_ns, case
+            when outcome <> 'ok' and end_ns > before_to_ns and intended_ns < after_from_ns then 'during'
             when intended_ns < during_to_ns and end_ns > greatest(during_from_ns, 5000000) then 'during'
             when intended_ns < during_to_ns + 5000000 and end_ns > after_from_ns then 'during'
             when intended_ns < 0 then 'warm_up'
@@ -30,15 +32,14 @@ SUMMARY = f"""
             when intended_ns >= after_from_ns then 'after'
             else 'edge' end as phase
         from rows join {PHASES} using (run)
-        where outcome = 'ok'
     )
-    select run, kind, phase, count(*) as ok,
-        avg(end_ns - start_ns) as service_mean, quantile_disc(end_ns - start_ns, {QUANTILES}) as service,
-        avg(end_ns - intended_ns) as response_mean, quantile_disc(end_ns - intended_ns, {QUANTILES}) as response
+    select run, kind, phase, count(*) as count,
+        avg(service_ns) as service_mean, quantile_disc(service_ns, {QUANTILES}) as service,
+        avg(response_ns) as response_mean, quantile_disc(response_ns, {QUANTILES}) as response
     from phased group by run, kind, phase
 """
 FLAT = f"""
-    select run, kind, phase, ok, service_mean, service[1] as service_p50, service[2] as service_p90, service[3] as service_p95,
+    select run, kind, phase, count, service_mean, service[1] as service_p50, service[2] as service_p90, service[3] as service_p95,
         service[4] as service_p99, service[5] as service_p99_9, response_mean, response[1] as response_p50,
         response[2] as response_p90, response[3] as response_p95, response[4] as response_p99, response[5] as response_p99_9
     from ({SUMMARY})

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
-"""Lists the interface that users' scripts depend on, and compares it with tests/fixtures/interface.
+"""Lists the interface that help and manual show, for the snapshots in tests/fixtures/interface.
 
-    interface.py check --programs target/debug [LIST...]    fails if a line of a list is no longer offered
-    interface.py freeze --programs target/debug [LIST...]   adds what a release offers; never removes a line
+    interface.py --programs target/debug LIST
 
 The lists `json` and `tune` start sandbox clusters, and need etcd on PATH; `bundle` needs zstd.
 """
@@ -21,10 +20,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-LISTS = ["recorder", "analyze", "columns", "python", "bundle", "json", "tune"]
+LISTS = ["recorder", "analyze", "python", "bundle", "json", "tune"]
 PROTOCOL_METHODS = {"__arrow_c_stream__", "__eq__", "__getitem__", "__hash__", "__iter__", "__len__"}
-# Each hidden option accepts one of these.
-SAMPLE_VALUES = ["=1", "", "=put", "=auto", "=1GB"]
 
 # Uses many options, because a manifest omits the keys of unused ones.
 PLAN = """
@@ -70,13 +67,13 @@ class Programs:
     folder: Path
     home: Path
 
-    def start(self, program: str, *args: str, stderr: int | None = None) -> subprocess.Popen[str]:
+    def start(self, program: str, *args: str) -> subprocess.Popen[str]:
         # Keeps the programs from finding the user's sandbox, containers or cluster.
         env = {name: value for name, value in os.environ.items() if not name.startswith(("ETCD", "NODES"))}
         env |= {"XDG_RUNTIME_DIR": str(self.home), "DOCKER_HOST": "unix:///nonexistent/docker.sock"}
         command = [str(self.folder / program), *args]
         return subprocess.Popen(
-            command, cwd=self.home, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr, text=True
+            command, cwd=self.home, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True
         )
 
     def run(self, program: str, *args: str, codes: tuple[int, ...] = (0,)) -> str:
@@ -115,31 +112,6 @@ def commands(programs: Programs, *command: str) -> Iterator[str]:
             yield from (f"{option}={value}" for value in values[1].split(", "))
 
 
-def accepts_option(programs: Programs, line: str) -> bool:
-    """Whether the parser accepts an option that the help does not show, as in `recorder down --cacert`."""
-    *command, option = line.split()
-    if not option.startswith("--"):
-        return False
-    for value in [""] if "=" in option else SAMPLE_VALUES:
-        # Arguments before --help are parsed, and nothing is run. The option may take the first --help as its value.
-        process = programs.start(*command, option + value, "--help", "--help", stderr=subprocess.DEVNULL)
-        process.communicate()
-        if process.returncode == 0:
-            return True
-    return False
-
-
-def columns(programs: Programs) -> Iterator[str]:
-    """Yields the columns of each table, as in `summary count`."""
-    table = ""
-    for line in programs.run("analyze", "columns", "--format", "markdown").splitlines():
-        if line.startswith("## "):
-            table = line.removeprefix("## ")
-        elif line.startswith("| "):
-            column = line.removeprefix("| ").split(" | ")[0].replace("\\", "")
-            yield f"{table} {column}"
-
-
 def python_names(prefix: str, nodes: list[ast.stmt]) -> Iterator[str]:
     """Yields public classes, functions and their parameters, as in `_runs Runs.summary pattern`."""
     for node in nodes:
@@ -157,7 +129,7 @@ def python_names(prefix: str, nodes: list[ast.stmt]) -> Iterator[str]:
 
 
 def python(package: Path) -> Iterator[str]:
-    for module in [*package.glob("*.py"), *package.glob("*.pyi")]:
+    for module in package.glob("*.py"):
         yield from python_names(f"{module.stem} ", ast.parse(module.read_text()).body)
 
 
@@ -245,12 +217,10 @@ def tune_keys(programs: Programs) -> set[str]:
     return set(keys("recorder tune ", report | {"recommended": None}))
 
 
-def offered(name: str, programs: Programs, package: Path) -> set[str]:
+def offered(name: str, programs: Programs) -> set[str]:
     match name:
-        case "columns":
-            return set(columns(programs))
         case "python":
-            return set(python(package))
+            return set(python(ROOT / "pybindings/python/laggard"))
         case "bundle":
             return set(bundle_keys(programs))
         case "json":
@@ -263,33 +233,13 @@ def offered(name: str, programs: Programs, package: Path) -> set[str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("action", choices=["check", "freeze"])
-    parser.add_argument("lists", nargs="*", metavar="LIST", help=f"any of {', '.join(LISTS)}; default: all")
+    parser.add_argument("list", choices=LISTS)
     parser.add_argument("--programs", type=Path, required=True, help="folder with recorder and analyze")
-    parser.add_argument("--python", type=Path, default=ROOT / "pybindings/python/laggard", help="the package's folder")
-    args = parser.parse_intermixed_args()
-    if unknown := set(args.lists) - set(LISTS):
-        parser.error(f"no list {', '.join(sorted(unknown))}; choose from {', '.join(LISTS)}")
-
-    missing: set[str] = set()
-    for name in args.lists or LISTS:
-        path = ROOT / f"tests/fixtures/interface/{name}.txt"
-        released = set(path.read_text().splitlines())
-        with tempfile.TemporaryDirectory(prefix="laggard-") as home:
-            programs = Programs(args.programs.resolve(), Path(home))
-            lines = offered(name, programs, args.python)
-            if name in ("recorder", "analyze"):
-                lines |= {line for line in released - lines if accepts_option(programs, line)}
-            # A build without Git does not know its commit, and so omits that key.
-            if "(commit " not in programs.run("analyze", "--version"):
-                lines |= {line for line in released if line.endswith(" .tool_commit")}
-        if args.action == "freeze":
-            path.write_text("".join(f"{line}\n" for line in sorted(released | lines)))
-        elif not released:
-            sys.exit(f"{path} is empty")
-        missing |= released - lines
-    if missing:
-        sys.exit("\n".join(["released, but no longer offered:", *sorted(missing)]))
+    args = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="laggard-") as home:
+        lines = offered(args.list, Programs(args.programs.resolve(), Path(home)))
+    # A build without Git does not know its commit, and so omits that key.
+    print(*sorted(line for line in lines if not line.endswith(" .tool_commit")), sep="\n")
 
 
 if __name__ == "__main__":

@@ -132,7 +132,7 @@ fn inputs_and_other_outputs_are_kept() {
         "plot run --with-data --output plot.csv",
         "gate run rules.toml --junit rules.toml",
         "gate run rules.txt --markdown hard.txt",
-        "compare run run --output both.svg --plot both.svg",
+        "compare run run --format csv --output both.svg --plot both.svg",
         "diagnose --html etcd.log incident",
         "diagnose incident --output incident/etcd.json",
         "diagnose etcd.log --output page --html run/../page",

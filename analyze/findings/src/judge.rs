@@ -1,8 +1,9 @@
 //! The second stage: turns the observations of repeats into [`Finding`]s.
 //!
 //! [`design`] decides which runs belong together. [`assess`] compares a fault with its reference, and [`compare`] one variant
-//! with another. An [`Assessment`] adds who was hurt and when, and [`Harm`] orders experiments.
+//! with another; [`agreement`] compares two such effects. An [`Assessment`] adds who was hurt and when, and [`Harm`] orders experiments.
 
+pub mod agreement;
 mod assessment;
 mod contrast;
 pub mod design;
@@ -19,10 +20,11 @@ pub mod variants;
 mod watches;
 
 pub use assessment::Assessment;
-pub use contrast::{Against, Contrast, REPEATS_MAX, Scale};
+pub use contrast::{Against, Contrast, IntervalKind, REPEATS_MAX, Scale};
 pub use finding::{Answer, Certainty, Doubt, Finding, Level};
 pub use harm::Harm;
 
+pub(crate) use rules::measure;
 pub use rules::{NOISE_FLOOR_MIN, Reference, assess, compare, mark_incomplete, pool_baselines};
 pub use series::{AbsentRun, JudgedExperiment};
 pub use split::Split;

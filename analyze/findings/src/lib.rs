@@ -16,9 +16,9 @@ pub mod text;
 
 pub use claims::{Basis, Evidence, RunContext, SetupLimit, is_all_clear};
 pub use judge::{
-    AbsentRun, Against, Answer, Assessment, Certainty, Contrast, Doubt, Finding, Harm, JudgedExperiment, Level,
-    NOISE_FLOOR_MIN, REPEATS_MAX, Reference, Scale, Split, assess, compare, design, mark_incomplete, overview,
-    pool_baselines, variants,
+    AbsentRun, Against, Answer, Assessment, Certainty, Contrast, Doubt, Finding, Harm, IntervalKind, JudgedExperiment,
+    Level, NOISE_FLOOR_MIN, REPEATS_MAX, Reference, Scale, Split, agreement, assess, compare, design, mark_incomplete,
+    overview, pool_baselines, variants,
 };
 pub use observe::{
     Estimate, HeldBack, MARGIN, NoOps, Observation, Observations, Period, Periods, PhaseLevels, Quantity, Rate,

@@ -1,5 +1,6 @@
 //! The one way from a run folder to its observations, and from these to findings, for both programs.
 
+mod effects;
 mod references;
 mod run_summary;
 mod study;
@@ -8,6 +9,7 @@ mod undisturbed;
 
 use std::collections::BTreeMap;
 
+pub use effects::Effects;
 pub use references::judge_run;
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
@@ -76,10 +78,6 @@ pub struct Recording {
     pub events: Observations,
     /// The intervals of its requests in each phase. Without a fault, the phases are the thirds of the run.
     pub intervals: Vec<(Phase, PhaseIntervals)>,
-    /// When its requests had recovered, if that is known.
-    pub recovery: Option<Recovery>,
-    /// The longest time without an acknowledged write from the fault's start on, however rare writes were.
-    pub longest_gap_s: Option<f64>,
     /// What became of its leases, lock and watches.
     pub other_clients: OtherClients,
     /// What its members used.
@@ -171,8 +169,6 @@ impl Recording {
             events: Observations::default(),
             levels: levels.collect(),
             intervals,
-            recovery: None,
-            longest_gap_s: None,
             other_clients,
             resources: cluster.resources,
             limit: SetupLimit::find(folder, &RunContext { manifest, faults, resources: cluster.resources })?,
@@ -199,13 +195,33 @@ impl Recording {
         run.events.set_other_clients(&other_clients, manifest);
         run.events.set_periods(&failures);
         cluster.observe(manifest, &phases, &mut run.events);
-        let gaps_ns = if source.recovery.is_some() { writes.gaps_ns(&compared) } else { Vec::new() };
-        run.longest_gap_s = gaps_ns.iter().map(|gap| (gap.end - gap.start) as f64 / 1e9).reduce(f64::max);
         if has_fault && let Some(rule) = source.recovery {
+            let gaps_ns = writes.gaps_ns(&compared);
             writes.observe(&gaps_ns, &phases, &cluster.elections_ns(), &mut run.events);
             run.observe_recovery(source, timeline, &rule)?;
         }
         Ok(run)
+    }
+
+    /// Returns the recording of only some of its requests, given their levels by the same phases as the intervals.
+    pub fn with_requests(&self, levels: BTreeMap<Phase, PhaseLevels>) -> Self {
+        let mut part = Self {
+            events: Observations::default(),
+            intervals: Vec::new(),
+            name: self.name.clone(),
+            manifest: self.manifest.clone(),
+            faults: self.faults.clone(),
+            levels,
+            during: Observations::default(),
+            before: None,
+            whole: Observations::default(),
+            distortion: self.distortion.clone(),
+            undisturbed: self.undisturbed.keys().map(|&phase| (phase, Observations::default())).collect(),
+            groups: RunGroups::default(),
+            ..*self
+        };
+        part.observe_requests(None);
+        part
     }
 
     fn observe_undisturbed(&mut self, source: &RunSource<'_>, compared: &Phases) -> Result<()> {
@@ -269,12 +285,11 @@ impl Recording {
         timeline.sort();
         let requests = timeline.recovery(phases, rule);
         let why_not = requests.as_ref().err().copied().unwrap_or("too few requests succeeded before the fault");
-        self.recovery = requests.ok();
         let others = match source.kind {
             None => OtherRecoveries::read(folder, manifest, phases, rule)?,
             Some(_) => OtherRecoveries::default(),
         };
-        let clients = Recovery::with_other_clients(self.recovery.as_ref(), others);
+        let clients = Recovery::with_other_clients(requests.ok().as_ref(), others);
         let quantities = [Quantity::Recovery, Quantity::ClientsNotRecovered];
         recovery::observe_longest(&mut self.events, quantities, &clients, recorded_s, why_not);
 
@@ -290,6 +305,12 @@ impl Recording {
     fn observe(&self, is_whole: bool) -> Observations {
         let mut observations = if is_whole { &self.whole } else { &self.during }.clone();
         observations.extend(&self.events);
+        observations.without_unmeasured(&self.manifest)
+    }
+
+    /// Returns every statistic of the requests of a phase.
+    fn observe_statistics(&self, phase: Phase) -> Observations {
+        let observations = self.levels.get(&phase).map(Observations::from_all_statistics).unwrap_or_default();
         observations.without_unmeasured(&self.manifest)
     }
 
@@ -315,8 +336,9 @@ impl Recording {
     fn value(&self, phase: Phase, quantity: Quantity) -> Option<f64> {
         let levels = self.levels.get(&phase)?;
         match quantity {
-            Quantity::Throughput => levels.ops_per_s,
-            Quantity::Median | Quantity::P90 | Quantity::P99 => {
+            Quantity::Throughput | Quantity::AchievedRate => levels.ops_per_s,
+            Quantity::Mean => levels.times.mean?.exact_value(),
+            Quantity::Median | Quantity::P90 | Quantity::P95 | Quantity::P99 | Quantity::P99_9 => {
                 levels.times.percentile(quantity.quantile()?)?.exact_value()
             }
             _ => None,

@@ -1,32 +1,29 @@
-//! Tables that compare runs with their references and pool repeats. Each is a function of an
-//! [`Analysis`](analyze_measure::model::Analysis); `comparison` has what they share.
+//! Tables of what faults did. They select and arrange what [`findings`] has pooled, compared and answered.
 
-pub mod answers;
 pub mod app;
-pub mod compare;
-mod comparison;
 pub mod curves;
 pub mod delta;
 pub mod levels;
 pub mod placement;
-mod references;
+pub mod recovery;
+pub mod repeats;
 pub mod severity;
 
-use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
+use analyze_measure::model::{Analysis, Pooling, RunAnalysis, ids};
 use analyze_measure::per_run::cdf;
-use analyze_measure::per_run::recovery::{self, LabelRecoveryRow};
+use findings::recording::{Effects, Study};
 use polars::prelude::{DataFrame, PolarsResult};
+use run_folder::phases::Phase;
 
-/// Returns the recovery of each label.
-pub fn recovery_by_label(analysis: &Analysis) -> PolarsResult<Vec<LabelRecoveryRow>> {
-    let mut rows = Vec::new();
-    for repeats in analysis.repeats(Pooling::Repeats) {
-        let pooled = recovery::by_kind(repeats.iter().flat_map(|run| run.results.recovery.iter()))?;
-        rows.extend(
-            pooled.into_iter().map(|row| LabelRecoveryRow { experiment: repeats[0].experiment.clone(), ..row }),
-        );
-    }
-    Ok(rows)
+/// Judges repeats in the study of their requests.
+fn judge<'a>(study: &'a Study<'a>, analysis: &Analysis, runs: &[&RunAnalysis], pooling: Pooling) -> Effects<'a> {
+    Effects::new(study, ids(runs), pooling, analysis.describe_gaps(runs, pooling).is_some())
+}
+
+/// Whether the run has a time under a fault.
+fn has_fault_phase(run: &RunAnalysis) -> bool {
+    run.factors.fault.is_some()
+        && run.summaries().flat_map(|summary| &summary.rows).any(|row| row.phase == Phase::During)
 }
 
 /// Returns the distribution of a run's baselines, if its fault lasts from the start.

@@ -1,6 +1,7 @@
 //! Tables for `--by` and `--where`, computed by polars expressions. The single pass of [`crate::per_run`] gives the same
 //! numbers faster, but only for whole runs.
 
+mod bins;
 pub mod cdf;
 pub mod delta;
 mod expressions;
@@ -57,6 +58,13 @@ impl Grouping {
     pub fn with_label(&self) -> Self {
         let mut grouping = self.clone();
         grouping.by.extend(Factor::find("label").map(Key::Factor));
+        grouping
+    }
+
+    /// Removes the phase from the keys, for bins of time: each has its phase anyway, and no row for another.
+    fn without_phase(&self) -> Self {
+        let mut grouping = self.clone();
+        grouping.by.retain(|key| *key != Key::Operation(OperationKey::Phase));
         grouping
     }
 

@@ -8,6 +8,7 @@
 //! - [`grouped`]: tables for `--by` and `--where`, computed by polars expressions
 //! - [`sql`]: SQL queries and conditions, and the tables that they see
 //! - [`per_run`]: tables of one whole run, computed with the crate [`stats`]
+//! - [`renamed`]: what replaces the columns of earlier versions
 //! - [`table_row`](mod@table_row): declares the rows of tables, with their documented columns
 
 pub mod check;
@@ -15,5 +16,6 @@ pub mod export;
 pub mod grouped;
 pub mod model;
 pub mod per_run;
+pub mod renamed;
 pub mod sql;
 pub mod table_row;

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | What is a run compared with? | [`Analysis::baselines`] |
 //! | Which runs are pooled, and under which name? | [`Analysis::repeats`] and [`RunAnalysis::experiment`] |
-//! | How much do results vary without a fault? | [`Analysis::noise`] |
+//! | What did a fault do? | [`Analysis::study`] |
 //! | What is not known? | [`Analysis::missing`] and [`RunAnalysis::gaps`] |
 //!
 //! Tables that never relate runs to each other, such as `summary`, stream their rows through [`select`] instead.
@@ -38,7 +38,6 @@ pub use run::{MemberSeries, Results, RunAnalysis};
 use run_folder::manifest::Role;
 
 use self::select::OpenRuns;
-use crate::per_run::metric::Metric;
 
 /// The selected runs, the runs that they are compared with, and the runs that should be there but are not.
 #[derive(Debug, Clone)]
@@ -47,19 +46,6 @@ pub struct Analysis {
     runs: Vec<RunAnalysis>,
     design: Design,
     missing: Vec<MissingRun>,
-}
-
-/// A ratio that runs have, and whose normal variation can be measured.
-#[derive(Debug, Clone, Copy)]
-pub struct Ratio<'a> {
-    /// Its numerator.
-    pub metric: Metric,
-    /// Its denominator.
-    pub to: RatioTo,
-    /// The kind of operation.
-    pub kind: &'a str,
-    /// The [`crate::per_run::summary::Group::baseline`] of its operations; empty for a whole run.
-    pub group: &'a str,
 }
 
 impl Analysis {
@@ -197,22 +183,6 @@ impl Analysis {
     /// Groups the selected runs into repeats, in reading order. No group is empty.
     pub fn repeats(&self, pooling: Pooling) -> Vec<Vec<&RunAnalysis>> {
         self.design.groups(pooling).iter().map(|runs| runs.iter().map(|&run| &self.runs[run]).collect()).collect()
-    }
-
-    /// Returns the normal variation of a run's ratio; see [`Design::noise`].
-    pub fn noise(&self, run: &RunAnalysis, ratio: Ratio<'_>) -> Option<f64> {
-        self.design.noise(run.id, ratio.to, |quiet| self.runs[quiet].phase_values(ratio))
-    }
-
-    /// Returns the normal variation in a run's cohort, without the runs that have these names.
-    pub fn noise_without(&self, run: &RunAnalysis, ratio: Ratio<'_>, names: &[&str]) -> Option<f64> {
-        let runs = &self.runs;
-        self.design.noise_without(
-            run.id,
-            ratio.to,
-            |quiet| runs[quiet].phase_values(ratio),
-            |quiet| names.contains(&runs[quiet].name()),
-        )
     }
 
     /// Returns the runs that were planned or begun, but are absent, unfinished, failed or unreadable.

@@ -14,13 +14,35 @@ pub struct Documented {
     pub unit: &'static str,
     /// What the values mean, and when they are null.
     pub meaning: &'static str,
+    /// Whether exports have it only with `--wide`.
+    pub is_wide: bool,
+}
+
+impl Documented {
+    /// Describes a column of the default export.
+    pub const fn new(name: &'static str, unit: &'static str, meaning: &'static str) -> Self {
+        Self { name, unit, meaning, is_wide: false }
+    }
+
+    fn matches(&self, column: &str) -> bool {
+        match self.name.split_once('{').zip(self.name.split_once('}')) {
+            Some(((prefix, _), (_, suffix))) => column.starts_with(prefix) && column.ends_with(suffix),
+            None => column == self.name,
+        }
+    }
+}
+
+/// Drops the columns that only `--wide` shows.
+pub fn without_wide_columns(frame: &DataFrame, columns: &[Documented]) -> DataFrame {
+    let names = frame.get_column_names_owned().into_iter();
+    frame.drop_many(names.filter(|name| columns.iter().any(|column| column.is_wide && column.matches(name))))
 }
 
 /// Lists columns with unit and meaning, where no [`table_row!`] does.
 #[macro_export]
 macro_rules! documented {
     ($($name:literal, $unit:literal, $meaning:literal;)*) => {
-        &[$($crate::table_row::Documented { name: $name, unit: $unit, meaning: $meaning },)*]
+        &[$($crate::table_row::Documented::new($name, $unit, $meaning),)*]
     };
 }
 pub use documented;
@@ -112,7 +134,8 @@ macro_rules! enum_cells {
 }
 pub use enum_cells;
 
-enum_cells!(run_folder::manifest::Role, findings::Answer, findings::Doubt);
+enum_cells!(run_folder::manifest::Role, findings::Answer, findings::Doubt, findings::IntervalKind);
+enum_cells!(findings::agreement::Agreement, findings::design::RatioTo);
 
 /// Declares an enum with the names of its variants in tables, as in `Raised = "raised",`.
 #[macro_export]
@@ -148,13 +171,13 @@ pub use named_enum;
 /// theirs, as in `ratio as "{metric}_ratio": Option<f64>, ...;`. The row ends with `..effects: [Effect; "{metric}" in
 /// METRICS];`, and may have the columns of more rows after them, as in `..due: DueTimes;`.
 ///
-/// Fields that only text and plots use follow the struct, as in `unprinted { is_total: bool, }`.
+/// A column after `#[wide]` is exported only on request. Fields that only text and plots use follow the struct, as in `unprinted { is_total: bool, }`.
 #[macro_export]
 macro_rules! table_row {
     (
         $(#[$attribute:meta])*
         $visibility:vis struct $row:ident {
-            $($column:ident $(as $name:literal)?: $cell:ty $(, $unit:literal, $meaning:literal)?;)*
+            $($(#[$wide:ident])? $column:ident $(as $name:literal)?: $cell:ty $(, $unit:literal, $meaning:literal)?;)*
             $(..$parts:ident: [$part:ty; $placeholder:literal in $names:expr]; $(..$last:ident: $last_row:ty;)*)?
         }
         $(unprinted { $($(#[$doc:meta])* $field:ident: $type:ty,)* })?
@@ -181,7 +204,10 @@ macro_rules! table_row {
                     let name = table_row!(@name $column $($name)?);
                     match concat!($($meaning)?) {
                         "" => columns.extend(<$cell as Cells>::describe()),
-                        meaning => columns.push(Documented { name, unit: concat!($($unit)?), meaning }),
+                        meaning => columns.push(Documented {
+                            is_wide: table_row!(@is_wide $($wide)?),
+                            ..Documented::new(name, concat!($($unit)?), meaning)
+                        }),
                     }
                 )*
                 $(
@@ -210,6 +236,8 @@ macro_rules! table_row {
             }
         }
     };
+    (@is_wide) => { false };
+    (@is_wide wide) => { true };
     (@name $column:ident) => { stringify!($column) };
     (@name $column:ident $name:literal) => { $name };
 }

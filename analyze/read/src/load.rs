@@ -95,8 +95,6 @@ pub struct Run {
     pub experiment: ExperimentName,
     /// As in [`Terms`].
     pub of_kind: Option<Kind>,
-    /// As in [`Entry`].
-    pub source: Option<String>,
 }
 
 /// Returns the valid runs, whose files are complete. Unfinished and failed ones get a warning, unreadable ones an error.
@@ -241,9 +239,9 @@ pub fn list(entries: &[Entry], messages: &mut Messages) -> Vec<Listed> {
 impl Run {
     fn new(entry: &Entry, manifest: Manifest, faults: Vec<FaultEvent>, of_kind: Option<Kind>) -> Self {
         let Entry { folder, source, .. } = entry.clone();
-        let factors = Factors::new(&manifest, &faults);
+        let factors = Factors { source, ..Factors::new(&manifest, &faults) };
         let listed = Listed { run: folder.name(), label: factors.label.clone(), manifest, faults, held_back: None };
-        Self { folder, listed, experiment: ExperimentName::new(&factors), factors, of_kind, source }
+        Self { folder, listed, experiment: ExperimentName::new(&factors), factors, of_kind }
     }
 
     /// Whether its status lets it count in results. That is in doubt only for the runs of [`describe`].

@@ -86,7 +86,7 @@ impl Part {
     }
 
     fn first_run(&self, verdict: &Verdict) -> Option<&RunAnalysis> {
-        self.runs().find(|run| verdict.runs.first() == Some(&run.listed.run))
+        self.runs().find(|run| verdict.repeats.run_names.first() == Some(&run.listed.run))
     }
 
     /// Returns the runs that have a section.

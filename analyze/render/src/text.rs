@@ -6,7 +6,6 @@ pub mod causes;
 pub mod cdf;
 pub mod check;
 pub mod compare;
-pub mod compare_sets;
 pub mod compare_values;
 pub mod delta;
 pub mod detection;
@@ -26,11 +25,6 @@ pub mod summary;
 pub mod timeouts;
 pub mod verdict;
 pub mod workload;
-
-/// Returns the note below a table that shows only the totals, which have these kinds.
-fn describe_totals<'a>(kinds: impl Iterator<Item = &'a str>) -> String {
-    format!("kind of operation: {}", kinds.reduce(|a, b| if a == b { a } else { "all" }).unwrap_or_default())
-}
 
 /// Returns what follows a name in a text that has several sweeps.
 fn sweep_suffix(sweep: Option<&str>, has_several: bool) -> String {

@@ -1,6 +1,6 @@
 //! `analyze app`: shows what the applications of runs did.
 
-use analyze_judge::effects::app;
+use analyze_judge::effects::{app, repeats};
 use analyze_measure::model::select::{OpenRuns, select};
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
 use analyze_measure::table_row::Cells;
@@ -17,8 +17,8 @@ pub(super) const HELP: &str = "\
 Requests are the recorder's probes and the operations that the application's programs reported. A request counts as \
 failed if it did not succeed or exceeded the application's too-slow limit. It belongs to the phase in which it was \
 scheduled, or to `during` if it was in flight when the fault started and not yet too slow; there is no `edge`. \
-Exits, restarts, events and failovers in the warm-up count as `before`, and in `all`. p50 and p99 cover successful \
-requests; max covers all requests.
+Exits, restarts, events and failovers in the warm-up count as `before`, and in `all`. Latencies cover all requests; those \
+without success rank as the slowest.
 
 A failover is one copy of the application taking over from another. `inactive` is the time with no active \
 copy, and `overlap` the time in which several claimed to be active. These are measured only if the application \
@@ -30,6 +30,9 @@ pub struct App {
     /// Show one row per label or per run
     #[arg(long, value_enum, default_value_t)]
     pub by: AppBy,
+    /// Add the less usual columns, in every format
+    #[arg(long)]
+    pub wide: bool,
 }
 
 /// What a row of `analyze app` stands for.
@@ -56,9 +59,9 @@ impl Query for App {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let analysis =
             Analysis::from_runs(&select_with_app(selection, messages)?, &Needs::new(&[Need::App]), messages)?;
-        let is_by_run = self.by == AppBy::Run;
-        let rows = app::by_repeats(&analysis, if is_by_run { Pooling::Run } else { Pooling::Repeats });
-        Ok(Answer::new(app::frame(&rows, is_by_run)?, text::app::table(&rows)))
+        let pooling = if self.by == AppBy::Run { Pooling::Run } else { Pooling::Repeats };
+        let rows = app::by_repeats(&analysis, pooling);
+        Answer::from_rows::<app::AppSummaryRow>(repeats::frame(&rows, pooling)?, text::app::table(&rows), self.wide)
     }
 }
 

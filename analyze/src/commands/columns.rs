@@ -76,7 +76,8 @@ fn find_tables(name: Option<&str>) -> Result<Vec<&'static DocumentedTable>> {
     let Some(name) = name else { return Ok(TABLES.iter().collect()) };
     // SQL has other names for some tables.
     let described = SQL_TABLES.iter().find(|table| table.name == name).map(|table| (table.describe)());
-    let documented_as = described.map_or(name, |tables| tables[0].name);
+    let documented_as =
+        described.map_or(name, |tables| tables.iter().find(|table| table.name == name).unwrap_or(&tables[0]).name);
     if let Some(table) = TABLES.iter().find(|table| table.name == documented_as) {
         return Ok(vec![table]);
     }

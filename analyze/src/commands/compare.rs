@@ -4,30 +4,27 @@ mod side;
 
 use std::path::{Path, PathBuf};
 
-use analyze_judge::conclusions::compare::Conclusion;
-use analyze_judge::effects::compare::pairing::Pairing;
-use analyze_judge::effects::compare::{self, CompareRow, differences, sets};
-use analyze_judge::effects::delta::METRICS;
+use analyze_judge::conclusions::compare::pairing::Pairing;
+use analyze_judge::conclusions::compare::{CompareRow, Conclusion, USUAL, differences};
 use analyze_measure::model::select::one;
 use analyze_measure::model::{Analysis, Need, Needs};
-use analyze_measure::per_run::KindDetail;
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::recovery::Rule;
-use analyze_measure::table_row::TableRow;
+use analyze_measure::table_row::{Cells, TableRow, without_wide_columns};
 use analyze_read::load::Catalog;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::output::CommandFiles;
 use analyze_render::output::image::ImageFile;
-use analyze_render::output::text::TextTable;
 use analyze_render::{output, plots, text};
 use clap::Args;
 use findings::text::load;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
+use run_folder::operation::Kind;
 pub use side::NamedSelection;
 use side::Resolved;
 
-use super::{Answer, TableOutput, acknowledged, find_metrics};
+use super::{Answer, TableOutput, find_metrics};
 
 pub(super) const HELP: &str = "\
 A and B can each be any of the following. The first match is used. They must have no run in common.
@@ -38,33 +35,26 @@ A and B can each be any of the following. The first match is used. They must hav
 
 The first sentence of the output states which side is worse in any recorded quantity, using the rules of `analyze \
 verdict`, and the table shows the values of both. They are absolute values during the fault, so a slower machine makes its \
-side worse. --plot and --wide compare effects, which depend less on the machine. The other formats have a row for each \
-effect, which ends with the values and the answer of the text.
+side worse. --plot and --wide compare effects, which depend less on the machine.
 
-An effect is the value during or after the fault divided by the value before it. If the fault lasts the whole run, the \
-baselines of the same set are used instead. With no reference (`compared` is `all` or `during`), the effect is the \
-absolute value in ops/s or ms. For not_ok_share, the effects, B - A and the margin are differences in percentage \
-points.
+An effect is the value during the fault divided by the value before it, over all kinds of operation. If the fault lasts \
+the whole run, the baselines of the same side are used instead. If a side has no reference, the values themselves are \
+compared. For not_ok_share, effects are differences, and agree within one percentage point.
 
-The verdict depends on the 95 % interval of B/A, and does not affect the exit code:
+Agreement depends on the 95 % interval of B/A, and does not affect the exit code:
   agree        the interval is entirely between 1/margin and margin (see --margin)
-  differ       the interval is entirely outside that range
+  differ       the interval is entirely outside that range, and beyond normal variation
   cannot tell  neither
+
 A lower bound (>=) never agrees, and differs only from an exact effect below it. Effects do not differ if the fault \
 added the same time on both sides, and latencies agree if the intervals of these times show it. Under random loss or \
-corruption of packets, a single run never differs from runs with the \
-same fault, and from those with another fault only beyond a factor of 10.
+corruption of packets, a single run never differs from runs with the same fault, and from those with another fault only \
+beyond a factor of 10.
 
-For two runs, the margin is widened if necessary to cover the normal variation of either. The intervals come from a block bootstrap \
-within each run, and exclude run-to-run variation.
-
-For two sets, labels are matched by name. Sets with no label in common are matched by fault strength, provided that \
-the labels in each set differ only in strength. Sets with one label each are compared directly. Intervals use Welch's \
-t on the logarithms, over the runs of both sets. A label with a single run uses its within-run interval, marked `w`. \
-A ratio outside the margin but within normal variation is `cannot tell`. Runs with a leader change are compared only \
-with each other. Runs are also matched by workload, cluster and fault if both sets have such runs. If operations \
-succeeded in only one set, the verdict is `differ`. If only some runs of a set had no successful operation, it is \
-`cannot tell`.";
+Labels are matched by name. Sides with no label in common are matched by fault strength, provided that the labels in \
+each differ only in strength. Sides with one label each are compared directly. Intervals use Welch's t on the \
+logarithms, over the runs of both sides. A single run with a time before its fault uses its within-run interval, \
+marked `w`, which excludes the variation between runs. Other single runs have no interval.";
 
 #[derive(Debug, Args)]
 pub(crate) struct CompareArgs {
@@ -83,6 +73,11 @@ pub(crate) struct CompareArgs {
     /// Include failed runs whose files are complete
     #[arg(long)]
     include_failed: bool,
+    /// Select one operation kind, such as get, lease or watch
+    ///
+    /// By default, all kinds in the run's --mix are included.
+    #[arg(long = "of", value_name = "KIND", value_parser = analyze_read::load::parse_kind)]
+    of_kind: Option<Kind>,
     #[command(flatten)]
     options: Compare,
     #[command(flatten)]
@@ -94,19 +89,19 @@ pub(crate) struct CompareArgs {
 pub struct Compare {
     /// Largest ratio between B and A that counts as equal
     ///
-    /// Must be at least 1. When two runs are compared, it is raised if necessary to cover normal variation. For
-    /// not_ok_share (unacknowledged operations), a difference of up to one percentage point counts as equal.
+    /// Must be at least 1. For not_ok_share (unacknowledged operations),
+    /// a difference of up to one percentage point counts as equal.
     #[arg(long, value_name = "FACTOR", default_value_t = Self::default().margin)]
     pub margin: f64,
-    /// Metric to compare sets of runs by (repeatable)
+    /// Metric whose effects are compared (repeatable)
     ///
-    /// Use p50, p99 or throughput, or a column name of `analyze delta`. The text then shows the effects too.
+    /// One of throughput, p50, p90, p95, p99, p99.9, mean and error_rate, or its column in `analyze summary`. Implies --wide.
     #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
     pub metrics: Vec<String>,
     /// List how B differs from A, one row per measured quantity
     #[arg(long)]
     pub findings: bool,
-    /// Also show the effects, which are relative to each side's time without the fault
+    /// Add the effects, which are relative to each side's time without the fault
     #[arg(long)]
     pub wide: bool,
     /// Also plot the comparison to this file: .svg, .png or .pdf
@@ -118,7 +113,7 @@ impl Default for Compare {
     fn default() -> Self {
         Self {
             margin: 1.25,
-            metrics: sets::USUAL.map(|metric| metric.to_string()).to_vec(),
+            metrics: USUAL.map(|metric| metric.to_string()).to_vec(),
             findings: false,
             wide: false,
             plot: None,
@@ -130,7 +125,7 @@ impl CompareArgs {
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let sides = std::iter::once(&self.a).chain(&self.b).map(Path::new);
         let mut files = CommandFiles::new(sides.chain([self.dir.as_path()]));
-        let writer = self.output.open(&mut files, messages)?;
+        let writer = self.output.open(&mut files)?;
         if let Some(path) = &self.options.plot {
             files.open("--plot", path, ImageFile::new(path)?.file_type())?;
         }
@@ -141,7 +136,7 @@ impl CompareArgs {
     fn answer(&self, messages: &mut Messages) -> Result<Answer> {
         let metrics = self.options.validate()?;
         let first = side::resolve("A", &self.a, &self.dir, self.include_failed)?;
-        let (a, b) = match (&self.b, &first.run) {
+        let (mut a, mut b) = match (&self.b, &first.run) {
             (Some(b), _) => (first, side::resolve("B", b, &self.dir, self.include_failed)?),
             (None, Some(repeat)) => (Resolved::of_run(original_of(repeat)?, self.include_failed), first),
             (None, None) => {
@@ -152,6 +147,8 @@ impl CompareArgs {
                 )));
             }
         };
+        a.selection.of_kind = self.of_kind;
+        b.selection.of_kind = self.of_kind;
         self.options.two_sides(a, b, &metrics, messages)
     }
 }
@@ -172,45 +169,56 @@ impl Compare {
                 "expected a factor of at least 1, such as 1.25",
             ));
         }
-        find_metrics(&self.metrics, &METRICS)
+        find_metrics(&self.metrics, &Metric::with_findings().collect::<Vec<_>>())
     }
 
     fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[Metric], messages: &mut Messages) -> Result<Answer> {
         let sides = [self.load("A", &a, messages)?, self.load("B", &b, messages)?];
         let pairing = Pairing::new(sides.each_ref());
         refuse_shared_runs(&pairing, [&a.name, &b.name])?;
-        let conclusion = Conclusion::new(&pairing, side::short_names([&a, &b]), self.margin);
-        messages.warn_all(describe_different_loads(&pairing, &conclusion.sides));
-        let mut effects = if a.run.is_some() && b.run.is_some() {
-            self.two_runs(&pairing, &conclusion, messages)?
-        } else {
-            self.two_sets(&pairing, [&a.name, &b.name], &conclusion, metrics, messages)?
-        };
-        if self.findings {
-            return Answer::from_findings(&conclusion.rows());
+        let conclusion = Conclusion::new(&pairing, side::short_names([&a, &b]), metrics, self.margin);
+        if pairing.pairs.is_empty() {
+            return Err(Error::nothing(nothing_in_common(&conclusion.sides, &pairing.unpaired_names())));
         }
-        let sentences = conclusion.sentences(&effects.rows);
+        messages.warn_all(describe_different_loads(&pairing, &conclusion.sides));
+        warn_of_left_out(&pairing.unpaired_names(), &conclusion.sides, messages);
+        if let Some(path) = &self.plot {
+            write_plot(&conclusion, &pairing, path, messages)?;
+        }
+        let are_single_runs = a.run.is_some() && b.run.is_some();
+        let matching =
+            text::compare::describe_matching(pairing.match_by).filter(|_| !are_single_runs).map(str::to_owned);
+        messages.note_all(matching.clone());
+        if self.findings {
+            return Answer::from_findings(&conclusion.finding_rows());
+        }
+        let sentences = conclusion.sentences();
         let mut text = text::compare_values::table(&conclusion);
         text.leads = [sentences.clone(), vec![String::new()]].concat();
-        text.legends.extend(text::compare::count_agreement(&effects.rows));
-        text.notes = effects.notes;
-        text.hint(
-            "use --wide for the effects, or --findings for all findings; --findings --format csv exports this table",
-        );
-        if self.wide || metrics != sets::USUAL {
-            let has_fixed_rate = pairing.runs().concat().iter().any(|run| run.is_open_loop());
-            effects.text.legends.extend(has_fixed_rate.then(|| load::FIXED_RATE_NOTE.to_owned()));
-            text.appendices.push(effects.text);
+        text.legends.extend(text::compare::count_agreement(&conclusion));
+        text.notes = describe_differences(&pairing, &conclusion.sides);
+        text.notes.extend(matching);
+        let is_wide = self.wide || metrics != USUAL;
+        if !is_wide {
+            text.hint("use --wide for the effects, or --findings for all findings");
         }
-        let all_metrics = Metric::exported(metrics, &sets::USUAL);
-        let hides_failures = sides.iter().any(|side| acknowledged::differs_in_runs(side, &all_metrics));
-        let data_notes = [vec![text::compare::overall(&effects.rows)], sentences].concat();
-        Ok(Answer { hides_failures, data_notes, ..Answer::new(effects.frame, text) })
+        let mut frame = CompareRow::frame(&conclusion.rows(is_wide))?;
+        let mut data_notes = sentences;
+        if is_wide {
+            let mut effects = text::compare::table(&conclusion);
+            let has_fixed_rate = pairing.runs().concat().iter().any(|run| run.is_open_loop());
+            effects.legends.extend(has_fixed_rate.then(|| load::FIXED_RATE_NOTE.to_owned()));
+            text.appendices.push(effects);
+            data_notes.push(text::compare::overall(&conclusion));
+        } else {
+            frame = without_wide_columns(&frame, &CompareRow::describe());
+        }
+        Ok(Answer { data_notes, ..Answer::new(frame, text) })
     }
 
     fn load(&self, letter: &str, side: &Resolved, messages: &mut Messages) -> Result<Analysis> {
-        let mut needs = Needs { kinds: KindDetail::Each, ..Needs::for_findings(Rule::default()) };
-        needs.parts.extend(self.plot.is_some().then_some(Need::Cdf));
+        let mut needs = Needs::for_findings(Rule::default());
+        needs.parts.extend(self.plot.is_some().then_some(Need::CdfLine));
         if let Some(run) = &side.run {
             // Fails with the reason why this run cannot be used.
             one(run, side.selection.include_failed)?;
@@ -221,81 +229,17 @@ impl Compare {
             other => other,
         })
     }
-
-    fn two_runs(&self, pairing: &Pairing<'_>, conclusion: &Conclusion, messages: &mut Messages) -> Result<Effects> {
-        // Two single runs always form a pair, whatever their labels.
-        let arms @ [arm_a, arm_b] = &pairing.pairs[0];
-        let [a, b] = [arm_a.runs[0], arm_b.runs[0]];
-        let mut rows = compare::compare_runs(a, b, self.margin, |ratio| {
-            let noises =
-                arms.iter().filter_map(|arm| arm.analysis.noise_without(arm.runs[0], ratio, &[a.name(), b.name()]));
-            noises.reduce(f64::max)
-        });
-        let frame = compare::frame_of_runs(&rows)?.hstack(conclusion.value_columns(&rows)?.columns())?;
-        rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
-        let unmatched = [arm_a.unmatched_parts(arm_b), arm_b.unmatched_parts(arm_a)].map(Vec::from_iter);
-        warn_of_left_out(&unmatched, &conclusion.sides, messages);
-        if let Some(path) = &self.plot {
-            write_plot(&rows, &conclusion.sides, pairing, path, messages)?;
-        }
-        let notes = text::differences::describe(&differences::of_runs(&a.listed, &b.listed), &conclusion.sides);
-        Ok(Effects { text: text::compare::table(&rows), frame, rows, notes })
-    }
-
-    fn two_sets(
-        &self,
-        pairing: &Pairing<'_>,
-        names: [&str; 2],
-        conclusion: &Conclusion,
-        metrics: &[Metric],
-        messages: &mut Messages,
-    ) -> Result<Effects> {
-        let mut compared = sets::compare_sets(pairing, names, &Metric::exported(metrics, &sets::USUAL), self.margin);
-        let frame = CompareRow::frame(&compared.rows)?.hstack(conclusion.value_columns(&compared.rows)?.columns())?;
-        compared.rows.retain(|row| metrics.contains(&row.metric));
-        if pairing.pairs.is_empty() {
-            return Err(Error::nothing(nothing_in_common(&conclusion.sides, &compared.left_out)));
-        }
-        if compared.rows.is_empty() && self.plot.is_some() {
-            let [a, b] = &conclusion.sides;
-            return Err(Error::nothing(format!(
-                "nothing to plot: {a} and {b} have no effect in common, because they differ in the time of the fault or in \
-                 whether the leader changed\nhint: omit --plot to compare their values"
-            )));
-        }
-        // Findings and values cover all runs of each pair.
-        let has_effects = !self.findings && !compared.rows.is_empty();
-        let left_out = if has_effects { compared.left_out.clone() } else { pairing.unpaired_names() };
-        warn_of_left_out(&left_out, &conclusion.sides, messages);
-        if let Some(path) = &self.plot {
-            write_plot(&compared.rows, &conclusion.sides, pairing, path, messages)?;
-        }
-        let [a, b] = pairing.runs().map(|runs| Vec::from_iter(runs.iter().map(|run| run.listed.clone())));
-        let mut notes = text::differences::describe(&differences::of_sets(&a, &b), &conclusion.sides);
-        let varying = differences::varying(&a, &b);
-        if !varying.is_empty() {
-            notes.push(format!("settings that vary within the sets rather than between them: {}", varying.join(", ")));
-        }
-        let matching = text::compare_sets::describe_matching(pairing.match_by).map(str::to_owned);
-        notes.extend(matching.clone());
-        messages.note_all(matching);
-        Ok(Effects {
-            text: text::compare_sets::table(&compared, (a.len(), b.len())),
-            frame,
-            rows: compared.rows,
-            notes,
-        })
-    }
 }
 
-/// The comparison of the effects of both sides.
-struct Effects {
-    frame: DataFrame,
-    /// Those that text shows.
-    rows: Vec<CompareRow>,
-    text: TextTable,
-    /// How the sides were matched, and in which settings they differ.
-    notes: Vec<String>,
+/// Says in which settings the sides differ.
+fn describe_differences(pairing: &Pairing<'_>, sides: &[String; 2]) -> Vec<String> {
+    let [a, b] = pairing.runs().map(|runs| Vec::from_iter(runs.iter().map(|run| run.listed.clone())));
+    let mut notes = text::differences::describe(&differences::of_sets(&a, &b), sides);
+    let varying = differences::varying(&a, &b);
+    if !varying.is_empty() {
+        notes.push(format!("settings that vary within the sets rather than between them: {}", varying.join(", ")));
+    }
+    notes
 }
 
 fn warn_of_left_out(left_out: &[Vec<String>; 2], sides: &[String; 2], messages: &mut Messages) {
@@ -326,18 +270,12 @@ fn refuse_shared_runs(pairing: &Pairing<'_>, [name_a, name_b]: [&str; 2]) -> Res
 }
 
 /// Draws the comparison from its tables.
-fn write_plot(
-    rows: &[CompareRow],
-    [name_a, name_b]: &[String; 2],
-    pairing: &Pairing<'_>,
-    path: &Path,
-    messages: &mut Messages,
-) -> Result<()> {
+fn write_plot(conclusion: &Conclusion, pairing: &Pairing<'_>, path: &Path, messages: &mut Messages) -> Result<()> {
     let [a, b]: &[Vec<DataFrame>; 2] = &pairing.runs().map(|runs| {
         runs.iter().filter(|_| pairing.pairs.len() == 1).map(|run| DataFrame::clone(&run.results.cdf)).collect()
     });
     let figure = plots::Figure { warnings: messages.plot_warnings(), ..plots::Figure::new("") };
-    let svg = plots::compare::draw_svg(rows, (name_a, name_b), &text::compare::overall(rows), (a, b), &figure)?.svg;
+    let svg = plots::compare::draw_svg(conclusion, &text::compare::overall(conclusion), (a, b), &figure)?.svg;
     let image = ImageFile::new(path)?;
     let file = CommandFiles::default().open("--plot", path, image.file_type())?;
     output::write_file(&image.encode(&svg, messages)?, "--plot", &file)

@@ -1,11 +1,9 @@
 //! `analyze delta`: shows the effects of faults.
 
-use analyze_judge::effects::answers::JUDGED;
-use analyze_judge::effects::delta;
+use analyze_judge::effects::{delta, severity};
 use analyze_measure::grouped::Grouping;
 use analyze_measure::model::Pooling;
 use analyze_measure::per_run::metric::Metric;
-use analyze_measure::table_row::Cells;
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
@@ -21,18 +19,18 @@ without a fault serve as baselines. Baselines are taken from --dir even if --pat
 
 Repeats of a label are pooled: the ratio is their geometric mean, with a 95 % t interval on the logarithms. Against \
 baselines, Welch's interval is used, which includes their variation. Runs with a leader change are pooled separately. \
-A single run gets a within-run interval from a block bootstrap, shown in parentheses; another run may fall outside it.
+A single run that is compared with itself gets a within-run interval from a block bootstrap, shown in parentheses; \
+another run may fall outside it.
 
 Normal variation is the largest ratio among runs that should show no effect: controls, baselines compared with each \
 other, and the thirds of each baseline.
 
-Each row is a label, or a run with --by run. Other --by keys split the rows into groups, and each group is compared \
+Each row is a label, or a run with --by run, and a kind of operation. Other --by keys split the rows into groups, and each group is compared \
 with the same group before the fault or in the baselines.
 
 The answer is that of `analyze verdict`: worse, better, unchanged or cannot tell. At a fixed rate, throughput kept up, \
-fell short, or is worse because less than 90 % of the rate was answered. Groups of requests have no answer. The other \
-formats, and --wide, have the answers in their last columns. They also have the ratios after the fault, and a test of \
-significance: beyond normal variation, and p < 0.05 after Holm's correction over the selected experiments of the sweep.";
+fell short, or is worse because less than 90 % of the rate was answered. In the \
+other formats, the answers are in the columns that end in _answer.";
 
 /// The options of `analyze delta`.
 #[derive(Debug, Default, Args)]
@@ -40,9 +38,7 @@ pub struct Delta {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
-    /// Show all columns
-    ///
-    /// Formats other than `table` always include them.
+    /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
 }
@@ -53,11 +49,13 @@ impl Query for Delta {
             DocumentedTable::new(
                 "delta",
                 "analyze delta",
-                "how faults changed throughput and latency; one row per label (or run), operation kind and comparison \
-                 (such as during/before)",
-                &[&delta::DeltaRow::describe()],
+                "how faults changed throughput and latency; one row per label (or run) and operation kind",
+                &[&delta::describe()],
             )
-            .with(&[("{metric}", &delta::METRICS.map(Metric::column)), ("{judged}", &JUDGED.map(Metric::column))]),
+            .with(&[
+                ("{metric}", &delta::METRICS.map(Metric::column)),
+                ("{ratio}", &severity::USUAL.map(Metric::column)),
+            ]),
         ]
     }
 
@@ -65,10 +63,10 @@ impl Query for Delta {
         let (analysis, runs) = grouped::load_effects(selection, &self.grouping, messages)?;
         let by_run = self.grouping.has("run");
         let pooling = if by_run { Pooling::Run } else { Pooling::Repeats };
-        let rows = delta::by_repeats(&analysis, pooling).concat();
-        let frame = if by_run { delta::frame_by_run(&rows)? } else { delta::frame_by_label(&rows)? };
-        let text = if self.wide { text::delta::wide(&rows, &frame)? } else { text::delta::table(&rows) };
+        let rows = delta::rows(&analysis, pooling, &delta::METRICS);
+        let frame = delta::frame(&rows, pooling, &delta::METRICS)?;
+        let text = text::delta::table(&rows, self.wide);
         let notes = grouped::notes(&self.grouping, &runs, frame.height() == 0, !by_run);
-        Ok(Answer::new(frame, text).with_notes(notes, messages))
+        Ok(Answer::new(frame, text).with_width(delta::describe(), self.wide).with_notes(notes, messages))
     }
 }

@@ -26,9 +26,7 @@ they had one in their middle third, so anything detected in them is a false alar
 /// The options of `analyze detection`.
 #[derive(Debug, Default, Args)]
 pub struct Detection {
-    /// Show all columns
-    ///
-    /// Formats other than `table` always include them.
+    /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
 }
@@ -50,7 +48,6 @@ impl Query for Detection {
         let analysis = Analysis::load(selection, &Needs::new(&[Need::Detection]), messages)?;
         messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime, Input::Samples]));
         let detected: Vec<_> = analysis.selected().map(|run| DetectionRow::clone(&run.results.detection)).collect();
-        let text = text::detection::table(&detected, self.wide)?;
-        Ok(Answer::new(DetectionRow::frame(&detected)?, text))
+        Answer::from_rows::<DetectionRow>(DetectionRow::frame(&detected)?, text::detection::table(&detected), self.wide)
     }
 }

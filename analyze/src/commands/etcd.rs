@@ -19,9 +19,8 @@ Uses runs that differ only in etcd's version or flags, such as a sweep whose pla
 are compared on everything recorded: incorrect responses, catch-up, locks, leases, watches, failures, latency, \
 elections, CPU time and memory. The rules are the same as in `analyze verdict`. A difference in event counts needs at least three repeats.
 
-Repeats are combined as in the overview. Only `no write` and `back to normal` are medians, in which runs that did not \
-recover rank last. `back to normal` is measured \
-from the end of the fault (see `analyze recovery --help`). Members are back to normal when none lags behind the \
+Repeats are combined as in the overview. `no write` is the longest in any run. `back to normal` is a median, in which runs \
+that did not recover rank last. It is measured from the end of the fault (see `analyze recovery --help`). Members are back to normal when none lags behind the \
 leader.";
 
 /// The options of `analyze etcd`.
@@ -37,15 +36,12 @@ pub struct Etcd {
 
 impl Query for Etcd {
     fn describe() -> Vec<DocumentedTable> {
-        vec![
-            DocumentedTable::new(
-                "etcd",
-                "analyze etcd",
-                "how etcd versions or flag sets cope with a fault; one row per fault and etcd variant",
-                &[&EtcdRow::describe()],
-            )
-            .with(&[("{time}", &["recovery", "member_caught_up"])]),
-        ]
+        vec![DocumentedTable::new(
+            "etcd",
+            "analyze etcd",
+            "how etcd versions or flag sets cope with a fault; one row per fault and etcd variant",
+            &[&EtcdRow::describe()],
+        )]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {

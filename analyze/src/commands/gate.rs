@@ -210,7 +210,7 @@ impl GateArgs {
             Some(GateFormat::Csv) => Format::Csv,
             Some(GateFormat::Parquet) => Format::Parquet,
             None => {
-                super::check_table_name(self.output.as_deref(), messages);
+                super::check_table_name(self.output.as_deref())?;
                 Format::Table
             }
         };

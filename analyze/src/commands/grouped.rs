@@ -54,7 +54,7 @@ pub(super) fn select_runs(
     Ok((runs, grouping))
 }
 
-/// Loads what the effects on each group are computed from, and more if there are no groups. Also returns the selected runs.
+/// Loads what the effects on each group are computed from. Also returns the selected runs.
 pub(super) fn load_effects(
     selection: &Selection,
     grouping: &Grouping,
@@ -70,7 +70,10 @@ pub(super) fn load_effects(
     let needs = if grouped::delta::is_default(&grouping) {
         Needs::new(Need::ANSWERS)
     } else {
-        Needs { grouping: Some(grouping), ..Needs::new(&[Need::References, Need::SetupLimit]) }
+        Needs {
+            grouping: Some(grouping),
+            ..Needs::new(&[Need::References, Need::SetupLimit, Need::Recording, Need::MissingRuns])
+        }
     };
     let analysis = Analysis::from_runs(&runs, &needs, messages)?;
     messages.warn_all(analyze_judge::effects::delta::warnings(&analysis));

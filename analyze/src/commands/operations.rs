@@ -6,10 +6,9 @@ use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::load::{self, CapacityRuns, Kinds, Run, Selection};
 use analyze_read::{Error, Messages, Result};
 use polars::prelude::*;
+use run_folder::operation::Outcome;
 
-use super::{Answer, acknowledged};
-
-const RESPONSE_TIMES: [&str; 2] = ["response_ms", "response_due_ms"];
+use super::Answer;
 
 /// Reads `columns` of the operations, or the usual ones if none is named.
 pub fn operations(selection: &Selection, columns: &[String], messages: &mut Messages) -> Result<Answer> {
@@ -20,15 +19,10 @@ pub fn operations(selection: &Selection, columns: &[String], messages: &mut Mess
     let wanted: PlIndexSet<&str> =
         if columns.is_empty() { &usual } else { columns }.iter().map(String::as_str).collect();
     let mut needed = wanted.clone();
-    if RESPONSE_TIMES.iter().any(|name| wanted.contains(name)) {
-        needed.extend(RESPONSE_TIMES);
-    }
+    needed.extend(wanted.contains("response_due_ms").then_some("outcome"));
     let frame = read(&runs, &needed.into_iter().collect::<Vec<_>>(), messages)?;
-    if wanted.contains("response_ms") {
-        messages.warn_all(acknowledged::warn_of_early_failures(&frame));
-    }
     let mut notes: Vec<_> = describe_other_kinds(selection, &runs).into_iter().collect();
-    if wanted.contains("response_due_ms") && !frame["response_ms"].equals_missing(&frame["response_due_ms"]) {
+    if wanted.contains("response_due_ms") && frame["outcome"].str()?.not_equal(Outcome::Ok.as_str()).any() {
         notes.push(
             "response_due_ms counts the requests that were not acknowledged as the deadline, so a percentile that \
              reaches it is a lower bound"

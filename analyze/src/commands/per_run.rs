@@ -4,8 +4,7 @@ use analyze_measure::grouped::{self, Grouping};
 use analyze_measure::model::select::{all, map};
 use analyze_measure::per_run::runs::{self, RunRow};
 use analyze_measure::per_run::summary::{self, SummaryRow};
-use analyze_measure::per_run::time_bins::Bins;
-use analyze_measure::per_run::{cdf, throughput};
+use analyze_measure::per_run::{KindDetail, cdf, throughput};
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::{self, CapacityRuns, Run, Selection, warnings};
 use analyze_read::{Messages, Result};
@@ -15,7 +14,7 @@ use clap::Args;
 use polars::prelude::DataFrame;
 
 use super::grouped::select_runs;
-use super::{Answer, Query};
+use super::{Answer, BinWidth, Query};
 
 pub(super) const SUMMARY_HELP: &str = "\
 This is a table of each run's numbers. For the summary in words that ends a sweep, use `analyze verdict --by sweep`.
@@ -23,19 +22,18 @@ This is a table of each run's numbers. For the summary in words that ends a swee
 An operation belongs to the phase in which it was due (scheduled to start). Near the fault's start or end, it \
 belongs to `during` if it failed or certainly met the fault, and otherwise to `edge`. `all` is the whole run without `warm_up`.
 
-Response time counts from when an operation was due, and service time from when it was sent. Service time covers \
-acknowledged operations. Response time (response_due_* in files) also covers the others, which rank as the slowest. \
+Response time counts from when an operation was due, and service time from when it was sent. Percentiles and \
+means cover all operations, and failed ones rank as the slowest; for acknowledged ones alone, use --where \"outcome = 'ok'\". \
 Throughput counts acknowledgements when they arrive. Percentiles are nearest-rank, so they can \
 differ from the interpolated ones of pandas.
 
-A `failed` operation was not applied, an `unknown` one may have been applied, and an `unsent` one was never sent.";
+`failed` counts all operations that were not acknowledged. Of these, `unknown` ones may have been applied, and `unsent` ones \
+were never sent.";
 
 /// The options of `analyze list`.
 #[derive(Debug, Default, Args)]
 pub struct List {
-    /// Show all columns
-    ///
-    /// Formats other than `table` always include them.
+    /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
 }
@@ -60,7 +58,7 @@ impl Query for List {
             messages.warn_all(load::incomplete_parts(&matches.catalog.dir, &listed));
         }
         let rows = runs::rows(&listed);
-        Ok(Answer::new(RunRow::frame(&rows)?, text::runs::table(&rows, self.wide)?))
+        Answer::from_rows::<RunRow>(RunRow::frame(&rows)?, text::runs::table(&rows), self.wide)
     }
 }
 
@@ -70,24 +68,19 @@ pub struct Summary {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
-    /// Show all columns
-    ///
-    /// Formats other than `table` always include them.
+    /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
 }
 
 impl Query for Summary {
     fn describe() -> Vec<DocumentedTable> {
-        vec![
-            DocumentedTable::new(
-                "summary",
-                "analyze summary",
-                "operation counts and latency; one row per run, kind of operation and phase",
-                &[&SummaryRow::describe()],
-            )
-            .with(&[("{time}", &["service", "response"])]),
-        ]
+        vec![DocumentedTable::new(
+            "summary",
+            "analyze summary",
+            "operation counts and latency; one row per run, kind of operation and phase",
+            &[&SummaryRow::describe()],
+        )]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
@@ -108,7 +101,11 @@ impl Query for Summary {
             super::grouped::table(&runs, &grouping, messages, grouped::summary::table)?
         };
         let text = text::summary::table(&frame, self.wide)?;
-        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
+        Ok(Answer::new(frame, text).with_width(SummaryRow::describe(), self.wide).with_grouping(
+            &self.grouping,
+            &runs,
+            messages,
+        ))
     }
 }
 
@@ -118,6 +115,9 @@ pub struct Throughput {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
+    /// The bins of time.
+    #[command(flatten)]
+    pub bins: BinWidth,
 }
 
 impl Query for Throughput {
@@ -125,17 +125,18 @@ impl Query for Throughput {
         vec![DocumentedTable::new(
             "throughput",
             "analyze throughput",
-            "throughput over time; one row per run and second, and per member with --by member",
-            &[&throughput::ThroughputRow::describe(), &grouped::COLUMNS[..1]],
+            "throughput over time; one row per run and second (or --bin), by when operations finished",
+            &[&throughput::ThroughputRow::describe()],
         )]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
+        let bins = self.bins.divide(&runs)?;
         let frame = if grouping.is_default() {
             let rows = map(&runs, messages, |run| {
                 let facts = run.facts_beforehand()?;
-                let mut parts = throughput::Parts::new(&facts, Bins::SECONDS.divide(&facts));
+                let mut parts = throughput::Parts::new(&facts, bins.divide(&facts));
                 run.operations_in_parts(&throughput::COLUMNS_NEEDED, runs.len(), &mut |operations| {
                     parts.add(operations)
                 })?;
@@ -144,7 +145,7 @@ impl Query for Throughput {
             throughput::ThroughputRow::frame(&rows.concat())?
         } else {
             super::grouped::table(&runs, &grouping, messages, |runs, grouping| {
-                grouped::throughput::table(runs, grouping, Bins::SECONDS)
+                grouped::throughput::table(runs, grouping, bins)
             })?
         };
         let text = output::text::by_run(&frame)?;
@@ -158,6 +159,9 @@ pub struct Cdf {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
+    /// Add the less usual columns, in every format
+    #[arg(long)]
+    pub wide: bool,
 }
 
 impl Query for Cdf {
@@ -165,7 +169,7 @@ impl Query for Cdf {
         vec![DocumentedTable::new(
             "cdf",
             "analyze cdf",
-            "latency distribution; one row per run, operation kind, phase, latency type and quantile",
+            "latency distribution; one row per run, operation kind, phase and quantile",
             &[&cdf::CdfRow::describe()],
         )]
     }
@@ -178,12 +182,16 @@ impl Query for Cdf {
             super::grouped::table(&runs, &grouping, messages, grouped::cdf::table)?
         };
         let text = text::cdf::table(&frame)?;
-        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
+        Ok(Answer::new(frame, text).with_width(cdf::CdfRow::describe(), self.wide).with_grouping(
+            &self.grouping,
+            &runs,
+            messages,
+        ))
     }
 }
 
 /// Returns the distributions of one run.
 fn cdf_of_run(run: &Run) -> Result<DataFrame> {
     let operations = run.operations(&cdf::COLUMNS_NEEDED)?;
-    Ok(cdf::table(&operations, &run.facts(&operations)?)?)
+    Ok(cdf::table(&operations, &run.facts(&operations)?, KindDetail::Each)?)
 }

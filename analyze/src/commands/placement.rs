@@ -1,7 +1,7 @@
 //! `analyze placement`: shows the effect of a slow member by the location of the fault and of the clients.
 
 use analyze_judge::effects::placement::{self, PlacementRow};
-use analyze_measure::model::{Analysis, Need, Needs, RunAnalysis};
+use analyze_measure::model::{Analysis, Needs, RunAnalysis};
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
@@ -17,7 +17,7 @@ use super::{Answer, Query};
 pub(super) const HELP: &str = "\
 A placement combines a fault (with its target, scope, peer and direction) with the clients' position: which members \
 they send requests to, and from where. Each row shows throughput and the p50 and p99 of response time during the \
-fault; --wide adds service time. Ratios are relative to before the fault or, if it lasts the whole run, to baselines \
+fault. Ratios are relative to before the fault or, if it lasts the whole run, to baselines \
 whose clients use the same members. Clients that use the leader or a named member are listed as `target` if that \
 member is the slow one.
 
@@ -30,9 +30,7 @@ To record suitable runs, use `recorder sweep --preset placement`.";
 /// The options of `analyze placement`.
 #[derive(Debug, Default, Args)]
 pub struct Placements {
-    /// Show all columns
-    ///
-    /// Formats other than `table` always include them.
+    /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
 }
@@ -57,25 +55,25 @@ impl Query for Placements {
             DocumentedTable::new(
                 "placement",
                 "analyze placement",
-                "how a fault's impact depends on where clients connect; one row per fault, target, affected traffic, \
-                 client position, operation kind and comparison (such as during/before)",
+                "how a fault's impact depends on where clients connect; one row per fault, target, affected traffic \
+                 and client position",
                 &[&PlacementRow::describe()],
             )
-            .with(&[("{metric}", &placement::METRICS.map(Metric::column))]),
+            .with(&[("{metric}", &placement::TIMES.map(Metric::column))]),
         ]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let analysis = super::load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
+        let analysis = super::load_ratios(selection, &Needs::for_totals(), messages)?;
         messages.warn_all(placement::warnings(&analysis));
-        let rows = placement::rows(&analysis)?;
+        let rows = placement::rows(&analysis);
         if rows.is_empty() {
             return Err(no_placement(selection, &analysis));
         }
-        let mut text = text::placement::table(&rows, self.wide)?;
+        let mut text = text::placement::table(&rows);
         if analysis.selected().any(RunAnalysis::is_open_loop) {
             text.note(FIXED_RATE_NOTE);
         }
-        Ok(Answer::new(PlacementRow::frame(&rows)?, text))
+        Answer::from_rows::<PlacementRow>(PlacementRow::frame(&rows)?, text, self.wide)
     }
 }

@@ -136,13 +136,11 @@ pub struct Data {
     pub frame: DataFrame,
     /// The same as text; without it every column is shown.
     text: Option<TextTable>,
-    /// As in [`Answer`].
-    hides_failures: bool,
 }
 
 impl Data {
     fn new(name: &'static str, frame: DataFrame) -> Self {
-        Self { name, frame, text: None, hides_failures: false }
+        Self { name, frame, text: None }
     }
 
     fn with_text(name: &'static str, frame: DataFrame, text: TextTable) -> Self {
@@ -151,8 +149,7 @@ impl Data {
 
     /// Returns the rows as a table with this text.
     pub fn to_answer(&self, text: TextTable, run_columns: &RunColumns) -> Result<Answer> {
-        Answer { hides_failures: self.hides_failures, ..Answer::new(self.frame.clone(), text) }
-            .with_run_columns(run_columns)
+        Answer::new(self.frame.clone(), text).with_run_columns(run_columns)
     }
 
     /// Returns the text table.
@@ -212,10 +209,8 @@ impl Plot {
             let texts = first.iter().map(Data::text).collect::<Result<Vec<_>>>()?;
             text = texts.into_iter().reduce(TextTable::followed_by).unwrap_or_default();
         }
-        let hides_failures = first.iter().any(|data| data.hides_failures);
         let frame = all(first.into_iter().map(|data| data.frame).collect())?;
-        let answer =
-            Answer { hides_failures, ..Answer::new(frame, text) }.with_run_columns(&RunColumns::load(selection)?)?;
+        let answer = Answer::new(frame, text).with_run_columns(&RunColumns::load(selection)?)?;
         writer.write(answer, messages)
     }
 

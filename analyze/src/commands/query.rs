@@ -12,12 +12,12 @@ use clap::Args;
 use polars::prelude::DataFrame;
 
 use super::operations::describe_other_kinds;
-use super::{Answer, Latency, Query, SQL_TABLES, Verdict, acknowledged};
+use super::{Answer, Query, SQL_TABLES};
 
 pub(super) const HELP: &str = "\
 Recorded tables: operations, samples, faults and app, with the columns of their files and derived ones such as run, \
 phase, response_due_ms and member_name. Run metadata: runs (as in `analyze list`) and factors. Computed tables, as their \
-commands print them without options: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, \
+commands export them with --wide: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, \
 causes, verdict, findings, overview, samples_by_second (`analyze samples`) and app_summary (`analyze app`). \
 latency_by_second has percentiles for each second. `analyze columns TABLE` describes the columns. A query on a single \
 table can also use the columns of factors.
@@ -53,40 +53,14 @@ impl Query for Sql {
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let query: sql::Query = self.sql.parse().map_err(analyze_read::Error::Sql)?;
-        query.check_tables(
-            &SQL_TABLES
-                .iter()
-                .map(|table| table.name)
-                .chain(["factors", "findings", "overview", "latency_by_second"])
-                .collect::<Vec<_>>(),
-        )?;
+        query.check_tables(&SQL_TABLES.iter().map(|table| table.name).chain(["factors"]).collect::<Vec<_>>())?;
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         let mut tables = Vec::new();
         if query.uses_table("factors") {
             tables.push(("factors", factors::table(factors::FACTORS, &runs)?));
         }
-        if query.uses_table("findings") {
-            tables.push((
-                "findings",
-                Verdict { findings: true, ..Verdict::default() }.answer(selection, messages)?.frame,
-            ));
-        }
-        if query.uses_table("overview") {
-            let overview = Verdict { overview: true, ..Verdict::default() };
-            tables.push(("overview", overview.export(selection, messages)?.frame));
-        }
-        if query.uses_table("latency_by_second") {
-            tables.push(("latency_by_second", Latency::default().answer(selection, messages)?.frame));
-        }
         for table in SQL_TABLES.iter().filter(|table| query.uses_table(table.name)) {
-            let answer = (table.compute)(selection, messages)?;
-            // The result may have such a column under another name, and without its counterpart.
-            let has_metrics_in_rows = answer.hides_failures && !self.sql.contains("response_due");
-            if has_metrics_in_rows || acknowledged::metric_pairs().any(|[metric, _]| self.sql.contains(metric.column()))
-            {
-                messages.warn_all(answer.data_warning());
-            }
-            tables.push((table.name, answer.frame));
+            tables.push((table.name, (table.compute)(selection, messages)?.frame));
         }
         let frame = query.run(&runs, tables, selection, messages)?;
         let notes = notes(&query, &frame, selection, &runs);

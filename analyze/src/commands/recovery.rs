@@ -1,9 +1,11 @@
 //! `analyze recovery`: shows how runs recovered after their faults.
 
-use analyze_judge::effects::recovery_by_label;
-use analyze_measure::model::{Analysis, Need, Needs};
-use analyze_measure::per_run::recovery::{self, LabelRecoveryRow, RecoveryRow, Rule};
-use analyze_measure::table_row::{Cells, TableRow};
+use analyze_judge::effects::recovery::{RecoveryRow, rows};
+use analyze_judge::effects::repeats;
+use analyze_measure::model::{Analysis, Need, Needs, Pooling};
+use analyze_measure::per_run::KindDetail;
+use analyze_measure::per_run::recovery::{self, Rule};
+use analyze_measure::table_row::Cells;
 use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, warn_missing};
 use analyze_read::{Error, Messages, OptionName, Result};
@@ -15,6 +17,7 @@ use super::{Answer, Query, options};
 
 pub(super) const HELP: &str = "\
 Recovery times are measured from the end of the fault until:
+  all       throughput, latency, watchers and leases are all back to normal, as in the verdict
   ops/s     throughput stays at --share of its earlier level for the --hold time, allowing for
             normal variation (three standard deviations of the half-second bins before the fault)
   p50       the median is back within x1.5 of its usual value before the fault
@@ -27,17 +30,12 @@ Recovery times are measured from the end of the fault until:
 
 Other columns:
   ldr        number of leader changes
-  dip        runs in which throughput dropped after the fault started
-  came back  how many of those runs recovered
-  lost       operations missing, compared with the rate before the fault
-  made up    operations in excess of that rate
-  after      throughput after recovery, relative to before the fault
-  <50 %      time with less than half of the earlier throughput
-  no write   longest time without an acknowledged write; for a label, the longest in any run;
-             b, d, a: mostly before, during or after the fault
+  came back  in how many of the runs in which throughput dropped it recovered
+  shortfall  how many fewer operations completed than at the rate before the fault
+  no write   longest time without an acknowledged write; for a label, the longest in any run
 
-If the recording ended before recovery, the table shows a lower bound such as `> 12.3`. Other formats have null, with \
-the columns `_censored` and `_lower_bound_s`. A label shows medians over its runs (the mean of the middle two for an \
+If the recording ended before recovery, the table shows a lower bound such as `> 12.3`. Other formats name such times in \
+the column lower_bounds. The table covers all operations together; --of selects one kind. A label shows medians over its runs (the mean of the middle two for an \
 even number). Runs that did not recover rank last; if a middle run is one of them, the median is a lower bound.
 
 A fault that lasts to the end of the run has no recovery time. Runs without a fault are evaluated as if they had one \
@@ -52,9 +50,7 @@ pub struct Recovery {
     /// What counts as recovered.
     #[command(flatten)]
     pub rule: RecoveryOptions,
-    /// Show all columns
-    ///
-    /// Formats other than `table` always include them.
+    /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
 }
@@ -62,7 +58,7 @@ pub struct Recovery {
 /// What a row of `analyze recovery` stands for.
 #[derive(Debug, Clone, Copy, Default, ValueEnum)]
 pub enum RecoveryBy {
-    /// One row per label, with its repeats pooled and 95 % intervals
+    /// One row per label, with its repeats pooled
     #[default]
     Label,
     /// One row per run
@@ -102,30 +98,29 @@ impl RecoveryOptions {
 
 impl Query for Recovery {
     fn describe() -> Vec<DocumentedTable> {
-        vec![
-            DocumentedTable::new(
-                "recovery",
-                "analyze recovery",
-                "how fast the cluster recovered from the fault; one row per label (or run) and operation kind. Labels \
-                 show medians, counting runs that did not recover as the slowest",
-                &[&RecoveryRow::describe(), &LabelRecoveryRow::describe()],
-            )
-            .with(&[("{time}", &recovery::TIMES)]),
-        ]
+        vec![DocumentedTable::new(
+            "recovery",
+            "analyze recovery",
+            "how fast the cluster recovered from the fault; one row per label (or run). Labels show medians, counting \
+                 runs that did not recover as the slowest",
+            &[&RecoveryRow::describe()],
+        )]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let rule = self.rule.rule()?;
-        let analysis = Analysis::load(selection, &Needs { recovery: rule, ..Needs::new(&[Need::Recovery]) }, messages)?;
+        let needs = Needs { recovery: rule, kinds: KindDetail::Total, ..Needs::new(&[Need::Recovery]) };
+        let analysis = Analysis::load(selection, &needs, messages)?;
         messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
-        let rows: Vec<_> = analysis.selected().flat_map(|run| run.results.recovery.to_vec()).collect();
-        let (frame, text) = match self.by {
-            RecoveryBy::Run => (RecoveryRow::frame(&rows)?, text::recovery::by_run(&rows, self.wide, &rule)?),
-            RecoveryBy::Label => {
-                let rows = recovery_by_label(&analysis)?;
-                (LabelRecoveryRow::frame(&rows)?, text::recovery::by_label(&rows, self.wide, &rule)?)
-            }
+        let pooling = match self.by {
+            RecoveryBy::Run => Pooling::Run,
+            RecoveryBy::Label => Pooling::Repeats,
         };
-        Ok(Answer::new(frame, text))
+        let rows = rows(&analysis, pooling);
+        Answer::from_rows::<RecoveryRow>(
+            repeats::frame(&rows, pooling)?,
+            text::recovery::table(&rows, &rule),
+            self.wide,
+        )
     }
 }

@@ -1,9 +1,8 @@
 //! `analyze severity`: shows the loss of performance at each value of a fault, and the value from which it is too high.
 
 use analyze_judge::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
-use analyze_judge::effects::severity::{self, USUAL};
-use analyze_measure::model::{Analysis, Need, Needs};
-use analyze_measure::per_run::metric::Metric;
+use analyze_judge::effects::severity::{self, SeverityRow, USUAL};
+use analyze_measure::model::{Analysis, Needs};
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs};
@@ -12,7 +11,7 @@ use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
 use clap::Args;
 
-use super::{Answer, Query, acknowledged, find_metrics, options};
+use super::{Answer, Query, find_metrics, options};
 
 pub(super) const HELP: &str = "\
 Runs that differ only in fault strength form a curve. It is named after their family (the label without the \
@@ -20,8 +19,8 @@ strength). Repeats are pooled as in `analyze delta`. Runs with a leader change a
 excluded from the curve.
 
 `lost` is 1 - ratio for throughput and 1 - 1/ratio for latency, so 50 % means half the throughput or twice the \
-latency. A fault starts to matter at a loss of --begins percent (by default throughput x0.9, latency x1.11) and is \
-clearly harmful at --certain percent (x0.5, x2).
+latency. --crossings finds the strengths that cost --begins percent (by default throughput x0.9, latency x1.11) and \
+--certain percent (x0.5, x2). A loss need not be harm: for where that begins, use `analyze verdict --by sweep`.
 
 At a fixed rate, throughput cannot show how much capacity a fault costs. `kept the rate` means that every run had 99 % \
 of its requests acknowledged during the fault, apart from those that a steady delay moves past its end.
@@ -32,31 +31,28 @@ is shown with < or >, never extrapolated. Its 95 % interval contains every stren
 cannot distinguish the loss from the threshold. A strength with a single run uses its within-run interval (block \
 bootstrap), marked `w`.
 
-A point is marked `!` if a milder fault did more harm, and the gap between their intervals exceeds normal variation. \
-`leader changed` is added if that explains it.";
+A point is marked `!` if a milder fault did more harm, and the gap between their intervals exceeds normal variation.";
 
 /// The options of `analyze severity`.
 #[derive(Debug, Args)]
 pub struct Severity {
     /// Metrics to show [default: throughput, p50 and p99]
     ///
-    /// Use the column names of `analyze delta`, such as response_due_p99_ms. May be repeated.
+    /// One of throughput, p50, p90, p95, p99, p99.9 and mean, or its column, such as response_due_p99_ms. May be repeated.
     #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics, hide_default_value = true)]
     pub metrics: Vec<String>,
-    /// Show the fault strengths at which performance degrades
+    /// Show the fault strengths that cost a given share of performance
     ///
     /// These are the strengths at which the loss reaches --begins and --certain.
     #[arg(long)]
     pub crossings: bool,
-    /// Performance loss (%) at which a fault starts to matter
+    /// The smaller performance loss (%) of --crossings
     #[arg(long, value_name = "PERCENT", default_value_t = Self::default().begins, value_parser = options::percent)]
     pub begins: f64,
-    /// Performance loss (%) at which a fault is clearly harmful
+    /// The larger performance loss (%) of --crossings
     #[arg(long, value_name = "PERCENT", default_value_t = Self::default().certain, value_parser = options::percent)]
     pub certain: f64,
-    /// Show all columns
-    ///
-    /// Formats other than `table` always include them.
+    /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
 }
@@ -80,15 +76,14 @@ impl Query for Severity {
             DocumentedTable::new(
                 "severity",
                 "analyze severity",
-                "performance lost at each fault strength; one row per fault, target, operation kind, comparison (such \
-                 as during/before), metric and strength",
-                &[&severity::SeverityRow::describe()],
+                "performance lost at each fault strength; one row per fault, target, metric and strength",
+                &[&SeverityRow::describe()],
             ),
             DocumentedTable::new(
                 "crossings",
                 "analyze severity --crossings",
-                "the fault strength that causes a given performance loss; one row per fault, target, operation kind, \
-                 comparison (such as during/before), metric and loss threshold",
+                "the fault strength that causes a given performance loss; one row per fault, target, metric and \
+                 loss threshold",
                 &[&CrossingRow::describe()],
             ),
         ]
@@ -114,24 +109,19 @@ impl Query for Severity {
                     + format!(" {certain}"),
             ));
         }
-        let analysis = super::load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
-        let all_metrics = &Metric::exported(metrics, &USUAL);
-        let (frame, text) = if *crossings {
-            let mut rows = crossings::rows(&analysis, all_metrics, (*begins, *certain));
-            let frame = CrossingRow::frame(&rows)?;
-            rows.retain(|row| metrics.contains(&row.curve.metric));
-            (frame, text::severity::crossings(&rows, *wide)?)
+        let analysis = super::load_ratios(selection, &Needs::for_totals(), messages)?;
+        let answer = if *crossings {
+            let rows = crossings::rows(&analysis, metrics, (*begins, *certain));
+            Answer::from_rows::<CrossingRow>(CrossingRow::frame(&rows)?, text::severity::crossings(&rows), *wide)?
         } else {
-            let mut rows = severity::rows(&analysis, all_metrics);
-            let frame = severity::frame(&rows)?;
-            rows.retain(|row| metrics.contains(&row.curve.metric));
-            (frame, text::severity::table(&rows, *wide)?)
+            let rows = severity::rows(&analysis, metrics);
+            Answer::from_rows::<SeverityRow>(SeverityRow::frame(&rows)?, text::severity::table(&rows), *wide)?
         };
-        if frame.height() == 0 {
+        if answer.frame.height() == 0 {
             return Err(no_severity(selection, &analysis));
         }
         messages.warn_all(severity::describe_skipped(&analysis));
-        Ok(Answer { hides_failures: acknowledged::differs_in_runs(&analysis, all_metrics), ..Answer::new(frame, text) })
+        Ok(answer)
     }
 }
 

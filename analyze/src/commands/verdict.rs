@@ -3,10 +3,9 @@
 use analyze_judge::conclusions::finding_rows::{self, FindingRow};
 use analyze_judge::conclusions::overview::{self, OverviewRow};
 use analyze_judge::conclusions::summary;
-use analyze_judge::conclusions::verdict::{self, SweepVerdictRow};
-use analyze_judge::effects::answers::JUDGED;
+use analyze_judge::conclusions::verdict::{self, Verdict as VerdictRow};
+use analyze_judge::effects::repeats;
 use analyze_measure::model::{Analysis, Needs, Pooling};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
@@ -14,6 +13,7 @@ use analyze_render::columns::DocumentedTable;
 use analyze_render::output::text::TextTable;
 use analyze_render::text;
 use clap::{Args, ValueEnum};
+use run_folder::manifest::Role;
 
 use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
@@ -25,7 +25,7 @@ who was hurt, and what the rows show about the cause. With several faults, it gi
 below it is one finding, compared with the value before the fault, or with the baselines if the fault lasts the whole \
 run. A sweep's experiments \
 without a fault are compared with each other. Several experiments end with a summary, which says where the harm begins; \
---by sweep prints only that.
+--by sweep prints only that, and exports the rows of its tables with the columns of --overview.
 
 Latency or throughput counts as changed if it moved by more than x1.25 and beyond normal variation, with p < 0.01 \
 over the repeats. A large effect in every run also counts as a change. A value counts as unchanged only if its entire \
@@ -48,6 +48,9 @@ pub struct Verdict {
     /// What counts as recovered.
     #[command(flatten)]
     pub rule: RecoveryOptions,
+    /// Add the less usual columns, in every format
+    #[arg(long)]
+    pub wide: bool,
 }
 
 /// What a headline of `analyze verdict` is about.
@@ -68,14 +71,9 @@ impl Query for Verdict {
             DocumentedTable::new(
                 "verdict",
                 "analyze verdict",
-                "summary of what the fault did; one row per label, run or sweep, depending on --by",
-                &[&verdict::VerdictRow::describe(), &SweepVerdictRow::describe()],
-            )
-            .with(&[
-                ("{effect}", &["throughput", "response_p50", "response_p99"]),
-                ("{latency}", &["response_p50", "response_p99"]),
-                ("{judged}", &JUDGED.map(Metric::column)),
-            ]),
+                "what the fault did, in words; one row per label or run. With --by sweep, it has the columns of overview",
+                &[&VerdictRow::describe()],
+            ),
             DocumentedTable::new(
                 "findings",
                 "analyze verdict, etcd or compare with --findings",
@@ -96,46 +94,51 @@ impl Query for Verdict {
         let needs = Needs::for_findings(self.rule.rule()?);
         let analysis = super::load_ratios(selection, &needs, messages)?;
         let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Repeats };
+        if self.by == VerdictBy::Sweep && !self.findings {
+            return self.answer_summaries(&analysis);
+        }
         let verdicts = verdict::by_repeats(&analysis, pooling);
         if self.overview {
-            return answer_overview(&analysis, &verdicts);
+            let ranked = overview::ranked(&analysis, &verdicts);
+            let mut tables = text::overview::tables(&ranked);
+            let mut text = tables.next().unwrap_or_default();
+            text.appendices.extend(tables);
+            return self.answer_overview(&overview::rows(&analysis), text);
         }
         if self.findings {
-            let rows = verdicts.iter().flat_map(|verdict| {
-                let row = &verdict.row;
-                let subject = &row.run.clone().unwrap_or_else(|| row.experiment.within_sweep());
-                let rows = finding_rows::rows(subject, row.factors.sweep.as_deref(), &verdict.findings);
-                rows.into_iter().zip(&verdict.findings).map(|(row, finding)| FindingRow {
-                    against: verdict.against.clone().filter(|_| finding.compares_variants),
-                    ..row
-                })
-            });
-            return Answer::from_findings(&rows.collect::<Vec<_>>());
+            return Answer::from_findings(&verdicts.iter().flat_map(list_findings).collect::<Vec<_>>());
         }
-        if self.by != VerdictBy::Sweep {
-            let mut text = text::verdict::table(&verdicts);
-            if summary::has_several_experiments(&analysis) {
-                text.appendices.push(text::verdict::summaries(&summary::by_sweep(&analysis)));
-            }
-            return Ok(Answer::new(verdict::frame(&verdicts, self.by == VerdictBy::Run)?, text));
+        let mut text = text::verdict::table(&verdicts);
+        if summary::has_several_experiments(&analysis) {
+            text.appendices.push(text::verdict::summaries(&summary::by_sweep(&analysis)));
         }
-
-        let summaries = summary::by_sweep(&analysis);
-        let rows = verdict::by_sweep(&verdicts, &summaries, &analysis)?;
-        let mut text = text::verdict::summaries(&summaries);
-        let mut hint = TextTable::default();
-        hint.hint("to export the numbers, use --overview or --findings instead of --by, with --format csv");
-        text.appendices.push(hint);
-        Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text))
+        Ok(Answer::new(repeats::frame(&verdicts, pooling)?, text).with_width(VerdictRow::describe(), self.wide))
     }
 }
 
-fn answer_overview(analysis: &Analysis, verdicts: &[verdict::Verdict]) -> Result<Answer> {
-    let experiments = overview::experiments(analysis);
-    let rows: Vec<_> = experiments.iter().map(|(experiment, first)| OverviewRow::new(experiment, first)).collect();
-    let ranked = overview::ranked(analysis, verdicts);
-    let mut tables = text::overview::tables(&ranked);
-    let mut text = tables.next().unwrap_or_default();
-    text.appendices.extend(tables);
-    Ok(Answer::new(OverviewRow::frame(&rows)?, text))
+impl Verdict {
+    fn answer_overview(&self, rows: &[OverviewRow], text: TextTable) -> Result<Answer> {
+        Ok(Answer::new(OverviewRow::frame(rows)?, text).with_width(OverviewRow::describe(), self.wide))
+    }
+
+    /// A summary has rows for baselines and controls only if its sweep has nothing else.
+    fn answer_summaries(&self, analysis: &Analysis) -> Result<Answer> {
+        let summaries = summary::by_sweep(analysis);
+        let mut rows = overview::rows(analysis);
+        rows.retain(|OverviewRow { repeats, .. }| {
+            let mut runs = analysis.selected().filter(|run| run.factors.sweep == repeats.sweep);
+            repeats.run_role == Role::Experiment || runs.all(|run| run.factors.role != Role::Experiment)
+        });
+        let data_notes = summaries.iter().flat_map(|(_, summary)| summary.sentences()).collect();
+        Ok(Answer { data_notes, ..self.answer_overview(&rows, text::verdict::summaries(&summaries))? })
+    }
+}
+
+fn list_findings(verdict: &VerdictRow) -> impl Iterator<Item = FindingRow> {
+    let subject = verdict.run.clone().unwrap_or_else(|| verdict.repeats.experiment.within_sweep());
+    let rows = finding_rows::rows(&subject, verdict.repeats.sweep.as_deref(), &verdict.findings);
+    rows.into_iter().zip(&verdict.findings).map(|(row, finding)| FindingRow {
+        against: verdict.against.clone().filter(|_| finding.compares_variants),
+        ..row
+    })
 }

@@ -1,10 +1,10 @@
-//! 95 % intervals and tests of means over runs, and the correction for multiple tests.
+//! 95 % intervals and tests of means over runs.
 //!
 //! The run is the replicate: each run contributes one number, however many operations it is computed from.
 
 use statrs::distribution::{Binomial, ContinuousCDF, DiscreteCDF, StudentsT};
 
-/// A mean (or a difference of means) with its 95 % interval and the test that it is 0.
+/// A mean, or a difference of means, with its 95 % interval and the test that it is 0.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Tested {
     /// The mean, or the difference.
@@ -18,20 +18,15 @@ pub struct Tested {
 }
 
 impl Tested {
-    /// Tests a sum or difference of independent means, each with its spread.
+    /// Welch's interval compares the means of independent groups of runs whose variances may differ (B. L. Welch, "The
+    /// generalization of 'Student's' problem when several different population variances are involved", Biometrika
+    /// 34(1-2), 1947). It needs at least two runs in each group.
     pub fn from_spreads(mean: f64, spreads: &[Spread]) -> Option<Self> {
         let (standard_error, freedom) = summed(spreads);
-        Self::new(mean, standard_error, freedom)
-    }
-
-    fn new(mean: f64, standard_error: f64, degrees_of_freedom: f64) -> Option<Self> {
-        let Ok(t) = StudentsT::new(0.0, 1.0, degrees_of_freedom) else { return None };
+        let t = StudentsT::new(0.0, 1.0, freedom).ok()?;
         // Runs with identical values leave no doubt, either way.
-        let p = match standard_error > 0.0 {
-            true => 2.0 * t.sf((mean / standard_error).abs()),
-            false => f64::from(mean == 0.0),
-        };
-        let half = t_quantile(degrees_of_freedom) * standard_error;
+        let p = if standard_error > 0.0 { 2.0 * t.sf((mean / standard_error).abs()) } else { f64::from(mean == 0.0) };
+        let half = t_quantile(freedom) * standard_error;
         Some(Self { mean, low: mean - half, high: mean + half, p: p.min(1.0) })
     }
 }
@@ -94,38 +89,7 @@ pub fn mean(values: &[f64]) -> f64 {
 /// The interval of a mean uses one value per run and assumes a normal distribution (Student, "The probable error of a
 /// mean", Biometrika 6(1), 1908). It needs at least two runs.
 pub fn student(values: &[f64]) -> Option<Tested> {
-    let Spread { variance, freedom } = Spread::of(values)?;
-    Tested::new(mean(values), variance.sqrt(), freedom)
-}
-
-/// Welch's interval compares the means of two independent groups of runs whose variances may differ (B. L. Welch, "The
-/// generalization of 'Student's' problem when several different population variances are involved", Biometrika 34(1-2),
-/// 1947). It needs at least two runs in each group.
-///
-/// # Details
-///
-/// The difference is `changed` minus `reference`.
-pub fn welch(changed: &[f64], reference: &[f64]) -> Option<Tested> {
-    Tested::from_spreads(mean(changed) - mean(reference), &[Spread::of(changed)?, Spread::of(reference)?])
-}
-
-/// The p values are corrected so that, with at least 95 % probability, none below 0.05 is a false positive (S. Holm, "A
-/// simple sequentially rejective multiple test procedure", Scandinavian Journal of Statistics 6(2), 1979). Missing p
-/// values do not count as tests.
-///
-/// # Details
-///
-/// The result has the same order and gaps as `p`.
-pub fn holm(p: &[Option<f64>]) -> Vec<Option<f64>> {
-    let mut order: Vec<(usize, f64)> = p.iter().enumerate().filter_map(|(at, p)| Some((at, (*p)?))).collect();
-    order.sort_by(|a, b| a.1.total_cmp(&b.1));
-    let mut corrected = vec![None; p.len()];
-    let mut least: f64 = 0.0;
-    for (rank, &(at, p)) in order.iter().enumerate() {
-        least = least.max((order.len() - rank) as f64 * p).min(1.0);
-        corrected[at] = Some(least);
-    }
-    corrected
+    Tested::from_spreads(mean(values), &[Spread::of(values)?])
 }
 
 /// A number with a 95 % interval of any kind, if one is known.
@@ -209,48 +173,31 @@ impl Bounded {
 mod tests {
     use super::*;
 
-    fn check(found: Option<Tested>, expected: [f64; 4]) {
-        let found = found.expect("a test");
+    fn check(found: Tested, expected: [f64; 4]) {
         let found = [found.mean, found.low, found.high, found.p];
         let is_near = found.iter().zip(expected).all(|(found, expected)| (found - expected).abs() < 1e-6);
         assert!(is_near, "{found:?} instead of {expected:?}");
     }
 
+    fn welch(a: &[f64], b: &[f64]) -> Tested {
+        Tested::from_spreads(mean(a) - mean(b), &[a, b].map(|values| Spread::of(values).unwrap())).unwrap()
+    }
+
     #[test]
-    fn t_intervals_and_tests_are_those_of_others() {
+    fn t_intervals_and_tests_are_those_of_r() {
         // Student's own data of 1908, additional hours of sleep (R: t.test(extra ~ group, sleep), paired and Welch).
         let first = [0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0];
         let second = [1.9, 0.8, 1.1, 0.1, -0.1, 4.4, 5.5, 1.6, 4.6, 3.4];
         let differences: Vec<f64> = first.iter().zip(second).map(|(first, second)| first - second).collect();
-        check(student(&differences), [-1.58, -2.459_885_8, -0.700_114_2, 0.002_832_89]);
+        check(student(&differences).unwrap(), [-1.58, -2.459_885_8, -0.700_114_2, 0.002_832_89]);
         check(welch(&first, &second), [-1.58, -3.365_483_23, 0.205_483_23, 0.079_394_14]);
     }
 
     #[test]
     fn runs_that_agree_to_the_last_digit() {
-        check(student(&[0.0, 0.0]), [0.0, 0.0, 0.0, 1.0]);
+        check(student(&[0.0, 0.0]).unwrap(), [0.0, 0.0, 0.0, 1.0]);
         check(welch(&[2.0, 2.0], &[1.0, 1.0]), [1.0, 1.0, 1.0, 0.0]);
-        assert_eq!((student(&[1.0]), welch(&[1.0, 2.0], &[1.0]), student(&[1.0, f64::INFINITY])), (None, None, None));
-    }
-
-    #[test]
-    fn of_one_and_of_two_means_it_is_the_known_intervals() {
-        let (a, b) = ([1.0, 2.0, 4.0], [3.0, 3.5, 7.0, 1.0]);
-        let parts = [Spread::of(&a).expect("a spread"), Spread::of(&b).expect("a spread")];
-        let of_one = student(&a).expect("an interval");
-        assert!((half_width(&parts[..1]) - (of_one.high - of_one.mean)).abs() < 1e-9);
-        let of_two = welch(&a, &b).expect("an interval");
-        assert!((half_width(&parts) - (of_two.high - of_two.mean)).abs() < 1e-9);
-        assert_eq!((Spread::of(&[1.0]), half_width(&[])), (None, 0.0));
-    }
-
-    #[test]
-    fn holms_correction_is_that_of_r() {
-        // R: p.adjust(c(0.01, 0.04, 0.03, 0.005, 0.5), "holm").
-        let found = holm(&[Some(0.01), None, Some(0.04), Some(0.03), Some(0.005), Some(0.5)]);
-        let found: Vec<_> = found.into_iter().map(|p| p.map(|p| (p * 1e9).round() / 1e9)).collect();
-        assert_eq!(found, [Some(0.04), None, Some(0.09), Some(0.09), Some(0.025), Some(0.5)]);
-        assert_eq!(holm(&[]), []);
+        assert_eq!((student(&[1.0]), student(&[1.0, f64::INFINITY])), (None, None));
     }
 
     #[test]

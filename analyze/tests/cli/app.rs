@@ -240,14 +240,24 @@ fn table_pools_repeats_by_name_and_phase() {
     assert!(headline(&results).starts_with(
         "ctl exited after 6.0 s in 1 of 2 runs, and no controller was active for 5.0 s (worst of 2 runs)"
     ));
-    let columns =
-        ["phase", "requests", "failed", "too_slow", "p50_ms", "p99_ms", "exits", "events", "failovers", "inactive_s"];
+    let columns = [
+        "phase",
+        "requests",
+        "failed",
+        "too_slow",
+        "response_due_p50_ms",
+        "response_due_p99_ms",
+        "exits",
+        "events",
+        "failovers",
+        "inactive_s",
+    ];
     let rows = table(results.path(), &["app"]);
     assert_eq!(
         cells(&rows, json!({"name": null, "runs": 2}), &columns),
         json!([
             ["before", 200, 0, 0, 4.0, 4.0, 0, 0, 0, 0.0],
-            ["during", 200, 40, 10, 4.0, 6000.0, 1, 1, 0, 4.0],
+            ["during", 200, 40, 10, 4.0, 70_000.0, 1, 1, 0, 4.0],
             ["after", 200, 0, 0, 4.0, 4.0, 0, 0, 1, 1.0],
         ])
     );
@@ -255,9 +265,12 @@ fn table_pools_repeats_by_name_and_phase() {
         cells(&rows, json!({"name": "ctl"}), &["phase", "requests", "exits", "restarts", "failovers"]),
         json!([["during", null, 1, 1, null], ["after", null, null, null, 1]])
     );
-    assert_eq!(rows, table(results.path(), &["query", "SELECT * FROM app_summary"]));
+    assert_eq!(
+        table(results.path(), &["app", "--wide"]),
+        table(results.path(), &["query", "SELECT * FROM app_summary"])
+    );
     let by_run = table(results.path(), &["app", "--by", "run"]);
-    let shares = cells(&by_run, json!({"name": "update", "phase": "during"}), &["failed_share", "p50_ms"]);
+    let shares = cells(&by_run, json!({"name": "update", "phase": "during"}), &["failed_share", "response_due_p50_ms"]);
     assert_eq!(shares, json!([[0.4, 40.0], [0.0, 4.0]]));
 }
 

@@ -45,7 +45,7 @@ struct Trial {
     headline: String,
     /// The lines below the headline.
     lines: String,
-    has_effect: bool,
+    has_harm: bool,
     passes_gate: bool,
 }
 
@@ -119,7 +119,7 @@ impl Trial {
         vec![
             ("no false all-clear", !(self.says("no harm was found") && (is_slower || self.has_large_harm()))),
             ("a slower median is not unchanged", !(is_slower && median.contains("unchanged"))),
-            ("a large harm is found or doubted", !self.has_large_harm() || self.has_effect || self.says("not certain")),
+            ("a large harm is found or doubted", !self.has_large_harm() || self.has_harm || self.says("not certain")),
             ("the headline has the worst latency", !is_measurable || has_size),
         ]
     }
@@ -197,7 +197,7 @@ fn try_cases(seeds: &[u64]) -> Vec<Trial> {
         let verdict = verdicts.iter().find(|row| row["label"] == label).expect("a verdict on each case");
         let [headline, lines] = ["headline", "sentence"].map(|column| verdict[column].as_str().unwrap().to_owned());
         let passes_gate = gates.iter().filter(|row| row["label"] == label).all(|row| row["verdict"] == "pass");
-        Trial { case, requests, headline, lines, has_effect: verdict["has_effect"] == true, passes_gate }
+        Trial { case, requests, headline, lines, has_harm: verdict["harm"] == "yes", passes_gate }
     });
     trials.collect()
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::path::Path;
 
 use analyze::cli::Cli;
 use analyze::commands::TABLES;
@@ -28,6 +29,58 @@ const NO_COMMANDS: [&str; 10] = [
 /// Commands with `--format` that write no table of their own.
 const NO_TABLES: [&str; 4] = ["diagnose", "plot", "diagram", "query"];
 
+fn header(results: &Path, args: &[&str]) -> Vec<String> {
+    let (code, out, err) = analyze_in(results, &[args, &["--format", "csv"]].concat());
+    assert!([0, 4, 5].contains(&code), "{args:?}: {err}");
+    out.lines().next().expect("a header").split(',').map(str::to_owned).collect()
+}
+
+/// Returns the header of an export, with `--wide` if the command has it.
+fn all_columns(results: &Path, args: &[&str]) -> Vec<String> {
+    let cli = Cli::command();
+    let has_wide = cli.find_subcommand(args[0]).unwrap().get_arguments().any(|argument| argument.get_id() == "wide");
+    header(results, &[args, if has_wide { &["--wide"] } else { &[] }].concat())
+}
+
+#[test]
+fn exports_keep_their_budgets() {
+    let results = tempfile::tempdir().unwrap();
+    plant_sweep(results.path(), &delays(SWEEP, 2), 0, Some(&["delay5_mid", "delay20_mid"]));
+    for (args, budget) in [
+        (&["delta"][..], 60),
+        (&["recovery"], 25),
+        (&["placement"], 25),
+        (&["verdict"], 20),
+        (&["detection"], 25),
+        (&["compare", "delay5_mid", "delay20_mid"], 25),
+        (&["list"], 25),
+        (&["summary"], 28),
+        (&["verdict", "--overview"], 36),
+    ] {
+        let columns = header(results.path(), args);
+        assert!(columns.len() <= budget, "{args:?} has {} columns: {columns:?}", columns.len());
+    }
+    let total: usize = TABLES.iter().map(|table| table.names().len()).sum();
+    assert!(total <= 800, "all tables have {total} columns");
+}
+
+#[test]
+fn removed_names_fail_with_their_replacement() {
+    let results = crate::results();
+    let commands = [
+        &["query", "SELECT failed + unknown FROM summary"][..],
+        &["query", "SELECT response_p50_ms FROM summary"],
+        &["query", "SELECT service_p99_ms FROM delta"],
+        &["query", "SELECT ops_per_s_significant FROM delta"],
+        &["query", "SELECT * FROM delta WHERE compared = 'after/before'"],
+        &["query", "SELECT role FROM overview"],
+        &["query", "SELECT recovery_s FROM verdict"],
+        &["severity", "--metric", "response_p99_ms"],
+        &["summary", "--output", "table.tex"],
+    ];
+    insta::assert_snapshot!(crate::planted::refusals(results.path(), &commands, 2));
+}
+
 #[test]
 fn tables_have_the_columns_that_are_documented_and_no_others() {
     let results = tempfile::tempdir().expect("a folder");
@@ -39,18 +92,17 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
         ("list", &["list"]),
         ("summary", &["summary"]),
         ("throughput", &["throughput"]),
-        ("throughput", &["throughput", "--by", "member"]),
         ("delta", &["delta"]),
         ("delta", &["delta", "--by", "run"]),
         ("cdf", &["cdf"]),
-        ("latency_by_second", &["query", "SELECT * FROM latency_by_second"]),
+        ("latency", &["query", "SELECT * FROM latency_by_second"]),
         ("latency", &["plot", "--kind", "latency"]),
         ("phases", &["plot", "--kind", "phases"]),
         ("strengths", &["plot", "--kind", "overview"]),
         ("timeouts", &["plot", "--kind", "timeouts"]),
         ("samples", &["samples"]),
         ("compare", &["compare", &a, &b]),
-        ("compare-sets", &["compare", "delay5_mid", "delay20_mid"]),
+        ("compare", &["compare", "delay5_mid", "delay20_mid"]),
         ("severity", &["severity"]),
         ("crossings", &["severity", "--crossings"]),
         ("placement", &["placement"]),
@@ -62,32 +114,25 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
         ("overview", &["verdict", "--overview"]),
         ("findings", &["verdict", "--findings"]),
         ("verdict", &["verdict", "--by", "run"]),
-        ("verdict", &["verdict", "--by", "sweep"]),
+        ("overview", &["verdict", "--by", "sweep"]),
         ("check", &["check"]),
         ("gate", &["gate", "--rule", "during.p99 <= 3 * before"]),
     ];
     let mut found: std::collections::BTreeMap<&str, BTreeSet<String>> = Default::default();
     for (table, args) in variants {
-        let (code, out, err) = analyze_in(results.path(), &[args, &["--format", "csv"][..]].concat());
-        assert!([0, 4, 5].contains(&code), "{args:?}: {err}");
-        let header = out.lines().next().expect("a header");
-        found.entry(table).or_default().extend(header.split(',').map(str::to_owned));
+        found.entry(table).or_default().extend(all_columns(results.path(), args));
     }
     // Two repeats that differ in nothing but etcd.
     let run = runs.iter().find(|run| run.label().as_str() == "delay5_mid").expect("a run");
     let mut manifest = run.manifest().expect("a manifest");
     manifest.cluster.etcd_version = "3.7.4".to_owned();
     manifest.write(&run.manifest_json()).expect("the manifest can be written");
-    let (code, out, err) = analyze_in(results.path(), &["etcd", "--format", "csv"]);
-    assert_eq!(code, 0, "{err}");
-    found.entry("etcd").or_default().extend(out.lines().next().expect("a header").split(',').map(str::to_owned));
+    found.entry("etcd").or_default().extend(all_columns(results.path(), &["etcd"]));
     runs.iter().for_each(crate::app::add_harmed_app);
     for (table, args) in
         [("app", &["app"][..]), ("app", &["app", "--by", "run"]), ("app-severity", &["plot", "--kind", "app-severity"])]
     {
-        let (code, out, err) = analyze_in(results.path(), &[args, &["--format", "csv"]].concat());
-        assert_eq!(code, 0, "{args:?}: {err}");
-        found.entry(table).or_default().extend(out.lines().next().expect("a header").split(',').map(str::to_owned));
+        found.entry(table).or_default().extend(all_columns(results.path(), args));
     }
     let benchmark = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/fixtures/clients.tar.zst");
     let settings =
@@ -103,7 +148,7 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
     for (table, found) in &found {
         let documented = TABLES.iter().find(|known| known.name == *table).unwrap_or_else(|| panic!("{table}"));
         let documented: BTreeSet<String> = documented.names().into_iter().map(|(name, _)| name).collect();
-        let is_appended = |name: &str| name == "since_fault_s" || Factor::find(name).is_some();
+        let is_appended = |name: &str| ["since_fault_s", "disturbed"].contains(&name) || Factor::find(name).is_some();
         let missing: Vec<_> = found.difference(&documented).filter(|name| !is_appended(name)).collect();
         assert!(missing.is_empty(), "{table}: not documented where its row is declared: {missing:?}");
         let gone: Vec<_> = documented.difference(found).collect();
@@ -134,14 +179,14 @@ fn columns_in_every_format() {
     assert_eq!((code, err.as_str()), (Some(0), ""));
     assert!(out.contains("\nsummary (analyze summary)\n"), "{out}");
     assert!(out.contains("; one row per run, kind of operation and phase\n"), "{out}");
-    assert!(out.contains("{time}_p99_ms") && out.contains("{time}: service, response"), "{out}");
+    assert!(out.contains("\nresponse_due_p99_ms "), "{out}");
     let (_, out, _) = run(&[]);
     let long: Vec<_> = out.lines().filter(|line| line.chars().count() > 120).collect();
     assert!(long.is_empty(), "{long:?}");
     let (_, json, _) = run(&["delta", "--format", "json"]);
     let rows: serde_json::Value = serde_json::from_str(&json).expect("json");
     let names: Vec<_> = rows.as_array().expect("rows").iter().filter_map(|row| row["column"].as_str()).collect();
-    assert!(names.contains(&"response_p99_ms_ratio_low"), "{names:?}");
+    assert!(names.contains(&"response_due_p99_ms_ratio_low"), "{names:?}");
     let (code, out, err) = run(&["sumary"]);
     assert_eq!((code, out.as_str()), (Some(2), ""));
     insta::assert_snapshot!("unknown_table", err);

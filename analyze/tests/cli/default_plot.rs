@@ -129,7 +129,7 @@ fn each_fault_is_named_and_latency_rises_only_with_it() {
         let args = [&["plot", "--kind", "latency", "--format", "json"], options].concat();
         let (_, json, err) = analyze_in(results.path(), &args);
         for bin in serde_json::from_str::<Vec<serde_json::Value>>(&json).expect(&err) {
-            let [from_s, length_s, max_ms] = ["from_s", "length_s", "response_max_ms"].map(|key| bin[key].as_f64());
+            let [from_s, length_s, max_ms] = ["from_s", "length_s", "response_due_max_ms"].map(|key| bin[key].as_f64());
             let limit_ms = match from_s.unwrap() + length_s.unwrap() {
                 ..10.001 => 15.0,
                 ..14.701 => 55.0,

@@ -49,9 +49,10 @@ fn verdicts_on_planted_runs() {
     check(dir, "during.error_rate <= 0.1%", 4, "fail", "");
     check(dir, "during.p99 <= 11.5 * baseline", 0, "pass", "");
     check(dir, "during.p99 <= 5 * baseline", 4, "fail", "");
-    check(dir, "during.failed == 1", 0, "pass", "");
+    check(dir, "during.failed_not_applied == 1", 0, "pass", "");
+    check(dir, "during.failed == 3", 0, "pass", "");
     check(dir, "during.failed == 0", 4, "fail", "");
-    check(dir, "during.failed == 2", 4, "fail", "0.500 times the expected value");
+    check(dir, "during.failed == 6", 4, "fail", "0.500 times the expected value");
     // What is not there passes nothing.
     check(dir, "during.get.p99 <= 1s", 5, "cannot tell", "no get operations");
     let (code, rows, _) = gate(dir, &["--rule", "during.p99 <= 1s", "--pattern", "baseline"]);
@@ -227,9 +228,9 @@ fn pooled_repeats_have_the_ratios_and_intervals_of_delta() {
     let delta: serde_json::Value = serde_json::from_str(&json).expect("json");
     let delta = delta.as_array().expect("rows").iter().find(|row| row["compared"] == "during/before").expect("a row");
     for (of_gate, of_delta) in [
-        ("observed", "response_p99_ms_ratio"),
-        ("observed_low", "response_p99_ms_ratio_low"),
-        ("observed_high", "response_p99_ms_ratio_high"),
+        ("observed", "response_due_p99_ms_ratio"),
+        ("observed_low", "response_due_p99_ms_ratio_low"),
+        ("observed_high", "response_due_p99_ms_ratio_high"),
     ] {
         let (of_gate, of_delta) =
             (rows[0][of_gate].as_f64().expect(of_gate), delta[of_delta].as_f64().expect(of_delta));

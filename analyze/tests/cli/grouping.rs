@@ -61,7 +61,7 @@ fn summary_by_member_shows_the_slow_one() {
     let results = two_repeats();
     let rows = table(results.path(), &["summary", "--by", "member,role"]);
     assert_eq!(
-        cells(&rows, json!({"kind": "all", "phase": "during"}), &["member", "role", "ok", "response_p50_ms"]),
+        cells(&rows, json!({"kind": "all", "phase": "during"}), &["member", "role", "ok", "response_due_p50_ms"]),
         json!([
             ["etcd0", "healthy leader", 100, 1.0],
             ["etcd1", "slow follower", 100, 20.0],
@@ -79,10 +79,10 @@ fn timeouts_count_for_the_member_that_they_were_sent_to() {
     let operations = [put(S, MS), Operation { endpoint: 2, ..lost(2 * S, Outcome::Unknown) }];
     plant(results.path(), "baseline", &operations, false, |_| {});
     let rows = table(results.path(), &["summary", "--by", "member,outcome,error"]);
-    let columns = ["member", "outcome", "error", "unknown", "response_p50_ms", "response_due_bound_from"];
+    let columns = ["member", "outcome", "error", "failed_unknown", "response_due_p50_ms", "response_due_bound_from"];
     assert_eq!(
         cells(&rows, json!({"phase": "all"}), &columns),
-        json!([["etcd0", "ok", null, 0, 1.0, null], ["etcd2", "unknown", "deadline", 1, null, "p50"]])
+        json!([["etcd0", "ok", null, 0, 1.0, null], ["etcd2", "unknown", "deadline", 1, 5000.0, "p50"]])
     );
 }
 
@@ -110,13 +110,13 @@ fn a_factor_pools_runs_unless_the_run_is_a_key() {
     let condition = "member IN ('etcd1') AND phase = 'during' AND fault_value >= 2e1 AND kind LIKE '%t'";
     let filter = json!({"kind": "all", "phase": "during"});
     let pooled = table(results.path(), &["summary", "--by", "value", "--where", condition]);
-    let columns = ["fault_value", "runs", "ok", "response_p50_ms", "response_p90_ms", "response_mean_ms"];
+    let columns = ["fault_value", "runs", "ok", "response_due_p50_ms", "response_due_p90_ms", "response_due_mean_ms"];
     assert_eq!(cells(&pooled, filter.clone(), &columns), json!([[20.0, 2, 200, 20.0, 80.0, 50.0]]));
     let rate = cells(&pooled, filter.clone(), &["ops_per_s"])[0][0].as_f64().unwrap();
     // The last response of the slower run arrives after the fault.
     assert!((rate - 99.5 / 9.99).abs() < 1e-9, "the mean of the runs, not their sum: {rate}");
     let apart = table(results.path(), &["summary", "--by", "value,run", "--where", condition]);
-    assert_eq!(cells(&apart, filter, &["fault_value", "response_p90_ms"]), json!([[20.0, 20.0], [20.0, 80.0]]));
+    assert_eq!(cells(&apart, filter, &["fault_value", "response_due_p90_ms"]), json!([[20.0, 20.0], [20.0, 80.0]]));
 }
 
 #[test]
@@ -139,12 +139,23 @@ fn throughput_has_every_second_of_every_group() {
 }
 
 #[test]
+fn bins_have_one_row_each_even_if_the_phase_is_a_key() {
+    let results = two_repeats();
+    let rows = table(results.path(), &["throughput", "--by", "label,phase", "--bin", "7s"]);
+    assert_eq!(
+        cells(&rows, json!({}), &["from_s", "phase"]),
+        json!([[0.0, "before"], [7.0, "edge"], [14.0, "edge"], [21.0, "after"], [28.0, "after"]])
+    );
+    assert_eq!(cells(&rows, json!({"phase": "before"}), &["length_s", "ops_per_s"]), json!([[14.0, 30.0]]));
+}
+
+#[test]
 fn cdf_has_a_distribution_for_each_group() {
     let results = two_repeats();
     let rows = table(results.path(), &["cdf", "--by", "label,member"]);
-    let filter = json!({"kind": "all", "phase": "during", "time": "response", "fraction": 0.51});
+    let filter = json!({"kind": "all", "phase": "during", "fraction": 0.51});
     assert_eq!(
-        cells(&rows, filter, &["member", "operations", "value_ms"]),
+        cells(&rows, filter, &["member", "operations", "response_due_ms"]),
         json!([["etcd0", 200, 1.0], ["etcd1", 200, 80.0], ["etcd2", 200, 3.0]])
     );
 }
@@ -155,22 +166,23 @@ fn delta_compares_each_group_with_itself() {
     let rows = table(results.path(), &["delta", "--by", "role"]);
     let during = json!({"kind": "all", "compared": "during/before"});
     assert_eq!(
-        cells(&rows, during.clone(), &["member_role", "role", "runs"]),
+        cells(&rows, during.clone(), &["role", "run_role", "runs"]),
         json!([
             ["healthy follower", "experiment", 2],
             ["healthy leader", "experiment", 2],
             ["slow follower", "experiment", 2]
         ])
     );
-    let ratios = cells(&rows, during, &["response_p50_ms_ratio"]);
+    assert_eq!(cells(&rows, during.clone(), &["response_due_p50_ms_answer"])[2], json!(["worse"]));
+    let ratios = cells(&rows, during, &["response_due_p50_ms_ratio"]);
     // The geometric mean of 20 / 2 and 80 / 2.
     for (ratio, expected) in ratios.as_array().unwrap().iter().zip([1.0, 1.0, 20.0]) {
         assert!((ratio[0].as_f64().unwrap() - expected).abs() < 1e-9, "{ratios}");
     }
     let rows = table(results.path(), &["delta", "--by", "run,kind", "--where", "member = 'etcd1'"]);
     assert_eq!(
-        cells(&rows, json!({"compared": "during/before"}), &["kind", "response_p50_ms"]),
-        json!([["put", 20.0], ["get", 20.0], ["put", 80.0], ["get", 80.0]])
+        cells(&rows, json!({"compared": "during/before"}), &["kind", "response_due_p50_ms"]),
+        json!([["get", 20.0], ["put", 20.0], ["get", 80.0], ["put", 80.0]])
     );
 }
 
@@ -188,9 +200,9 @@ fn a_slow_member_is_compared_with_healthy_ones_of_the_baselines() {
         plant_leaders(&run, &each_second(|_| 0));
     }
     let rows = table(results.path(), &["delta", "--by", "role", "--pattern", "delay*"]);
-    let filter = json!({"kind": "all", "compared": "during/baseline", "member_role": "slow follower"});
+    let filter = json!({"kind": "all", "compared": "during/baseline", "role": "slow follower"});
     // The baseline's two followers take 2 and 3 ms; the throughput of one member says nothing about that of two.
-    assert_eq!(cells(&rows, filter, &["response_p90_ms_ratio", "ops_per_s_ratio"]), json!([[10.0, null]]));
+    assert_eq!(cells(&rows, filter, &["response_due_p99_ms_ratio", "ops_per_s_ratio"]), json!([[10.0, null]]));
 }
 
 #[test]
@@ -255,7 +267,7 @@ fn plots_have_a_line_for_each_group_up_to_a_limit() {
     }
     let bins = table(results.path(), &["plot", "--kind", "latency", "--by", "label,member"]);
     assert_eq!(
-        cells(&bins, json!({"from_s": 15.0}), &["member", "ok", "response_p50_ms", "response_max_ms"]),
+        cells(&bins, json!({"from_s": 15.0}), &["member", "ok", "response_due_p50_ms", "response_due_max_ms"]),
         json!([["etcd0", 10, 1.0, 1.0], ["etcd1", 10, 20.0, 80.0], ["etcd2", 10, 3.0, 3.0]])
     );
 }

@@ -74,15 +74,15 @@ fn throughput_has_every_second_and_adds_up_over_members() {
     assert_eq!(
         lines.next(),
         Some(
-            "run,label,second,length_s,ok,failed,unknown,unsent,ops_per_s,not_ok_share,fault_kind,fault_value,repeat,since_fault_s"
+            "run,label,second,from_s,length_s,phase,ok,failed,failed_not_applied,failed_unknown,failed_unsent,ops_per_s,not_ok_share,fault_kind,fault_value,repeat,disturbed,since_fault_s"
         )
     );
-    assert_eq!(lines.next(), Some("20270115_080000_baseline,baseline,0,1.0,100,0,0,0,100.0,0.0,,,,"));
+    assert_eq!(lines.next(), Some("20270115_080000_baseline,baseline,0,0.0,1.0,all,100,0,0,0,0,100.0,0.0,,,,,"));
     assert_eq!(lines.count(), 29);
     let (_, by_member, _) =
         analyze_in(results.path(), &["throughput", "--pattern", "baseline", "--format", "csv", "--by", "member"]);
     assert_eq!(by_member.lines().count(), 1 + 3 * 30);
-    assert!(by_member.contains(",29,etcd2,1.0,0,0,0,0,0.0,,,,,\n"), "{by_member}");
+    assert!(by_member.contains(",etcd2,29,29.0,1.0,all,0,0,0,0,0,0.0,,,,,,\n"), "{by_member}");
 }
 
 #[test]
@@ -533,7 +533,7 @@ fn runs_that_are_read_in_several_parts_have_all_their_rows() {
     let row = rows.iter().find(|row| row["phase"] == "all" && row["kind"] == "all").expect("a row of all kinds");
     assert_eq!(row["ok"].as_u64(), Some(took_ns.len() as u64));
     let p99_ns = took_ns[(took_ns.len() as f64 * 0.99).ceil() as usize - 1];
-    for (name, expected_ns) in [("response_p99_ms", p99_ns), ("response_max_ms", took_ns[took_ns.len() - 1])] {
+    for (name, expected_ns) in [("response_due_p99_ms", p99_ns), ("response_due_max_ms", took_ns[took_ns.len() - 1])] {
         let found = row[name].as_f64().expect("a number");
         assert!((found - expected_ns as f64 / 1e6).abs() < 1e-9, "{name}: {found} and not {expected_ns} ns");
     }

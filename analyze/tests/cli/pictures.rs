@@ -125,18 +125,21 @@ fn samples_are_a_table_second_by_second() {
     let mut lines = out.lines();
     assert_eq!(
         lines.next(),
-        Some("run,label,second,member,metric,unit,value,seen_from,fault_kind,fault_value,repeat,since_fault_s")
+        Some(
+            "run,label,second,phase,member,metric,unit,value,seen_from,fault_kind,fault_value,repeat,disturbed,since_fault_s"
+        )
     );
     assert_eq!(lines.clone().count(), 30 * 3 * 2);
     // etcd0 was asked in second 10 and did not answer; in each second of this run a member was asked.
-    for row in ["10,etcd0,status_unanswered,requests,1.0", "9,etcd0,status_unanswered,requests,0.0"] {
+    for row in ["10,during,etcd0,status_unanswered,requests,1.0", "9,before,etcd0,status_unanswered,requests,0.0"] {
         assert!(
             out.lines().any(|line| line.starts_with(&format!("{run},delay20_mid,{row},,delay,"))),
             "no {row} in {out}"
         );
     }
     let value = |second: i64, member: &str| -> f64 {
-        let start = format!("{run},delay20_mid,{second},{member},wal_fsync_mean_ms,ms,");
+        let phase = if second < 10 { "before" } else { "during" };
+        let start = format!("{run},delay20_mid,{second},{phase},{member},wal_fsync_mean_ms,ms,");
         out.lines()
             .find_map(|line| line.strip_prefix(&start)?.split(',').next())
             .expect("a row")
@@ -178,14 +181,14 @@ fn phases_stand_side_by_side_with_their_numbers() {
     assert_eq!((code, err.as_str()), (0, ""));
     let paths: Vec<&Path> = out.lines().map(Path::new).collect();
     let picture = Picture::read(paths[0]);
-    for text in ["before", "during", "after", "p50", "p99", "delay20_mid", "baseline", "2 runs, n = 5,998"] {
+    for text in ["before", "during", "after", "p50", "p99", "delay20_mid", "baseline", "2 runs, n = 6,004"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     let expected = "delay20_mid during: p50 22.000 ms [22.000, 22.000], p90 22.000 ms [22.000, 22.000]";
     assert!(picture.description.contains(expected), "{}", picture.description);
     let labels = fs::read_to_string(paths[1]).expect("data");
-    let row = labels.lines().find(|line| line.contains("put,false,during,response,p50,")).expect("a row");
-    assert!(row.contains("during,response,p50,2,2000,22.0,22.0"), "{row}");
+    let row = labels.lines().find(|line| line.contains("false,during,p50,")).expect("a row");
+    assert!(row.contains("during,p50,2,2006,22.0,22.0"), "{row}");
 }
 
 #[test]
@@ -272,8 +275,8 @@ fn what_was_not_acknowledged_is_seen_in_the_throughput() {
     assert_eq!(picture.hints.iter().filter(|hint| *hint == "delay20_mid: 1.0 %").count(), 3, "a bar for each failure");
     let data = fs::read_to_string(paths[1]).expect("data");
     // One of the 101 operations that ended in second 17 was given up.
-    let row = data.lines().find(|line| line.contains(",17,1.0,")).expect("a row");
-    assert!(row.contains(&format!(",100,0,1,0,100.0,{},", 1.0 / 101.0)), "{row}");
+    let row = data.lines().find(|line| line.contains(",17,17.0,1.0,during,")).expect("a row");
+    assert!(row.contains(&format!(",100,1,0,1,0,100.0,{},", 1.0 / 101.0)), "{row}");
 }
 
 #[test]
@@ -367,5 +370,5 @@ fn recovery_counts_only_runs_that_dipped_and_names_changes_of_leader() {
     let (_, out, _) = analyze_in(dir, &["recovery"]);
     let row = out.lines().find(|line| line.starts_with("flat_mid")).expect("a row");
     let words: Vec<&str> = row.split_whitespace().collect();
-    assert_eq!(words[..7], ["flat_mid", "2", "0", "1", "1", "of", "1"], "{out}");
+    assert_eq!(words[..6], ["flat_mid", "2", "0", "1", "of", "1"], "{out}");
 }

@@ -23,7 +23,7 @@ fn plant_at(results: &Path, attachment: Attachment, scope: Scope, is_felt: bool)
 
 /// Rows as the table has them in JSON.
 fn rows(results: &Path) -> Vec<serde_json::Value> {
-    let (code, json, _) = analyze_in(results, &["placement", "--format", "json"]);
+    let (code, json, _) = analyze_in(results, &["placement", "--format", "json", "--wide"]);
     assert_eq!(code, 0);
     serde_json::from_str(&json).expect("json")
 }
@@ -47,18 +47,16 @@ fn clients_are_placed_by_whom_the_fault_hit() {
     let rows = rows(dir);
     let placed: Vec<String> = rows
         .iter()
-        .map(|row| {
-            format!("{} {} {} {}", row["scope"], row["attachment"], row["clients_ask"], row["label"]).replace('"', "")
-        })
+        .map(|row| format!("{} {} {}", row["fault_scope"], row["attachment"], row["label"]).replace('"', ""))
         .collect();
     let expected = [
         // Clients of the leader, or of etcd1 by its name, ask the slow member; these have other workloads, and are no repeats.
-        "all target slow slow-leader_at-etcd1",
-        "all target slow slow-leader_at-leader, slow-leader_at-target",
-        "all healthy-follower healthy slow-leader_at-healthy-follower",
-        "all etcd0 healthy slow-leader_at-etcd0",
-        "all round-robin all slow-leader_at-round-robin",
-        "clients target slow slow-leader_at-target",
+        "all target slow-leader_at-etcd1",
+        "all target slow-leader_at-leader, slow-leader_at-target",
+        "all healthy-follower slow-leader_at-healthy-follower",
+        "all etcd0 slow-leader_at-etcd0",
+        "all round-robin slow-leader_at-round-robin",
+        "clients target slow-leader_at-target",
     ];
     let mut sorted = placed.clone();
     sorted.sort_by_key(|row| expected.iter().position(|known| known == row));
@@ -69,16 +67,16 @@ fn clients_are_placed_by_whom_the_fault_hit() {
     // 22 ms under the fault and 2 ms before it; of the others 2 ms all the time.
     let near =
         |value: &serde_json::Value, number: f64| value.as_f64().is_some_and(|value| (value - number).abs() < 1e-9);
-    assert!(near(&slow["response_p50_ms_ratio"], 11.0) && near(&slow["service_p99_ms"], 22.0), "{slow}");
-    assert!(near(&slow["response_p99_ms_times_healthy"], 11.0), "{slow}");
-    assert!(near(&row("slow-leader_at-etcd0")["response_p50_ms_ratio"], 1.0));
+    assert!(near(&slow["response_due_p50_ms_ratio"], 11.0) && near(&slow["response_due_p99_ms"], 22.0), "{slow}");
+    assert!(near(&slow["response_due_p99_ms_times_healthy"], 11.0), "{slow}");
+    assert!(near(&row("slow-leader_at-etcd0")["response_due_p50_ms_ratio"], 1.0));
 
     let (code, out, err) = analyze_in(dir, &["placement"]);
     assert_eq!((code, err.as_str()), (0, ""));
     assert_snapshot!("table", out);
     assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
     let (code, wide, _) = analyze_in(dir, &["placement", "--wide"]);
-    assert!(code == 0 && wide.contains("service_p99_ms_ratio"), "{wide}");
+    assert!(code == 0 && wide.contains("times_healthy_low"), "{wide}");
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn a_run_without_throughput_gives_the_arithmetic_mean_everywhere() {
         (&["verdict", "--overview"][..], "during_ops_per_s", 10.0),
         (&["delta"], "ops_per_s", 10.0),
         (&["delta"], "ops_per_s_ratio", 0.5),
-        (&["placement"], "ops_per_s", 10.0),
+        (&["placement"], "ops_per_s_ratio", 0.5),
         (&gate, "observed", 10.0),
     ] {
         let row = &json(results.path(), command)[0];

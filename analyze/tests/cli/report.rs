@@ -136,13 +136,17 @@ fn numbers_are_those_of_the_tables() {
         .map(|row| row.children().filter(Node::is_element).map(text).collect())
         .collect();
     let mut compared = 0;
-    for (metric, section) in [("response_p50_ms", "median"), ("response_p99_ms", "p99"), ("ops_per_s", "throughput")] {
-        for row in rows.iter().filter(|row| row["kind"] == "all" && row["compared"] != "after/before") {
+    for (metric, section) in
+        [("response_due_p50_ms", "median"), ("response_due_p99_ms", "p99"), ("ops_per_s", "throughput")]
+    {
+        for row in rows.iter().filter(|row| row["kind"] == "all") {
             let Some(ratio) = row[format!("{metric}_ratio")].as_f64().filter(|_| !row["fault"].is_null()) else {
                 continue;
             };
             let mut section = shown.iter().skip_while(|cells| cells[0] != section);
-            let cells = section.find(|cells| row["label"] == cells[0]).unwrap_or_else(|| panic!("no row for {row}"));
+            let cells = section
+                .find(|cells| row["label"] == cells[0] && cells[1] == "all")
+                .unwrap_or_else(|| panic!("no row for {row}"));
             assert!(cells.iter().any(|cell| stands_for(cell, ratio)), "{metric} {ratio} is not in {cells:?}");
             compared += 1;
         }

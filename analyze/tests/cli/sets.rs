@@ -44,9 +44,9 @@ fn the_danger_zone_of_a_sweep() {
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(is_narrow(&out), "{out}");
     assert_snapshot!("severity", out);
-    let (_, json, _) = analyze_in(results.path(), &["severity", "--format", "json", "--metric", "response_p50_ms"]);
+    let (_, json, _) = analyze_in(results.path(), &["severity", "--format", "json", "--metric", "response_due_p50_ms"]);
     let rows: serde_json::Value = serde_json::from_str(&json).expect("json");
-    let rows: Vec<_> = rows.as_array().expect("rows").iter().filter(|row| row["kind"] == "all").collect();
+    let rows = rows.as_array().expect("rows");
     assert_eq!(rows.len(), 10, "two windows of five values: {json}");
     assert!(rows.iter().all(|row| row["runs"] == 3 && row["interval"] == "between-run"), "{json}");
     assert!(!json.contains("ops_per_s"), "only the metric that was asked for");
@@ -55,9 +55,7 @@ fn the_danger_zone_of_a_sweep() {
     let (code, json, _) = analyze_in(results.path(), &["severity", "--crossings", "--format", "json"]);
     assert_eq!(code, 0);
     let rows: serde_json::Value = serde_json::from_str(&json).expect("json");
-    let is_it = |row: &&serde_json::Value| {
-        row["kind"] == "all" && row["metric"] == "response_p50_ms" && row["threshold_percent"] == 50.0
-    };
+    let is_it = |row: &&serde_json::Value| row["metric"] == "response_due_p50_ms" && row["threshold_percent"] == 50.0;
     for row in rows.as_array().expect("rows").iter().filter(is_it) {
         assert_eq!(row["crossing_side"], "within", "{row}");
         let number = |name: &str| row[name].as_f64().expect(name);
@@ -111,7 +109,7 @@ fn a_picture_of_severity() {
         "{words}"
     );
     let points = fs::read_to_string(paths[1]).expect("points");
-    assert!(points.starts_with("sweep,family,target,fault_kind,kind,compared,metric,fault_value,"), "{points}");
+    assert!(points.starts_with("sweep,family,target,fault_kind,compared,metric,fault_unit,"), "{points}");
 }
 
 #[test]
@@ -125,26 +123,26 @@ fn sweeps_patterns_and_folders_against_each_other() {
     assert!(out.starts_with(&format!("No difference was found between {FIRST} and {SECOND}")), "{out}");
     assert!(out.contains("\ndelay20_full (3 runs each)\nmedian ") && !out.contains("during/baseline"), "{out}");
     let (_, out, _) = compare(&[FIRST, SECOND, "--wide"]);
-    assert!(out.contains(&format!("\nA: sweep {FIRST}, ")) && out.contains(&format!("\nB: sweep {SECOND}, ")), "{out}");
+    assert_snapshot!("wide", out);
     assert!(is_narrow(&out), "{out}");
     assert!(!out.contains("\ndiffer: "), "the same made twice: {out}");
-    assert!(out.contains("\ndelay20_full\nduring/baseline  ops_per_s     3, 3"), "{out}");
     assert!(out.contains("the same settings and environment"), "{out}");
 
     // Patterns: another fault differs; families are matched by their values.
-    let (code, out, err) = compare(&["delay5_mid", "delay100_mid", "--format", "csv"]);
-    assert!(code == 0 && out.starts_with("a,b,label_a,label_b,sweeps_a,sweeps_b,kind,compared,metric,"), "{out}");
-    let both = format!("\"{FIRST}, {SECOND}\"");
-    let row = format!("delay5_mid,delay100_mid,{both},{both},all,during/before,ops_per_s,6,6,");
-    assert!(out.contains(&row) && out.contains(",differ"), "{out}");
+    let (code, out, err) = compare(&["delay5_mid", "delay100_mid", "--format", "csv", "--wide"]);
+    assert!(code == 0 && out.contains(",6,6,ops_per_s,") && out.contains(",differ"), "{out}");
     assert!(err.contains("note: differ: ") && err.contains("each set has a single label"), "{err}");
+    let (_, gets, _) = compare(&["delay5_mid", "delay100_mid", "--format", "json", "--of", "get"]);
+    let gets: Vec<serde_json::Value> = serde_json::from_str(&gets).unwrap();
+    let throughput = gets.iter().find(|row| row["metric"] == "ops_per_s").unwrap();
+    assert!(throughput["value_a"].as_f64().unwrap() < 4.0, "1 % of 180 requests a second are gets: {throughput}");
 
     // A run against a label, and another results folder.
     let run =
         RunFolder::list(results.path()).expect("runs").into_iter().find(|run| run.label().as_str() == "delay20_mid");
     let run = run.expect("a run").name();
     let (code, out, err) = compare(&[&run, "delay5_mid", "--wide"]);
-    assert!(code == 0 && out.contains(", 1 run\n") && out.contains("1, 6"), "{out}{err}");
+    assert!(code == 0 && out.contains("; 1 and 6"), "{out}{err}");
     let folder = results.path().to_str().expect("a path");
     for [a, b] in [[&run[..], "delay20_mid"], [&run, &run], [folder, "delay20_mid"], [FIRST, "delay5_mid"]] {
         let err = refusal(results.path(), &["compare", a, b], 2);
@@ -153,7 +151,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
     let other = tempfile::tempdir().expect("a folder");
     sweep(other.path(), FIRST, 0, 3, Some(COMPARED));
     let (code, out, err) = compare(&[FIRST, other.path().to_str().expect("a path"), "--wide"]);
-    assert!(code == 0 && out.contains("B: results folder "), "{out}{err}");
+    assert!(code == 0, "{out}{err}");
     assert!(!out.contains("\ndiffer: "), "{out}");
 
     // Nothing in common, nothing there, nothing finished.
@@ -171,7 +169,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
 }
 
 #[test]
-fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
+fn elections_on_one_side_give_findings_and_manifests() {
     let results = tempfile::tempdir().expect("a folder");
     sweep(results.path(), FIRST, 0, 1, Some(&["delay5_mid", "delay20_mid"]));
     for run in RunFolder::list(results.path()).expect("runs") {
@@ -187,12 +185,6 @@ fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
     let (code, out, err) = analyze_in(results.path(), &["compare", "delay20_mid", "delay5_mid"]);
     assert_eq!((code, err.as_str()), (0, ""));
     assert_snapshot!("elections_on_one_side", out);
-
-    let picture = results.path().join("picture.svg");
-    let args = ["compare", "delay20_mid", "delay5_mid", "--plot", picture.to_str().expect("a path")];
-    let (code, out, err) = analyze_in(results.path(), &args);
-    assert_eq!((code, out.as_str(), picture.exists()), (3, "", false));
-    assert_snapshot!("no_effects_to_draw", err);
 }
 
 #[test]
@@ -203,10 +195,7 @@ fn a_name_that_is_two_things() {
     sweep(&results.path().join("delay20_mid"), FIRST, 0, 2, Some(&["delay20_mid"]));
     assert_snapshot!("ambiguous_name", refusal(results.path(), &["compare", FIRST, "delay20_mid"], 2));
     let (code, out, err) = analyze_in(results.path(), &["compare", "./delay20_mid", "delay20_mi?", "--wide"]);
-    assert!(
-        code == 0 && out.contains("A: results folder ") && out.contains("B: labels delay20_mi?, 3 runs"),
-        "{out}{err}"
-    );
+    assert!(code == 0 && out.contains("delay20_mi? against delay20_mid; 3 runs each"), "{out}{err}");
 }
 
 #[test]
@@ -219,7 +208,7 @@ fn pictures_of_comparisons() {
     let (code, _, err) = analyze_in(results.path(), &["compare", FIRST, SECOND, "--plot", path]);
     assert_eq!((code, err.as_str()), (0, ""));
     let picture = Picture::read(&to);
-    for text in ["throughput", "response p99", "delay20_mid, during/before", "agree", "cannot tell", "baseline, all"] {
+    for text in ["throughput", "response p99", "delay20_mid", "agree", "cannot tell", "baseline"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     assert!(

@@ -82,20 +82,21 @@ fn effects_of_a_sweep_with_baselines_that_the_pattern_leaves_out() {
     assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
     assert_snapshot!("delta", out);
 
-    let (_, json, _) = analyze_in(results.path(), &["delta", "--pattern", "delay100_full", "--format", "json"]);
+    let (_, json, _) =
+        analyze_in(results.path(), &["delta", "--pattern", "delay100_full", "--format", "json", "--wide"]);
     let rows: serde_json::Value = serde_json::from_str(&json).expect("json");
     let row = rows.as_array().expect("rows").iter().find(|row| row["kind"] == "all").expect("a row");
     // A delay of 100 ms on 80 ms: more than the double, and less than half of the operations.
     let ratio = |name: &str| row[name].as_f64().expect(name);
-    assert!((1.8..3.0).contains(&ratio("response_p50_ms_ratio")), "{row}");
+    assert!((1.8..3.0).contains(&ratio("response_due_p50_ms_ratio")), "{row}");
     assert!(ratio("ops_per_s_ratio_high") < 0.6 && ratio("ops_per_s_ratio_low") > 0.2, "{row}");
     assert_eq!((row["runs"].as_u64(), row["baselines"].as_u64()), (Some(2), Some(8)));
-    assert_eq!(row["ops_per_s_within_noise"].as_bool(), Some(false));
+    assert_eq!(row["ops_per_s_answer"], "worse");
 
     let (_, by_run, _) =
         analyze_in(results.path(), &["delta", "--by", "run", "--format", "csv", "--pattern", "null_mid"]);
-    assert!(by_run.starts_with("run,label,family,sweep,repeat,role,fault,fault_value,etcd,kind,compared,"), "{by_run}");
-    assert_eq!(by_run.lines().filter(|line| line.contains(",all,")).count(), 4, "{by_run}");
+    assert!(by_run.starts_with("run,label,experiment,sweep,run_role,fault,fault_value,"), "{by_run}");
+    assert_eq!(by_run.lines().filter(|line| line.contains(",all,")).count(), 2, "{by_run}");
     let (code, by_run, _) = analyze_in(results.path(), &["delta", "--by", "run"]);
     assert!(code == 0 && by_run.lines().all(|line| line.chars().count() <= 120), "{by_run}");
 }
@@ -114,13 +115,13 @@ fn a_sweep_is_chosen_by_its_id_or_as_the_latest() {
     assert_eq!(count(&["list", "--format", "csv", "--sweep", SWEEP]) * 2, all);
     assert_eq!(count(&["list", "--format", "csv", "--sweep", "latest", "--pattern", "delay5_mid"]), 1);
     let (_, out, _) = analyze_in(results.path(), &["list", "--format", "csv", "--sweep", "latest"]);
-    assert!(!out.contains(SWEEP) && out.contains(",20270116_080000_slow,1,1,baseline,"), "{out}");
+    assert!(!out.contains(SWEEP) && out.contains(",20270116_080000_slow,1,baseline,"), "{out}");
     let (code, out, err) = analyze_in(results.path(), &["delta", "--sweep", "fast"]);
     assert_eq!((code, out.as_str()), (3, ""));
     assert!(err.contains("--sweep fast: no such sweep") && err.contains(SWEEP), "{err}");
     // Runs of different sweeps are not pooled.
     let (_, out, _) = analyze_in(results.path(), &["delta", "--pattern", "delay5_mid", "--format", "csv"]);
-    assert_eq!(out.lines().filter(|line| line.contains(",all,during/before,1,")).count(), 2, "{out}");
+    assert_eq!(out.lines().filter(|line| line.contains(",1,0,all,during/before,")).count(), 2, "{out}");
     let (_, out, _) = analyze_in(results.path(), &["list"]);
     assert!(out.contains("\nsweep 20270116_080000_slow\n"), "{out}");
 }
@@ -161,8 +162,8 @@ fn runs_are_compared_with_baselines_of_their_own_machine() {
     assert_eq!(code, 0, "{err}");
     let baselines = fs::read_to_string(dir.join("cdf_baselines.csv")).expect("the baselines");
     let medians: Vec<&str> =
-        baselines.lines().filter_map(|line| line.split_once(",put,response,1,0.5,")).map(|at| at.1).collect();
-    assert_eq!(medians, ["2.0,delay,20.0,1", "4.0,delay,20.0,2"], "{baselines}");
+        baselines.lines().filter_map(|line| line.split_once(",put,1,0.5,")).map(|at| at.1).collect();
+    assert_eq!(medians, ["2.0,delay,20.0,1,", "4.0,delay,20.0,2,"], "{baselines}");
 
     let (_, out, _) = analyze_in(dir, &["delta"]);
     assert!(out.contains("from 2 machines"), "{out}");
@@ -245,7 +246,7 @@ fn saturated_clients_and_links_and_null_faults_are_named() {
         let expected = "results may be distorted in 2027";
         assert!(out.contains(expected) && out.contains("_delay5_mid: its threads were busy"), "{command}: {out}");
     }
-    let (_, json, _) = analyze_in(results.path(), &["list", "--format", "json"]);
+    let (_, json, _) = analyze_in(results.path(), &["list", "--format", "json", "--wide"]);
     let rows: serde_json::Value = serde_json::from_str(&json).expect("json");
     let row = |label: &str| rows.as_array().expect("rows").iter().find(|row| row["label"] == label).expect(label);
     assert_eq!(
@@ -253,8 +254,7 @@ fn saturated_clients_and_links_and_null_faults_are_named() {
         (Some(4), Some(3))
     );
     assert_eq!(row("delay5_mid")["client_saturated"], "its threads were busy");
-    assert_eq!((&row("null_mid")["fault"], &row("null_mid")["role"]), (&"null fault".into(), &"control".into()));
-    assert_eq!(row("unusedlink_mid")["fault_peer"], "etcd0");
+    assert_eq!((&row("null_mid")["fault"], &row("null_mid")["run_role"]), (&"null fault".into(), &"control".into()));
     let to = results.path().join("picture.svg");
     let args = ["plot", "--pattern", "unusedlink_mid", "--output", to.to_str().expect("a path")];
     analyze_in(results.path(), &args);
@@ -293,9 +293,9 @@ fn pictures_of_a_whole_sweep() {
     let picture = draw("throughput", "delay20_mid");
     assert!(picture.has("Lines in bands: median of 3 runs."), "{:?}", picture.texts);
     let (code, out, _) = analyze_in(results.path(), &["plot", "--kind", "delta", "--format", "csv"]);
-    assert!(code == 0 && out.starts_with("label,family,sweep,role,"), "{out}");
+    assert!(code == 0 && out.starts_with("label,experiment,sweep,run_role,"), "{out}");
     let (code, out, _) = analyze_in(results.path(), &["cdf", "--pattern", "delay5_mid", "--format", "csv"]);
-    assert!(code == 0 && out.starts_with("run,label,kind,phase,time,operations,fraction,value_ms"), "{out}");
+    assert!(code == 0 && out.starts_with("run,label,kind,phase,operations,fraction,response_due_ms"), "{out}");
 }
 
 #[test]
@@ -316,12 +316,8 @@ fn a_run_and_the_one_that_it_repeats() {
     let (code, out, err) = analyze_in(results.path(), &["compare", &repeats[1].name(), "--wide"]);
     assert!(code == 0 && err.starts_with("warning: the runs were recorded on different machines"), "{err}");
     assert!(out.starts_with(&format!("No difference was found between {} and", repeats[0].name())), "{out}");
-    let mut lines = out.lines().skip_while(|line| !line.starts_with("A: "));
-    assert_eq!(lines.next(), Some(format!("A: {}", repeats[0].name()).as_str()));
-    assert_eq!(lines.next(), Some(format!("B: {}", repeats[1].name()).as_str()));
-    // Single closed loops may drift, which leaves the p99 open.
-    assert!(lines.next().is_some_and(|line| line.starts_with("cannot tell: 1 of 3 comparisons")), "{out}");
-    assert_eq!(out.lines().filter(|line| line.starts_with("all ") && line.ends_with(" agree")).count(), 2, "{out}");
+    // Single runs with a fault from start to end do not show how much runs differ.
+    assert!(out.contains("\ncannot tell: 3 of 4 comparisons"), "{out}");
     assert!(out.contains("kernel") && out.contains("6.1.0-synthetic") && out.contains("6.2.0"), "{out}");
     let flag = out.lines().find(|line| line.starts_with("flags.--heartbeat-interval")).expect("a flag");
     assert_eq!(flag.split_whitespace().skip(1).collect::<Vec<_>>(), ["100", "200"]);
@@ -339,9 +335,8 @@ fn a_run_and_the_one_that_it_repeats() {
     let (a, b) = (repeats[0].dir().to_str().expect("a path"), other.dir().to_str().expect("a path"));
     let output = analyze(&["compare", a, b, "--format", "csv"]);
     assert_eq!(output.status.code(), Some(0));
-    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(out.starts_with("a,b,kind,compared,metric,effect_a,effect_b,ratio,ratio_low,ratio_high,margin,verdict"));
-    assert!(err.starts_with("note: differ: ") && out.contains(",differ"), "{err}");
+    let out = String::from_utf8_lossy(&output.stdout);
+    assert!(out.starts_with("experiment_a,experiment_b,runs_a,runs_b,metric,unit,value_a,value_b,"), "{out}");
 
     assert_snapshot!(refusal(results.path(), &["compare", &repeats[0].name()], 2), @"
     error: nothing to compare 20270115_080100_delay50_full with: it is not a reproduction of another run

@@ -2,13 +2,12 @@
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::causes::{self, CausesRow, Judgement, Scene};
-use analyze_read::load::{Factors, Listed, RunInfo};
+use analyze_read::load::{Listed, RunInfo};
 use analyze_render::text;
 use findings::cluster::leader_periods::Leadership;
 use findings::cluster::status_replies;
 use polars::prelude::*;
 use run_folder::FaultEvent;
-use run_folder::manifest::Role;
 use run_folder::phases::Phases;
 use run_folder::sample::metric;
 use run_folder::synthetic::{Shape, write_run};
@@ -73,24 +72,7 @@ fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) -> RunAnaly
     let samples = frame_of(rows);
     let rows: Vec<_> = analyze_measure::per_run::sampled::rows(&samples, |_| true).expect("samples").collect();
     let leadership = Leadership::of(status_replies::replies(&rows, 3), 3);
-    let factors = Factors {
-        is_failed: false,
-        is_imported: false,
-        section: String::new(),
-        has_real_fault: fault.is_some(),
-        label: run.to_owned(),
-        family: run.to_owned(),
-        fault: fault.map(str::to_owned),
-        value: None,
-        etcd: None,
-        role: if fault.is_some() { Role::Experiment } else { Role::Baseline },
-        sweep: None,
-        repeat: None,
-        block: None,
-        extension: None,
-        client_target: None,
-        condition: Factors::new(&super::MANIFEST, &[]).condition,
-    };
+    let factors = super::factors(run, fault);
     let scene = Scene {
         members: &[],
         facts: &facts,

@@ -2,29 +2,33 @@
 
 use std::sync::Arc;
 
-use analyze_judge::effects::compare::{CompareRow, compare_runs};
-use analyze_measure::model::{Ratio, RunAnalysis};
+use analyze_judge::conclusions::compare::Conclusion;
+use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::RunInfo;
 use analyze_render::text::compare::overall;
-use findings::design::RatioTo;
+use findings::agreement::EffectComparison;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;
 use run_folder::spec::{Effect, FaultSpec, Target};
 
-use super::coverage::measured;
-use super::{MS, Row, S, facts, operations, summarise};
+use super::related::compare_metrics;
+use super::{MS, Row, S, analysed, factors, facts, model, operations, summarise};
 
 fn analyze_rows(rows: &[Row], info: RunInfo) -> RunAnalysis {
-    let run = measured(0, 0, &info.run, summarise(&operations(rows), &info, false));
+    let fault = info.phases.window().map(|_| "delay 20ms");
+    let summary = summarise(&operations(rows), &info, fault.is_none());
+    let run = analysed(&info.run, factors("slow", fault), 0, summary);
     RunAnalysis { info, ..run }
 }
 
-/// Returns the rows that the text shows.
-fn compare(a: &RunAnalysis, b: &RunAnalysis, noise: fn(Ratio<'_>) -> Option<f64>) -> Vec<CompareRow> {
-    let mut rows = compare_runs(a, b, 1.25, noise);
-    rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
-    rows
+fn compare(a: &RunAnalysis, b: &RunAnalysis) -> Conclusion {
+    let [a, b] = [a, b].map(|run| model(std::slice::from_ref(run)));
+    compare_metrics(&a, &b, &[Metric::Throughput, Metric::P50, Metric::P99])
+}
+
+fn effects(conclusion: &Conclusion) -> Vec<&EffectComparison> {
+    conclusion.effects().map(|(.., effect)| effect).collect()
 }
 
 /// A run of 30 seconds with the middle third slow: one operation every 5 ms, with a spread of a fifth.
@@ -47,64 +51,49 @@ fn side(name: &str, before_ms: i64, during_ms: i64, has_fault: bool) -> RunAnaly
     analyze_rows(&rows, RunInfo { run: name.to_owned(), phases, ..facts(false) })
 }
 
-fn verdicts(rows: &[CompareRow]) -> Vec<String> {
-    rows.iter().map(|row| format!("{} {} {}", row.compared, row.metric, row.verdict.as_str())).collect()
+/// Whether the effects on throughput, p50 and p99 agree.
+fn verdicts(conclusion: &Conclusion) -> Vec<&'static str> {
+    conclusion.effects().map(|(.., effect)| effect.agreement.as_str()).collect()
 }
 
 #[test]
 fn equal_effects_agree_although_the_levels_differ() {
-    let rows = compare(&side("a", 20, 220, true), &side("b", 10, 110, true), |_| None);
-    let expected: Vec<String> = ["during/before", "after/before"]
-        .iter()
-        .flat_map(|part| [Metric::Throughput, Metric::P50, Metric::P99].map(|metric| format!("{part} {metric} agree")))
-        .collect();
-    assert_eq!(verdicts(&rows), expected);
-    assert!(rows.iter().filter_map(|row| row.ratio).all(|ratio| (ratio - 1.0).abs() < 0.1), "{rows:?}");
-    assert!(overall(&rows).starts_with("agree: all 6 effects"), "{rows:?}");
+    let compared = compare(&side("a", 20, 220, true), &side("b", 10, 110, true));
+    assert_eq!(verdicts(&compared), ["agree"; 3]);
+    assert!(effects(&compared).iter().all(|effect| (effect.change.unwrap() - 1.0).abs() < 0.1), "{compared:?}");
+    assert!(overall(&compared).starts_with("agree: all 3 effects"), "{compared:?}");
 }
 
 #[test]
-fn another_effect_differs_unless_the_noise_is_as_large() {
-    let (a, b) = (side("a", 20, 220, true), side("b", 20, 440, true));
-    let rows = compare(&a, &b, |_| None);
-    assert_eq!(verdicts(&rows)[1], "during/before response_due_p50_ms differ");
-    assert_eq!(verdicts(&rows)[0], "during/before ops_per_s agree");
-    let words = overall(&rows);
+fn another_effect_differs() {
+    let compared = compare(&side("a", 20, 220, true), &side("b", 20, 440, true));
+    assert_eq!(verdicts(&compared), ["agree", "differ", "differ"]);
+    let words = overall(&compared);
     assert!(
-        words
-            .starts_with("differ: 2 of 6 effects differ between A and B: response_due_p50_ms during/before 2.00 times"),
+        words.starts_with("differ: 2 of 3 effects differ between A and B: slow response_due_p50_ms 2.00 times"),
         "{words}"
     );
-    let rows = compare(&a, &b, |ratio| (ratio.to == RatioTo::Before && ratio.metric == Metric::P50).then_some(2.5));
-    assert_eq!(verdicts(&rows)[1], "during/before response_due_p50_ms agree");
-    assert_eq!(rows[1].margin, 2.5);
 }
 
 #[test]
 fn runs_without_a_before_are_compared_by_their_levels() {
-    let rows = compare(&side("a", 20, 0, false), &side("b", 40, 0, false), |_| None);
-    assert_eq!(
-        verdicts(&rows),
-        ["all ops_per_s agree", "all response_due_p50_ms differ", "all response_due_p99_ms differ"]
-    );
+    let compared = compare(&side("a", 20, 0, false), &side("b", 40, 0, false));
+    assert_eq!(verdicts(&compared), ["cannot tell"; 3], "one run of each does not show how much runs differ");
     // Four responses arrive after the end.
-    assert_eq!((rows[0].effect_a, rows[2].effect_a), (Some(5996.0 / 30.0), Some(24.0)));
+    let effects = effects(&compared);
+    assert_eq!((effects[0].effects[0], effects[2].effects[0]), (Some(5996.0 / 30.0), Some(24.0)));
 }
 
 #[test]
-fn too_short_or_too_different_to_tell() {
+fn too_short_to_tell() {
     // Before, during and after of one second each: no blocks to draw.
     let short = || {
         let rows: Vec<Row> = (0..300).map(|at| ("put", at * 10, Some(at * 10), at * 10 + 2, "ok", 0)).collect();
         analyze_rows(&rows, facts(true))
     };
-    let rows = compare(&short(), &short(), |_| None);
-    assert!(verdicts(&rows).iter().all(|verdict| verdict.ends_with("cannot tell")), "{rows:?}");
-    assert_eq!(rows[0].ratio, Some(1.0), "the ratio itself is known");
-
-    let rows = compare(&side("a", 20, 220, true), &side("b", 20, 0, false), |_| None);
-    assert!(rows.is_empty());
-    insta::assert_snapshot!(overall(&rows), @"cannot tell: the runs have no comparable phase, and so no effect in common");
+    let compared = compare(&short(), &short());
+    assert_eq!(verdicts(&compared), ["cannot tell"; 3]);
+    assert_eq!(effects(&compared)[0].change, Some(1.0), "the ratio itself is known");
 }
 
 #[test]
@@ -120,8 +109,7 @@ fn closed_loops_do_not_differ_if_a_delay_added_the_same_time() {
         analyze_rows(&rows, side("closed", 1, 1, true).info)
     }
     for (added_ms, expected) in [(40, ["cannot tell", "agree"]), (200, ["differ", "differ"])] {
-        let rows = compare(&closed_loop(2, 40), &closed_loop(4, added_ms), |_| None);
-        assert_eq!([&rows[0], &rows[1]].map(|row| row.verdict.as_str()), expected);
+        assert_eq!(verdicts(&compare(&closed_loop(2, 40), &closed_loop(4, added_ms)))[..2], expected);
     }
 }
 
@@ -136,6 +124,6 @@ fn single_runs_under_loss_differ_only_if_fault_and_effect_are_far_apart() {
             Arc::make_mut(&mut run.factors.condition).faults = vec![fault];
             run
         });
-        assert_eq!(compare(&a, &b, |_| None)[1].verdict.as_str(), expected);
+        assert_eq!(verdicts(&compare(&a, &b))[1], expected);
     }
 }

@@ -1,5 +1,5 @@
 //! Simulated experiments with known effects: how often intervals contain the effect, and how often no effect is called
-//! significant.
+//! a change.
 
 use std::sync::LazyLock;
 
@@ -9,14 +9,13 @@ use analyze_read::load::{Factors, RunInfo};
 use findings::Estimate;
 use polars::prelude::*;
 use run_folder::FaultEvent;
-use run_folder::manifest::Role;
 use run_folder::phases::{GUARD_NS, Phases};
 
-use super::{MS, S, analysed, by_label, by_run, facts, summarise};
+use super::{MS, S, analysed, by_label, by_run, factors, facts, summarise};
 
 const EXPERIMENTS: usize = 400;
 /// The metrics that are looked at, with what the fault does to each.
-const TRUTH: [(&str, f64); 3] = [("ops_per_s", 0.6), ("response_p50_ms", 6.0), ("response_p99_ms", 4.0)];
+const TRUTH: [(&str, f64); 3] = [("ops_per_s", 0.6), ("response_due_p50_ms", 6.0), ("response_due_p99_ms", 4.0)];
 
 /// SplitMix64, and Box and Muller's normal numbers.
 struct Random(u64);
@@ -41,24 +40,7 @@ pub(super) fn measured(experiment: usize, run: usize, label: &str, summary: Summ
     let cohort = format!("{experiment:04}");
     let is_baseline = label == "baseline";
     let name = format!("{cohort}_{run:02}_{label}");
-    let factors = Factors {
-        is_failed: false,
-        is_imported: false,
-        section: String::new(),
-        has_real_fault: !is_baseline,
-        label: label.to_owned(),
-        family: label.to_owned(),
-        fault: (!is_baseline).then(|| "delay 20ms".to_owned()),
-        value: None,
-        etcd: None,
-        role: if is_baseline { Role::Baseline } else { Role::Experiment },
-        sweep: Some(cohort.clone()),
-        repeat: None,
-        block: None,
-        extension: None,
-        client_target: None,
-        condition: super::condition("a"),
-    };
+    let factors = Factors { sweep: Some(cohort), ..factors(label, (!is_baseline).then_some("delay 20ms")) };
     RunAnalysis { is_selected: !is_baseline, ..analysed(&name, factors, 0, summary) }
 }
 
@@ -69,10 +51,8 @@ pub(super) fn planted(phases: &[(&str, [f64; TRUTH.len()])]) -> Summary {
     let rows = phases.iter().map(|&(phase, [ops_per_s, p50_ms, p99_ms])| {
         let mut row = TEMPLATE.rows.iter().find(|row| row.phase.as_str() == phase).expect("a phase").clone();
         row.count = 1000;
-        row.ok = 1000;
+        row.outcomes.ok = 1000;
         row.ops_per_s = Some(ops_per_s);
-        row.times[1].p50_ms = Some(p50_ms);
-        row.times[1].p99_ms = Some(p99_ms);
         row.response_times.percentiles[0] = Some(Estimate::exact(p50_ms));
         row.response_times.percentiles[3] = Some(Estimate::exact(p99_ms));
         row
@@ -90,6 +70,22 @@ fn share(table: &DataFrame, metric: &str, number: f64) -> f64 {
     let (low, high) = (numbers(table, &low), numbers(table, &high));
     let contained = low.iter().zip(&high).filter(|(low, high)| (**low..=**high).contains(&number)).count();
     contained as f64 / low.len() as f64
+}
+
+/// Counts the rows in which a metric is called worse or better.
+fn count_changes(table: &DataFrame, metric: &str) -> usize {
+    let answers = table[&*format!("{metric}_answer")].str().unwrap();
+    answers.iter().filter(|answer| matches!(answer, Some("worse" | "better"))).count()
+}
+
+/// Checks experiments without an effect: few intervals exclude 1, and fewer are called a change.
+fn check_no_effect(table: &DataFrame, what: &str) {
+    for (metric, _) in TRUTH {
+        let outside = ((1.0 - share(table, metric, 1.0)) * EXPERIMENTS as f64).round() as usize;
+        assert!(outside <= EXPERIMENTS * 8 / 100, "{what}: {metric} {outside} times");
+        let changes = count_changes(table, metric);
+        assert!(changes <= outside, "{what}: {metric} changed {changes} times");
+    }
 }
 
 fn check_coverage(table: &DataFrame, what: &str, truth: [(&str, f64); 3], expected: std::ops::RangeInclusive<f64>) {
@@ -124,18 +120,7 @@ fn intervals_of_repeats_contain_the_truth_as_often_as_they_say_and_nothing_is_ra
         assert_eq!(table.height(), EXPERIMENTS);
         check_coverage(&table, &format!("{repeats} repeats"), TRUTH, 0.92..=0.98);
 
-        let same = of(|_| 1.0);
-        for (metric, _) in TRUTH {
-            let p = numbers(&same, &format!("{metric}_p"));
-            let called = p.iter().filter(|p| **p < 0.05).count();
-            assert!(called <= EXPERIMENTS * 8 / 100, "{repeats} repeats of nothing: {metric} {called} times");
-            // The interval and the test say the same.
-            let outside = (1.0 - share(&same, metric, 1.0)) * EXPERIMENTS as f64;
-            assert_eq!(outside.round() as usize, called, "{metric}");
-            // One row a sweep is one test, which Holm leaves as it is; there are no baselines, and so no floor.
-            let significant = same.column(&format!("{metric}_significant")).expect("it").bool().expect("yes or no");
-            assert_eq!(significant.sum(), Some(called as u32), "{metric}");
-        }
+        check_no_effect(&of(|_| 1.0), &format!("{repeats} repeats"));
     }
 }
 
@@ -160,14 +145,7 @@ fn intervals_against_baselines_contain_the_truth_as_often_as_they_say() {
         let table = of(|metric| TRUTH[metric].1);
         assert_eq!(table.height(), EXPERIMENTS);
         check_coverage(&table, &format!("{repeats} against {baselines}"), TRUTH, 0.92..=0.98);
-        let same = of(|_| 1.0);
-        for (metric, _) in TRUTH {
-            let called = numbers(&same, &format!("{metric}_p")).iter().filter(|p| **p < 0.05).count();
-            assert!(called <= EXPERIMENTS * 8 / 100, "{repeats} against {baselines}: {metric} {called} times");
-            // What the baselines differ by among themselves keeps most of these from being called significant.
-            let significant = same.column(&format!("{metric}_significant")).expect("it").bool().expect("yes or no");
-            assert!(significant.sum().unwrap() < called as u32, "{metric}: {significant:?} of {called}");
-        }
+        check_no_effect(&of(|_| 1.0), &format!("{repeats} against {baselines}"));
     }
 }
 
@@ -245,7 +223,7 @@ fn the_truth_is_found_from_the_operations_too() {
         }
         let table = by_label(&runs);
         assert_eq!(table.height(), experiments);
-        let truth = [("ops_per_s", 1.0 / SLOWER), ("response_p50_ms", SLOWER), ("response_p99_ms", SLOWER)];
+        let truth = [("ops_per_s", 1.0 / SLOWER), ("response_due_p50_ms", SLOWER), ("response_due_p99_ms", SLOWER)];
         // Of 40 experiments the share is known to a tenth.
         let expected = if experiments == 400 { 0.92..=0.98 } else { 0.87..=1.0 };
         check_coverage(&table, &format!("{repeats} repeats, from operations"), truth, expected);
@@ -267,24 +245,22 @@ fn correlated_run(phase_s: i64, random: &mut Random) -> Summary {
 }
 
 #[test]
-fn intervals_within_a_run_cover_the_truth_and_claim_no_significance() {
+fn intervals_within_a_run_cover_the_truth() {
     let mut random = Random(4);
     for phase_s in [3, 10, 30] {
         let runs = (0..EXPERIMENTS).map(|run| measured(run, 0, "delay_mid", correlated_run(phase_s, &mut random)));
         let runs = Vec::from_iter(runs);
         for table in [by_run(&runs), by_label(&runs)] {
             assert!(table["interval"].str().unwrap().iter().all(|kind| kind == Some("within-run")));
-            for metric in ["response_mean_ms", "response_due_p50_ms", "response_due_p90_ms"] {
+            for metric in ["response_due_mean_ms", "response_due_p50_ms", "response_due_p90_ms"] {
                 let covered = share(&table, metric, SLOWER);
                 println!("{phase_s} s, {metric}: {covered}");
                 assert!((0.92..1.0).contains(&covered), "{phase_s} s, {metric}: {covered}");
-                assert_eq!(table[&*format!("{metric}_p")].null_count(), EXPERIMENTS);
-                assert_eq!(table[&*format!("{metric}_significant")].bool().unwrap().sum(), Some(0));
                 let [low, ratio, high] =
                     ["_low", "", "_high"].map(|end| numbers(&table, &format!("{metric}_ratio{end}")));
                 assert!((0..EXPERIMENTS).all(|row| (low[row]..=high[row]).contains(&ratio[row])), "{metric}");
             }
-            assert_eq!(table["service_p99_9_ms_ratio_low"].null_count(), EXPERIMENTS, "too few puts lie above it");
+            assert_eq!(table["response_due_p99_9_ms_ratio_low"].null_count(), EXPERIMENTS, "too few puts lie above it");
         }
     }
 }

@@ -1,12 +1,11 @@
 //! Tests with made-up runs for which the times of detection are known.
 
 use analyze_measure::per_run::detection::{Context, DetectionRow, NOT_LOW, SIGNS, row};
-use analyze_read::load::{Factors, RunInfo};
+use analyze_read::load::RunInfo;
 use analyze_render::text;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::leaders::LeaderChange;
-use run_folder::manifest::Role;
 use run_folder::phases::Phases;
 
 const MS: i64 = 1_000_000;
@@ -27,27 +26,6 @@ fn facts(from_ns: i64) -> RunInfo {
         phases: Phases::derive(&[fault], 0, 30 * S),
         deadline_ms: 5000.0,
         members: vec!["etcd0".to_owned(), "etcd1".to_owned(), "etcd2".to_owned()],
-    }
-}
-
-fn factors() -> Factors {
-    Factors {
-        is_failed: false,
-        is_imported: false,
-        section: String::new(),
-        has_real_fault: true,
-        label: "planted".to_owned(),
-        family: "planted".to_owned(),
-        fault: Some("delay 20ms".to_owned()),
-        value: Some(20.0),
-        etcd: None,
-        role: Role::Experiment,
-        sweep: None,
-        repeat: None,
-        block: None,
-        extension: None,
-        client_target: None,
-        condition: Factors::new(&super::MANIFEST, &[]).condition,
     }
 }
 
@@ -86,7 +64,11 @@ fn samples(rows: &[Row]) -> DataFrame {
 }
 
 fn detected(operations: &DataFrame, rows: &[Row], changes: &[LeaderChange], from_ns: i64) -> DetectionRow {
-    let context = Context { factors: &factors(), leader_changes: changes, leader_losses: &[] };
+    let context = Context {
+        factors: &super::factors("planted", Some("delay 20ms")),
+        leader_changes: changes,
+        leader_losses: &[],
+    };
     row(operations, &samples(rows), &facts(from_ns), &context).expect("a row")
 }
 
@@ -210,6 +192,6 @@ fn people_read_when_and_where_and_why_not() {
     let rows = [(10 * S + 300 * MS, 1, "sign_late_heartbeat", Some("peer=etcd2"), 2.0)];
     let one = detected(&operations(slow), &rows, &[], 10 * S);
     let other = detected(&operations(|due_ns, _| usual(due_ns)), &[], &[], 10 * S);
-    let shown = text::detection::table(&[one, other], false).expect("a table").to_string();
+    let shown = text::detection::table(&[one, other]).to_string();
     insta::assert_snapshot!(shown);
 }

@@ -1,14 +1,13 @@
 //! Effects of faults in runs with known rows, for which every ratio is known.
 
 use analyze_judge::effects::delta;
-use analyze_measure::model::RunAnalysis;
+use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::text;
 use polars::prelude::*;
-use run_folder::manifest::Role;
 use run_folder::phases::Phases;
 
-use super::{Row, S, analysed, by_label, by_run, facts, model, operations, summarise};
+use super::{Row, S, analysed, by_label, by_run, factors, facts, model, operations, summarise};
 
 /// What a planted run is.
 #[derive(Clone, Copy)]
@@ -64,37 +63,11 @@ fn run_with_kinds(planted: Planted, kinds: &[&'static str]) -> RunAnalysis {
 fn measured_of(planted: Planted, rows: &[Row]) -> RunAnalysis {
     let phases = match planted {
         Planted { fault: None, .. } => Phases::middle_third(500, 3 * S),
-        Planted { is_full: true, .. } => {
-            let fault = run_folder::FaultEvent { applied_ns: Some(0), ..Default::default() };
-            Phases::derive(&[fault], 500, 3 * S)
-        }
+        Planted { is_full: true, .. } => super::whole_run_phases(),
         _ => facts(true).phases,
     };
     let facts = RunInfo { run: planted.run.to_owned(), label: planted.label.to_owned(), phases, ..facts(true) };
-    let role = match planted.fault {
-        None => Role::Baseline,
-        Some("null fault") => Role::Control,
-        Some(_) => Role::Experiment,
-    };
-    let digits: String = planted.label.chars().filter(char::is_ascii_digit).collect();
-    let factors = Factors {
-        is_failed: false,
-        is_imported: false,
-        section: String::new(),
-        has_real_fault: planted.fault.is_some_and(|fault| fault != "null fault"),
-        label: planted.label.to_owned(),
-        family: planted.label.replace(&digits, "#"),
-        fault: planted.fault.map(str::to_owned),
-        value: digits.parse().ok(),
-        etcd: None,
-        role,
-        sweep: None,
-        repeat: None,
-        block: None,
-        extension: None,
-        client_target: None,
-        condition: super::condition(planted.cohort),
-    };
+    let factors = Factors { condition: super::condition(planted.cohort), ..factors(planted.label, planted.fault) };
     let summary = summarise(&operations(rows), &facts, planted.fault.is_none());
     RunAnalysis { is_selected: planted.is_selected, ..analysed(planted.run, factors, planted.leader_changes, summary) }
 }
@@ -112,7 +85,7 @@ fn column(table: &DataFrame, name: &str, compared: &str) -> Vec<Option<f64>> {
 }
 
 fn text(runs: &[RunAnalysis]) -> String {
-    text::delta::table(&delta::by_label(&model(runs))).to_string()
+    text::delta::table(&delta::rows(&model(runs), Pooling::Repeats, &delta::METRICS), false).to_string()
 }
 
 fn texts(table: &DataFrame, name: &str) -> Vec<String> {
@@ -123,19 +96,17 @@ fn texts(table: &DataFrame, name: &str) -> Vec<String> {
 #[test]
 fn a_run_is_compared_with_its_own_before() {
     let table = by_run(&all(&[MID]));
-    assert_eq!(texts(&table, "compared"), ["during/before", "after/before"]);
+    assert_eq!(texts(&table, "compared"), ["during/before"]);
     let during = |name: &str| column(&table, name, "during/before")[0];
-    assert_eq!(during("response_p50_ms_reference"), Some(2.0));
-    assert_eq!(during("response_p50_ms"), Some(22.0));
-    assert_eq!(during("response_p50_ms_ratio"), Some(11.0));
+    assert_eq!(during("response_due_p50_ms_reference"), Some(2.0));
+    assert_eq!(during("response_due_p50_ms"), Some(22.0));
+    assert_eq!(during("response_due_p50_ms_ratio"), Some(11.0));
     // 49 in the 0.990 s between the guard bands, 50 in the 0.995 s before them.
     assert_eq!(during("ops_per_s_ratio"), Some((49.0 / 0.99) / (50.0 / 0.995)));
-    // The one that is due at the fault's start is delayed, and so counts for it.
-    assert_eq!((during("ok"), during("ok_reference"), during("not_ok_share")), (Some(50.0), Some(50.0), Some(0.0)));
-    // Nothing was lost before, so that there is no ratio; no baseline, so that there is no floor.
-    assert_eq!((during("not_ok_share_ratio"), during("response_p50_ms_noise")), (None, None));
-    assert_eq!(column(&table, "response_p50_ms_ratio", "after/before"), [Some(1.0)]);
-    assert_eq!(column(&table, "baselines", "after/before"), [None]);
+    assert_eq!(during("not_ok_share"), Some(0.0));
+    // Without a baseline, normal variation is unknown.
+    assert_eq!((during("baselines"), during("response_due_p50_ms_noise")), (None, None));
+    assert_eq!(during("response_due_p50_ms_after"), Some(2.0));
 }
 
 #[test]
@@ -152,8 +123,8 @@ fn a_full_run_is_compared_with_the_geometric_mean_of_its_own_baselines() {
     let table = by_run(&all(&hidden));
     assert_eq!(texts(&table, "compared"), ["during/baseline"]);
     let cell = |name: &str| column(&table, name, "during/baseline")[0].map(|value| (value * 1e9).round() / 1e9);
-    assert_eq!((cell("response_p99_ms_reference"), cell("response_p99_ms_ratio")), (Some(4.0), Some(2.0)));
-    assert_eq!((cell("baselines"), cell("ok_reference")), (Some(2.0), Some(300.0)));
+    assert_eq!((cell("response_due_p99_ms_reference"), cell("response_due_p99_ms_ratio")), (Some(4.0), Some(2.0)));
+    assert_eq!(cell("baselines"), Some(2.0));
     let notes = model(&all(&hidden)).reference_warnings();
     assert_eq!(notes.len(), 1, "{notes:?}");
     insta::assert_snapshot!(notes[0], @"ignored 1 baseline with an election: 6_baseline");
@@ -171,8 +142,8 @@ fn runs_that_lack_a_rare_kind_keep_their_baselines_and_repeats() {
     let table = by_label(&runs);
     assert_eq!(texts(&table, "kind"), ["put", "get", "txn", "all"]);
     assert_eq!(column(&table, "runs", "during/baseline"), [2.0, 1.0, 2.0, 2.0].map(Some));
-    assert_eq!(column(&table, "baselines", "during/baseline"), [2.0, 0.0, 2.0, 2.0].map(Some));
-    assert_eq!(column(&table, "response_p50_ms_ratio", "during/baseline")[2], Some(4.0));
+    assert_eq!(column(&table, "response_due_p50_ms_reference", "during/baseline")[1], None);
+    assert_eq!(column(&table, "response_due_p50_ms_ratio", "during/baseline")[2], Some(4.0));
 }
 
 #[test]
@@ -181,7 +152,7 @@ fn a_run_that_acknowledged_nothing_is_no_loss_of_the_label() {
     let runs = [measured(MID), measured(repeat("4_delay20_mid")), lost(repeat("5_delay20_mid"))];
     let table = by_label(&runs);
     let during = |table: &DataFrame, name: &str| column(table, name, "during/before")[0];
-    assert_eq!((during(&table, "runs"), during(&table, "runs_ok")), (Some(3.0), Some(2.0)));
+    assert_eq!(during(&table, "runs"), Some(3.0));
     for (name, expected) in [("ops_per_s", 50.0 * 2.0 / 3.0), ("ops_per_s_ratio", 2.0 / 3.0)] {
         assert!(
             (during(&table, name).unwrap() / expected - 1.0).abs() < 0.05,
@@ -189,30 +160,27 @@ fn a_run_that_acknowledged_nothing_is_no_loss_of_the_label() {
         );
     }
     assert_eq!(during(&table, "ops_per_s_ratio_low"), None);
-    let difference = during(&table, "ops_per_s_difference").expect("the mean of the differences is known");
-    assert!((-20.0..-10.0).contains(&difference), "a third of 50/s: {difference}");
-    // The times are those of the other two.
-    let p50 = |end: &str| during(&table, &format!("response_p50_ms{end}")).map(|value| (value * 1e9).round() / 1e9);
-    assert_eq!(
-        (p50(""), p50("_reference"), p50("_ratio"), p50("_difference")),
-        (Some(22.0), Some(2.0), Some(11.0), Some(20.0))
-    );
+    // The geometric mean of 22, 22 and at least 5,000 ms.
+    let p50_ms = during(&table, "response_due_p50_ms").unwrap();
+    assert!((p50_ms - (22.0 * 22.0 * 5000.0_f64).cbrt()).abs() < 1e-9, "{p50_ms}");
+    assert_eq!(texts(&table, "response_due_bound_from"), ["p50"]);
+    assert_eq!(during(&table, "response_due_p50_ms_ratio_low"), None);
     assert_eq!(during(&table, "not_ok_share").map(|share| (share * 100.0).round()), Some(33.0));
-    let text = text(&runs);
-    assert!(text.contains("delay20_mid during/before: 1 of 3 runs had no successful"), "{text}");
+    assert!(text(&runs).contains(">="), "{}", text(&runs));
 
     let runs = ["4_delay20_mid", "5_delay20_mid"].map(|run| lost(repeat(run)));
     let table = by_label(&runs);
-    assert_eq!((during(&table, "ops_per_s_ratio"), during(&table, "runs_ok")), (Some(0.0), Some(0.0)));
-    assert_eq!(during(&table, "response_p50_ms_ratio"), None);
+    assert_eq!(during(&table, "ops_per_s_ratio"), Some(0.0));
+    assert_eq!(texts(&table, "ops_per_s_answer"), ["worse"]);
+    assert_eq!(during(&table, "response_due_p50_ms_ratio").map(f64::round), Some(2500.0));
 }
 
 #[test]
 fn without_a_baseline_there_are_nulls_and_a_note() {
     let runs = all(&[FULL]);
     let table = by_label(&runs);
-    assert_eq!(column(&table, "response_p50_ms", "during/baseline"), [Some(8.0)]);
-    for name in ["response_p50_ms_reference", "response_p50_ms_ratio", "response_p50_ms_ratio_low", "ok_reference"] {
+    assert_eq!(column(&table, "response_due_p50_ms", "during/baseline"), [Some(8.0)]);
+    for name in ["response_due_p50_ms_reference", "response_due_p50_ms_ratio", "response_due_p50_ms_ratio_low"] {
         assert_eq!(column(&table, name, "during/baseline"), [None], "{name}");
     }
     let notes = delta::warnings(&model(&runs));
@@ -235,12 +203,13 @@ fn repeats_are_pooled_but_not_with_those_in_which_the_leader_changed() {
     let cells = |name: &str| column(&table, name, "during/before");
     assert_eq!(cells("runs"), [Some(3.0), Some(1.0), Some(1.0)]);
     assert_eq!(cells("leader_changes"), [Some(0.0), Some(2.0), Some(0.0)]);
-    let ratio = cells("response_p50_ms_ratio")[0].expect("a ratio");
+    let ratio = cells("response_due_p50_ms_ratio")[0].expect("a ratio");
     assert!((ratio - 4.0).abs() < 1e-9, "{ratio}");
-    let interval = stats::ratio_interval(&[2.0, 4.0, 8.0]).expect("an interval");
-    assert_eq!(cells("response_p50_ms_ratio_low")[0], Some(interval.0));
-    assert_eq!(cells("response_p50_ms_ratio_high")[0], Some(interval.1));
-    assert_eq!(cells("response_p50_ms_ratio_low")[1], None, "one run has no interval");
+    // Student's t for two degrees of freedom, times the standard error of the logarithms.
+    let factor = (4.302_653 * 2_f64.ln() / 3_f64.sqrt()).exp();
+    assert!((cells("response_due_p50_ms_ratio_low")[0].unwrap() - 4.0 / factor).abs() < 1e-4);
+    assert!((cells("response_due_p50_ms_ratio_high")[0].unwrap() - 4.0 * factor).abs() < 1e-4);
+    assert_eq!(cells("response_due_p50_ms_ratio_low")[1], None, "one run has no interval");
 }
 
 #[test]
@@ -253,33 +222,22 @@ fn the_noise_floor_is_the_largest_ratio_of_runs_that_should_show_none() {
         Planted { run: "n", label: "null_mid", fault: Some("null fault"), ms: [20, 23, 20], ..MID },
     ]);
     let table = by_label(&runs);
-    assert_eq!(
-        texts(&table, "label"),
-        ["delay1_mid", "delay1_mid", "delay20_mid", "delay20_mid", "null_mid", "null_mid"]
-    );
+    assert_eq!(texts(&table, "label"), ["delay1_mid", "delay20_mid", "null_mid"]);
     let rounded = |name: &str| -> Vec<Option<f64>> {
         let cells = column(&table, name, "during/before");
         cells.into_iter().map(|cell| cell.map(|cell| (cell * 1e9).round() / 1e9)).collect()
     };
     // The null fault moves most; it is itself held against the baselines alone.
-    assert_eq!(rounded("response_p50_ms_noise"), [Some(1.15), Some(1.15), Some(1.1)]);
-    let within = table.column("response_p50_ms_within_noise").expect("it").bool().expect("yes or no");
-    assert_eq!(
-        (0..6).step_by(2).map(|row| within.get(row)).collect::<Vec<_>>(),
-        [Some(true), Some(false), Some(false)]
-    );
+    assert_eq!(rounded("response_due_p50_ms_noise"), [Some(1.15), Some(1.15), Some(1.1)]);
     let text = text(&runs);
     assert!(text.contains("x1.05") && text.contains("x11"), "{text}");
     assert!(text.contains("normal variation without a fault: median x1.15"), "{text}");
 }
 
 #[test]
-fn baselines_are_compared_with_themselves_and_each_other() {
-    let runs = all(&[BASELINE, Planted { run: "b2", ms: [4, 4, 4], ..BASELINE }]);
-    let table = by_run(&runs);
-    assert_eq!(column(&table, "response_p50_ms_ratio", "during/before"), [Some(1.0); 2]);
-    assert_eq!(column(&table, "response_p50_ms_ratio", "during/baseline"), [Some(0.5), Some(2.0)]);
-    assert_eq!(column(&table, "response_p50_ms_noise", "during/baseline"), [None; 2], "they are the floor");
+fn outside_of_sweeps_a_baseline_is_compared_with_its_first_third() {
+    let table = by_run(&all(&[BASELINE, Planted { run: "b2", ms: [4, 8, 4], ..BASELINE }]));
+    assert_eq!(column(&table, "response_due_p50_ms_ratio", "during/before"), [Some(1.0), Some(2.0)]);
 }
 
 #[test]
@@ -299,86 +257,20 @@ fn labels_stand_by_role_family_and_value() {
     assert_eq!(labels, ["delay20_full", "delay20_mid", "delay100_mid", "loss5_mid", "null_mid", "baseline"]);
 }
 
-/// A run of 200 operations in each third, of which the last `lost` under the fault are not acknowledged.
-fn lossy(run: &'static str, label: &'static str, lost: [i64; 2]) -> RunAnalysis {
-    let rows: Vec<Row> = (0..600)
-        .map(|at| {
-            let is_lost =
-                [(200, lost[0]), (400, lost[1])].iter().any(|&(end, lost)| (end - 20 - lost..end - 20).contains(&at));
-            ("put", at * 5, Some(at * 5), at * 5 + 2, if is_lost { "failed" } else { "ok" }, 0)
-        })
-        .collect();
-    let planted = measured(Planted { run, label, ..MID });
+/// A run of 200 operations in each third, of which `lost` under the fault are not acknowledged.
+fn lossy(run: &'static str, lost: i64) -> RunAnalysis {
+    let outcome = |at| if (380 - lost..380).contains(&at) { "failed" } else { "ok" };
+    let rows: Vec<Row> = (0..600).map(|at| ("put", at * 5, Some(at * 5), at * 5 + 2, outcome(at), 0)).collect();
+    let planted = measured(Planted { run, ..MID });
     analysed(planted.name(), planted.factors.clone(), 0, summarise(&operations(&rows), &facts(true), false))
 }
 
 #[test]
-fn a_share_that_was_zero_before_has_a_difference_and_a_test_but_no_ratio() {
-    let runs =
-        [lossy("1", "delay20_mid", [0, 20]), lossy("2", "delay20_mid", [0, 24]), lossy("3", "delay20_mid", [0, 22])];
-    let table = by_label(&runs);
-    let cell = |name: &str| column(&table, name, "during/before")[0];
-    for name in ["not_ok_share_ratio", "not_ok_share_ratio_low", "not_ok_share_noise"] {
-        assert_eq!(cell(name), None, "{name}");
-    }
-    // 198 are due between the guard bands: each is half a percent.
-    let expected = 22.0 / 198.0;
-    assert!((cell("not_ok_share").expect("a share") - expected).abs() < 1e-12);
-    assert!((cell("not_ok_share_difference").expect("a difference") - expected).abs() < 1e-12);
-    let half = 4.302_65 * (2.0 / 198.0) / 3_f64.sqrt();
-    assert!((cell("not_ok_share_difference_low").expect("an end") - (expected - half)).abs() < 1e-6);
-    assert!((cell("not_ok_share_difference_high").expect("an end") - (expected + half)).abs() < 1e-6);
-    assert!(cell("not_ok_share_p").is_some_and(|p| p < 0.01));
-
-    // Where there was some before, there is a ratio.
-    let runs = [lossy("1", "delay20_mid", [2, 20]), lossy("2", "delay20_mid", [2, 24])];
-    let table = by_label(&runs);
-    assert!(column(&table, "not_ok_share_ratio_low", "during/before")[0].is_some());
-}
-
-#[test]
-fn what_is_significant_is_corrected_over_the_experiments_of_a_sweep_and_outside_of_the_noise() {
-    let repeats = |label, fault, during: [i64; 3], names: [&'static str; 3]| {
-        let run = move |(run, ms)| Planted { run, label, fault: Some(fault), ms: [2000, ms, 2000], ..MID };
-        names.into_iter().zip(during).map(run).collect::<Vec<_>>()
-    };
-    let planted = [
-        repeats("delay5_mid", "delay 5ms", [2040, 2041, 2042], ["1", "2", "3"]),
-        repeats("delay20_mid", "delay 20ms", [4000, 4100, 4050], ["4", "5", "6"]),
-        repeats("delay30_mid", "delay 30ms", [2100, 9000, 3000], ["7", "8", "9"]),
-        repeats("null_mid", "null fault", [2100, 2110, 2090], ["10", "11", "12"]),
-    ];
-    // Guard bands are counted from the edges alone: nothing of these runs is under way for seconds.
-    let runs: Vec<RunAnalysis> = planted.concat().into_iter().map(slow).collect();
-    let table = by_label(&runs);
-    let during = |name: &str| column(&table, name, "during/before");
-    let (p, corrected) = (during("response_p50_ms_p"), during("response_p50_ms_p_holm"));
-    assert!(p.iter().all(Option::is_some), "every label has a test: {p:?}");
-    assert_eq!(corrected[3], None, "a control is no experiment");
-    // Six tests: three labels, during and after.
-    for (p, corrected) in p.iter().zip(&corrected).take(3) {
-        let p = p.unwrap();
-        assert!((p..=6.0 * p).contains(&corrected.unwrap()), "{corrected:?} for {p}");
-    }
-    let significant = table.column("response_p50_ms_significant").expect("it").bool().expect("yes or no");
-    let significant: Vec<_> = (0..table.height()).step_by(2).map(|row| significant.get(row)).collect();
-    // 2 % is sure but within the 5 % of the null fault; the double is sure; from 1.05 to 4.5 is not.
-    assert_eq!(significant, [Some(false), Some(true), Some(false), None], "{p:?} {corrected:?}");
-}
-
-/// The run with its milliseconds taken for microseconds.
-fn slow(planted: Planted) -> RunAnalysis {
-    let mut run = measured(planted);
-    let rows = (0..150).map(|at| (at * 20, planted.ms[at as usize / 50]));
-    let rows: Vec<(i64, i64)> = rows.map(|(at, us)| (at * 1_000_000, at * 1_000_000 + us * 1000)).collect();
-    let frame = df!(
-        "kind" => vec!["put"; rows.len()],
-        "intended_ns" => rows.iter().map(|row| row.0).collect::<Vec<_>>(),
-        "start_ns" => rows.iter().map(|row| Some(row.0)).collect::<Vec<_>>(),
-        "end_ns" => rows.iter().map(|row| row.1).collect::<Vec<_>>(),
-        "outcome" => vec!["ok"; rows.len()],
-    )
-    .expect("a frame");
-    run.results.summary = summarise(&frame, &facts(true), false).into();
-    run
+fn the_share_of_failures_is_pooled_and_has_an_answer() {
+    let table = by_label(&[("1", 20), ("2", 24), ("3", 22)].map(|(run, lost)| lossy(run, lost)));
+    // 198 are due between the guard bands.
+    let share = column(&table, "not_ok_share", "during/before")[0].unwrap();
+    assert!((share - 22.0 / 198.0).abs() < 1e-12, "{share}");
+    assert_eq!(column(&table, "not_ok_share_reference", "during/before"), [Some(0.0)]);
+    assert_eq!(texts(&table, "not_ok_share_answer"), ["worse"]);
 }

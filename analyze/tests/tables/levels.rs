@@ -2,64 +2,25 @@
 
 use analyze_judge::effects::levels::{LevelRow, by_label, by_run};
 use analyze_measure::model::RunAnalysis;
-use analyze_measure::per_run::summary::{DueTimes, Summary, SummaryRow, Times};
-use analyze_read::load::Factors;
-use run_folder::manifest::Role;
+use analyze_measure::per_run::summary::Summary;
+use findings::Estimate;
 use run_folder::phases::Phase;
 
-use super::{analysed, model};
+use super::coverage::planted;
+use super::{analysed, factors, model};
 
+/// A run with these numbers of operations and median times.
 fn summarised(run: &str, label: &str, phases: &[(Phase, u64, f64)], leader_changes: usize) -> RunAnalysis {
-    let fault = (label != "baseline").then(|| "delay 20ms".to_owned());
-    let factors = Factors {
-        is_failed: false,
-        is_imported: false,
-        section: String::new(),
-        has_real_fault: fault.is_some(),
-        label: label.to_owned(),
-        family: label.to_owned(),
-        value: fault.as_ref().map(|_| 20.0),
-        etcd: None,
-        role: if fault.is_some() { Role::Experiment } else { Role::Baseline },
-        fault,
-        sweep: None,
-        repeat: None,
-        block: None,
-        extension: None,
-        client_target: None,
-        condition: super::condition("a"),
-    };
-    let times = |ms: f64| Times {
-        mean_ms: None,
-        p50_ms: Some(ms),
-        p90_ms: Some(ms * 2.0),
-        p95_ms: None,
-        p99_ms: Some(ms * 3.0),
-        p99_9_ms: Some(ms * 4.0),
-        max_ms: None,
-    };
-    let row = |&(phase, ok, ms): &(Phase, u64, f64)| SummaryRow {
-        run: run.to_owned(),
-        label: label.to_owned(),
-        kind: "put".to_owned(),
-        phase,
-        length_s: None,
-        count: ok,
-        ok,
-        failed: 0,
-        unknown: 0,
-        unsent: 0,
-        in_flight: None,
-        ops_per_s: None,
-        response_times: Default::default(),
-        backlog: None,
-        rate: None,
-        intervals: Default::default(),
-        times: [times(ms), times(ms)],
-        due: DueTimes::default(),
-    };
-    let summary = phases.iter().map(row).collect();
-    analysed(run, factors, leader_changes, Summary { rows: summary, ..Summary::default() })
+    let rows = phases.iter().map(|&(phase, count, ms)| {
+        let mut row = planted(&[(phase.as_str(), [1.0; 3])]).rows.remove(0);
+        row.count = count;
+        row.outcomes.ok = count;
+        row.response_times.percentiles =
+            [1.0, 2.0, 2.5, 3.0, 4.0, 5.0].map(|factor| (count > 0).then(|| Estimate::exact(factor * ms)));
+        row
+    });
+    let factors = factors(label, (label != "baseline").then_some("delay 20ms"));
+    analysed(run, factors, leader_changes, Summary { rows: rows.collect(), ..Summary::default() })
 }
 
 /// Label, whether the leader changed, phase, runs, value and whether there is an interval, of response p50.
@@ -67,10 +28,9 @@ fn medians(runs: &[RunAnalysis]) -> Vec<String> {
     let analysis = model(runs);
     let labels = by_label(&analysis);
     let rows = labels.iter().flat_map(|label| &label.rows);
-    rows.filter(|row| row.time == "response" && row.quantile == "p50")
-        .map(|row| {
-            let LevelRow { label, leader_changed, phase, runs, value_ms, low_ms, .. } = row;
-            format!("{label} {leader_changed} {phase} {runs} {:?} {}", value_ms.unwrap_or(0.0), low_ms.is_some())
+    rows.filter(|row| row.quantile == "p50")
+        .map(|LevelRow { label, leader_changed, phase, runs, response_due_ms, low_ms, .. }| {
+            format!("{label} {leader_changed} {phase} {runs} {response_due_ms:.1} {}", low_ms.is_some())
         })
         .collect()
 }
@@ -137,9 +97,8 @@ fn baselines_of_other_machines_do_not_stand_beside_a_run() {
 #[test]
 fn too_few_operations_have_no_tail_and_none_have_nothing() {
     let runs = [summarised("a", "delay_mid", &[(Phase::Before, 150, 1.0), (Phase::During, 0, 9.0)], 0)];
-    let values: Vec<Option<f64>> = by_run(&model(&runs)).iter().map(|row| row.value_ms).collect();
+    let values: Vec<f64> = by_run(&model(&runs)).iter().map(|row| row.response_due_ms).collect();
     // Of 150 operations p99 leaves one above it; p99.9 would be the maximum.
-    assert_eq!(&values[..4], [Some(1.0), Some(2.0), Some(3.0), None]);
-    assert_eq!(&values[8..12], [None; 4]);
+    assert_eq!(values, [1.0, 2.0, 3.0]);
     assert!(medians(&[]).is_empty());
 }

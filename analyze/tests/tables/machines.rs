@@ -1,15 +1,14 @@
 //! A sweep in parts, by two machines of which one is twice as slow: no table compares runs of different machines.
 
-use analyze_judge::effects::compare::pairing::Pairing;
-use analyze_judge::effects::compare::sets;
-use analyze_judge::effects::delta::{self, IntervalKind};
-use analyze_judge::effects::{placement, severity};
+use analyze_judge::effects::{delta, placement, severity};
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::metric::Metric;
+use findings::IntervalKind;
 use run_folder::leaders::LeaderChange;
 
 use super::coverage::{measured, planted};
 use super::model;
+use super::related::compare_metrics;
 
 const P50: Metric = Metric::P50;
 const LABEL: &str = "delay20_full";
@@ -42,11 +41,11 @@ fn check(interval: Option<(f64, f64)>, effect: f64) {
 #[test]
 fn sets_are_compared_by_effects_within_machines() {
     let set = model(&runs());
-    let compared = sets::compare_sets(&Pairing::new([&set; 2]), ["a", "b"], &[P50], 1.25);
-    let [row] = &compared.rows[..] else { panic!("{:?}", compared.rows) };
-    assert_eq!((row.compared, row.interval), ("during/baseline", Some(IntervalKind::BetweenRun)));
-    check(row.effect_a_low.zip(row.effect_a_high), 3.0);
-    check(row.ratio_low.zip(row.ratio_high), 1.0);
+    let compared = compare_metrics(&set, &set, &[P50]);
+    let [(_, effect)] = &compared.labels[0].effects[..] else { panic!("{compared:?}") };
+    assert_eq!(effect.interval_kind, Some(IntervalKind::BetweenRun));
+    check(effect.effects[0].zip(effect.effects[1]), 3.0);
+    check(effect.interval, 1.0);
 }
 
 #[test]
@@ -54,18 +53,17 @@ fn severity_is_that_within_machines() {
     let runs = runs();
     let rows = severity::rows(&model(&runs), &[P50]);
     let [row] = &rows[..] else { panic!("{rows:?}") };
-    assert_eq!((row.runs, row.interval), (4, Some(IntervalKind::BetweenRun)));
+    assert_eq!((row.runs, row.interval), (5, Some(IntervalKind::BetweenRun)));
     check(row.ratio_interval(), 3.0);
 }
 
 #[test]
 fn placements_are_compared_within_machines() {
     let runs = runs();
-    let rows = placement::rows(&model(&runs)).expect("rows");
+    let rows = placement::rows(&model(&runs));
     let [row] = &rows[..] else { panic!("{rows:?}") };
-    assert_eq!((row.placed.runs, row.placed.baselines), (4, Some(4)));
-    assert_eq!(row.placed.interval, Some(IntervalKind::BetweenRun));
-    check(row.placed.effect(P50).ratio_interval(), 3.0);
+    assert_eq!((row.runs, row.interval), (5, Some(IntervalKind::BetweenRun)));
+    check(row.time(P50).finding.ratio_interval(), 3.0);
 }
 
 fn machines_note(runs: &[RunAnalysis]) -> Option<String> {

@@ -6,13 +6,11 @@ use analyze_measure::table_row::TableRow;
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::text;
 use polars::prelude::*;
-use run_folder::FaultEvent;
-use run_folder::manifest::Role;
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::{Attachment, Direction, Effect, FaultSpec, Peer, Scope, Shape, Target};
-use stats::intervals::{student, welch};
+use stats::intervals::{Spread, Tested, mean, student};
 
-use super::{Row, S, analysed, facts, model, operations, summarise};
+use super::{Row, S, analysed, factors, facts, model, operations, summarise};
 
 /// What a planted run is.
 #[derive(Clone)]
@@ -69,28 +67,12 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
         let (run, label) = (format!("{number:02}_run"), format!("slow_at-{}", planted.attachment));
         let phases = match (&planted.fault, planted.is_full) {
             (None, _) => Phases::middle_third(500, 3 * S),
-            (_, true) => Phases::derive(&[FaultEvent { applied_ns: Some(0), ..Default::default() }], 500, 3 * S),
+            (_, true) => super::whole_run_phases(),
             _ => facts(true).phases,
         };
         let facts = RunInfo { run: run.clone(), label: label.clone(), phases, ..facts(true) };
-        let factors = Factors {
-            is_failed: false,
-            is_imported: false,
-            section: String::new(),
-            has_real_fault: planted.fault.is_some(),
-            family: label.clone(),
-            fault: planted.fault.as_ref().map(|fault| fault.effect.to_string()),
-            value: planted.fault.as_ref().map(|_| 20.0),
-            etcd: None,
-            role: if planted.fault.is_some() { Role::Experiment } else { Role::Baseline },
-            sweep: Some("sweep".to_owned()),
-            repeat: None,
-            block: None,
-            extension: None,
-            client_target: None,
-            condition: super::condition("a"),
-            label,
-        };
+        let fault = planted.fault.as_ref().map(|fault| fault.effect.to_string());
+        let factors = Factors { sweep: Some("sweep".to_owned()), ..factors(&label, fault.as_deref()) };
         let is_baseline = planted.fault.is_none();
         let mut run =
             analysed(&run, factors, planted.leader_changes, summarise(&operations(&rows), &facts, is_baseline));
@@ -105,7 +87,7 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
 
 fn table(planted: &[Planted]) -> Vec<PlacementRow> {
     let runs = all(planted);
-    placement::rows(&model(&runs)).expect("rows")
+    placement::rows(&model(&runs))
 }
 
 /// The cells of a column, as users see them.
@@ -121,6 +103,10 @@ fn words(table: &[PlacementRow], name: &str) -> Vec<String> {
     column.iter().map(|text| text.unwrap_or("-").to_owned()).collect()
 }
 
+fn welch(a: &[f64], b: &[f64]) -> Option<Tested> {
+    Tested::from_spreads(mean(a) - mean(b), &[Spread::of(a)?, Spread::of(b)?])
+}
+
 fn rounded(value: f64) -> Option<f64> {
     Some((value * 1e6).round() / 1e6)
 }
@@ -130,34 +116,29 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
     // Factors of 4 and 9 are 6 in the middle, of 1 and 2 the square root of 2.
     let table = table(&[at_slow(10, 40), at_healthy(10, 20), at_healthy(10, 10), at_slow(10, 90)]);
     assert_eq!(words(&table, "attachment"), ["target", "healthy-follower"]);
-    assert_eq!(words(&table, "clients_ask"), ["slow", "healthy"]);
     assert_eq!(words(&table, "interval"), ["between-run", "between-run"]);
     assert_eq!(numbers(&table, "runs"), [Some(2.0), Some(2.0)]);
     assert_eq!(words(&table, "run_names")[0], "00_run, 03_run");
-    assert_eq!(numbers(&table, "response_p50_ms"), [Some(60.0), rounded(200_f64.sqrt())]);
-    assert_eq!(numbers(&table, "response_p50_ms_reference"), [Some(10.0), Some(10.0)]);
-    assert_eq!(numbers(&table, "response_p50_ms_ratio"), [Some(6.0), rounded(2_f64.sqrt())]);
+    assert_eq!(numbers(&table, "response_due_p50_ms"), [Some(60.0), rounded(200_f64.sqrt())]);
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio"), [Some(6.0), rounded(2_f64.sqrt())]);
     // One degree of freedom: t is 12.7062, and the standard error half of what the logarithms differ by.
     let half = 12.706_204_7 * (9.0_f64 / 4.0).ln() / 2.0;
-    let high = numbers(&table, "response_p50_ms_ratio_high")[0].expect("an end");
+    let high = numbers(&table, "response_due_p50_ms_ratio_high")[0].expect("an end");
     assert!((high.ln() - 6_f64.ln() - half).abs() < 1e-4, "{high}");
     let expected = student(&[4_f64.ln(), 9_f64.ln()]).expect("an interval");
-    assert_eq!(numbers(&table, "response_p50_ms_ratio_low")[0], rounded(expected.low.exp()));
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_low")[0], rounded(expected.low.exp()));
 
     assert_eq!(words(&table, "healthy_attachment"), ["healthy-follower", "-"]);
-    assert_eq!(words(&table, "times_healthy_interval"), ["between-run", "-"]);
     let expected = welch(&[4_f64.ln(), 9_f64.ln()], &[2_f64.ln(), 0.0]).expect("an interval");
-    assert_eq!(numbers(&table, "response_p99_ms_times_healthy"), [rounded(6.0 / 2_f64.sqrt()), None]);
-    assert_eq!(numbers(&table, "response_p99_ms_times_healthy_low"), [rounded(expected.low.exp()), None]);
-    let high = numbers(&table, "response_p99_ms_times_healthy_high")[0].expect("an end");
+    assert_eq!(numbers(&table, "response_due_p99_ms_times_healthy"), [rounded(6.0 / 2_f64.sqrt()), None]);
+    assert_eq!(numbers(&table, "response_due_p99_ms_times_healthy_low"), [rounded(expected.low.exp()), None]);
+    let high = numbers(&table, "response_due_p99_ms_times_healthy_high")[0].expect("an end");
     assert!((high.ln() - expected.high).abs() < 1e-6, "{high}");
-    // Of the responses, 48 and 46 arrive under the fault from the slow member, and 49 and 50 from the healthy one.
-    assert_eq!(numbers(&table, "ops_per_s_times_healthy"), [rounded((48.0 * 46.0 / 49.0 / 50.0_f64).sqrt()), None]);
 
     let sentences = text::placement::sentences(&table);
     assert_eq!(sentences.len(), 1);
     insta::assert_snapshot!(sentences[0], @"delay 20ms on the follower, all traffic: for clients connected there, response p50 grew 4.24 times as much as at a healthy follower (0.40..44.4, which includes 1), p99 4.24 times as much (0.40..44.4, which includes 1)");
-    let text = text::placement::table(&table, false).expect("text").to_string();
+    let text = text::placement::table(&table).to_string();
     assert!(text.contains("\ndelay 20ms, during/before (") || text.contains("\ndelay 20ms, during/before\n"), "{text}");
     assert!(text.contains("6.00") && text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
@@ -166,7 +147,7 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
 fn set_intervals(run: &mut RunAnalysis, before: (f64, f64), during: (f64, f64)) {
     for row in &mut run.results.summary.rows {
         row.intervals.response.quantiles.fill(Some(if row.phase == Phase::Before { before } else { during }));
-        row.response_times = row.response_times.with_intervals(row.intervals.response.quantiles);
+        row.response_times = row.response_times.with_intervals(row.intervals.response);
     }
 }
 
@@ -176,27 +157,30 @@ fn intervals_of_single_runs_are_those_within_them_and_say_so() {
     set_intervals(&mut runs[0], (10.0, 10.0), (30.0, 60.0));
     set_intervals(&mut runs[1], (10.0, 10.0), (20.0, 20.0));
     set_intervals(&mut runs[2], (10.0, 10.0), (20.0, 20.0));
-    let table = placement::rows(&model(&runs)).expect("rows");
+    let table = placement::rows(&model(&runs));
     assert_eq!(words(&table, "interval"), ["within-run", "between-run"]);
-    assert_eq!(numbers(&table, "response_p50_ms_ratio_low"), [Some(3.0), Some(2.0)]);
-    assert_eq!(numbers(&table, "response_p50_ms_ratio_high"), [Some(6.0), Some(2.0)]);
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_low"), [Some(3.0), Some(2.0)]);
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_high"), [Some(6.0), Some(2.0)]);
     // 4 (3 to 6) by 2, of which two repeats that agree leave no doubt.
-    assert_eq!(words(&table, "times_healthy_interval"), ["within-run", "-"]);
     for (end, expected) in [("", 2.0), ("_low", 1.5), ("_high", 3.0)] {
-        assert_eq!(numbers(&table, &format!("response_p50_ms_times_healthy{end}")), [Some(expected), None], "{end}");
+        assert_eq!(
+            numbers(&table, &format!("response_due_p50_ms_times_healthy{end}")),
+            [Some(expected), None],
+            "{end}"
+        );
     }
     let sentences = text::placement::sentences(&table);
     insta::assert_snapshot!(sentences[0], @"delay 20ms on the follower, all traffic: for clients connected there, response p50 grew 2.00 times as much as at a healthy follower (1.50..3.00), p99 2.00 times as much (1.50..3.00); intervals are from single runs");
-    let text = text::placement::table(&table, false).expect("text").to_string();
-    assert!(text.contains("(3.00..6.00)") && text.contains("intervals in parentheses"), "{text}");
+    let text = text::placement::table(&table).to_string();
+    assert!(text.contains("(3.0..6.0)") && text.contains("intervals in parentheses"), "{text}");
 
     // Single runs on both sides: what both reach upwards and downwards adds up in quadrature, on the scale of logarithms.
     runs.pop();
     set_intervals(&mut runs[1], (10.0, 10.0), (10.0, 40.0));
-    let table = placement::rows(&model(&runs)).expect("rows");
+    let table = placement::rows(&model(&runs));
     let (below, above) = ((4.0_f64 / 3.0).ln().hypot(2_f64.ln()), 1.5_f64.ln().hypot(2_f64.ln()));
-    assert_eq!(numbers(&table, "response_p50_ms_times_healthy_low")[0], rounded(2.0 * (-below).exp()));
-    assert_eq!(numbers(&table, "response_p50_ms_times_healthy_high")[0], rounded(2.0 * above.exp()));
+    assert_eq!(numbers(&table, "response_due_p50_ms_times_healthy_low")[0], rounded(2.0 * (-below).exp()));
+    assert_eq!(numbers(&table, "response_due_p50_ms_times_healthy_high")[0], rounded(2.0 * above.exp()));
 }
 
 #[test]
@@ -217,15 +201,14 @@ fn full_runs_are_compared_with_baselines_whose_clients_are_at_the_same_place() {
         baseline(at_healthy(15, 15)),
     ]);
     assert_eq!(words(&table, "compared"), ["during/baseline", "during/baseline"]);
-    assert_eq!(numbers(&table, "baselines"), [Some(2.0), Some(2.0)]);
     let ratio = 60.0 / 200_f64.sqrt();
-    assert_eq!(numbers(&table, "response_p50_ms_ratio"), [rounded(ratio), Some(2.0)]);
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio"), [rounded(ratio), Some(2.0)]);
     let logs = |values: [f64; 2]| values.map(f64::ln);
     let expected = welch(&logs([40.0, 90.0]), &logs([10.0, 20.0])).expect("an interval");
-    assert_eq!(numbers(&table, "response_p50_ms_ratio_low")[0], rounded(expected.low.exp()));
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_low")[0], rounded(expected.low.exp()));
     // The others do not vary, and add nothing to what the ratio of ratios may differ by.
-    assert_eq!(numbers(&table, "response_p50_ms_times_healthy")[0], rounded(ratio / 2.0));
-    assert_eq!(numbers(&table, "response_p50_ms_times_healthy_low")[0], rounded(expected.low.exp() / 2.0));
+    assert_eq!(numbers(&table, "response_due_p50_ms_times_healthy")[0], rounded(ratio / 2.0));
+    assert_eq!(numbers(&table, "response_due_p50_ms_times_healthy_low")[0], rounded(expected.low.exp() / 2.0));
     let sentences = text::placement::sentences(&table);
     assert!(sentences[0].starts_with("delay 20ms on the follower for the whole run, all traffic: "), "{sentences:?}");
 }
@@ -244,14 +227,15 @@ fn only_what_differs_by_its_clients_alone_is_put_in_relation() {
         scoped(at_healthy(10, 20), Scope::Peers),
         Planted { attachment: Attachment::RoundRobin, ..at_slow(10, 20) },
     ]);
-    assert_eq!(words(&table, "scope"), ["all", "all", "all", "all", "all", "peers", "clients"]);
+    let scopes: Vec<_> = table.iter().filter_map(|row| row.scope).collect();
+    assert_eq!(scopes, [&[Scope::All; 5][..], &[Scope::Peers, Scope::Clients]].concat());
     let attachments = ["target", "target", "healthy-follower", "leader", "round-robin", "healthy-follower", "target"];
     assert_eq!(words(&table, "attachment"), attachments);
     assert_eq!(numbers(&table, "leader_changes")[..4], [Some(0.0), Some(1.0), Some(1.0), Some(0.0)]);
     // Not with other traffic, not with runs in which the leader changed: with clients at the leader, who led all the time.
     assert_eq!(words(&table, "healthy_attachment"), ["leader", "-", "-", "-", "-", "-", "-"]);
-    assert_eq!(numbers(&table, "response_p50_ms_times_healthy")[0], Some(1.5));
-    let text = text::placement::table(&table, false).expect("text").to_string();
+    assert_eq!(numbers(&table, "response_due_p50_ms_times_healthy")[0], Some(1.5));
+    let text = text::placement::table(&table).to_string();
     assert!(text.contains("1†"), "{text}");
     let sentences = text::placement::sentences(&table);
     assert!(
@@ -267,7 +251,7 @@ fn only_what_differs_by_its_clients_alone_is_put_in_relation() {
 }
 
 #[test]
-fn where_nothing_is_acknowledged_no_factor_is_made_up() {
+fn where_nothing_is_acknowledged_factors_are_lower_bounds() {
     let mut runs = all(&[at_slow(10, 40), at_slow(10, 40), at_healthy(10, 20)]);
     let rows: Vec<Row> = (0..150)
         .map(|at| match at / 50 {
@@ -277,13 +261,11 @@ fn where_nothing_is_acknowledged_no_factor_is_made_up() {
         .collect();
     let facts = RunInfo { run: runs[0].name().to_owned(), label: runs[0].factors.label.clone(), ..facts(true) };
     runs[0].results.summary = summarise(&operations(&rows), &facts, false).into();
-    let table = placement::rows(&model(&runs)).expect("rows");
+    let table = placement::rows(&model(&runs));
     assert_eq!(numbers(&table, "runs"), [Some(2.0), Some(1.0)]);
-    assert_eq!(numbers(&table, "not_ok_share"), [Some(0.5), Some(0.0)]);
     assert!((numbers(&table, "ops_per_s_ratio")[0].unwrap() - 0.5).abs() < 0.02, "one of two runs kept its rate");
-    for name in ["response_p50_ms_ratio", "response_p50_ms_times_healthy"] {
-        assert_eq!(numbers(&table, name)[0], None, "{name}");
-    }
+    assert_eq!(words(&table, "response_due_bound_from"), ["p50", "-"]);
+    assert_eq!(numbers(&table, "response_due_p50_ms_times_healthy_low")[0], None);
     // The geometric mean of 4 and at least 500, divided by 2.
     assert!(text::placement::sentences(&table)[0].contains("p50 grew at least 22.4 times"));
 }

@@ -1,13 +1,15 @@
 //! Tests with made-up runs for which the time of recovery is known.
 
+use analyze_judge::effects::recovery::{self as table, RecoveryRow};
+use analyze_measure::model::Pooling;
 use analyze_measure::per_run::recovery::{self, *};
+use analyze_measure::per_run::summary::Summary;
 use analyze_measure::table_row::TableRow;
-use analyze_read::load::{Factors, RunInfo};
+use analyze_read::load::RunInfo;
 use analyze_render::text;
 use findings::cluster::leader_periods::Leadership;
 use polars::prelude::*;
 use run_folder::FaultEvent;
-use run_folder::manifest::Role;
 use run_folder::phases::Phases;
 
 const MS: i64 = 1_000_000;
@@ -58,34 +60,11 @@ fn facts(to_ns: Option<i64>) -> RunInfo {
     }
 }
 
-fn factors() -> Factors {
-    Factors {
-        is_failed: false,
-        is_imported: false,
-        section: String::new(),
-        has_real_fault: true,
-        label: "planted".to_owned(),
-        family: "planted".to_owned(),
-        fault: Some("delay 20ms".to_owned()),
-        value: Some(20.0),
-        etcd: None,
-        role: Role::Experiment,
-        sweep: None,
-        repeat: None,
-        block: None,
-        extension: None,
-        client_target: None,
-        condition: Factors::new(&super::MANIFEST, &[]).condition,
-    }
-}
-
 /// Returns the recovery of the last kind of operation: of all of them.
-fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> RecoveryRow {
+fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> RunRecovery {
     let context = Context {
         others: Default::default(),
         members: &[],
-        factors: &factors(),
-        leader_changes: 0,
         is_open_loop,
         leadership: &Leadership::default(),
         kinds: Default::default(),
@@ -94,8 +73,23 @@ fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> Recove
     rows.pop().expect("a row")
 }
 
-fn recovered(rows: &[Planted]) -> RecoveryRow {
+fn recovered(rows: &[Planted]) -> RunRecovery {
     row_of(rows, Some(20 * S), true)
+}
+
+/// Returns the table of these repeats.
+fn pool(repeats: &[RunRecovery], pooling: Pooling) -> Vec<RecoveryRow> {
+    let runs = repeats.iter().enumerate().map(|(number, recovery)| {
+        let factors = super::factors("planted", Some("delay 20ms"));
+        let mut run = super::analysed(&format!("{number}_planted"), factors, 0, Summary::default());
+        run.results.recovery = vec![recovery.clone()].into();
+        run
+    });
+    table::rows(&super::model(&runs.collect::<Vec<_>>()), pooling)
+}
+
+fn print(repeats: &[RunRecovery], pooling: Pooling) -> String {
+    text::recovery::table(&pool(repeats, pooling), &Rule::default()).to_string()
 }
 
 fn exact(time: Option<RecoveryTime>) -> Option<f64> {
@@ -121,23 +115,19 @@ fn a_planted_recovery_time_is_found() {
     for late_ms in [300, 1700, 4000] {
         let row = recovered(&stalled(20 * S + late_ms * MS));
         let late_s = late_ms as f64 / 1e3;
-        check_near(exact(row.recovery), late_s, 0.05);
-        assert_eq!(row.recovery.map(|time| time.s().is_none()), Some(false));
+        check_near(exact(row.throughput), late_s, 0.05);
+        assert_eq!(row.throughput.map(|time| time.s().is_none()), Some(false));
         check_near(exact(row.first_write), late_s + 0.002, 1e-9);
         check_near(exact(row.backlog_drained), late_s, 0.02);
-        check_near(row.levels.backlog_at_end, 2000.0, 1.0);
         // Bins begin a tenth of a second apart, which limits the precision.
-        check_near(exact(row.response_p50_recovery), late_s, 0.3);
-        check_near(exact(row.response_p99_recovery), late_s, 0.11);
-        check_near(row.levels.longest_gap_s, 10.0 + late_s + 0.005, 1e-9);
-        check_near(row.longest_gap_from_s, 9.997, 1e-9);
-        check_near(row.levels.unavailable_s, 10.0 + late_s + 0.002, 1e-9);
-        check_near(row.levels.under_10_s, 10.0 + late_s, 0.5);
-        check_near(row.levels.ops_lost, 200.0 * (10.0 + late_s), 100.0);
-        check_near(row.levels.ops_caught_up, 200.0 * (10.0 + late_s), 100.0);
-        check_near(row.levels.ops_missing, 0.0, 1.0);
-        check_near(row.levels.residual_ops_per_s_ratio, 1.0, 1e-9);
-        assert_eq!(row.longest_gap_phase, Some("during"));
+        check_near(exact(row.p50), late_s, 0.3);
+        check_near(exact(row.p99), late_s, 0.11);
+        check_near(exact(row.longest_gap), 10.0 + late_s + 0.005, 1e-9);
+        check_near(exact(row.unavailable), 10.0 + late_s + 0.002, 1e-9);
+        check_near(row.under_50_s, 10.0 + late_s, 0.5);
+        check_near(row.ops_shortfall, 200.0 * (10.0 + late_s), 100.0);
+        check_near(row.ops_caught_up, 200.0 * (10.0 + late_s), 100.0);
+        check_near(row.residual_ops_per_s_ratio, 1.0, 1e-9);
     }
 }
 
@@ -149,12 +139,10 @@ fn a_lower_level_until_a_planted_time_is_found_too() {
         (!is_lost).then_some(due_ns + 2 * MS)
     });
     let row = recovered(&rows);
-    check_near(exact(row.recovery), 3.0, 0.1);
-    check_near(row.levels.ops_lost, 1300.0, 60.0);
-    check_near(row.levels.ops_caught_up, 0.0, 1e-9);
-    check_near(row.levels.ops_missing, 1300.0, 2.0);
-    check_near(row.levels.under_90_s, 13.0, 0.5);
-    check_near(row.levels.under_50_s, 0.0, 0.5);
+    check_near(exact(row.throughput), 3.0, 0.1);
+    check_near(row.ops_shortfall, 1300.0, 60.0);
+    check_near(row.ops_caught_up, 0.0, 1e-9);
+    check_near(row.under_50_s, 0.0, 0.5);
     check_near(exact(row.first_write), 0.007, 1e-9);
 }
 
@@ -162,37 +150,33 @@ fn a_lower_level_until_a_planted_time_is_found_too() {
 fn what_never_recovers_is_censored_and_no_number() {
     let rows = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
     let row = recovered(&rows);
-    let times = [row.recovery, row.first_write, row.response_p50_recovery, row.response_p99_recovery];
+    let times = [row.throughput, row.first_write, row.p50, row.p99];
     for time in times.into_iter().chain([row.backlog_drained]) {
         assert!(matches!(time, Some(RecoveryTime::Longer(_))), "{time:?}");
     }
-    check_near(bound(row.recovery), 10.0, 1e-9);
-    check_near(row.levels.observed_s, 10.0, 1e-9);
-    assert_eq!(row.longest_gap_censored, Some(true));
-    assert_eq!(row.levels.residual_ops_per_s_ratio, Some(0.0));
-    assert_eq!(row.levels.residual_response_p50_ratio, None);
+    check_near(bound(row.throughput), 10.0, 1e-9);
+    assert!(bound(row.longest_gap).is_some());
+    assert_eq!(row.residual_ops_per_s_ratio, Some(0.0));
 }
 
 #[test]
 fn without_any_acknowledged_write_all_of_the_time_is_unavailable() {
     let row = recovered(&every_5_ms(|_| None));
-    check_near(row.levels.unavailable_s, 20.0, 1e-9);
-    assert_eq!(row.unavailable_censored, Some(true));
+    check_near(bound(row.unavailable), 20.0, 1e-9);
 }
 
 #[test]
 fn what_came_back_too_late_to_be_held_has_a_lower_bound() {
     let row = recovered(&stalled(29 * S));
-    assert_eq!((exact(row.recovery), row.recovery.map(|time| time.s().is_none())), (None, Some(true)));
-    check_near(bound(row.recovery), 9.0, 0.05);
+    assert_eq!((exact(row.throughput), row.throughput.map(|time| time.s().is_none())), (None, Some(true)));
+    check_near(bound(row.throughput), 9.0, 0.05);
 }
 
 #[test]
 fn a_run_that_never_dips_says_so() {
     let row = recovered(&every_5_ms(|due_ns| Some(due_ns + 2 * MS)));
-    assert_eq!((exact(row.recovery), row.dipped), (Some(0.0), Some(false)));
-    let levels = &row.levels;
-    for number in [levels.ops_lost, levels.ops_caught_up, levels.under_90_s, levels.unavailable_s] {
+    assert_eq!((exact(row.throughput), row.dipped), (Some(0.0), Some(false)));
+    for number in [row.ops_shortfall, row.ops_caught_up, row.under_50_s, exact(row.unavailable)] {
         assert_eq!(number, Some(0.0));
     }
     assert_eq!(exact(row.backlog_drained), Some(0.0));
@@ -217,8 +201,8 @@ fn healthy_poisson_noise_and_short_standstills_are_no_fault() {
             rows.push(put((at_s * 1e9) as i64, (stood_s * 1e9) as i64 + 2 * MS));
         }
         let row = recovered(&rows);
-        assert_eq!(row.recovery.map(|time| time.s().is_none()), Some(false), "a healthy run is recovered");
-        late += usize::from(exact(row.recovery).expect("a time") > 0.5);
+        assert_eq!(row.throughput.map(|time| time.s().is_none()), Some(false), "a healthy run is recovered");
+        late += usize::from(exact(row.throughput).expect("a time") > 0.5);
     }
     assert!(late <= 4, "{late} of 40 healthy runs took more than half a second");
 }
@@ -227,9 +211,9 @@ fn healthy_poisson_noise_and_short_standstills_are_no_fault() {
 fn less_after_a_fault_than_must_be_held_has_no_recovery_and_no_bound() {
     let rows = every_5_ms(|due_ns| Some(due_ns + 2 * MS));
     let row = row_of(&rows, Some(28 * S + 100 * MS), true);
-    assert_eq!((row.recovery, row.response_p50_recovery, row.response_p99_recovery), (None, None, None));
+    assert_eq!((row.throughput, row.p50, row.p99), (None, None, None));
     assert_eq!(row.why, Some("the run ended too soon after the fault"));
-    assert_eq!(exact(row_of(&rows, Some(28 * S), true).recovery), Some(0.0));
+    assert_eq!(exact(row_of(&rows, Some(28 * S), true).throughput), Some(0.0));
 }
 
 #[test]
@@ -237,14 +221,12 @@ fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
     let rows = every_5_ms(|due_ns| Some(due_ns + 2 * MS));
     let to_end = row_of(&rows, None, true);
     assert_eq!(to_end.why, Some("the fault lasts to the end of the run"));
-    assert_eq!((exact(to_end.recovery), to_end.recovery.map(|time| time.s().is_none())), (None, None));
-    check_near(to_end.levels.longest_gap_s, 0.005, 1e-9);
+    assert_eq!((exact(to_end.throughput), to_end.throughput.map(|time| time.s().is_none())), (None, None));
+    check_near(exact(to_end.longest_gap), 0.005, 1e-9);
     let facts = RunInfo { phases: Phases::derive(&[], 0, 30 * S), ..facts(None) };
     let context = Context {
         others: Default::default(),
         members: &[],
-        factors: &factors(),
-        leader_changes: 0,
         is_open_loop: true,
         leadership: &Leadership::default(),
         kinds: Default::default(),
@@ -256,7 +238,7 @@ fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
 }
 
 /// Returns the recovery of runs with few or no acknowledged operations.
-fn sparse_runs() -> [RecoveryRow; 6] {
+fn sparse_runs() -> [RunRecovery; 6] {
     let lost = |due_ns: i64| ("put", due_ns, Some(due_ns), due_ns + 5 * S, "unknown");
     [
         vec![],
@@ -271,8 +253,8 @@ fn sparse_runs() -> [RecoveryRow; 6] {
 
 #[test]
 fn empty_and_tiny_runs_make_rows_without_numbers() {
-    for row in sparse_runs() {
-        for column in RecoveryRow::frame(std::slice::from_ref(&row)).expect("a frame").columns() {
+    for run in sparse_runs() {
+        for column in RecoveryRow::frame(&pool(&[run], Pooling::Run)).expect("a frame").columns() {
             let finite = |value: Option<f64>| value.is_none_or(f64::is_finite);
             assert!(column.f64().map_or(true, |values| values.iter().all(finite)), "{}", column.name());
         }
@@ -283,15 +265,11 @@ fn empty_and_tiny_runs_make_rows_without_numbers() {
 fn repeats_are_pooled_with_the_censored_ones_last() {
     let exactly = |s: &[f64]| s.iter().map(|&s| RecoveryTime::Exactly(s)).collect::<Vec<_>>();
     let pooled = Pooled::from_times(&exactly(&[3.0, 1.0, 2.0]));
-    assert_eq!(
-        (pooled.median, pooled.least_s, pooled.most_s),
-        (Some(RecoveryTime::Exactly(2.0)), Some(1.0), Some(3.0))
-    );
+    assert_eq!(pooled.median, Some(RecoveryTime::Exactly(2.0)));
     assert_eq!(pooled.interval_s, (None, None), "three runs have no 95 % interval of the median");
     let two = [exactly(&[1.0, 2.0]), vec![RecoveryTime::Longer(5.0)]].concat();
     let pooled = Pooled::from_times(&two);
-    assert_eq!((pooled.median, pooled.seen, pooled.most_s), (Some(RecoveryTime::Exactly(2.0)), 2, None));
-    assert_eq!(pooled.seen_most_s, Some(2.0));
+    assert_eq!(pooled.median, Some(RecoveryTime::Exactly(2.0)));
     let one = [exactly(&[1.0]), vec![RecoveryTime::Longer(5.0), RecoveryTime::Longer(4.0)]].concat();
     assert_eq!(Pooled::from_times(&one).median, Some(RecoveryTime::Longer(4.0)));
     // For an even number both middle runs count: one that recovered does not represent one that did not.
@@ -310,21 +288,21 @@ fn repeats_are_pooled_with_the_censored_ones_last() {
         (of(5), of(6), of(8), of(9)),
         ((None, None), (Some(1.0), Some(6.0)), (Some(1.0), Some(8.0)), (Some(2.0), Some(8.0)))
     );
-    assert_eq!(Pooled::from_times(&[]), Pooled::default());
+    assert_eq!(Pooled::from_times(&[]).median, None);
 }
 
 #[test]
 fn labels_tell_how_many_came_back() {
     let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
     let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
-    let labels = by_kind(&runs).expect("rows");
-    assert_eq!(labels.len(), 1);
-    check_near(exact(labels[0].recovery.median), 2.0, 0.05);
-    assert_eq!(labels[0].recovery.interval_s.1, None);
+    let [label] = &pool(&runs, Pooling::Repeats)[..] else { panic!("several rows") };
+    check_near(exact(label.throughput_recovery_s), 2.0, 0.05);
+    assert_eq!((label.dipped, label.recovered), (3, 2));
     let [first, _, never] = runs;
-    let label = &by_kind(&[first, never]).expect("rows")[0];
-    check_near(bound(label.recovery.median), (1.0 + 10.0) / 2.0, 0.05);
-    check_near(label.levels.under_50_s, (11.0 + 20.0) / 2.0, 0.5);
+    let label = &pool(&[first, never], Pooling::Repeats)[0];
+    check_near(bound(label.throughput_recovery_s), (1.0 + 10.0) / 2.0, 0.05);
+    assert!(label.lower_bounds.contains(&"throughput_recovery_s".to_owned()), "{label:?}");
+    check_near(label.under_50_s, (11.0 + 20.0) / 2.0, 0.5);
 }
 
 #[test]
@@ -343,13 +321,13 @@ fn what_gets_worse_again_has_not_recovered() {
     // Normal for 3 s after the fault, and then ten times slower to the end, in an open loop without lost operations.
     let slow = every_5_ms(|due_ns| Some(due_ns + if due_ns >= 23 * S { 20 * MS } else { 2 * MS }));
     let row = recovered(&slow);
-    assert_eq!(exact(row.recovery), Some(0.0), "throughput is as it was");
-    assert_eq!(row.response_p50_recovery.map(|time| time.s().is_none()), Some(true));
+    assert_eq!(exact(row.throughput), Some(0.0), "throughput is as it was");
+    assert_eq!(row.p50.map(|time| time.s().is_none()), Some(true));
     // The same for 3 s only.
     let row = recovered(&every_5_ms(|due_ns| {
         Some(due_ns + if (23 * S..26 * S).contains(&due_ns) { 20 * MS } else { 2 * MS })
     }));
-    check_near(exact(row.response_p50_recovery), 6.0, 0.3);
+    check_near(exact(row.p50), 6.0, 0.3);
     // Throughput halves 3 s after the fault.
     let lossy = |until_ns: i64| {
         every_5_ms(move |due_ns| {
@@ -357,12 +335,12 @@ fn what_gets_worse_again_has_not_recovered() {
             (!is_lost).then_some(due_ns + 2 * MS)
         })
     };
-    assert_eq!(recovered(&lossy(30 * S)).recovery.map(|time| time.s().is_none()), Some(true));
-    check_near(exact(recovered(&lossy(26 * S)).recovery), 6.0, 0.3);
+    assert_eq!(recovered(&lossy(30 * S)).throughput.map(|time| time.s().is_none()), Some(true));
+    check_near(exact(recovered(&lossy(26 * S)).throughput), 6.0, 0.3);
 }
 
 /// Returns a run with a stall of 0.8 s before the fault, and these response times after it.
-fn after_an_earlier_stall(took_ns: impl Fn(i64) -> i64) -> RecoveryRow {
+fn after_an_earlier_stall(took_ns: impl Fn(i64) -> i64) -> RunRecovery {
     recovered(&every_5_ms(|due_ns| {
         Some(match due_ns / MS {
             3000..3800 => 3802 * MS,
@@ -374,11 +352,11 @@ fn after_an_earlier_stall(took_ns: impl Fn(i64) -> i64) -> RecoveryRow {
 
 #[test]
 fn an_earlier_stall_hides_no_lasting_slowdown() {
-    assert_eq!(after_an_earlier_stall(|_| 80 * MS).response_p50_recovery, Some(RecoveryTime::Longer(10.0)));
+    assert_eq!(after_an_earlier_stall(|_| 80 * MS).p50, Some(RecoveryTime::Longer(10.0)));
     let slow_tail = after_an_earlier_stall(|due_ns| if due_ns % (125 * MS) == 0 { 200 * MS } else { 2 * MS });
-    assert_eq!(slow_tail.response_p99_recovery, Some(RecoveryTime::Longer(10.0)));
+    assert_eq!(slow_tail.p99, Some(RecoveryTime::Longer(10.0)));
     let lossy = after_an_earlier_stall(|due_ns| if due_ns % (15 * MS) == 0 { 60 * S } else { 2 * MS });
-    assert_eq!(lossy.recovery, Some(RecoveryTime::Longer(10.0)));
+    assert_eq!(lossy.throughput, Some(RecoveryTime::Longer(10.0)));
 }
 
 #[test]
@@ -388,13 +366,13 @@ fn later_spikes_and_drift_are_no_slow_recovery() {
         21_000.. => 3_500_000,
         _ => 2 * MS,
     });
-    assert_eq!([row.response_p50_recovery, row.response_p99_recovery].map(exact), [Some(0.0); 2]);
+    assert_eq!([row.p50, row.p99].map(exact), [Some(0.0); 2]);
 }
 
 #[test]
 fn missing_recovery_is_printed_as_a_lower_bound() {
     let row = recovered(&every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS)));
-    let text = text::recovery::by_run(&[row], false, &Rule::default()).expect("a table").to_string();
+    let text = print(&[row], Pooling::Run);
     assert!(text.contains("> 10.0"), "{text}");
     assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
@@ -403,7 +381,7 @@ fn missing_recovery_is_printed_as_a_lower_bound() {
 #[test]
 fn steady_run_is_printed_as_no_dip() {
     let row = recovered(&every_5_ms(|due_ns| Some(due_ns + 2 * MS)));
-    let text = text::recovery::by_run(&[row], false, &Rule::default()).expect("a table").to_string();
+    let text = print(&[row], Pooling::Run);
     assert!(text.contains("no dip"), "{text}");
 }
 
@@ -411,24 +389,13 @@ fn steady_run_is_printed_as_no_dip() {
 fn labels_show_how_many_runs_recovered() {
     let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
     let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
-    let labels = by_kind(&runs).expect("rows");
-    let text = text::recovery::by_label(&labels, false, &Rule::default()).expect("a table").to_string();
+    let text = print(&runs, Pooling::Repeats);
     assert!(text.contains("2 of 3"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
 
 #[test]
 fn prints_runs_with_few_operations() {
-    let rows = sparse_runs();
-    let rule = Rule::default();
-    let labels: Vec<_> = rows.iter().flat_map(|run| by_kind([run]).expect("rows")).collect();
-    insta::assert_snapshot!("sparse_by_run", text::recovery::by_run(&rows, false, &rule).expect("a table").to_string());
-    insta::assert_snapshot!(
-        "sparse_by_run_wide",
-        text::recovery::by_run(&rows, true, &rule).expect("a table").to_string()
-    );
-    insta::assert_snapshot!(
-        "sparse_by_label",
-        text::recovery::by_label(&labels, false, &rule).expect("a table").to_string()
-    );
+    insta::assert_snapshot!("sparse_by_run", print(&sparse_runs(), Pooling::Run));
+    insta::assert_snapshot!("sparse_by_label", print(&sparse_runs(), Pooling::Repeats));
 }

@@ -1,16 +1,16 @@
 //! Sweeps with a known danger zone, for which every loss is known.
 
-use analyze_judge::effects::delta::{self, IntervalKind};
+use analyze_judge::effects::delta;
 use analyze_judge::effects::severity::crossings::{self, CrossingRow, Side};
 use analyze_judge::effects::severity::{self, SeverityRow};
-use analyze_measure::model::RunAnalysis;
+use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::{plots, text};
-use run_folder::manifest::Role;
+use findings::IntervalKind;
 use run_folder::spec::Target;
 
-use super::{Row, analysed, facts, model, operations, summarise};
+use super::{Row, analysed, factors, facts, model, operations, summarise};
 
 /// A run of 50 operations a second whose response time is `from_ms` before and after a fault and `to_ms` in it;
 /// of 0 nothing is acknowledged.
@@ -24,24 +24,7 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
     let label = format!("delay{value}_mid");
     let name = format!("{repeat}_{label}");
     let facts = RunInfo { run: name.clone(), label: label.clone(), ..facts(true) };
-    let factors = Factors {
-        is_failed: false,
-        is_imported: false,
-        section: String::new(),
-        has_real_fault: true,
-        condition: super::condition("a"),
-        label,
-        family: "delay#_mid".to_owned(),
-        fault: Some(format!("delay {value}ms")),
-        value: Some(value),
-        etcd: None,
-        role: Role::Experiment,
-        sweep: None,
-        repeat: Some(repeat),
-        block: None,
-        extension: None,
-        client_target: None,
-    };
+    let factors = Factors { repeat: Some(repeat), ..factors(&label, Some(&format!("delay {value}ms"))) };
     let summary = summarise(&operations(&rows), &facts, false);
     analysed(&name, factors, leader_changes, summary)
 }
@@ -93,7 +76,7 @@ fn losses_at_each_value_and_where_the_danger_zone_lies() {
     assert_eq!(all(&found, |row| row.threshold_ratio.round()), [1.0, 4.0]);
     let found = zone(&runs, &P50, (10.0, 80.0));
     assert_eq!((found[1].crossing_side, found[1].crossing), (Some(Side::Beyond), None));
-    let text = text::severity::crossings(&found, false).expect("text").to_string();
+    let text = text::severity::crossings(&found).to_string();
     assert!(text.contains("> 40 ms") && text.contains("10 to 40 ms"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
@@ -103,7 +86,7 @@ fn already_lost_at_the_mildest_value() {
     let runs: Vec<_> = sweep(&[(10.0, [3, 3]), (20.0, [4, 4])]);
     let found = zone(&runs, &P50, crossings::USUAL_PERCENT);
     assert_eq!(all(&found, |row| row.crossing_side), [Some(Side::Milder); 2]);
-    let text = text::severity::crossings(&found, false).expect("text").to_string();
+    let text = text::severity::crossings(&found).to_string();
     assert!(text.contains("< 10 ms"), "{text}");
 }
 
@@ -114,25 +97,24 @@ fn a_change_of_leader_explains_a_curve_that_turns_back() {
         runs.push(run(40.0, repeat, (10, 10), 1));
     }
     let table = points(&runs, &P50);
-    assert_eq!(all(&table, |row| row.reversal_from), [None, None, Some(20.0)]);
-    assert_eq!(table[2].reversal_because, Some("leader changed"));
+    assert_eq!(all(&table, |row| row.is_reversal == Some(true)), [false, false, true]);
     assert_eq!(all(&table, |row| row.leader_changes), [0, 0, 2]);
-    let text = text::severity::table(&table, false).expect("text").to_string();
+    let text = text::severity::table(&table).to_string();
     assert!(text.contains("1.00!") && text.contains("2*") && text.contains("1_delay40_mid, 2_delay40_mid"), "{text}");
     let found = zone(&runs, &P50, crossings::USUAL_PERCENT);
-    assert_eq!(found[0].reversals, ["40 (leader changed)"]);
+    assert_eq!(found[0].reversals, ["40"]);
     assert_eq!(found[0].leader_changed, ["40"]);
     assert_eq!(found[0].value_severest, Some(20.0), "the curve ends where the leader changed");
 
-    // Without a change of leader the same points are flagged, and nothing explains them.
+    // Without a change of leader the same points are flagged.
     runs.iter_mut().for_each(|run| run.leader_changes.clear());
     let table = points(&runs, &P50);
-    assert_eq!((table[2].reversal_from, table[2].reversal_because), (Some(20.0), None));
+    assert_eq!(table[2].is_reversal, Some(true));
 
     // Repeats that differ as much as the values do flag nothing.
     let runs: Vec<_> = sweep(&[(10.0, [2, 9]), (20.0, [8, 1]), (40.0, [1, 3])]);
     let table = points(&runs, &P50);
-    assert_eq!(all(&table, |row| row.reversal_from), [None; 3]);
+    assert_eq!(all(&table, |row| row.is_reversal == Some(true)), [false; 3]);
 }
 
 #[test]
@@ -174,15 +156,15 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
         let table = points(&runs, &[Metric::Throughput]);
         assert_eq!(all(&table, |row| row.runs_lost), [0, 0, lost]);
         assert_eq!((table[2].ratio, table[2].degradation_percent), (None, None));
-        let text = text::severity::table(&table, false).expect("text").to_string();
+        let text = text::severity::table(&table).to_string();
         assert!(text.contains(&format!("40 ms: no ratio, because {lost} of 2 runs")), "{text}");
         let found = zone(&runs, &[Metric::Throughput], crossings::USUAL_PERCENT);
         assert_eq!((found[0].crossing, found[0].value_severest), (None, Some(20.0)));
         assert_eq!(found[0].crossing_side, Some(Side::Beyond));
         assert_eq!(found[0].nothing_acknowledged, ["40"]);
-        let text = text::severity::crossings(&found, false).expect("text").to_string();
+        let text = text::severity::crossings(&found).to_string();
         assert!(text.contains("> 20 ms") && text.contains("runs at 40 ms had no successful"), "{text}");
-        let by_run = delta::by_run(&model(&runs));
+        let by_run = delta::rows(&model(&runs), Pooling::Run, &[Metric::Throughput]);
         let picture =
             plots::severity::draw_svg(&table, &found, &by_run, &plots::Figure::new("made up")).expect("a picture").svg;
         assert!(picture.contains("40 ms (all requests failed in a run)"), "{picture}");

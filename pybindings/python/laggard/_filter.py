@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from laggard import _core
 from laggard.errors import NoRunsError, UnknownFieldError, UnreadableRunError
@@ -41,7 +41,8 @@ def matching_names(runs: Runs, candidates: Iterable[Run], field: str, wanted: ob
         known = list(dict.fromkeys(map(repr, readings[0].values())))
         shown = ", ".join(known[:_VALUES_SHOWN]) + (", ..." if len(known) > _VALUES_SHOWN else "")
         kinds = "; fault_kind selects all faults of one kind" if field == "fault" else ""
-        raise NoRunsError(f"no run matches the filter\nhint: the values of {field} are {shown}{kinds}")
+        members = "; target_members selects by the members that were hit" if field == "target" else ""
+        raise NoRunsError(f"no run matches the filter\nhint: the values of {field} are {shown}{kinds}{members}")
     return names
 
 
@@ -52,37 +53,13 @@ def label_globs(wanted: object) -> list[str]:
     return globs if globs and len(globs) == len(choices) else ["*"]
 
 
-class _Section(str):
-    """The sweep's id or the status, as a predicate gets it. Earlier predicates read it as the manifest's dictionary."""
-
-    fields: Mapping[str, object]
-
-    def __getitem__(self, key: Any) -> Any:
-        return self.fields[key] if isinstance(key, str) else super().__getitem__(key)
-
-    def __contains__(self, key: object) -> bool:
-        return key in self.fields or (isinstance(key, str) and super().__contains__(key))
-
-    def __eq__(self, other: object) -> bool:
-        return other in (str(self), self.fields)
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self.fields, name)
-
-    __hash__ = str.__hash__
-
-
 def _manifest_value(run: Run, field: str) -> object:
     value = run._by_field().get(field)
-    if field not in _SECTION_NAMES or not isinstance(value, Mapping):
-        return value
-    section = _Section(value[_SECTION_NAMES[field]])
-    section.fields = value
-    return section
+    return value[_SECTION_NAMES[field]] if field in _SECTION_NAMES and isinstance(value, Mapping) else value
 
 
 def _readings(runs: Runs, field: str) -> list[dict[str, object]]:
-    """Returns the values by run, for each meaning of a name: ``target`` is "leader" in plans, and "etcd0" in ``list``."""
+    """Returns the values by run, for each meaning of a name: a field of the manifest, a factor, and a column of ``list``."""
     readings = []
     if _is_in_manifest(runs, field):
         readings.append({run.name: _manifest_value(run, field) for run in runs})
@@ -91,7 +68,7 @@ def _readings(runs: Runs, field: str) -> list[dict[str, object]]:
     if factor := _core.find_factor(field):
         readings.append(_column(_core.query(runs._selected(), "SELECT * FROM factors"), factor))
     if field in _columns_of("list") and field != factor:
-        readings.append(_column(_core.list_runs(runs._selected()), field))
+        readings.append(_column(_core.list_runs(runs._selected(), True), field))
     return readings
 
 
@@ -130,6 +107,8 @@ def _is_missing(value: object) -> bool:
 
 def _field_hint(runs: Runs, field: str, wanted: object) -> str:
     """Names a similar setting, a field that has the wanted value, or else the fields with such a name."""
+    if field == "role":
+        return f"use run_role={wanted!r}"
     if field == "pattern":
         return f"use label={wanted!r}"
     if "." not in field and (setting := _core.suggest(field, _columns_of("factors"))):

@@ -21,7 +21,7 @@ from laggard._filter import label_globs, matching_names
 from laggard._hints import explain_arguments
 from laggard._plot import check_report_path, write_text
 from laggard._table import Table
-from laggard._tables import Tables, computed_table, words
+from laggard._tables import Tables, words
 from laggard.errors import AmbiguousLabelError, ArgumentError, FolderNotFoundError, LaggardWarning, NoRunsError
 
 __all__ = ["Run", "Runs", "open"]
@@ -240,13 +240,13 @@ class Run(Tables):
         recorded = _core.Rows(self._source.find_place(self.path), self.path, table, words("columns", columns), start, stop)
         if recorded.warning:
             warnings.warn(recorded.warning, LaggardWarning, stacklevel=3)
-        return Table(table, recorded)
+        return Table(table, recorded, source=self._source)
 
     def __repr__(self) -> str:
         return f"<laggard.Run {self.name}>"
 
     def _repr_html_(self) -> str:
-        return _core.list_runs(self._selected()).html
+        return _core.list_runs(self._selected(), False).html
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Run) and self.path == other.path
@@ -301,9 +301,7 @@ class Runs(Tables, Sequence["Run"]):
     def _selected(self) -> _core.Selection:
         if not self._runs:
             raise NoRunsError("this selection contains no runs")
-        # Runs that were pickled before version 0.4.0 have no filters.
-        filters = getattr(self, "_filters", [])
-        return self._source.select({run.name for run in self}, self._patterns).with_filters(filters)
+        return self._source.select({run.name for run in self}, self._patterns).with_filters(self._filters)
 
     def _names(self) -> list[tuple[str, str]]:
         labels = _some(self._patterns or self.labels)
@@ -312,8 +310,7 @@ class Runs(Tables, Sequence["Run"]):
     def _subset(self, runs: Sequence[Run], globs: Sequence[str] = ()) -> Runs:
         """Some of these runs. If a filter chose them, ``globs`` are the labels that it lets pass."""
         subset = Runs(self._source, runs)
-        earlier = getattr(self, "_filters", [])
-        subset._filters = earlier + [builtins.list(labels) for labels in (self._patterns, globs) if labels]
+        subset._filters = self._filters + [builtins.list(labels) for labels in (self._patterns, globs) if labels]
         return subset
 
     @property
@@ -403,13 +400,13 @@ class Runs(Tables, Sequence["Run"]):
     def operations(self, columns: str | Iterable[str] | None = None) -> Table:
         """One row for each scheduled operation of these runs, including failed and unsent ones, and the warm-up.
 
-        Compute percentiles from ``response_due_ms``. They then agree with those of Laggard's tables, up to interpolation:
+        Percentiles of ``response_due_ms`` agree with Laggard's tables, up to interpolation:
 
             >>> requests = runs.operations().to_pandas(categories=True)
             >>> requests.query("phase == 'during'").groupby("fault_value").response_due_ms.quantile(0.99)
 
         In that column, a request that was not acknowledged counts as the deadline, so a percentile that reaches the deadline
-        is a lower bound. ``response_ms`` has the time until the request failed, which may be short.
+        is a lower bound.
 
         Next to the recorded columns, such as ``kind`` (``put``, ``get``, ...) and ``outcome`` (``ok`` if acknowledged), there are:
 
@@ -423,13 +420,14 @@ class Runs(Tables, Sequence["Run"]):
 
         Args:
             columns: The columns to return, in this order. Only these are read into memory. They may include any column of
-                :meth:`factors`, and ``intended_time``, the time in UTC at which the operation was due.
+                :meth:`factors`; ``intended_time``, the time in UTC at which the operation was due; and ``response_ms``, the time
+                until it succeeded or failed.
 
         Raises:
             ArgumentError: A column is unknown.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("operations", _core.operations(self._selected(), words("columns", columns)))
+        return self._table("operations", _core.operations(self._selected(), words("columns", columns)))
 
     def report(self, path: _StrPath, *, title: str | None = None, note: str | None = None) -> Path:
         """Writes a report of these runs to one HTML file; see :func:`laggard.report`."""
@@ -441,7 +439,7 @@ class Runs(Tables, Sequence["Run"]):
 
     def _repr_html_(self) -> str:
         left_out = "".join(f"<li>{escape(message)}</li>" for message in self.left_out)
-        html = _core.list_runs(self._selected()).html
+        html = _core.list_runs(self._selected(), False).html
         if self._is_sweep():
             html = f"{self._summary_html()}<details><summary>{len(self)} runs</summary>{html}</details>"
         return html + (f"<p>Skipped:</p><ul>{left_out}</ul>" if left_out else "")

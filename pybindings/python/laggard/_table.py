@@ -20,16 +20,21 @@ if TYPE_CHECKING:
     import polars
     import pyarrow
 
+    from laggard._runs import _Source
+
 __all__ = ["Table"]
 
 # A recorded table is shown whole up to the first number of rows; of a longer one, the second number is shown.
 _SHOWN_ROWS_MAX = 60
 _PREVIEW_ROWS = 5
+_PHASES = ["warm_up", "before", "during", "after", "edge", "all"]
+_OUTCOMES = ["ok", "failed", "unknown", "unsent"]
 # The tables that `analyze columns` lists under another name.
 DOCUMENTED_AS = {
     "app": "app.parquet",
     "app_summary": "app",
     "delta_by_run": "delta",
+    "latency_by_second": "latency",
     "member_samples": "samples",
     "samples": "samples.parquet",
     "severity_crossings": "crossings",
@@ -46,12 +51,15 @@ class Table:
     Recorded tables (``Run.operations()`` and the like) are decoded in batches on every read; the table itself holds no rows.
     """
 
-    __slots__ = ("_plot_notes", "_rows", "name")
+    __slots__ = ("_plot_notes", "_rows", "_source", "name")
 
-    def __init__(self, name: str, rows: _core.Answer | _core.Rows, plot_notes: Iterable[str] = ()) -> None:
+    def __init__(
+        self, name: str, rows: _core.Answer | _core.Rows, plot_notes: Iterable[str] = (), source: _Source | None = None
+    ) -> None:
         self.name = name
         self._plot_notes = tuple(plot_notes)
         self._rows = rows
+        self._source = source
 
     # Type checkers would accept every attribute and index.
     if not TYPE_CHECKING:
@@ -112,7 +120,7 @@ class Table:
         """
         if not isinstance(n, SupportsIndex) or operator.index(n) < 0:
             raise ArgumentError(f"n={n!r}: expected a whole number of 0 or more")
-        return Table(self.name, self._rows.head(min(operator.index(n), len(self))), self._plot_notes)
+        return Table(self.name, self._rows.head(min(operator.index(n), len(self))), self._plot_notes, self._source)
 
     @property
     def verdict(self) -> str | None:
@@ -200,7 +208,8 @@ class Table:
         """The rows as a ``polars.DataFrame``.
 
         Args:
-            categories: If true, text becomes ``polars.Enum``, ordered as in :meth:`to_pandas`.
+            categories: If true, phases, outcomes, labels and other settings become ``polars.Enum``, ordered as in
+                :meth:`to_pandas`, and other text ``polars.Categorical``. The frames of one folder can be concatenated.
 
         Raises:
             MissingDependencyError: polars is not installed.
@@ -215,10 +224,20 @@ class Table:
             # Slower, but polars cannot be interrupted while it reads a file's stream itself.
             frame = library.DataFrame(self._rows.read())
         if categories:
+            known = self._list_categories(library)
             for name in frame.select(library.col(library.String)).columns:
-                order = self._rows.sort_categories(name, frame[name].unique().drop_nulls().to_list())
-                frame = frame.with_columns(frame[name].cast(library.Enum(order)))
+                is_known = name in known and set(frame[name].unique().drop_nulls()) <= set(known[name])
+                frame = frame.with_columns(frame[name].cast(library.Enum(known[name]) if is_known else library.Categorical))
         return frame
+
+    def _list_categories(self, polars: Any) -> dict[str, list[str]]:
+        """Returns the values that columns have in the whole folder, in order."""
+        known = {"phase": _PHASES, "outcome": _OUTCOMES}
+        if self._source is not None:
+            factors = _core.query(self._source.select(set()), "SELECT * FROM factors")
+            for column in polars.DataFrame(factors).select(polars.col(polars.String)):
+                known[column.name] = factors.sort_categories(column.name, column.unique().drop_nulls().to_list())
+        return known
 
     def _title(self) -> str:
         rows, columns = self.shape

@@ -15,13 +15,13 @@ from laggard._table import Table
 from laggard.errors import ArgumentError, LaggardWarning
 
 if TYPE_CHECKING:
-    from laggard._runs import Run, Runs
+    from laggard._runs import Run, Runs, _Source
 
-__all__ = ["Tables", "computed_table", "words"]
+__all__ = ["Tables", "words"]
 
 _StrPath = str | os.PathLike[str]
 _Keys = str | Iterable[str] | None
-_Limit = float | str | timedelta
+_Time = float | str | timedelta
 # The kinds that can show several experiments in a single panel.
 _HAVE_ONE_PANEL = ("cdf", "throughput", "latency", "overview", "settings")
 
@@ -43,23 +43,18 @@ def _keys(by: _Keys) -> list[str]:
     return [key.strip() for key in ",".join(words("by", by)).split(",")]
 
 
-def _limits(limit: _Limit | Iterable[_Limit] | None) -> list[str]:
+def _format_time(time: _Time) -> str:
+    return f"{time.total_seconds()}s" if isinstance(time, timedelta) else str(time)
+
+
+def _limits(limit: _Time | Iterable[_Time] | None) -> list[str]:
     if limit is None:
         return []
     if isinstance(limit, Mapping):
         return [f"{name}={text}" for name, value in limit.items() for text in _limits(value)]
-    if isinstance(limit, timedelta):
-        return [f"{limit.total_seconds()}s"]
     if isinstance(limit, Iterable) and not isinstance(limit, str):
         return [text for one in limit for text in _limits(one)]
-    return [str(limit)]
-
-
-def computed_table(name: str, answer: _core.Answer) -> Table:
-    """A table, whose warnings are also raised, because pandas drops ``attrs`` in a merge."""
-    for message in answer.warnings:
-        warnings.warn(message, LaggardWarning, stacklevel=4)
-    return Table(name, answer)
+    return [_format_time(limit)]
 
 
 @explain_method_arguments
@@ -71,6 +66,7 @@ class Tables:
     """
 
     __slots__ = ()
+    _source: _Source
 
     # Type checkers would accept every attribute.
     if not TYPE_CHECKING:
@@ -86,25 +82,38 @@ class Tables:
         """Descriptions of these runs, each a kind and a name, from the shortest to the most exact."""
         raise NotImplementedError
 
-    def overview(self) -> Table:
-        """One row for each experiment: its fault, and throughput, median, p99 and unacknowledged share in each phase.
+    def _table(self, name: str, answer: _core.Answer) -> Table:
+        """A table, whose warnings are also raised, because pandas drops ``attrs`` in a merge."""
+        for message in answer.warnings:
+            warnings.warn(message, LaggardWarning, stacklevel=4)
+        return Table(name, answer, source=self._source)
 
-        Percentiles cover all requests, and ``*_bound_from`` says which are lower bounds. For a fault that lasts the whole run,
-        the ``before_*`` columns show its baselines. Repeats in which the leader changed have a separate row.
+    def overview(self, *, wide: bool = False) -> Table:
+        """One row for each experiment: throughput, median, p99 and the share of failures in each phase.
+
+        ``kept`` is the share of its throughput that a closed loop kept. ``*_bound_from`` says which percentiles are lower bounds.
+        For a fault that lasts the whole run, the ``before_*`` columns show its baselines. Repeats in which the leader changed
+        have a separate row.
+
+        Args:
+            wide: Whether to add the less usual columns.
 
         Raises:
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("overview", _core.overview(self._selected()))
+        return self._table("overview", _core.overview(self._selected(), bool(wide)))
 
-    def list(self) -> Table:
+    def list(self, *, wide: bool = False) -> Table:
         """One row for each run: fault, target, fault start and end (s after the warm-up), role in its sweep, and caveats.
+
+        Args:
+            wide: Whether to add the less usual columns.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("list", _core.list_runs(self._selected()))
+        return self._table("list", _core.list_runs(self._selected(), bool(wide)))
 
     def factors(self) -> Table:
         """One row for each run with its settings, such as ``fault_kind``, ``fault_value`` and ``rate_per_s``.
@@ -116,79 +125,84 @@ class Tables:
         Raises:
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("factors", _core.query(self._selected(), "SELECT * FROM factors"))
+        return self._table("factors", _core.query(self._selected(), "SELECT * FROM factors"))
 
-    def summary(self, by: _Keys = None, *, where: str | None = None) -> Table:
+    def summary(self, by: _Keys = None, *, where: str | None = None, wide: bool = False) -> Table:
         """Counts, throughput and exact percentiles, one row for each run, kind of operation and phase.
 
-        ``service_*_ms`` is measured from sending a request, and ``response_*_ms`` from its scheduled start. Both cover
-        acknowledged operations; ``response_due_*_ms`` covers all scheduled ones. Percentiles are nearest-rank.
+        ``response_due_*_ms`` is measured from when a request was due, and ``service_*_ms`` from sending it. Both cover all
+        requests, and failed ones rank last; ``where="outcome = 'ok'"`` leaves these out. Percentiles are nearest-rank.
 
         Args:
             by: Keys to group by, such as ``"member"``, ``"label,role"`` or ``["label", "role"]``: ``member``, ``role``, ``kind``,
                 ``phase``, ``outcome``, ``error``, ``worker``, ``run``, ``label``, or a column of ``laggard.columns("factors")``.
             where: An SQL condition that operations must meet, such as ``"kind = 'put'"``; see ``laggard.columns("operations")``.
+            wide: Whether to add the less usual columns.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return computed_table("summary", _core.summary(self._selected(), _keys(by), where))
+        return self._table("summary", _core.summary(self._selected(), _keys(by), where, bool(wide)))
 
-    def throughput(self, by: _Keys = "run", *, where: str | None = None) -> Table:
-        """Operations in each second after the warm-up, by outcome; with ``by="member"`` one row for each second and member.
+    def throughput(self, by: _Keys = "run", *, where: str | None = None, bin: _Time = 1.0) -> Table:
+        """Operations in each bin of time after the warm-up, by outcome; with ``by="member"`` one row for each bin and member.
 
-        ``since_fault_s`` counts the seconds from the fault's start. :meth:`latency` has the percentiles of each second.
+        ``since_fault_s`` counts from the fault's start. A row that spans its start or end has the ``phase`` "edge".
+        :meth:`latency` has the percentiles of each bin.
 
         Args:
             by, where: As in :meth:`summary`.
+            bin: The time that each row covers, in seconds or as in ``"200ms"``.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return computed_table("throughput", _core.throughput(self._selected(), _keys(by), where))
+        return self._table("throughput", _core.throughput(self._selected(), _keys(by), where, _format_time(bin)))
 
-    def latency(self, by: _Keys = "run", *, where: str | None = None) -> Table:
-        """Percentiles, such as ``response_due_p99_ms``, of the operations that were due in each second after the warm-up.
+    def latency(self, by: _Keys = "run", *, where: str | None = None, bin: _Time = 1.0) -> Table:
+        """Percentiles, such as ``response_due_p99_ms``, of the operations that were due in each bin after the warm-up.
 
-        While all clients of a closed loop wait, none is due. Such a second has no percentiles, and causes a warning.
+        While all clients of a closed loop wait, none is due. Such a bin has no percentiles, and causes a warning.
+
+        Args:
+            by, where, bin: As in :meth:`throughput`.
+
+        Raises:
+            NoRunsError: No run has the required data; the message explains why.
+            UnreadableRunError: All runs are damaged.
+            ArgumentError: An argument is invalid.
+        """
+        return self._table("latency_by_second", _core.latency(self._selected(), _keys(by), where, _format_time(bin)))
+
+    def cdf(self, by: _Keys = None, *, where: str | None = None, wide: bool = False) -> Table:
+        """The distribution of response times by run, kind of operation and phase: ``fraction`` against ``response_due_ms``.
 
         Args:
             by, where: As in :meth:`summary`.
+            wide: Whether to add the less usual columns.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return computed_table("latency_by_second", _core.latency(self._selected(), _keys(by), where))
+        return self._table("cdf", _core.cdf(self._selected(), _keys(by), where, bool(wide)))
 
-    def cdf(self, by: _Keys = None, *, where: str | None = None) -> Table:
-        """Distributions of service and response time (ms) by run, kind of operation and phase.
-
-        Args:
-            by, where: As in :meth:`summary`.
-
-        Raises:
-            NoRunsError: No run has the required data; the message explains why.
-            UnreadableRunError: All runs are damaged.
-            ArgumentError: An argument is invalid.
-        """
-        return computed_table("cdf", _core.cdf(self._selected(), _keys(by), where))
-
-    def delta(self, by: _Keys = "label", *, where: str | None = None) -> Table:
-        """How much each fault changed latency and throughput, with 95 % intervals.
+    def delta(self, by: _Keys = "label", *, where: str | None = None, wide: bool = False) -> Table:
+        """How much each fault changed latency and throughput, with 95 % intervals; one row for each experiment and kind.
 
         Compares with the time before the fault, or with the baseline runs if the fault lasts the whole run. The columns that end
-        in ``_answer`` say whether it is worse, as the verdict does.
+        in ``_answer`` say whether it is worse, as the verdict does. Those that end in ``_after`` have the values after the fault.
 
         Args:
-            by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` keeps runs separate (within-run block bootstrap,
-                never marked significant). Other keys of :meth:`summary` subdivide these rows.
+            by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` keeps runs separate (within-run block
+                bootstrap). Other keys of :meth:`summary`, such as ``"role"``, subdivide these rows, and each part gets its answers.
             where: As in :meth:`summary`.
+            wide: Whether to add the less usual columns.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -196,7 +210,7 @@ class Tables:
             ArgumentError: An argument is invalid.
         """
         keys = _keys(by)
-        return computed_table("delta_by_run" if "run" in keys else "delta", _core.delta(self._selected(), keys, where))
+        return self._table("delta_by_run" if "run" in keys else "delta", _core.delta(self._selected(), keys, where, bool(wide)))
 
     def query(self, sql: str) -> Table:
         """The result of an SQL ``SELECT`` over these runs, as in `analyze query`.
@@ -209,22 +223,23 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("query", _core.query(self._selected(), sql))
+        return self._table("query", _core.query(self._selected(), sql))
 
-    def recovery(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
-        """How runs recovered after their faults; the recovery time is null if no recovery was observed.
+    def recovery(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0, wide: bool = False) -> Table:
+        """How runs recovered after their faults; ``lower_bounds`` names the times that had not ended when the recording did.
 
         Args:
             by: ``"label"`` or ``"run"``.
             hold_s: Seconds for which throughput must stay at the recovered level.
             share: Percentage of the pre-fault throughput that counts as recovered.
+            wide: Whether to add the less usual columns.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return computed_table("recovery", _core.recovery(self._selected(), by, hold_s, share))
+        return self._table("recovery", _core.recovery(self._selected(), by, hold_s, share, bool(wide)))
 
     def severity(
         self,
@@ -233,6 +248,7 @@ class Tables:
         crossings: bool = False,
         begins: float = 10.0,
         certain: float = 50.0,
+        wide: bool = False,
     ) -> Table:
         """Performance loss at each fault strength.
 
@@ -240,6 +256,7 @@ class Tables:
             metric: ``ops_per_s``, or a latency such as ``response_due_p99_ms``. Default: throughput, p50 and p99 of response time.
             crossings: Instead, return the fault strengths at which the loss reaches ``begins`` and ``certain``.
             begins, certain: The lower and upper thresholds, in percent of performance lost.
+            wide: Whether to add the less usual columns.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -247,7 +264,8 @@ class Tables:
             ArgumentError: An argument is invalid.
         """
         name = "severity_crossings" if crossings else "severity"
-        return computed_table(name, _core.severity(self._selected(), words("metric", metric), crossings, begins, certain))
+        answer = _core.severity(self._selected(), words("metric", metric), crossings, begins, certain, bool(wide))
+        return self._table(name, answer)
 
     def etcd(self, *, findings: bool = False, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """Compares etcd versions and flags under the same fault: which is worse, in which metric, and with what confidence.
@@ -260,26 +278,32 @@ class Tables:
             NoRunsError: No runs with the same fault differ only in etcd version or flags.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings), hold_s, share))
+        return self._table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings), hold_s, share))
 
-    def detection(self) -> Table:
+    def detection(self, *, wide: bool = False) -> Table:
         """Seconds from fault injection to each of four events: clients slow down, a member reports a problem, an election
         starts, and throughput recovers.
 
+        Args:
+            wide: Whether to add the less usual columns.
+
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("detection", _core.detection(self._selected()))
+        return self._table("detection", _core.detection(self._selected(), bool(wide)))
 
-    def placement(self) -> Table:
+    def placement(self, *, wide: bool = False) -> Table:
         """How the effect of a fault depends on which member is slow and which member the clients connect to.
 
+        Args:
+            wide: Whether to add the less usual columns.
+
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("placement", _core.placement(self._selected()))
+        return self._table("placement", _core.placement(self._selected(), bool(wide)))
 
     def causes(self) -> Table:
         """Member metrics during a fault (fsync, peer latency, replication lag), and whether each one rose.
@@ -288,30 +312,37 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("causes", _core.causes(self._selected()))
+        return self._table("causes", _core.causes(self._selected()))
 
-    def app_summary(self, by: str = "label") -> Table:
+    def app_summary(self, by: str = "label", *, wide: bool = False) -> Table:
         """What applications did, as in `analyze app`: requests, exits, events, failovers and downtime, by phase of the run.
 
         Args:
             by: ``"label"`` or ``"run"``.
+            wide: Whether to add the less usual columns.
 
         Raises:
             NoRunsError: No run has an application.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return computed_table("app_summary", _core.app_summary(self._selected(), by))
+        return self._table("app_summary", _core.app_summary(self._selected(), by, bool(wide)))
 
-    def verdict(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
-        """Effect of the faults in a headline per ``"run"``, ``"label"`` or ``"sweep"``, with its numbers.
+    def verdict(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0, wide: bool = False) -> Table:
+        """Effect of the faults in a headline per ``"run"`` or ``"label"``.
+
+        ``"sweep"`` prints the summary of each sweep. Its rows are those of :meth:`overview`, and its sentences are the ``notes``.
+
+        Args:
+            hold_s, share: As in :meth:`recovery`.
+            wide: Whether to add the less usual columns.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return computed_table("verdict", _core.verdict(self._selected(), by, hold_s, share))
+        return self._table("overview" if by == "sweep" else "verdict", _core.verdict(self._selected(), by, hold_s, share, bool(wide)))
 
     def findings(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """Whether the fault changed each measured quantity, such as p99, per ``"run"`` or ``"label"``; worst first.
@@ -324,7 +355,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return computed_table("findings", _core.findings(self._selected(), by, hold_s, share))
+        return self._table("findings", _core.findings(self._selected(), by, hold_s, share))
 
     def member_samples(self, metric: str | Iterable[str] | None = None) -> Table:
         """The members' sampled metrics by second, as in `analyze samples`: one row per second, member and metric.
@@ -334,7 +365,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return computed_table("member_samples", _core.samples(self._selected(), words("metric", metric)))
+        return self._table("member_samples", _core.samples(self._selected(), words("metric", metric)))
 
     def check(self) -> Table:
         """Whether the cluster's responses are consistent, and whether recordings are complete; see ``Table.verdict``.
@@ -343,7 +374,7 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("check", _core.check(self._selected()))
+        return self._table("check", _core.check(self._selected()))
 
     def gate(self, rules: str | Iterable[str] = (), *, file: _StrPath | None = None) -> Table:
         """Checks the runs against rules, such as ``"during.put.p99 <= 3 * before"``; see ``Table.verdict``.
@@ -357,22 +388,27 @@ class Tables:
             NoRunsError: No run can be evaluated.
         """
         file = None if file is None else os.path.expanduser(file)
-        return computed_table("gate", _core.gate(self._selected(), [rules] if isinstance(rules, str) else list(rules), file))
+        return self._table("gate", _core.gate(self._selected(), [rules] if isinstance(rules, str) else list(rules), file))
 
     def compare(
-        self, other: Run | Runs, *, metric: str | Iterable[str] | None = None, margin: float = 1.25, findings: bool = False
+        self,
+        other: Run | Runs,
+        *,
+        metric: str | Iterable[str] | None = None,
+        margin: float = 1.25,
+        findings: bool = False,
+        wide: bool = False,
     ) -> Table:
-        """Whether faults had the same effect in other runs (B) as in these (A).
+        """Whether other runs (B) were worse than these (A) during their faults; one row for each experiment and ``metric``.
 
-        Each row has the effect in B divided by the effect in A, its 95 % interval, and a verdict. ``value_a``, ``value_b`` and
-        ``answer`` have what `analyze compare` prints: the values during the fault, and whether B is worse.
+        Each row has ``value_a``, ``value_b``, the ``change`` with its 95 % interval, and the ``answer``.
 
         Args:
             other: The runs to compare with; they may be in another folder.
-            metric: ``ops_per_s``, a latency such as ``response_due_p99_ms``, or ``not_ok_share``. Default: throughput, p50 and p99
-                of response time, and the share of unacknowledged operations. Ignored when comparing two single runs.
-            margin: Two effects count as equal if they differ by at most this factor.
+            metric: Whose effects are compared: ``ops_per_s``, a latency such as ``response_due_p99_ms``, or ``not_ok_share``.
+            margin: Two values or effects count as equal if they differ by at most this factor.
             findings: Instead, return one row per measured quantity, such as p99, that says whether B is worse than A.
+            wide: Whether to add the effects, which are relative to each side's time without the fault, and their agreement.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -384,7 +420,8 @@ class Tables:
         pairs = list(zip(self._names(), other._names(), strict=True))
         name, other_name = next((pair for pair in pairs if pair[0] != pair[1]), pairs[0])
         a, b = (*name, self._selected()), (*other_name, other._selected())
-        return computed_table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
+        answer = _core.compare(a, b, words("metric", metric), margin, findings, bool(wide))
+        return self._table("findings" if findings else "compare", answer)
 
     def plot(
         self,
@@ -407,7 +444,7 @@ class Tables:
         xlabel: str | Iterable[str] | None = None,
         ylabel: str | Iterable[str] | None = None,
         rename: Mapping[str, str] | None = None,
-        limit: _Limit | Iterable[_Limit] | None = None,
+        limit: _Time | Iterable[_Time] | None = None,
         ax: Any = None,
         legend: bool = True,
     ) -> Plot:

@@ -35,8 +35,8 @@ pub fn format_from_extension<F: ValueEnum>(path: &Path) -> Option<F> {
 
 /// Returns a note if `--output` is named after a format, but gets the command's `default` one.
 pub fn misleading_file_name(path: &Path, default: &str) -> Option<String> {
-    const FORMATS: [&str; 13] =
-        ["csv", "html", "json", "jsonl", "md", "parquet", "pdf", "png", "svg", "tsv", "xlsx", "xml", "yaml"];
+    const FORMATS: [&str; 14] =
+        ["csv", "html", "json", "jsonl", "md", "parquet", "pdf", "png", "svg", "tex", "tsv", "xlsx", "xml", "yaml"];
     // kubectl's users write `-o json`.
     let named = path.extension().unwrap_or(path.as_os_str()).to_str()?.to_ascii_lowercase();
     (FORMATS.contains(&named.as_str()) && !named.eq_ignore_ascii_case(default))

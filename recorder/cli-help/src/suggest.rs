@@ -20,7 +20,7 @@ const SYNONYMS: &[(&str, &[&str])] = &[
     ("freeze hang stop", &["pause", "down"]),
     ("disk io", &["fsync"]),
     ("bandwidth", &["rate"]),
-    ("duration latency latencyms responsetime", &["response_ms", "p99"]),
+    ("duration latency latencyms responsetime", &["response_due_ms", "response_ms", "p99"]),
     ("latency percentiles", &["--wide"]),
     ("median", &["p50"]),
     ("average avg", &["mean"]),

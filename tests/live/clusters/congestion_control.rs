@@ -75,7 +75,7 @@ fn runs_are_compared_only_with_the_same_algorithm() {
     fs::write(place.path().join("plan.toml"), format!("{SHORT_RUNS}{experiment}")).unwrap();
     run(&mut place.recorder("sweep plan.toml")).expect_code(0);
     for algorithm in ["cubic", "reno"] {
-        assert_eq!(place.table(&format!("verdict --pattern {algorithm}"))[0]["baselines"], 1);
+        assert_eq!(place.table(&format!("delta --wide --pattern {algorithm}"))[0]["baselines"], 1);
         assert_eq!(
             place.table(&format!("summary --by congestion-control --pattern {algorithm}"))[0]["congestion_control"],
             algorithm
@@ -112,7 +112,7 @@ fn older_recordings_keep_the_algorithm_of_the_host() {
 
     run(&mut place.recorder("sweep plan.toml --resume")).expect_code(0);
     assert_eq!(Recorded::labelled(&place.results(), "x").manifest.congestion_control().unwrap(), host_algorithm());
-    assert_eq!(place.table("verdict --pattern x")[0]["baselines"], 1);
+    assert_eq!(place.table("delta --wide --pattern x")[0]["baselines"], 1);
 
     run(place.recorder("reproduce --dir again").arg(baseline.dir())).expect_code(0);
     let again = RunFolder::list(&place.path().join("again")).unwrap()[0].manifest().unwrap();

@@ -66,7 +66,7 @@ fn attributes_by_id_behind(kind: &str) {
 
     let verdict = &home.place.table("verdict")[0];
     assert_eq!(verdict["leader_changes"], 1, "{verdict}");
-    assert!(verdict["leaderless_s"].as_f64().is_some_and(|seconds| seconds < 0.5), "{verdict}");
+    assert!(home.place.finding("", "leaderless").as_f64().is_some_and(|ms| ms < 500.0), "{verdict}");
     run(&mut home.place.analyze("report")).expect_code(0);
 
     let at_proxy = format!("--endpoints {}", proxy.endpoint);

@@ -40,14 +40,14 @@ fn a_leader_outside_the_endpoints_is_a_leader() {
 
     record_with(&home, "quiet", &endpoints[follower], || ());
     let quiet = &home.place.table("verdict --pattern quiet")[0];
-    assert_eq!(quiet["leaderless_s"], 0.0, "{quiet}");
+    assert_eq!(home.place.finding("--pattern quiet", "leaderless"), 0.0, "{quiet}");
     assert_eq!(quiet["leader_changes"], 0, "{quiet}");
 
     record_with(&home, "moved", &endpoints[follower], || {
         etcdctl(&endpoints[leader], &format!("move-leader {:x}", ids[other])).expect_code(0);
     });
     let moved = &home.place.table("verdict --pattern moved")[0];
-    assert!(moved["leaderless_s"].as_f64().is_some_and(|seconds| seconds < 0.5), "{moved}");
+    assert!(home.place.finding("--pattern moved", "leaderless").as_f64().is_some_and(|ms| ms < 500.0), "{moved}");
     assert_eq!(moved["leader_changes"], 1, "{moved}");
     let manifest = Recorded::labelled(&home.place.results(), "moved").manifest;
     assert_eq!(manifest.cluster.outside_leaders, [leader, other].map(|member| format!("{:x}", ids[member])));
@@ -55,6 +55,5 @@ fn a_leader_outside_the_endpoints_is_a_leader() {
     assert_eq!((manifest.leaders.start, manifest.leaders.end), (Some(1), Some(2)));
 
     record_with(&home, "silent", &endpoints[follower], || cluster.kill(follower));
-    let silent = &home.place.table("verdict --pattern silent")[0];
-    assert!(silent["leaderless_s"].is_null(), "{silent}");
+    assert!(home.place.finding("--pattern silent", "leaderless").is_null());
 }

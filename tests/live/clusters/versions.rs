@@ -49,7 +49,7 @@ fn works(program: &str) {
     }
 
     record("killed", "kill --target leader");
-    let row = &home.place.table("detection --pattern killed")[0];
+    let row = &home.place.table("detection --pattern killed --wide")[0];
     // From logs, from etcd's counters, and from what the members say.
     for column in [
         "first_leader_lost_s",

@@ -32,9 +32,9 @@ window = "full"
 
 /// Returns the row of the slow follower in `analyze delta`, which must be certain that more requests failed.
 pub(crate) fn slow_follower(place: &Workplace) -> Value {
-    let rows = place.table("delta --sweep latest");
+    let rows = place.table("delta --sweep latest --wide");
     let row = rows.into_iter().find(|row| row["label"] == "delay600_full").expect("a row of the experiment");
-    assert!(row["not_ok_share_difference_low"].as_f64().is_some_and(|low| low > 0.0), "{row}");
+    assert_eq!(row["not_ok_share_answer"], "worse", "{row}");
     assert_eq!((row["runs"].as_u64(), row["baselines"].as_u64()), (Some(3), Some(3)), "{row}");
     row
 }

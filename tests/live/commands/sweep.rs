@@ -106,7 +106,8 @@ fn a_sweep_ties_its_runs_together_and_old_plotting_code_reads_them() {
             );
         }
     }
-    let delta = run(&mut place.analyze("delta --sweep latest --pattern loss20_full --format json")).expect_code(0);
+    let delta =
+        run(&mut place.analyze("delta --sweep latest --pattern loss20_full --wide --format json")).expect_code(0);
     let rows: Vec<serde_json::Value> = serde_json::from_str(&delta.stdout).expect("valid JSON");
     let row = rows.iter().find(|row| row["compared"] == "during/baseline").expect("full runs have baselines");
     assert_eq!(row["baselines"].as_u64(), Some(2), "found though the pattern leaves them out: {row}");

@@ -40,7 +40,7 @@ fn a_sweep_goes_on_until_its_intervals_are_those_asked_for() {
     ] {
         assert!(wide.stderr.contains(part), "no {part:?} in {}", wide.stderr);
     }
-    let found = widths(&place, "response_p50_ms");
+    let found = widths(&place, "response_due_p50_ms");
     assert_eq!(found.iter().map(|(label, _)| label.as_str()).collect::<Vec<_>>(), ["null_full", "null_mid"]);
     let after = wide.stderr.split("limit of 6 repeats").nth(1).expect("why it ended");
     for (label, width) in found {

@@ -309,8 +309,8 @@ fn analyze_reads_the_runs_and_both_mechanisms_do_the_same() {
             [
                 achieved,
                 during(&label, "ops_per_s"),
-                during(&label, "response_p50_ms"),
-                during(&label, "response_p99_ms"),
+                during(&label, "response_due_p50_ms"),
+                during(&label, "response_due_p99_ms"),
             ]
         });
         let [netem, queue] = pair;

@@ -118,7 +118,7 @@ mod alone {
 
         let sweep = SweepManifest::list(&place.results()).unwrap().remove(0);
         assert!(Recorded::only_one_in(&sweep.attempts_folder(&place.results())).manifest.disturbed_by().is_some());
-        assert_eq!(place.table("verdict --pattern control")[0]["disturbed"], 0);
+        assert_eq!(place.table("verdict --pattern control")[0]["disturbed"], false);
         assert_eq!(RunFolder::list(&place.results()).unwrap().len(), 7);
     }
 }

@@ -149,6 +149,15 @@ impl Workplace {
             .unwrap_or_else(|error| panic!("{arguments}: {error}: {}", finished.stdout))
     }
 
+    /// Returns the value of a quantity in the first verdict of the selected runs; null if it was not measured.
+    ///
+    /// # Panics
+    /// When there is no such finding.
+    pub fn finding(&self, selection: &str, quantity: &str) -> serde_json::Value {
+        let findings = self.table(&format!("verdict --findings {selection}"));
+        findings.iter().find(|row| row["quantity"] == quantity).expect(quantity)["value"].clone()
+    }
+
     fn command(&self, program: &Path, arguments: &str) -> Command {
         let mut command = Command::new(program);
         command.args(arguments.split_whitespace()).current_dir(self.path()).stdin(Stdio::null());

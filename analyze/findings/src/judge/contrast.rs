@@ -33,6 +33,30 @@ impl Scale {
     }
 }
 
+/// What an interval covers; the more certain one comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum IntervalKind {
+    /// The next run too.
+    BetweenRun,
+    /// Only the recorded runs.
+    WithinRun,
+}
+
+impl IntervalKind {
+    /// Returns what [`Contrast::interval`] covers.
+    pub fn from_contrast(contrast: &Contrast) -> Option<Self> {
+        contrast.spreads.as_ref().map(|_| Self::BetweenRun).or(contrast.within.map(|_| Self::WithinRun))
+    }
+
+    /// Returns the name in tables.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::BetweenRun => "between-run",
+            Self::WithinRun => "within-run",
+        }
+    }
+}
+
 /// What repeats are compared with.
 #[derive(Debug, Clone, Copy)]
 pub enum Against<'a> {

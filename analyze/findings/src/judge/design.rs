@@ -113,6 +113,16 @@ pub enum RatioTo {
     Baselines,
 }
 
+impl RatioTo {
+    /// Returns the name in tables.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Before => "during/before",
+            Self::Baselines => "during/baseline",
+        }
+    }
+}
+
 /// The relations between runs.
 #[derive(Debug, Clone)]
 pub struct Design {
@@ -190,21 +200,7 @@ impl Design {
     /// `values` looks up the quantity in a run: once, or once for each group of its requests.
     pub fn noise(&self, run: RunId, ratio_to: RatioTo, values: impl Fn(RunId) -> Vec<PhaseValues>) -> Option<f64> {
         let factors = self.factors(run);
-        if factors.fault.is_some() {
-            self.noise_without(run, ratio_to, values, |quiet| self.factors(quiet).is_repeat(factors))
-        } else {
-            None
-        }
-    }
-
-    /// As [`Self::noise`], for any run, and without the ratios of the runs that the caller excludes.
-    pub fn noise_without(
-        &self,
-        run: RunId,
-        ratio_to: RatioTo,
-        values: impl Fn(RunId) -> Vec<PhaseValues>,
-        is_excluded: impl Fn(RunId) -> bool,
-    ) -> Option<f64> {
+        factors.fault.as_ref()?;
         let quiet_runs = self.quiet_runs[self.cohort_ids[run]].iter().copied();
         let quiet_values = quiet_runs.flat_map(|quiet| values(quiet).into_iter().map(move |values| (quiet, values)));
         let ratios = match ratio_to {
@@ -216,8 +212,9 @@ impl Design {
                 .collect(),
             RatioTo::Baselines => self.ratios_to_baselines(&Vec::from_iter(quiet_values)),
         };
-        let counted =
-            ratios.into_iter().filter(|&(quiet, ratio)| ratio.is_finite() && ratio > 0.0 && !is_excluded(quiet));
+        let counted = ratios
+            .into_iter()
+            .filter(|&(quiet, ratio)| ratio.is_finite() && ratio > 0.0 && !self.factors(quiet).is_repeat(factors));
         counted.map(|(_, ratio)| ratio.ln().abs().exp().max(NOISE_FLOOR_MIN)).reduce(f64::max)
     }
 

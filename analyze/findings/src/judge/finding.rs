@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use stats::intervals::{Bounded, mean};
 
-use crate::judge::Split;
+use crate::judge::{Against, Contrast, IntervalKind, Split, contrast};
 use crate::observe::quantity::Scale;
 use crate::observe::{Observation, Periods, Quantity, Rate, Unit};
 
@@ -22,6 +22,10 @@ pub struct Finding {
     pub reference: Option<Level>,
     /// Level by reference with its 95 % interval, for latencies and throughput.
     pub ratio: Option<Bounded>,
+    /// The largest ratio that runs without a fault show, as a factor above 1.
+    pub noise: Option<f64>,
+    /// Whether each run has a reference of its own.
+    pub(crate) is_paired: bool,
     /// The runs to which the quantity applies, whether they measured it or not.
     pub runs: usize,
     /// Why some or all runs did not measure it.
@@ -74,6 +78,8 @@ pub enum Certainty {
     EveryRun,
     /// The undisturbed repeats or seconds show it, although the numbers, which cover all of them, do not.
     UndisturbedPart,
+    /// There are too few requests to judge p99, but p90 shows it.
+    LowerTail,
 }
 
 /// Why the runs do not tell whether a quantity changed.
@@ -81,6 +87,8 @@ pub enum Certainty {
 pub enum Doubt {
     /// Some or all runs did not measure it.
     NotMeasured,
+    /// It was measured on request, but no rule judges it.
+    NotJudged,
     /// Planned runs, or the end of a recording, are missing.
     Incomplete,
     /// There is neither a time before the fault nor a baseline.
@@ -126,6 +134,7 @@ impl Certainty {
             Self::WithinRun => "within-run",
             Self::EveryRun => "every run",
             Self::UndisturbedPart => "undisturbed part",
+            Self::LowerTail => "by p90",
         }
     }
 }
@@ -135,6 +144,7 @@ impl Doubt {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::NotMeasured => "not measured",
+            Self::NotJudged => "only the median and one tail are judged",
             Self::Incomplete => "the recording is incomplete",
             Self::NoReference => "nothing to compare with",
             Self::TooFewOperations => "too few operations",
@@ -224,6 +234,33 @@ impl Level {
             level.value = level.events() as f64 / level.count() as f64;
         }
         Some(level)
+    }
+
+    /// Compares the runs with those of a reference, or else pools them. The intervals within different runs say nothing
+    /// about how much runs differ, so only paired runs keep theirs.
+    pub(super) fn contrast(
+        &self,
+        reference: Option<&Self>,
+        is_paired: bool,
+        scale: contrast::Scale,
+    ) -> Option<Contrast> {
+        let against = match reference.map(Self::bounded_values) {
+            None => Against::Nothing,
+            Some(values) if is_paired => Against::Paired(&values.into_iter().map(|run| vec![run]).collect::<Vec<_>>()),
+            Some(values) => Against::Shared(&[values]),
+        };
+        let contrast = Contrast::new(&self.bounded_values(), against, scale)?;
+        Some(if is_paired { contrast } else { Contrast { within: None, ..contrast } })
+    }
+
+    fn bounded_values(&self) -> Vec<Bounded> {
+        self.observations.iter().map(|run| Bounded { value: run.value, interval: run.interval }).collect()
+    }
+
+    /// Whether in each run a percentile is more than the slowest operation under another name.
+    pub fn supports(&self, quantity: Quantity) -> bool {
+        let Some(quantile) = quantity.quantile() else { return true };
+        self.observations.iter().all(|run| stats::is_supported(run.count as usize, quantile))
     }
 
     /// Returns the value of each run.
@@ -341,6 +378,33 @@ impl Finding {
     /// Returns the ratio, unless its reference is only a lower bound.
     pub fn known_ratio(&self) -> Option<Bounded> {
         self.ratio.filter(|_| !self.reference.as_ref().is_some_and(Level::is_lower_bound))
+    }
+
+    /// Returns the interval of [`Self::known_ratio`].
+    pub fn ratio_interval(&self) -> Option<(f64, f64)> {
+        self.known_ratio()?.interval
+    }
+
+    /// Returns what [`Self::ratio_interval`] covers.
+    pub fn interval_kind(&self) -> Option<IntervalKind> {
+        self.ratio_interval()?;
+        IntervalKind::from_contrast(&self.contrast(contrast::Scale::Logarithm)?)
+    }
+
+    /// Returns the mean difference from the reference on a scale; `None` without an exact reference.
+    pub fn contrast(&self, scale: contrast::Scale) -> Option<Contrast> {
+        let reference = self.reference.as_ref().filter(|reference| !reference.is_lower_bound())?;
+        self.level.as_ref()?.contrast(Some(reference), self.is_paired, scale)
+    }
+
+    /// Whether the level, and so the ratio, may be higher.
+    pub fn is_lower_bound(&self) -> bool {
+        self.level.as_ref().is_some_and(Level::is_lower_bound)
+    }
+
+    /// Whether both sides have enough requests for the quantity.
+    pub fn is_supported(&self) -> bool {
+        self.level.iter().chain(&self.reference).all(|side| side.supports(self.quantity))
     }
 
     /// Whether it is harm that the runs show.

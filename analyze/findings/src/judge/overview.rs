@@ -29,7 +29,7 @@ impl RunLevels {
         let phases = if manifest.may_have_fault() { PHASES.map(levels) } else { [None, levels(Phase::All), None] };
         let phases = phases.map(|levels| {
             let levels = levels?;
-            let mut observations = Observations::from_phase(&levels, true);
+            let mut observations = Observations::from_all_statistics(&levels);
             if manifest.is_open_loop() {
                 observations.set_rate(&levels);
             }

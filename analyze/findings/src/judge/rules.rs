@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 use stats::intervals::{Bounded, Tested};
 
-use crate::judge::{Against, Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
+use crate::judge::{Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
 use crate::observe::flow::KEPT_SHARE_MIN;
 use crate::observe::quantity::{OUTAGE_MS_MIN, Scale};
 use crate::observe::{MARGIN, Observation, Observations, Quantity, Rate, Unit};
@@ -106,7 +106,7 @@ pub(super) fn assess_quantity(
 ) -> Finding {
     let sides = Sides::new(quantity, runs, quantity.during(), reference);
     let rule = RatioRule { margin: MARGIN, alpha: ALPHA, noise };
-    match quantity.scale() {
+    let finding = match quantity.scale() {
         Scale::Ratio { large } if quantity == Quantity::AchievedRate => {
             Finding { answer: sides.judge_rate(), has_sign_of_harm: false, ..sides.judge_ratio(large, rule) }
         }
@@ -119,7 +119,20 @@ pub(super) fn assess_quantity(
         }
         Scale::Difference { margin } => sides.judge_observed(|run| run.value > margin, margin),
         Scale::Sampled => sides.judge_observed(|run| run.is_raised, 0.0),
-    }
+    };
+    Finding { noise, ..finding }
+}
+
+/// As [`assess_quantity`], without judging it.
+pub(crate) fn measure(
+    quantity: Quantity,
+    runs: &[Observations],
+    reference: Reference<'_>,
+    noise: Option<f64>,
+) -> Finding {
+    let sides = Sides::new(quantity, runs, quantity, reference);
+    let doubt = sides.both().err().unwrap_or(Doubt::NotJudged);
+    Finding { noise, ..sides.finding(Answer::cannot_tell(doubt)) }
 }
 
 /// Withdraws better latencies of a closed loop whose throughput fell.
@@ -196,7 +209,7 @@ fn quantities(runs: &[Observations], others: &[Observations]) -> BTreeSet<Quanti
     let mut quantities: BTreeSet<Quantity> = runs.iter().chain(others).flat_map(Observations::quantities).collect();
     for (p99, p90) in [(Quantity::P99, Quantity::P90), (Quantity::AppP99, Quantity::AppP90)] {
         let mut tails = runs.iter().chain(others).filter_map(|run| run.get(p99));
-        quantities.remove(if tails.all(|run| is_supported(p99, run)) { &p90 } else { &p99 });
+        quantities.remove(if tails.all(|run| stats::is_supported(run.count as usize, 0.99)) { &p90 } else { &p99 });
     }
     for (during, longest) in
         [(Quantity::GapDuring, Quantity::LongestGap), (Quantity::AppGapDuring, Quantity::AppLongestGap)]
@@ -207,11 +220,6 @@ fn quantities(runs: &[Observations], others: &[Observations]) -> BTreeSet<Quanti
         }
     }
     quantities
-}
-
-/// Whether a percentile is more than the slowest operation under another name.
-fn is_supported(quantity: Quantity, run: &Observation) -> bool {
-    quantity.quantile().is_none_or(|quantile| stats::is_supported(run.count as usize, quantile))
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -266,20 +274,34 @@ impl Sides {
         Self { quantity, level, reference, is_paired, is_closed_loop, runs: applicable, is_complete, why_unmeasured }
     }
 
-    fn finding(self, answer: Answer, ratio: Option<Bounded>) -> Finding {
-        let Self { quantity, level, reference, runs, why_unmeasured, .. } = self;
+    fn finding(self, answer: Answer) -> Finding {
+        let ratio = self.ratio();
+        let Self { quantity, level, reference, is_paired, runs, why_unmeasured, .. } = self;
         Finding {
             quantity,
             answer,
             level,
             reference,
             ratio,
+            noise: None,
+            is_paired,
             runs,
             why_unmeasured,
             has_sign_of_harm: false,
             compares_variants: false,
             split: None,
         }
+    }
+
+    fn ratio(&self) -> Option<Bounded> {
+        let (level, reference) = self.both().ok()?;
+        if !self.quantity.is_ratio() || reference.value <= 0.0 {
+            return None;
+        }
+        let is_exact = !level.is_lower_bound() && !reference.is_lower_bound();
+        let logs = if is_exact { self.contrast(contrast::Scale::Logarithm) } else { None };
+        let interval = logs.and_then(|logs| logs.interval()).map(|(low, high)| (low.exp(), high.exp()));
+        Some(Bounded { value: level.value / reference.value, interval })
     }
 
     fn both(&self) -> Result<(&Level, &Level), Doubt> {
@@ -293,20 +315,17 @@ impl Sides {
         }
         let (level, reference) = match self.both() {
             Ok(both) => both,
-            Err(doubt) => return self.finding(Answer::cannot_tell(doubt), None),
+            Err(doubt) => return self.finding(Answer::cannot_tell(doubt)),
         };
         if level.values().chain(reference.values()).any(|value| value == 0.0) {
             let answer = self.judge_standstill(level, reference);
-            let ratio =
-                (reference.value > 0.0).then(|| Bounded { value: level.value / reference.value, interval: None });
-            return self.finding(answer, ratio);
+            return self.finding(answer);
         }
         let logs: Vec<f64> = level.values().map(f64::ln).collect();
         let reference_logs: Vec<f64> = reference.values().map(f64::ln).collect();
-        let contrast = self.contrast(level, reference, contrast::Scale::Logarithm);
+        let contrast = self.contrast(contrast::Scale::Logarithm);
         let test = contrast.as_ref().and_then(Contrast::test);
-        // The intervals within two different runs say nothing about how much runs differ.
-        let interval = contrast.as_ref().and_then(Contrast::interval).filter(|_| test.is_some() || self.is_paired);
+        let interval = contrast.as_ref().and_then(Contrast::interval);
         let ratio = level.value / reference.value;
         let margin = rule.margin.ln();
         let runs = level.runs().min(reference.runs());
@@ -338,11 +357,10 @@ impl Sides {
             undecided(runs, contrast, |test| rule.is_settled_by(test))
         };
         let is_exact = !level.is_lower_bound() && !reference.is_lower_bound();
-        let interval = interval.filter(|_| is_exact).map(|(low, high)| (low.exp(), high.exp()));
-        let is_probable = ratio.ln().abs() > margin && interval.is_some() && stands_out;
+        let is_probable = ratio.ln().abs() > margin && is_exact && stands_out;
         // One stall in a baseline can raise the noise floor above an effect that every run shows.
         let has_sign_of_harm = is_shifted || (is_worse && (is_probable || is_shown_by_every_run));
-        self.finding(answer, Some(Bounded { value: ratio, interval })).with_sign_of_harm(has_sign_of_harm)
+        self.finding(answer).with_sign_of_harm(has_sign_of_harm)
     }
 
     /// Whether in every run nine tenths of the requests were slower than nine tenths of its reference.
@@ -383,11 +401,11 @@ impl Sides {
             let (least, most) = level.range();
             let limit = SLOWEST_RATIO * reference.range().1;
             if (margin..limit).contains(&most) {
-                return self.finding(Answer::cannot_tell(Doubt::WithinNoise), None);
+                return self.finding(Answer::cannot_tell(Doubt::WithinNoise));
             }
             let floor = if self.quantity == self.quantity.during() { STALL_MS_MIN } else { STALL_AFTER_MS_MIN };
             if most <= margin && least > limit.max(floor) {
-                return self.finding(Answer::cannot_tell(Doubt::ShortStall), None).with_sign_of_harm(true);
+                return self.finding(Answer::cannot_tell(Doubt::ShortStall)).with_sign_of_harm(true);
             }
         }
         self.judge_observed(|run| run.value > margin, margin)
@@ -406,15 +424,9 @@ impl Sides {
         }
     }
 
-    fn contrast(&self, level: &Level, reference: &Level, scale: contrast::Scale) -> Option<Contrast> {
-        let [runs, references]: [Vec<Bounded>; 2] = [level, reference].map(|side| {
-            side.observations.iter().map(|run| Bounded { value: run.value, interval: run.interval }).collect()
-        });
-        if self.is_paired {
-            Contrast::new(&runs, Against::Paired(&Vec::from_iter(references.into_iter().map(|run| vec![run]))), scale)
-        } else {
-            Contrast::new(&runs, Against::Shared(&[references]), scale)
-        }
+    fn contrast(&self, scale: contrast::Scale) -> Option<Contrast> {
+        let (level, reference) = self.both().ok()?;
+        level.contrast(Some(reference), self.is_paired, scale)
     }
 
     /// Returns the size of the smallest effect that any run shows; negative if the runs disagree in direction.
@@ -434,19 +446,15 @@ impl Sides {
         let (higher, lower) = if ratio > 1.0 { (level, reference) } else { (reference, level) };
         if lower.is_lower_bound() || (is_within_margin && higher.is_lower_bound()) {
             Some(Doubt::LowerBound)
-        } else if self.has_too_few(higher) || (is_within_margin && self.has_too_few(lower)) {
+        } else if !higher.supports(self.quantity) || (is_within_margin && !lower.supports(self.quantity)) {
             Some(Doubt::TooFewOperations)
         } else {
             (is_within_margin && !self.is_complete).then_some(Doubt::NotMeasured)
         }
     }
 
-    fn has_too_few(&self, side: &Level) -> bool {
-        side.observations.iter().any(|run| !is_supported(self.quantity, run))
-    }
-
     fn judge_failures(self, margin: f64) -> Finding {
-        let Some(level) = &self.level else { return self.finding(Answer::cannot_tell(Doubt::NotMeasured), None) };
+        let Some(level) = &self.level else { return self.finding(Answer::cannot_tell(Doubt::NotMeasured)) };
         let usual = self.reference.as_ref().map_or(0.0, |reference| reference.value);
         let is_beyond_chance = self.reference.as_ref().is_none_or(|reference| {
             stats::fisher_more((level.events(), level.count()), (reference.events(), reference.count())) < ALPHA
@@ -474,7 +482,7 @@ impl Sides {
         } else {
             undecided(level.runs(), None, |_| false)
         };
-        self.finding(answer, None).with_sign_of_harm(has_sign_of_harm)
+        self.finding(answer).with_sign_of_harm(has_sign_of_harm)
     }
 
     /// Judges what was counted or timed: one bad run is harm, but only all runs together show that there was none.
@@ -487,17 +495,17 @@ impl Sides {
             Some(_) if self.is_complete => Answer::Unchanged { margin, certainty: Certainty::Observed },
             _ => Answer::cannot_tell(Doubt::NotMeasured),
         };
-        self.finding(answer, None)
+        self.finding(answer)
     }
 
     fn judge_difference(self, margin: f64, alpha: f64) -> Finding {
         let Ok((level, reference)) = self.both() else {
-            return self.finding(Answer::cannot_tell(Doubt::NotMeasured), None);
+            return self.finding(Answer::cannot_tell(Doubt::NotMeasured));
         };
         let is_worse = level.value > reference.value;
         let (higher, lower) = if is_worse { (level, reference) } else { (reference, level) };
         let runs = level.runs().min(reference.runs());
-        let contrast = self.contrast(level, reference, contrast::Scale::Linear);
+        let contrast = self.contrast(contrast::Scale::Linear);
         let test = contrast.as_ref().and_then(Contrast::test).filter(|_| runs >= RUNS_MIN);
         let is_shown = |test: Tested| test.p < alpha && test.mean.abs() > margin && higher.value > MARGIN * lower.value;
         let is_within_margin = |test: Tested| test.low >= -margin && test.high <= margin;
@@ -525,7 +533,7 @@ impl Sides {
         };
         // A share above one half cannot double, which is what makes other differences suspect.
         let fails_more = self.quantity.is_failed_share() && level.value - reference.value > SUSPECT_SHARE_DIFFERENCE;
-        self.finding(answer, None).with_sign_of_harm(fails_more)
+        self.finding(answer).with_sign_of_harm(fails_more)
     }
 }
 

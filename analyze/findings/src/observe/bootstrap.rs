@@ -27,9 +27,7 @@ pub struct TimeIntervals {
 pub struct PhaseIntervals {
     /// Acknowledged operations per second.
     pub ops_per_s: Interval,
-    /// [`QUANTILES`] of the response time of all operations.
-    pub response_due: [Interval; QUANTILES.len()],
-    /// Response time of the acknowledged operations.
+    /// Response time.
     pub response: TimeIntervals,
     /// Service time.
     pub service: TimeIntervals,
@@ -124,24 +122,23 @@ impl Slices {
     }
 
     fn intervals(&self, draws: &Draws, length_s: Option<f64>, deadline_ms: f64) -> PhaseIntervals {
-        let response = time_intervals(&self.response_ns, draws);
         let not_ok_share = draws.of_sums([&self.not_ok, &self.due], |[not_ok, due]| (due > 0.0).then(|| not_ok / due));
         PhaseIntervals {
             ops_per_s: draws.of_sums([&self.arrived], |[ok]| Some(ok / length_s?)),
-            response_due: if self.not_ok.iter().all(|&count| count == 0.0) {
-                response.quantiles
-            } else {
-                draws.censored_quantiles(&self.response_ns, &self.not_ok, deadline_ms * 1e6).map(to_ms)
-            },
-            response,
-            service: time_intervals(&self.service_ns, draws),
+            response: self.time_intervals(&self.response_ns, draws, deadline_ms),
+            service: self.time_intervals(&self.service_ns, draws, deadline_ms),
             not_ok_share: not_ok_share.map(|(low, high)| (low, high.min(1.0))),
         }
     }
-}
 
-fn time_intervals(values_ns: &Values, draws: &Draws) -> TimeIntervals {
-    TimeIntervals { mean: to_ms(draws.of_mean(values_ns)), quantiles: draws.of_quantiles(values_ns).map(to_ms) }
+    fn time_intervals(&self, ok_ns: &Values, draws: &Draws, deadline_ms: f64) -> TimeIntervals {
+        if self.not_ok.iter().all(|&count| count == 0.0) {
+            TimeIntervals { mean: to_ms(draws.of_mean(ok_ns)), quantiles: draws.of_quantiles(ok_ns).map(to_ms) }
+        } else {
+            let quantiles = draws.censored_quantiles(ok_ns, &self.not_ok, deadline_ms * 1e6);
+            TimeIntervals { mean: None, quantiles: quantiles.map(to_ms) }
+        }
+    }
 }
 
 fn to_ms(interval_ns: Interval) -> Interval {

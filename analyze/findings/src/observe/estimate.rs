@@ -10,6 +10,8 @@ use stats::bootstrap::phase::Interval;
 use stats::intervals::Bounded;
 use stats::sorted::Sorted;
 
+use crate::observe::bootstrap::TimeIntervals;
+
 /// A number, with what is known of its certainty.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Estimate {
@@ -41,6 +43,14 @@ impl Estimate {
         })
     }
 
+    /// As [`Self::percentile`], for the mean. Any failure makes it a lower bound.
+    pub fn mean(ok_ns: &Sorted, due: usize, deadline_ms: f64) -> Option<Self> {
+        let failures = due - ok_ns.len();
+        let failure_ms = if failures > 0 { lower_bound_ms(ok_ns.max(), deadline_ms)? } else { 0.0 };
+        let total_ms = ok_ns.mean().unwrap_or(0.0) / 1e6 * ok_ns.len() as f64 + failure_ms * failures as f64;
+        (due > 0).then(|| Self { is_lower_bound: failures > 0, ..Self::exact(total_ms / due as f64) })
+    }
+
     /// Returns the value unless it is a lower bound.
     pub fn exact_value(self) -> Option<f64> {
         (!self.is_lower_bound).then_some(self.value)
@@ -69,8 +79,8 @@ pub struct ResponseTimes {
     pub(crate) bulk_ms: Option<(f64, f64)>,
     /// The longest time until a response or a failure; a lower bound for a failure.
     pub(crate) longest_wait: Option<Estimate>,
-    /// The mean, in which a failure counts as the slowest response possible.
-    pub(crate) mean_ms: Option<f64>,
+    /// See [`Estimate::mean`].
+    pub mean: Option<Estimate>,
 }
 
 impl ResponseTimes {
@@ -90,10 +100,8 @@ impl ResponseTimes {
         });
         let bulk_ms = ok_ns.quantile(0.1).map(to_ms).zip(ok_ns.quantile(0.9).map(to_ms));
         let is_lower_bound = failed_ns.max() > ok_ns.max();
-        let failure_ms = ok_ns.max().map_or(0.0, to_ms).max(deadline_ms);
-        let total_ms = ok_ns.mean().unwrap_or(0.0) / 1e6 * ok_ns.len() as f64 + failure_ms * failed_ns.len() as f64;
         Self {
-            mean_ms: (!all_ns.is_empty()).then(|| total_ms / all_ns.len() as f64),
+            mean: Estimate::mean(ok_ns, all_ns.len(), deadline_ms),
             percentiles,
             has_failed_early,
             bulk_ms: bulk_ms.filter(|_| stats::is_supported(ok_ns.len(), 0.9)),
@@ -101,11 +109,12 @@ impl ResponseTimes {
         }
     }
 
-    /// Adds the intervals of [`QUANTILES`].
-    pub fn with_intervals(mut self, intervals: [Interval; QUANTILES.len()]) -> Self {
-        for (percentile, interval) in self.percentiles.iter_mut().zip(intervals) {
+    /// Adds the intervals within the run.
+    pub fn with_intervals(mut self, intervals: TimeIntervals) -> Self {
+        for (percentile, interval) in self.percentiles.iter_mut().zip(intervals.quantiles) {
             *percentile = percentile.map(|percentile| Estimate { interval, ..percentile });
         }
+        self.mean = self.mean.map(|mean| Estimate { interval: intervals.mean, ..mean });
         self
     }
 

@@ -66,12 +66,18 @@ pub enum Quantity {
     GroupMedian,
     /// Throughput of the member's clients that fared worst, in a closed loop whose clients are pinned to their members.
     PinnedThroughput,
+    /// 99.9th percentile of the response time. This, the 95th and the mean are measured on request, and never judged.
+    P99_9,
     /// 99th percentile of the response time.
     P99,
+    /// 95th percentile of the response time.
+    P95,
     /// 90th percentile of the response time; reported only where too few operations support the 99th.
     P90,
     /// Median response time.
     Median,
+    /// Mean response time.
+    Mean,
     /// Acknowledged operations per second of a closed loop.
     Throughput,
     /// The same at a fixed rate. It is compared with that rate, which needs no repeat and no interval.
@@ -264,7 +270,10 @@ impl Quantity {
             Self::GapDuring => ("longest_gap_during", "outage in the fault", Unit::Ms),
             Self::GroupMedian => ("group_response_p50", "worst group", Unit::Ms),
             Self::PinnedThroughput => ("pinned_throughput", "pinned throughput", Unit::PerS),
+            Self::P99_9 => ("response_p99_9", "p99.9", Unit::Ms),
             Self::P99 => ("response_p99", "p99", Unit::Ms),
+            Self::P95 => ("response_p95", "p95", Unit::Ms),
+            Self::Mean => ("response_mean", "mean", Unit::Ms),
             Self::P90 => ("response_p90", "p90", Unit::Ms),
             Self::Median => ("response_p50", "median", Unit::Ms),
             Self::Throughput | Self::AchievedRate => ("throughput", "throughput", Unit::PerS),
@@ -314,10 +323,16 @@ impl Quantity {
             | Self::StretchMedian
             | Self::StretchThroughput => self.measure().scale(),
             // Between two healthy phases, the tail differs severalfold and the median by up to a half.
-            Self::P99 | Self::P90 | Self::AppP99 | Self::AppP90 | Self::WatchP99 | Self::WatchP90 => {
-                Scale::Ratio { large: [6.0, 3.0, 2.0] }
-            }
+            Self::P99_9
+            | Self::P99
+            | Self::P95
+            | Self::P90
+            | Self::AppP99
+            | Self::AppP90
+            | Self::WatchP99
+            | Self::WatchP90 => Scale::Ratio { large: [6.0, 3.0, 2.0] },
             Self::Median
+            | Self::Mean
             | Self::GroupMedian
             | Self::PinnedThroughput
             | Self::WatchMedian
@@ -460,7 +475,9 @@ impl Quantity {
     /// Returns the quantile of response times that it is, if any.
     pub(crate) fn quantile(self) -> Option<f64> {
         match self.measure() {
+            Self::P99_9 => Some(0.999),
             Self::P99 => Some(0.99),
+            Self::P95 => Some(0.95),
             Self::P90 => Some(0.9),
             Self::Median => Some(0.5),
             _ => None,

@@ -86,6 +86,11 @@ pub enum RecoveryTime {
 }
 
 impl RecoveryTime {
+    /// Creates a time that may have been cut off by the end of the recording.
+    pub fn new(s: f64, is_lower_bound: bool) -> Self {
+        if is_lower_bound { Self::Longer(s) } else { Self::Exactly(s) }
+    }
+
     /// Returns the seconds, if the event was observed.
     pub fn s(self) -> Option<f64> {
         match self {

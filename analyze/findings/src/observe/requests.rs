@@ -57,7 +57,7 @@ impl PhaseLevels {
             ops_per_s_interval: intervals.ops_per_s,
             rate: Rate::new(phases, phase, summary),
             backlog: summary.flow.backlog(phases, phase),
-            times: summary.response_times(deadline_ms).with_intervals(intervals.response_due),
+            times: summary.response_times(deadline_ms).with_intervals(intervals.response),
             ..Self::default()
         })
     }
@@ -76,7 +76,7 @@ impl PhaseLevels {
             count: self.due,
             has_failed_early: self.times.has_failed_early(quantile),
             bulk_ms: self.times.bulk_ms.filter(|_| quantile == 0.5),
-            mean_ms: self.times.mean_ms,
+            mean_ms: self.times.mean.map(|mean| mean.value),
             ..self.times.percentile(quantile)?.into()
         })
     }
@@ -116,6 +116,17 @@ impl Observations {
         } else {
             observations.set_rate(levels);
         }
+        observations
+    }
+
+    /// As [`Self::from_phase`], with the throughput at any load, and with the statistics that are not judged.
+    pub(crate) fn from_all_statistics(levels: &PhaseLevels) -> Self {
+        let mut observations = Self::from_phase(levels, true);
+        for quantity in [Quantity::P99_9, Quantity::P95] {
+            let response = quantity.quantile().and_then(|quantile| levels.response(quantile));
+            observations.try_set(quantity, response, levels.why_no_latency());
+        }
+        observations.try_set(Quantity::Mean, levels.times.mean.map(Observation::from), levels.why_no_latency());
         observations
     }
 

@@ -86,6 +86,11 @@ impl PhaseSummary {
         ResponseTimes::new(&self.response_ns, &self.failed_ns, deadline_ms)
     }
 
+    /// Returns their service times, in which failures rank last too.
+    pub fn service_times(&self, deadline_ms: f64) -> ResponseTimes {
+        ResponseTimes::new(&self.service_ns, &self.failed_ns, deadline_ms)
+    }
+
     /// Whether no operation was due or acknowledged in the phase.
     pub fn is_empty(&self) -> bool {
         self.counts.due() == 0 && self.flow.is_empty()

@@ -20,8 +20,21 @@ use crate::text::{Headline, Subject};
 /// Recordings, and the design that relates them. `repeats` are always one of the design's groups.
 #[derive(Debug)]
 pub struct Study<'a> {
-    design: &'a Design,
+    pub(super) design: &'a Design,
     runs: Vec<&'a Recording>,
+}
+
+/// What repeats are compared with.
+#[derive(Debug, Default)]
+pub(super) struct References {
+    observations: Vec<Observations>,
+    is_paired: bool,
+}
+
+impl References {
+    pub(super) fn as_reference(&self) -> Reference<'_> {
+        if self.is_paired { Reference::Paired(&self.observations) } else { Reference::Independent(&self.observations) }
+    }
 }
 
 impl<'a> Study<'a> {
@@ -86,24 +99,33 @@ impl<'a> Study<'a> {
 
     /// Compares repeats with this time of their reference. Without one, it observes them as a whole.
     fn compare(&self, repeats: &[RunId], time: Option<ReferenceTime>) -> Assessment {
-        let reference = match time {
-            None => Reference::Independent(&[]),
-            Some(time) if self.has_before(repeats) => {
-                Reference::Paired(&self.map(repeats, |run| run.observe_reference(Phase::Before, time)))
-            }
-            Some(time) if self.design.factors(repeats[0]).block.is_none() => {
-                Reference::Independent(&self.observe_baselines(repeats[0], time))
-            }
-            Some(time) => {
-                let pooled = repeats.iter().map(|&run| pool_baselines(&self.observe_baselines(run, time)));
-                Reference::Paired(&pooled.collect::<Vec<_>>())
-            }
+        let references = match time {
+            Some(time) => self.references(repeats, |run, phase| run.observe_reference(phase, time)),
+            None => References::default(),
         };
         let runs = self.map(repeats, |run| run.observe(time.is_none()));
         let baselines = self.groups(&self.baselines(repeats));
-        Assessment::new(&runs, reference, &self.groups(repeats), &baselines, |quantity| {
+        Assessment::new(&runs, references.as_reference(), &self.groups(repeats), &baselines, |quantity| {
             self.noise(repeats[0], quantity, time.unwrap_or(ReferenceTime::Measured))
         })
+    }
+
+    /// Pairs repeats with their time before the fault, or with their baselines.
+    pub(super) fn references(
+        &self,
+        repeats: &[RunId],
+        observe: impl Fn(&Recording, Phase) -> Observations,
+    ) -> References {
+        if self.has_before(repeats) {
+            return References { observations: self.map(repeats, |run| observe(run, Phase::Before)), is_paired: true };
+        }
+        let observe_baselines = |run| self.map(&self.baselines(&[run]), |baseline| observe(baseline, Phase::All));
+        let first = self.design.factors(repeats[0]);
+        if first.block.is_none() && repeats.iter().all(|&run| self.design.factors(run).sweep == first.sweep) {
+            return References { observations: observe_baselines(repeats[0]), is_paired: false };
+        }
+        let pooled = repeats.iter().map(|&run| pool_baselines(&observe_baselines(run)));
+        References { observations: pooled.collect(), is_paired: true }
     }
 
     /// Returns how the members' clients or the kinds of request fared differently in repeats, if they did.
@@ -172,7 +194,7 @@ impl<'a> Study<'a> {
         self.map(&self.used_baselines(repeats), |run| &run.manifest)
     }
 
-    fn used_baselines(&self, repeats: &[RunId]) -> Vec<RunId> {
+    pub(super) fn used_baselines(&self, repeats: &[RunId]) -> Vec<RunId> {
         if self.ratio_to(repeats[0]) == RatioTo::Baselines { self.baselines(repeats) } else { Vec::new() }
     }
 
@@ -180,13 +202,9 @@ impl<'a> Study<'a> {
         repeats.iter().flat_map(|&run| self.design.baselines(run)).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    fn ratio_to(&self, run: RunId) -> RatioTo {
+    pub(super) fn ratio_to(&self, run: RunId) -> RatioTo {
         let has_before = self.design.factors(run).fault.is_none() || self.runs[run].levels.contains_key(&Phase::Before);
         if has_before { RatioTo::Before } else { RatioTo::Baselines }
-    }
-
-    fn observe_baselines(&self, run: RunId, time: ReferenceTime) -> Vec<Observations> {
-        self.design.baselines(run).map(|baseline| self.runs[baseline].observe_reference(Phase::All, time)).collect()
     }
 
     fn contexts(&self, runs: &[RunId]) -> Vec<RunContext<'a>> {
@@ -197,7 +215,7 @@ impl<'a> Study<'a> {
         self.map(runs, |run| &run.groups)
     }
 
-    fn noise(&self, run: RunId, quantity: Quantity, time: ReferenceTime) -> Option<f64> {
+    pub(super) fn noise(&self, run: RunId, quantity: Quantity, time: ReferenceTime) -> Option<f64> {
         let values = |quiet: RunId| {
             let quiet = self.runs[quiet];
             if time == ReferenceTime::Undisturbed && quiet.distortion.is_disturbed() {
@@ -208,7 +226,7 @@ impl<'a> Study<'a> {
         self.design.noise(run, self.ratio_to(run), values)
     }
 
-    fn map<T>(&self, runs: &[RunId], read: impl Fn(&'a Recording) -> T) -> Vec<T> {
+    pub(super) fn map<T>(&self, runs: &[RunId], read: impl Fn(&'a Recording) -> T) -> Vec<T> {
         runs.iter().map(|&run| read(self.runs[run])).collect()
     }
 }

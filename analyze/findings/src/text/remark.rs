@@ -14,26 +14,31 @@ const SMALL: &str = "small";
 const DELAYED: &str = "delayed";
 const BELOW_RATE: &str = "below the rate";
 const UNDISTURBED_PART: &str = "undisturbed part";
+const BY_P90: &str = "by p90";
 const AS_BEFORE: &str = "as without fault";
 
 /// The remarks that the reason of their answer does not explain, with their meanings.
-pub const REMARKS: [(&str, &str); 7] = [
+pub const REMARKS: [(&str, &str); 8] = [
     (LARGE_EFFECT, "each run shows one by itself, although they vary too much for a narrow interval"),
     (WEAK_EVIDENCE, "the interval suggests a change, but an answer needs stronger evidence, such as more repeats"),
     (SMALL, "the change is probably real, but may be within the margin"),
     (DELAYED, "the last responses arrived just after the fault ended, and do not count as missing"),
     (BELOW_RATE, "less than 90 % of the fixed rate was answered, so it does not matter that the interval includes 1"),
+    (BY_P90, "there are too few requests to judge p99, but p90 is worse"),
     (AS_BEFORE, "the cluster missed the rate as much without the fault"),
     (UNDISTURBED_PART, "the answer rests on the undisturbed repeats and seconds, while the numbers cover all of them"),
 ];
 
-/// Returns `None` if the answer needs no reason next to this interval of the ratio.
-pub fn remark(finding: &Finding, interval: Option<(f64, f64)>) -> Option<String> {
+/// Returns `None` if the answer needs no reason next to the interval of its ratio.
+pub fn remark(finding: &Finding) -> Option<String> {
+    let interval = finding.ratio_interval();
     let includes_one = interval.is_some_and(|(low, high)| low <= 1.0 && high >= 1.0);
     let lost = finding.level.as_ref().filter(|_| finding.quantity.is_ratio()).and_then(Level::lost_rate);
     let ratio = finding.ratio.map_or(1.0, |ratio| ratio.value);
     let remark = match (finding.answer, lost) {
         _ if finding.answer.certainty() == Some(Certainty::UndisturbedPart) => UNDISTURBED_PART,
+        (Answer::Worse(Certainty::LowerTail), _) => BY_P90,
+        (Answer::CannotTell { doubt: Doubt::NotJudged, .. }, _) => return None,
         (Answer::CannotTell { doubt: Doubt::Disturbed | Doubt::DisturbedReference, .. }, _) => "disturbed",
         (Answer::CannotTell { doubt: Doubt::ClientSaturated, .. }, _) => "saturated",
         (Answer::CannotTell { doubt: Doubt::LogGap, .. }, _) => "gap in the log",

@@ -94,6 +94,13 @@ impl Summary {
         self.uncertain_levels.iter().map(chance::describe).chain(self.controls.clone()).collect()
     }
 
+    /// Returns all that it says outside of its tables.
+    pub fn sentences(&self) -> Vec<String> {
+        let opening = self.doubts.iter().chain(&self.setup).chain(&self.comparisons).cloned();
+        let sections = self.sections.iter().map(|section| format!("{}: {}", section.title, section.sentences));
+        opening.chain(sections).chain(self.closing()).collect()
+    }
+
     /// Returns it as text for a terminal or a notebook.
     pub fn to_text(&self) -> TextTable {
         let opening = self.doubts.iter().chain(&self.setup).chain(&self.comparisons);

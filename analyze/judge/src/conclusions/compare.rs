@@ -1,63 +1,28 @@
 //! Says which of two sides is worse, in anything that was recorded.
 
+pub mod differences;
+pub mod pairing;
+mod rows;
+
 use std::collections::BTreeSet;
 
-use analyze_measure::table_row::{TableRow, table_row};
+use analyze_measure::model::ids;
+use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::counted;
+use findings::Finding;
+use findings::agreement::{Agreement, EffectComparison};
 use findings::text::{enumerate, interference, variants_headline};
 use findings::variants::{Variants, compare_all};
-use findings::{Answer, Doubt, Finding, Level};
-use polars::prelude::{DataFrame, PolarsResult};
+use pairing::Pairing;
+pub use rows::CompareRow;
 
 use super::finding_rows::{self, FindingRow};
 use super::variants::{self, observe_variant};
-use crate::effects::answers::{self, MetricAnswer};
-use crate::effects::compare::pairing::Pairing;
-use crate::effects::compare::{CompareRow, Verdict, main_rows};
-use crate::effects::delta::Compared;
 
+/// The metrics whose effects are compared by default.
+pub const USUAL: [Metric; 4] = [Metric::Throughput, Metric::P50, Metric::P99, Metric::NotOkShare];
 /// The most labels whose differences are spelled out.
 const LABELS_MAX: usize = 3;
-
-table_row! {
-    /// What the text of a comparison shows of a metric.
-    #[derive(Default)]
-    pub struct ValueColumns {
-        value_a: Option<f64>, "number",
-            "the metric itself in A during any fault, over all repeats and kinds of operation. This and the following \
-             columns are null where the text has no such value, as in rows about the time after the fault";
-        value_b: Option<f64>, "number", "the same in B";
-        value_a_is_at_least: Option<bool>, "yes/no", "whether value_a is a lower bound";
-        value_b_is_at_least: Option<bool>, "yes/no", "the same for value_b";
-        change: Option<f64>, "factor", "value_b / value_a; latency and throughput only";
-        change_low: Option<f64>, "factor", "lower 95 % confidence limit of the change";
-        change_high: Option<f64>, "factor", "upper 95 % confidence limit of the change";
-        answer: Option<Answer>, "text", "how value_b compares with value_a: worse, better, unchanged or cannot tell";
-        reason: Option<Doubt>, "text", "why the answer is \"cannot tell\"";
-        remark: Option<String>, "text",
-            "in a word or two, why the answer is not the one that the change and its interval suggest";
-    }
-}
-
-impl ValueColumns {
-    fn new(finding: &Finding) -> Self {
-        let change = finding.known_ratio();
-        let interval = change.and_then(|change| change.interval);
-        let MetricAnswer { answer, reason, remark } = MetricAnswer::new(finding, interval);
-        Self {
-            value_a: finding.reference.as_ref().map(|level| level.value),
-            value_b: finding.level.as_ref().map(|level| level.value),
-            value_a_is_at_least: finding.reference.as_ref().map(Level::is_lower_bound),
-            value_b_is_at_least: finding.level.as_ref().map(Level::is_lower_bound),
-            change: change.map(|change| change.value),
-            change_low: interval.map(|(low, _)| low),
-            change_high: interval.map(|(_, high)| high),
-            answer,
-            reason,
-            remark,
-        }
-    }
-}
 
 /// The comparison of an experiment of A with its counterpart in B.
 #[derive(Debug)]
@@ -68,9 +33,17 @@ pub struct LabelFindings {
     pub runs: [usize; 2],
     /// B against A, and A against B.
     pub pairs: Vec<Variants>,
+    /// What the fault did to each requested metric in B, against what it did in A.
+    pub effects: Vec<(Metric, EffectComparison)>,
 }
 
 impl LabelFindings {
+    /// Names both experiments.
+    pub fn name(&self) -> String {
+        let [a, b] = &self.names;
+        if a == b { a.clone() } else { format!("{a} and {b}") }
+    }
+
     /// Says which is worse, among several labels.
     fn headline(&self) -> String {
         let [a, b] = &self.names;
@@ -91,16 +64,19 @@ pub struct Conclusion {
 }
 
 impl Conclusion {
-    /// Compares each pair. Unlike the table of effects, it pools runs with and without a leader change, because that may
-    /// be the difference.
-    pub fn new(pairing: &Pairing<'_>, sides: [String; 2], margin: f64) -> Self {
+    /// Compares each pair. It pools runs with and without a leader change, because that may be the difference.
+    pub fn new(pairing: &Pairing<'_>, sides: [String; 2], metrics: &[Metric], margin: f64) -> Self {
         let labels = pairing.pairs.iter().map(|arms| {
             let names = arms.each_ref().map(|arm| arm.name.clone());
             let subjects = if pairing.pairs.len() > 1 && names[0] != names[1] { &names } else { &sides };
             let variants =
                 [1, 0].map(|side| observe_variant(subjects[side].clone(), &arms[side].runs, arms[side].analysis));
             let pairs = compare_all(&variants, pairing.pairs.len(), margin);
-            LabelFindings { names, runs: arms.each_ref().map(|arm| arm.runs.len()), pairs }
+            let effects = metrics.iter().map(|&metric| {
+                let sides = arms.each_ref().map(|arm| arm.analysis.study().effect(&ids(&arm.runs), metric.quantity()));
+                (metric, EffectComparison::new(sides.each_ref(), margin))
+            });
+            LabelFindings { names, runs: arms.each_ref().map(|arm| arm.runs.len()), pairs, effects: effects.collect() }
         });
         Self { labels: labels.collect(), caveats: caveats(pairing, &sides), sides }
     }
@@ -119,14 +95,20 @@ impl Conclusion {
         labels
     }
 
-    /// Returns the conclusion in sentences, the most important first. `effects` are the rows that are shown with it.
-    pub fn sentences(&self, effects: &[CompareRow]) -> Vec<String> {
-        [self.differences(&main_rows(effects)), self.caveats.clone()].concat()
+    /// Returns the comparison of each effect, with its label and metric.
+    pub fn effects(&self) -> impl Iterator<Item = (&LabelFindings, Metric, &EffectComparison)> + Clone {
+        self.labels.iter().flat_map(|label| label.effects.iter().map(move |(metric, effect)| (label, *metric, effect)))
     }
 
-    fn differences(&self, effects: &[&CompareRow]) -> Vec<String> {
+    /// Returns the conclusion in sentences, the most important first.
+    pub fn sentences(&self) -> Vec<String> {
+        [self.differences(), self.caveats.clone()].concat()
+    }
+
+    fn differences(&self) -> Vec<String> {
         let [a, b] = &self.sides;
-        let differing = effects.iter().filter(|row| row.verdict == Verdict::Differ).count();
+        let effects: Vec<_> = self.effects().map(|(.., effect)| effect).filter(|effect| effect.is_relative).collect();
+        let differing = effects.iter().filter(|effect| effect.agreement == Agreement::Differ).count();
         if differing > 0 && !self.has_difference() {
             return vec![format!(
                 "Relative to their time without the fault, {a} and {b} differ in {differing} of {}. Their values do not \
@@ -155,23 +137,8 @@ impl Conclusion {
         sentences
     }
 
-    /// Returns the columns that have the values and the answer of each row's metric.
-    pub fn value_columns(&self, effects: &[CompareRow]) -> PolarsResult<DataFrame> {
-        let rows = effects.iter().map(|row| self.find(row).map(ValueColumns::new).unwrap_or_default());
-        ValueColumns::frame(&rows.collect::<Vec<_>>())
-    }
-
-    fn find(&self, row: &CompareRow) -> Option<&Finding> {
-        if !row.is_total || row.compared == Compared::AfterBefore.as_str() {
-            return None;
-        }
-        // Two single runs have no names in their rows.
-        let is_own = |label: &&LabelFindings| row.experiment_a.as_ref().is_none_or(|name| *name == label.names[0]);
-        answers::find(&self.labels.iter().find(is_own)?.pairs[0].findings, row.metric)
-    }
-
     /// Returns every finding of B against A.
-    pub fn rows(&self) -> Vec<FindingRow> {
+    pub fn finding_rows(&self) -> Vec<FindingRow> {
         let rows = self.labels.iter().flat_map(|LabelFindings { names: [name_a, name_b], pairs, .. }| {
             let pair = Variants { name: format!("B, {name_b}"), other: format!("A, {name_a}"), ..pairs[0].clone() };
             finding_rows::variant_rows(&pair, None)

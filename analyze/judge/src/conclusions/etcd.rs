@@ -1,7 +1,8 @@
 //! Compares etcd's versions and flags under the same fault, and says which is worse.
 
-use analyze_measure::model::{Analysis, RunAnalysis};
-use analyze_measure::per_run::recovery::{Pooled, RecoveryRow, pooled};
+use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::per_run::recovery::RecoveryTime;
 use analyze_measure::table_row::table_row;
 use analyze_read::load::Factors;
 use findings::design::{Condition, group};
@@ -11,50 +12,42 @@ use findings::{MARGIN, Quantity};
 use run_folder::known_faults;
 use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
-use stats::median;
 
 use super::variants::observe_variant;
+use crate::effects::delta::first_bound;
+use crate::effects::recovery::{RecoveryRow, name_lower_bounds};
 
 table_row! {
     /// What a fault did to one version of etcd with the same flags.
     pub struct EtcdRow {
         label: String, "text", "the runs' label";
         sweep: Option<String>, "text", "id of the sweep; null if not part of a sweep";
-        fault: String, "text", "the fault and its target, such as \"pause on follower\"";
         etcd: String, "text", "etcd version and the flags set for the run";
         runs: u64, "count", "number of repeats";
         runs_with_election: u64, "count", "runs in which the leader changed after the warm-up";
-        response_p99_ms: Option<f64>, "ms", "p99 response time of all operations during the fault; median over runs";
-        longest_gap_s: Option<f64>, "s",
-            "longest time without an acknowledged write after the fault started; median over runs";
-        observed_s: Option<f64>, "s", "time recorded after the fault ended; median over runs";
-        recovery: Pooled;
-        member_caught_up: Pooled;
-        response_p50_ms: Option<f64>, "ms", "median response time of all operations during the fault; median over runs";
-        not_ok_share: Option<f64>, "share", "share of operations not acknowledged during the fault; median over runs";
         leases: Option<u64>, "count", "total leases over all runs; null if none were used";
         leases_lost: Option<u64>, "count", "leases that expired or could not be renewed within their TTL";
         lock_lost: Option<u64>, "count",
             "number of times a client lost the lock, over all runs; null without a lock workload";
         watch_late_s: Option<f64>, "s", "longest delay of a watch event in any run; null without watchers";
-        watch_missed: Option<u64>, "count",
-            "writes that a watcher never received, over all runs; null without watchers";
+        during_ops_per_s: Option<f64>, "ops/s", "throughput of a closed loop during the fault; geometric mean over runs";
+        during_not_ok_share: Option<f64>, "share", "share of operations not acknowledged during the fault; pooled over runs";
+        during_response_due_p50_ms: Option<f64>, "ms", "median response time during the fault; geometric mean over runs";
+        during_response_due_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
+        during_response_due_bound_from: Option<&'static str>, "text", "p50 or p99, if from it on they are lower bounds";
+        cpu_cores: Option<f64>, "cores", "CPU time per second of all members together; geometric mean over runs";
+        memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member; geometric mean over runs";
+        longest_gap_s: Option<RecoveryTime>, "s", "as in the table recovery";
+        throughput_recovery_s: Option<RecoveryTime>, "s", "as in the table recovery";
+        member_caught_up_s: Option<RecoveryTime>, "s", "as in the table recovery";
+        lower_bounds: Vec<String>, "text", "which of these three columns are only lower bounds; comma-separated";
         headline: String, "text",
             "which etcd version or configuration did worse, in which metric, and with what certainty; repeated in \
              each of the compared rows";
-        cpu_cores: Option<f64>, "cores",
-            "CPU time per second of all members together, over the whole run; median over runs";
-        memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member; median over runs";
-        ops_per_s: Option<f64>, "ops/s", "throughput of a closed loop during the fault; median over runs";
-        response_p50_is_at_least: bool, "yes/no", "whether the median falls among failed operations in some run";
-        response_p99_is_at_least: bool, "yes/no", "the same for p99";
-        during_ops_per_s: Option<f64>, "ops/s", "throughput of a closed loop during the fault; geometric mean over runs";
-        during_response_due_p50_ms: Option<f64>, "ms",
-            "median response time of all operations during the fault; geometric mean over runs, as in the overview";
-        during_response_due_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
-        during_not_ok_share: Option<f64>, "share", "share of operations not acknowledged during the fault; pooled over runs";
-        mean_cpu_cores: Option<f64>, "cores", "as cpu_cores, but the geometric mean over runs";
-        mean_memory_peak_mib: Option<f64>, "MiB", "as memory_peak_mib, but the geometric mean over runs";
+    }
+    unprinted {
+        /// The faults with their targets.
+        fault: String,
     }
 }
 
@@ -152,10 +145,11 @@ impl Experiment {
 }
 
 fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
-    let with_fault = runs.iter().filter(|run| run.factors.fault.is_some());
-    let recoveries: Vec<&RecoveryRow> = with_fault.filter_map(|run| run.results.recovery.last()).collect();
     let faults = runs[0].listed.manifest.spec.faults().map(|fault| format!("{} on {}", fault.in_words(), fault.target));
-    let pooled = if recoveries.is_empty() { Default::default() } else { pooled(&recoveries) };
+    let recovery = runs[0].factors.fault.is_some().then(|| RecoveryRow::new(runs, Pooling::AcrossSweeps));
+    let [longest_gap_s, throughput_recovery_s, member_caught_up_s] =
+        recovery.map_or([None; 3], |row| [row.longest_gap_s, row.throughput_recovery_s, row.member_caught_up_s]);
+    let [median, tail] = [Quantity::Median, Quantity::P99].map(|quantity| variant.level(quantity));
     let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + run.results.recording.other_clients);
     let factors = &runs[0].factors;
     EtcdRow {
@@ -165,44 +159,29 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
         etcd: factors.etcd.clone().unwrap_or_default(),
         runs: runs.len() as u64,
         runs_with_election: runs.iter().filter(|run| run.has_leader_change()).count() as u64,
-        response_p99_ms: median_of(variant, Quantity::P99),
-        longest_gap_s: pooled.levels.longest_gap_s,
-        observed_s: pooled.levels.observed_s,
-        recovery: pooled.recovery,
-        member_caught_up: pooled.member_caught_up,
-        response_p50_ms: median_of(variant, Quantity::Median),
-        not_ok_share: median_of(variant, Quantity::Failed),
         leases: others.leases.map(|leases| leases.count),
         leases_lost: others.leases.map(|leases| leases.lost),
         lock_lost: others.lock.map(|lock| lock.lost),
         watch_late_s: others.watches.map(|watches| watches.late_ns as f64 / 1e9),
-        watch_missed: others.watches.map(|watches| watches.missed),
+        during_ops_per_s: value(variant, Quantity::Throughput),
+        during_not_ok_share: value(variant, Quantity::Failed),
+        during_response_due_p50_ms: value(variant, Quantity::Median),
+        during_response_due_p99_ms: value(variant, Quantity::P99),
+        during_response_due_bound_from: first_bound([(Metric::P50, median.as_ref()), (Metric::P99, tail.as_ref())]),
+        cpu_cores: value(variant, Quantity::Cpu),
+        memory_peak_mib: value(variant, Quantity::PeakMemory),
+        longest_gap_s,
+        throughput_recovery_s,
+        member_caught_up_s,
+        lower_bounds: name_lower_bounds(&[
+            ("longest_gap_s", longest_gap_s),
+            ("throughput_recovery_s", throughput_recovery_s),
+            ("member_caught_up_s", member_caught_up_s),
+        ]),
         headline: headline.to_owned(),
-        cpu_cores: median(runs.iter().filter_map(|run| run.results.recording.resources.cpu_cores).collect()),
-        memory_peak_mib: median(
-            runs.iter().filter_map(|run| run.results.recording.resources.memory_peak_mib).collect(),
-        ),
-        ops_per_s: median_of(variant, Quantity::Throughput),
-        response_p50_is_at_least: is_lower_bound(variant, Quantity::Median),
-        response_p99_is_at_least: is_lower_bound(variant, Quantity::P99),
-        during_ops_per_s: value_of_repeats(variant, Quantity::Throughput),
-        during_response_due_p50_ms: value_of_repeats(variant, Quantity::Median),
-        during_response_due_p99_ms: value_of_repeats(variant, Quantity::P99),
-        during_not_ok_share: value_of_repeats(variant, Quantity::Failed),
-        mean_cpu_cores: value_of_repeats(variant, Quantity::Cpu),
-        mean_memory_peak_mib: value_of_repeats(variant, Quantity::PeakMemory),
     }
 }
 
-fn value_of_repeats(variant: &Variant, quantity: Quantity) -> Option<f64> {
+fn value(variant: &Variant, quantity: Quantity) -> Option<f64> {
     Some(variant.level(quantity)?.value)
-}
-
-/// Only for the columns that were released as medians.
-fn median_of(variant: &Variant, quantity: Quantity) -> Option<f64> {
-    median(variant.runs.iter().filter_map(|run| Some(run.get(quantity)?.value)).collect())
-}
-
-fn is_lower_bound(variant: &Variant, quantity: Quantity) -> bool {
-    variant.runs.iter().filter_map(|run| run.get(quantity)).any(|run| run.is_lower_bound)
 }

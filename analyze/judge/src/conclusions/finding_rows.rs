@@ -99,6 +99,6 @@ fn row(subject: &str, sweep: Option<&str>, rank: u64, finding: &Finding) -> Find
         ratio_high,
         runs: level.map_or(0, Level::runs) as u64,
         text: text::describe(finding),
-        remark: text::remark(finding, ratio_low.zip(ratio_high)),
+        remark: text::remark(finding),
     }
 }

@@ -1,17 +1,17 @@
 //! Collects the experiments for [`findings::overview`], and returns its numbers as rows.
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis, ids};
-use analyze_measure::per_run::runs::{target_asked, window};
+use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::table_row;
-use findings::design::ExperimentName;
 use findings::overview::{Experiment, PHASES};
 use findings::text::load;
-use findings::{Harm, Level, Quantity};
-use run_folder::manifest::Role;
+use findings::{Finding, Harm, JudgedExperiment, Quantity};
 use run_folder::phases::Phase;
 
 use super::verdict::Verdict;
 use crate::effects::curves::describe_target;
+use crate::effects::delta::first_bound;
+use crate::effects::repeats::Repeats;
 
 /// The names of [`PHASES`] in columns.
 pub const PHASE_NAMES: [&str; PHASES.len()] = ["before", "during", "after"];
@@ -32,41 +32,30 @@ pub fn ranked(analysis: &Analysis, verdicts: &[Verdict]) -> Vec<(Experiment, Har
 table_row! {
     /// The repeats of an experiment.
     pub struct OverviewRow {
-        experiment: ExperimentName;
-        fault: Option<String>, "text", "injected faults, such as 'delay 20ms', joined by 'and'; null without a fault";
-        fault_kind: Option<&'static str>, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
-        fault_value: Option<f64>, "number",
-            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if not applicable";
+        repeats: Repeats;
         target: Option<String>, "text", "the fault's requested target, such as leader";
         attachment: Option<String>, "text", "the members that the clients use, as in --attach; null if unknown";
-        load: String, "text", "when the clients send requests, such as 'closed loop, 10 workers'";
-        label: String, "text", "the runs' label";
-        sweep: Option<String>, "text", "sweep id; null outside a sweep";
-        role: Role, "text", "experiment, baseline (no fault) or control (no effect expected)";
-        runs: u64, "count", "number of repeats";
-        leader_changed: bool, "yes/no", "whether a leader change was seen in these runs; such repeats have a separate row";
-        baselines: Option<u64>, "count",
-            "for a whole-run fault, the number of baseline runs that the before_* columns show; otherwise null";
-        cpu_cores: Option<f64>, "cores", "CPU time per second of all members together, over the whole run";
-        memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member";
         ..phases: [PhaseColumns; "{phase}" in PHASE_NAMES];
-        ..settings: SettingColumns;
-        ..cost: CostColumns;
+        ..summary: SummaryColumns;
     }
 }
 
 table_row! {
-    /// Settings that `list` and `factors` have under the same names.
-    pub(crate) struct SettingColumns {
-        target_asked: Option<String>, "text", "requested target of the first fault, such as leader";
-        window: Option<&'static str>, "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"";
-    }
-}
-
-table_row! {
-    /// What a request costs.
-    pub(crate) struct CostColumns {
+    /// The other columns of a sweep's summary.
+    pub(crate) struct SummaryColumns {
+        kept: Option<f64>, "share", "throughput during the fault, divided by that without it; null at a fixed rate";
+        #[wide] kept_low: Option<f64>, "share", "lower 95 % confidence limit of that share";
+        #[wide] kept_high: Option<f64>, "share", "upper 95 % confidence limit of that share";
+        worst_member_kept: Option<f64>, "share", "the same share for the pinned clients that lost the most";
+        longest_gap_mean_s: Option<f64>, "s",
+            "longest time without an acknowledged write after the fault started; mean over runs. Null if writes were rare";
+        leases_lost_share: Option<f64>, "share", "share of the leases that were lost; null without leases";
+        reelections: Option<u64>, "count", "elections that the previous leader won again, over all runs";
+        task_ms: Option<f64>, "ms", "how long a maintenance task took in the slowest run";
+        cpu_cores: Option<f64>, "cores", "CPU time per second of all members together, over the whole run";
         cpu_us_per_request: Option<f64>, "us", "CPU time per second of all members, divided by during_ops_per_s";
+        memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member";
+        #[wide] load: String, "text", "when the clients send requests, such as 'closed loop, 10 workers'";
     }
 }
 
@@ -74,7 +63,8 @@ table_row! {
     /// The requests of one phase.
     pub(crate) struct PhaseColumns {
         ops_per_s as "{phase}_ops_per_s": Option<f64>, "ops/s",
-            "throughput; geometric mean over repeats. All of a run without a fault counts as during";
+            "throughput; geometric mean over repeats. All of a run without a fault counts as during, and before shows \
+             the baselines of a whole-run fault";
         p50_ms as "{phase}_response_due_p50_ms": Option<f64>, "ms",
             "median response time over all scheduled operations; geometric mean over repeats";
         p99_ms as "{phase}_response_due_p99_ms": Option<f64>, "ms", "p99 response time, likewise";
@@ -86,45 +76,64 @@ table_row! {
     }
 }
 
-impl OverviewRow {
-    /// Creates the row of an experiment, given its first run.
-    pub fn new(experiment: &Experiment, first: &RunAnalysis) -> Self {
-        let Experiment { factors, manifest, baselines, .. } = experiment;
-        let workload = &manifest.spec.workload;
-        let fault = first.factors.condition.faults.first();
+/// Returns a row for each group of [`Pooling::Repeats`].
+pub fn rows(analysis: &Analysis) -> Vec<OverviewRow> {
+    let study = analysis.study();
+    let rows = analysis.repeats(Pooling::Repeats).into_iter().map(|runs| {
+        let is_incomplete = analysis.describe_gaps(&runs, Pooling::Repeats).is_some();
+        let judged = study.judge(&ids(&runs), String::new(), is_incomplete);
+        let manifest = &judged.experiment.manifest;
+        let fault = runs[0].factors.condition.faults.first().filter(|_| manifest.knows("spec.fault.target"));
+        OverviewRow {
+            repeats: Repeats::new(&runs),
+            target: fault.map(describe_target),
+            attachment: manifest
+                .knows("spec.workload.attachment")
+                .then(|| manifest.spec.workload.attachment.to_string()),
+            phases: PHASES.map(|phase| PhaseColumns::new(&judged.experiment, phase)),
+            summary: SummaryColumns::new(&judged),
+        }
+    });
+    rows.collect()
+}
+
+impl SummaryColumns {
+    fn new(judged: &JudgedExperiment<'_>) -> Self {
+        let experiment = &judged.experiment;
+        let find = |quantity| judged.findings.iter().find(|finding| finding.quantity == quantity);
+        let level = |quantity| find(quantity)?.level.as_ref();
+        let kept = |quantity| find(quantity).filter(|_| experiment.has_fault()).and_then(Finding::known_ratio);
+        let (kept_low, kept_high) = kept(Quantity::Throughput).and_then(|kept| kept.interval).unzip();
         Self {
-            experiment: first.experiment.clone(),
-            fault: factors.fault.clone(),
-            fault_kind: fault.map(|fault| fault.effect.kind()),
-            fault_value: factors.value,
-            target: if manifest.knows("spec.fault.target") { fault.map(describe_target) } else { None },
-            attachment: manifest.knows("spec.workload.attachment").then(|| workload.attachment.to_string()),
-            load: load::describe(workload),
-            label: factors.label.clone(),
-            sweep: factors.sweep.clone(),
-            role: factors.role,
-            runs: experiment.runs.len() as u64,
-            leader_changed: experiment.has_leader_change,
-            baselines: (!baselines.is_empty()).then_some(baselines.len() as u64),
+            kept: kept(Quantity::Throughput).map(|kept| kept.value),
+            kept_low,
+            kept_high,
+            worst_member_kept: kept(Quantity::PinnedThroughput).map(|kept| kept.value),
+            longest_gap_mean_s: level(Quantity::LongestGap).map(|gap_ms| gap_ms.value / 1e3),
+            leases_lost_share: level(Quantity::LeasesLost).map(|lost| lost.value),
+            reelections: level(Quantity::Reelections).map(|elections| elections.events()),
+            task_ms: judged.task_ms,
             cpu_cores: value(experiment, Phase::During, Quantity::Cpu),
+            cpu_us_per_request: value(experiment, Phase::During, Quantity::CpuPerRequest),
             memory_peak_mib: value(experiment, Phase::During, Quantity::PeakMemory),
-            phases: PHASES.map(|phase| PhaseColumns::new(experiment, phase)),
-            settings: SettingColumns { target_asked: target_asked(manifest), window: window(manifest) },
-            cost: CostColumns { cpu_us_per_request: value(experiment, Phase::During, Quantity::CpuPerRequest) },
+            load: load::describe(&experiment.manifest.spec.workload),
         }
     }
 }
 
+/// Names the lower of the median and p99 of a phase that is a lower bound.
+pub(super) fn first_bound_in(experiment: &Experiment, phase: Phase) -> Option<&'static str> {
+    let levels = [Metric::P50, Metric::P99].map(|metric| (metric, experiment.level(phase, metric.quantity())));
+    first_bound(levels.iter().map(|(metric, level)| (*metric, level.as_ref())))
+}
+
 impl PhaseColumns {
     fn new(experiment: &Experiment, phase: Phase) -> Self {
-        let first_bound = [("p50", Quantity::Median), ("p99", Quantity::P99)]
-            .into_iter()
-            .find(|&(_, quantity)| experiment.level(phase, quantity).as_ref().is_some_and(Level::is_lower_bound));
         Self {
             ops_per_s: value(experiment, phase, Quantity::Throughput),
             p50_ms: value(experiment, phase, Quantity::Median),
             p99_ms: value(experiment, phase, Quantity::P99),
-            bound_from: first_bound.map(|(name, _)| name),
+            bound_from: first_bound_in(experiment, phase),
             not_ok_share: value(experiment, phase, Quantity::Failed),
         }
     }

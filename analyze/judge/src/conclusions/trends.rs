@@ -14,7 +14,9 @@ use findings::{Level, Quantity};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 
+use super::overview::first_bound_in;
 use crate::effects::curves::{find_strengths, strength_label};
+use crate::effects::levels::interval_over_repeats;
 
 /// What can be drawn against the strength of a fault.
 pub const STRENGTH_METRICS: [(Metric, Quantity); 4] = [
@@ -166,8 +168,9 @@ table_row! {
         runs: u64, "count", "number of repeats";
         ops_per_s: Option<f64>, "ops/s", "acknowledged operations per second; geometric mean over the runs";
         not_ok_share: Option<f64>, "share", "share of operations that were not acknowledged";
-        response_p50_ms: Option<f64>, "ms", "median response time; as response_due_p50_ms of the summary";
-        response_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
+        response_due_p50_ms: Option<f64>, "ms", "median response time of all operations; geometric mean over the runs";
+        response_due_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
+        response_due_bound_from: Option<&'static str>, "text", "p50 or p99, if from it on they are lower bounds";
         cpu_cores: Option<f64>, "cores", "CPU time per second of all members together; null unless all reported it";
         memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member; null unless all reported it";
         experiment: ExperimentColumns;
@@ -179,7 +182,7 @@ impl SettingRow {
     pub fn from_trend(trend: &Trend) -> Vec<Self> {
         let rows = trend.points.iter().map(|Point { curve, value, name, experiment, .. }| {
             use Quantity::{Cpu, Failed, Median, P99, PeakMemory, Throughput};
-            let [ops_per_s, not_ok_share, response_p50_ms, response_p99_ms, cpu_cores, memory_peak_mib] =
+            let [ops_per_s, not_ok_share, response_due_p50_ms, response_due_p99_ms, cpu_cores, memory_peak_mib] =
                 [Throughput, Failed, Median, P99, Cpu, PeakMemory]
                     .map(|quantity| Some(experiment.level(Phase::During, quantity)?.value));
             Self {
@@ -192,8 +195,9 @@ impl SettingRow {
                 runs: experiment.runs.len() as u64,
                 ops_per_s,
                 not_ok_share,
-                response_p50_ms,
-                response_p99_ms,
+                response_due_p50_ms,
+                response_due_p99_ms,
+                response_due_bound_from: first_bound_in(experiment, Phase::During),
                 cpu_cores,
                 memory_peak_mib,
             }
@@ -292,9 +296,4 @@ impl StrengthRunRow {
         }
         rows
     }
-}
-
-/// Returns a level's interval, unless it comes from within a single run.
-pub fn interval_over_repeats(level: &Level) -> Option<(f64, f64)> {
-    if level.runs() > 1 { level.interval } else { None }
 }

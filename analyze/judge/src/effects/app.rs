@@ -6,34 +6,33 @@ use std::collections::BTreeSet;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
 use analyze_measure::per_run::{ms, seconds};
-use analyze_measure::table_row::{TableRow, table_row};
-use analyze_read::load::Factors;
+use analyze_measure::table_row::table_row;
 use findings::ResponseTimes;
 use findings::app::{AppSummary, AppTotals, Requests};
-use findings::design::ExperimentName;
-use polars::prelude::*;
 use run_folder::phases::Phase;
+
+use super::repeats::Repeats;
 
 table_row! {
     /// What an application, or one of its names, did in a phase.
     pub struct AppSummaryRow {
-        run: Option<String>;
-        label: String;
-        factors: Factors;
-        leader_changes: u64;
+        run: Option<String>, "text", "run folder name; with --by run only";
+        repeats: Repeats;
         app: String, "text", "name of the application";
-        runs: u64, "count", "number of runs in the row; counts are summed over them";
         name: Option<String>, "text", "probe, operation, program or event name; null for the whole application";
         phase: &'static str, "text", "before, during or after the fault; 'all' for fault-free runs";
         requests: Option<u64>, "count",
-            "application requests (probes and reported operations); null in rows for programs and events";
+            "application requests (probes and reported operations), summed over the runs; null in rows for programs and events";
         failed: Option<u64>, "count", "requests that failed or were too slow";
         too_slow: Option<u64>, "count",
             "requests that failed only by exceeding the application's too-slow limit";
         interrupted: Option<u64>, "count", "requests whose outcome is unknown because the run was interrupted";
         failed_share: Option<f64>, "share", "failed / requests";
-        p50_ms: Option<f64>, "ms", "median latency of successful requests, including those that were too slow";
-        p99_ms: Option<f64>, "ms", "99th percentile latency of successful requests";
+        response_due_p50_ms: Option<f64>, "ms", "median latency of all requests; those without success rank as the slowest";
+        response_due_p99_ms: Option<f64>, "ms", "99th percentile latency of all requests";
+        response_due_bound_from: Option<&'static str>, "text",
+            "lowest percentile, such as p99, that falls among requests without success. From it on, the value is a lower \
+             bound: the longest latency, or the application's deadline if that is longer";
         max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
         exits: Option<u64>, "count", "program exits; in per-program rows, null means 0";
         restarts: Option<u64>, "count", "program restarts; in per-program rows, null means 0";
@@ -50,13 +49,10 @@ table_row! {
             "time during which several copies of the application claimed to be active, in the worst run";
         overlap_censored: Option<bool>, "yes/no",
             "whether several copies of the application were active when recording ended, making overlap_s a lower bound";
-        response_due_p50_ms: Option<f64>, "ms", "median latency of all requests; those without success rank as the slowest";
-        response_due_p99_ms: Option<f64>, "ms", "99th percentile latency of all requests";
-        response_due_bound_from: Option<&'static str>, "text",
-            "lowest percentile, such as p99, that falls among requests without success. From it on, the value is a lower \
-             bound: the longest latency, or the application's deadline if that is longer";
-        response_times: ResponseTimes;
-        experiment: ExperimentName;
+    }
+    unprinted {
+        /// The percentiles with their certainty.
+        response_times: ResponseTimes,
     }
 }
 
@@ -71,12 +67,6 @@ pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> Vec<AppSummaryRow> {
 
 fn summaries<'a>(runs: &[&'a RunAnalysis]) -> impl Iterator<Item = &'a AppSummary> {
     runs.iter().filter_map(|run| run.results.app.as_ref())
-}
-
-/// Returns rows as a frame; rows by label have no columns for a single run.
-pub fn frame(rows: &[AppSummaryRow], is_by_run: bool) -> PolarsResult<DataFrame> {
-    let frame = AppSummaryRow::frame(rows)?;
-    Ok(if is_by_run { frame } else { frame.drop_many(["run", "repeat"]) })
 }
 
 /// Returns the rows of repeats, or of the single `run`.
@@ -115,7 +105,6 @@ fn row(
     phase: Phase,
     totals: &[AppTotals],
 ) -> AppSummaryRow {
-    let first = repeats[0];
     let mut requests = Requests::default();
     totals.iter().for_each(|totals| requests.add(&totals.requests));
     let has_requests = name.is_none() || requests.count > 0;
@@ -127,11 +116,8 @@ fn row(
     let response_times = requests.response_times();
     AppSummaryRow {
         run: run.map(str::to_owned),
-        label: first.factors.label.clone(),
-        factors: first.factors.clone(),
-        leader_changes: repeats.iter().map(|run| run.leader_changes.len() as u64).sum(),
+        repeats: Repeats::new(repeats),
         app: summaries(repeats).next().map(|app| app.spec.name.clone()).unwrap_or_default(),
-        runs: repeats.len() as u64,
         name: name.map(str::to_owned),
         phase: phase.as_str(),
         requests: has_requests.then_some(requests.count),
@@ -139,8 +125,6 @@ fn row(
         too_slow: has_requests.then_some(requests.too_slow),
         interrupted: has_requests.then_some(requests.interrupted),
         failed_share: requests.failed_share(),
-        p50_ms: requests.quantile_ms(0.5),
-        p99_ms: requests.quantile_ms(0.99),
         max_ms: requests.max_ns.map(ms),
         exits: sum(|totals| Some(totals.exits)),
         restarts: sum(|totals| Some(totals.restarts)),
@@ -154,6 +138,5 @@ fn row(
         response_due_p99_ms: response_times.percentile(0.99).map(|percentile| percentile.value),
         response_due_bound_from: response_times.first_bound(),
         response_times,
-        experiment: first.experiment.clone(),
     }
 }

@@ -1,64 +1,122 @@
-//! The effect of a fault is measured by comparing a run's values during the fault with its values before the fault, or
-//! with baselines.
-//!
-//! A run with a `before` phase is compared with itself: `during/before` and, if the fault was removed, `after/before`.
-//! A run whose fault lasts the whole run is compared with the baselines of its sweep: `during/baseline`. The run is the
-//! unit of replication: it yields one difference and one ratio, however many operations it contains. The ratios of
-//! repeats are pooled as geometric means. There are two kinds of 95 % interval:
-//!
-//! - *between-run*, for two or more repeats: t intervals for the mean difference and the mean log ratio. With two or
-//!   more baselines, Welch's interval includes their variation. If a sweep was recorded on several machines, each
-//!   repeat is compared with its own baselines, and the t interval is computed from these ratios. In simulations with
-//!   three or more runs, these intervals reach their nominal coverage, while bootstraps over so few runs do not.
-//! - *within-run*, for a single run or baseline: a block bootstrap over time. It shows how precisely these runs were
-//!   measured, but does not predict the next run. Such an interval never makes an effect significant.
-//!
-//! A sweep involves many tests, and one in twenty would be significant by chance. The p values are therefore corrected
-//! with Holm's method, separately for each sweep and metric, over the selected experiments. Runs outside of sweeps
-//! are corrected together if they share a workload and cluster. Only the total of all operations is tested. A single
-//! correction over all metrics would be too strict: the metrics describe the same operations, and with six hundred
-//! tests, three repeats (two degrees of freedom) could not reach significance.
-//!
-//! *Normal variation* is the largest ratio among single runs that should show no effect: controls, the thirds of each
-//! baseline (for ratios within a run), and baselines compared with each other (for ratios between runs). It is not an
-//! interval, and tends to be smaller when there are fewer such runs. An effect within normal variation is never called
-//! significant, whatever its p value: repeats can establish a small difference, but not that the fault caused it. The
-//! same applies to changes of up to 1 %, and to throughput changes that depend on exactly where a phase ends: two
-//! operations per run, and those that a constant delay moves past its end.
+//! The table of effects: a row for each experiment and kind of operation, or group of requests.
 
-mod rows;
+mod columns;
+mod parts;
 mod warnings;
 
-use analyze_measure::per_run::metric::Metric::{self, Latency};
-use analyze_measure::per_run::metric::Statistic::{Mean, P50, P90, P95, P99, P99_9};
-use analyze_measure::per_run::metric::Time::{Response, ResponseDue, Service};
-pub(crate) use rows::without_answers;
-pub use rows::{
-    DeltaRow, Effect, by_label, by_repeats, by_run, describe_correction, frame_by_label, frame_by_run, group_count,
-};
+use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
+use analyze_measure::per_run::groups::place_of_kind;
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::per_run::summary::Group;
+use analyze_measure::table_row::table_row;
+use analyze_read::load::reading_order;
+pub(crate) use columns::first_bound;
+pub use columns::{describe, frame};
+use findings::design::{RatioTo, group};
+use findings::recording::{Effects, Study};
+use findings::{Finding, IntervalKind};
+use parts::Part;
 pub use warnings::warnings;
 
-pub use super::comparison::{Compared, IntervalKind};
+use super::repeats::{Repeats, single_run};
 
-/// The compared metrics, in the order of their columns.
-pub const METRICS: [Metric; 19] = [
-    Metric::Throughput,
-    Latency(Response, Mean),
-    Latency(Response, P50),
-    Latency(Response, P90),
-    Latency(Response, P95),
-    Latency(Response, P99),
-    Latency(Response, P99_9),
-    Latency(Service, Mean),
-    Latency(Service, P50),
-    Latency(Service, P90),
-    Latency(Service, P95),
-    Latency(Service, P99),
-    Latency(Service, P99_9),
-    Metric::NotOkShare,
-    Latency(ResponseDue, P50),
-    Latency(ResponseDue, P90),
-    Latency(ResponseDue, P95),
-    Latency(ResponseDue, P99),
-    Latency(ResponseDue, P99_9),
-];
+/// The metrics of the table, in the order in which it prints them.
+pub const METRICS: [Metric; 4] = [Metric::P50, Metric::P99, Metric::Throughput, Metric::NotOkShare];
+
+table_row! {
+    /// What a fault did to the requests of a run, or of the repeats of a label.
+    pub struct DeltaRow {
+        run: Option<String>, "text", "run folder name; with --by run only";
+        repeats: Repeats;
+        kind: String, "text", "operation kind, such as put; 'all' is the total of a mixed workload";
+        compared: Option<RatioTo>, "text",
+            "what the reference is: during/before or during/baseline. A run without a fault has none or, outside of \
+             sweeps, its first third";
+        interval: Option<IntervalKind>, "text", "what the intervals cover, if there are any: between-run or within-run";
+        #[wide] baselines: Option<u64>, "count", "number of baseline runs in the reference; null for during/before";
+    }
+    unprinted {
+        /// The requests that it covers.
+        group: Group,
+        /// One for each requested metric.
+        effects: Vec<Effect>,
+        /// The family that it is listed with.
+        section: String,
+        /// Whether it covers all requests of its runs, or of its group.
+        is_total: bool,
+        /// Whether its runs are open loops.
+        has_fixed_rate: bool,
+    }
+}
+
+/// The findings about one metric.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Effect {
+    /// What was measured.
+    pub metric: Metric,
+    /// During the fault.
+    pub during: Finding,
+    /// After it, if there was such a time.
+    pub after: Option<Finding>,
+}
+
+impl DeltaRow {
+    /// Returns the effect on one of the requested metrics.
+    pub fn effect(&self, metric: Metric) -> &Effect {
+        self.effects.iter().find(|effect| effect.metric == metric).expect("the metric was requested")
+    }
+
+    fn new(runs: &[&RunAnalysis], part: &Part, pooling: Pooling, judged: &Effects<'_>, metrics: &[Metric]) -> Self {
+        let first = runs[0];
+        let effects = metrics.iter().map(|&metric| Effect {
+            metric,
+            during: judged.during(metric.quantity()),
+            after: judged.after(metric.quantity()),
+        });
+        let effects: Vec<_> = effects.collect();
+        Self {
+            run: single_run(runs, pooling),
+            repeats: Repeats::new(runs),
+            kind: part.kind(first).to_owned(),
+            compared: judged.compared,
+            interval: effects.iter().find_map(|effect| effect.during.interval_kind()),
+            baselines: judged.count_baselines().map(|count| count as u64),
+            group: part.group(first).cloned().unwrap_or_default(),
+            effects,
+            section: first.factors.section.clone(),
+            is_total: part.kind(first) == first.main_kind(),
+            has_fixed_rate: first.is_open_loop(),
+        }
+    }
+
+    /// Orders the rows of one experiment.
+    fn order(&self, other: &Self) -> std::cmp::Ordering {
+        let [own, others] = [self, other].map(|row| (place_of_kind(&row.kind), &row.kind));
+        reading_order(&self.group.name, &other.group.name).then(own.cmp(&others))
+    }
+}
+
+/// Returns the rows of each group of [`Analysis::repeats`]. `metrics` are some of [`Metric::with_findings`].
+pub fn rows(analysis: &Analysis, pooling: Pooling, metrics: &[Metric]) -> Vec<DeltaRow> {
+    let experiments = analysis.repeats(pooling);
+    let mut rows = vec![Vec::new(); experiments.len()];
+    for part in Part::list(analysis) {
+        let recordings = part.recordings(analysis);
+        let study = Study::new(analysis.design(), recordings.iter().map(AsRef::as_ref));
+        for (runs, rows) in experiments.iter().zip(&mut rows) {
+            let runs = runs.iter().copied().filter(|run| part.has_row(run));
+            // A factor among the keys may differ between repeats.
+            for runs in group(runs, |a, b| part.group(a) == part.group(b)) {
+                rows.push(DeltaRow::new(
+                    &runs,
+                    &part,
+                    pooling,
+                    &super::judge(&study, analysis, &runs, pooling),
+                    metrics,
+                ));
+            }
+        }
+    }
+    rows.iter_mut().for_each(|rows| rows.sort_by(DeltaRow::order));
+    rows.into_iter().flatten().collect()
+}

@@ -1,50 +1,32 @@
 //! Compares the effect of a slow member on clients by where the fault is and where the clients are.
 //!
 //! A *placement* is a fault with its target and affected traffic, together with the location of the clients and the
-//! members that they use. Runs with the same placement, workload and sweep are repeats of each other. Their ratios are
-//! pooled as geometric means, and there is none where one of the runs has none; against a single baseline the interval is
-//! combined from those within the runs. Runs with a leader change have their own rows.
+//! members that they use. Runs with the same placement, workload and sweep are repeats of each other. Runs with a leader
+//! change have their own rows.
 //!
-//! How much more clients at the slow member are affected than clients at a healthy one is the ratio of two such ratios
-//! from independent runs, with the interval of [`Contrast::minus`].
+//! How much more clients at the slow member are affected than clients at a healthy one is the ratio of two effects, as in
+//! [`findings::agreement`].
 
 mod rows;
 
 use analyze_measure::model::{Analysis, RunAnalysis};
-use analyze_measure::per_run::group_by::{group_items, keys};
-use analyze_measure::per_run::metric::{Metric, Statistic, Time};
-use analyze_measure::table_row::named_enum;
 use analyze_read::load::Listed;
 use findings::design::{Condition, describe_differences, effect_order, group};
-use findings::{Contrast, Scale};
-use polars::prelude::*;
-pub use rows::{Placed, PlacementRow, rows};
+pub use rows::{PlacedTime, PlacementRow, TIMES, rows};
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, FaultSpec, Target};
 
-use super::comparison::{Compared, Comparison, IntervalKind, Repeats, comparisons};
+use super::has_fault_phase;
 
-/// The metrics of the table.
-pub const METRICS: [Metric; 7] = [
-    Metric::Throughput,
-    Metric::ACKNOWLEDGED[0],
-    Metric::ACKNOWLEDGED[1],
-    Metric::Latency(Time::Service, Statistic::P50),
-    Metric::Latency(Time::Service, Statistic::P99),
-    Metric::P50,
-    Metric::P99,
-];
-
-named_enum! {
-    /// Which members the clients of a run use, relative to its fault.
-    pub enum Clients {
-        /// Only members with the fault.
-        Slow = "slow",
-        /// Only members without it.
-        Healthy = "healthy",
-        /// All members in turn.
-        All = "all",
-    }
+/// Which members the clients of a run use, relative to its fault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Clients {
+    /// Only members with the fault.
+    Slow,
+    /// Only members without it.
+    Healthy,
+    /// All members in turn.
+    All,
 }
 
 /// The location of the fault and of the clients of a run.
@@ -137,31 +119,18 @@ struct Group<'a> {
     setting: Condition,
     /// How the setting differs from others with the same sweep and fault.
     differences: Vec<String>,
-    repeats: Repeats<'a>,
-    /// The logarithms of the ratios, in the order of [`METRICS`]; `None` if a run has no ratio, or a ratio of 0.
-    logs: [Option<Contrast>; METRICS.len()],
+    runs: Vec<&'a RunAnalysis>,
 }
 
 impl Group<'_> {
-    /// Returns the share that was not acknowledged, under the fault and in the reference.
-    fn not_ok_shares(&self) -> (Option<f64>, Option<f64>) {
-        (self.repeats.value(Metric::NotOkShare), self.repeats.reference(Metric::NotOkShare))
-    }
-
-    fn interval(&self) -> Option<IntervalKind> {
-        // Between-run where one of them is.
-        self.logs.iter().flatten().filter_map(IntervalKind::from_contrast).min()
-    }
-
     fn shares_heading(&self, other: &Group<'_>) -> bool {
-        let [a, b] = [self.repeats.first(), other.repeats.first()]
-            .map(|row| (&row.run.factors.sweep, &row.run.factors.fault, row.compared));
+        let [a, b] = [self.runs[0], other.runs[0]].map(|run| (&run.factors.sweep, &run.factors.fault, run.ratio_to()));
         a == b && self.placement.client_at == other.placement.client_at
     }
 
     /// Whether its clients use these members, and the leader did not change.
     fn is_steady_at(&self, clients: Clients) -> bool {
-        self.placement.clients == clients && self.repeats.leader_changes() == 0
+        self.placement.clients == clients && !self.runs[0].has_leader_change()
     }
 }
 
@@ -173,7 +142,6 @@ fn healthy_group<'a, 'b>(group: &Group<'_>, groups: &'a [Group<'b>]) -> Option<&
             && other.shares_heading(group)
             && other.placement.fault == group.placement.fault
             && other.setting == group.setting
-            && other.repeats.first().kind() == group.repeats.first().kind()
     })
 }
 
@@ -188,33 +156,32 @@ fn setting(run: &RunAnalysis) -> Condition {
 }
 
 /// Groups the runs that have a placement, in reading order.
-fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
-    let mut placed = Vec::new();
-    for run in analysis.selected() {
-        let Ok(Some(placement)) = Placement::of(&run.listed) else { continue };
-        let during = comparisons(analysis, run).into_iter().filter(|row| row.compared != Compared::AfterBefore);
-        placed.extend(during.map(|row| (row, placement.clone())));
-    }
-    let keys = keys!(&placed, |(row, placement)| {
-        "cohort" => analysis.design().cohort_id(row.run.id),
-        "placement" => format!("{placement:?}"),
-        "role" => row.run.factors.role.as_str(),
-        "kind" => row.kind(),
-        "compared" => row.compared.as_str(),
-        "leader_changed" => row.run.has_leader_change(),
-    })?;
+fn groups(analysis: &Analysis) -> Vec<Group<'_>> {
+    let with_fault = analysis.selected().filter(|run| has_fault_phase(run));
+    let placed = with_fault.filter_map(|run| Some((run, Placement::of(&run.listed).ok()??)));
+    let repeats = group(placed, |(a, placement_a), (b, placement_b)| {
+        let [a, b] = [a, b].map(|run| {
+            (analysis.design().cohort_id(run.id), run.factors.role, run.ratio_to(), run.has_leader_change())
+        });
+        a == b && placement_a == placement_b
+    });
     let mut groups = Vec::new();
-    for runs in group_items(&placed, &keys)? {
-        let placement = runs[0].1.clone();
-        let repeats = Repeats::new(runs.into_iter().map(|(row, _)| row).collect());
-        let logs = METRICS.map(|metric| repeats.contrast(metric, Scale::Logarithm));
-        groups.push(Group { placement, setting: setting(repeats.first().run), differences: Vec::new(), repeats, logs });
+    for placed in repeats {
+        let placement = placed[0].1.clone();
+        let runs: Vec<_> = placed.into_iter().map(|(run, _)| run).collect();
+        groups.push(Group { placement, setting: setting(runs[0]), differences: Vec::new(), runs });
     }
     groups.sort_by(|a, b| {
-        let [a, b] = [a, b].map(|Group { placement, setting, repeats, .. }| {
-            let Comparison { run, compared, .. } = repeats.first();
+        let [a, b] = [a, b].map(|Group { placement, setting, runs, .. }| {
+            let run = runs[0];
             let sweep = (&run.factors.sweep, run.factors.role != Role::Experiment);
-            (sweep, placement.fault.effect, compared.as_str(), setting, (placement.place(), run.has_leader_change()))
+            (
+                sweep,
+                placement.fault.effect,
+                run.ratio_to().as_str(),
+                setting,
+                (placement.place(), run.has_leader_change()),
+            )
         });
         a.0.cmp(&b.0)
             .then_with(|| effect_order(a.1, b.1))
@@ -226,5 +193,5 @@ fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
         let differences = describe_differences(rivals.iter().map(|rival| &rival.setting));
         rivals.into_iter().zip(differences).for_each(|(rival, differences)| rival.differences = differences);
     }
-    Ok(groups)
+    groups
 }

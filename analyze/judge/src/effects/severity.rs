@@ -1,37 +1,35 @@
 //! Severity is how much performance is lost at each fault strength, and at which strength the loss becomes too large.
 //!
-//! Runs that differ only in fault strength form a *curve*, for each kind of operation.
+//! Runs that differ only in fault strength form a *curve*.
 //! The loss is expressed as a *degradation*: `1 - ratio` for throughput and `1 - 1/ratio` for latency. So
 //! 50 % means half the throughput or twice the latency, and the same thresholds apply to both. In a closed loop, where
 //! one is the inverse of the other, both degrade equally. With the loss as a log ratio, both are `1 - exp(-loss)`.
 //!
-//! Each run yields one ratio, and repeats are pooled as geometric means with t intervals on the logarithms. Runs with a
-//! whole-run fault share their baselines, whose variation widens these intervals (Welch's method). With a single run or
-//! baseline, the within-run interval is used and marked as such. Runs with a leader change are separate points that are
-//! not part of the curve.
+//! Each point is a finding. Runs with a leader change are separate points that are not part of the curve.
 
 pub mod crossings;
 mod rows;
 
-use analyze_measure::model::Analysis;
+use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
 use analyze_measure::per_run::metric::Metric;
 use findings::design::group;
 use findings::text::load;
-use findings::{Contrast, Scale};
-pub use rows::{CurveName, SeverityRow, frame, rows};
+use findings::{Answer, Contrast, Finding, Scale};
+pub use rows::{CurveName, SeverityRow, rows};
 use run_folder::manifest::Role;
+use run_folder::phases::Phase;
 use run_folder::spec::SeverityScale;
 
-use super::comparison::{Comparison, Repeats, comparisons};
 use super::curves::{find_curves, strength};
-use super::delta::{Compared, METRICS};
+use super::repeats::{count_leader_changes, run_names};
+use super::{has_fault_phase, judge};
 
 /// Default metrics.
 pub const USUAL: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
 
-/// Returns the metrics with a severity: throughput, and all times.
+/// Returns the metrics with a severity: throughput, and response times.
 pub fn metrics() -> impl Iterator<Item = Metric> {
-    METRICS.into_iter().filter(|metric| *metric == Metric::Throughput || metric.is_latency())
+    Metric::with_findings().filter(|metric| metric.quantity().is_ratio())
 }
 
 /// Names the experiments that are on no curve, if there are any.
@@ -64,6 +62,7 @@ struct Point {
     lost: usize,
     /// The noise floor, a factor.
     noise: Option<f64>,
+    answer: Answer,
     /// Whether all runs kept their fixed rate; `None` without one.
     kept_rate: Option<bool>,
 }
@@ -86,15 +85,6 @@ struct Curve {
     points: Vec<Point>,
 }
 
-/// A point with a smaller loss than that of a milder fault.
-#[derive(Debug, Clone, Copy, PartialEq)]
-struct Reversal {
-    /// Value of the milder fault with the larger loss; 0 where the result is better than without a fault.
-    from: f64,
-    /// Whether the leader changed in runs of one of the two.
-    is_by_leader: bool,
-}
-
 impl Curve {
     /// Returns the position of a value in the order of severity.
     fn place(&self, value: f64) -> f64 {
@@ -111,28 +101,17 @@ impl Curve {
         self.steady().filter(move |point| !point.is_bound || point.loss_value() >= Some(loss))
     }
 
-    /// Returns the reversal at a point, if its loss is smaller than at a milder one: only where their intervals do not
-    /// overlap, and the difference exceeds the noise floor.
-    fn reversal(&self, at: usize) -> Option<Reversal> {
+    /// Whether the loss at a point is smaller than at a milder one, or than without a fault: only where their intervals do
+    /// not overlap, and the difference exceeds the noise floor. `None` without an interval.
+    fn is_reversal(&self, at: usize) -> Option<bool> {
         let point = &self.points[at];
         let loss = point.loss.as_ref().filter(|_| !point.is_bound)?;
         let (_, high) = loss.interval()?;
         let floor = point.noise.map_or(0.0, f64::ln);
-        let is_below = |other: f64, low: f64| low > high && other - loss.difference > floor;
         let milder = self.points[..at].iter().filter(|other| other.value != point.value);
-        let worse = milder.filter_map(|other| {
-            let (of_other, (low, _)) = (other.loss_value()?, other.loss.as_ref()?.interval()?);
-            is_below(of_other, low).then_some((of_other, other))
-        });
-        let is_by_leader = |other: &Point| point.leader_changes + other.leader_changes > 0;
-        let worst = worse.max_by(|(a, _), (b, _)| a.total_cmp(b));
-        match worst {
-            Some((_, other)) => Some(Reversal { from: other.value, is_by_leader: is_by_leader(other) }),
-            None if !is_falling(self.name.fault_kind) && is_below(0.0, 0.0) => {
-                Some(Reversal { from: 0.0, is_by_leader: point.leader_changes > 0 })
-            }
-            None => None,
-        }
+        let losses = milder.filter_map(|other| Some((other.loss_value()?, other.loss.as_ref()?.interval()?.0)));
+        let without_fault = (!is_falling(self.name.fault_kind)).then_some((0.0, 0.0));
+        Some(losses.chain(without_fault).any(|(other, low)| low > high && other - loss.difference > floor))
     }
 }
 
@@ -151,58 +130,59 @@ fn percent(loss: f64) -> f64 {
 
 /// Builds the curves of the experiments in reading order; the metrics of a curve are neighbours.
 fn curves(analysis: &Analysis, metrics: &[Metric]) -> Vec<Curve> {
+    let study = analysis.study();
     let mut curves: Vec<Curve> = Vec::new();
     for curve in find_curves(analysis.selected()) {
-        let all = curve.runs.iter().flat_map(|run| comparisons(analysis, run));
-        let during = all.filter(|comparison| comparison.compared != Compared::AfterBefore);
-        for runs in group(during, |a, b| a.kind() == b.kind() && a.compared == b.compared) {
-            let first = &runs[0];
-            let namesake = curve.namesake();
+        let namesake = curve.namesake();
+        let with_fault = curve.runs.iter().copied().filter(|run| has_fault_phase(run));
+        for runs in group(with_fault, |a, b| a.ratio_to() == b.ratio_to()) {
+            let repeats = runs
+                .chunk_by(|a, b| a.factors.value == b.factors.value && a.has_leader_change() == b.has_leader_change());
+            let judged: Vec<_> = repeats.map(|runs| (runs, judge(&study, analysis, runs, Pooling::Repeats))).collect();
             for metric in self::metrics().filter(|metric| metrics.contains(metric)) {
                 let mut name = CurveName {
                     title: namesake.family_name.clone(),
                     legend: curve.name.clone(),
-                    is_total: first.is_total(),
-                    load: load::describe(&first.run.listed.manifest.spec.workload),
+                    load: load::describe(&runs[0].listed.manifest.spec.workload),
                     kept_rate: kept_rate(&runs),
                     sweep: namesake.factors.sweep.clone(),
                     family: namesake.factors.family.clone(),
                     target: curve.target.clone(),
                     fault_kind: curve.fault_kind,
-                    kind: first.kind().to_owned(),
-                    compared: first.compared,
+                    compared: runs[0].ratio_to(),
                     metric,
                     fault_unit: SeverityScale::of_kind(curve.fault_kind).map_or("", |scale| scale.unit),
                 };
                 if curves.iter().any(|other| CurveName { legend: name.legend.clone(), ..other.name.clone() } == name) {
                     name.title = namesake.experiment.within_sweep();
                 }
-                let repeats = runs.chunk_by(|a, b| {
-                    a.run.factors.value == b.run.factors.value && a.run.has_leader_change() == b.run.has_leader_change()
-                });
-                curves.push(Curve { name, points: repeats.map(|runs| point(runs, metric, analysis)).collect() });
+                let points =
+                    judged.iter().map(|(runs, effects)| point(runs, metric, &effects.during(metric.quantity())));
+                curves.push(Curve { name, points: points.collect() });
             }
         }
     }
     curves
 }
 
-fn point(runs: &[Comparison<'_>], metric: Metric, analysis: &Analysis) -> Point {
-    let repeats = Repeats::new(runs.to_vec());
-    let contrast = repeats.contrast(metric, Scale::Logarithm);
+fn point(runs: &[&RunAnalysis], metric: Metric, finding: &Finding) -> Point {
+    let contrast = finding.contrast(Scale::Logarithm);
+    let values = finding.level.iter().flat_map(|level| level.values());
     Point {
-        value: strength(runs[0].run),
-        runs: repeats.names(),
-        leader_changes: repeats.leader_changes(),
-        level: repeats.value(metric),
+        value: strength(runs[0]),
+        runs: run_names(runs),
+        leader_changes: count_leader_changes(runs),
+        level: finding.level.as_ref().map(|level| level.value),
         loss: if metric == Metric::Throughput { contrast.map(Contrast::negate) } else { contrast },
-        is_bound: repeats.is_lower_bound(metric),
-        lost: repeats.0.iter().filter(|run| run.is_lost(metric)).count(),
-        noise: repeats.first().noise(analysis, metric),
+        is_bound: finding.is_lower_bound(),
+        lost: values.filter(|&value| value == 0.0).count(),
+        noise: finding.noise,
+        answer: finding.answer,
         kept_rate: kept_rate(runs),
     }
 }
 
-fn kept_rate(runs: &[Comparison<'_>]) -> Option<bool> {
-    runs[0].run.is_open_loop().then(|| runs.iter().all(|run| run.changed.has_kept_rate()))
+fn kept_rate(runs: &[&RunAnalysis]) -> Option<bool> {
+    let mut totals = runs.iter().filter_map(|run| run.results.summary.total(Phase::During));
+    runs[0].is_open_loop().then(|| totals.all(|row| row.has_kept_rate()))
 }

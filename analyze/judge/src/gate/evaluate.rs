@@ -24,6 +24,7 @@ use analyze_measure::table_row::{enum_cells, table_row};
 use analyze_read::load::Entry;
 use analyze_read::numbers::number;
 use findings::HeldBack;
+use findings::IntervalKind;
 use findings::recording::ReferenceTime;
 use findings::text::interference::describe_runs;
 use run_folder::Manifest;
@@ -32,7 +33,6 @@ use run_folder::operation::Outcome;
 use run_folder::phases::Phase;
 
 use super::rule::{HealthMetric, Limit, Of, Op, Reference, Rule, Source, Unit};
-use crate::effects::delta::IntervalKind;
 
 /// A value, or the reason why there is none.
 type Reading<T> = Result<T, String>;
@@ -316,7 +316,9 @@ fn is_about_phases(rule: &Rule) -> bool {
 /// Returns what a rule needs, but the files of an imported run lack.
 fn find_unmeasured(rule: &Rule, manifest: &Manifest) -> Option<&'static str> {
     match rule.condition.quantity.source {
-        Source::Summary(Metric::NotOkShare | Metric::Count(Some(_))) if !manifest.has_all_failures() => {
+        Source::Summary(Metric::NotOkShare | Metric::Failed | Metric::Count(Some(_)))
+            if !manifest.has_all_failures() =>
+        {
             Some("all failed requests")
         }
         Source::Summary(Metric::Count(Some(Outcome::Failed | Outcome::Unsent))) if manifest.imported.is_some() => {
@@ -337,7 +339,7 @@ fn find_unmeasured(rule: &Rule, manifest: &Manifest) -> Option<&'static str> {
 fn has_too_many_failures(rule: &Rule, row: &GateRow) -> bool {
     let is_about_failures = matches!(
         rule.condition.quantity.source,
-        Source::Summary(Metric::NotOkShare | Metric::Count(Some(Outcome::Unknown)))
+        Source::Summary(Metric::NotOkShare | Metric::Failed | Metric::Count(Some(Outcome::Unknown)))
     );
     is_about_failures && row.verdict == Verdict::Fail && row.limit_of.is_none() && row.observed > row.limit
 }

@@ -12,9 +12,6 @@ use super::{Grouping, OperationKey, PooledRun};
 use crate::per_run::summary::{self, Group, Summary, SummaryRow};
 use crate::per_run::{ALL_KINDS, KindDetail, group_by};
 
-/// The column of `--by role`, since the table has a column `role`.
-const MEMBER_ROLE: &str = "member_role";
-
 /// Factors that are columns of the table, and never differ within one of its rows.
 const OWN_FACTORS: [&str; 8] = ["run", "label", "experiment", "family", "sweep", "fault", "fault_value", "etcd"];
 
@@ -42,7 +39,7 @@ pub(crate) fn summarise(run: &PooledRun<'_>, grouping: &Grouping) -> Result<Vec<
         let pacing = run.run.listed.manifest.spec.workload.pacing;
         summary.add_intervals(&mix, &run.info, run.run.factors.fault.is_none(), pacing, KindDetail::Each)?;
         let others = summary::rows_without_total(&operations.filter(&!is_in_mix)?, &run.info)?;
-        // Only totals are tested and printed, so the only kind of a group is also its total.
+        // Plots draw only totals, so the only kind of a group is also its total.
         if keys.contains(&"kind") {
             summary.rows = as_total(&[summary.rows, others].concat());
         } else {
@@ -68,17 +65,23 @@ fn as_total(rows: &[SummaryRow]) -> Vec<SummaryRow> {
     rows.iter().map(|row| SummaryRow { kind: ALL_KINDS.to_owned(), ..row.clone() }).collect()
 }
 
-fn group(run: &PooledRun<'_>, grouping: &Grouping, mut keys: DataFrame) -> PolarsResult<Group> {
+fn group(run: &PooledRun<'_>, grouping: &Grouping, keys: DataFrame) -> PolarsResult<Group> {
     let mut baseline_keys = keys.clone();
     let by_role = grouping.operation_keys().contains(&OperationKey::Role);
     if by_role {
         // Baselines have no slow member: it is compared with the healthy ones that lead, or follow, as it does.
         let role = keys.column("role")?.str()?.get(0).map(|role| role.replace("slow", "healthy"));
         baseline_keys.with_column(Column::new("role".into(), [role]))?;
-        keys.rename("role", MEMBER_ROLE.into())?;
     }
+    let part = first_row_text(&keys);
     let factors = grouping.factors().into_iter().filter(|factor| !OWN_FACTORS.contains(&factor.name));
     let factors = factors.map(|factor| factor.column(run.run, 1).take_materialized_series().into());
     let keys = DataFrame::new(1, factors.chain(keys.into_columns()).collect())?;
-    Ok(Group { name: first_row_text(&keys), keys, baseline: first_row_text(&baseline_keys), has_other_size: by_role })
+    Ok(Group {
+        name: first_row_text(&keys),
+        keys,
+        part,
+        baseline: first_row_text(&baseline_keys),
+        has_other_size: by_role,
+    })
 }

@@ -3,6 +3,7 @@
 use polars::prelude::*;
 use run_folder::operation::Outcome;
 
+use crate::per_run::metric::Metric;
 use crate::sql::recorded;
 use crate::sql::text_keys::group_by_text;
 
@@ -26,11 +27,16 @@ pub(super) fn is_counted_as(outcome: Outcome) -> Expr {
     col(COUNTED_AS).eq_missing(lit(outcome.as_str()))
 }
 
-/// Sums partial rows into `count`, and a column for each outcome.
+/// The columns of [`crate::per_run::summary::OutcomeCounts`].
+pub(super) const OUTCOME_COUNTS: [&str; 5] = ["ok", "failed", "failed_not_applied", "failed_unknown", "failed_unsent"];
+
+/// Sums partial rows into `count` and [`OUTCOME_COUNTS`].
 pub(super) fn counts() -> Vec<Expr> {
-    let by_outcome =
-        Outcome::ALL.iter().map(|&outcome| col("count").filter(is_counted_as(outcome)).sum().alias(outcome.as_str()));
-    [col("count").sum()].into_iter().chain(by_outcome).collect()
+    let by_outcome = Outcome::ALL
+        .iter()
+        .map(|&outcome| col("count").filter(is_counted_as(outcome)).sum().alias(Metric::Count(Some(outcome)).column()));
+    let failed = col("count").filter(is_counted_as(Outcome::Ok).not()).sum().alias("failed");
+    [col("count").sum(), failed].into_iter().chain(by_outcome).collect()
 }
 
 pub(super) fn divide_exactly(dividend: Expr, divisor: f64) -> Expr {

@@ -10,9 +10,7 @@ use crate::table_row::{Documented, documented};
 /// The columns that keys add to a table, other than factors.
 pub const COLUMNS: &[Documented] = documented! {
     "member", "text", "name of the member that the request was sent to";
-    "role", "text",
-        "the member's role, such as slow follower or healthy leader; named member_role in delta, which already has a \
-         role column";
+    "role", "text", "the member's role, such as slow follower or healthy leader";
     "kind", "text", "kind of operation";
     "phase", "text", "phase of the run, such as before, during or after the fault";
     "outcome", "text", "ok, failed, unknown or unsent";

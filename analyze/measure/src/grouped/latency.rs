@@ -6,17 +6,16 @@ use analyze_read::Result;
 use analyze_read::load::Kinds;
 use polars::prelude::*;
 
-use super::expressions::{ascending, columns, divide_exactly};
+use super::expressions::{ascending, columns};
 use super::times::{self, Times};
-use super::{Grouping, PooledRun};
-use crate::per_run::latency::Onsets;
+use super::{Grouping, PooledRun, bins};
+use crate::per_run::latency::{Onsets, QUANTILES};
 use crate::per_run::stack;
 use crate::per_run::time_bins::{Bins, onsets_ns};
 
-const QUANTILES: [(&str, f64); 5] = [("min", 0.0), ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)];
-
-/// Returns a row for each bin and group of a pool in which operations were due.
+/// Returns a row for each bin of a pool, and for each group that has operations at all.
 pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
+    let grouping = &grouping.without_phase();
     let bin_ns = bins.length_ns;
     let own_keys = grouping.key_columns(&[]);
     let keys = [&["from_ns"], &own_keys[..]].concat();
@@ -33,25 +32,23 @@ pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<
         })?);
     }
     let partials = stack(partials)?.unwrap_or_default();
-    let end_ns = runs.iter().map(|run| run.info.phases.end_ns()).max().unwrap_or(0);
-    let mut selected = columns(&own_keys);
-    selected.extend([
-        divide_exactly(col("from_ns"), 1e9).alias("from_s"),
-        divide_exactly((lit(end_ns) - col("from_ns")).clip_max(lit(bin_ns)), 1e9).alias("length_s"),
-        col("ok"),
-        (col("count") - col("ok")).alias("not_ok"),
-    ]);
-    for time in ["response", "service"] {
-        selected.extend(
-            QUANTILES.map(|(name, fraction)| {
-                times.quantile_ms(time, "ok", lit(fraction)).alias(format!("{time}_{name}_ms"))
-            }),
-        );
+    let percentile = |time: &str, (name, quantile): (&str, f64)| {
+        times.statistic_ms(time, runs, Some(quantile)).alias(format!("{time}_{name}_ms"))
+    };
+    let service = [("p50", 0.5), ("p99", 0.99)].map(|quantile| percentile("service", quantile));
+    let values = times::merge(partials.clone().lazy(), &keys, &[])
+        .with_columns(QUANTILES.map(|quantile| percentile("response_due", quantile)))
+        .with_columns([&[times::first_bound(QUANTILES.into_iter())], &service[..]].concat());
+    let groups = partials.clone().lazy().select(columns(&own_keys)).sort(own_keys, ascending());
+    let mut rows = bins::fill(runs, grouping, bins, groups.unique_stable(None, UniqueKeepStrategy::First), values)?;
+    if partials.height() == 0 {
+        rows = rows.limit(0);
     }
-    selected.extend(
-        QUANTILES.map(|(name, fraction)| times.percentile_ms(runs, fraction).alias(format!("response_due_{name}_ms"))),
-    );
-    Ok(times::merge(partials.lazy(), &keys, &[]).sort(keys, ascending()).select(selected).collect()?)
+    let mut selected = bins::key_columns(grouping);
+    selected.extend(["ok", "failed"].map(|name| col(name).fill_null(lit(0)).cast(DataType::UInt64)));
+    selected.extend(QUANTILES.map(|(name, _)| col(format!("response_due_{name}_ms"))));
+    selected.extend(columns(&["response_due_bound_from", "service_p50_ms", "service_p99_ms"]));
+    Ok(rows.select(selected).collect()?)
 }
 
 /// Returns [`Onsets::time_ns`] as an expression.

@@ -42,8 +42,12 @@ impl Grouping {
         factors
     }
 
-    /// Adds the keys without which a pool would mix different applications, or a label different experiments.
+    /// Adds the keys without which a pool would mix different applications, a label different experiments, or a
+    /// fault's strength different faults or loads.
     pub fn with_experiments_apart(&self, runs: &[Run]) -> Self {
+        if self.has("fault_value") && !self.has("label") && self.pools_runs() && has_unlike_runs(self, runs) {
+            return self.with_label().with_experiments_apart(runs);
+        }
         let labels = group(runs.iter().map(|run| &run.experiment), |a, b| a.label == b.label);
         let is_by_label = self.has("label") || self.has("experiment");
         let needed = [
@@ -125,6 +129,11 @@ impl Grouping {
     }
 }
 
+/// The same strength may be a delay and a loss, or on the leader and on a follower.
+fn has_unlike_runs(grouping: &Grouping, runs: &[Run]) -> bool {
+    grouping.pools(runs).is_ok_and(|pools| pools.iter().any(Pool::is_mixed))
+}
+
 fn check_members_known(run: &Run, keys: &[OperationKey], part: &DataFrame) -> PolarsResult<()> {
     for key in keys.iter().filter(|key| matches!(key, OperationKey::Member | OperationKey::Role)) {
         let is_unknown = run.listed.manifest.imported.is_some() && part.column(key.source())?.null_count() > 0;
@@ -156,7 +165,7 @@ impl Pool<'_> {
     }
 
     /// Whether it has runs of several experiments.
-    pub fn is_mixed(&self) -> bool {
+    fn is_mixed(&self) -> bool {
         self.runs.iter().any(|run| run.experiment != self.runs[0].experiment)
     }
 

@@ -8,9 +8,10 @@ use polars::prelude::*;
 use run_folder::operation::{Kind, Outcome};
 use run_folder::phases::Phase;
 
-use super::expressions::{COUNTED_AS, ascending, columns, divide, is_counted_as, union};
-use super::times::{self, TIMES, Times};
+use super::expressions::{COUNTED_AS, OUTCOME_COUNTS, ascending, columns, divide, is_counted_as, union};
+use super::times::{self, Times};
 use super::{Grouping, PooledRun};
+use crate::per_run::metric::Statistic;
 use crate::per_run::{ALL_KINDS, partition};
 
 /// Keys that the table has in any case.
@@ -38,35 +39,20 @@ fn with_empty_rows(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<LazyFr
     let (groups, times) = groups(runs, grouping, Kinds::All)?;
     let is_edge = is_phase(Phase::Edge);
     let mut selected = columns(&grouping.key_columns(&KEYS));
-    selected.extend(columns(&["kind", "phase", "length_s", "count", "ok", "failed", "unknown", "unsent"]));
+    selected.extend(columns(&["kind", "phase", "length_s", "count"]));
+    selected.extend(columns(&OUTCOME_COUNTS));
     selected.push(when(is_edge.clone()).then(lit(NULL)).otherwise(col("in_flight")).alias("in_flight"));
     selected.push(when(is_edge).then(lit(NULL)).otherwise(divide(col("arrived"), col("length_s"))).alias("ops_per_s"));
-    for time in TIMES {
-        selected.push(times.mean_ms(time).alias(format!("{time}_mean_ms")));
-        selected.extend(
-            quantiles().map(|(name, fraction)| {
-                times.quantile_ms(time, "ok", lit(fraction)).alias(format!("{time}_{name}_ms"))
-            }),
-        );
-    }
-    selected.extend(quantiles().map(|(name, fraction)| times.percentile_ms(runs, fraction).alias(due_column(name))));
-    Ok(groups.select(selected).with_column(first_bound().alias("response_due_bound_from")))
-}
-
-fn due_column(quantile: &str) -> String {
-    format!("response_due_{quantile}_ms")
-}
-
-fn quantiles() -> impl DoubleEndedIterator<Item = (&'static str, f64)> {
-    stats::QUANTILES.into_iter().chain([("max", 1.0)])
-}
-
-/// Names the lowest percentile that is a lower bound.
-fn first_bound() -> Expr {
-    quantiles().rev().fold(lit(NULL).cast(DataType::String), |later, (name, fraction)| {
-        let has_failed = times::rank(col("count"), lit(fraction)).gt_eq(col("ok").cast(DataType::Int64));
-        when(has_failed.and(col(due_column(name)).is_not_null())).then(lit(name)).otherwise(later)
-    })
+    let statistics = |time: &str| {
+        Statistic::ALL.map(|(name, statistic)| {
+            times.statistic_ms(time, runs, statistic.quantile()).alias(format!("{time}_{name}_ms"))
+        })
+    };
+    let names = |time: &str| Statistic::ALL.map(|(name, _)| col(format!("{time}_{name}_ms")));
+    selected.extend(names("response_due"));
+    selected.push(times::first_bound(stats::QUANTILES.into_iter().chain([("max", 1.0)])));
+    selected.extend(names("service"));
+    Ok(groups.with_columns(times::TIMES.map(statistics).concat()).select(selected))
 }
 
 /// Returns a row for each kind, phase and group in that order, totals included, with the columns of [`times::merge`],

@@ -18,18 +18,18 @@ use super::expressions::{columns, count_by_outcome, counts, divide_exactly, is_c
 pub(super) const COLUMNS_NEEDED: [&str; 4] = ["intended_ns", "start_ns", "end_ns", "outcome"];
 
 /// The times of an operation, in the order of the summary's columns.
-pub(super) const TIMES: [&str; 2] = ["service", "response"];
+pub(super) const TIMES: [&str; 2] = ["response_due", "service"];
 
 /// The sorted times that partial rows refer to.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Times(Arc<Vec<Sorted>>);
 
 impl Times {
-    /// Groups operations by `keys` and outcome, into `count`, `sums`, and the indices `service` and `response`.
+    /// Groups operations by `keys` and outcome, into `count`, `sums`, and the indices [`TIMES`].
     pub(super) fn reduce(&mut self, operations: LazyFrame, keys: &[&str], sums: &[Expr]) -> PolarsResult<DataFrame> {
         let times = [
             (col("end_ns") - col("start_ns")).alias("service"),
-            (col("end_ns") - col("intended_ns")).alias("response"),
+            (col("end_ns") - col("intended_ns")).alias("response_due"),
         ];
         let mut rows =
             count_by_outcome(operations.with_columns(times), keys, &[&columns(&TIMES), sums].concat()).collect()?;
@@ -44,9 +44,8 @@ impl Times {
         Ok(rows)
     }
 
-    /// A quantile of a time in milliseconds, over the number of operations in the column `count`; null where its rank is
-    /// above the acknowledged ones.
-    pub(super) fn quantile_ms(&self, time: &str, count: &str, fraction: Expr) -> Expr {
+    /// A quantile of a time in milliseconds, over all operations; null where its rank is above the acknowledged ones.
+    pub(super) fn quantile_ms(&self, time: &str, fraction: Expr) -> Expr {
         let times = self.clone();
         let look_up = move |inputs: &mut [Column]| {
             let rows = times.merged(&inputs[0])?.into_iter().zip(inputs[1].i64()?.iter());
@@ -54,38 +53,31 @@ impl Times {
             Ok(times_ns.collect::<Float64Chunked>().into_column())
         };
         divide_exactly(
-            map_multiple(look_up, [col(time), rank(col(count), fraction)], |_, inputs| Ok(as_float(&inputs[0]))),
+            map_multiple(look_up, [col(time), rank(col("count"), fraction)], |_, inputs| Ok(as_float(&inputs[0]))),
             1e6,
         )
     }
 
-    /// A percentile of the response times of all operations of these runs in milliseconds, or its lower bound.
-    pub(super) fn percentile_ms(&self, runs: &[PooledRun<'_>], quantile: f64) -> Expr {
+    /// A percentile of a time over all operations of these runs in milliseconds, or its lower bound. Without a quantile, it
+    /// is the mean.
+    pub(super) fn statistic_ms(&self, time: &str, runs: &[PooledRun<'_>], quantile: Option<f64>) -> Expr {
         let times = self.clone();
         let deadline_ms = runs.iter().map(|run| run.info.deadline_ms).reduce(f64::min).unwrap_or(0.0);
         map_multiple(
             move |inputs| {
                 let rows = times.merged(&inputs[0])?.into_iter().zip(inputs[1].u64()?.iter());
                 let values = rows.map(|(ok_ns, due)| {
-                    Some(Estimate::percentile(&ok_ns, due? as usize, quantile, deadline_ms)?.value)
+                    let estimate = match quantile {
+                        Some(quantile) => Estimate::percentile(&ok_ns, due? as usize, quantile, deadline_ms),
+                        None => Estimate::mean(&ok_ns, due? as usize, deadline_ms),
+                    };
+                    Some(estimate?.value)
                 });
                 Ok(values.collect::<Float64Chunked>().into_column())
             },
-            [col("response"), col("count")],
+            [col(time), col("count")],
             |_, inputs| Ok(as_float(&inputs[0])),
         )
-    }
-
-    /// The mean of a time over the acknowledged operations in milliseconds.
-    pub(super) fn mean_ms(&self, time: &str) -> Expr {
-        let times = self.clone();
-        let means_ns = col(time).map(
-            move |indices| {
-                Ok(times.merged(&indices)?.iter().map(Sorted::mean).collect::<Float64Chunked>().into_column())
-            },
-            |_, input| Ok(as_float(input)),
-        );
-        divide_exactly(means_ns, 1e6)
     }
 
     /// Returns the times for each list of indices.
@@ -119,4 +111,13 @@ pub(super) fn merge(partials: LazyFrame, keys: &[&str], sums: &[Expr]) -> LazyFr
 /// The index of a quantile among `count` values, as [`stats::nearest_rank`] has it; 0 without values.
 pub(super) fn rank(count: Expr, fraction: Expr) -> Expr {
     ((count.cast(DataType::Float64) * fraction).ceil() - lit(1.0)).clip_min(lit(0.0)).cast(DataType::Int64)
+}
+
+/// The column `response_due_bound_from`, given the columns of these percentiles.
+pub(super) fn first_bound(quantiles: impl DoubleEndedIterator<Item = (&'static str, f64)>) -> Expr {
+    let name = quantiles.rev().fold(lit(NULL).cast(DataType::String), |later, (name, fraction)| {
+        let has_failed = rank(col("count"), lit(fraction)).gt_eq(col("ok").cast(DataType::Int64));
+        when(has_failed.and(col(format!("response_due_{name}_ms")).is_not_null())).then(lit(name)).otherwise(later)
+    });
+    name.alias("response_due_bound_from")
 }

@@ -75,10 +75,7 @@ pub enum Need {
 }
 
 impl Need {
-    /// What ratios, their noise floors and their notes are computed from.
-    pub const EFFECTS: &[Self] = &[Self::References, Self::Summary, Self::Intervals, Self::SetupLimit];
-
-    /// The same, with the findings about requests.
+    /// What the findings about requests are computed from.
     pub const ANSWERS: &[Self] =
         &[Self::References, Self::Summary, Self::Intervals, Self::SetupLimit, Self::Recording, Self::MissingRuns];
 
@@ -134,6 +131,11 @@ impl Needs {
         use Need::*;
         let parts = [Need::ANSWERS, &[RecordedRecovery, ResponseChecks, NoOps, Causes]].concat();
         Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
+    }
+
+    /// Requests what the findings about all requests together are computed from.
+    pub fn for_totals() -> Self {
+        Self { kinds: KindDetail::Total, ..Self::new(Need::ANSWERS) }
     }
 
     pub(super) fn has(&self, need: Need) -> bool {
@@ -332,8 +334,8 @@ impl RawRows<'_> {
                 let fault_ns = compared.phases.window().map_or(0..0, |window| window.from_ns..window.to_ns);
                 gaps.lacks_scrapes = disks.iter().any(|disk| !disk.covers(&fault_ns));
             }
-            Need::Cdf => results.cdf = cdf::table(operations, info)?.into(),
-            Need::CdfLine => results.cdf = cdf::plotted_table(operations, info)?.into(),
+            Need::Cdf => results.cdf = cdf::table(operations, info, KindDetail::Each)?.into(),
+            Need::CdfLine => results.cdf = cdf::table(operations, info, KindDetail::Total)?.into(),
             Need::ClosedLoop => results.closed_loop = ClosedLoop::new(operations, &run.listed, info)?.into(),
             Need::Detection => {
                 let context = detection::Context { factors, leader_changes, leader_losses: &leadership.changes };
@@ -384,18 +386,9 @@ impl RawRows<'_> {
             Need::OtherClients => results.other_clients = run.other_clients()?.into(),
             Need::Rates => results.rates = throughput::by_phase(operations, info)?.into(),
             Need::Recovery => {
-                let leader_changes = leader_changes.len();
                 let others = run.other_recoveries(&compared.phases, &needs.recovery)?;
                 let members = &Member::list(&run.listed.manifest, &run.listed.faults);
-                let context = recovery::Context {
-                    factors,
-                    leader_changes,
-                    is_open_loop,
-                    leadership,
-                    members,
-                    others,
-                    kinds: needs.kinds,
-                };
+                let context = recovery::Context { is_open_loop, leadership, members, others, kinds: needs.kinds };
                 results.recovery = recovery::rows(operations, compared, &context, &needs.recovery)?.into();
             }
             Need::RecoveryCurve => results.recovery_curve = curve::rows(operations, compared, &needs.recovery)?.into(),

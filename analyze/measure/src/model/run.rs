@@ -7,7 +7,7 @@ use findings::SetupLimit;
 use findings::app::AppSummary;
 use findings::cluster::leader_periods::{Change, reelections_ns};
 use findings::cluster::status_replies::Unsampled;
-use findings::design::{Elections, ExperimentName, PhaseValues, RatioTo, RunFacts, RunId};
+use findings::design::{Elections, ExperimentName, RatioTo, RunFacts, RunId};
 use findings::distortion::{Distortion, phase_ns};
 use findings::recording::Recording;
 use polars::prelude::DataFrame;
@@ -17,7 +17,7 @@ use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::{Phase, Phases};
 
-use super::{Ratio, Requested};
+use super::Requested;
 use crate::check::Finding;
 use crate::per_run::causes::CausesRow;
 use crate::per_run::closed_loop::ClosedLoop;
@@ -27,8 +27,7 @@ use crate::per_run::disk_latency::DiskHistogram;
 use crate::per_run::interrupted::InterruptedRequests;
 use crate::per_run::latency::LatencyRow;
 
-use crate::per_run::metric::Metric;
-use crate::per_run::recovery::RecoveryRow;
+use crate::per_run::recovery::RunRecovery;
 use crate::per_run::recovery::curve::CurveRow;
 use crate::per_run::samples::{MemberPhaseRow, MemberSecond, RoleRow};
 use crate::per_run::summary::{Summary, SummaryRow, main_kind_of};
@@ -121,7 +120,7 @@ pub struct Results {
     /// The throughput of each phase.
     pub rates: Requested<Vec<PhaseRate>>,
     /// The main kind is last.
-    pub recovery: Requested<Vec<RecoveryRow>>,
+    pub recovery: Requested<Vec<RunRecovery>>,
     /// Throughput and backlog around the fault's end.
     pub recovery_curve: Requested<Vec<CurveRow>>,
     /// What findings are computed from.
@@ -197,19 +196,6 @@ impl RunAnalysis {
     pub fn ratio_to(&self) -> RatioTo {
         let has_before = self.factors.fault.is_none() || self.info.phases.parts().contains(&Phase::Before);
         if has_before { RatioTo::Before } else { RatioTo::Baselines }
-    }
-
-    /// Returns the values behind a ratio, for each matching group of operations.
-    pub(super) fn phase_values(&self, ratio: Ratio<'_>) -> Vec<PhaseValues> {
-        let needs_equal_size = ratio.metric == Metric::Throughput && ratio.to == RatioTo::Baselines;
-        self.summaries()
-            .filter(|summary| {
-                summary.group.baseline == ratio.group && !(needs_equal_size && summary.group.has_other_size)
-            })
-            .map(|summary| {
-                PhaseValues::new(|phase| summary.get(ratio.kind, phase)?.estimate(ratio.metric)?.exact_value())
-            })
-            .collect()
     }
 
     /// Whether it is an experiment of a sweep that has no fault, and so is compared with the other such experiments.

@@ -72,30 +72,30 @@ table_row! {
         label: String;
         factors: Factors;
         leader_changes: u64;
-        injection_s: Option<f64>, "s",
+        #[wide] injection_s: Option<f64>, "s",
             "fault start, from the end of the warm-up; without a fault, one third into the run";
-        fault_s: Option<f64>, "s", "how long the fault lasted";
+        #[wide] fault_s: Option<f64>, "s", "how long the fault lasted";
         client_breach_s: Option<f64>, "s",
             "time from injection until most operations were slow (checked per member and operation kind), if ever";
         client_kind: Option<String>, "text", "kind of operation that became slow first";
         client_member: Option<String>, "text", "member that the slow operations were sent to; null if unknown";
-        client_limit_ms: Option<f64>, "ms",
+        #[wide] client_limit_ms: Option<f64>, "ms",
             "response time above which an operation counts as slow: the p95 before the fault";
         client_why: Option<&'static str>, "text", "why no client slowdown time (client_breach_s) was measured";
         sign_s: Option<f64>, "s", "time from injection to the first symptom, if any, in a member's log or metrics";
         sign: Option<&'static str>, "text",
             "first symptom in a member's log or metrics: its name, or leader_change if polling found a new leader";
         sign_member: Option<String>, "text", "member that showed the first symptom; for leader_change, the new leader";
-        signs_from: Option<&'static str>, "text",
+        #[wide] signs_from: Option<&'static str>, "text",
             "sources searched for symptoms: logs, counters or both; null if neither was recorded";
         election_s: Option<f64>, "s", "time from injection to the first sign of an election, if any";
-        election_sign: Option<&'static str>, "text",
+        #[wide] election_sign: Option<&'static str>, "text",
             "first sign of the election: leader_lost, election, leader_elected, counted_leader_changes or \
              leader_change";
-        election_member: Option<String>, "text", "member that showed the first sign of the election";
-        leader_change_s: Option<f64>, "s",
+        #[wide] election_member: Option<String>, "text", "member that showed the first sign of the election";
+        #[wide] leader_change_s: Option<f64>, "s",
             "time from injection until a majority reported a new leader (polled ten times per second)";
-        new_leader: Option<String>, "text", "name of the new leader";
+        #[wide] new_leader: Option<String>, "text", "name of the new leader";
         recovered_s: Option<f64>, "s",
             "time from injection until throughput recovered from a drop; null if no recovery was observed";
         recovered_lower_bound_s: Option<f64>, "s",
@@ -116,7 +116,7 @@ table_row! {
 table_row! {
     /// When a member first showed a sign.
     pub struct FirstSign {
-        s as "first_{sign}_s": Option<f64>, "s",
+        #[wide] s as "first_{sign}_s": Option<f64>, "s",
             "time from injection until this symptom became more frequent in a member's log or metrics, if ever";
     }
 }

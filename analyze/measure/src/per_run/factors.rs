@@ -8,20 +8,15 @@ use crate::table_row::{Cells, Documented, documented, table_row};
 
 /// The columns of tables that begin with a run's name, label and factors.
 const COLUMNS: &[Documented] = documented! {
-    "run", "text", "run folder name; per-run rows only";
-    "label", "text", "the runs' label";
-    "family", "text", "the label with the fault strength replaced by #";
+    "run", "text", "run folder name";
+    "label", "text", "the run's label";
     "sweep", "text", "sweep id; null outside a sweep";
-    "repeat", "number", "repeat number, from 1; per-run rows only";
-    "role", "text", "experiment, baseline (no fault) or control (no effect expected)";
+    "run_role", "text", "experiment, baseline (no fault) or control (no effect expected)";
     "fault", "text", "injected faults, such as 'delay 20ms', joined by 'and'; null without a fault";
-    "fault_value", "number",
-        "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if not applicable";
-    "etcd", "text", "etcd version and requested flags; null if unknown";
-    "leader_changes", "count", "leader changes after the warm-up, over all runs";
+    "leader_changes", "count", "leader changes after the warm-up";
 };
 
-/// The columns `family`, `sweep`, `repeat`, `role`, `fault`, `fault_value` and `etcd`.
+/// The columns `sweep`, `run_role` and `fault`.
 impl Cells for Factors {
     fn describe() -> Vec<Documented> {
         COLUMNS.to_vec()
@@ -31,15 +26,10 @@ impl Cells for Factors {
         let text = |name: &str, of: fn(&Self) -> Option<&str>| {
             Column::new(name.into(), factors.iter().copied().map(of).collect::<Vec<_>>())
         };
-        let repeats = factors.iter().map(|factors| factors.repeat.map(u64::from));
         vec![
-            text("family", |factors| Some(&factors.family)),
             text("sweep", |factors| factors.sweep.as_deref()),
-            Column::new("repeat".into(), repeats.collect::<Vec<_>>()),
-            text("role", |factors| Some(factors.role.as_str())),
+            text("run_role", |factors| Some(factors.role.as_str())),
             text("fault", |factors| factors.fault.as_deref()),
-            Column::new("fault_value".into(), factors.iter().map(|factors| factors.value).collect::<Vec<_>>()),
-            text("etcd", |factors| factors.etcd.as_deref()),
         ]
     }
 }
@@ -48,7 +38,7 @@ impl Cells for Factors {
 impl Cells for ExperimentName {
     fn describe() -> Vec<Documented> {
         let meaning = "the label, followed by what differs if other selected runs of its sweep have the same label";
-        vec![Documented { name: "experiment", unit: "text", meaning }]
+        vec![Documented::new("experiment", "text", meaning)]
     }
 
     fn columns(_: &str, names: &[&Self]) -> Vec<Column> {

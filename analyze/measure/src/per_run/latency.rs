@@ -1,5 +1,7 @@
 //! Computes latency over time: quantiles of service and response time in time bins.
 
+use std::ops::Range;
+
 use analyze_read::load::RunInfo;
 use findings::Estimate;
 use findings::design::ExperimentName;
@@ -8,8 +10,8 @@ use stats::sorted::{Sorted, Values};
 
 use super::factors::ExperimentColumns;
 use super::repeats::{self, Repeats};
-use super::time_bins::RunBins;
-use super::{Counts, NS_PER_S, seconds};
+use super::time_bins::{BinColumns, RunBins};
+use super::{Counts, NS_PER_S, ms};
 use crate::table_row::table_row;
 
 /// Columns of `operations` that the table reads.
@@ -20,56 +22,65 @@ table_row! {
     pub struct LatencyRow {
         run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
-        from_s: f64, "s", "start of the time bin, from the end of the warm-up";
-        length_s: f64, "s", "length of the time bin";
-        ok: u64, "count", "acknowledged operations scheduled in the time bin";
-        not_ok: u64, "count", "unacknowledged operations scheduled in the time bin";
-        ..times: [Quantiles; "{time}" in ["response", "service", "response_due"]];
+        bin: BinColumns;
+        ok: u64, "count", "acknowledged operations that were due in the bin";
+        failed: u64, "count", "the other operations that were due in it";
+        response_due: Quantiles;
+        response_due_bound_from: Option<&'static str>, "text",
+            "lowest percentile, such as p99, that falls among failed operations, and so is a lower bound; otherwise null";
+        service_p50_ms: Option<f64>, "ms", "median service time, from sending";
+        service_p99_ms: Option<f64>, "ms", "p99 service time";
+    }
+    unprinted {
+        /// The longest response time of an acknowledged operation.
+        slowest_response_ms: Option<f64>,
     }
 }
 
 table_row! {
-    /// Quantiles of a time in a bin. Minimum and maximum are included so that no outlier is lost.
+    /// Response times in a bin. Minimum and maximum are included so that no outlier is lost.
     #[derive(Copy)]
     pub struct Quantiles {
-        min_ms as "{time}_min_ms": Option<f64>, "ms",
-            "shortest latency; null if the bin has none. response and service cover acknowledged operations. response_due \
-             covers all, and is the request timeout where it falls among the others";
-        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency";
-        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency";
-        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency";
-        max_ms as "{time}_max_ms": Option<f64>, "ms", "maximum latency";
+        min_ms as "response_due_min_ms": Option<f64>, "ms",
+            "shortest response time; null if no operation was due. Failed operations count as the request timeout";
+        p50_ms as "response_due_p50_ms": Option<f64>, "ms", "median response time";
+        p90_ms as "response_due_p90_ms": Option<f64>, "ms", "p90 response time";
+        p99_ms as "response_due_p99_ms": Option<f64>, "ms", "p99 response time";
+        max_ms as "response_due_max_ms": Option<f64>, "ms", "longest response time";
     }
 }
+
+/// The fields of [`Quantiles`].
+pub(crate) const QUANTILES: [(&str, f64); 5] = [("min", 0.0), ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)];
 
 impl LatencyRow {
     /// Returns the start and the end of the bin.
     pub fn span_s(&self) -> (f64, f64) {
-        (self.from_s, self.from_s + self.length_s)
+        self.bin.span_s()
     }
 
-    /// Returns the response times of acknowledged operations.
-    pub fn response(&self) -> &Quantiles {
-        &self.times[0]
-    }
-
-    /// Returns the quantiles of service time.
-    pub fn service(&self) -> &Quantiles {
-        &self.times[1]
-    }
-
-    /// Returns the response times of all operations.
-    pub fn response_due(&self) -> &Quantiles {
-        &self.times[2]
-    }
-}
-
-impl Quantiles {
-    /// Returns the quantiles of `count` operations, given the times of the acknowledged ones.
-    fn new(ok_ns: &Sorted, count: usize, deadline_ms: f64) -> Self {
-        let [min_ms, p50_ms, p90_ms, p99_ms, max_ms] = [0.0, 0.5, 0.9, 0.99, 1.0]
-            .map(|quantile| Some(Estimate::percentile(ok_ns, count, quantile, deadline_ms)?.value));
-        Self { min_ms, p50_ms, p90_ms, p99_ms, max_ms }
+    fn new(info: &RunInfo, span_ns: &Range<i64>, bin: Bin) -> Self {
+        let due = bin.counts.due() as usize;
+        let response_ns = Sorted::new(bin.response_ns);
+        let service_ns = Sorted::new(bin.service_ns);
+        let percentiles =
+            QUANTILES.map(|(_, quantile)| Estimate::percentile(&response_ns, due, quantile, info.deadline_ms));
+        let first_bound = percentiles.iter().position(|found| found.is_some_and(|found| found.is_lower_bound));
+        let [min_ms, p50_ms, p90_ms, p99_ms, max_ms] = percentiles.map(|found| Some(found?.value));
+        let [service_p50_ms, service_p99_ms] =
+            [0.5, 0.99].map(|quantile| Some(Estimate::percentile(&service_ns, due, quantile, info.deadline_ms)?.value));
+        Self {
+            run: info.run.clone(),
+            label: info.label.clone(),
+            bin: BinColumns::new(span_ns, &info.phases),
+            ok: bin.counts.ok,
+            failed: bin.counts.due() - bin.counts.ok,
+            response_due: Quantiles { min_ms, p50_ms, p90_ms, p99_ms, max_ms },
+            response_due_bound_from: first_bound.map(|index| QUANTILES[index].0),
+            service_p50_ms,
+            service_p99_ms,
+            slowest_response_ms: response_ns.max().map(ms),
+        }
     }
 }
 
@@ -110,26 +121,10 @@ pub(super) fn rows_with_onsets(
         bin.counts.add(operation.outcome);
         if operation.is_ok() {
             bin.response_ns.push(operation.response_ns());
-            if operation.start_ns.is_some() {
-                bin.service_ns.push(operation.service_ns());
-            }
+            bin.service_ns.push(operation.service_ns());
         }
     }
-    let rows = bins.spans_ns().zip(contents).map(|(span_ns, Bin { counts, response_ns, service_ns })| {
-        let [response_ns, service_ns] = [response_ns, service_ns].map(Sorted::new);
-        let times =
-            [(&response_ns, response_ns.len()), (&service_ns, service_ns.len()), (&response_ns, counts.due() as usize)];
-        LatencyRow {
-            run: facts.run.clone(),
-            label: facts.label.clone(),
-            from_s: seconds(span_ns.start),
-            length_s: seconds(span_ns.end - span_ns.start),
-            ok: counts.ok,
-            not_ok: counts.due() - counts.ok,
-            times: times.map(|(ok_ns, count)| Quantiles::new(ok_ns, count, facts.deadline_ms)),
-        }
-    });
-    Ok(rows.collect())
+    Ok(bins.spans_ns().zip(contents).map(|(span_ns, bin)| LatencyRow::new(facts, &span_ns, bin)).collect())
 }
 
 /// Decides at which time a request counts, in every plot and table of latency over time.
@@ -181,8 +176,7 @@ table_row! {
         from_s: f64, "s", "start of the time bin, from the end of the warm-up";
         runs: u64, "count", "runs that cover this time bin";
         ..columns: [Repeats; "{column}" in [
-            "response_p50_ms", "response_p99_ms", "response_max_ms", "not_ok",
-            "response_due_p50_ms", "response_due_p99_ms", "response_due_max_ms",
+            "failed", "response_due_p50_ms", "response_due_p99_ms", "response_due_max_ms",
         ]];
         ..experiment: ExperimentColumns;
     }
@@ -191,8 +185,8 @@ table_row! {
 /// Combines repeats bin by bin; all must have bins of one length.
 pub fn across(name: &ExperimentName, leader_changed: bool, runs: &[&Vec<LatencyRow>]) -> Vec<RepeatsRow> {
     let values = |row: &LatencyRow| {
-        let [ok, _, due] = row.times;
-        (row.from_s, [ok.p50_ms, ok.p99_ms, ok.max_ms, Some(row.not_ok as f64), due.p50_ms, due.p99_ms, due.max_ms])
+        let Quantiles { p50_ms, p99_ms, max_ms, .. } = row.response_due;
+        (row.bin.from_s, [Some(row.failed as f64), p50_ms, p99_ms, max_ms])
     };
     let found = repeats::across(runs.iter().flat_map(|rows| rows.iter()).map(values));
     let row = |(from_s, runs, columns)| RepeatsRow {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use findings::{Estimate, Scale};
+use findings::{Estimate, Quantity, Scale};
 use run_folder::operation::Outcome;
 use stats::QUANTILES;
 
@@ -17,20 +17,20 @@ pub enum Metric {
     Throughput,
     /// The share of due operations that were not acknowledged.
     NotOkShare,
+    /// The operations that were not acknowledged.
+    Failed,
     /// Operations with this outcome, or all that were due.
     Count(Option<Outcome>),
     /// In milliseconds.
     Latency(Time, Statistic),
 }
 
-/// How a latency is measured.
+/// How a latency is measured. Either way, operations that were not acknowledged rank above the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Time {
-    /// From sending, over acknowledged operations.
+    /// From sending.
     Service,
-    /// From the intended start, over acknowledged operations.
-    Response,
-    /// From the intended start, over all operations. Unacknowledged ones rank above the others.
+    /// From the intended start.
     ResponseDue,
 }
 
@@ -86,17 +86,35 @@ impl Metric {
     pub const P90: Self = Self::Latency(Time::ResponseDue, Statistic::P90);
     /// Their 99th percentile.
     pub const P99: Self = Self::Latency(Time::ResponseDue, Statistic::P99);
-    /// The median and p99 of acknowledged requests, which files have next to [`Self::P50`] and [`Self::P99`].
-    pub const ACKNOWLEDGED: [Self; 2] =
-        [Self::Latency(Time::Response, Statistic::P50), Self::Latency(Time::Response, Statistic::P99)];
+    /// The metrics that findings have, each with its quantity.
+    const QUANTITIES: [(Self, Quantity); 8] = [
+        (Self::Throughput, Quantity::Throughput),
+        (Self::P50, Quantity::Median),
+        (Self::P90, Quantity::P90),
+        (Self::Latency(Time::ResponseDue, Statistic::P95), Quantity::P95),
+        (Self::P99, Quantity::P99),
+        (Self::Latency(Time::ResponseDue, Statistic::P99_9), Quantity::P99_9),
+        (Self::Latency(Time::ResponseDue, Statistic::Mean), Quantity::Mean),
+        (Self::NotOkShare, Quantity::Failed),
+    ];
 
-    /// Returns the metrics of a table's data. Next to the `usual` ones, it has the percentiles of acknowledged requests.
-    pub fn exported(shown: &[Self], usual: &[Self]) -> Vec<Self> {
-        if shown != usual {
-            return shown.to_vec();
-        }
-        let (throughput, others) = usual.split_at(1);
-        [throughput, &Self::ACKNOWLEDGED, others].concat()
+    /// Returns the metrics that have a [`Self::quantity`].
+    pub fn with_findings() -> impl Iterator<Item = Self> {
+        Self::QUANTITIES.into_iter().map(|(metric, _)| metric)
+    }
+
+    /// Returns the quantity of its findings.
+    ///
+    /// # Panics
+    /// Unless it is one of [`Self::with_findings`].
+    pub fn quantity(self) -> Quantity {
+        Self::QUANTITIES.into_iter().find(|(metric, _)| *metric == self).expect("findings have this metric").1
+    }
+
+    /// The inverse of [`Self::quantity`].
+    pub fn from_quantity(quantity: Quantity) -> Option<Self> {
+        let quantity = if quantity == Quantity::AchievedRate { Quantity::Throughput } else { quantity };
+        Some(Self::QUANTITIES.into_iter().find(|(_, known)| *known == quantity)?.0)
     }
 
     /// Returns the name of its column.
@@ -104,9 +122,13 @@ impl Metric {
         match self {
             Self::Throughput => "ops_per_s",
             Self::NotOkShare => "not_ok_share",
-            Self::Count(outcome) => outcome.map_or("count", Outcome::as_str),
+            Self::Failed => "failed",
+            Self::Count(None) => "count",
+            Self::Count(Some(Outcome::Ok)) => "ok",
+            Self::Count(Some(Outcome::Failed)) => "failed_not_applied",
+            Self::Count(Some(Outcome::Unknown)) => "failed_unknown",
+            Self::Count(Some(Outcome::Unsent)) => "failed_unsent",
             Self::Latency(Time::Service, statistic) => latency_columns!("service")[statistic as usize],
-            Self::Latency(Time::Response, statistic) => latency_columns!("response")[statistic as usize],
             Self::Latency(Time::ResponseDue, statistic) => latency_columns!("response_due")[statistic as usize],
         }
     }
@@ -116,22 +138,20 @@ impl Metric {
         match self {
             Self::Throughput => "throughput".to_owned(),
             Self::NotOkShare => "not acknowledged (%)".to_owned(),
-            Self::Count(_) => self.column().to_owned(),
+            Self::Failed | Self::Count(_) => self.column().to_owned(),
             Self::Latency(time, statistic) => {
                 let name = Statistic::ALL[statistic as usize].0.replace('_', ".");
                 match time {
-                    Time::Service => format!("service {name} of acknowledged"),
-                    Time::Response => format!("response {name} of acknowledged"),
+                    Time::Service => format!("service {name}"),
                     Time::ResponseDue => format!("response {name}"),
                 }
             }
         }
     }
 
-    /// Returns the rate, share or latency in a column such as `response_p99_ms`.
+    /// Returns the rate, share or latency in a column such as `response_due_p99_ms`.
     pub fn from_column(column: &str) -> Option<Self> {
-        const TIMES: [(&str, Time); 3] =
-            [("response_due_", Time::ResponseDue), ("response_", Time::Response), ("service_", Time::Service)];
+        const TIMES: [(&str, Time); 2] = [("response_due_", Time::ResponseDue), ("service_", Time::Service)];
         match column {
             "ops_per_s" => Some(Self::Throughput),
             "not_ok_share" => Some(Self::NotOkShare),
@@ -166,7 +186,7 @@ impl Metric {
     pub fn scale(self) -> Scale {
         match self {
             Self::Throughput | Self::Latency(..) => Scale::Logarithm,
-            Self::NotOkShare | Self::Count(_) => Scale::Linear,
+            Self::NotOkShare | Self::Failed | Self::Count(_) => Scale::Linear,
         }
     }
 
@@ -178,9 +198,9 @@ impl Metric {
             _ if values.is_empty() => None,
             Self::NotOkShare => {
                 let due: u64 = rows.iter().map(|row| row.count).sum();
-                Some(rows.iter().map(|row| row.count - row.ok).sum::<u64>() as f64 / due as f64)
+                Some(rows.iter().map(|row| row.outcomes.failed).sum::<u64>() as f64 / due as f64)
             }
-            Self::Count(_) => Some(stats::intervals::mean(&values)),
+            Self::Failed | Self::Count(_) => Some(stats::intervals::mean(&values)),
             Self::Throughput | Self::Latency(..) => stats::mean_of_repeats(&values),
         }
     }
@@ -189,49 +209,31 @@ impl Metric {
 impl SummaryRow {
     /// Returns a metric, if the phase has operations for it.
     pub fn value(&self, metric: Metric) -> Option<f64> {
-        match metric {
-            Metric::Throughput => self.ops_per_s,
-            Metric::NotOkShare => (self.count > 0).then(|| (self.count - self.ok) as f64 / self.count as f64),
-            Metric::Count(None) => Some(self.count as f64),
-            Metric::Count(Some(Outcome::Ok)) => Some(self.ok as f64),
-            Metric::Count(Some(Outcome::Failed)) => Some(self.failed as f64),
-            Metric::Count(Some(Outcome::Unknown)) => Some(self.unknown as f64),
-            Metric::Count(Some(Outcome::Unsent)) => Some(self.unsent as f64),
-            Metric::Latency(Time::ResponseDue, _) => Some(self.estimate(metric)?.value),
-            Metric::Latency(time, statistic) => {
-                let ok = if time == Time::Service { self.service() } else { self.response() };
-                [ok.p50_ms, ok.p90_ms, ok.p95_ms, ok.p99_ms, ok.p99_9_ms, ok.max_ms, ok.mean_ms][statistic as usize]
-            }
-        }
+        Some(self.estimate(metric)?.value)
     }
 
-    /// Returns a metric with its certainty. A percentile of acknowledged requests counts as a lower bound where the
-    /// percentile of all requests is one.
+    /// Returns a metric with its certainty.
     pub fn estimate(&self, metric: Metric) -> Option<Estimate> {
-        let intervals = &self.intervals;
-        let Metric::Latency(time, statistic) = metric else {
-            let interval = match metric {
-                Metric::Throughput => intervals.ops_per_s,
-                Metric::NotOkShare => intervals.not_ok_share,
-                _ => None,
-            };
-            return Some(Estimate { interval, ..Estimate::exact(self.value(metric)?) });
+        let outcomes = &self.outcomes;
+        let count = match metric {
+            Metric::Throughput => {
+                return Some(Estimate { interval: self.intervals.ops_per_s, ..Estimate::exact(self.ops_per_s?) });
+            }
+            Metric::NotOkShare => {
+                let share = (self.count > 0).then(|| outcomes.failed as f64 / self.count as f64)?;
+                return Some(Estimate { interval: self.intervals.not_ok_share, ..Estimate::exact(share) });
+            }
+            Metric::Latency(time, statistic) => {
+                let times = if time == Time::Service { &self.service_times } else { &self.response_times };
+                return if statistic == Statistic::Mean { times.mean } else { times.percentiles[statistic as usize] };
+            }
+            Metric::Failed => outcomes.failed,
+            Metric::Count(None) => self.count,
+            Metric::Count(Some(Outcome::Ok)) => outcomes.ok,
+            Metric::Count(Some(Outcome::Failed)) => outcomes.failed_not_applied,
+            Metric::Count(Some(Outcome::Unknown)) => outcomes.failed_unknown,
+            Metric::Count(Some(Outcome::Unsent)) => outcomes.failed_unsent,
         };
-        let overall = self.response_times.percentiles.get(statistic as usize).copied().flatten();
-        let intervals = match time {
-            Time::ResponseDue => return overall,
-            Time::Response => &intervals.response,
-            Time::Service => &intervals.service,
-        };
-        Some(Estimate {
-            value: self.value(metric)?,
-            interval: match statistic {
-                Statistic::Mean => intervals.mean,
-                Statistic::Max => None,
-                _ => intervals.quantiles[statistic as usize],
-            },
-            is_lower_bound: overall.is_some_and(|overall| overall.is_lower_bound),
-            is_supported: statistic.quantile().is_none_or(|quantile| stats::is_supported(self.ok as usize, quantile)),
-        })
+        Some(Estimate::exact(count as f64))
     }
 }

@@ -1,28 +1,27 @@
 //! Recovery and availability: how long a run took to return to normal after the fault ended, how many operations it had
 //! lost by then, and how long no write was acknowledged. [`findings::recovery`] defines when it had recovered.
 //!
-//! A recovery that was not observed is *censored*: its time is missing, and a lower bound is reported instead. When
-//! runs are pooled by label, censored runs rank above all others, so that the median stays correct; where it falls
-//! among them it is missing too. For an even number of runs the median is the mean of the two middle ones, and missing
-//! where one of these is censored. With two runs of which one never recovered, there is only a lower bound: the mean of
-//! one run's recovery time and the other's lower bound.
+//! A recovery that was not observed is *censored*, and only a lower bound is known. When runs are pooled by label,
+//! censored runs rank above all others, so that the median stays correct; where it falls among them it is a lower bound
+//! too. For an even number of runs the median is the mean of the two middle ones.
 
 mod backlog;
 pub mod curve;
 
 mod pooled;
-mod row;
 mod run;
 
-use analyze_read::load::Factors;
 use findings::cluster::leader_periods::Leadership;
 use findings::members::Member;
 use findings::recovery::OtherRecoveries;
 pub use findings::recovery::{HOLD_S, RecoveryTime, Rule, SHARE_PERCENT};
-pub use pooled::{by_kind, pooled};
-pub use row::{LabelRecoveryRow, Levels, Pooled, RecoveryRow, TIMES};
+pub use pooled::Pooled;
 pub use run::rows;
 pub(super) use run::{SinceInjection, since_injection};
+
+use crate::table_row::cells_by;
+
+cells_by!(|time| time.map(RecoveryTime::at_least_s), Option<RecoveryTime>);
 
 /// Columns of `operations` that are read.
 pub(crate) const COLUMNS_NEEDED: [&str; 6] = super::closed_loop::COLUMNS_NEEDED;
@@ -30,10 +29,6 @@ pub(crate) const COLUMNS_NEEDED: [&str; 6] = super::closed_loop::COLUMNS_NEEDED;
 /// What recovery needs to know about a run besides its rows.
 #[derive(Debug, Clone, Copy)]
 pub struct Context<'a> {
-    /// The run's factors.
-    pub factors: &'a Factors,
-    /// Changes of leader from time 0 to the end of the workload.
-    pub leader_changes: usize,
     /// Whether operations become due independently of earlier ones; otherwise there is no backlog.
     pub is_open_loop: bool,
     /// The leaders over time; empty where members were not sampled.
@@ -44,4 +39,49 @@ pub struct Context<'a> {
     pub others: OtherRecoveries,
     /// The kinds that get a row.
     pub kinds: super::KindDetail,
+}
+
+/// The recovery of a run, for operations of one kind or of all. Times count from the fault's end.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct RunRecovery {
+    /// The kind of operation.
+    pub kind: String,
+    /// Whether it covers all requests.
+    pub is_total: bool,
+    /// Whether throughput dropped after the fault started.
+    pub dipped: Option<bool>,
+    /// Of all clients, as in a verdict.
+    pub clients: Option<RecoveryTime>,
+    /// Of throughput.
+    pub throughput: Option<RecoveryTime>,
+    /// Until a write that was sent after the fault was acknowledged.
+    pub first_write: Option<RecoveryTime>,
+    /// Of the median.
+    pub p50: Option<RecoveryTime>,
+    /// Of the tail.
+    pub p99: Option<RecoveryTime>,
+    /// Until about as few operations were waiting as before the fault.
+    pub backlog_drained: Option<RecoveryTime>,
+    /// Until no member was behind the leader.
+    pub member_caught_up: Option<RecoveryTime>,
+    /// Of watchers.
+    pub watchers: Option<RecoveryTime>,
+    /// Of lease holders.
+    pub lease_holders: Option<RecoveryTime>,
+    /// Operations fewer than at the earlier rate, until recovery.
+    pub ops_shortfall: Option<f64>,
+    /// Operations more than at that rate.
+    pub ops_caught_up: Option<f64>,
+    /// Throughput after recovery by that before the fault.
+    pub residual_ops_per_s_ratio: Option<f64>,
+    /// Time below half of the earlier throughput.
+    pub under_50_s: Option<f64>,
+    /// The longest time between acknowledged writes after the fault started.
+    pub longest_gap: Option<RecoveryTime>,
+    /// The total length of long gaps.
+    pub unavailable: Option<RecoveryTime>,
+    /// The member that lagged longest.
+    pub slowest_member: Option<String>,
+    /// Why there is no recovery time.
+    pub why: Option<&'static str>,
 }

@@ -7,7 +7,7 @@ use findings::text::interference;
 use run_folder::interference::Interference;
 use run_folder::manifest::Role;
 use run_folder::phases::Phases;
-use run_folder::spec::{FaultSpec, Pacing, Peer};
+use run_folder::spec::{Effect, FaultSpec};
 use run_folder::{FaultEvent, Manifest, Status};
 
 use crate::table_row::{cells_by, table_row};
@@ -25,56 +25,35 @@ table_row! {
         fault: Option<String>, "text",
             "the first fault, such as 'delay 20ms (ramp:5s)', and the number of other faults; null without faults";
         fault_kind: Option<&'static str>, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
-        fault_delay_ms: Option<f64>, "ms", "requested delay, for delay, reorder and fsync faults";
-        fault_loss_percent: Option<f64>, "percent", "requested packet loss; the long-run average if loss is bursty";
-        fault_scope: Option<String>, "text",
-            "affected traffic: all, peers or clients; null for non-network faults";
-        fault_peer: Option<String>, "text",
-            "the peer or zone, if the fault affected only traffic with it; otherwise null";
-        fault_direction: Option<String>, "text",
-            "affected direction of the target's traffic: egress, ingress or both; null for non-network faults";
-        target: Option<String>, "text",
+        fault_value: Option<f64>, "number",
+            "strength of the first fault: ms for delay and fsync, Mbit/s for rate, otherwise percent";
+        target_members: Option<String>, "text",
             "names of the members that the fault hit; the requested target if it was never injected";
         target_role: Option<String>, "text", "the target's role at injection: leader or follower; null if unknown";
-        mechanism: Option<String>, "text", "injection method: queue, netem, relay, signals, cgroup, seccomp or engine";
         from_s: Option<f64>, "s", "measured start of the fault, from the end of the warm-up";
         to_s: Option<f64>, "s", "measured end of the fault, from the end of the warm-up";
         confirmed: Option<bool>, "yes/no", "whether measurements confirm the fault; null if not checked, or if it had nothing to act on";
         attachment: Option<String>, "text", "the members that clients send requests to";
-        pacing: Option<&'static str>, "text",
-            "how requests are paced: closed (each worker waits for its response), or on a schedule: even, constant or \
-             poisson";
-        concurrency: Option<u64>, "count",
-            "number of workers; in an open loop, the maximum number of operations in flight";
-        connections: Option<u64>, "count", "connections to each member";
-        rate_per_s: Option<f64>, "ops/s", "scheduled operations per second in an open loop";
-        load_percent: Option<f64>, "percent",
-            "requested load as a share of the measured capacity; null if the load was set another way";
-        client_saturated: Option<String>, "text",
+        #[wide] client_saturated: Option<String>, "text",
             "evidence that the load generator was saturated; null if there is none";
-        leader_start: Option<String>, "text", "leader before the warm-up";
-        leader_injection: Option<String>, "text", "leader when the fault was injected";
-        leader_end: Option<String>, "text", "leader at the end of the run";
+        #[wide] leader_start: Option<String>, "text", "leader before the warm-up";
+        #[wide] leader_injection: Option<String>, "text", "leader when the fault was injected";
+        #[wide] leader_end: Option<String>, "text", "leader at the end of the run";
         operations: u64, "count", "rows in operations.parquet, including the warm-up";
-        backend: Option<String>, "text", "how the members ran: sandbox, docker, hosts or endpoints";
+        #[wide] backend: Option<String>, "text", "how the members ran: sandbox, docker, hosts or endpoints";
         etcd_version: Option<String>, "text", "etcd version reported by the members";
-        members: Option<u64>, "count", "number of members";
-        earlier_runs: Option<u64>, "count", "number of earlier runs on the same cluster";
-        seed: Option<u64>, "number", "the run's random seed";
+        #[wide] earlier_runs: Option<u64>, "count", "number of earlier runs on the same cluster";
+        #[wide] seed: Option<u64>, "number", "the run's random seed";
         warnings: u64, "count", "warnings recorded for the run";
         sweep: Option<String>, "text", "sweep id; null outside a sweep";
-        number: Option<u64>, "number", "number of the run in its sweep, from 1";
+        #[wide] number: Option<u64>, "number", "number of the run in its sweep, from 1";
         repeat: Option<u64>, "number", "repeat number, from 1";
-        role: Option<Role>, "text",
+        run_role: Option<Role>, "text",
             "experiment, baseline (no fault), control (no effect expected) or capacity (measures maximum throughput)";
-        reproduces: Option<String>, "text", "name of the run that this run reproduces";
+        #[wide] reproduces: Option<String>, "text", "name of the run that this run reproduces";
         imported: Option<String>, "text", "source of an imported run; null for recorded runs";
         disturbed: Option<bool>, "yes/no", "whether other programs loaded the machine during the run; null if not measured";
-        interference: Option<String>, "text", "the load that disturbed the run; null if it was not disturbed or not measured";
-        fault_value: Option<f64>, "number",
-            "strength of the first fault: ms for delay and fsync, Mbit/s for rate, otherwise percent";
-        target_asked: Option<String>, "text", "requested target of the first fault, such as leader";
-        window: Option<&'static str>, "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"";
+        #[wide] interference: Option<String>, "text", "the load that disturbed the run; null if it was not disturbed or not measured";
     }
 }
 
@@ -99,24 +78,13 @@ fn row(run: &Listed) -> RunRow {
             true => fault.map(|fault| fault.in_words() + &also(run)),
             false => Some("unknown".to_owned()),
         },
-        fault_kind: fault.map(|fault| fault.effect.kind()),
-        fault_delay_ms: event.and_then(|event| event.delay_us).map(|delay_us| delay_us / 1e3),
-        fault_loss_percent: event.and_then(|event| event.loss_percent),
-        fault_scope: event.and_then(|event| said(&event.scope)),
-        fault_peer: peer(run),
-        fault_direction: event.and_then(|event| said(&event.direction)),
-        target: fault.and_then(|fault| known(run, "spec.fault.target", target(run, fault))),
+        fault_kind: fault.map(fault_kind),
+        target_members: fault.and_then(|fault| known(run, "spec.fault.target", target(run, fault))),
         target_role: event.and_then(|event| said(&event.role)),
-        mechanism: event.and_then(|event| said(&event.mechanism)),
         from_s,
         to_s,
         confirmed: all_confirmed(&run.faults),
         attachment: known(run, "spec.workload.attachment", workload.attachment.to_string()),
-        pacing: known(run, "spec.workload.pacing", pacing(workload.pacing)),
-        concurrency: known(run, "spec.workload.concurrency", workload.concurrency.into()),
-        connections: known(run, "spec.workload.connections", workload.connections.into()),
-        rate_per_s: workload.rate_per_s,
-        load_percent: workload.load.as_ref().map(|load| load.percent),
         client_saturated: client_saturated(manifest).map(str::to_owned),
         disturbed: manifest.interference.as_ref().map(Interference::is_disturbed),
         interference: interference::describe(manifest),
@@ -126,24 +94,26 @@ fn row(run: &Listed) -> RunRow {
         operations: manifest.rows.operations,
         backend: Some(cluster.backend.clone()),
         etcd_version: known(run, "cluster.etcd_version", cluster.etcd_version.clone()),
-        members: known(run, "cluster.members", cluster.members.len() as u64),
         earlier_runs: known(run, "cluster.earlier_runs", cluster.earlier_runs.into()),
         seed: known(run, "spec.seed", manifest.spec.seed),
         warnings: manifest.warnings.len() as u64,
         sweep: place.map(|place| place.sweep.clone()),
         number: place.map(|place| place.number as u64),
         repeat: place.map(|place| place.repeat.into()),
-        role: place.map(|place| place.role),
+        run_role: place.map(|place| place.role),
         reproduces: manifest.reproduces.clone(),
         imported: manifest.imported.as_ref().map(|imported| imported.source.clone()),
         fault_value: fault.and_then(|fault| fault.effect.severity()),
-        target_asked: target_asked(manifest),
-        window: window(manifest),
     }
 }
 
+/// Returns the cell of the column `fault_kind`. pandas would read the text `null` as a missing value.
+pub(crate) fn fault_kind(fault: &FaultSpec) -> &'static str {
+    if fault.effect == Effect::Null { "null fault" } else { fault.effect.kind() }
+}
+
 /// Returns the fault's requested target, if known.
-pub fn target_asked(manifest: &Manifest) -> Option<String> {
+pub(crate) fn target_asked(manifest: &Manifest) -> Option<String> {
     manifest.spec.fault.as_ref().filter(|_| manifest.knows("spec.fault.target")).map(|fault| fault.target.to_string())
 }
 
@@ -196,18 +166,6 @@ fn started(manifest: &Manifest) -> Option<String> {
     Some(DateTime::from_timestamp_nanos(origin_ns).to_rfc3339_opts(SecondsFormat::Millis, true))
 }
 
-/// Returns the only other member or zone whose traffic the fault affected; as requested where it was never resolved.
-fn peer(run: &Listed) -> Option<String> {
-    let requested = run.manifest.spec.fault.as_ref().and_then(|fault| fault.peer.as_ref());
-    Some(match (requested, run.first_fault()) {
-        (Some(Peer::Zone { name, .. }), _) | (Some(Peer::Member(name)), None) => name.clone(),
-        (_, Some(event)) => run.manifest.member_name(event.peer? as usize).to_owned(),
-        (Some(Peer::Leader), None) => "the leader".to_owned(),
-        (Some(Peer::OtherFollower), None) => "another follower".to_owned(),
-        (None, None) => return None,
-    })
-}
-
 fn also(run: &Listed) -> String {
     match run.manifest.spec.also.len() {
         0 => String::new(),
@@ -225,15 +183,6 @@ fn target(run: &Listed, spec: &FaultSpec) -> String {
     hit.dedup();
     let hit: Vec<&str> = hit.into_iter().map(|index| run.manifest.member_name(index)).collect();
     if hit.is_empty() { spec.target.to_string() } else { hit.join(" ") }
-}
-
-fn pacing(pacing: Pacing) -> &'static str {
-    match pacing {
-        Pacing::Closed => "closed",
-        Pacing::Even => "even",
-        Pacing::Constant => "constant",
-        Pacing::Poisson => "poisson",
-    }
 }
 
 fn all_confirmed(faults: &[FaultEvent]) -> Option<bool> {

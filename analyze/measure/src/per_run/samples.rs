@@ -18,6 +18,7 @@ use run_folder::manifest::Member;
 use run_folder::phases::Phase;
 
 use super::sample_series::{MEDIAN, Part, SampleSeries, Statistic};
+use super::time_bins::bin_phase;
 use super::{NS_PER_S, seconds};
 use crate::table_row::{Documented, documented, table_row};
 
@@ -33,6 +34,8 @@ pub struct MemberSecond {
     pub label: String,
     /// Second s is [s, s + 1) after the run's time 0.
     pub second: i64,
+    /// The phase of that second.
+    pub phase: Phase,
     /// The member.
     pub member: String,
     /// The values in the order of [`METRICS`]; `None` where nothing was sampled.
@@ -62,6 +65,7 @@ pub fn rows(
                 run: facts.run.clone(),
                 label: facts.label.clone(),
                 second,
+                phase: bin_phase(&facts.phases, &(part.from_ns..part.to_ns.min(end_ns))),
                 member: member.clone(),
                 values: METRICS.iter().map(value).collect(),
                 seen_from: other_ends.map(|names| join_names(&names)).collect(),
@@ -97,6 +101,7 @@ pub const COLUMNS: &[Documented] = documented! {
     "run", "text", "run folder name";
     "label", "text", "the run's label, shared by its repeats";
     "second", "s", "start of the one-second interval, from the end of the warm-up";
+    "phase", "text", "before, during or after the fault; edge if the second spans the fault's start or end; all without a fault";
     "member", "text", "member name";
     "metric", "text",
         "metric name (see `analyze samples --help`); counters show their increase during the second";
@@ -124,6 +129,7 @@ pub fn frame(rows: &[MemberSecond], metrics: &[String]) -> PolarsResult<DataFram
             text("run", |row, _| &row.run),
             text("label", |row, _| &row.label),
             Column::new("second".into(), cells().map(|(row, _)| row.second).collect::<Vec<_>>()),
+            text("phase", |row, _| row.phase.as_str()),
             text("member", |row, _| &row.member),
             text("metric", |_, at| METRICS[at].name),
             text("unit", |_, at| METRICS[at].unit),

@@ -3,26 +3,19 @@
 use analyze_read::load::RunInfo;
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::flow::Backlog;
-use findings::summary::PhaseSummary;
-use findings::{Estimate, Rate, ResponseTimes};
+use findings::summary::{Counts, PhaseSummary};
+use findings::{Estimate, PhaseLevels, Rate, ResponseTimes};
 use polars::prelude::*;
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
-use stats::sorted::Sorted;
 
 pub use super::groups::Parts;
 use super::groups::{self, KindKey};
-use super::{ALL_KINDS, KindDetail, fold_by_kind, ms};
-use crate::table_row::{Cells, enum_cells, table_row};
+use super::{ALL_KINDS, KindDetail, fold_by_kind};
+use crate::table_row::{enum_cells, table_row};
 
 enum_cells!(Phase);
-
-impl Cells for PhaseIntervals {}
-impl Cells for ResponseTimes {}
-impl Cells for Option<Backlog> {}
-impl Cells for Option<Rate> {}
-impl Cells for Option<Estimate> {}
 
 /// Columns of `operations` that the summary reads.
 pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;
@@ -41,55 +34,75 @@ table_row! {
              (everything but the warm-up)";
         length_s: Option<f64>, "s",
             "length of the phase; null if unknown. Time near the fault's start or end belongs to phase 'edge'";
-        count: u64, "count", "scheduled operations: ok + failed + unknown + unsent";
-        ok: u64, "count", "acknowledged operations";
-        failed: u64, "count", "operations that were definitely not applied";
-        unknown: u64, "count", "operations that may have been applied, such as those that timed out";
-        unsent: u64, "count", "operations that were never sent";
-        in_flight: Option<u64>, "count",
+        count: u64, "count", "operations that were due: ok + failed";
+        outcomes: OutcomeCounts;
+        #[wide] in_flight: Option<u64>, "count",
             "operations that were due in the time of the phase and still in flight at its end; null in phase 'edge'";
         ops_per_s: Option<f64>, "ops/s",
             "acknowledgements that arrived in the phase, per second; null in phase 'edge'";
-        intervals: PhaseIntervals;
-        response_times: ResponseTimes;
-        backlog: Option<Backlog>;
-        rate: Option<Rate>;
-        ..times: [Times; "{time}" in ["service", "response"]];
-        ..due: DueTimes;
+        times: TimeColumns;
+    }
+    unprinted {
+        /// The intervals within the run.
+        intervals: PhaseIntervals,
+        /// From the intended start.
+        response_times: ResponseTimes,
+        /// From sending.
+        service_times: ResponseTimes,
+        /// Whether requests were piling up.
+        backlog: Option<Backlog>,
+        /// How the responses compare with the requests.
+        rate: Option<Rate>,
     }
 }
 
 table_row! {
-    /// A time of ok operations.
-    pub struct Times {
-        mean_ms as "{time}_mean_ms": Option<f64>, "ms",
-            "mean latency of acknowledged operations; service time counts from sending, response time from the \
-             scheduled start";
-        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency of acknowledged operations; all percentiles are nearest-rank";
-        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency of acknowledged operations";
-        p95_ms as "{time}_p95_ms": Option<f64>, "ms", "p95 latency of acknowledged operations";
-        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency of acknowledged operations";
-        p99_9_ms as "{time}_p99_9_ms": Option<f64>, "ms", "p99.9 latency of acknowledged operations";
-        max_ms as "{time}_max_ms": Option<f64>, "ms", "longest latency of acknowledged operations";
+    /// Operations by outcome.
+    #[derive(Copy)]
+    pub struct OutcomeCounts {
+        ok: u64, "count", "acknowledged operations";
+        failed: u64, "count", "operations that were not acknowledged: the sum of the next three columns";
+        failed_not_applied: u64, "count", "operations that were definitely not applied (outcome 'failed')";
+        failed_unknown: u64, "count", "operations that may have been applied, such as those that timed out";
+        failed_unsent: u64, "count", "operations that were never sent";
+    }
+}
+
+impl From<Counts> for OutcomeCounts {
+    fn from(counts: Counts) -> Self {
+        Self {
+            ok: counts.ok,
+            failed: counts.due() - counts.ok,
+            failed_not_applied: counts.failed,
+            failed_unknown: counts.unknown,
+            failed_unsent: counts.unsent,
+        }
     }
 }
 
 table_row! {
-    /// Response time over all operations due.
-    #[derive(Default)]
-    pub struct DueTimes {
-        p50_ms as "response_due_p50_ms": Option<f64>, "ms",
-            "median response time over all scheduled operations; those without a response rank as the slowest";
-        p90_ms as "response_due_p90_ms": Option<f64>, "ms",
-            "p90 response time over all scheduled operations. If over 10 % got no response, a lower bound: the \
-             request timeout, or the slowest response if that took over 5 % longer";
-        p95_ms as "response_due_p95_ms": Option<f64>, "ms", "p95 response time over all scheduled operations";
-        p99_ms as "response_due_p99_ms": Option<f64>, "ms", "p99 response time over all scheduled operations";
-        p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "p99.9 response time over all scheduled operations";
-        max_ms as "response_due_max_ms": Option<f64>, "ms", "longest response time over all scheduled operations";
-        bound_from as "response_due_bound_from": Option<&'static str>, "text",
-            "lowest percentile, such as p99, that is only a lower bound because operations got no response; otherwise \
-             null";
+    /// The times of all operations that were due.
+    pub struct TimeColumns {
+        response_due_p50_ms: Option<f64>, "ms",
+            "median response time, from when an operation was due. Percentiles are nearest-rank, and failed operations \
+             rank as the slowest";
+        response_due_p90_ms: Option<f64>, "ms", "p90 response time";
+        response_due_p95_ms: Option<f64>, "ms", "p95 response time";
+        response_due_p99_ms: Option<f64>, "ms", "p99 response time";
+        response_due_p99_9_ms: Option<f64>, "ms", "p99.9 response time";
+        response_due_max_ms: Option<f64>, "ms", "longest response time";
+        response_due_mean_ms: Option<f64>, "ms", "mean response time; a lower bound if any operation failed";
+        response_due_bound_from: Option<&'static str>, "text",
+            "lowest percentile, such as p99, that falls among failed operations; otherwise null. From it on, response \
+             and service times are lower bounds: the request timeout, or the slowest response if that took over 5 % \
+             longer";
+        service_p50_ms: Option<f64>, "ms", "median service time, from sending; failed operations rank as the slowest";
+        #[wide] service_p90_ms: Option<f64>, "ms", "p90 service time";
+        #[wide] service_p95_ms: Option<f64>, "ms", "p95 service time";
+        service_p99_ms: Option<f64>, "ms", "p99 service time";
+        #[wide] service_p99_9_ms: Option<f64>, "ms", "p99.9 service time";
+        #[wide] service_max_ms: Option<f64>, "ms", "longest service time";
+        #[wide] service_mean_ms: Option<f64>, "ms", "mean service time; a lower bound if any operation failed";
     }
 }
 
@@ -112,6 +125,7 @@ impl Parts<'_> {
 fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> SummaryRow {
     let length_s = facts.phases.length_s(phase);
     let response_times = group.response_times(facts.deadline_ms);
+    let service_times = group.service_times(facts.deadline_ms);
     SummaryRow {
         run: facts.run.clone(),
         label: facts.label.clone(),
@@ -119,18 +133,15 @@ fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> S
         phase,
         length_s,
         count: group.counts.due(),
-        ok: group.counts.ok,
-        failed: group.counts.failed,
-        unknown: group.counts.unknown,
-        unsent: group.counts.unsent,
+        outcomes: group.counts.into(),
         in_flight: group.flow.in_flight(phase),
         ops_per_s: group.flow.ops_per_s(&facts.phases, phase),
         intervals: PhaseIntervals::default(),
         response_times,
         backlog: group.flow.backlog(&facts.phases, phase),
         rate: Rate::new(&facts.phases, phase, group),
-        times: [Times::of(&group.service_ns), Times::of(&group.response_ns)],
-        due: DueTimes::new(&response_times),
+        times: TimeColumns::new(&response_times, &service_times),
+        service_times,
     }
 }
 
@@ -151,13 +162,13 @@ pub struct Group {
     pub name: String,
     /// One row with its keys.
     pub keys: DataFrame,
+    /// The same for the keys that split a run.
+    pub part: String,
     /// Groups of baselines with the same text here are its references.
     pub baseline: String,
     /// Whether these groups may consist of another number of members, so that throughput cannot be compared.
     pub has_other_size: bool,
 }
-
-impl Cells for Group {}
 
 /// The summary of a run, or of one group of its operations.
 #[derive(Debug, Clone, Default)]
@@ -199,7 +210,8 @@ impl Summary {
         for &(phase, intervals) in by_phase {
             if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
                 row.intervals = intervals;
-                row.response_times = row.response_times.with_intervals(intervals.response_due);
+                row.response_times = row.response_times.with_intervals(intervals.response);
+                row.service_times = row.service_times.with_intervals(intervals.service);
             }
         }
     }
@@ -231,38 +243,43 @@ impl SummaryRow {
         self.rate.is_some_and(|rate| rate.is_kept)
     }
 
-    /// Returns end - start.
-    pub(crate) fn service(&self) -> &Times {
-        &self.times[0]
-    }
-
-    /// Returns end - intended.
-    pub(crate) fn response(&self) -> &Times {
-        &self.times[1]
+    /// Returns what findings need of it; `None` if the phase has neither a length nor operations.
+    pub fn levels(&self) -> Option<PhaseLevels> {
+        (self.length_s.is_some() || self.count > 0).then(|| PhaseLevels {
+            due: self.count,
+            ok: self.outcomes.ok,
+            ops_per_s: self.ops_per_s,
+            ops_per_s_interval: self.intervals.ops_per_s,
+            rate: self.rate,
+            backlog: self.backlog,
+            times: self.response_times,
+            ..PhaseLevels::default()
+        })
     }
 }
 
-impl Times {
-    fn of(times_ns: &Sorted) -> Self {
-        let quantile = |q| times_ns.quantile(q).map(ms);
+impl TimeColumns {
+    fn new(response: &ResponseTimes, service: &ResponseTimes) -> Self {
+        let value = |estimate: Option<Estimate>| Some(estimate?.value);
+        let [p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms] = response.percentiles.map(value);
+        let [service_p50_ms, service_p90_ms, service_p95_ms, service_p99_ms, service_p99_9_ms, service_max_ms] =
+            service.percentiles.map(value);
         Self {
-            mean_ms: times_ns.mean().map(|mean_ns| mean_ns / 1e6),
-            p50_ms: quantile(0.5),
-            p90_ms: quantile(0.9),
-            p95_ms: quantile(0.95),
-            p99_ms: quantile(0.99),
-            p99_9_ms: quantile(0.999),
-            max_ms: times_ns.max().map(ms),
+            response_due_p50_ms: p50_ms,
+            response_due_p90_ms: p90_ms,
+            response_due_p95_ms: p95_ms,
+            response_due_p99_ms: p99_ms,
+            response_due_p99_9_ms: p99_9_ms,
+            response_due_max_ms: max_ms,
+            response_due_mean_ms: value(response.mean),
+            response_due_bound_from: response.first_bound(),
+            service_p50_ms,
+            service_p90_ms,
+            service_p95_ms,
+            service_p99_ms,
+            service_p99_9_ms,
+            service_max_ms,
+            service_mean_ms: value(service.mean),
         }
-    }
-}
-
-impl DueTimes {
-    /// Names of the columns, as `bound_from` has them.
-    pub const NAMES: [&'static str; 6] = ["p50", "p90", "p95", "p99", "p99_9", "max"];
-
-    fn new(times: &ResponseTimes) -> Self {
-        let [p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms] = times.percentiles.map(|found| Some(found?.value));
-        Self { p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms, bound_from: times.first_bound() }
     }
 }

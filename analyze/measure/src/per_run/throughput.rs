@@ -9,9 +9,10 @@ use run_folder::phases::Phase;
 use super::factors::ExperimentColumns;
 
 use super::repeats::{self, Repeats};
-use super::time_bins::RunBins;
-use super::{Counts, NS_PER_S, integers, outcomes, seconds};
-use crate::table_row::{TableRow, table_row};
+use super::summary::OutcomeCounts;
+use super::time_bins::{BinColumns, RunBins};
+use super::{Counts, integers, outcomes};
+use crate::table_row::table_row;
 
 /// Columns of `operations` that the table reads.
 pub const COLUMNS_NEEDED: [&str; 3] = ["intended_ns", "end_ns", "outcome"];
@@ -22,19 +23,13 @@ table_row! {
     pub struct ThroughputRow {
         run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
-        second: i64, "s", "second in which the operations finished, from the end of the warm-up";
-        length_s: f64, "s", "time that the row covers: 1, or less in the workload's last second";
-        ok: u64, "count", "acknowledged operations";
-        failed: u64, "count", "operations that were definitely not applied";
-        unknown: u64, "count", "operations that may have been applied";
-        unsent: u64, "count", "operations that were never sent";
+        bin: BinColumns;
+        outcomes: OutcomeCounts;
         ops_per_s: f64, "ops/s", "acknowledged operations per second";
         not_ok_share: Option<f64>, "share",
-            "share of the operations finishing in this second that were not acknowledged; null if none finished";
+            "share of the operations finishing in this bin that were not acknowledged; null if none finished";
     }
     unprinted {
-        /// Differs from `second` in bins that are not whole seconds.
-        from_s: f64,
         /// False for a last bin that the workload did not fill, which would look like a drop in a plot.
         is_whole: bool,
     }
@@ -43,14 +38,8 @@ table_row! {
 impl ThroughputRow {
     /// Returns the start and the end of the bin.
     pub fn span_s(&self) -> (f64, f64) {
-        (self.from_s, self.from_s + self.length_s)
+        self.bin.span_s()
     }
-}
-
-/// Returns plotted rows, with the column `from_s` on request.
-pub fn plotted_frame(rows: &[ThroughputRow], has_from_s: bool) -> PolarsResult<DataFrame> {
-    let from_s = Column::new("from_s".into(), Vec::from_iter(rows.iter().map(|row| row.from_s)));
-    ThroughputRow::frame(rows)?.hstack(has_from_s.then_some(from_s).as_slice())
 }
 
 /// Counts the operations of one run, with the columns [`COLUMNS_NEEDED`], in each bin.
@@ -92,20 +81,14 @@ impl<'a> Parts<'a> {
         let Self { facts, bins, counts } = self;
         let end_ns = facts.phases.end_ns();
         let rows = bins.spans_ns().zip(counts).map(|(span_ns, counts)| {
-            let from_ns = span_ns.start;
-            let length_s = seconds(span_ns.end - from_ns);
+            let bin = BinColumns::new(&span_ns, &facts.phases);
             ThroughputRow {
                 run: facts.run.clone(),
                 label: facts.label.clone(),
-                second: from_ns / NS_PER_S,
-                from_s: seconds(from_ns),
-                is_whole: span_ns.end < end_ns || from_ns + bins.length_ns <= end_ns,
-                length_s,
-                ok: counts.ok,
-                failed: counts.failed,
-                unknown: counts.unknown,
-                unsent: counts.unsent,
-                ops_per_s: counts.ok as f64 / length_s,
+                bin,
+                is_whole: span_ns.end < end_ns || span_ns.start + bins.length_ns <= end_ns,
+                outcomes: counts.into(),
+                ops_per_s: counts.ok as f64 / bin.length_s,
                 not_ok_share: counts.not_ok_share(),
             }
         });
@@ -128,7 +111,7 @@ table_row! {
 /// Combines repeats second by second, without the last second where the workload did not fill it.
 pub fn across(name: &ExperimentName, leader_changed: bool, runs: &[&Vec<ThroughputRow>]) -> Vec<RepeatsRow> {
     let whole = runs.iter().flat_map(|rows| rows.iter()).filter(|row| row.is_whole);
-    let found = repeats::across(whole.map(|row| (row.from_s, [Some(row.ops_per_s), row.not_ok_share])));
+    let found = repeats::across(whole.map(|row| (row.bin.from_s, [Some(row.ops_per_s), row.not_ok_share])));
     let row = |(second, runs, columns)| RepeatsRow {
         label: name.label.clone(),
         experiment: name.into(),

@@ -7,9 +7,11 @@ use std::ops::Range;
 use analyze_read::load::Run;
 pub use run_bins::LatencyBins;
 pub(crate) use run_bins::{RunBins, onsets_ns};
+use run_folder::phases::{Phase, Phases};
 
 use super::latency::bin_ns;
 use super::{NS_PER_S, seconds};
+use crate::table_row::table_row;
 
 const DAY_S: i64 = 86_400;
 
@@ -104,6 +106,54 @@ fn request_intervals_ns(runs: &[Run]) -> impl Iterator<Item = i64> {
 /// Returns the duration of the longest workload.
 pub fn longest_ns<'a>(runs: impl Iterator<Item = &'a Run>) -> i64 {
     runs.filter_map(|run| Some(run.facts_beforehand().ok()?.phases.end_ns())).max().unwrap_or(0)
+}
+
+/// Returns the phase of a bin of time: [`Phase::Edge`] if it spans the fault's start or end. Faults are applied a moment
+/// after their planned time, so a bin may reach into a neighbour by 1 % of its length, and at most 10 ms.
+pub fn bin_phase(phases: &Phases, span_ns: &Range<i64>) -> Phase {
+    const TOLERANCE_NS_MAX: i64 = 10_000_000;
+    let Some(window) = phases.window() else { return Phase::All };
+    let tolerance_ns = ((span_ns.end - span_ns.start) / 100).min(TOLERANCE_NS_MAX);
+    let from_ns = span_ns.start + tolerance_ns;
+    let to_ns = span_ns.end - tolerance_ns;
+    if to_ns <= window.from_ns {
+        Phase::Before
+    } else if from_ns >= window.to_ns {
+        Phase::After
+    } else if from_ns >= window.from_ns && to_ns <= window.to_ns {
+        Phase::During
+    } else {
+        Phase::Edge
+    }
+}
+
+table_row! {
+    /// A bin of time.
+    #[derive(Copy)]
+    pub struct BinColumns {
+        second: i64, "s", "second in which the bin starts, from the end of the warm-up";
+        from_s: f64, "s", "start of the bin, from the end of the warm-up";
+        length_s: f64, "s", "length of the bin; the last one may be shorter. Summed over pooled runs";
+        phase: Phase, "text",
+            "before, during or after the fault; edge if the bin spans the fault's start or end, by more than 1 % of \
+             it or 10 ms; all without a fault. Pooled runs that differ in it give edge if one has that, and else null";
+    }
+}
+
+impl BinColumns {
+    pub(crate) fn new(span_ns: &Range<i64>, phases: &Phases) -> Self {
+        Self {
+            second: span_ns.start / NS_PER_S,
+            from_s: seconds(span_ns.start),
+            length_s: seconds(span_ns.end - span_ns.start),
+            phase: bin_phase(phases, span_ns),
+        }
+    }
+
+    /// Returns its start and end.
+    pub fn span_s(&self) -> (f64, f64) {
+        (self.from_s, self.from_s + self.length_s)
+    }
 }
 
 /// The bins that overlap a range of time. They start at multiples of their length.

@@ -29,7 +29,7 @@ table_row! {
         election_timeout_ms: u64, "ms", "the members' --election-timeout";
         heartbeat_interval_ms: u64, "ms", "the members' --heartbeat-interval";
         runs: u64, "count", "runs";
-        disturbed: u64, "count", "Raft terms in which at least one fault was injected";
+        disturbed as "terms_with_fault": u64, "count", "Raft terms in which at least one fault was injected";
         needless: u64, "count", "Raft terms in which an election followed a fault although the leader had not crashed";
         needless_at_least: f64, "share",
             "lower bound of the chance that a needless election follows a fault, per Raft term (one-sided 95 % \

@@ -7,7 +7,7 @@ use polars::prelude::*;
 use run_folder::spec::{ClusterSpec, FaultSpec, KEEPALIVE_TIMEOUT_MS, SAMPLE_INTERVAL_MS, WorkloadSpec};
 use serde_json::Value;
 
-use crate::per_run::runs::{target_asked, window};
+use crate::per_run::runs::{fault_kind, target_asked, window};
 use crate::table_row::Documented;
 
 /// A property of a run.
@@ -42,7 +42,7 @@ macro_rules! factors {
         },)*];
         /// The columns of the table.
         pub const COLUMNS: &[Documented] =
-            &[$(Documented { name: $name, unit: $unit, meaning: concat!($meaning $(, "; called \"", $plan_name, "\" in sweep plans")?) },)*];
+            &[$(Documented::new($name, $unit, concat!($meaning $(, "; called \"", $plan_name, "\" in sweep plans")?)),)*];
     };
     (@some) => { None };
     (@some $value:literal) => { Some($value) };
@@ -60,8 +60,8 @@ factors! {
         "all faults and maintenance tasks of the run, such as \"delay 20ms\" or \"delay 20ms and pause\"",
         Computed(|run| run.factors.fault.clone().into());
     "fault_kind", "text",
-        "type of the first fault, such as delay or pause",
-        Computed(|run| fault(run).map(|fault| fault.effect.kind()).into());
+        "type of the first fault, such as delay or pause; 'null fault' for a control",
+        Computed(|run| fault(run).map(fault_kind).into());
     "fault_value" ("value"), "number", "strength of the first fault: ms for delay and fsync, Mbit/s for rate, otherwise percent",
         Computed(|run| run.factors.value.into());
     "window", "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"", Computed(|run| window(&run.listed.manifest).into());
@@ -161,7 +161,7 @@ factors! {
         Computed(|run| etcd_flag(run, "election-timeout"));
     "heartbeat_interval_ms", "ms", "the heartbeat interval, likewise", Computed(|run| etcd_flag(run, "heartbeat-interval"));
     "source", "text", "the run's folder or bundle as it was given, if several were; otherwise null",
-        Computed(|run| run.source.clone().into());
+        Computed(|run| run.factors.source.clone().into());
 }
 
 fn cluster(run: &Run) -> &ClusterSpec {

@@ -36,7 +36,7 @@ pub const OPERATIONS: &[Documented] = documented! {
          follower\". \"slow\" means that a fault hit the member at some point in the run";
     "response_due_ms", "ms",
         "not in the file: response time, with the deadline for a request that was not acknowledged, or the slowest \
-         response of its kind and phase if that took longer. Its quantiles are the response_due percentiles";
+         response of its kind and phase if that took over 5 % longer. Its quantiles are the response_due percentiles";
     "since_fault_s", "s",
         "not in the file: time from the fault's measured start to the scheduled start; null without a fault";
     "intended_time", "UTC",
@@ -139,6 +139,10 @@ impl Recorded {
     pub fn default_columns(self, factors: &[&Factor]) -> Vec<String> {
         let mut columns: PlIndexSet<String> = self.schema().iter_names().map(ToString::to_string).collect();
         columns.shift_remove(INTENDED_TIME);
+        if self == Self::Operations {
+            // Its percentiles would be too low, because a request can fail quickly.
+            columns.shift_remove("response_ms");
+        }
         columns.extend(factors.iter().map(|factor| factor.name.to_owned()));
         columns.into_iter().collect()
     }

@@ -17,6 +17,8 @@ pub const COLUMNS: &[Documented] = documented! {
     "fault_kind", "text", "type of the first fault, such as delay or pause";
     "fault_value", "number", "strength of the first fault: ms for delay and fsync, Mbit/s for rate, otherwise percent";
     "repeat", "number", "repeat number, starting at 1; only in tables with a row for each run";
+    "disturbed", "yes/no",
+        "whether other programs loaded the machine during any run of the row; null if that was not measured";
     "source", "text", "the folder or bundle as it was given; only if several were";
     "since_fault_s", "s",
         "in tables over time: start of the row's period, from the fault's start, which is rounded to 0.1 s so that \
@@ -106,6 +108,10 @@ impl RunColumns {
             let typical: IdxCa = sets.iter().map(|runs| typical_run(values, runs)).collect();
             frame.with_column(values.take(&typical)?.take(&rows)?)?;
         }
+        if frame.column("disturbed").is_err() {
+            let disturbed: BooleanChunked = sets.iter().map(|runs| self.is_disturbed(runs)).collect();
+            frame.with_column(disturbed.into_column().with_name("disturbed".into()).take(&rows)?)?;
+        }
         // There, `from_s` is the start of the fault itself.
         let is_list_of_runs = frame.column("confirmed").is_ok();
         if !is_list_of_runs && let Ok(times_s) = frame.column("from_s").or_else(|_| frame.column("second")) {
@@ -138,6 +144,14 @@ impl RunColumns {
             ("fault", faults),
             ("source", self.sources.clone()),
         ])
+    }
+
+    fn is_disturbed(&self, runs: &[usize]) -> Option<bool> {
+        let manifests = runs.iter().map(|&index| &self.runs[index].listed.manifest);
+        if manifests.clone().any(|manifest| manifest.disturbed_by().is_some()) {
+            return Some(true);
+        }
+        (!runs.is_empty() && manifests.clone().all(|manifest| manifest.interference.is_some())).then_some(false)
     }
 
     fn fault_start_s(&self, runs: &[usize]) -> Option<f64> {

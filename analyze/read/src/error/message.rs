@@ -9,6 +9,7 @@ use std::ops::Add;
 pub enum OptionName {
     App,
     Begins,
+    Bin,
     By,
     Certain,
     Dir,
@@ -43,6 +44,7 @@ impl fmt::Display for OptionName {
         f.write_str(match self {
             Self::App => "--app",
             Self::Begins => "--begins",
+            Self::Bin => "--bin",
             Self::By => "--by",
             Self::Certain => "--certain",
             Self::Dir => "--dir",

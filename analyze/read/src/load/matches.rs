@@ -135,11 +135,6 @@ impl Matches {
             }
             (Some(None), _) => Message::from("it matches runs outside of sweeps; omit ") + OptionName::Sweep,
             (None, _) if let Some(reason) = self.explain_left_out(pattern)? => reason.into(),
-            (None, _) if self.has_lost_labels(pattern) => {
-                "since version 0.3, leader-or-follower has no baselines and no delays of 1 ms; to get them, use `recorder \
-                 sweep leader-or-follower-0.2`"
-                    .into()
-            }
             (None, _) => {
                 let labels = entries.iter().filter(|entry| self.is_in_sweep(entry)).map(Entry::label).collect();
                 return Err(no_match(OptionName::Pattern.into(), pattern, labels, &self.selection.dir));
@@ -149,19 +144,6 @@ impl Matches {
         Err(Error::nothing(
             OptionName::Pattern + format!(" {:?} matches no label in {scope}\nhint: ", pattern.as_str()) + hint,
         ))
-    }
-
-    /// Whether the pattern matches labels that the preset of a selected sweep had in an earlier version.
-    fn has_lost_labels(&self, pattern: &Pattern) -> bool {
-        const LOST: [&str; 5] = [
-            "leader_1ms",
-            "follower_1ms",
-            "unused-follower_1ms",
-            "baseline_attachround-robin",
-            "baseline_attachhealthy-follower",
-        ];
-        let mut sweeps = self.catalog.entries.iter().filter(|entry| self.is_in_sweep(entry)).filter_map(Entry::sweep);
-        sweeps.any(|id| id.ends_with("_leader-or-follower")) && pattern.matches_any(&LOST.map(str::to_owned))
     }
 
     /// Says why the selected sweeps have no runs with this pattern, if one of them left such experiments out.

@@ -1,7 +1,7 @@
 //! Turns frames into text tables, with numbers rounded to a readable precision.
 
 use polars::prelude::*;
-pub(crate) use terminal_text::{Importance, MISSING, TableBuilder, or_missing};
+pub(crate) use terminal_text::{Importance, MISSING, or_missing};
 use terminal_text::{TextColumn, TextRow, number};
 pub use terminal_text::{TextTable, Width};
 
@@ -78,17 +78,6 @@ pub fn by_run(frame: &DataFrame) -> PolarsResult<TextTable> {
 /// [`PolarsError`] when the frame lacks a column.
 pub(crate) fn columns_by_run(frame: &DataFrame, columns: &[Column]) -> PolarsResult<TextTable> {
     from_frame(frame, columns, frame.column("run").is_ok().then_some("run"))
-}
-
-/// Creates a table of every column of a frame, `first` before the others, whose rows are in these groups.
-///
-/// # Errors
-/// [`PolarsError`] when the frame lacks the first column.
-pub(crate) fn in_groups(frame: &DataFrame, first: &str, groups: Vec<String>) -> PolarsResult<TextTable> {
-    let columns = [vec![Column::new(first, first)], Column::all(frame, first)].concat();
-    let mut table = from_frame(frame, &columns, None)?;
-    table.rows.iter_mut().zip(groups).for_each(|(row, group)| row.group = Some(group));
-    Ok(table)
 }
 
 /// Joins words to lines that fit; a longer word gets its own line.

@@ -232,8 +232,7 @@ impl Curve {
 pub(super) fn read_curves(table: &DataFrame, scale: Scale) -> Result<BTreeMap<&str, Curve>> {
     let total = total_kind(table)?;
     let kinds = table.column("kind")?.str()?;
-    let times = table.column("time")?.str()?;
-    let values_ms = table.column("value_ms")?.f64()?;
+    let values_ms = table.column("response_due_ms")?.f64()?;
     // The mean over baselines is one of whole runs, and does not count operations.
     let phases = table.column("phase").and_then(Column::str).ok();
     let operations = table.column("operations").and_then(Column::u64).ok();
@@ -241,7 +240,7 @@ pub(super) fn read_curves(table: &DataFrame, scale: Scale) -> Result<BTreeMap<&s
     for (row, fraction) in table.column("fraction")?.f64()?.into_no_null_iter().enumerate() {
         let phase = phases.and_then(|column| column.get(row)).unwrap_or("all");
         let is_drawn = PHASES.iter().any(|(drawn, _)| *drawn == phase);
-        if is_drawn && kinds.get(row) == Some(total) && times.get(row) == Some("response_due") {
+        if is_drawn && kinds.get(row) == Some(total) {
             let curve = curves.entry(phase).or_default();
             curve.operations = operations.and_then(|column| column.get(row)).unwrap_or(0);
             curve.push(fraction, values_ms.get(row), scale);

@@ -1,10 +1,11 @@
 //! Draws the comparison of two runs or two sets of runs: the effects of B relative to those of A, with the margin, and
 //! for a single label also the distributions of both.
 
-use analyze_judge::effects::compare::{CompareRow, Verdict, main_rows};
-use analyze_judge::effects::delta::IntervalKind;
+use analyze_judge::conclusions::compare::Conclusion;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
+use findings::IntervalKind;
+use findings::agreement::{Agreement, EffectComparison};
 use plotters::style::RGBColor;
 use polars::prelude::DataFrame;
 
@@ -14,7 +15,7 @@ use super::cdf::{self, Scale};
 use super::heading::{Heading, Swatch};
 use super::marks::{Mark, PointShape, PointStyle, Side};
 use super::panels::{Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
-use super::{DAGGER, Figure, Picture, distinct};
+use super::{Figure, Picture, distinct};
 
 /// So wide every panel is at least; many make the picture wider.
 const PANEL_MIN: f64 = 130.0;
@@ -35,13 +36,13 @@ const MARGIN_BAND: RGBColor = RGBColor(0xE0, 0xE0, 0xE0);
 /// [`analyze_measure::per_run::cdf::table`]s of A's runs over those of B's. Of several kinds of operation only their total is
 /// drawn.
 pub fn draw_svg(
-    compared: &[CompareRow],
-    (a, b): (&str, &str),
+    conclusion: &Conclusion,
     overall: &str,
     curves: (&[DataFrame], &[DataFrame]),
     figure: &Figure,
 ) -> Result<Picture> {
-    let rows = rows(compared);
+    let [a, b] = &conclusion.sides;
+    let rows = rows(conclusion);
     let metrics = distinct(rows.iter().flat_map(|row| &row.effects).map(|effect| effect.metric));
     let overlays = overlays(curves)?;
     let words: Vec<String> = rows.iter().map(Row::described).collect();
@@ -56,11 +57,11 @@ pub fn draw_svg(
     let verdict = overall.splitn(3, ": ").take(2).collect::<Vec<_>>().join(": ");
     let heading = Heading::for_figure("Fault effects in B relative to A", description, whole, figure)
         .context(&format!("A: {a}; B: {b}"));
-    let heading = add_legend(heading, compared, [a, b], !overlays.is_empty());
+    let heading = add_legend(heading, [a, b], !overlays.is_empty());
     let top = heading.bottom() + 36.0;
     let has_reasons = rows.iter().flat_map(|row| &row.effects).any(|effect| effect.reason.is_some());
     let row_height = if has_reasons { ROW + 14.0 } else { ROW };
-    let (places, bottom) = place_rows(&rows, top, (row_height, GROUP_GAP), |a, b| a.label == b.label);
+    let (places, bottom) = place_rows(&rows, top, (row_height, GROUP_GAP), |_, _| false);
     let below = if overlays.is_empty() { 0.0 } else { CDF_HEIGHT + 80.0 };
     let is_within_run = rows.iter().flat_map(|row| &row.effects).any(|effect| effect.is_within_run);
     let caption = format!("{verdict}.{}", if is_within_run { " Hollow ends: interval from a single run." } else { "" });
@@ -95,9 +96,8 @@ pub fn draw_svg(
     })
 }
 
-/// One label and part, with what is known of each metric.
+/// One label, with what is known of each metric.
 struct Row {
-    label: String,
     name: String,
     effects: Vec<Effect>,
 }
@@ -109,47 +109,19 @@ struct Effect {
     interval: Option<(f64, f64)>,
     is_within_run: bool,
     margin: f64,
-    verdict: Verdict,
+    verdict: Agreement,
     /// Why the verdict is not the one that the interval suggests.
-    reason: Option<String>,
+    reason: Option<&'static str>,
     /// The effects in A and B, each with whether it is a lower bound.
     effects: [Option<(f64, bool)>; 2],
 }
 
-fn rows(compared: &[CompareRow]) -> Vec<Row> {
-    let mut rows: Vec<Row> = Vec::new();
-    for row in main_rows(compared) {
-        let label = match (&row.label_a, &row.label_b) {
-            (Some(a), Some(b)) if a != b => format!("{a} | {b}"),
-            _ => row.name(),
-        };
-        let label = if row.leader_changes_a > 0 { format!("{label} {DAGGER}") } else { label };
-        let name = if label.is_empty() { row.compared.to_owned() } else { format!("{label}, {}", row.compared) };
-        let points = |share: f64| share * 100.0;
-        let (place, value, ends, unit): (fn(f64) -> f64, _, _, _) = match row.is_share() {
-            true => (points, row.difference, row.difference_low.zip(row.difference_high), 100.0),
-            false => (f64::log10, row.ratio.filter(|&ratio| ratio > 0.0), row.ratio_low.zip(row.ratio_high), 1.0),
-        };
-        let effect = Effect {
-            metric: row.metric,
-            related: value.map(place),
-            interval: ends.map(|(low, high)| (place(low), place(high))),
-            is_within_run: row.interval != Some(IntervalKind::BetweenRun),
-            margin: place(row.margin),
-            verdict: row.verdict,
-            reason: row.because.clone(),
-            effects: [(row.effect_a, row.effect_a_is_at_least), (row.effect_b, row.effect_b_is_at_least)]
-                .map(|(effect, is_bound)| Some((effect? * unit, is_bound))),
-        };
-        match rows.iter_mut().find(|known| known.name == name) {
-            Some(known) => known.effects.push(effect),
-            None => rows.push(Row { label, name, effects: vec![effect] }),
-        }
-    }
-    // Parts of one label belong together.
-    let order: Vec<String> = rows.iter().map(|row| row.label.clone()).collect();
-    rows.sort_by_key(|row| order.iter().position(|label| *label == row.label));
-    rows
+fn rows(conclusion: &Conclusion) -> Vec<Row> {
+    let rows = conclusion.labels.iter().map(|label| Row {
+        name: label.name(),
+        effects: label.effects.iter().map(|(metric, effect)| Effect::new(*metric, effect)).collect(),
+    });
+    rows.collect()
 }
 
 impl Row {
@@ -173,6 +145,22 @@ impl Row {
 }
 
 impl Effect {
+    fn new(metric: Metric, effect: &EffectComparison) -> Self {
+        let is_share = metric == Metric::NotOkShare;
+        let place: fn(f64) -> f64 = if is_share { |share| share * 100.0 } else { f64::log10 };
+        let unit = if is_share { 100.0 } else { 1.0 };
+        Self {
+            metric,
+            related: effect.change.map(place).filter(|place| place.is_finite()),
+            interval: effect.interval.map(|(low, high)| (place(low), place(high))),
+            is_within_run: effect.interval_kind == Some(IntervalKind::WithinRun),
+            margin: place(effect.margin),
+            verdict: effect.agreement,
+            reason: effect.reason,
+            effects: [0, 1].map(|side| Some((effect.effects[side]? * unit, effect.are_lower_bounds[side]))),
+        }
+    }
+
     fn draw(&self, canvas: &Canvas<'_>, axis: &Axis, y: f64) -> Result<()> {
         let figures = self.effects.map(|effect| match effect {
             Some((value, true)) => format!("≥{}", analyze_read::numbers::number(value)),
@@ -211,30 +199,25 @@ impl Effect {
     }
 }
 
-fn point_style(verdict: Verdict) -> PointStyle {
+fn point_style(verdict: Agreement) -> PointStyle {
     match verdict {
-        Verdict::Agree => PointShape::Circle.filled(BLUE),
-        Verdict::Differ => PointShape::Square.filled(VERMILLION),
-        Verdict::CannotTell => PointShape::Circle.hollow(GREY),
+        Agreement::Agree => PointShape::Circle.filled(BLUE),
+        Agreement::Differ => PointShape::Square.filled(VERMILLION),
+        Agreement::CannotTell => PointShape::Circle.hollow(GREY),
     }
 }
 
-fn add_legend(mut heading: Heading, compared: &[CompareRow], names: [&str; 2], has_lines: bool) -> Heading {
-    for verdict in [Verdict::Agree, Verdict::Differ, Verdict::CannotTell] {
+fn add_legend(mut heading: Heading, names: [&str; 2], has_lines: bool) -> Heading {
+    for verdict in [Agreement::Agree, Agreement::Differ, Agreement::CannotTell] {
         heading = heading.key(Swatch::Point(point_style(verdict)), verdict.as_str());
     }
-    let margin = if compared.iter().any(|row| row.label_a.is_some()) {
-        "counts as equal"
-    } else {
-        "counts as equal (allowing for normal variation)"
-    };
     heading = heading
         .key(Swatch::Line((GREY, Stroke::Solid), 1.6), "95 % interval (arrow: it continues)")
-        .key(Swatch::Area(MARGIN_BAND, 1.0), margin);
+        .key(Swatch::Area(MARGIN_BAND, 1.0), "counts as equal");
     for ((letter, colour, width), name) in LINES.into_iter().zip(names) {
         heading = heading.key_if(has_lines, Swatch::Line((colour, Stroke::Solid), width), &format!("{letter}: {name}"));
     }
-    heading.mark_if(compared.iter().any(|row| row.leader_changes_a > 0), Mark::ChangedRun, "")
+    heading
 }
 
 /// The range of a metric, no difference in its middle: every mark and margin, and of intervals a factor of three (of

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use analyze_judge::effects::delta::{Compared, DeltaRow, IntervalKind};
+use analyze_judge::effects::delta::DeltaRow;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
-use findings::Answer;
-use findings::design::ExperimentName;
+use findings::design::RatioTo;
+use findings::{Answer, Finding, IntervalKind};
 use plotters::style::RGBColor;
-use run_folder::manifest::Role;
 
 use super::axis::{Axis, Tick, factor_ticks, linear_ratio_ticks, percent_ticks, ratio_range};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION, text_width};
@@ -25,17 +24,16 @@ const PERCENT_OVERHANG: f64 = 10.0;
 const NAME: Font = Font::new(11.5, INK);
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
 /// What is compared, its text in the legend, and its points.
-const COMPARED: [(Compared, &str, PointStyle); 3] = [
-    (Compared::DuringBefore, "during / before fault", PointShape::Circle.filled(VERMILLION)),
-    (Compared::AfterBefore, "after / before fault", PointShape::Circle.hollow(GREEN)),
-    (Compared::DuringBaseline, "whole-run fault / baseline", PointShape::Circle.filled(BLUE)),
+const COMPARED: [(&str, &str, PointStyle); 3] = [
+    ("during/before", "during / before fault", PointShape::Circle.filled(VERMILLION)),
+    ("after/before", "after / before fault", PointShape::Circle.hollow(GREEN)),
+    ("during/baseline", "whole-run fault / baseline", PointShape::Circle.filled(BLUE)),
 ];
 const FLOOR: RGBColor = RGBColor(0xDE, 0xDE, 0xDE);
 const WITHIN_NOISE: RGBColor = RGBColor(0x9C, 0x9C, 0x9C);
 
-/// Draws [`analyze_judge::effects::delta::by_label`] as SVG, a row for each label; the ratios of single runs, from
-/// [`analyze_judge::effects::delta::by_run`], stand behind as small dots. Of several kinds of operation only their total is
-/// drawn.
+/// Draws a row for each of `labels` that has a reference, with the ratios of single `runs` behind as small dots. Of several
+/// kinds of operation only their total is drawn.
 pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let mut rows = rows(labels, runs, metrics);
@@ -75,7 +73,7 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figu
                 // Long names often differ only at their end, so they shrink instead of being cut.
                 let font = Font { size: NAME.size * (names / text_width(&row.name, NAME)).min(1.0), ..NAME };
                 canvas.text((left - 12.0, y), Anchor::Right, font, &row.name)?;
-                let experiment = row.first.experiment.within_sweep();
+                let experiment = row.first.repeats.experiment.within_sweep();
                 canvas.link((MARGIN, y - ROW / 2.0), (heading.width - MARGIN, y + ROW / 2.0), &experiment);
             }
             let from = left + (at % columns) as f64 * (width + PANEL_GAP);
@@ -103,7 +101,6 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figu
 /// One label, with what is known of each comparison of each metric.
 struct Row<'a> {
     name: String,
-    /// The first of the label's rows.
     first: &'a DeltaRow,
     metrics: &'a [Metric],
     /// In the order of [`COMPARED`], then of the metrics.
@@ -123,36 +120,27 @@ struct Effect {
 }
 
 fn rows<'a>(labels: &'a [DeltaRow], runs: &[DeltaRow], metrics: &'a [Metric]) -> Vec<Row<'a>> {
-    let shown: Vec<&DeltaRow> = labels.iter().filter(|row| row.is_total).collect();
-    shown.chunk_by(|a, b| row_key(a) == row_key(b)).map(|group| Row::new(group, runs, metrics)).collect()
-}
-
-/// Rows of the table with the same key share a row of the plot.
-fn row_key(row: &DeltaRow) -> (&ExperimentName, &str, bool) {
-    (&row.experiment, &row.group.name, row.leader_changes > 0)
+    labels.iter().filter(|row| row.is_total && row.compared.is_some()).map(|row| Row::new(row, runs, metrics)).collect()
 }
 
 /// A ratio of nothing has no place on a logarithmic scale.
-fn log10(ratio: Option<f64>) -> Option<f64> {
-    ratio.filter(|&ratio| ratio > 0.0).map(f64::log10)
+fn log10(finding: &Finding) -> Option<f64> {
+    finding.known_ratio().filter(|ratio| ratio.value > 0.0).map(|ratio| ratio.value.log10())
 }
 
 impl Effect {
-    fn new(row: &DeltaRow, runs: &[DeltaRow], metric: Metric) -> Self {
-        let effect = row.effect(metric);
-        let answer = row.answers.get(metric).and_then(|cell| cell.answer);
-        let is_own =
-            |run: &&DeltaRow| row_key(run) == row_key(row) && run.compared == row.compared && run.kind == row.kind;
+    fn new<'a>(finding: &Finding, answer: Option<Answer>, runs: impl Iterator<Item = &'a Finding>) -> Self {
+        let ratio = log10(finding);
+        let noise = finding.noise.map(f64::log10);
         Self {
-            ratio: log10(effect.ratio),
-            interval: effect.ratio_interval().map(|(low, high)| (low.log10(), high.log10())),
-            is_within_run: row.interval == Some(IntervalKind::WithinRun),
+            ratio,
+            interval: finding.ratio_interval().map(|(low, high)| (low.log10(), high.log10())),
+            is_within_run: finding.interval_kind() == Some(IntervalKind::WithinRun),
             answer,
-            is_lower_bound: effect.estimate.is_some_and(|ratio| ratio.is_lower_bound),
-            noise: effect.noise.map(f64::log10),
-            // Baselines are what the floor is made of.
-            is_within: effect.within_noise == Some(true) || row.role == Role::Baseline,
-            runs: runs.iter().filter(is_own).filter_map(|run| log10(run.effect(metric).ratio)).collect(),
+            is_lower_bound: finding.is_lower_bound(),
+            noise,
+            is_within: !finding.is_lower_bound() && ratio.zip(noise).is_some_and(|(ratio, noise)| ratio.abs() <= noise),
+            runs: runs.filter_map(log10).collect(),
         }
     }
 
@@ -176,20 +164,28 @@ impl Effect {
 }
 
 impl<'a> Row<'a> {
-    fn new(group: &[&'a DeltaRow], runs: &[DeltaRow], metrics: &'a [Metric]) -> Self {
-        let first = group[0];
-        let times = if first.runs > 1 { format!(" ({} runs)", first.runs) } else { String::new() };
+    fn new(first: &'a DeltaRow, runs: &[DeltaRow], metrics: &'a [Metric]) -> Self {
+        let repeats = &first.repeats;
+        let times = if repeats.runs > 1 { format!(" ({} runs)", repeats.runs) } else { String::new() };
         let group_name = if first.group.name.is_empty() { String::new() } else { format!(": {}", first.group.name) };
-        let changed = if first.leader_changes > 0 { format!(" {DAGGER}") } else { String::new() };
-        Self {
-            name: format!("{}{group_name}{times}{changed}", first.experiment),
-            first,
-            metrics,
-            effects: COMPARED.map(|(compared, ..)| {
-                let row = group.iter().rfind(|row| row.compared == compared)?;
-                Some(metrics.iter().map(|&metric| Effect::new(row, runs, metric)).collect())
-            }),
-        }
+        let changed = if repeats.leader_changes > 0 { format!(" {DAGGER}") } else { String::new() };
+        let runs = runs.iter().filter(|run| {
+            run.is_total && run.group.name == first.group.name && repeats.run_names.contains(&run.repeats.run_names[0])
+        });
+        let during = metrics.iter().map(|&metric| {
+            let finding = &first.effect(metric).during;
+            Effect::new(finding, Some(finding.answer), runs.clone().map(|run| &run.effect(metric).during))
+        });
+        let after = metrics.iter().map(|&metric| {
+            let own = runs.clone().filter_map(|run| run.effect(metric).after.as_ref());
+            Some(Effect::new(first.effect(metric).after.as_ref()?, None, own))
+        });
+        let effects = if first.compared == Some(RatioTo::Before) {
+            [Some(during.collect()), after.collect(), None]
+        } else {
+            [None, None, Some(during.collect())]
+        };
+        Self { name: format!("{}{group_name}{times}{changed}", repeats.experiment), first, metrics, effects }
     }
 
     /// The comparisons that the row has, each with the place of its lane relative to the row's middle and the height of
@@ -238,7 +234,7 @@ impl<'a> Row<'a> {
                 }
             }
             PointStyle { colour, ..style }.draw(canvas, (axis.at(ratio), y), 3.6)?;
-            let compared = COMPARED[compared].0.as_str();
+            let compared = COMPARED[compared].0;
             let metric = self.metrics[metric].title();
             let words = format!("{metric}, {compared}: ×{:.3}{}", 10_f64.powf(ratio), effect.described());
             canvas.hint_at((axis.at(ratio), y), &words);
@@ -261,7 +257,7 @@ impl<'a> Row<'a> {
         let mut words = format!("{}:", self.name);
         for (at, name) in self.metrics.iter().map(|metric| metric.title()).enumerate() {
             for (compared, effect, ..) in self.lanes(at) {
-                let compared = COMPARED[compared].0.as_str();
+                let compared = COMPARED[compared].0;
                 words += &match effect.ratio {
                     Some(ratio) => format!(" {name} {compared} {:.3}{};", 10_f64.powf(ratio), effect.described()),
                     None => format!(" {name} {compared} unknown{};", effect.described()),
@@ -308,8 +304,7 @@ fn ticks(axis: &Axis) -> Vec<Tick> {
 
 fn add_legend(mut heading: Heading, rows: &[Row<'_>], metrics: usize) -> Heading {
     for (at, (_, name, style)) in COMPARED.into_iter().enumerate() {
-        // Baselines alone need no entry: their dots are grey.
-        let is_drawn = rows.iter().any(|row| row.effects[at].is_some() && row.first.role != Role::Baseline);
+        let is_drawn = rows.iter().any(|row| row.effects[at].is_some());
         heading = heading.key_if(is_drawn, Swatch::Point(style), name);
     }
     let is_clipped = (0..metrics).any(|metric| {
@@ -324,5 +319,5 @@ fn add_legend(mut heading: Heading, rows: &[Row<'_>], metrics: usize) -> Heading
         .key_if(any_effect(rows, |effect| effect.noise.is_some()), Swatch::Area(FLOOR, 1.0), "normal variation")
         .mark_if(any_effect(rows, Effect::is_changed), Mark::Changed, "")
         .mark_if(any_effect(rows, |effect| effect.is_lower_bound), Mark::LowerBound, "")
-        .mark_if(rows.iter().any(|row| row.first.leader_changes > 0), Mark::ChangedRun, "")
+        .mark_if(rows.iter().any(|row| row.first.repeats.leader_changes > 0), Mark::ChangedRun, "")
 }

@@ -73,7 +73,7 @@ fn draw_runs(runs: &[Run], x: XAxis, heading: Heading, figure: &Figure) -> Resul
         if let Some(slowest) = graphs::slowest_response(run.completed(&run.table)) {
             graphs[0].name_peak("slowest response", slowest);
         }
-        let bin_s = run.table.first().map_or(0.0, |row| (row.length_s * 1e3).round() / 1e3);
+        let bin_s = run.table.first().map_or(0.0, |row| (row.bin.length_s * 1e3).round() / 1e3);
         let counts = format!("{} of {} operations acknowledged", grouped(run.acknowledged()), grouped(run.due()));
         (Arrangement::untitled(), format!("{counts}; {bin_s} s bins."))
     } else {
@@ -102,7 +102,7 @@ fn draw_experiments(runs: &[Run], x: XAxis, heading: Heading, figure: &Figure) -
     }
     let graphs = experiments.iter().map(|(_, runs)| graphs::describe_repeats(runs)).collect();
     let has_bands = experiments.iter().any(|(_, runs)| split_repeats(runs).len() < runs.len());
-    let has_gaps = runs.iter().flat_map(|run| &run.table).any(|row| row.ok + row.not_ok == 0);
+    let has_gaps = runs.iter().flat_map(|run| &run.table).any(|row| row.ok + row.failed == 0);
     let notes = join_notes([
         has_bands.then_some("Lines with bands: median and range across runs."),
         Some("n: acknowledged operations."),

@@ -145,7 +145,7 @@ fn notes(runs: &[Run], experiments: &[Experiment<'_>], figure: &Figure) -> Strin
     };
     let sides = runs.iter().flat_map(|run| &run.table.split).flat_map(|split| &split.sides);
     let mut bins = runs.iter().flat_map(|run| &run.table.latency).chain(sides.flat_map(|side| &side.latency));
-    let has_empty_bins = bins.any(|bin| bin.ok + bin.not_ok == 0);
+    let has_empty_bins = bins.any(|bin| bin.ok + bin.failed == 0);
     let mut groups = experiments.iter().flat_map(|experiment| &experiment.groups);
     let has_group_rates = groups.any(|group| !group.throughput.median.is_empty());
     join_notes([
@@ -162,7 +162,7 @@ fn notes(runs: &[Run], experiments: &[Experiment<'_>], figure: &Figure) -> Strin
 
 /// Long bins smooth short stalls away, so the reader must know about them.
 fn describe_long_bins(runs: &[Run]) -> Option<String> {
-    let mut lengths_s: Vec<f64> = runs.iter().flat_map(|run| &run.table.latency).map(|bin| bin.length_s).collect();
+    let mut lengths_s: Vec<f64> = runs.iter().flat_map(|run| &run.table.latency).map(|bin| bin.bin.length_s).collect();
     lengths_s.sort_by(f64::total_cmp);
     let length = match *lengths_s.get(lengths_s.len() / 2)? {
         ..2.0 => return None,

@@ -1,7 +1,7 @@
 //! Draws quantiles of response time before, during and after a fault side by side, with a panel for each label and a
 //! common scale.
 
-use analyze_judge::effects::levels::{LabelLevels, LevelRow, QUANTILES, RunLevelRow};
+use analyze_judge::effects::levels::{LabelLevels, LevelRow, QUANTILES};
 use analyze_read::Result;
 use findings::design::ExperimentName;
 
@@ -18,7 +18,6 @@ use super::{Figure, Picture, counted, counts, planned_fault};
 
 const TITLES: (&str, Option<&str>) = ("percentile", Some("response time (ms)"));
 /// The time that is drawn.
-const TIME: &str = "response_due";
 /// From this width of a panel on there is room for the values in numbers.
 const NUMBERS_FROM: f64 = 420.0;
 
@@ -35,7 +34,7 @@ const PHASES: [(&str, PointStyle); 4] = [
 
 /// Draws labels as marks with intervals, and runs as dots beside them, as SVG. Runs in which the leader changed are
 /// dots only.
-pub fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: &Figure) -> Result<Picture> {
+pub fn draw_svg(shown: &[LabelLevels<'_>], runs: &[LevelRow], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let kind = super::shared(shown.iter().map(|label| label.first.main_kind())).unwrap_or("all");
     let of_label: Vec<Vec<Level>> =
@@ -85,7 +84,7 @@ pub fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], figure: &Figure
         Shape::Square,
         (x.into(), y),
     );
-    let notes = "n: acknowledged operations. Percentiles with too few samples are omitted.";
+    let notes = "n: operations. Percentiles with too few samples are omitted.";
     // A phase has one place in every panel, so that panels can be compared.
     let places: Vec<usize> = (0..PHASES.len()).filter(|&phase| levels().any(|level| level.phase == phase)).collect();
     layout.draw(&heading, TITLES, notes, |canvas, at, panel, labelled| {
@@ -129,7 +128,7 @@ struct Level {
     phase: usize,
     quantile: usize,
     runs: u64,
-    ok: u64,
+    count: u64,
     value: f64,
     low: Option<f64>,
     high: Option<f64>,
@@ -142,16 +141,15 @@ fn place_of(phase: &str, quantile: &str) -> Option<(usize, usize)> {
 }
 
 impl Level {
-    /// `None` for other kinds and times, and without a value.
     fn new(row: &LevelRow) -> Option<Self> {
-        let (phase, quantile) = place_of(row.phase, row.quantile).filter(|_| row.is_total && row.time == TIME)?;
+        let (phase, quantile) = place_of(row.phase, row.quantile)?;
         Some(Self {
             leader_changed: row.leader_changed,
             phase,
             quantile,
             runs: row.runs,
-            ok: row.ok,
-            value: log_ms(row.value_ms?),
+            count: row.count,
+            value: log_ms(row.response_due_ms),
             low: row.low_ms.map(log_ms),
             high: row.high_ms.map(log_ms),
             is_lower_bound: row.is_at_least,
@@ -204,10 +202,16 @@ struct Dot {
 
 impl Dot {
     /// As [`Level::new`].
-    fn new(row: &RunLevelRow) -> Option<Self> {
-        let (phase, quantile) = place_of(row.phase, row.quantile).filter(|_| row.is_drawn && row.time == TIME)?;
+    fn new(row: &LevelRow) -> Option<Self> {
+        let (phase, quantile) = place_of(row.phase, row.quantile)?;
         let experiment = row.experiment.name.clone();
-        Some(Self { experiment, phase, quantile, leader_changed: row.leader_changes > 0, value: log_ms(row.value_ms?) })
+        Some(Self {
+            experiment,
+            phase,
+            quantile,
+            leader_changed: row.leader_changed,
+            value: log_ms(row.response_due_ms),
+        })
     }
 
     /// Whether it stands beside the marks of a label: a mean of one run needs no dot.
@@ -236,7 +240,7 @@ fn name_panel<'a>(label: &LabelLevels<'a>, levels: &[&Level]) -> PanelName<'a> {
     // Baselines that a label is compared with are counted elsewhere.
     let is_baseline = levels.iter().all(|level| level.phase == 0);
     let own = levels.iter().filter(|level| is_baseline || level.phase > 0);
-    let operations = own.clone().filter(|level| level.quantile == 0).map(|level| level.ok).sum();
+    let operations = own.clone().filter(|level| level.quantile == 0).map(|level| level.count).sum();
     let runs = counted(label.runs, "run");
     let numbers = match own.map(|level| level.runs).max().unwrap_or(0) {
         0 => vec![runs],

@@ -4,11 +4,11 @@
 mod cells;
 mod colour;
 
-use analyze_judge::effects::delta::IntervalKind;
-use analyze_judge::effects::placement::{Placed, PlacementRow};
+use analyze_judge::effects::placement::PlacementRow;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
 use analyze_read::numbers::ratio_in_words;
+use findings::IntervalKind;
 
 use self::cells::{Grid, METRICS, Row, Spot, factor, grids, interval, log10};
 use self::colour::{Ramp, on};
@@ -48,8 +48,9 @@ pub fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<Picture>
             "{runs}; {}; response time with the fault divided by response time without it, geometric mean over repeats",
             figure.workload
         ));
-    let cells: Vec<&Placed> = grids.iter().flat_map(Grid::cells).collect();
-    let has_bounds = cells.iter().any(|cell| METRICS.into_iter().any(|(metric, _)| cell.is_at_least(metric)));
+    let cells: Vec<&PlacementRow> = grids.iter().flat_map(Grid::cells).collect();
+    let has_bounds =
+        cells.iter().any(|cell| METRICS.into_iter().any(|(metric, _)| cell.time(metric).finding.is_lower_bound()));
     let heading = heading.mark_if(has_bounds, Mark::LowerBound, "(requests failed)").mark_if(
         cells.iter().any(|cell| cell.leader_changes > 0),
         Mark::ChangedRun,
@@ -194,8 +195,8 @@ fn draw_key(canvas: &Canvas<'_>, ramp: &Ramp, top: f64) -> Result<()> {
 
 /// What the marks mean, of those that are there.
 fn notes(grids: &[Grid<'_>]) -> String {
-    let has = |is: fn(&Placed) -> bool| grids.iter().flat_map(Grid::cells).any(is);
-    fn is_within_run(cell: &Placed) -> bool {
+    let has = |is: fn(&PlacementRow) -> bool| grids.iter().flat_map(Grid::cells).any(is);
+    fn is_within_run(cell: &PlacementRow) -> bool {
         cell.interval == Some(IntervalKind::WithinRun)
     }
     let intervals = if has(is_within_run) {
@@ -203,21 +204,22 @@ fn notes(grids: &[Grid<'_>]) -> String {
     } else {
         "Ranges: 95 % confidence intervals."
     };
-    let any = |is: fn(&Placed, Metric) -> bool| {
+    let any = |is: fn(&PlacementRow, Metric) -> bool| {
         grids.iter().flat_map(Grid::cells).any(|cell| METRICS.into_iter().any(|(metric, _)| is(cell, metric)))
     };
     join_notes([
         Some(intervals),
-        any(|cell, metric| cell.effect(metric).within_noise == Some(true)).then_some("~\u{a0}Within normal variation."),
-        any(|cell, metric| !cell.is_supported(metric)).then_some("?\u{a0}Too few samples."),
+        any(|cell, metric| !cell.time(metric).answer.is_change())
+            .then_some("~\u{a0}The verdict is neither worse nor better."),
+        any(|cell, metric| !cell.time(metric).finding.is_supported()).then_some("?\u{a0}Too few samples."),
     ])
 }
 
 fn described(grids: &[Grid<'_>], sentences: &[String], subject: &str) -> String {
-    let of_cell = |grid: &Grid<'_>, row: &Row<'_>, at: usize, cell: &Placed| {
+    let of_cell = |grid: &Grid<'_>, row: &Row<'_>, at: usize, cell: &PlacementRow| {
         let numbers: Vec<String> = METRICS
             .iter()
-            .map(|&(metric, name)| match cell.effect(metric).ratio {
+            .map(|&(metric, name)| match cell.time(metric).ratio {
                 Some(ratio) => {
                     format!("{name} {} {}", ratio_in_words(ratio), interval(cell, metric)).trim_end().to_owned()
                 }

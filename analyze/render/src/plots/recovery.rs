@@ -1,7 +1,7 @@
 //! Describes throughput and backlog around the end of faults, with a panel for each label.
 
 use analyze_measure::per_run::recovery::curve::CurveRow;
-use analyze_measure::per_run::recovery::{RecoveryRow, RecoveryTime, Rule};
+use analyze_measure::per_run::recovery::{RecoveryTime, Rule, RunRecovery};
 use analyze_read::{Error, OptionName, Result};
 
 use super::canvas::{BLUE, FAULT_EDGE, GREEN, INK, VERMILLION};
@@ -22,13 +22,13 @@ const HELD: Pen = Pen::solid(GREEN, 2.2);
 const LOST_ALPHA: f64 = 0.22;
 
 /// A run with the curve around the fault's end, and its recovery by kind of operation.
-pub(crate) type RecoveredRun = PlottedRun<(Vec<CurveRow>, Vec<RecoveryRow>)>;
+pub(crate) type RecoveredRun = PlottedRun<(Vec<CurveRow>, Vec<RunRecovery>)>;
 
 /// Draws the runs as SVG with a panel for each label; all panels have the same scales.
 pub fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
-    let recoveries: Vec<RunRecovery<'_>> = runs.iter().filter_map(RunRecovery::new).collect();
-    let words: Vec<String> = recoveries.iter().map(RunRecovery::described).collect();
+    let recoveries: Vec<PlottedRecovery<'_>> = runs.iter().filter_map(PlottedRecovery::new).collect();
+    let words: Vec<String> = recoveries.iter().map(PlottedRecovery::described).collect();
     let description = format!("Throughput around the end of the fault for {subject}. {}", words.join(" "));
     let held = format!("recovered (≥ {} % of normal for {} s)", rule.share_percent, rule.hold_s);
     let has_recovered = recoveries.iter().any(|run| run.dipped() && run.recovery_s().is_some());
@@ -62,7 +62,7 @@ pub fn draw_svg(runs: &[RecoveredRun], rule: &Rule, figure: &Figure) -> Result<P
     plot.draw(heading, &caption(runs))
 }
 
-fn shaded_graph(measure: Measure, repeats: &[&RunRecovery<'_>]) -> Graph {
+fn shaded_graph(measure: Measure, repeats: &[&PlottedRecovery<'_>]) -> Graph {
     let mut graph = Graph::new(measure);
     // Repeats have the same window but for the milliseconds of its edges.
     graph.events.windows_s.extend(repeats.iter().find_map(|run| run.windows_since_end_s()));
@@ -70,7 +70,7 @@ fn shaded_graph(measure: Measure, repeats: &[&RunRecovery<'_>]) -> Graph {
     graph
 }
 
-fn throughput_graph(repeats: &[&RunRecovery<'_>], range_s: (f64, f64), rule: &Rule) -> Graph {
+fn throughput_graph(repeats: &[&PlottedRecovery<'_>], range_s: (f64, f64), rule: &Rule) -> Graph {
     let mut graph = shaded_graph(Measure::RelativeRate, repeats);
     graph.ceiling = SHARE_MAX;
     graph.add_path(Pen::solid(FAULT_EDGE, 0.9), &[(range_s.0, 1.0), (range_s.1, 1.0)]);
@@ -96,13 +96,13 @@ fn throughput_graph(repeats: &[&RunRecovery<'_>], range_s: (f64, f64), rule: &Ru
 }
 
 /// A run with its recovery, over all operations.
-struct RunRecovery<'a> {
+struct PlottedRecovery<'a> {
     run: &'a RecoveredRun,
     points: &'a [CurveRow],
-    recovery: &'a RecoveryRow,
+    recovery: &'a RunRecovery,
 }
 
-impl<'a> RunRecovery<'a> {
+impl<'a> PlottedRecovery<'a> {
     fn new(run: &'a RecoveredRun) -> Option<Self> {
         let (points, recovery) = &run.table;
         Some(Self { run, points, recovery: recovery.iter().find(|row| row.is_total)? })
@@ -110,11 +110,11 @@ impl<'a> RunRecovery<'a> {
 
     /// Seconds from the fault's end to the recovery.
     fn recovery_s(&self) -> Option<f64> {
-        self.recovery.recovery.and_then(RecoveryTime::s)
+        self.recovery.throughput.and_then(RecoveryTime::s)
     }
 
     fn lower_bound_s(&self) -> Option<f64> {
-        self.recovery.recovery.and_then(RecoveryTime::bound_s)
+        self.recovery.throughput.and_then(RecoveryTime::bound_s)
     }
 
     fn dipped(&self) -> bool {
@@ -148,8 +148,8 @@ impl<'a> RunRecovery<'a> {
             "{}: {}; {took}; {} fewer operations than normal, {} made up later.",
             self.run.run,
             self.run.fault,
-            count(self.recovery.levels.ops_lost),
-            count(self.recovery.levels.ops_caught_up)
+            count(self.recovery.ops_shortfall),
+            count(self.recovery.ops_caught_up)
         )
     }
 
@@ -169,8 +169,8 @@ impl<'a> RunRecovery<'a> {
     }
 }
 
-fn zoomed_range(recoveries: &[RunRecovery<'_>], figure: &Figure) -> Result<(f64, f64)> {
-    let (from_s, to_s) = figure.time_axis(recoveries.iter().map(RunRecovery::observed_s).fold(1e-3, f64::max))?;
+fn zoomed_range(recoveries: &[PlottedRecovery<'_>], figure: &Figure) -> Result<(f64, f64)> {
+    let (from_s, to_s) = figure.time_axis(recoveries.iter().map(PlottedRecovery::observed_s).fold(1e-3, f64::max))?;
     let first_s = recoveries.iter().flat_map(|run| run.points).map(|point| point.since_s).fold(0.0, f64::min);
     if to_s <= first_s {
         return Err(Error::usage(
@@ -181,8 +181,8 @@ fn zoomed_range(recoveries: &[RunRecovery<'_>], figure: &Figure) -> Result<(f64,
 }
 
 /// The part of time that is shown: as much after the fault as it takes to see every recovery, and no more before.
-fn visible_range(recoveries: &[RunRecovery<'_>]) -> (f64, f64) {
-    let needed = |run: &RunRecovery<'_>| {
+fn visible_range(recoveries: &[PlottedRecovery<'_>]) -> (f64, f64) {
+    let needed = |run: &PlottedRecovery<'_>| {
         let needed_s = match run.recovery_s() {
             Some(s) => (2.0 * s).max(VIEW_S_MIN),
             None => f64::INFINITY,
@@ -191,14 +191,14 @@ fn visible_range(recoveries: &[RunRecovery<'_>]) -> (f64, f64) {
     };
     let after_s = recoveries.iter().map(needed).fold(1e-3, f64::max);
     let first_s = recoveries.iter().filter_map(|run| run.points.first()).map(|point| point.since_s).fold(0.0, f64::min);
-    let window_s = recoveries.iter().filter_map(RunRecovery::window_s).fold(0.0, f64::max);
+    let window_s = recoveries.iter().filter_map(PlottedRecovery::window_s).fold(0.0, f64::max);
     let before_s = (1.25 * window_s).min(-first_s).min((2.0 * after_s).max(VIEW_S_MIN));
     (-before_s, after_s)
 }
 
 /// What is said of a label beside its name, from long to short; of runs in which the leader changed apart.
-fn captions(own: &[&RunRecovery<'_>]) -> Vec<String> {
-    let (changed, steady): (Vec<&RunRecovery<'_>>, Vec<&RunRecovery<'_>>) =
+fn captions(own: &[&PlottedRecovery<'_>]) -> Vec<String> {
+    let (changed, steady): (Vec<&PlottedRecovery<'_>>, Vec<&PlottedRecovery<'_>>) =
         own.iter().partition(|run| run.run.has_changes());
     let runs = counted(own.len(), "run");
     let [long, short] = [("recovered in ", "recovered immediately"), ("took ", "took 0 s")].map(|wording| {
@@ -212,8 +212,9 @@ fn captions(own: &[&RunRecovery<'_>]) -> Vec<String> {
 
 /// When throughput was back, of the runs in which it dipped. `after` precedes a time, and `immediately` replaces one
 /// that is nearly 0.
-fn return_in_words(own: &[&RunRecovery<'_>], (after, immediately): (&str, &str)) -> String {
-    let dipped: Vec<&&RunRecovery<'_>> = own.iter().filter(|run| run.dipped() || run.recovery_s().is_none()).collect();
+fn return_in_words(own: &[&PlottedRecovery<'_>], (after, immediately): (&str, &str)) -> String {
+    let dipped: Vec<&&PlottedRecovery<'_>> =
+        own.iter().filter(|run| run.dipped() || run.recovery_s().is_none()).collect();
     let mut seen: Vec<f64> = dipped.iter().filter_map(|run| run.recovery_s()).collect();
     seen.sort_by(f64::total_cmp);
     let back = match (seen.first(), seen.last()) {

@@ -30,7 +30,7 @@ const CAPTION: &str = "Geometric means with 95 % confidence intervals. Danger zo
                        two performance loss thresholds. Arrows: out of range.";
 
 /// Draws [`analyze_judge::effects::severity::rows`] and [`analyze_judge::effects::severity::crossings::rows`] as SVG; the ratios of
-/// single runs, from [`analyze_judge::effects::delta::by_run`], stand behind as faint dots. Of several kinds of operation only
+/// single runs, from [`analyze_judge::effects::delta::rows`], stand behind as faint dots. Of several kinds of operation only
 /// their total is drawn.
 ///
 /// # Errors
@@ -51,10 +51,13 @@ pub fn draw_svg(
     let description = format!("Ratios by fault severity for {subject}. {}", words.join(" "));
     let title = "Performance by fault severity";
     let mut heading = Heading::for_figure(title, description, WIDTH, figure);
-    let shared_load = shared(severity.iter().map(|row| &row.load));
+    let shared_load = shared(severity.iter().map(|row| &row.curve.load));
     let keys = curves().map(|curve| {
-        let label =
-            if shared_load.is_some() { curve.label() } else { format!("{}; {}", curve.label(), curve.rows[0].load) };
+        let label = if shared_load.is_some() {
+            curve.label()
+        } else {
+            format!("{}; {}", curve.label(), curve.rows[0].curve.load)
+        };
         (curve.style, label, &curve.name)
     });
     for (style, label, name) in distinct(keys) {

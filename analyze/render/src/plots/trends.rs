@@ -2,7 +2,8 @@
 
 mod panel;
 
-use analyze_judge::conclusions::trends::{Point, STRENGTH_METRICS, Trend, interval_over_repeats};
+use analyze_judge::conclusions::trends::{Point, STRENGTH_METRICS, Trend};
+use analyze_judge::effects::levels::interval_over_repeats;
 use analyze_read::Result;
 use findings::text::numbers;
 use findings::{Level, Quantity};

@@ -12,18 +12,6 @@ use super::counted;
 /// The most names that an error lists.
 const LISTED_MAX: usize = 40;
 
-/// Legend entries of version 0.3.0, which users' commands may still rename, and their texts today.
-const FORMER_NAMES: [(&str, &str); 8] = [
-    ("at least", "lower bound"),
-    ("single run", "run"),
-    ("above or below the axis", "off the axis"),
-    ("interval continues", "off the axis"),
-    ("the rest failed or timed out", "the rest failed"),
-    ("failed or timed out", "failed"),
-    ("all requests failed in a run", "failed (all requests of a run)"),
-    ("no response", "failed or no response"),
-];
-
 /// A new name for a legend entry, a panel or an axis.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rename {
@@ -31,12 +19,6 @@ pub struct Rename {
     pub old: String,
     /// An empty one removes the text.
     pub new: String,
-}
-
-impl Rename {
-    fn applies_to(&self, name: &str) -> bool {
-        self.old == name || FORMER_NAMES.contains(&(&self.old, name))
-    }
 }
 
 impl FromStr for Rename {
@@ -93,7 +75,7 @@ impl Wording {
             names.iter().filter(|name| !name.is_empty()).flat_map(|&name| [self.readable(name), name.to_owned()])
         {
             insert(&mut self.defaults().names, &name);
-            found = found.or(self.renames.iter().rfind(|rename| rename.applies_to(&name)));
+            found = found.or(self.renames.iter().rfind(|rename| rename.old == name));
         }
         found.map(|rename| rename.new.clone())
     }
@@ -123,9 +105,7 @@ impl Wording {
         let defaults = self.defaults();
         check_label_count(OptionName::XLabel, &self.x_labels, &defaults.x_labels)?;
         check_label_count(OptionName::YLabel, &self.y_labels, &defaults.y_labels)?;
-        if let Some(Rename { old, .. }) =
-            self.renames.iter().find(|rename| !defaults.names.iter().any(|name| rename.applies_to(name)))
-        {
+        if let Some(Rename { old, .. }) = self.renames.iter().find(|rename| !defaults.names.contains(&rename.old)) {
             let problem = format!(": the plot has no legend entry, panel or axis named {old:?}");
             return Err(Error::usage(OptionName::Rename + problem + "\nhint: it has " + quote(&defaults.names)));
         }
@@ -163,16 +143,6 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::plots::marks::Mark;
-
-    #[test]
-    fn a_mark_can_be_renamed_by_its_former_text() {
-        let wording = Wording::new(vec!["failed or timed out=lost".parse().unwrap()], Vec::new(), Vec::new());
-        assert_eq!(wording.name("failed (%)"), "failed (%)");
-        assert!(wording.check_used().is_err());
-        assert_eq!(wording.name(Mark::Failed.meaning()), "lost");
-        assert!(wording.check_used().is_ok());
-    }
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(102), ..Default::default() })]

@@ -52,7 +52,7 @@ impl Detail {
         let mut experiments = HashSet::new();
         for verdict in tables.ranked_verdicts() {
             if experiments.len() < EXPERIMENTS_MAX {
-                experiments.insert(verdict.row.experiment.within_sweep());
+                experiments.insert(verdict.repeats.experiment.within_sweep());
             }
         }
         Self { has_all_runs, experiments }

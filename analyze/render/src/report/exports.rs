@@ -1,16 +1,12 @@
 //! The CSV files that a page contains. Each equals what its command writes for the same runs.
 
-use analyze_judge::conclusions::overview::{self, OverviewRow};
-use analyze_judge::conclusions::{check, etcd};
-use analyze_judge::effects::severity::crossings::{self, CrossingRow};
-use analyze_judge::effects::severity::{self, USUAL};
-use analyze_judge::effects::{app, delta, recovery_by_label};
+use analyze_judge::conclusions::{check, etcd, overview};
+use analyze_judge::effects::{app, delta, recovery, repeats};
 use analyze_measure::export::csv;
 use analyze_measure::model::Pooling;
 use analyze_measure::per_run::detection::DetectionRow;
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::runs;
-use analyze_measure::table_row::TableRow;
+use analyze_measure::table_row::{Documented, TableRow, without_wide_columns};
 use analyze_read::Result;
 use polars::prelude::DataFrame;
 
@@ -62,44 +58,51 @@ impl Export {
     }
 
     pub(super) fn to_csv(self, part: &Part) -> Result<Vec<u8>> {
-        let mut frame = self.frame(part)?;
+        let (mut frame, columns) = self.table(part)?;
         part.run_columns.append_to(&mut frame, &[])?;
         let mut bytes = Vec::new();
-        csv::write(&frame, &mut bytes)?;
+        csv::write(&without_wide_columns(&frame, &columns), &mut bytes)?;
         Ok(bytes)
     }
 
-    fn frame(self, part: &Part) -> Result<DataFrame> {
+    fn table(self, part: &Part) -> Result<Table> {
         let Part { analysis, tables, .. } = part;
-        let metrics = Metric::exported(&USUAL, &USUAL);
         // Commands that do not relate runs to each other list them in order of time.
         let mut by_time: Vec<_> = part.runs().collect();
         by_time.sort_by_key(|run| run.name());
         let by_time = by_time.into_iter();
-        Ok(match self {
-            Self::Overview => {
-                let experiments = overview::experiments(analysis);
-                frame(experiments.iter().map(|(experiment, first)| OverviewRow::new(experiment, first)))?
-            }
-            Self::Etcd => frame(etcd::experiments(analysis).into_iter().flat_map(|experiment| experiment.rows))?,
-            Self::App => app::frame(&app::by_repeats(analysis, Pooling::Repeats), false)?,
-            Self::Delta => delta::frame_by_label(&tables.effects)?,
-            Self::DeltaByRun => delta::frame_by_run(&tables.effects_by_run)?,
-            Self::Severity => severity::frame(&severity::rows(analysis, &metrics))?,
-            Self::Crossings => CrossingRow::frame(&crossings::rows(analysis, &metrics, crossings::USUAL_PERCENT))?,
-            Self::Recovery => frame(recovery_by_label(analysis)?)?,
-            Self::RecoveryByRun => frame(part.runs().flat_map(|run| run.results.recovery.to_vec()))?,
-            Self::Detection => frame(part.runs().map(|run| DetectionRow::clone(&run.results.detection)))?,
-            Self::Causes => frame(part.runs().flat_map(|run| run.results.causes.to_vec()))?,
+        match self {
+            Self::Overview => table(overview::rows(analysis)),
+            Self::Etcd => table(etcd::experiments(analysis).into_iter().flat_map(|experiment| experiment.rows)),
+            Self::App => pooled_table(&app::by_repeats(analysis, Pooling::Repeats), Pooling::Repeats),
+            Self::Delta => delta_table(&tables.effects, Pooling::Repeats),
+            Self::DeltaByRun => delta_table(&tables.effects_by_run, Pooling::Run),
+            Self::Severity => table(tables.severity.clone()),
+            Self::Crossings => table(tables.crossings.clone()),
+            Self::Recovery => pooled_table(&recovery::rows(analysis, Pooling::Repeats), Pooling::Repeats),
+            Self::RecoveryByRun => pooled_table(&recovery::rows(analysis, Pooling::Run), Pooling::Run),
+            Self::Detection => table(part.runs().map(|run| DetectionRow::clone(&run.results.detection))),
+            Self::Causes => table(part.runs().flat_map(|run| run.results.causes.to_vec())),
             Self::Checks => {
-                frame(by_time.flat_map(|run| check::rows(run.name(), &run.listed.label, &run.results.checks)))?
+                table(by_time.flat_map(|run| check::rows(run.name(), &run.listed.label, &run.results.checks)))
             }
-            Self::Summary => frame(by_time.flat_map(|run| run.summary_rows().cloned()))?,
-            Self::List => frame(runs::rows(by_time.map(|run| &run.listed)))?,
-        })
+            Self::Summary => table(by_time.flat_map(|run| run.summary_rows().cloned())),
+            Self::List => table(runs::rows(by_time.map(|run| &run.listed))),
+        }
     }
 }
 
-fn frame<R: TableRow>(rows: impl IntoIterator<Item = R>) -> Result<DataFrame> {
-    Ok(R::frame(&rows.into_iter().collect::<Vec<_>>())?)
+/// A frame with all its columns, and their descriptions.
+type Table = (DataFrame, Vec<Documented>);
+
+fn table<R: TableRow>(rows: impl IntoIterator<Item = R>) -> Result<Table> {
+    Ok((R::frame(&rows.into_iter().collect::<Vec<_>>())?, R::describe()))
+}
+
+fn pooled_table<R: TableRow>(rows: &[R], pooling: Pooling) -> Result<Table> {
+    Ok((repeats::frame(rows, pooling)?, R::describe()))
+}
+
+fn delta_table(rows: &[delta::DeltaRow], pooling: Pooling) -> Result<Table> {
+    Ok((delta::frame(rows, pooling, &delta::METRICS)?, delta::describe()))
 }

@@ -23,12 +23,11 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ),
     (
         "Fault effects, confidence intervals and normal variation",
-        include_str!("../../../judge/src/effects/delta.rs"),
+        include_str!("../../../findings/src/recording/effects.rs"),
         &[],
     ),
     ("Confidence intervals between runs: Student's t", INTERVALS, &["pub fn student("]),
-    ("Confidence intervals for comparisons with baselines: Welch's t", INTERVALS, &["pub fn welch("]),
-    ("Multiple tests: Holm's correction", INTERVALS, &["pub fn holm("]),
+    ("Confidence intervals for comparisons with baselines: Welch's t", INTERVALS, &["pub fn from_spreads("]),
     ("Confidence intervals within one run: the block bootstrap", include_str!("../../../stats/src/bootstrap.rs"), &[]),
     (
         "Confidence intervals within one run: throughput and latency",

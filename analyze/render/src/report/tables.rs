@@ -10,9 +10,9 @@ use run_folder::manifest::Role;
 
 /// The tables over all runs of a part.
 pub struct Tables {
-    /// [`delta::by_label`].
+    /// [`delta::rows`] by label.
     pub(super) effects: Vec<DeltaRow>,
-    /// [`delta::by_run`]; empty on a page without all runs.
+    /// The same by run; empty on a page without all runs.
     pub(super) effects_by_run: Vec<DeltaRow>,
     /// The warnings about its ratios.
     pub(super) notes: Vec<String>,
@@ -55,15 +55,19 @@ impl Tables {
             verdicts_by_run: if has_all_runs { verdict::by_repeats(analysis, Pooling::Run) } else { Vec::new() },
             variants,
             verdicts,
-            effects: delta::by_label(analysis),
-            effects_by_run: if has_all_runs { delta::by_run(analysis) } else { Vec::new() },
+            effects: delta::rows(analysis, Pooling::Repeats, &delta::METRICS),
+            effects_by_run: if has_all_runs {
+                delta::rows(analysis, Pooling::Run, &delta::METRICS)
+            } else {
+                Vec::new()
+            },
         }
     }
 
     /// Returns the verdicts, the most harmful experiment first.
     pub(super) fn ranked_verdicts(&self) -> Vec<&Verdict> {
         let mut verdicts: Vec<_> = self.verdicts.iter().collect();
-        verdicts.sort_by_key(|verdict| (verdict.row.factors.role != Role::Experiment, verdict.rank));
+        verdicts.sort_by_key(|verdict| (verdict.factors.role != Role::Experiment, verdict.rank));
         verdicts
     }
 }

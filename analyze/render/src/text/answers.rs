@@ -1,17 +1,18 @@
-//! What the texts of `delta` and `compare` share: the interval of a change, and the meaning of the verdict's answers.
+//! What the texts of findings in tables share: the interval of a change, and the meaning of the verdict's answers.
 
 use std::collections::BTreeSet;
 
-use analyze_judge::effects::answers::MetricAnswer;
 use findings::design::with_details;
-use findings::text::REMARKS;
 use findings::text::numbers::factor;
-use findings::{Answer, Doubt, Quantity};
+use findings::text::{REMARKS, remark};
+use findings::{Answer, Doubt, Finding, IntervalKind};
 
 use crate::output::text::{MISSING, TextTable};
 
 /// Formats the interval of a ratio, in parentheses if it covers only the recorded run.
-pub(super) fn interval((low, high): (f64, f64), is_within_run: bool) -> String {
+pub(super) fn interval(finding: &Finding) -> String {
+    let Some((low, high)) = finding.ratio_interval() else { return MISSING.to_owned() };
+    let is_within_run = finding.interval_kind() == Some(IntervalKind::WithinRun);
     let [low, high] = [low, high].map(|end| match end {
         ..0.01 => "<0.01".to_owned(),
         9999.5.. => ">9999".to_owned(),
@@ -21,29 +22,29 @@ pub(super) fn interval((low, high): (f64, f64), is_within_run: bool) -> String {
 }
 
 /// Formats an answer, with its remark.
-pub(super) fn cell(cell: &MetricAnswer) -> String {
-    with_details(cell.answer.map_or(MISSING, Answer::as_str), cell.remark.as_slice())
+pub(super) fn cell(finding: &Finding) -> String {
+    with_details(finding.answer.as_str(), remark(finding).as_slice())
 }
 
 /// Says below a table what its answers and remarks mean.
-pub(super) fn explain(text: &mut TextTable, lines: &[(Quantity, &MetricAnswer)]) {
-    let cells: Vec<_> = lines.iter().map(|(_, cell)| cell).collect();
-    let mut margins = lines.iter().filter_map(|(quantity, cell)| match cell.answer {
-        Some(Answer::Unchanged { margin, .. }) if quantity.is_ratio() => Some(margin),
+pub(super) fn explain(text: &mut TextTable, findings: &[&Finding]) {
+    let mut margins = findings.iter().filter_map(|finding| match finding.answer {
+        Answer::Unchanged { margin, .. } if finding.quantity.is_ratio() => Some(margin),
         _ => None,
     });
     if let Some(margin) = margins.next() {
         text.legend(&format!("unchanged: the whole interval is within {}", factor(margin)));
     }
-    if cells.iter().any(|cell| cell.answer == Some(Answer::FellShort)) {
+    if findings.iter().any(|finding| finding.answer == Answer::FellShort) {
         text.legend("fell short: the fixed rate was not kept; that is harm only below 90 % of it");
     }
-    let doubts: BTreeSet<_> = cells.iter().filter_map(|cell| cell.reason).map(Doubt::as_str).collect();
+    let doubts: BTreeSet<_> = findings.iter().filter_map(|finding| finding.answer.doubt()).map(Doubt::as_str).collect();
     if !doubts.is_empty() {
         text.legend(&format!("cannot tell: {}", doubts.into_iter().collect::<Vec<_>>().join(", or ")));
     }
+    let remarks: BTreeSet<_> = findings.iter().copied().filter_map(remark).collect();
     for (remark, meaning) in REMARKS {
-        if cells.iter().any(|cell| cell.remark.as_deref() == Some(remark)) {
+        if remarks.contains(remark) {
             text.legend(&format!("{remark}: {meaning}"));
         }
     }

@@ -35,7 +35,7 @@ pub fn table(rows: &[AppSummaryRow]) -> TextTable {
         "inactive: time with no active application copy; overlap: time with several; >=: ongoing when the run \
          ended",
     );
-    if rows.iter().any(|row| row.runs > 1) {
+    if rows.iter().any(|row| row.repeats.runs > 1) {
         text.note("runs are pooled: counts are totals; inactive and overlap are the longest in any run");
     }
     let interrupted: u64 = rows.iter().filter(|row| row.name.is_none()).filter_map(|row| row.interrupted).sum();
@@ -49,10 +49,12 @@ pub fn table(rows: &[AppSummaryRow]) -> TextTable {
 }
 
 fn title(row: &AppSummaryRow) -> String {
-    let changed = if row.leader_changes > 0 { ", leader changed" } else { "" };
+    let changed = if row.repeats.leader_changes > 0 { ", leader changed" } else { "" };
     match &row.run {
         Some(run) => format!("{run}: {}", row.app),
-        None => format!("{} ({}{changed}): {}", row.experiment, counted(row.runs as usize, "run"), row.app),
+        None => {
+            format!("{} ({}{changed}): {}", row.repeats.experiment, counted(row.repeats.runs as usize, "run"), row.app)
+        }
     }
 }
 

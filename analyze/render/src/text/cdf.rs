@@ -5,7 +5,7 @@ use polars::prelude::*;
 use crate::output;
 use crate::output::text::{Importance, TextTable};
 
-/// Returns the printed table: a few fractions, one row for each run, kind, phase and time.
+/// Returns the printed table: a few fractions, one row for each run, kind and phase.
 pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
     const SHOWN: [(f64, &str); 9] = [
         (0.0, "min"),
@@ -20,13 +20,11 @@ pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
     ];
     let keys: Vec<Expr> =
         cdf.get_column_names_owned().into_iter().take_while(|name| name != "fraction").map(col).collect();
-    let quantiles =
-        SHOWN.map(|(fraction, name)| col("value_ms").filter(col("fraction").eq(lit(fraction))).first().alias(name));
+    let quantiles = SHOWN
+        .map(|(fraction, name)| col("response_due_ms").filter(col("fraction").eq(lit(fraction))).first().alias(name));
     let table = output::text::by_run(&cdf.clone().lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
     let mut table = table.with_importance(Importance::Low, &["min", "p10", "p90", "p95", "p99.99"]);
-    table.legend(
-        "times are in ms; response_due covers all scheduled operations and ranks unacknowledged ones as the slowest",
-    );
+    table.legend("response times in ms, of all operations that were due; failed ones rank as the slowest");
     table.legend("a percentile is shown as - if there were too few operations, or too many timeouts, to compute it");
     table.hint("use --format csv for the full distribution");
     Ok(table)

@@ -1,18 +1,11 @@
 //! Prints the table of detection.
 
 use analyze_measure::per_run::detection::{DetectionRow, NOT_LOW, NOT_SEEN};
-use analyze_measure::table_row::TableRow;
-use polars::prelude::PolarsResult;
 
-use crate::output;
-use crate::output::text::{Column as Shown, Importance, MISSING, TextTable, or_missing};
+use crate::output::text::{Importance, MISSING, TextTable, or_missing};
 
-/// Returns the printed table; all columns with `wide`.
-pub fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<TextTable> {
-    if wide {
-        let frame = DetectionRow::frame(detection)?;
-        return output::text::from_frame(&frame, &Shown::all(&frame, "run"), Some("run"));
-    }
+/// Returns the printed table.
+pub fn table(detection: &[DetectionRow]) -> TextTable {
     let words = |text: Option<&str>| text.map_or(MISSING.to_owned(), |text| text.replace('_', " "));
     let seconds = |s: Option<f64>| s.map_or(MISSING.to_owned(), |s| format!("{s:.3}"));
     let asked = |row: &DetectionRow| {
@@ -71,5 +64,5 @@ pub fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<TextTable> 
     if detection.iter().any(|row| row.factors.fault.is_none()) {
         text.note("anything detected in a run without a fault is a false alarm");
     }
-    Ok(text)
+    text
 }

@@ -32,17 +32,21 @@ pub fn table(experiments: &[Experiment]) -> TextTable {
     }
     text = text
         .right("failed", |(_, row)| or_missing(row.during_not_ok_share.map(percent).as_deref()))
-        .bounded("p50, ms", |(_, row)| Some((row.during_response_due_p50_ms?, row.response_p50_is_at_least)))
-        .bounded("p99, ms", |(_, row)| Some((row.during_response_due_p99_ms?, row.response_p99_is_at_least)))
-        .right("cores", |(_, row)| or_missing(row.mean_cpu_cores.map(|cores| format!("{cores:.2}")).as_deref()))
-        .count("MiB", |(_, row)| row.mean_memory_peak_mib.map(|mib| mib.round() as u64));
-    let has_recovery = rows.iter().any(|(_, row)| row.longest_gap_s.or(row.observed_s).is_some());
+        .bounded("p50, ms", |(_, row)| {
+            Some((row.during_response_due_p50_ms?, row.during_response_due_bound_from == Some("p50")))
+        })
+        .bounded("p99, ms", |(_, row)| {
+            Some((row.during_response_due_p99_ms?, row.during_response_due_bound_from.is_some()))
+        })
+        .right("cores", |(_, row)| or_missing(row.cpu_cores.map(|cores| format!("{cores:.2}")).as_deref()))
+        .count("MiB", |(_, row)| row.memory_peak_mib.map(|mib| mib.round() as u64));
+    let has_recovery = rows.iter().any(|(_, row)| row.longest_gap_s.or(row.throughput_recovery_s).is_some());
     if has_recovery {
         text = text
-            .number("no write, s", |(_, row)| row.longest_gap_s)
-            .right("throughput", |(_, row)| in_words(row.recovery.median))
+            .right("no write, s", |(_, row)| in_words(row.longest_gap_s))
+            .right("throughput", |(_, row)| in_words(row.throughput_recovery_s))
             .under("back to normal after, s")
-            .right("members", |(_, row)| in_words(row.member_caught_up.median))
+            .right("members", |(_, row)| in_words(row.member_caught_up_s))
             .under("back to normal after, s");
     }
     let mut text = text.table().with_importance(Importance::Low, &["cores", "MiB"]);
@@ -58,13 +62,13 @@ pub fn table(experiments: &[Experiment]) -> TextTable {
     text.legend(
         "new leader: runs with a leader change; failed, p50 and p99: measured during any fault, as in the overview",
     );
-    if rows.iter().any(|(_, row)| row.response_p99_is_at_least) {
+    if rows.iter().any(|(_, row)| row.during_response_due_bound_from.is_some()) {
         text.legend(super::delta::NOTE_BOUND);
     }
     text.legend("cores: CPU use of all members together; MiB: peak memory of the largest member");
     if has_recovery {
         text.legend(
-            "no write, back to normal (from the end of the fault): medians; > means not recovered when the run ended",
+            "no write: the longest in any run; back to normal: median from the end of the fault; >: ongoing when the run ended",
         );
     }
     if rows.iter().any(|(experiment, row)| row.sweep.is_none() || row.sweep != experiment.rows[0].sweep) {

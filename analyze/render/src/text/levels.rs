@@ -7,7 +7,8 @@ use crate::output::text::{Column as Shown, TextTable};
 
 /// Returns the printed table of a frame of [`analyze_judge::effects::levels::LevelRow`]s.
 pub fn table(levels: &DataFrame) -> PolarsResult<TextTable> {
-    let mut table = output::text::from_frame(levels, &Shown::all(levels, "label"), Some("label"))?;
-    table.legend("value: geometric mean over the runs; low, high: its 95 % confidence interval (Student's t)");
+    let mut table = output::text::from_frame(levels, &Shown::all(&levels.drop("run_names")?, "label"), Some("label"))?;
+    table
+        .legend("response_due_ms: geometric mean over the runs; low, high: its 95 % confidence interval (Student's t)");
     Ok(table)
 }

@@ -1,128 +1,89 @@
 //! Prints placements: a table, and a sentence for each comparison of slow and healthy members.
 
-use analyze_judge::effects::delta::{Compared, IntervalKind};
-use analyze_judge::effects::placement::{METRICS, Placed, PlacementRow};
+use analyze_judge::effects::placement::PlacementRow;
 use analyze_measure::per_run::metric::Metric;
-use analyze_measure::table_row::TableRow;
 use analyze_read::numbers::ratio_in_words;
-use findings::Estimate;
-use polars::prelude::*;
+use findings::design::RatioTo;
+use findings::{Finding, IntervalKind};
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Scope, Target};
 
-use super::delta::{self, NOTE_BOUND};
-use crate::output;
+use super::answers;
+use super::delta::{NOTE_BOUND, NOTE_UNSUPPORTED, NOTE_WITHIN_RUN};
 use crate::output::text::{Importance, MISSING, TextTable};
 
 /// The times in the sentences and the printed table, with their names.
 const TIMES: [(Metric, &str); 2] = [(Metric::P50, "p50"), (Metric::P99, "p99")];
 
-/// Returns the printed table of [`analyze_judge::effects::placement::rows`]: ratios with their intervals, grouped by fault; all columns with
-/// `wide`.
-pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable> {
-    let first = placements.first().map(|first| &first.placed);
-    let has_several = |differs: fn(&Placed, &Placed) -> bool| {
-        placements.iter().any(|row| first.is_some_and(|first| differs(&row.placed, first)))
-    };
-    let has_sweeps = has_several(|a, b| a.sweep != b.sweep);
-    let has_places = has_several(|a, b| a.client_at != b.client_at);
-    let group = |row: &Placed| group_title(row, has_sweeps, has_places);
-    if wide {
-        let groups = placements.iter().map(|row| group(&row.placed)).collect();
-        return output::text::in_groups(&PlacementRow::frame(placements)?, "label", groups);
-    }
-    let rows: Vec<&Placed> = placements.iter().map(|row| &row.placed).filter(|row| row.is_total).collect();
-    let mut text = TextTable::for_groups(&rows, |row| group(row))
+/// Returns the printed table: ratios with their intervals, grouped by fault.
+pub fn table(rows: &[PlacementRow]) -> TextTable {
+    let has_sweeps = rows.iter().any(|row| row.sweep != rows[0].sweep);
+    let has_places = rows.iter().any(|row| row.client_at != rows[0].client_at);
+    let mut text = TextTable::for_groups(rows, |row| group_title(row, has_sweeps, has_places))
         .text("slow", |row| row.target.to_string())
-        .text("traffic", |row| traffic(row))
+        .text("traffic", traffic)
         .text("clients at", |row| row.attachment.to_string())
         .right("runs", |row| format!("{}{}", row.runs, if row.leader_changes > 0 { "†" } else { "" }))
-        .right("ratio", |row| MarkedRatio::cell(marked_ratio(row, Metric::Throughput)))
+        .right("ratio", |row| ratio(&row.throughput))
         .under("throughput");
     for (metric, name) in TIMES {
         let above = format!("response {name}");
         text = text
-            .number("ms", |row| row.effect(metric).value)
+            .number("ms", |row| row.time(metric).value)
             .under(&above)
-            .right("ratio", |row| MarkedRatio::cell(marked_ratio(row, metric)))
+            .right("ratio", |row| ratio(&row.time(metric).finding))
             .under(&above)
-            .right("95 %", |row| interval_in_words(row, metric).unwrap_or(MISSING.to_owned()))
+            .right("95 %", |row| answers::interval(&row.time(metric).finding))
             .under(&above);
     }
     let mut text = text.table().with_importance(Importance::Low, &["95 %"]);
-    sentences(placements).iter().for_each(|sentence| text.note(sentence));
-    notes(&mut text, &rows);
-    if rows.len() < placements.len() {
-        text.legend(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
+    sentences(rows).iter().for_each(|sentence| text.note(sentence));
+    add_legends(&mut text, rows);
+    text.hint("use --wide for all columns, or --format csv for full precision");
+    text
+}
+
+fn ratio(finding: &Finding) -> String {
+    let Some(ratio) = finding.known_ratio() else { return MISSING.to_owned() };
+    let bound = if finding.is_lower_bound() { ">=" } else { "" };
+    let mark = match finding.answer {
+        _ if !finding.is_supported() => '?',
+        answer if answer.is_change() => ' ',
+        _ => '~',
+    };
+    format!("{bound}{}{mark}", ratio_in_words(ratio.value))
+}
+
+fn add_legends(text: &mut TextTable, rows: &[PlacementRow]) {
+    text.legend("latencies are measured during the fault; ratios compare with the same clients without the fault");
+    if rows.iter().any(|row| row.interval == Some(IntervalKind::WithinRun)) {
+        text.legend(NOTE_WITHIN_RUN);
     }
-    text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
-    Ok(text)
-}
-
-/// A ratio with what its marks say about it.
-#[derive(Debug, Clone, Copy)]
-struct MarkedRatio {
-    estimate: Estimate,
-    is_within_noise: bool,
-}
-
-impl MarkedRatio {
-    /// Formats a ratio for a table, where it may be missing.
-    fn cell(marked: Option<Self>) -> String {
-        let Some(marked) = marked else { return MISSING.to_owned() };
-        let mark = match marked {
-            _ if !marked.estimate.is_supported => '?',
-            Self { is_within_noise: true, .. } => '~',
-            _ => ' ',
-        };
-        format!(
-            "{}{}{mark}",
-            if marked.estimate.is_lower_bound { ">=" } else { "" },
-            ratio_in_words(marked.estimate.value)
-        )
-    }
-}
-
-fn note_marks(text: &mut TextTable, ratios: &[MarkedRatio]) {
-    if ratios.iter().any(|ratio| ratio.estimate.is_lower_bound) {
+    text.legend("~: the verdict is neither worse nor better; `analyze delta` has its answer");
+    if rows.iter().any(|row| row.response_due_bound_from.is_some()) {
         text.legend(NOTE_BOUND);
     }
-    if ratios.iter().any(|ratio| !ratio.estimate.is_supported) {
-        text.legend("?: too few operations for this percentile, so the slowest one is used");
+    if rows.iter().flat_map(|row| &row.times).any(|time| !time.finding.is_supported()) {
+        text.legend(NOTE_UNSUPPORTED);
     }
-}
-
-fn notes(text: &mut TextTable, rows: &[&Placed]) {
-    text.legend("latencies are measured during the fault; ratios compare with the same clients without the fault");
-    let has = |is: &dyn Fn(&Placed) -> bool| rows.iter().any(|row| is(row));
-    if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
-        text.legend(delta::NOTE_WITHIN_RUN);
-    }
-    let shown = [Metric::Throughput].into_iter().chain(TIMES.map(|(metric, _)| metric));
-    let ratios: Vec<MarkedRatio> =
-        shown.flat_map(|metric| rows.iter().filter_map(move |row| marked_ratio(row, metric))).collect();
-    if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.estimate.is_supported) {
-        text.legend("~: within normal variation (the largest ratio in runs without a real fault)");
-    }
-    note_marks(text, &ratios);
-    if has(&|row| row.leader_changes > 0) {
+    if rows.iter().any(|row| row.leader_changes > 0) {
         text.legend("†: the leader changed in these runs, so they are excluded from the comparisons");
     }
 }
 
 /// Returns sentences about how much more clients at the slow member are affected than clients at a healthy one: one for
-/// each fault, target and traffic with both, of experiments and all operations. Empty without such a comparison.
+/// each fault, target and traffic with both. Empty without such a comparison.
 pub fn sentences(placements: &[PlacementRow]) -> Vec<String> {
-    let is_asked = |row: &&PlacementRow| row.placed.is_total && row.placed.role == Role::Experiment;
+    let is_asked = |row: &&PlacementRow| row.run_role == Role::Experiment;
     let sentences = Vec::from_iter(
-        placements.iter().filter(is_asked).filter_map(|row| Some((sentence(row)?, row.placed.sweep.as_deref()))),
+        placements.iter().filter(is_asked).filter_map(|row| Some((sentence(row)?, row.sweep.as_deref()))),
     );
     let has_sweeps = sentences.iter().any(|(_, sweep)| *sweep != sentences[0].1);
     sentences.into_iter().map(|(sentence, sweep)| sentence + &super::sweep_suffix(sweep, has_sweeps)).collect()
 }
 
-fn group_title(placed: &Placed, has_sweeps: bool, has_places: bool) -> String {
-    let control = if placed.role == Role::Control { "controls (no effect expected): " } else { "" };
+fn group_title(placed: &PlacementRow, has_sweeps: bool, has_places: bool) -> String {
+    let control = if placed.run_role == Role::Control { "controls (no effect expected): " } else { "" };
     let mut words = format!("{control}{}, {}", placed.title, placed.compared.as_str());
     if has_places {
         words += &match &placed.client_at {
@@ -137,7 +98,7 @@ fn group_title(placed: &Placed, has_sweeps: bool, has_places: bool) -> String {
     }
 }
 
-fn traffic(placed: &Placed) -> String {
+fn traffic(placed: &PlacementRow) -> String {
     let scope = match placed.scope {
         _ if placed.peer.is_some() => "one link",
         None => MISSING,
@@ -152,32 +113,20 @@ fn traffic(placed: &Placed) -> String {
     }
 }
 
-fn marked_ratio(placed: &Placed, metric: Metric) -> Option<MarkedRatio> {
-    let effect = placed.effect(metric);
-    Some(MarkedRatio { estimate: effect.estimate?, is_within_noise: effect.within_noise == Some(true) })
-}
-
-fn interval_in_words(placed: &Placed, metric: Metric) -> Option<String> {
-    let (low, high) = placed.effect(metric).ratio_interval()?;
-    let words = format!("{}..{}", ratio_in_words(low), ratio_in_words(high));
-    Some(if placed.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { format!("{words} ") })
-}
-
 /// Returns a sentence as in `delay 20ms on the follower, all traffic: at it response p50 grew 11.2 times as much as
 /// at a healthy follower (9.80..12.9), p99 8.40 times as much (5.10..13.9)`; `None` for rows without a comparison.
-fn sentence(row: &PlacementRow) -> Option<String> {
-    let placed = &row.placed;
-    let healthy = match row.healthy_attachment.as_ref()? {
+fn sentence(placed: &PlacementRow) -> Option<String> {
+    let healthy = match placed.healthy_attachment.as_ref()? {
         Attachment::HealthyFollower => "a healthy follower".to_owned(),
         Attachment::Leader => "the healthy leader".to_owned(),
         member => format!("the healthy {member}"),
     };
     let mut parts = Vec::new();
     for (metric, name) in TIMES {
-        let times = METRICS.iter().position(|known| *known == metric).map(|at| row.times_healthy[at])?;
-        let Some(factor) = times.times else { continue };
-        let bound = if placed.is_at_least(metric) { "at least " } else { "" };
-        let interval = times.low.zip(times.high).map_or(String::new(), |(low, high)| {
+        let time = placed.time(metric);
+        let Some(factor) = time.times_healthy else { continue };
+        let bound = if time.finding.is_lower_bound() { "at least " } else { "" };
+        let interval = time.times_healthy_low.zip(time.times_healthy_high).map_or(String::new(), |(low, high)| {
             let doubt = if low <= 1.0 && high >= 1.0 { ", which includes 1" } else { "" };
             format!(" ({}..{}{doubt})", ratio_in_words(low), ratio_in_words(high))
         });
@@ -212,8 +161,8 @@ fn sentence(row: &PlacementRow) -> Option<String> {
         Some(Direction::Both) => " in both directions",
         Some(Direction::Egress) | None => "",
     };
-    let lasting = if placed.compared == Compared::DuringBaseline { " for the whole run" } else { "" };
-    let within = match row.times_healthy_interval {
+    let lasting = if placed.compared == RatioTo::Baselines { " for the whole run" } else { "" };
+    let within = match placed.time(Metric::P50).times_healthy_interval {
         Some(IntervalKind::WithinRun) => "; intervals are from single runs",
         _ => "",
     };

@@ -1,19 +1,12 @@
 //! Prints the list of runs.
 
 use analyze_measure::per_run::runs::RunRow;
-use analyze_measure::table_row::TableRow;
-use polars::prelude::*;
 use run_folder::Status;
 
-use crate::output;
-use crate::output::text::{Column as Shown, TextTable, or_missing};
+use crate::output::text::{TextTable, or_missing};
 
-/// Returns the printed list: the columns that fit into 120 characters, or all with `wide`. Runs of sweeps are grouped.
-pub fn table(rows: &[RunRow], wide: bool) -> PolarsResult<TextTable> {
-    if wide {
-        let frame = RunRow::frame(rows)?;
-        return output::text::from_frame(&frame, &Shown::all(&frame, ""), None);
-    }
+/// Returns the printed list. Runs of sweeps are grouped.
+pub fn table(rows: &[RunRow]) -> TextTable {
     let has_sweeps = rows.iter().any(|row| row.sweep.is_some());
     let text = if has_sweeps {
         TextTable::for_groups(rows, |row| {
@@ -27,18 +20,17 @@ pub fn table(rows: &[RunRow], wide: bool) -> PolarsResult<TextTable> {
         .text("status", status)
         .number("seconds", |row| row.duration_s)
         .text("fault", |row| or_missing(row.fault.as_deref()))
-        .text("on", |row| or_missing(row.target.as_deref()))
+        .text("on", |row| or_missing(row.target_members.as_deref()))
         .text("role", |row| or_missing(row.target_role.as_deref()))
         .number("from s", |row| row.from_s)
         .number("to s", |row| row.to_s);
     let operations = |row: &RunRow| Some(row.operations);
     // In a sweep, the clients of all runs use the same members.
-    Ok(match has_sweeps {
-        true => text.count("operations", operations).count("repeat", |row| row.repeat).table(),
-        false => {
-            text.text("clients at", |row| or_missing(row.attachment.as_deref())).count("operations", operations).table()
-        }
-    })
+    if has_sweeps {
+        text.count("operations", operations).count("repeat", |row| row.repeat).table()
+    } else {
+        text.text("clients at", |row| or_missing(row.attachment.as_deref())).count("operations", operations).table()
+    }
 }
 
 /// The reason for a failure is a sentence; it is printed to standard error, with the run's name.

@@ -1,32 +1,24 @@
 //! Prints the tables of severity and crossings.
 
-use analyze_judge::effects::delta::IntervalKind;
 use analyze_judge::effects::severity::crossings::{CrossingRow, Side};
-use analyze_judge::effects::severity::{CurveName, SeverityRow, frame, is_falling};
+use analyze_judge::effects::severity::{CurveName, SeverityRow, is_falling};
 use analyze_measure::per_run::metric::Metric;
-use analyze_measure::table_row::TableRow;
 use analyze_read::numbers::ratio_in_words;
+use findings::IntervalKind;
 use findings::text::load::FIXED_RATE_NOTE;
-use polars::prelude::*;
+use polars::prelude::PlIndexSet;
 
-use crate::output;
 use crate::output::text::{Importance, MISSING, TextTable};
 
-/// Number of metrics that fit into 120 characters side by side.
-const SHOWN_MAX: usize = 3;
 const KEPT_RATE: &str = "kept the rate";
 
-/// Returns the printed table of [`analyze_judge::effects::severity::rows`]: metrics side by side, grouped by curve; all columns with `wide`.
-pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
+/// Returns the printed table: metrics side by side, grouped by curve.
+pub fn table(severity: &[SeverityRow]) -> TextTable {
     let has_sweeps = has_several_sweeps(severity.iter().map(|row| &row.curve));
     let group = |row: &SeverityRow| curve_title(&row.curve, has_sweeps);
-    if wide {
-        return output::text::in_groups(&frame(severity)?, "metric", severity.iter().map(group).collect());
-    }
-    let mut metrics: PlIndexSet<Metric> = severity.iter().map(|row| row.curve.metric).collect();
-    metrics.truncate(SHOWN_MAX);
+    let metrics: PlIndexSet<Metric> = severity.iter().map(|row| row.curve.metric).collect();
     // Each point is found by its row of the first metric; the other metrics are looked up.
-    let is_point = |row: &&SeverityRow| row.curve.metric == metrics[0] && row.curve.is_total;
+    let is_point = |row: &&SeverityRow| row.curve.metric == metrics[0];
     let points: Vec<&SeverityRow> = severity.iter().filter(is_point).collect();
     let mut text = TextTable::for_groups(&points, |row| group(row))
         .right("fault", |row| with_unit(&row.curve, &row.fault_value.to_string()))
@@ -47,7 +39,9 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     text.legend(
         "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
     );
-    text.legend("~ means within normal variation; ! means that a milder fault did clearly more harm");
+    text.legend(
+        "~ means that the verdict is neither worse nor better; ! means that a milder fault did clearly more harm",
+    );
     if severity.iter().any(|row| row.curve.is_fixed_rate()) {
         text.note(FIXED_RATE_NOTE);
     }
@@ -68,14 +62,14 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
             analyze_read::numbers::counted(row.runs as usize, "run"),
         ));
     }
-    text.hint("use --crossings for the fault strengths at which harm begins, or --wide for all columns");
-    Ok(text)
+    text.hint("use --crossings for the fault strengths that cost 10 % and 50 %, or --wide for all columns");
+    text
 }
 
 fn ratio(row: &SeverityRow) -> Option<String> {
-    let mark = match (row.is_reversal, row.within_noise) {
-        (Some(true), _) => "!",
-        (_, Some(true)) => "~",
+    let mark = match row.is_reversal {
+        Some(true) => "!",
+        _ if !row.answer.is_change() => "~",
         _ => " ",
     };
     let bound = if row.is_at_least { ">=" } else { "" };
@@ -99,19 +93,15 @@ fn within_run_mark(interval: Option<IntervalKind>) -> &'static str {
 }
 
 /// Returns the printed table of [`analyze_judge::effects::severity::crossings::rows`].
-pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTable> {
+pub fn crossings(crossings: &[CrossingRow]) -> TextTable {
     let has_sweeps = has_several_sweeps(crossings.iter().map(|row| &row.curve));
     let group = |row: &CrossingRow| curve_title(&row.curve, has_sweeps);
-    if wide {
-        let groups = crossings.iter().map(group).collect();
-        return output::text::in_groups(&CrossingRow::frame(crossings)?, "metric", groups);
-    }
     let both = crossings.chunks_exact(2).map(|both| (&both[0], &both[1]));
-    let rows: Vec<(&CrossingRow, &CrossingRow)> = both.filter(|(row, _)| row.curve.is_total).collect();
+    let rows: Vec<(&CrossingRow, &CrossingRow)> = both.collect();
     let above = rows.first().map_or(["?".to_owned(), "?".to_owned()], |(begins, certain)| {
         [begins, certain].map(|row| row.threshold_percent.to_string())
     });
-    let (begins, certain) = (format!("begins: {} % lost", above[0]), format!("certain: {} % lost", above[1]));
+    let (begins, certain) = (format!("{} % lost", above[0]), format!("{} % lost", above[1]));
     let measured = |(row, _): &(&CrossingRow, &CrossingRow)| match (row.value_mildest, row.value_severest) {
         (Some(from), Some(to)) if from == to => with_unit(&row.curve, &from.to_string()),
         (Some(from), Some(to)) => with_unit(&row.curve, &format!("{from} to {to}")),
@@ -134,6 +124,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
     );
     text.legend("at: interpolated fault strength that causes this loss; < or > means outside the tested range");
+    text.legend("a loss need not be harm; the sweep's verdict says where harm begins");
     if crossings.iter().any(|row| row.curve.is_fixed_rate()) {
         text.note(FIXED_RATE_NOTE);
     }
@@ -161,7 +152,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
             });
         }
     }
-    Ok(text)
+    text
 }
 
 /// Returns the crossing as `23.4 ms`, `< 10 ms` or `> 100 ms`.

@@ -1,6 +1,6 @@
 //! Prints the summary.
 
-use analyze_measure::per_run::summary::DueTimes;
+use analyze_measure::per_run::metric::Statistic;
 use analyze_read::numbers::number_or_bound;
 use polars::prelude::*;
 
@@ -9,17 +9,16 @@ use crate::output::text::{Column as Shown, Importance, TextTable};
 
 /// Returns the printed summary: the columns that fit into 120 characters, or all with `wide`.
 pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
-    let mut frame = with_bounds_marked(summary)?;
+    let frame = with_bounds_marked(summary)?;
     if wide {
         return output::text::by_run(&frame);
     }
     let mut columns = Shown::keys(&frame, "length_s");
-    frame.with_column((summary.column("count")? - summary.column("ok")?)?.with_name("not_ok".into()))?;
     columns.extend([
         Shown::new("count", "due"),
-        Shown::new("not_ok", "failed"),
-        Shown::new("unknown", "unknown").under("of these"),
-        Shown::new("unsent", "unsent").under("of these"),
+        Shown::new("failed", "failed"),
+        Shown::new("failed_unknown", "unknown").under("of these"),
+        Shown::new("failed_unsent", "unsent").under("of these"),
         Shown::new("ops_per_s", "ops/s"),
         Shown::new("service_p50_ms", "p50").under("service time"),
         Shown::new("service_p99_ms", "p99").under("service time"),
@@ -30,7 +29,7 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
     let text = output::text::columns_by_run(&frame, &columns)?.with_importance(Importance::High, &["failed"]);
     let mut text = text.with_importance(Importance::Low, &["of these", "service time"]);
     text.legend("failed: not acknowledged; unknown: may have been applied anyway, as after a timeout");
-    text.legend("times in ms: service time of acknowledged operations, response time of all that were due");
+    text.legend("times in ms, of all operations: service time from sending, response time from when they were due");
     if summary.column("response_due_bound_from")?.is_not_null().any() {
         text.legend(super::delta::NOTE_BOUND);
     }
@@ -38,17 +37,19 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
     Ok(text)
 }
 
-/// Converts the response times over all operations due to text, lower bounds as in `>= 5000`.
+/// Converts times to text, lower bounds as in `>= 5000`.
 fn with_bounds_marked(summary: &DataFrame) -> PolarsResult<DataFrame> {
     let mut frame = summary.clone();
     let bounds_from = summary.column("response_due_bound_from")?.str()?;
-    for (index, name) in DueTimes::NAMES.into_iter().enumerate() {
-        let column = format!("response_due_{name}_ms");
-        let cells = summary.column(&column)?.f64()?.iter().zip(bounds_from.iter()).map(|(value_ms, bound_from)| {
-            let is_bound = bound_from.is_some_and(|from| DueTimes::NAMES[..=index].contains(&from));
-            Some(number_or_bound(value_ms?, is_bound))
-        });
-        frame.with_column(Column::new(column.as_str().into(), cells.collect::<Vec<_>>()))?;
+    for time in ["response_due", "service"] {
+        for (index, (name, _)) in Statistic::ALL.into_iter().enumerate() {
+            let column = format!("{time}_{name}_ms");
+            let cells = summary.column(&column)?.f64()?.iter().zip(bounds_from.iter()).map(|(value_ms, bound_from)| {
+                let is_bound = Statistic::ALL[..=index].iter().any(|(lower, _)| Some(*lower) == bound_from);
+                Some(number_or_bound(value_ms?, is_bound))
+            });
+            frame.with_column(Column::new(column.as_str().into(), cells.collect::<Vec<_>>()))?;
+        }
     }
     Ok(frame)
 }

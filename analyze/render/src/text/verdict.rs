@@ -12,9 +12,9 @@ pub fn table(verdicts: &[Verdict]) -> TextTable {
     for verdict in verdicts {
         // The baselines of a sweep, unless something happened in them.
         if verdict.lines.is_empty() {
-            lines.push((verdict.title(), "variation", verdict.headline()));
+            lines.push((verdict.title(), "variation", verdict.headline.as_str()));
         }
-        let heading = format!("{}\n{}", verdict.title(), verdict.headline());
+        let heading = format!("{}\n{}", verdict.title(), verdict.headline);
         lines.extend(verdict.lines.iter().map(|(title, text)| (heading.clone(), *title, text.as_str())));
     }
     let mut text = TextTable::for_groups(&lines, |(heading, ..)| heading.clone())

@@ -42,7 +42,11 @@ impl Resolved {
     /// A selection of exactly one run is that run; any other is a set.
     pub(super) fn from_selection(NamedSelection { kind, name, selection }: NamedSelection) -> Result<Self> {
         Ok(match &load::find(&selection)?.entries[..] {
-            [run] => Self::of_run(run.folder.clone(), selection.include_failed),
+            [run] => {
+                let mut side = Self::of_run(run.folder.clone(), selection.include_failed);
+                side.selection.of_kind = selection.of_kind;
+                side
+            }
             _ => Self::of_set(format!("{kind} {name}"), selection).named(&name),
         })
     }

@@ -1,9 +1,9 @@
 //! The plots of applications, and the tables that they draw.
 
-use analyze_judge::effects::app;
 use analyze_judge::effects::app::severity::{self, AppSeverityRow};
+use analyze_judge::effects::{app, repeats};
 use analyze_measure::model::select::{all, map};
-use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::model::{Analysis, Need, Needs, Pooling};
 use analyze_measure::sql::recorded::Recorded;
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::{Kinds, Selection};
@@ -36,7 +36,7 @@ pub(super) fn draw_runs(selection: &Selection, figure: &Figure, messages: &mut M
         });
         let rows = all(Recorded::App.read(run, &info, Kinds::All, &ROW_COLUMNS)?.collect::<Result<_>>()?)?;
         let totals = app::rows(&[analysed], Some(&info.run));
-        let totals = Data::with_text("phases", app::frame(&totals, true)?, text::app::table(&totals));
+        let totals = Data::with_text("phases", repeats::frame(&totals, Pooling::Run)?, text::app::table(&totals));
         // An unreadable run is skipped, but a picture that cannot be drawn as requested ends the command.
         Ok(picture.map(|picture| Drawn { picture, run: Some(info.run), tables: vec![Data::new("rows", rows), totals] }))
     })?;

@@ -33,12 +33,8 @@ pub(super) fn draw(
     let requested = &options.grouping;
     let (mut runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, requested, messages)?;
     runs.runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
-    let mut grouping = grouping.with_experiments_apart(&runs);
-    let key = line_key(&grouping);
-    // The same number may be a delay and a loss, or on the leader and on a follower. No line averages these.
-    if key == Some(LineKey::Strength) && grouping.pools(&runs)?.iter().any(Pool::is_mixed) {
-        grouping = grouping.with_label();
-    }
+    let key = line_key(&grouping, &grouping.with_experiments_apart(&runs));
+    let grouping = grouping.with_experiments_apart(&runs);
     let content = Content::new(options, key, &runs, figure)?;
     let selected = runs.len();
     if key.is_some_and(LineKey::is_experiment) || has_whole_run_fault(&runs) {
@@ -83,13 +79,13 @@ pub(super) fn condition_clause(grouping: &Grouping) -> String {
 }
 
 /// Without a key that splits runs, the pools themselves are the lines to compare.
-fn line_key(grouping: &Grouping) -> Option<LineKey> {
+fn line_key(requested: &Grouping, grouping: &Grouping) -> Option<LineKey> {
     if grouping.by.is_empty() || !grouping.operation_keys().is_empty() {
         return None;
     }
     Some(if grouping.has("run") || grouping.has("repeat") {
         LineKey::Other
-    } else if grouping.has("label") || grouping.has("experiment") {
+    } else if requested.has("label") || requested.has("experiment") {
         LineKey::Label
     } else if grouping.has("fault_value") {
         LineKey::Strength
@@ -204,7 +200,7 @@ impl Content {
             ["before", "during", "after", "all"].map(|phase| col("phase").eq(lit(phase)));
         let is_part = before.or(during).or(after);
         let is_whole = if self.key.is_some() { all } else { all.and(is_part.clone().any(true).not()) };
-        table.lazy().filter(col("time").eq(lit("response_due")).and(is_kind).and(is_part.or(is_whole))).collect()
+        table.lazy().filter(is_kind.and(is_part.or(is_whole))).collect()
     }
 }
 

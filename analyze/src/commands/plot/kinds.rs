@@ -2,15 +2,14 @@
 
 use std::fmt;
 
-use analyze_judge::effects::levels::{self, LevelRow, RunLevelRow};
-use analyze_judge::effects::reference_cdf;
+use analyze_judge::effects::levels::{self, LevelRow};
+use analyze_judge::effects::{recovery, reference_cdf, repeats};
 use analyze_measure::grouped::Grouping;
 use analyze_measure::model::select::{all, map, select};
-use analyze_measure::model::{Analysis, Need, Needs};
+use analyze_measure::model::{Analysis, Need, Needs, Pooling};
 use analyze_measure::per_run::latency::{self, LatencyRow};
-use analyze_measure::per_run::metric::Metric;
+use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::per_run::recovery::curve::CurveRow;
-use analyze_measure::per_run::recovery::{RecoveryRow, Rule};
 use analyze_measure::per_run::samples::{
     MemberPhaseRow, RoleRow, {self as members},
 };
@@ -33,7 +32,6 @@ use super::baselines::has_whole_run_fault;
 use super::context::{References, annotate, annotate_runs};
 use super::size::select_panels;
 use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render_run, requests, trends};
-use crate::commands::acknowledged;
 
 /// The kinds of plots.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -248,7 +246,8 @@ fn draw_phases(
     messages: &mut Messages,
 ) -> Result<Drawn> {
     let opened = select_panels(selection, options, messages)?;
-    let analysis = Analysis::from_runs(&opened, &Needs::new(&[Need::References, Need::Summary]), messages)?;
+    let analysis =
+        Analysis::from_runs(&opened, &Needs::new(&[Need::References, Need::Summary, Need::Recording]), messages)?;
     messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
     let labels = levels::by_label(&analysis);
     let runs = levels::by_run(&analysis);
@@ -257,9 +256,8 @@ fn draw_phases(
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
-    let mut labels = Data::with_text("labels", labels, text);
-    labels.hides_failures = acknowledged::differs_in_runs(&analysis, &Metric::ACKNOWLEDGED);
-    let tables = vec![labels, Data::new("runs", RunLevelRow::frame(&runs)?)];
+    let labels = Data::with_text("labels", labels, text);
+    let tables = vec![labels, Data::new("runs", LevelRow::frame(&runs)?)];
     Ok(Drawn { picture, run: None, tables })
 }
 
@@ -301,9 +299,9 @@ fn draw_recovery(
     }
     let figure = annotate(figure, &analysis, |run| !run.results.recovery_curve.is_empty(), References::None, messages);
     let picture = figure.fit(|figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
-    let (curves, recovery): (Vec<Vec<CurveRow>>, Vec<Vec<RecoveryRow>>) = runs.into_iter().map(|run| run.table).unzip();
-    let (curves, recovery) = (CurveRow::frame(&curves.concat())?, RecoveryRow::frame(&recovery.concat())?);
-    let tables = vec![Data::new("curves", curves), Data::new("recovery", recovery)];
+    let curves: Vec<CurveRow> = runs.into_iter().flat_map(|run| run.table.0).collect();
+    let recovery = repeats::frame(&recovery::rows(&analysis, Pooling::Run), Pooling::Run)?;
+    let tables = vec![Data::new("curves", CurveRow::frame(&curves)?), Data::new("recovery", recovery)];
     Ok(Drawn { picture, run: None, tables })
 }
 
@@ -328,7 +326,7 @@ fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages)
             Data::with_text("members", members::frame(&sampled.seconds, &[])?, text),
             Data::new("phases", MemberPhaseRow::frame(&sampled.phases)?),
             Data::new("standings", RoleRow::frame(&sampled.roles)?),
-            Data::new("throughput", throughput::plotted_frame(&plotted.table, figure.range.is_zoomed())?),
+            Data::new("throughput", throughput::ThroughputRow::frame(&plotted.table)?),
             Data::new("latency", LatencyRow::frame(&sampled.latency)?),
         ];
         Ok(Drawn { picture, run: Some(run.name().to_owned()), tables })

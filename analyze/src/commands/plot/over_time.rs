@@ -100,12 +100,12 @@ fn tables_by_second(analysis: &Analysis, range: TimeRange) -> Result<[Data; 2]> 
         labels.rename("second", "from_s".into())?;
     }
     let seconds: Vec<_> = runs.into_iter().flat_map(|run| run.table).collect();
-    Ok([Data::new("seconds", throughput::plotted_frame(&seconds, range.is_zoomed())?), Data::new("labels", labels)])
+    Ok([Data::new("seconds", throughput::ThroughputRow::frame(&seconds)?), Data::new("labels", labels)])
 }
 
 fn drawn_throughput(analysis: &Analysis) -> Result<Data> {
     let bins: Vec<_> = analysis.selected().flat_map(|run| run.results.throughput_line.to_vec()).collect();
-    Ok(Data::new("throughput", throughput::plotted_frame(&bins, true)?))
+    Ok(Data::new("throughput", throughput::ThroughputRow::frame(&bins)?))
 }
 
 fn draw_throughput(analysis: &Analysis, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
@@ -115,7 +115,7 @@ fn draw_throughput(analysis: &Analysis, figure: &Figure, messages: &mut Messages
     let mut tables = vec![drawn_throughput(analysis)?];
     let baselines: Vec<_> = plots::added_baselines(&runs).iter().flat_map(|run| run.table.clone()).collect();
     if !baselines.is_empty() {
-        tables.push(Data::new("baselines", throughput::plotted_frame(&baselines, true)?));
+        tables.push(Data::new("baselines", throughput::ThroughputRow::frame(&baselines)?));
     }
     Ok(Drawn { picture, run: None, tables })
 }
@@ -133,11 +133,11 @@ fn draw_default(analysis: &Analysis, opened: &[Run], figure: &Figure, messages: 
     if !baselines.is_empty() {
         let rates: Vec<_> = baselines.iter().flat_map(|run| run.table.throughput.clone()).collect();
         let times: Vec<_> = baselines.iter().flat_map(|run| run.table.latency.clone()).collect();
-        tables.push(Data::new("baselines", throughput::plotted_frame(&rates, true)?));
+        tables.push(Data::new("baselines", throughput::ThroughputRow::frame(&rates)?));
         tables.push(Data::new("baseline_latency", LatencyRow::frame(&times)?));
     }
     if sides.iter().any(|side| !side.throughput.is_empty()) {
-        let rates = split_frame(&sides, |side| throughput::plotted_frame(&side.throughput, true))?;
+        let rates = split_frame(&sides, |side| throughput::ThroughputRow::frame(&side.throughput))?;
         tables.push(Data::new("split_throughput", rates));
     }
     let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);

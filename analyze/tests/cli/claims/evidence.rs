@@ -189,8 +189,9 @@ fn disturbed_variant_can_win_but_not_lose() {
             let median = findings.iter().find(|row| row["quantity"] == "response_p50").unwrap();
             assert_eq!(median["answer"], expected, "{b} against {a}, {repeats} repeats");
         }
-        let effects = json(results.path(), &["compare", "medium", "busy"]);
-        assert!(!effects.is_empty() && effects.iter().all(|row| row["verdict"] == "cannot tell"), "{effects:?}");
+        let effects = json(results.path(), &["compare", "medium", "busy", "--wide"]);
+        let effects: Vec<_> = effects.iter().filter_map(|row| row["effect_agreement"].as_str()).collect();
+        assert_eq!(effects, ["cannot tell"; 4]);
     }
 }
 

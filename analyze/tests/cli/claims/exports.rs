@@ -18,8 +18,8 @@ const OTHER_COMMANDS: [&str; 7] = ["diagnose", "plot", "diagram", "query", "colu
 const OTHER_EXPORTS: [&str; 3] = ["--findings", "--overview", "--by sweep"];
 const ANSWERS: [&str; 6] = ["worse", "better", "unchanged", "cannot tell", "kept up", "fell short"];
 /// Numbers of headings and legends, which no run changes.
-const CONSTANTS: [&str; 6] =
-    ["95 %", "grew at least x2", "level for 2 s", "50 % lost means", "90 % of", "phases of 3 s"];
+const CONSTANTS: [&str; 7] =
+    ["95 %", "cost 10 % and 50 %", "grew at least x2", "level for 2 s", "50 % lost means", "90 % of", "phases of 3 s"];
 /// The units that follow a number, and the factors to the units of columns.
 const UNITS: [(&str, &[f64]); 5] =
     [("ms", &[1.0, 1e-3]), ("s", &[1.0, 1e3]), ("%", &[1.0, 0.01]), ("/s", &[1.0]), ("cores", &[1.0])];
@@ -62,6 +62,12 @@ fn holds(cell: &Value, printed: &str, factors: &[f64]) -> bool {
     }
 }
 
+/// Removes the lines of a summary that belong to no row: the settings that all share, and their pooled `before_` columns.
+fn without_shared_lines(text: &str) -> String {
+    let is_shared = |line: &str| line.contains("; faults last ") || line.starts_with("none  ");
+    text.lines().filter(|line| !is_shared(line)).map(|line| format!("{line}\n")).collect()
+}
+
 fn assert_exported(results: &Path, call: &[&str]) -> usize {
     let (_, text, _) = analyze_in(results, call);
     let mut rows = json(results, call);
@@ -69,8 +75,12 @@ fn assert_exported(results: &Path, call: &[&str]) -> usize {
         let call = call.iter().copied().take_while(|word| !word.starts_with("--"));
         rows.extend(json(results, &call.chain(option.split(' ')).collect::<Vec<_>>()));
     }
+    // The sentences above a summary are the notes of its export.
+    if call.contains(&"sweep") {
+        rows.push(serde_json::json!({"notes": analyze_in(results, &[call, &["--format", "json"]].concat()).2}));
+    }
     let cells: Vec<_> = rows.iter().flat_map(|row| row.as_object().unwrap().values()).collect();
-    let values = printed_values(&text);
+    let values = printed_values(&without_shared_lines(&text));
     let missing: BTreeSet<_> = values
         .iter()
         .filter(|(number, factors)| !cells.iter().any(|cell| holds(cell, number, factors)))
@@ -98,12 +108,9 @@ fn assert_one_answer(results: &Path) {
         for line in lines {
             let is_printed =
                 |row: &&Value| row["label"] == line.split(' ').next().unwrap() && row["compared"] == "during/before";
-            // With few requests, the row of p99 has the answer on p90, which the plot does not draw.
-            let is_p90 = line.contains("  p90 ");
-            let column = if is_p90 { "response_due_p90_ms_answer" } else { column };
             let answer = rows.iter().find(is_printed).unwrap()[column].as_str().expect(column);
             assert!(line.contains(answer), "{answer}: {line}");
-            changes += usize::from(matches!(answer, "worse" | "better") && !is_p90);
+            changes += usize::from(matches!(answer, "worse" | "better"));
         }
     }
     let plot = results.join("delta.svg");

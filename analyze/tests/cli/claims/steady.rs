@@ -39,7 +39,6 @@ fn a_steady_cluster_has_the_same_throughput_in_every_phase_and_table() {
         (&["throughput", "--by", "label"], "ops_per_s", 1.0),
         (&["query", BY_SECOND], "ops", 1.0),
         (&["delta"], "ops_per_s_reference", 2.9),
-        (&["recovery"], "before_ops_per_s", 2.9),
         (&["verdict", "--overview"], "before_ops_per_s", 2.9),
         (&["gate", "--rule", "before.throughput > 0"], "observed", 2.9),
     ] {

@@ -136,6 +136,8 @@ pub struct Factors {
     pub block: Option<(u32, String)>,
     /// Only baselines of the same [extension](run_folder::manifest::SweepPlace::extension) are references.
     pub extension: Option<u32>,
+    /// Its results folder or bundle as it was given, if several were.
+    pub source: Option<String>,
     /// The target whose network the clients share, with `--client-at target`.
     pub client_target: Option<Target>,
     /// Its setup and faults.
@@ -169,6 +171,7 @@ impl Factors {
             repeat: place.map(|place| place.repeat),
             block: place.filter(|place| place.part.is_some()).map(|place| (place.repeat, manifest.host.id.clone())),
             extension: place.and_then(|place| place.extension),
+            source: None,
             client_target: manifest.spec.target_with_clients_inside().cloned(),
             condition: Arc::new(Condition { setup: Setup::new(manifest), faults: requested_faults(spec, manifest) }),
             sweep: place.map(|place| place.sweep.clone()),

@@ -24,6 +24,8 @@ pub struct ExperimentName {
     differences: Vec<String>,
     /// Whether the label also occurs outside its sweep.
     needs_sweep: bool,
+    /// Its folder, if that tells it from those other runs.
+    source: Option<String>,
 }
 
 impl ExperimentName {
@@ -39,7 +41,7 @@ impl ExperimentName {
 
     /// Returns what follows the label, without parentheses.
     pub fn details(&self) -> Option<String> {
-        let sweep = describe_sweep(self.sweep.as_deref());
+        let sweep = self.source.clone().unwrap_or_else(|| describe_sweep(self.sweep.as_deref()));
         let details = self.differences.iter().cloned().chain(self.needs_sweep.then_some(sweep));
         details.reduce(|all, detail| format!("{all}, {detail}"))
     }
@@ -64,6 +66,9 @@ pub fn name_experiments<'a>(runs: impl IntoIterator<Item = &'a Factors>) -> Vec<
         let sweeps = group(namesakes, |&a, &b| runs[a].sweep == runs[b].sweep);
         for sweep in &sweeps {
             let differences = describe_differences(sweep.iter().map(|&run| &*runs[run].condition));
+            let source = &runs[sweep[0]].source;
+            let is_own_source =
+                sweeps.iter().flatten().all(|run| (runs[*run].source == *source) == sweep.contains(run));
             let spans_extensions = sweep.iter().any(|&run| runs[run].extension != runs[sweep[0]].extension);
             for (&run, mut differences) in sweep.iter().zip(differences) {
                 if spans_extensions && let Some(number) = runs[run].extension {
@@ -71,6 +76,7 @@ pub fn name_experiments<'a>(runs: impl IntoIterator<Item = &'a Factors>) -> Vec<
                 }
                 names[run].differences = differences;
                 names[run].needs_sweep = sweeps.len() > 1;
+                names[run].source = if is_own_source && sweeps.len() > 1 { source.clone() } else { None };
             }
         }
     }

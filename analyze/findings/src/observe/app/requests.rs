@@ -64,11 +64,6 @@ impl Requests {
     pub fn ok(&self) -> u64 {
         self.ok_ns.len() as u64
     }
-
-    /// Returns a quantile of the latencies of those that succeeded.
-    pub fn quantile_ms(&self, quantile: f64) -> Option<f64> {
-        self.ok_ns.quantile(quantile).map(|ns| ns as f64 / 1e6)
-    }
 }
 
 /// Whether a request did not succeed, or took longer than the application's `too-slow`. An interrupted one is unknown.

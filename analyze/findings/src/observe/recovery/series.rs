@@ -202,8 +202,6 @@ pub struct Area {
     pub lost: f64,
     /// Operations above the level, in bins that exceed normal variation.
     pub caught_up: f64,
-    /// The balance; negative where more operations were acknowledged than before.
-    pub missing: f64,
 }
 
 impl Area {
@@ -218,8 +216,6 @@ impl Area {
                 area.caught_up -= missing;
             }
         }
-        let expected = level.per_s * (to_ns - from_ns).max(0) as f64 / NS_PER_S;
-        area.missing = expected - count(acknowledged_ns, from_ns, to_ns) as f64;
         area
     }
 }

@@ -11,19 +11,11 @@ use run_folder::in_words::imitation_caveat;
 use run_folder::manifest::Role;
 use run_folder::spec::Loopback;
 
+use super::Verdict;
 use crate::conclusions::variants::observe_variant;
+use crate::effects::repeats::{Repeats, single_run};
 
-/// The findings of repeats, and their wording. The fields are those of [`super::Verdict`].
-pub(super) struct Conclusion {
-    pub(super) findings: Vec<Finding>,
-    pub(super) rank: Harm,
-    pub(super) is_all_clear: bool,
-    pub(super) headline: String,
-    pub(super) lines: Vec<(&'static str, String)>,
-    pub(super) against: Option<String>,
-}
-
-impl Conclusion {
+impl Verdict {
     /// `benchmark` has the experiments of their sweep that have no fault.
     pub(super) fn new(analysis: &Analysis, group: &[&RunAnalysis], pooling: Pooling, benchmark: &[Variant]) -> Self {
         let first = group[0];
@@ -52,15 +44,31 @@ impl Conclusion {
         lines.extend(circumstances(group, basis));
         lines.extend(evidence.no_ops.describe().map(|counts| ("no-op requests", counts)));
         lines.extend(gaps.map(|gaps| ("incomplete", gaps)));
+        let worst = worst_harm(&findings).map(|finding| finding.quantity.as_str());
+        let listed: Vec<_> = lines.iter().map(|(title, text)| format!("{title}: {text}")).collect();
         Self {
+            run: single_run(group, pooling),
+            repeats: Repeats::new(group),
+            harm: match worst {
+                Some(_) => "yes",
+                None if is_all_clear(&assessment) => "no",
+                None => "cannot tell",
+            },
+            worst,
+            sentence: if listed.is_empty() { headline.text.clone() } else { listed.join("; ") + "." },
+            headline: headline.text,
+            factors: first.factors.clone(),
             findings,
             rank: Harm::new(&assessment.findings),
-            is_all_clear: is_all_clear(&assessment),
-            headline: headline.text,
             lines,
             against,
         }
     }
+}
+
+/// Being slower than another experiment is no harm.
+pub(super) fn worst_harm(findings: &[Finding]) -> Option<&Finding> {
+    findings.iter().find(|finding| finding.is_harm() && !finding.compares_variants)
 }
 
 /// Compares an experiment without a fault with the first one of its sweep, in both orders; empty for other runs.
@@ -88,21 +96,11 @@ fn is_sweep_baseline(run: &RunAnalysis) -> bool {
     run.factors.fault.is_none() && run.factors.sweep.is_some() && run.factors.role == Role::Baseline
 }
 
-pub(super) fn count_saturated(group: &[&RunAnalysis]) -> usize {
-    group.iter().filter(|run| run.listed.manifest.is_client_saturated()).count()
-}
-
-pub(super) fn count_disturbed(group: &[&RunAnalysis]) -> Option<u64> {
-    let runs: Vec<_> = group.iter().map(|run| &run.listed.manifest).collect();
-    let disturbed = runs.iter().filter(|run| run.disturbed_by().is_some()).count() as u64;
-    (disturbed > 0 || runs.iter().all(|run| run.interference.is_some())).then_some(disturbed)
-}
-
 /// Returns the lines about the circumstances of runs, which follow their findings.
 fn circumstances(group: &[&RunAnalysis], basis: Basis<'_>) -> Vec<(&'static str, String)> {
     let first = group[0];
     let mut lines = Vec::new();
-    let saturated = count_saturated(group);
+    let saturated = group.iter().filter(|run| run.listed.manifest.is_client_saturated()).count();
     if saturated > 0 {
         let runs = counted(group.len(), "run");
         lines.push((
@@ -110,7 +108,8 @@ fn circumstances(group: &[&RunAnalysis], basis: Basis<'_>) -> Vec<(&'static str,
             format!("the load generator may have added latency or limited throughput in {saturated} of {runs}"),
         ));
     }
-    if let Some(disturbed) = count_disturbed(group).filter(|disturbed| *disturbed > 0) {
+    let disturbed = group.iter().filter(|run| run.listed.manifest.disturbed_by().is_some()).count();
+    if disturbed > 0 {
         lines.push((
             "disturbed",
             format!("other programs loaded the machine in {disturbed} of {}", counted(group.len(), "run")),
@@ -144,7 +143,7 @@ fn circumstances(group: &[&RunAnalysis], basis: Basis<'_>) -> Vec<(&'static str,
     lines
 }
 
-pub(super) fn clients(group: &[&RunAnalysis]) -> Option<String> {
+fn clients(group: &[&RunAnalysis]) -> Option<String> {
     let clients = clients_in_words(&group[0].listed.manifest);
     (!clients.is_empty() && group.iter().all(|run| clients_in_words(&run.listed.manifest) == clients))
         .then_some(clients)

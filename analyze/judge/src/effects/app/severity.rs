@@ -15,7 +15,7 @@ table_row! {
     pub struct AppSeverityRow {
         curve: u64, "number", "number of the plotted curve, from 0; a curve's runs differ only in fault strength";
         app: String, "text", "name of the application";
-        role: Option<String>, "text", "what the application calls its active copy; null without leader election";
+        role as "active_role": Option<String>, "text", "what the application calls its active copy; null without leader election";
         sweep: Option<String>, "text", "sweep id; null outside a sweep";
         family: String, "text", "the label with the fault strength replaced by #";
         fault_kind: &'static str, "text", "fault kind";

@@ -7,10 +7,10 @@ use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_read::numbers::ratio_in_words;
 use analyze_read::{Message, Topic};
-use findings::design::group;
+use findings::design::{RatioTo, group};
 use run_folder::phases::Phase;
 
-use crate::effects::comparison::comparisons;
+use crate::effects::has_fault_phase;
 
 /// Says how much machines differ, and which runs have nothing to be compared with.
 pub fn warnings(analysis: &Analysis) -> Vec<Message> {
@@ -18,23 +18,9 @@ pub fn warnings(analysis: &Analysis) -> Vec<Message> {
     if let Some(text) = machines_note(analysis) {
         warnings.push(Message::warning(Topic::Result, "effects are computed separately for each machine", text));
     }
-    let mut has_unmatched_groups = false;
-    let mut without_baseline = Vec::new();
-    let mut without_phases = Vec::new();
-    for run in analysis.selected().filter(|run| run.summaries().next().is_some()) {
-        let comparisons = comparisons(analysis, run);
-        match comparisons.iter().find(|comparison| comparison.references.is_empty()) {
-            Some(_) if !run.results.groups.is_empty() && analysis.baselines(run).next().is_some() => {
-                has_unmatched_groups = true
-            }
-            Some(_) => without_baseline.push(run),
-            None if comparisons.is_empty() => without_phases.push(run),
-            None => {}
-        }
-    }
-    if has_unmatched_groups {
-        warnings.push("a --by group has no ratios if the baseline runs have no operations in that group".into());
-    }
+    let with_fault = analysis.selected().filter(|run| run.factors.fault.is_some() && run.summaries().next().is_some());
+    let (mut without_baseline, without_phases): (Vec<_>, Vec<_>) = with_fault.partition(|run| has_fault_phase(run));
+    without_baseline.retain(|run| run.ratio_to() == RatioTo::Baselines && analysis.baselines(run).next().is_none());
     if let [first, others @ ..] = &without_baseline[..] {
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
         let remedy = if first.factors.is_imported {
@@ -56,7 +42,7 @@ pub fn warnings(analysis: &Analysis) -> Vec<Message> {
 fn why_without_phases(run: &RunAnalysis) -> &'static str {
     if run.info.phases.window().is_some() {
         "no operation was due during the fault"
-    } else if run.listed.manifest.imported.is_some() && run.factors.fault.is_some() {
+    } else if run.listed.manifest.imported.is_some() {
         "the time of the fault is unknown; to set it, repeat `analyze import` into a new --dir, with --inject-at"
     } else {
         "no fault was injected"

@@ -19,13 +19,12 @@
 use analyze_measure::model::Analysis;
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::{named_enum, table_row};
-use findings::Contrast;
+use findings::{Contrast, IntervalKind};
 use stats::intervals::{Spread, half_width};
 
 use super::{Curve, CurveName, Point, curves, ratio};
-use crate::effects::delta::IntervalKind;
 
-/// Default thresholds, in percent lost: the beginning of the danger zone, and the value from which it is certain.
+/// Default thresholds, in percent lost: the ends of the danger zone.
 pub const USUAL_PERCENT: (f64, f64) = (10.0, 50.0);
 /// Steps in which a band is followed from one measured value to the next, before its crossing is located exactly.
 const STEPS: usize = 64;
@@ -49,7 +48,6 @@ table_row! {
     pub struct CrossingRow {
         curve: CurveName;
         threshold_percent: f64, "percent", "performance loss threshold, set by --begins or --certain";
-        threshold_ratio: f64, "factor", "the loss threshold as a ratio to the no-fault value";
         crossing: Option<f64>, "fault_unit",
             "fault strength at which performance loss reaches the threshold; null if outside the tested range";
         crossing_side: Option<Side>, "text",
@@ -66,9 +64,7 @@ table_row! {
         high_side: Option<Side>, "text",
             "whether crossing_high is 'within' the tested fault strengths, weaker ('milder') or stronger ('beyond')";
         interval: Option<IntervalKind>, "text",
-            "confidence interval type, if any: between-run, or within-run if a fault strength has only one run or \
-             baseline";
-        values: u64, "count", "number of fault strengths used";
+            "confidence interval type, if any: between-run, or within-run if a fault strength has only one run";
         value_mildest: Option<f64>, "fault_unit", "mildest fault strength used";
         value_severest: Option<f64>, "fault_unit", "most severe fault strength used";
         runs: u64, "count", "runs used, over all fault strengths";
@@ -79,9 +75,15 @@ table_row! {
         may_lose_more: Vec<String>, "text",
             "fault strengths excluded because their performance loss may be underestimated. A milder fault may \
              already reach the loss threshold";
-        leader_changed: Vec<String>, "text",
+        leader_changed as "with_leader_change": Vec<String>, "text",
             "fault strengths at which runs with a leader change were excluded, if any";
         title as "curve": String, "text", "the family, followed by what differs if it has several curves";
+    }
+    unprinted {
+        /// The threshold as a ratio to the value without the fault.
+        threshold_ratio: f64,
+        /// The number of fault strengths used.
+        values: u64,
     }
 }
 
@@ -216,10 +218,7 @@ fn row(curve: &Curve, percent: f64) -> CrossingRow {
     let values = |is_wanted: &dyn Fn(&Point) -> bool| -> Vec<String> {
         curve.points.iter().filter(|point| is_wanted(point)).map(|point| point.value.to_string()).collect()
     };
-    let reversals = (0..curve.points.len()).filter_map(|at| {
-        let because = if curve.reversal(at)?.is_by_leader { " (leader changed)" } else { "" };
-        Some(format!("{}{because}", curve.points[at].value))
-    });
+    let reversals = (0..curve.points.len()).filter(|&at| curve.is_reversal(at) == Some(true));
     CrossingRow {
         title: curve.name.title.clone(),
         curve: curve.name.clone(),
@@ -237,7 +236,7 @@ fn row(curve: &Curve, percent: f64) -> CrossingRow {
         value_mildest: measured.first().map(|point| point.value),
         value_severest: measured.last().map(|point| point.value),
         runs: measured.iter().map(|point| point.runs.len() as u64).sum(),
-        reversals: reversals.collect(),
+        reversals: reversals.map(|at| curve.points[at].value.to_string()).collect(),
         nothing_acknowledged: values(&|point| point.lost > 0 && point.leader_changes == 0),
         may_lose_more: values(&|point| {
             point.leader_changes == 0 && point.is_bound && point.loss_value().is_some_and(|loss| loss < threshold)
@@ -248,8 +247,10 @@ fn row(curve: &Curve, percent: f64) -> CrossingRow {
 
 #[cfg(test)]
 mod tests {
+    use findings::Answer;
+    use findings::design::RatioTo;
+
     use super::*;
-    use crate::effects::delta::Compared;
 
     /// Losses at these delays, so that 10 % are lost at 23.8 ms and 50 % at 65.9 ms.
     const PLANTED: [(f64, f64); 4] = [(10.0, 0.02), (20.0, 0.05), (50.0, 0.48), (100.0, 1.15)];
@@ -260,13 +261,11 @@ mod tests {
             kept_rate: None,
             legend: String::new(),
             title: String::new(),
-            is_total: true,
             sweep: None,
             family: "delay#_mid".to_owned(),
             target: "leader".to_owned(),
             fault_kind,
-            kind: "put".to_owned(),
-            compared: Compared::DuringBefore,
+            compared: RatioTo::Before,
             metric: Metric::Throughput,
             fault_unit: "",
         };
@@ -285,6 +284,7 @@ mod tests {
             loss: Some(Contrast { difference: loss, spreads, within: Some((loss - 0.1, loss + 0.1)) }),
             is_bound: false,
             lost: 0,
+            answer: Answer::KeptUp,
             kept_rate: None,
             noise: Some(1.02),
         }
@@ -396,7 +396,7 @@ mod tests {
         for _ in 0..400 {
             let points = PLANTED.map(|(value, _)| point(value, &[(); 3].map(|()| 0.5 + 0.1 * normals.next())));
             let curve = curve(points.into(), "delay");
-            flagged += u32::from((0..4).any(|at| curve.reversal(at).is_some()));
+            flagged += u32::from((0..4).any(|at| curve.is_reversal(at) == Some(true)));
         }
         assert!(flagged <= 20, "{flagged} of 400");
     }

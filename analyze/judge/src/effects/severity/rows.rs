@@ -2,12 +2,11 @@
 
 use analyze_measure::model::Analysis;
 use analyze_measure::per_run::metric::Metric;
-use analyze_measure::table_row::{TableRow, table_row};
-use findings::Contrast;
-use polars::prelude::*;
+use analyze_measure::table_row::table_row;
+use findings::design::RatioTo;
+use findings::{Answer, Contrast, Doubt, IntervalKind};
 
 use super::{Curve, curves, percent, ratio};
-use crate::effects::delta::{Compared, IntervalKind};
 
 table_row! {
     /// What the points of a curve have in common.
@@ -16,16 +15,13 @@ table_row! {
         family: String, "text", "the label with the fault strength replaced by #";
         target: String, "text", "the fault's requested target, such as leader";
         fault_kind: &'static str, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
-        kind: String, "text", "operation kind, such as put";
-        compared: Compared, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
+        compared: RatioTo, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
         metric: Metric, "text", "metric, such as response_due_p99_ms";
         fault_unit: &'static str, "text", "unit of the fault strength: ms, percent or mbit_per_s";
     }
     unprinted {
         /// The family, with what tells the curve from others of that family.
         title: String,
-        /// Whether it covers all requests of its runs.
-        is_total: bool,
         /// The load of its runs in words.
         load: String,
         /// Whether all its runs kept their fixed rate; `None` without one.
@@ -41,8 +37,8 @@ table_row! {
         curve: CurveName;
         fault_value: f64, "fault_unit", "fault strength";
         runs: u64, "count", "runs at this fault strength; those with a leader change have separate rows";
-        runs_lost: u64, "count", "runs with no successful operations";
-        run_names: Vec<String>, "text", "names of the runs, comma-separated";
+        #[wide] runs_lost: u64, "count", "runs with no successful operations";
+        #[wide] run_names: Vec<String>, "text", "names of the runs, comma-separated";
         leader_changes: u64, "count", "total leader changes in these runs";
         value: Option<f64>, "as metric", "geometric mean of the metric during the fault";
         ratio: Option<f64>, "factor",
@@ -52,20 +48,14 @@ table_row! {
         ratio_low: Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
         ratio_high: Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         interval: Option<IntervalKind>, "text",
-            "confidence interval type, if any: between-run, or within-run with only one run or baseline";
+            "confidence interval type, if any: between-run, or within-run with only one run";
         degradation_percent: Option<f64>, "percent",
             "performance lost: 1 - ratio for throughput, 1 - 1/ratio for latency. See also kept_rate";
-        degradation_low_percent: Option<f64>, "percent", "lower 95 % confidence limit of the performance lost";
-        degradation_high_percent: Option<f64>, "percent", "upper 95 % confidence limit of the performance lost";
-        noise: Option<f64>, "factor", "normal variation: the largest ratio seen without a real fault";
-        within_noise: Option<bool>, "yes/no", "whether the ratio is within normal variation";
+        answer: Answer, "text", "the verdict's answer, as in delta";
+        reason: Option<Doubt>, "text", "why the answer is \"cannot tell\"";
+        #[wide] noise: Option<f64>, "factor", "normal variation: the largest ratio seen without a real fault";
         is_reversal: Option<bool>, "yes/no",
             "whether this fault clearly cost less performance than a milder one; null if unknown";
-        reversal_from: Option<f64>, "fault_unit",
-            "strength of a milder fault that cost more performance than this one (0: no fault)";
-        reversal_because: Option<&'static str>, "text",
-            "'leader changed' if that may explain why a milder fault cost more performance";
-        load: String, "text", "when the clients send requests, such as 'closed loop, 10 workers'";
         kept_rate: Option<bool>, "yes/no",
             "whether all runs kept their fixed rate, so that throughput says nothing about capacity; null in a closed loop";
     }
@@ -94,7 +84,7 @@ pub fn rows(analysis: &Analysis, metrics: &[Metric]) -> Vec<SeverityRow> {
 
 fn row(curve: &Curve, at: usize) -> SeverityRow {
     let (point, metric) = (&curve.points[at], curve.name.metric);
-    let (loss, reversal) = (point.loss_value(), curve.reversal(at));
+    let loss = point.loss_value();
     let interval = point.loss.as_ref().and_then(Contrast::interval).filter(|_| !point.is_bound);
     let ends = interval.map(|(low, high)| (ratio(metric, low), ratio(metric, high)));
     SeverityRow {
@@ -111,26 +101,10 @@ fn row(curve: &Curve, at: usize) -> SeverityRow {
         ratio_high: ends.map(|(a, b)| a.max(b)),
         interval: point.loss.as_ref().and_then(IntervalKind::from_contrast).filter(|_| interval.is_some()),
         degradation_percent: loss.map(percent),
-        degradation_low_percent: interval.map(|(low, _)| percent(low)),
-        degradation_high_percent: interval.map(|(_, high)| percent(high)),
+        answer: point.answer,
+        reason: point.answer.doubt(),
         noise: point.noise,
-        within_noise: loss
-            .zip(point.noise)
-            .map(|(loss, noise)| loss.abs() <= noise.ln())
-            .filter(|&is_within| !(is_within && point.is_bound)),
-        is_reversal: interval.map(|_| reversal.is_some()),
-        reversal_from: reversal.map(|reversal| reversal.from),
-        reversal_because: reversal.filter(|reversal| reversal.is_by_leader).map(|_| "leader changed"),
-        load: curve.name.load.clone(),
+        is_reversal: curve.is_reversal(at),
         kept_rate: point.kept_rate,
     }
-}
-
-/// Returns the rows as a frame, in which the value precedes its unit.
-pub fn frame(rows: &[SeverityRow]) -> PolarsResult<DataFrame> {
-    let mut frame = SeverityRow::frame(rows)?;
-    let unit = frame.drop_in_place("fault_unit")?;
-    let value = frame.get_column_index("fault_value").unwrap_or_default();
-    frame.insert_column(value + 1, unit)?;
-    Ok(frame)
 }

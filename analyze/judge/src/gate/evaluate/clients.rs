@@ -67,7 +67,7 @@ impl Clients {
         runs: &[&RunAnalysis],
         analysis: &Analysis,
     ) -> Option<Limit> {
-        let is_sum = matches!(metric, Metric::Throughput | Metric::Count(_));
+        let is_sum = matches!(metric, Metric::Throughput | Metric::Failed | Metric::Count(_));
         let is_minimum = matches!(rule.condition.op, Op::AtLeast | Op::Above);
         match rule.condition.limit {
             // A rule that expects harm is met even if only some clients are harmed.

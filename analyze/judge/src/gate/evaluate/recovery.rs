@@ -3,9 +3,9 @@
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::ALL_KINDS;
 use analyze_measure::per_run::recovery::{self, RecoveryTime};
+use findings::IntervalKind;
 
 use super::{Pooled, Reading, read_each};
-use crate::effects::delta::IntervalKind;
 use crate::gate::rule::RecoveryMetric::{self, *};
 use crate::gate::rule::{Limit, Quantity, Rule};
 
@@ -55,18 +55,18 @@ fn read(quantity: &Quantity, metric: RecoveryMetric, run: &RunAnalysis) -> Readi
     let kind = quantity.kind.filter(|&kind| kind != ALL_KINDS).unwrap_or(run.results.summary.main_kind());
     let row =
         run.results.recovery.iter().find(|row| row.kind == kind).ok_or_else(|| format!("no {kind} operations"))?;
-    let is_gap_open = row.longest_gap_censored == Some(true) || row.unavailable_censored == Some(true);
+    let is_gap_open = [row.longest_gap, row.unavailable].into_iter().flatten().any(|time| time.s().is_none());
     let value = match metric {
         Clients => row.clients,
-        Throughput => row.recovery,
+        Throughput => row.throughput,
         FirstWrite => row.first_write,
-        P50 => row.response_p50_recovery,
-        P99 => row.response_p99_recovery,
+        P50 => row.p50,
+        P99 => row.p99,
         Backlog => row.backlog_drained,
         CatchUp => row.member_caught_up,
-        LongestGap => censor(row.levels.longest_gap_s, is_gap_open),
-        Unavailable => censor(row.levels.unavailable_s, is_gap_open),
-        OpsLost => censor(row.levels.ops_lost, row.recovery.is_some_and(|time| time.s().is_none())),
+        LongestGap => censor(row.longest_gap.map(RecoveryTime::at_least_s), is_gap_open),
+        Unavailable => censor(row.unavailable.map(RecoveryTime::at_least_s), is_gap_open),
+        OpsLost => censor(row.ops_shortfall, row.throughput.is_some_and(|time| time.s().is_none())),
     };
     let lack = match metric {
         FirstWrite | LongestGap | Unavailable => "the workload has no writes",
@@ -78,5 +78,5 @@ fn read(quantity: &Quantity, metric: RecoveryMetric, run: &RunAnalysis) -> Readi
 }
 
 fn censor(value: Option<f64>, is_lower_bound: bool) -> Option<RecoveryTime> {
-    value.map(if is_lower_bound { RecoveryTime::Longer } else { RecoveryTime::Exactly })
+    value.map(|value| RecoveryTime::new(value, is_lower_bound))
 }

@@ -2,17 +2,16 @@
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::ALL_KINDS;
-use analyze_measure::per_run::metric::{Metric, Statistic, Time};
+use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_read::numbers::counted;
 use findings::recording::ReferenceTime;
-use findings::{Against, Contrast, Estimate, Scale};
+use findings::{Against, Contrast, Estimate, IntervalKind, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
 use super::clients::{Clients, is_higher_better};
 use super::{GateRow, Pooled, Reading, no_baseline, read_each};
-use crate::effects::delta::IntervalKind;
 use crate::gate::rule::{Limit, Quantity, Reference, Rule};
 
 const HIDDEN_STALL: &str = "stalled clients sent too few requests to show in this percentile; \
@@ -56,12 +55,6 @@ fn pool(
     time: ReferenceTime,
 ) -> Reading<Pooled> {
     let quantity = &rule.condition.quantity;
-    let metric = match metric {
-        Metric::Latency(Time::Response, statistic) if statistic != Statistic::Mean => {
-            Metric::Latency(Time::ResponseDue, statistic)
-        }
-        other => other,
-    };
     let find_reference = if time == ReferenceTime::Undisturbed { find_undisturbed_row } else { find_row };
     let (pairs, mut doubt) = read_each(group, |run| {
         let row = find_row(quantity, metric, quantity.phase, run, clients)?;
@@ -126,7 +119,7 @@ fn pool(
     } else {
         (references.concat(), " in the phase or baselines that the limit refers to")
     };
-    let (due, ok) = inexact.iter().fold((0, 0), |(due, ok), row| (due + row.count, ok + row.ok));
+    let (due, ok) = inexact.iter().fold((0, 0), |(due, ok), row| (due + row.count, ok + row.outcomes.ok));
     Ok(Pooled {
         value,
         limit,
@@ -141,7 +134,7 @@ fn pool(
 /// moves the last responses past the end of a phase, which would cost a short run more than a long one.
 fn rate_factor(rows: &[&SummaryRow]) -> Option<f64> {
     let factors =
-        rows.iter().map(|row| row.has_kept_rate().then_some(row.ok as f64 / (row.ops_per_s? * row.length_s?)));
+        rows.iter().map(|row| row.has_kept_rate().then_some(row.outcomes.ok as f64 / (row.ops_per_s? * row.length_s?)));
     stats::geometric_mean(&factors.collect::<Option<Vec<_>>>()?).filter(|factor| factor.is_finite())
 }
 
@@ -191,7 +184,7 @@ pub(super) fn find_undisturbed_row<'a>(
     let part = clients.undisturbed_summary(run, phase).and_then(|summary| summary.get(&row.kind, Phase::All));
     match part {
         // A count depends on the length of the time.
-        Some(part) if part.count > 0 && !matches!(metric, Metric::Count(_)) => Ok(part),
+        Some(part) if part.count > 0 && !matches!(metric, Metric::Failed | Metric::Count(_)) => Ok(part),
         _ => Err(format!("the {:?} phase was disturbed", phase.as_str())),
     }
 }
@@ -199,23 +192,7 @@ pub(super) fn find_undisturbed_row<'a>(
 /// Returns the range of a metric over all requests of a row.
 fn range(metric: Metric, row: &SummaryRow) -> Option<(f64, f64)> {
     let Estimate { value, is_lower_bound, .. } = row.estimate(metric)?;
-    let highest = match metric {
-        _ if is_lower_bound => f64::INFINITY,
-        Metric::Latency(_, Statistic::Mean) if row.ok < row.count => f64::INFINITY,
-        Metric::Latency(Time::Service, statistic) if row.ok < row.count => highest_service_time(statistic, row)?,
-        _ => value,
-    };
-    Some((value, highest))
-}
-
-/// The summary has no service time at a rank among all requests, but the next percentile and the response time bound it.
-fn highest_service_time(statistic: Statistic, row: &SummaryRow) -> Option<f64> {
-    let rank = stats::nearest_rank(row.count as usize, statistic.quantile()?);
-    let response = row.value(Metric::Latency(Time::ResponseDue, statistic))?;
-    let (_, next) = Statistic::ALL.into_iter().find(|(_, higher)| {
-        higher.quantile().and_then(|quantile| stats::nearest_rank(row.ok as usize, quantile)) >= rank
-    })?;
-    Some(response.min(row.value(Metric::Latency(Time::Service, next))?))
+    Some((value, if is_lower_bound { f64::INFINITY } else { value }))
 }
 
 fn measure(metric: Metric, rows: &[&SummaryRow]) -> Vec<Bounded> {

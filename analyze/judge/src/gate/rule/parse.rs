@@ -51,15 +51,18 @@ const DELAY: &str = "delay";
 const LATENCIES: [&str; 7] = ["p50", "p90", "p95", "p99", "p99_9", "mean", "max"];
 
 /// The other metrics, with their source, column and unit.
-const METRICS: [(&str, Source, &str, Unit); 20] = [
+const METRICS: [(&str, Source, &str, Unit); 24] = [
     ("ops_per_s", Source::Summary(Metric::Throughput), "ops_per_s", Unit::PerS),
     ("throughput", Source::Summary(Metric::Throughput), "ops_per_s", Unit::PerS),
     ("count", Source::Summary(Metric::Count(None)), "count", Unit::Count),
     ("ok", Source::Summary(Metric::Count(Some(Outcome::Ok))), "ok", Unit::Count),
-    ("failed", Source::Summary(Metric::Count(Some(Outcome::Failed))), "failed", Unit::Count),
-    ("lost", Source::Summary(Metric::Count(Some(Outcome::Failed))), "failed", Unit::Count),
-    ("unknown", Source::Summary(Metric::Count(Some(Outcome::Unknown))), "unknown", Unit::Count),
-    ("unsent", Source::Summary(Metric::Count(Some(Outcome::Unsent))), "unsent", Unit::Count),
+    ("failed", Source::Summary(Metric::Failed), "failed", Unit::Count),
+    ("failed_not_applied", Source::Summary(Metric::Count(Some(Outcome::Failed))), "failed_not_applied", Unit::Count),
+    ("lost", Source::Summary(Metric::Count(Some(Outcome::Failed))), "failed_not_applied", Unit::Count),
+    ("failed_unknown", Source::Summary(Metric::Count(Some(Outcome::Unknown))), "failed_unknown", Unit::Count),
+    ("unknown", Source::Summary(Metric::Count(Some(Outcome::Unknown))), "failed_unknown", Unit::Count),
+    ("failed_unsent", Source::Summary(Metric::Count(Some(Outcome::Unsent))), "failed_unsent", Unit::Count),
+    ("unsent", Source::Summary(Metric::Count(Some(Outcome::Unsent))), "failed_unsent", Unit::Count),
     ("not_ok_share", Source::Summary(Metric::NotOkShare), "not_ok_share", Unit::Share),
     ("error_rate", Source::Summary(Metric::NotOkShare), "not_ok_share", Unit::Share),
     ("recovery", Source::Recovery(RecoveryMetric::Clients), "recovery_s", Unit::S),
@@ -71,7 +74,8 @@ const METRICS: [(&str, Source, &str, Unit); 20] = [
     ("member_caught_up", Source::Recovery(RecoveryMetric::CatchUp), "member_caught_up_s", Unit::S),
     ("longest_gap", Source::Recovery(RecoveryMetric::LongestGap), "longest_gap_s", Unit::S),
     ("unavailable", Source::Recovery(RecoveryMetric::Unavailable), "unavailable_s", Unit::S),
-    ("ops_lost", Source::Recovery(RecoveryMetric::OpsLost), "ops_lost", Unit::Count),
+    ("ops_shortfall", Source::Recovery(RecoveryMetric::OpsLost), "ops_shortfall", Unit::Count),
+    ("ops_lost", Source::Recovery(RecoveryMetric::OpsLost), "ops_shortfall", Unit::Count),
 ];
 
 /// The metrics of the cluster and the application, named as in `analyze verdict`, `causes` and `app`.
@@ -177,13 +181,7 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
     }
     let phase_or_all = phase.unwrap_or(Phase::All);
     if let Some(name) = LATENCIES.into_iter().find(|known| names(metric, known, Unit::Ms)) {
-        let time = time.filter(|time| *time != DELAY).unwrap_or("response");
-        if (time, name) == ("response_due", "mean") {
-            return Err("response_due has no mean, because it includes operations without a response\n\
-                 hint: use a percentile such as response_due.p99"
-                .to_owned());
-        }
-        let column = format!("{time}_{name}_ms");
+        let column = format!("{}_{name}_ms", if time == Some("service") { "service" } else { "response_due" });
         let source = Source::Summary(Metric::from_column(&column).expect("the summary has every latency"));
         let quantity = Quantity { source, column, unit: Unit::Ms, phase: phase_or_all, kind, alert: None };
         return Ok((quantity, phase.is_some()));
@@ -326,7 +324,7 @@ mod tests {
     /// Returns every name of a metric, with its source, column and unit.
     fn all_metrics() -> Vec<(&'static str, Source, String, Unit)> {
         let latencies = LATENCIES.map(|name| {
-            let column = format!("response_{name}_ms");
+            let column = format!("response_due_{name}_ms");
             (name, Source::Summary(Metric::from_column(&column).unwrap()), column, Unit::Ms)
         });
         let others = METRICS.map(|(name, source, column, unit)| (name, source, column.to_owned(), unit));
@@ -418,9 +416,9 @@ mod tests {
     #[test]
     fn quantities() {
         for (text, column, phase, kind) in [
-            ("p99 <= 1", "response_p99_ms", Phase::All, None),
-            ("put.p99_ms <= 1", "response_p99_ms", Phase::All, Some("put")),
-            ("during.put.response.p99 <= 1", "response_p99_ms", Phase::During, Some("put")),
+            ("p99 <= 1", "response_due_p99_ms", Phase::All, None),
+            ("put.p99_ms <= 1", "response_due_p99_ms", Phase::All, Some("put")),
+            ("during.put.response.p99 <= 1", "response_due_p99_ms", Phase::During, Some("put")),
             ("after.service.p99.9 <= 1", "service_p99_9_ms", Phase::After, None),
             ("get_serializable.response_due.p99_9_ms<1", "response_due_p99_9_ms", Phase::All, Some("get_serializable")),
             ("all.all.mean < 1", "response_mean_ms", Phase::All, Some("all")),
@@ -428,7 +426,7 @@ mod tests {
             ("error_rate <= 1%", "not_ok_share", Phase::All, None),
             ("txn.count > 5", "count", Phase::All, Some("txn")),
             ("recovery <= 5s", "recovery_s", Phase::All, None),
-            ("lease.lost == 0", "failed", Phase::All, Some("lease")),
+            ("lease.lost == 0", "failed_not_applied", Phase::All, Some("lease")),
             ("during.leaderless_s == 0", "leaderless_s", Phase::During, None),
             ("put.longest_gap_s <= 5", "longest_gap_s", Phase::All, Some("put")),
         ] {

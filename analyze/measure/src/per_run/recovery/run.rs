@@ -3,14 +3,12 @@
 use analyze_read::load::RunInfo;
 use findings::members::Member;
 use findings::recovery::series::{self, Area, Level};
-use findings::recovery::{NEVER_NS, NamedRecovery, OtherRecoveries, Recovery, Responses, Timeline, caught_up};
+use findings::recovery::{NamedRecovery, OtherRecoveries, Recovery, Timeline, caught_up};
 use polars::prelude::*;
-use run_folder::phases::{Phase, Phases, Window};
+use run_folder::phases::{Phases, Window};
 use stats::sorted::bucket_sort;
 
-use super::backlog::Backlog;
-
-use super::{Context, Levels, RecoveryRow, RecoveryTime, Rule};
+use super::{Context, RecoveryTime, Rule, RunRecovery, backlog};
 use crate::per_run::writes::is_write;
 use crate::per_run::{KindDetail, Operation, fold_by_kind, seconds};
 
@@ -21,39 +19,21 @@ pub fn rows(
     facts: &RunInfo,
     context: &Context<'_>,
     rule: &Rule,
-) -> PolarsResult<Vec<RecoveryRow>> {
+) -> PolarsResult<Vec<RunRecovery>> {
     let caught_up = caught_up(context.leadership, &facts.phases, &facts.members, rule);
     let kinds = kinds(operations, context.kinds, context.members)?;
+    let has_after = facts.phases.window().is_some_and(|window| window.to_ns < facts.phases.end_ns());
     let total = kinds.last().map(|(kind, _)| kind.clone());
     let row = |(kind, taken): (String, Taken)| {
-        let mut row = RecoveryRow {
-            run: facts.run.clone(),
-            label: context.factors.label.clone(),
-            factors: context.factors.clone(),
+        let mut row = RunRecovery {
             is_total: total.as_ref() == Some(&kind),
             kind,
-            leader_changes: context.leader_changes as u64,
-            dipped: None,
-            recovery: None,
-            first_write: None,
-            response_p50_recovery: None,
-            response_p99_recovery: None,
-            backlog_drained: None,
-            member_caught_up: None,
-            watch_recovery: None,
-            lease_recovery: None,
-            levels: Levels::default(),
-            unavailable_censored: None,
-            longest_gap_from_s: None,
-            longest_gap_phase: None,
-            longest_gap_censored: None,
             slowest_member: caught_up.as_ref().and_then(|slowest| slowest.name.clone()),
-            why: None,
-            clients: None,
+            ..RunRecovery::default()
         };
         row.measure(&taken, facts, context, rule);
         // Nothing was recorded after a fault that lasts to the end.
-        row.member_caught_up = row.levels.observed_s.and(caught_up.as_ref()).map(|slowest| slowest.time);
+        row.member_caught_up = caught_up.as_ref().filter(|_| has_after).map(|slowest| slowest.time);
         row
     };
     Ok(kinds.into_iter().map(row).collect())
@@ -121,11 +101,6 @@ impl Taken {
         }
     }
 
-    fn ops_per_s_before(&self, phases: &Phases) -> Option<f64> {
-        let arrivals = self.timeline.acknowledged_ns.iter().filter_map(|&end_ns| phases.response_phase(end_ns));
-        Some(arrivals.filter(|&phase| phase == Phase::Before).count() as f64 / phases.length_s(Phase::Before)?)
-    }
-
     fn sort(&mut self) {
         bucket_sort(&mut self.ended_ns, |&end_ns| end_ns);
 
@@ -147,15 +122,15 @@ pub(super) fn kinds(
     Ok(kinds)
 }
 
-impl RecoveryRow {
+impl RunRecovery {
     fn measure(&mut self, taken: &Taken, facts: &RunInfo, context: &Context<'_>, rule: &Rule) {
         let end_ns = facts.phases.end_ns();
         let recovery = taken.timeline.recovery(&facts.phases, rule);
         self.why = recovery.as_ref().err().copied();
         let recovery = recovery.ok();
         let others = if self.is_total { context.others } else { OtherRecoveries::default() };
-        self.watch_recovery = others.watchers;
-        self.lease_recovery = others.lease_holders;
+        self.watchers = others.watchers;
+        self.lease_holders = others.lease_holders;
         self.clients = NamedRecovery::slowest(&Recovery::with_other_clients(recovery.as_ref(), others))
             .map(|slowest| slowest.time);
         let Some(window) = facts.phases.window() else { return };
@@ -163,15 +138,10 @@ impl RecoveryRow {
         let level = Level::before(acknowledged_ns, window.from_ns, rule);
         self.gap(taken, window, &facts.phases, level.as_ref());
         if window.to_ns < end_ns {
-            self.levels.observed_s = Some(seconds(end_ns - window.to_ns));
             self.first_write = taken.has_writes.then(|| first_write(taken, window.to_ns, end_ns));
         }
         let Some(level) = level else { return };
-        let under_s = |share| Some(series::under_s(&level, acknowledged_ns, window.from_ns, end_ns, share));
-        self.levels.before_ops_per_s = taken.ops_per_s_before(&facts.phases);
-        self.levels.under_90_s = under_s(0.9);
-        self.levels.under_50_s = under_s(0.5);
-        self.levels.under_10_s = under_s(0.1);
+        self.under_50_s = Some(series::under_s(&level, acknowledged_ns, window.from_ns, end_ns, 0.5));
         let until_ns = recovery.as_ref().map_or(end_ns, |recovery| recovery.until_ns);
         // Operations that were caught up may still be acknowledged during the hold time.
         let counted_ns = until_ns.saturating_add(level.hold_ns()).min(end_ns);
@@ -180,41 +150,21 @@ impl RecoveryRow {
             level.bins(acknowledged_ns, window.from_ns, until_ns).any(|ops| level.is_low(ops))
                 || until_ns > window.to_ns && self.why.is_none(),
         );
-        self.levels.ops_lost = Some(Area::new(&level, acknowledged_ns, window.from_ns, until_ns).lost);
-        self.levels.ops_caught_up = Some(area.caught_up);
-        self.levels.ops_missing = Some(area.missing);
+        self.ops_shortfall = Some(Area::new(&level, acknowledged_ns, window.from_ns, until_ns).lost);
+        self.ops_caught_up = Some(area.caught_up);
         let Some(recovery) = recovery else { return };
-        self.recovery = Some(recovery.throughput);
-        self.response_p50_recovery = recovery.median;
-        self.response_p99_recovery = recovery.tail;
+        self.throughput = Some(recovery.throughput);
+        self.p50 = recovery.median;
+        self.p99 = recovery.tail;
         let last_hold_ns = (end_ns - level.hold_ns()).max(window.to_ns);
         let after_ns = if recovery.throughput.s().is_some() { until_ns } else { last_hold_ns };
-        self.residuals(taken, window, after_ns, end_ns, &level);
-        let edges = (window.from_ns, window.to_ns);
-        if context.is_open_loop
-            && let Some(backlog) = Backlog::of(&taken.due_ns, &taken.ended_ns, edges, end_ns)
-        {
-            self.backlog_drained = Some(backlog.drained);
-            self.levels.backlog_before = Some(backlog.before as f64);
-            self.levels.backlog_at_end = Some(backlog.at_end as f64);
-        }
-    }
-
-    /// Compares the time from `after_ns` on with the time before the fault.
-    fn residuals(&mut self, taken: &Taken, window: Window, after_ns: i64, end_ns: i64, level: &Level) {
-        let mut bins: Vec<usize> = level.bins(&taken.timeline.acknowledged_ns, after_ns, end_ns).collect();
+        let mut bins: Vec<usize> = level.bins(acknowledged_ns, after_ns, end_ns).collect();
         bins.sort_unstable();
-        let middle = stats::nearest_rank(bins.len(), 0.5).map(|rank| bins[rank]);
-        let residual = |q| {
-            let known = |from_ns, to_ns| {
-                let quantile_ns = Responses(&taken.timeline.responses).within(from_ns..to_ns).quantile_ns(q)?;
-                (quantile_ns != NEVER_NS && quantile_ns > 0).then_some(quantile_ns as f64)
-            };
-            Some(known(after_ns, end_ns)? / known(0, window.from_ns)?)
-        };
-        self.levels.residual_ops_per_s_ratio = middle.map(|ops| ops as f64 / level.per_bin);
-        self.levels.residual_response_p50_ratio = residual(0.5);
-        self.levels.residual_response_p99_ratio = residual(0.99);
+        self.residual_ops_per_s_ratio =
+            stats::nearest_rank(bins.len(), 0.5).map(|rank| bins[rank] as f64 / level.per_bin);
+        if context.is_open_loop {
+            self.backlog_drained = backlog::drained(&taken.due_ns, &taken.ended_ns, window, end_ns);
+        }
     }
 
     fn gap(&mut self, taken: &Taken, window: Window, phases: &Phases, level: Option<&Level>) {
@@ -229,11 +179,8 @@ impl RecoveryRow {
             return;
         };
 
-        self.levels.longest_gap_s = Some(seconds(until_ns - since_ns));
-        self.longest_gap_from_s = Some(seconds(since_ns));
         let is_open = |until_ns: i64| written_ns.last().is_none_or(|&last_ns| until_ns > last_ns);
-        self.longest_gap_censored = Some(is_open(until_ns));
-        self.longest_gap_phase = Some(phase_of((since_ns, until_ns), window, end_ns).as_str());
+        self.longest_gap = Some(RecoveryTime::new(seconds(until_ns - since_ns), is_open(until_ns)));
         let mean_per_s = written_ns.len() as f64 / seconds(end_ns);
         // Without any acknowledged write, the whole time counts as a gap.
         let bin_ns = match level {
@@ -242,9 +189,9 @@ impl RecoveryRow {
             None => series::bin_ns(mean_per_s),
         };
         let long = gaps.iter().filter(|(since_ns, until_ns)| until_ns - since_ns > bin_ns);
-        self.unavailable_censored = Some(long.clone().any(|&(_, until_ns)| is_open(until_ns)));
+        let is_ongoing = long.clone().any(|&(_, until_ns)| is_open(until_ns));
         let inside = long.map(|&(since_ns, until_ns)| until_ns.min(end_ns) - since_ns.max(window.from_ns));
-        self.levels.unavailable_s = Some(seconds(inside.map(|ns| ns.max(0)).sum()));
+        self.unavailable = Some(RecoveryTime::new(seconds(inside.map(|ns| ns.max(0)).sum()), is_ongoing));
     }
 }
 
@@ -255,15 +202,4 @@ fn first_write(taken: &Taken, healed_ns: i64, end_ns: i64) -> RecoveryTime {
     first_ns.map_or(RecoveryTime::Longer(seconds(awaited_ns - healed_ns)), |at_ns| {
         RecoveryTime::Exactly(seconds(at_ns - healed_ns))
     })
-}
-
-fn phase_of((since_ns, until_ns): (i64, i64), window: Window, end_ns: i64) -> Phase {
-    let inside = |from_ns: i64, to_ns: i64| until_ns.min(to_ns) - since_ns.max(from_ns);
-    let parts = [
-        (Phase::During, inside(window.from_ns, window.to_ns)),
-        (Phase::After, if window.to_ns < end_ns { inside(window.to_ns, i64::MAX) } else { i64::MIN }),
-        (Phase::Before, inside(0, window.from_ns)),
-    ];
-    // For equal parts the first one counts, because the fault is the more likely reason.
-    parts.into_iter().rev().max_by_key(|&(_, ns)| ns).map_or(Phase::During, |(phase, _)| phase)
 }

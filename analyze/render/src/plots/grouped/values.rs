@@ -43,11 +43,11 @@ impl Content {
         match self {
             Self::Throughput => read_bins(Measure::Rate, lines, col("ops_per_s"), col("not_ok_share"), bin_s),
             Self::FailureRate => {
-                let failed = (col("failed") + col("unknown") + col("unsent")).cast(DataType::Float64);
+                let failed = col("failed").cast(DataType::Float64);
                 read_bins(Measure::Rate, lines, failed / col("length_s"), lit(0.0), bin_s)
             }
             Self::Latency(metric) => {
-                let failed_share = col("not_ok").cast(DataType::Float64) / (col("ok") + col("not_ok"));
+                let failed_share = col("failed").cast(DataType::Float64) / (col("ok") + col("failed"));
                 read_bins(Measure::Latency, lines, col(metric.column()), failed_share, bin_s)
             }
             Self::Distribution(scale, phase) => read_distributions(scale, phase, lines),
@@ -93,8 +93,10 @@ fn read_distributions(scale: Scale, phase: Option<&str>, lines: &[LineRows<'_>])
     let mut facet = Facet { graph: Graph::new(Measure::Percentile(scale)), has_failures: false, has_gaps: false };
     for line in lines {
         let is_in_phase = phase.or(line.phase).map_or(lit(true), |phase| col("phase").eq(lit(phase)));
-        let curve =
-            Curve::new(&pairs(line.rows.clone().lazy().filter(is_in_phase), col("fraction"), col("value_ms"))?, scale);
+        let curve = Curve::new(
+            &pairs(line.rows.clone().lazy().filter(is_in_phase), col("fraction"), col("response_due_ms"))?,
+            scale,
+        );
         curve.add_to(&mut facet.graph, &line.entry.name, line.entry.pen);
         facet.has_gaps |= curve.points.is_empty();
     }
@@ -112,8 +114,7 @@ fn whole_bins(mut bins: Vec<Bin>, end_s: f64) -> Vec<Bin> {
 }
 
 fn bins(rows: &DataFrame, value: Expr, bin_s: f64) -> PolarsResult<Vec<Bin>> {
-    let start = if rows.column("from_s").is_ok() { "from_s" } else { "second" };
-    let bins = pairs(rows.clone().lazy(), col(start), value)?.into_iter();
+    let bins = pairs(rows.clone().lazy(), col("from_s"), value)?.into_iter();
     Ok(bins.filter_map(|(from_s, value)| Some(Bin { span_s: (from_s, from_s + bin_s), value: value? })).collect())
 }
 

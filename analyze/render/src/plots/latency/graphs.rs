@@ -27,7 +27,7 @@ pub(in crate::plots) fn describe_run<T>(run: &PlottedRun<T>, rows: &[LatencyRow]
     let rows = run.completed(rows);
     let mut graph = Graph::over_time(Measure::Latency, &[run]);
     let percentiles: [Percentile; 5] = [|times| times.min_ms, P50, |times| times.p90_ms, P99, MAX];
-    let [min, p50, p90, p99, max] = percentiles.map(|percentile| bins(rows, |row| percentile(row.response_due())));
+    let [min, p50, p90, p99, max] = percentiles.map(|percentile| bins(rows, |row| percentile(&row.response_due)));
     graph.add_band(BLUE, 0.16, &min, &max);
     graph.add_band(BLUE, 0.22, &p50, &p99);
     graph.add_band(BLUE, 0.30, &p50, &p90);
@@ -64,7 +64,7 @@ pub(super) fn add_baselines(graph: &mut Graph, runs: &[&Run]) {
 }
 
 fn mark_failures(graph: &mut Graph, rows: &[LatencyRow], deadline_ms: f64) {
-    for bin in bins(rows, |row| (row.not_ok > 0).then_some(deadline_ms)) {
+    for bin in bins(rows, |row| (row.failed > 0).then_some(deadline_ms)) {
         graph.add_mark(Mark::Failed, bin.middle(), INK);
     }
 }
@@ -75,11 +75,11 @@ fn bins(rows: &[LatencyRow], value: impl Fn(&LatencyRow) -> Option<f64>) -> Vec<
 
 fn spread(runs: &[&Run], percentile: Percentile) -> Spread {
     let rows = runs.iter().flat_map(|run| run.completed(&run.table));
-    Spread::new(rows.map(|row| (row.span_s(), percentile(row.response_due()))))
+    Spread::new(rows.map(|row| (row.span_s(), percentile(&row.response_due))))
 }
 
 pub(super) fn slowest_response(rows: &[LatencyRow]) -> Option<(f64, f64)> {
-    bins(rows, |row| row.response().max_ms).iter().map(Bin::middle).max_by(|a, b| a.1.total_cmp(&b.1))
+    bins(rows, |row| row.slowest_response_ms).iter().map(Bin::middle).max_by(|a, b| a.1.total_cmp(&b.1))
 }
 
 pub(in crate::plots) fn has_service_times(rows: &[LatencyRow]) -> bool {
@@ -89,8 +89,9 @@ pub(in crate::plots) fn has_service_times(rows: &[LatencyRow]) -> bool {
 /// Returns the service times that differ visibly from the response times. A single bin is too narrow for a line.
 pub(super) fn service_times(rows: &[LatencyRow], percentile: Percentile) -> Vec<Bin> {
     let apart = bins(rows, |row| {
-        let service_ms = percentile(row.service())?;
-        (percentile(row.response())? >= SERVICE_FACTOR_MIN * service_ms).then_some(service_ms)
+        let service = Quantiles { p50_ms: row.service_p50_ms, p99_ms: row.service_p99_ms, ..row.response_due };
+        let service_ms = percentile(&service)?;
+        (percentile(&row.response_due)? >= SERVICE_FACTOR_MIN * service_ms).then_some(service_ms)
     });
     apart.chunk_by(Bin::is_followed_by).filter(|stretch| stretch.len() > 1).flatten().copied().collect()
 }

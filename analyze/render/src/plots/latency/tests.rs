@@ -1,9 +1,8 @@
-use analyze_measure::per_run::time_bins::Bins;
+use analyze_measure::per_run::time_bins::{BinColumns, Bins};
 use analyze_measure::per_run::{latency, summary, throughput};
 use analyze_read::load::{Factors, RunInfo};
 use polars::prelude::*;
-use run_folder::manifest::Role;
-use run_folder::phases::Phases;
+use run_folder::phases::{Phase, Phases};
 use run_folder::synthetic::{Shape, write_run};
 
 use super::*;
@@ -32,24 +31,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
             .expect("rows");
     let results = tempfile::tempdir().unwrap();
     let manifest = write_run(results.path(), &Shape::busy(1, 1), Default::default()).unwrap().manifest().unwrap();
-    let factors = Factors {
-        is_failed: false,
-        is_imported: false,
-        section: String::new(),
-        has_real_fault: false,
-        label: "x".to_owned(),
-        family: "x".to_owned(),
-        fault: None,
-        value: None,
-        etcd: None,
-        role: Role::Baseline,
-        sweep: None,
-        repeat: None,
-        block: None,
-        extension: None,
-        client_target: None,
-        condition: Factors::new(&manifest, &[]).condition,
-    };
+    let factors = Factors { label: "x".to_owned(), family: "x".to_owned(), etcd: None, ..Factors::new(&manifest, &[]) };
     let run = PlottedRun {
         run: facts.run.clone(),
         factors,
@@ -112,17 +94,20 @@ fn service_time_is_drawn_only_where_it_differs_visibly() {
     let rows = factors.into_iter().zip(0..).map(|(factor, second)| LatencyRow {
         run: String::new(),
         label: String::new(),
-        from_s: f64::from(second),
-        length_s: 1.0,
+        bin: BinColumns { second, from_s: second as f64, length_s: 1.0, phase: Phase::All },
         ok: 1,
-        not_ok: 0,
-        times: [factor, 1.0, factor].map(Some).map(|ms| latency::Quantiles {
-            min_ms: ms,
-            p50_ms: ms,
-            p90_ms: ms,
-            p99_ms: ms,
-            max_ms: ms,
-        }),
+        failed: 0,
+        response_due: latency::Quantiles {
+            min_ms: None,
+            p50_ms: Some(factor),
+            p90_ms: None,
+            p99_ms: None,
+            max_ms: None,
+        },
+        response_due_bound_from: None,
+        service_p50_ms: Some(1.0),
+        service_p99_ms: None,
+        slowest_response_ms: None,
     });
     let bins = graphs::service_times(&rows.collect::<Vec<_>>(), graphs::P50);
     let drawn: Vec<f64> = bins.iter().map(|bin| bin.span_s.0).collect();

@@ -38,7 +38,7 @@ pub(super) struct Experiment<'a> {
 impl<'a> Experiment<'a> {
     pub(super) fn new(runs: Vec<&'a Run>) -> Self {
         let rows = runs.iter().flat_map(|run| run.completed(&run.table.latency));
-        let rates = align(rows.map(|row| (row.span_s(), Some(row.not_ok as f64 / row.length_s))));
+        let rates = align(rows.map(|row| (row.span_s(), Some(row.failed as f64 / row.bin.length_s))));
         let means = rates.iter().map(|bin| Bin { span_s: bin.span_s, value: mean(&bin.values) });
         Self {
             baselines: if runs[0].has_whole_run_fault { baselines(&runs) } else { Vec::new() },
@@ -165,14 +165,14 @@ fn bridge_stalls(rows: &[LatencyRow], percentile: Percentile) -> Vec<((f64, f64)
     let mut slowest_ms = None;
     let mut in_flight_until_s = 0.0;
     for row in rows {
-        let times = row.response_due();
-        let is_stalled = times.max_ms.is_none() && row.from_s < in_flight_until_s;
+        let times = &row.response_due;
+        let is_stalled = times.max_ms.is_none() && row.bin.from_s < in_flight_until_s;
         values.push((row.span_s(), if is_stalled { slowest_ms } else { percentile(times) }));
         if let Some(max_ms) = times.max_ms
-            && row.from_s + max_ms / 1e3 > in_flight_until_s
+            && row.bin.from_s + max_ms / 1e3 > in_flight_until_s
         {
             slowest_ms = Some(max_ms);
-            in_flight_until_s = row.from_s + max_ms / 1e3;
+            in_flight_until_s = row.bin.from_s + max_ms / 1e3;
         }
     }
     values
@@ -182,7 +182,7 @@ fn find_groups(runs: &[&Run]) -> Vec<RequestGroup> {
     let Some(split) = &runs[0].table.split else { return Vec::new() };
     let (name, percentile) = if split.is_in_tail { ("p99", P99) } else { ("median", P50) };
     let counts =
-        split.sides.each_ref().map(|side| side.latency.iter().map(|bin| bin.ok + bin.not_ok).sum::<u64>() as f64);
+        split.sides.each_ref().map(|side| side.latency.iter().map(|bin| bin.ok + bin.failed).sum::<u64>() as f64);
     let sides = (0..2).filter(|&side| split.is_in_tail || counts[side] <= GROUP_SHARE_MAX * (counts[0] + counts[1]));
     let groups = sides.map(|side| {
         let repeats = runs.iter().filter_map(|run| Some((run, &run.table.split.as_ref()?.sides[side])));

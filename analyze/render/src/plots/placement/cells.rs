@@ -1,10 +1,11 @@
 //! Arranges the table of placements in grids: a grid for each fault, a row for each target and traffic, a column for
 //! each location of the clients.
 
-use analyze_judge::effects::delta::{Compared, IntervalKind};
-use analyze_judge::effects::placement::{Placed, PlacementRow};
+use analyze_judge::effects::placement::PlacementRow;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::ratio_in_words;
+use findings::IntervalKind;
+use findings::design::RatioTo;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, Direction, Scope, Target};
 
@@ -24,7 +25,7 @@ pub(super) struct Grid<'a> {
 
 impl Grid<'_> {
     /// The cells that are there.
-    pub(super) fn cells(&self) -> impl Iterator<Item = &Placed> {
+    pub(super) fn cells(&self) -> impl Iterator<Item = &PlacementRow> {
         self.rows.iter().flat_map(|row| &row.spots).filter_map(|spot| match spot {
             Spot::Measured(cell) => Some(*cell),
             Spot::Absent | Spot::SameAsSlow => None,
@@ -52,31 +53,31 @@ pub(super) enum Spot<'a> {
     /// Clients at the leader, where that is the slow member: what stands in the column of that.
     SameAsSlow,
     /// Runs.
-    Measured(&'a Placed),
+    Measured(&'a PlacementRow),
 }
 
 /// log10 of a ratio; `None` where nothing was acknowledged.
-pub(super) fn log10(cell: &Placed, metric: Metric) -> Option<f64> {
-    cell.effect(metric).ratio.filter(|&ratio| ratio > 0.0).map(f64::log10)
+pub(super) fn log10(cell: &PlacementRow, metric: Metric) -> Option<f64> {
+    cell.time(metric).ratio.filter(|&ratio| ratio > 0.0).map(f64::log10)
 }
 
 /// The factor with its marks, as in `~×1.03`.
-pub(super) fn factor(cell: &Placed, metric: Metric) -> String {
-    let effect = cell.effect(metric);
-    let Some(ratio) = effect.ratio else { return String::new() };
-    let before = match (cell.is_at_least(metric), effect.within_noise) {
-        (true, _) => Mark::LowerBound.symbol(),
-        (false, Some(true)) => "~",
-        (false, _) => "",
+pub(super) fn factor(cell: &PlacementRow, metric: Metric) -> String {
+    let time = cell.time(metric);
+    let Some(ratio) = time.ratio else { return String::new() };
+    let before = match time.answer {
+        _ if time.finding.is_lower_bound() => Mark::LowerBound.symbol(),
+        answer if answer.is_change() => "",
+        _ => "~",
     };
-    let few = if cell.is_supported(metric) { "" } else { "?" };
+    let few = if time.finding.is_supported() { "" } else { "?" };
     let changed = if cell.leader_changes > 0 { DAGGER } else { "" };
     format!("{before}×{}{few}{changed}", ratio_in_words(ratio))
 }
 
 /// The interval, in parentheses where it is one within a run; empty without one.
-pub(super) fn interval(cell: &Placed, metric: Metric) -> String {
-    let Some((low, high)) = cell.effect(metric).ratio_interval() else { return String::new() };
+pub(super) fn interval(cell: &PlacementRow, metric: Metric) -> String {
+    let Some((low, high)) = cell.time(metric).finding.ratio_interval() else { return String::new() };
     let words = format!("{}..{}", ratio_in_words(low), ratio_in_words(high));
     if cell.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { words }
 }
@@ -85,12 +86,13 @@ pub(super) fn interval(cell: &Placed, metric: Metric) -> String {
 /// workloads, each but the first is put into another grid; runs in which the leader changed are shown where there are
 /// no others.
 pub(super) fn grids(placements: &[PlacementRow]) -> Vec<Grid<'_>> {
-    let all = || placements.iter().map(|row| &row.placed);
-    let has_sweeps = all().any(|row| row.sweep != placements[0].placed.sweep);
-    let has_places = all().any(|row| row.client_at != placements[0].placed.client_at);
-    let shown = all().filter(|row| row.is_total && row.role == Role::Experiment);
-    let mut cells: Vec<(String, &Placed)> = shown.map(|row| (heading(row, has_sweeps, has_places), row)).collect();
-    let place = |(heading, row): &(String, &Placed)| {
+    let all = || placements.iter();
+    let has_sweeps = all().any(|row| row.sweep != placements[0].sweep);
+    let has_places = all().any(|row| row.client_at != placements[0].client_at);
+    let shown = all().filter(|row| row.run_role == Role::Experiment);
+    let mut cells: Vec<(String, &PlacementRow)> =
+        shown.map(|row| (heading(row, has_sweeps, has_places), row)).collect();
+    let place = |(heading, row): &(String, &PlacementRow)| {
         (heading.clone(), row.target.clone(), traffic(row), row.attachment.clone())
     };
     let steady: Vec<_> = cells.iter().filter(|(_, row)| row.leader_changes == 0).map(place).collect();
@@ -107,10 +109,10 @@ pub(super) fn grids(placements: &[PlacementRow]) -> Vec<Grid<'_>> {
     group_by_key(cells.into_iter()).into_iter().map(|(heading, rows)| grid(heading, &rows)).collect()
 }
 
-fn heading(row: &Placed, has_sweeps: bool, has_places: bool) -> String {
+fn heading(row: &PlacementRow, has_sweeps: bool, has_places: bool) -> String {
     let against = match row.compared {
-        Compared::DuringBaseline => "whole run vs. baselines",
-        Compared::DuringBefore | Compared::AfterBefore => "during vs. before the fault",
+        RatioTo::Baselines => "whole run vs. baselines",
+        RatioTo::Before => "during vs. before the fault",
     };
     let mut heading = format!("{}: {against}", row.title);
     if has_places {
@@ -122,7 +124,7 @@ fn heading(row: &Placed, has_sweeps: bool, has_places: bool) -> String {
     heading
 }
 
-fn grid<'a>(heading: String, cells: &[&'a Placed]) -> Grid<'a> {
+fn grid<'a>(heading: String, cells: &[&'a PlacementRow]) -> Grid<'a> {
     let order = |attachment: &Attachment| match attachment {
         Attachment::Target => 0,
         Attachment::HealthyFollower | Attachment::Follower => 1,
@@ -171,7 +173,7 @@ fn slow(target: &Target) -> String {
     }
 }
 
-fn traffic(row: &Placed) -> String {
+fn traffic(row: &PlacementRow) -> String {
     let words = match (&row.peer, row.scope) {
         (Some(peer), _) => format!("link to {peer}"),
         (None, Some(Scope::Peers)) => "peer traffic".to_owned(),

@@ -1,9 +1,10 @@
 //! Arranges the tables of severity in panels of curves.
 
 use analyze_judge::effects::curves::strength_unit;
-use analyze_judge::effects::delta::{Compared, DeltaRow};
+use analyze_judge::effects::delta::DeltaRow;
 use analyze_judge::effects::severity::crossings::CrossingRow;
 use analyze_judge::effects::severity::{CurveName, SeverityRow};
+use findings::design::RatioTo;
 
 use crate::plots::canvas::SERIES;
 use crate::plots::marks::{PointShape, PointStyle};
@@ -42,11 +43,10 @@ pub(super) struct Point<'a> {
 impl<'a> Point<'a> {
     /// `None` without a ratio.
     fn of(row: &'a SeverityRow, runs: &[DeltaRow]) -> Option<Self> {
-        let is_own = |run: &&DeltaRow| {
-            run.run.as_ref().is_some_and(|name| row.run_names.contains(name))
-                && (&run.kind, run.compared) == (&row.curve.kind, row.curve.compared)
-        };
-        let ratios = runs.iter().filter(is_own).filter_map(|run| run.effect(row.curve.metric).ratio);
+        let is_own =
+            |run: &&DeltaRow| run.run.as_ref().is_some_and(|name| row.run_names.contains(name)) && run.is_total;
+        let ratios =
+            runs.iter().filter(is_own).filter_map(|run| Some(run.effect(row.curve.metric).during.known_ratio()?.value));
         Some(Self {
             row,
             ratio: row.ratio?.log10(),
@@ -62,7 +62,7 @@ pub(super) fn panels<'a>(
     crossings: &'a [CrossingRow],
     runs: &[DeltaRow],
 ) -> Vec<Plotted<'a>> {
-    let rows: Vec<&SeverityRow> = severity.iter().filter(|row| row.curve.is_total).collect();
+    let rows: Vec<&SeverityRow> = severity.iter().collect();
     let groups: Vec<&[&SeverityRow]> = rows.chunk_by(|a, b| a.curve == b.curve).collect();
     let names = distinct(groups.iter().map(|group| &group[0].curve.legend));
     let mut panels: Vec<Plotted<'_>> = Vec::new();
@@ -75,7 +75,7 @@ pub(super) fn panels<'a>(
             style: PointStyle {
                 shape: PointShape::ALL[index % PointShape::ALL.len()],
                 colour: SERIES[index % SERIES.len()],
-                is_hollow: of.compared == Compared::DuringBaseline,
+                is_hollow: of.compared == RatioTo::Baselines,
             },
             rows: group.to_vec(),
             points: group.iter().filter_map(|row| Point::of(row, runs)).collect(),
@@ -106,7 +106,7 @@ fn times(group: &[&SeverityRow]) -> String {
 /// The ratio at a value, with its interval.
 pub(super) fn describe_point(row: &SeverityRow) -> String {
     let interval = row.ratio_interval().map_or(String::new(), |(low, high)| format!(" [{low:.3}, {high:.3}]"));
-    let changed = if row.reversal_because.is_some() { " (leader changed)" } else { "" };
+    let changed = if row.leader_changes > 0 { " (leader changed)" } else { "" };
     let ratio = match row.ratio {
         Some(ratio) => format!("{ratio:.3}{interval}"),
         None => "(all requests failed in a run)".to_owned(),

@@ -2,7 +2,8 @@
 
 mod scene;
 
-use analyze_judge::conclusions::trends::{Point, Trend, interval_over_repeats};
+use analyze_judge::conclusions::trends::{Point, Trend};
+use analyze_judge::effects::levels::interval_over_repeats;
 use analyze_judge::effects::severity::is_falling;
 use analyze_read::{Error, OptionName, Result};
 use findings::text::numbers;

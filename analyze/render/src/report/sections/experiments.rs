@@ -50,13 +50,13 @@ pub(super) fn list_findings(verdict: &Verdict) -> Markup {
 fn experiment(part: &Part, writer: &Writer<'_>, runs: &[&RunAnalysis], plots: &[CaptionedSvg]) -> Markup {
     // Repeats with a leader change have a verdict of their own.
     let verdicts: Vec<_> =
-        part.tables.verdicts.iter().filter(|verdict| verdict.row.experiment == runs[0].experiment).collect();
+        part.tables.verdicts.iter().filter(|verdict| verdict.repeats.experiment == runs[0].experiment).collect();
     let anchor = writer.anchors.experiment_anchor(runs[0]);
     let detailed: Vec<_> = runs.iter().copied().filter(|run| part.detail.has_run(run)).collect();
     html! {
         details .experiment open=[(runs.len() == part.runs().count()).then_some("open")] {
             summary {
-                @for verdict in &verdicts { span .line { b { (verdict.title()) } " " span { (verdict.headline()) } } }
+                @for verdict in &verdicts { span .line { b { (verdict.title()) } " " span { (&verdict.headline) } } }
             }
             div id=(anchor) {
                 div .plots { @for plot in plots { (writer.figure(plot)) } }

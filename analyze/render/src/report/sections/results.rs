@@ -3,8 +3,9 @@
 use analyze_judge::conclusions::check::{self, CheckRow};
 use analyze_judge::conclusions::{overview, summary};
 use analyze_judge::effects::severity::{USUAL, crossings};
-use analyze_judge::effects::{levels, recovery_by_label};
+use analyze_judge::effects::{levels, recovery};
 use analyze_measure::check::Verdict;
+use analyze_measure::model::Pooling;
 use analyze_measure::per_run::detection::DetectionRow;
 use analyze_measure::per_run::recovery::Rule;
 use analyze_read::Result;
@@ -59,7 +60,7 @@ pub(super) fn effects(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
         return Ok(None);
     }
     let labels = &part.tables.effects;
-    if labels.is_empty() {
+    if labels.iter().all(|row| row.compared.is_none()) {
         return Ok(has_faults(part).then(|| {
             html! {
                 p { "The faults' effects were not measured. Either no operations ran during the fault, or there is no \
@@ -68,7 +69,7 @@ pub(super) fn effects(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
             }
         }));
     }
-    let table = text::delta::table(labels);
+    let table = text::delta::table(labels, false);
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &USUAL, &writer.linked_figure())?.svg;
     Ok(Some(html! {
         p {
@@ -107,8 +108,8 @@ pub(super) fn severity(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup
         }
         (writer.plot("severity", svg, "Performance loss at each fault strength."))
         details { summary { "Tables of performance loss by fault strength" }
-            (writer.table(&text::severity::crossings(&tables.crossings, false)?, &caption, Export::Crossings))
-            (writer.table(&text::severity::table(&tables.severity, false)?, "Performance loss at each fault strength.", Export::Severity))
+            (writer.table(&text::severity::crossings(&tables.crossings), &caption, Export::Crossings))
+            (writer.table(&text::severity::table(&tables.severity), "Performance loss at each fault strength.", Export::Severity))
         }
     }))
 }
@@ -118,7 +119,7 @@ pub(super) fn detection(part: &Part, writer: &Writer<'_>) -> Result<Option<Marku
         return Ok(has_faults(part).then(|| omitted(part, "detection")));
     }
     let detected: Vec<DetectionRow> = part.runs().map(|run| DetectionRow::clone(&run.results.detection)).collect();
-    let by_run = text::detection::table(&detected, false)?;
+    let by_run = text::detection::table(&detected);
     Ok((has_faults(part) && !detected.is_empty()).then(|| {
         html! {
             p {
@@ -134,14 +135,13 @@ pub(super) fn recovery(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup
     if !has_faults(part) {
         return Ok(None);
     }
-    let by_label = text::recovery::by_label(&recovery_by_label(&part.analysis)?, false, &Rule::default())?;
+    let by_label = text::recovery::table(&recovery::rows(&part.analysis, Pooling::Repeats), &Rule::default());
     let by_label = writer.table(&by_label, "Recovery and availability by label.", Export::Recovery);
     let by_run = if part.detail.has_all_runs { recovery_by_run(part, writer)? } else { omitted(part, "recovery") };
     Ok(Some(html! {
         p {
             "How long throughput, latency, the request backlog, writes and lagging members took to return to normal. \
-             “Lost” is how many fewer operations completed than at the pre-fault rate, and “made up” is how many \
-             extra completed afterwards. For all columns, see "
+             For all columns, see "
             code { "analyze recovery --help" } "."
         }
         (by_label)
@@ -151,7 +151,7 @@ pub(super) fn recovery(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup
 
 fn recovery_by_run(part: &Part, writer: &Writer<'_>) -> Result<Markup> {
     let rule = Rule::default();
-    let rows: Vec<_> = part.runs().flat_map(|run| run.results.recovery.to_vec()).collect();
+    let rows = recovery::rows(&part.analysis, Pooling::Run);
     let mut runs = PlottedRun::all(&part.analysis, |run| (run.recovery_curve.to_vec(), run.recovery.to_vec()));
     runs.retain(|run| !run.table.0.is_empty());
     Ok(html! {
@@ -159,7 +159,7 @@ fn recovery_by_run(part: &Part, writer: &Writer<'_>) -> Result<Markup> {
             @let svg = plots::recovery::draw_svg(&runs, &rule, &writer.linked_figure())?.svg;
             (writer.plot("recovery", svg, "Throughput and backlog around the end of the fault."))
         }
-        (writer.table(&text::recovery::by_run(&rows, false, &rule)?, "Recovery and availability by run.", Export::RecoveryByRun))
+        (writer.table(&text::recovery::table(&rows, &rule), "Recovery and availability by run.", Export::RecoveryByRun))
     })
 }
 
@@ -244,7 +244,7 @@ pub(super) fn levels(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>>
         &writer.linked_figure(),
     )?
     .svg;
-    let table = text::delta::table(by_run);
+    let table = text::delta::table(by_run, false);
     Ok(Some(html! {
         (writer.plot("phases", svg, "Response time before, during and after the fault."))
         (writer.table(&table, "Values without and with the fault, and their ratio, for each run.", Export::DeltaByRun))

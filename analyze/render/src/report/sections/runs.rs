@@ -22,7 +22,7 @@ use crate::text::workload;
 use crate::{plots, text};
 
 pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
-    let table = text::runs::table(&runs::rows(part.runs().map(|run| &run.listed)), false)?;
+    let table = text::runs::table(&runs::rows(part.runs().map(|run| &run.listed)));
     let detailed: Vec<_> = part.detailed_runs().collect();
     let figure = part.figure();
     let plots = load::each(&detailed, |run| draw(part, run, &figure));
@@ -81,7 +81,7 @@ fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[Caption
     let name = &run.listed.run;
     let rows: Vec<_> = run.summary_rows().cloned().collect();
     let table = text::summary::table(&SummaryRow::frame(&rows)?, false)?.bare();
-    let verdict = part.tables.verdicts_by_run.iter().find(|verdict| verdict.row.run.as_ref() == Some(name));
+    let verdict = part.tables.verdicts_by_run.iter().find(|verdict| verdict.run.as_ref() == Some(name));
     let anchor = anchors::run_anchor(run);
     Ok(html! {
         details .run {
@@ -91,7 +91,7 @@ fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[Caption
                 @for flag in flags(run) { " " span .flag { (flag) } }
             }
             div id=(anchor) {
-                @if let Some(verdict) = verdict { p .verdict { (verdict.headline()) } (list_findings(verdict)) }
+                @if let Some(verdict) = verdict { p .verdict { (&verdict.headline) } (list_findings(verdict)) }
                 @for plot in plots { (writer.figure(plot)) }
                 (evidence(run))
                 (writer.table(&table, &format!("Counts and percentiles of {name}."), Export::Summary))

@@ -31,7 +31,7 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
             (sentences(&summary)) (opening) (remarks)
             @if let Some(setup) = &summary.setup { p .aside { (setup) } }
         } @else {
-            p .answer { (first.headline()) } (remarks) (opening)
+            p .answer { (first.headline) } (remarks) (opening)
         }
         @for section in &summary.sections {
             (writer.table_of_experiments(&section.table, &format!("{}.", section.title), &section.experiments))

@@ -1,6 +1,7 @@
 //! Describes the panel of a trend in real units, for a [`Scene`](crate::plots::Scene).
 
-use analyze_judge::conclusions::trends::{Point, interval_over_repeats};
+use analyze_judge::conclusions::trends::Point;
+use analyze_judge::effects::levels::interval_over_repeats;
 use analyze_judge::effects::severity::is_falling;
 use plotters::style::RGBColor;
 

@@ -39,7 +39,7 @@ fn draw_at(
 ) -> Result<Option<CaptionedSvg>> {
     let figure = writer.linked_figure().embedded(width);
     let first = verdicts[0];
-    let has_fault = first.row.factors.fault.is_some();
+    let has_fault = first.factors.fault.is_some();
     let is_about_others =
         first.harm().is_some_and(|harm| harm.quantity.is_app()) || (has_fault && !part.tables.variants.is_empty());
     if !is_about_others && let Some(drawn) = draw_trends(part, first, &figure)? {
@@ -64,14 +64,14 @@ fn draw_at(
 /// Draws the results against what the sweep varied, if that includes the most harmful experiment.
 fn draw_trends(part: &Part, first: &Verdict, figure: &Figure) -> Result<Option<CaptionedSvg>> {
     let experiments = overview::experiments(&part.analysis);
-    if first.row.factors.has_strength() && is_clearest_by_strength(part.runs().map(|run| &run.factors)) {
+    if first.factors.has_strength() && is_clearest_by_strength(part.runs().map(|run| &run.factors)) {
         let trends = trends::by_strength(&experiments);
         let quantities = plots::trends::default_quantities(&trends);
         let picture = plots::trends::draw_by_strength(&trends, &quantities, figure)?;
         return Ok(Some(with_command(part, "plot --kind overview", picture)));
     }
     let trend = trends::by_setting(&experiments).filter(|trend| {
-        let has_first = trend.points.iter().any(|point| point.name == first.row.experiment);
+        let has_first = trend.points.iter().any(|point| point.name == first.repeats.experiment);
         has_first && plots::trends::curves(std::slice::from_ref(trend)).len() <= CURVES_MAX
     });
     let picture = trend.map(|trend| plots::trends::draw_by_setting(&trend, &[], figure)).transpose()?;
@@ -98,9 +98,9 @@ fn select_rows<'a>(part: &'a Part, verdicts: &[&'a Verdict]) -> Vec<Row<'a>> {
         }));
         rows.dedup_by(|a, b| a.name == b.name);
     } else {
-        let experiments = verdicts.iter().filter(|verdict| verdict.row.factors.role == first.row.factors.role);
+        let experiments = verdicts.iter().filter(|verdict| verdict.factors.role == first.factors.role);
         rows.extend(experiments.filter_map(|verdict| {
-            let run = verdict.runs.first().map(String::as_str);
+            let run = verdict.repeats.run_names.first().map(String::as_str);
             Some(Row { name: name(verdict, verdicts), finding: measured(&verdict.findings, quantity)?, run })
         }));
     }
@@ -129,7 +129,7 @@ fn measured(findings: &[Finding], quantity: Quantity) -> Option<&Finding> {
 
 /// Returns a verdict's label, marked if its runs are apart from others of that label because the leader changed.
 fn name(verdict: &Verdict, all: &[&Verdict]) -> String {
-    let is_split = all.iter().filter(|other| other.row.experiment == verdict.row.experiment).count() > 1;
-    let mark = if is_split && verdict.row.leader_changes > 0 { ", leader changed" } else { "" };
-    format!("{}{mark}", verdict.row.experiment)
+    let is_split = all.iter().filter(|other| other.repeats.experiment == verdict.repeats.experiment).count() > 1;
+    let mark = if is_split && verdict.repeats.leader_changes > 0 { ", leader changed" } else { "" };
+    format!("{}{mark}", verdict.repeats.experiment)
 }

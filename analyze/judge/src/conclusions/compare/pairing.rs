@@ -3,10 +3,8 @@
 use std::collections::BTreeSet;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::ALL_KINDS;
 use analyze_read::load::Factors;
 use analyze_read::numbers::counted;
-use run_folder::phases::Phase;
 
 /// What two experiments must share to be compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,24 +89,6 @@ impl<'a> Arm<'a> {
 
     pub(crate) fn factors(&self) -> &'a Factors {
         &self.runs[0].factors
-    }
-
-    /// Returns the runs with, or without, a leader change, if there are any.
-    pub(super) fn with_leader_change(&self, has_change: bool) -> Option<Self> {
-        let runs = Vec::from_iter(self.runs.iter().copied().filter(|run| run.has_leader_change() == has_change));
-        (!runs.is_empty()).then(|| Self { runs, ..self.clone() })
-    }
-
-    /// Names the kinds of operation and the phases that the other arm lacks.
-    pub fn unmatched_parts(&self, other: &Self) -> Option<String> {
-        let [own, others] = [self, other].map(|arm| {
-            let rows = Vec::from_iter(arm.runs.iter().flat_map(|run| run.summary_rows()));
-            let kinds = rows.iter().filter(|row| row.kind != ALL_KINDS).map(|row| format!("{} operations", row.kind));
-            let has_after = rows.iter().any(|row| row.phase == Phase::After);
-            BTreeSet::from_iter(kinds.chain(has_after.then(|| "the time after the fault".to_owned())))
-        });
-        let parts = Vec::from_iter(own.difference(&others).map(String::as_str));
-        (!parts.is_empty()).then(|| format!("{} ({})", self.name, parts.join(", ")))
     }
 }
 

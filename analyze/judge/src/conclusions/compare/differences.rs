@@ -17,11 +17,6 @@ pub struct Difference {
     pub b: Option<String>,
 }
 
-/// Lists the fields in which two runs differ: what was requested (the whole spec), and where and how it ran.
-pub fn of_runs(a: &Listed, b: &Listed) -> Vec<Difference> {
-    of_sets(std::slice::from_ref(a), std::slice::from_ref(b))
-}
-
 /// Lists the fields in which two sets of runs differ, with the value that all runs of a set share, or the number of
 /// values with the first four, shortened. Fields that vary in the same way in both sets, and fields that are different
 /// in every run, are not listed: [`varying`] returns them.

@@ -1,0 +1,128 @@
+//! The table of a comparison: a row for each pair of experiments and each quantity that is worth showing.
+
+use analyze_measure::per_run::metric::Metric;
+use analyze_measure::table_row::table_row;
+use findings::agreement::{Agreement, EffectComparison};
+use findings::text::remark;
+use findings::{Answer, Doubt, Finding, Level, Quantity};
+
+use super::{Conclusion, LabelFindings};
+
+/// What every comparison shows, in this order.
+const ROUTINE: [Quantity; 7] = [
+    Quantity::Median,
+    Quantity::P90,
+    Quantity::P99,
+    Quantity::Throughput,
+    Quantity::AchievedRate,
+    Quantity::PinnedThroughput,
+    Quantity::Failed,
+];
+
+table_row! {
+    /// A quantity in an experiment of A, and in its counterpart in B.
+    pub struct CompareRow {
+        experiment_a: String, "text", "the experiment in A, the first side";
+        experiment_b: String, "text", "the experiment in B that it is compared with";
+        runs_a: u64, "count", "its number of runs in A";
+        runs_b: u64, "count", "the same in B";
+        metric: &'static str, "text", "a column of delta, such as response_due_p99_ms, or else a quantity of findings";
+        unit: &'static str, "text", "unit of the values";
+        value_a: Option<f64>, "number", "the metric in A during any fault, over all repeats and kinds of operation";
+        value_b: Option<f64>, "number", "the same in B";
+        value_a_is_at_least: Option<bool>, "yes/no", "whether value_a is a lower bound";
+        value_b_is_at_least: Option<bool>, "yes/no", "the same for value_b";
+        change: Option<f64>, "factor", "value_b / value_a; latency and throughput only";
+        change_low: Option<f64>, "factor", "lower 95 % confidence limit of the change";
+        change_high: Option<f64>, "factor", "upper 95 % confidence limit of the change";
+        answer: Option<Answer>, "text",
+            "how value_b compares with value_a: worse, better, unchanged or cannot tell; null in a row that --wide adds \
+             for an effect alone";
+        reason: Option<Doubt>, "text", "why the answer is \"cannot tell\"";
+        remark: Option<String>, "text",
+            "in a word or two, why the answer is not the one that the change and its interval suggest";
+        #[wide] effect_a: Option<f64>, "number",
+            "what the fault did in A: the ratio to the value without it, or the difference of shares. The value itself if \
+             a side has no time without a fault";
+        #[wide] effect_b: Option<f64>, "number", "the same in B";
+        #[wide] effect_change: Option<f64>, "number",
+            "effect_b / effect_a; for a share, effect_b - effect_a. Null if either is a lower bound";
+        #[wide] effect_change_low: Option<f64>, "number", "lower 95 % confidence limit of that change";
+        #[wide] effect_change_high: Option<f64>, "number", "upper 95 % confidence limit of that change";
+        #[wide] effect_agreement: Option<Agreement>, "text", "whether the effects match: agree, differ or cannot tell";
+        #[wide] effect_reason: Option<&'static str>, "text", "the reason for that, if the interval does not explain it";
+    }
+}
+
+impl LabelFindings {
+    /// Returns the findings of B against A that get a row: the routine ones, then those that may differ, and incidents
+    /// that either side has.
+    pub fn shown(&self) -> impl Iterator<Item = &Finding> {
+        let [of_b, of_a] = [&self.pairs[0].findings, &self.pairs[1].findings];
+        let routine =
+            ROUTINE.into_iter().filter_map(|quantity| of_b.iter().find(|finding| finding.quantity == quantity));
+        let others = of_b.iter().filter(|finding| {
+            let is_suspect_in_a =
+                of_a.iter().any(|mirrored| mirrored.quantity == finding.quantity && mirrored.is_suspect());
+            let may_differ = finding.may_be_harm() || matches!(finding.answer, Answer::Better(_)) || is_suspect_in_a;
+            let has_incidents = finding.quantity.is_incident()
+                && [&finding.level, &finding.reference].into_iter().flatten().any(|level| level.value > 0.0);
+            (may_differ || has_incidents) && !ROUTINE.contains(&finding.quantity)
+        });
+        routine.chain(others)
+    }
+}
+
+impl Conclusion {
+    /// Returns the rows of the table of values and, if it `is_wide`, of the other effects.
+    pub fn rows(&self, is_wide: bool) -> Vec<CompareRow> {
+        let mut rows = Vec::new();
+        for label in &self.labels {
+            rows.extend(label.shown().map(|finding| CompareRow::new(label, finding.quantity, Some(finding))));
+            for &(metric, _) in &label.effects {
+                if is_wide && label.shown().all(|finding| Metric::from_quantity(finding.quantity) != Some(metric)) {
+                    rows.push(CompareRow::new(label, metric.quantity(), None));
+                }
+            }
+        }
+        rows
+    }
+}
+
+impl CompareRow {
+    fn new(label: &LabelFindings, quantity: Quantity, finding: Option<&Finding>) -> Self {
+        let metric = Metric::from_quantity(quantity);
+        let level_a = finding.and_then(|finding| finding.reference.as_ref());
+        let level_b = finding.and_then(|finding| finding.level.as_ref());
+        let (change_low, change_high) = finding.and_then(Finding::ratio_interval).unzip();
+        let effect = label.effects.iter().find(|(known, _)| Some(*known) == metric).map(|(_, effect)| effect);
+        let EffectComparison { effects: [effect_a, effect_b], change, interval, reason, .. } =
+            effect.cloned().unwrap_or_default();
+        let (effect_change_low, effect_change_high) = interval.unzip();
+        Self {
+            experiment_a: label.names[0].clone(),
+            experiment_b: label.names[1].clone(),
+            runs_a: label.runs[0] as u64,
+            runs_b: label.runs[1] as u64,
+            metric: metric.map_or(quantity.as_str(), Metric::column),
+            unit: quantity.unit().as_str(),
+            value_a: level_a.map(|level| level.value),
+            value_b: level_b.map(|level| level.value),
+            value_a_is_at_least: level_a.map(Level::is_lower_bound),
+            value_b_is_at_least: level_b.map(Level::is_lower_bound),
+            change: finding.and_then(Finding::known_ratio).map(|ratio| ratio.value),
+            change_low,
+            change_high,
+            answer: finding.map(|finding| finding.answer),
+            reason: finding.and_then(|finding| finding.answer.doubt()),
+            remark: finding.and_then(remark),
+            effect_a,
+            effect_b,
+            effect_change: change,
+            effect_change_low,
+            effect_change_high,
+            effect_agreement: effect.map(|effect| effect.agreement),
+            effect_reason: reason,
+        }
+    }
+}
