@@ -24,6 +24,7 @@ const COLUMNS: &[(&[&str], &str)] = &[
     (&["kind"], "the option --of (in Python: of=) to select a kind of operation"),
     (&["leader_changed"], "leader_changes > 0"),
     (&["ok", "count"], "the table summary"),
+    (&["kept"], "the table overview, or the plot severity"),
     (&["not_ok_share"], "the table delta"),
     (&["recovery_s", "longest_gap_s", "unavailable_s"], "the table recovery"),
 ];

@@ -30,6 +30,9 @@ differ from the interpolated ones of pandas.
 `failed` counts all operations that were not acknowledged. Of these, `unknown` ones may have been applied, and `unsent` ones \
 were never sent.";
 
+const FAILURES_NOTE: &str = "throughput counts a request when it ended, so a timeout may be in the phase after its fault; \
+                             the summary counts it when it was due";
+
 /// The options of `analyze list`.
 #[derive(Debug, Default, Args)]
 pub struct List {
@@ -148,8 +151,10 @@ impl Query for Throughput {
                 grouped::throughput::table(runs, grouping, bins)
             })?
         };
+        let has_failures = frame.height() > 0 && frame.column("failed")?.u64()?.iter().any(|failed| failed > Some(0));
+        let notes = has_failures.then(|| FAILURES_NOTE.to_owned());
         let text = output::text::by_run(&frame)?;
-        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
+        Ok(Answer::new(frame, text).with_notes(notes, messages).with_grouping(&self.grouping, &runs, messages))
     }
 }
 

@@ -59,8 +59,8 @@ fn explicit_kind_and_tables_have_only_throughput() {
     let results = at_fixed_rate(&slow_middle());
     assert_eq!(plot(results.path(), &["plot", "--kind", "throughput"]).0.title, "Throughput: delay20_mid");
     let [plotted, table] =
-        ["plot", "throughput"].map(|command| analyze_in(results.path(), &[command, "--format", "csv"]));
-    assert_eq!(plotted, table);
+        ["plot", "throughput"].map(|command| analyze_in(results.path(), &[command, "--format", "csv"]).1);
+    assert!(plotted.lines().count() > 30 && plotted == table, "{plotted}\n{table}");
 }
 
 #[test]

@@ -17,7 +17,7 @@ const KIND_CHARS: usize = "  kind".len();
 
 pub(super) const NOTE_BOUND: &str =
     ">=: lower bound; in at least one run, the percentile falls among failed operations, which count as the deadline";
-pub(super) const NOTE_UNSUPPORTED: &str = "?: too few operations for this percentile, so the slowest one is used";
+const NOTE_UNSUPPORTED: &str = "?: too few operations for this percentile, so the slowest one is used";
 pub(super) const NOTE_WITHIN_RUN: &str =
     "intervals in parentheses come from a single run; another run may fall outside them";
 

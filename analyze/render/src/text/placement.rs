@@ -9,7 +9,7 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Scope, Target};
 
 use super::answers;
-use super::delta::{NOTE_BOUND, NOTE_UNSUPPORTED, NOTE_WITHIN_RUN};
+use super::delta::{NOTE_BOUND, NOTE_WITHIN_RUN};
 use crate::output::text::{Importance, MISSING, TextTable};
 
 /// The times in the sentences and the printed table, with their names.
@@ -47,7 +47,7 @@ fn ratio(finding: &Finding) -> String {
     let Some(ratio) = finding.known_ratio() else { return MISSING.to_owned() };
     let bound = if finding.is_lower_bound() { ">=" } else { "" };
     let mark = match finding.answer {
-        _ if !finding.is_supported() => '?',
+        answer if answer.doubt().is_some() || !finding.is_supported() => '?',
         answer if answer.is_change() => ' ',
         _ => '~',
     };
@@ -59,12 +59,11 @@ fn add_legends(text: &mut TextTable, rows: &[PlacementRow]) {
     if rows.iter().any(|row| row.interval == Some(IntervalKind::WithinRun)) {
         text.legend(NOTE_WITHIN_RUN);
     }
-    text.legend("~: the verdict is neither worse nor better; `analyze delta` has its answer");
+    text.legend(
+        "~: the verdict found no change; ?: it cannot tell, or there are too few operations; see `analyze delta`",
+    );
     if rows.iter().any(|row| row.response_due_bound_from.is_some()) {
         text.legend(NOTE_BOUND);
-    }
-    if rows.iter().flat_map(|row| &row.times).any(|time| !time.finding.is_supported()) {
-        text.legend(NOTE_UNSUPPORTED);
     }
     if rows.iter().any(|row| row.leader_changes > 0) {
         text.legend("†: the leader changed in these runs, so they are excluded from the comparisons");

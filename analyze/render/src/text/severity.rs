@@ -39,9 +39,7 @@ pub fn table(severity: &[SeverityRow]) -> TextTable {
     text.legend(
         "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
     );
-    text.legend(
-        "~ means that the verdict is neither worse nor better; ! means that a milder fault did clearly more harm",
-    );
+    text.legend("~: the verdict found no change; ?: it cannot tell; !: a milder fault did clearly more harm");
     if severity.iter().any(|row| row.curve.is_fixed_rate()) {
         text.note(FIXED_RATE_NOTE);
     }
@@ -69,6 +67,7 @@ pub fn table(severity: &[SeverityRow]) -> TextTable {
 fn ratio(row: &SeverityRow) -> Option<String> {
     let mark = match row.is_reversal {
         Some(true) => "!",
+        _ if row.answer.doubt().is_some() => "?",
         _ if !row.answer.is_change() => "~",
         _ => " ",
     };
