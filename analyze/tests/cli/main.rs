@@ -459,7 +459,17 @@ fn a_result_that_cannot_be_written_is_an_error_with_the_file() {
 fn a_reader_that_goes_away_early_is_no_error() {
     let results = results();
     let mut child = Command::new(env!("CARGO_BIN_EXE_analyze"))
-        .args(["throughput", "--format", "json", "--by", "member", "--dir", results.path().to_str().expect("a path")])
+        .args([
+            "throughput",
+            "--format",
+            "json",
+            "--by",
+            "member",
+            "--pattern",
+            "baseline",
+            "--dir",
+            results.path().to_str().expect("a path"),
+        ])
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

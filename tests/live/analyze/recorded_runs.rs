@@ -60,7 +60,7 @@ fn pandas_agrees(recorded: &Recorded, all: &serde_json::Value) {
     let found: serde_json::Value = serde_json::from_str(&found.stdout).expect("valid JSON");
     assert_eq!(found["response"]["ok"], all["ok"]);
     for name in ["p50", "p90", "p95", "p99", "p99_9", "max", "mean"] {
-        let (pandas, ours) = (found["response"][name].as_f64(), all[format!("response_{name}_ms")].as_f64());
+        let (pandas, ours) = (found["response"][name].as_f64(), all[format!("response_due_{name}_ms")].as_f64());
         let off = (pandas.expect("a number") - ours.expect("a number")).abs();
         // Milliseconds are whole there.
         assert!(off <= 0.5, "{name}: {pandas:?} ms by pandas, {ours:?} by the summary");

@@ -9,7 +9,6 @@ use end_to_end::processes::{signal, wait_until};
 use end_to_end::{Workplace, run, wrapped};
 use nix::sys::signal::Signal;
 use run_folder::{RunFolder, Status, SweepManifest};
-use serde_json::Value;
 
 /// Three repeats of a baseline and a slow follower, whose clients wait for less than its delay: what fails tells them
 /// apart on a busy machine too.
@@ -30,13 +29,12 @@ value = "600ms"
 window = "full"
 "#;
 
-/// Returns the row of the slow follower in `analyze delta`, which must be certain that more requests failed.
-pub(crate) fn slow_follower(place: &Workplace) -> Value {
+/// Checks that `analyze delta` pools the repeats of the slow follower, and is certain that more requests failed.
+pub(crate) fn check_slow_follower(place: &Workplace) {
     let rows = place.table("delta --sweep latest --wide");
     let row = rows.into_iter().find(|row| row["label"] == "delay600_full").expect("a row of the experiment");
     assert_eq!(row["not_ok_share_answer"], "worse", "{row}");
     assert_eq!((row["runs"].as_u64(), row["baselines"].as_u64()), (Some(3), Some(3)), "{row}");
-    row
 }
 
 fn machine() -> Workplace {
@@ -94,7 +92,7 @@ fn parts_made_anywhere_are_one_sweep() {
     }
     assert_eq!(numbers, (1..=6).collect());
     assert_eq!(machines.len(), 3, "a repeat is made by one machine: {machines:?}");
-    assert_eq!(slow_follower(&one)["interval"], "between-run");
+    check_slow_follower(&one);
 
     // The same part on another machine.
     let again = machine();

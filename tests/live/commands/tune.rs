@@ -30,7 +30,7 @@ fn timeouts_are_tried_and_the_analyzer_counts_as_the_recorder_does() {
         for (own_name, name) in [
             ("election_ms", "election_timeout_ms"),
             ("heartbeat_ms", "heartbeat_interval_ms"),
-            ("rounds", "disturbed"),
+            ("rounds", "terms_with_fault"),
             ("needless", "needless"),
             ("needless_at_most", "needless_at_most"),
             ("failover_s", "failover_s"),

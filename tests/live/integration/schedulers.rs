@@ -9,7 +9,7 @@ use end_to_end::{Workplace, binaries, run, skip, workspace};
 use run_folder::{RunFolder, Status};
 use serde_json::Value;
 
-use crate::commands::parts::{PLAN, slow_follower};
+use crate::commands::parts::{PLAN, check_slow_follower};
 
 /// Submits the file, has Slurm start one part again in the middle of it, and waits until all have ended.
 const SUBMIT: &str = "set -e
@@ -44,7 +44,7 @@ fn assert_whole(place: &Workplace) {
     assert_eq!(finished.count(), 6, "{runs:?}");
     let listed = run(&mut place.analyze("list")).expect_code(0);
     assert!(!listed.stderr.contains("incomplete"), "{}", listed.stderr);
-    slow_follower(place);
+    check_slow_follower(place);
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn a_sweep_on_slurm_loses_no_run_and_shows_what_one_machine_shows() {
     let one_host = Workplace::new();
     std::fs::write(one_host.path().join("plan.toml"), PLAN).expect("the plan can be written");
     run(&mut one_host.recorder("sweep plan.toml --cluster sandbox")).expect_code(0);
-    slow_follower(&one_host);
+    check_slow_follower(&one_host);
 }
 
 /// SSH servers, which end with the test.
