@@ -22,7 +22,10 @@ pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
         cdf.get_column_names_owned().into_iter().take_while(|name| name != "fraction").map(col).collect();
     let quantiles = SHOWN
         .map(|(fraction, name)| col("response_due_ms").filter(col("fraction").eq(lit(fraction))).first().alias(name));
-    let table = output::text::by_run(&cdf.clone().lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
+    // Grouping by text is slow, and few rows are shown.
+    let is_shown: BooleanChunked =
+        cdf.column("fraction")?.f64()?.iter().map(|row| SHOWN.iter().any(|&(shown, _)| row == Some(shown))).collect();
+    let table = output::text::by_run(&cdf.filter(&is_shown)?.lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
     let mut table = table.with_importance(Importance::Low, &["min", "p10", "p90", "p95", "p99.99"]);
     table.legend("response times in ms, of all operations that were due; failed ones rank as the slowest");
     table.legend("a percentile is shown as - if there were too few operations, or too many timeouts, to compute it");

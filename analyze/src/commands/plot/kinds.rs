@@ -3,7 +3,7 @@
 use std::fmt;
 
 use analyze_judge::effects::levels::{self, LevelRow};
-use analyze_judge::effects::{recovery, reference_cdf, repeats};
+use analyze_judge::effects::{recovery, reference_cdfs, repeats};
 use analyze_measure::grouped::Grouping;
 use analyze_measure::model::select::{all, map, select};
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
@@ -220,8 +220,7 @@ pub(super) fn draw_distributions(
     messages: &mut Messages,
 ) -> Result<Drawn> {
     let runs = PlottedRun::all(analysis, |results| DataFrame::clone(&results.cdf));
-    let references: Vec<_> =
-        analysis.selected().map(|run| reference_cdf(analysis, run)).collect::<PolarsResult<_>>()?;
+    let references = reference_cdfs(analysis, analysis.selected())?;
     let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);
     let picture = figure.fit(|figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
     let mut baselines = Vec::new();

@@ -1,14 +1,14 @@
 //! The section that lists the experiments. Each unfolds to its findings, plots, repeats and evidence.
 
 use analyze_judge::conclusions::verdict::Verdict;
-use analyze_judge::effects::reference_cdf;
+use analyze_judge::effects::reference_cdfs;
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_read::numbers::counted;
 use analyze_read::{Result, load};
 use findings::Quantity;
 use findings::text::numbers;
 use maud::{Markup, html};
-use polars::prelude::{DataFrame, PolarsResult};
+use polars::prelude::DataFrame;
 use run_folder::phases::Phase;
 
 use super::runs::flags;
@@ -163,8 +163,7 @@ fn draw(part: &Part, runs: &[&RunAnalysis], figure: &Figure, needs_timeline: boo
     if !examples.is_empty() {
         let curves: Vec<_> =
             examples.iter().map(|run| PlottedRun::new(run, DataFrame::clone(&run.results.cdf))).collect();
-        let references: Vec<_> =
-            examples.iter().map(|run| reference_cdf(&part.analysis, run)).collect::<PolarsResult<_>>()?;
+        let references = reference_cdfs(&part.analysis, examples.iter().copied())?;
         let Picture { svg, caption, .. } = plots::cdf::draw_svg(&curves, &references, Scale::default(), &figure)?;
         let command = Some(commands::for_runs("plot --kind cdf", part, &examples));
         let mut caption = caption + &describe_choice(&examples, runs);
