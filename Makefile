@@ -401,14 +401,14 @@ bench-analyze: needs-bench-analyze ## Time and memory of analyze beside DuckDB, 
 	cargo build --profile $(PROFILE) --workspace --bin analyze --example generate-runs
 	$(BENCH_PYTHON)/bin/python tests/benches/compare --programs $(TARGET)/$(PROFILE) $(PARTS)
 
-bench-scale: ## How verdict, plot and report grow with runs and requests (4 minutes; PARTS='--before PROGRAM': also against an earlier analyze)
-	cargo build --release --workspace --bin analyze --example generate-runs
-	tests/benches/scale --programs $(TARGET)/release $(PARTS)
+bench-scale: ## Time and memory of every analysis on four shapes of data (PARTS='--against PROGRAM': as ratios; more: PARTS=--help)
+	cargo build --release --workspace --bins --example generate-runs
+	tests/benches/analyses --programs $(TARGET)/release $(PARTS)
 
 needs-bench-analyze:
 	@python3 -m venv $(BENCH_PYTHON) && $(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --requirement tests/benches/requirements.txt
 
-bench-python: needs-bench-analyze ## Time and memory of `import laggard` beside pyarrow and analyze (PARTS='--only open': a part of it)
+bench-python: needs-bench-analyze ## Time and memory of `import laggard` beside pyarrow and analyze (PARTS='--only frames': a part of it)
 	cargo build --release --workspace --bins --example generate-runs
 	$(MAKE) wheel PROFILE=release WHEELS=$(WHEELS)/release
 	$(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps $$(ls -t $(WHEELS)/release/*.whl | head -1)
