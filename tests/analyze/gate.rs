@@ -21,8 +21,10 @@ fn gate_fails_on_an_election() {
     for (metric, quantity, factor) in [
         ("leader_changes", "leader_changes", 1.0),
         ("leaderless_s", "leaderless", 1e3),
+        ("leases_lost", "leases_lost", 1.0),
         ("lock_lost", "lock_lost", 1.0),
         ("lock_free_s", "lock_free", 1e3),
+        ("watch_late_s", "watch_late", 1e3),
         ("watch_missed", "watch_missed", 1.0),
     ] {
         let observed = place.table(&format!("gate --rule {metric}>=0"))[0]["observed"].as_f64().expect(metric);

@@ -83,7 +83,7 @@ pub fn rows(analysis: &Analysis) -> Vec<OverviewRow> {
         let is_incomplete = analysis.describe_gaps(&runs, Pooling::Repeats).is_some();
         let judged = study.judge(&ids(&runs), String::new(), is_incomplete);
         let manifest = &judged.experiment.manifest;
-        let fault = runs[0].factors.condition.faults.first().filter(|_| manifest.knows("spec.fault.target"));
+        let fault = if manifest.knows("spec.fault.target") { runs[0].factors.condition.faults.first() } else { None };
         OverviewRow {
             repeats: Repeats::new(&runs),
             target: fault.map(describe_target),

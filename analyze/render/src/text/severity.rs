@@ -100,7 +100,8 @@ pub fn crossings(crossings: &[CrossingRow]) -> TextTable {
     let above = rows.first().map_or(["?".to_owned(), "?".to_owned()], |(begins, certain)| {
         [begins, certain].map(|row| row.threshold_percent.to_string())
     });
-    let (begins, certain) = (format!("{} % lost", above[0]), format!("{} % lost", above[1]));
+    let begins = format!("{} % lost", above[0]);
+    let certain = format!("{} % lost", above[1]);
     let measured = |(row, _): &(&CrossingRow, &CrossingRow)| match (row.value_mildest, row.value_severest) {
         (Some(from), Some(to)) if from == to => with_unit(&row.curve, &from.to_string()),
         (Some(from), Some(to)) => with_unit(&row.curve, &format!("{from} to {to}")),

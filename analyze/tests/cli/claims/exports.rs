@@ -68,6 +68,21 @@ fn without_shared_lines(text: &str) -> String {
     text.lines().filter(|line| !is_shared(line)).map(|line| format!("{line}\n")).collect()
 }
 
+/// Asserts that the median and p99 of a summary's row "none" lie among the exported values that it pools.
+fn assert_reference_is_pooled(text: &str, rows: &[Value]) {
+    for line in text.lines().filter(|line| line.starts_with("none  ")) {
+        let words: Vec<_> = line.split_whitespace().collect();
+        assert_eq!([words[2], words[4]], ["ms"; 2], "{line}");
+        for (printed, column) in [(words[1], "before_response_due_p50_ms"), (words[3], "before_response_due_p99_ms")] {
+            let cells = rows.iter().map(|row| &row[column]);
+            let values = cells.clone().filter_map(Value::as_f64);
+            let range = values.clone().reduce(f64::min).expect(column)..=values.reduce(f64::max).expect(column);
+            let is_a_cell = cells.into_iter().any(|cell| holds(cell, printed, &[1.0]));
+            assert!(is_a_cell || range.contains(&printed.parse().unwrap()), "{column} is {range:?}: {line}");
+        }
+    }
+}
+
 fn assert_exported(results: &Path, call: &[&str]) -> usize {
     let (_, text, _) = analyze_in(results, call);
     let mut rows = json(results, call);
@@ -79,6 +94,7 @@ fn assert_exported(results: &Path, call: &[&str]) -> usize {
     if call.contains(&"sweep") {
         rows.push(serde_json::json!({"notes": analyze_in(results, &[call, &["--format", "json"]].concat()).2}));
     }
+    assert_reference_is_pooled(&text, &rows);
     let cells: Vec<_> = rows.iter().flat_map(|row| row.as_object().unwrap().values()).collect();
     let values = printed_values(&without_shared_lines(&text));
     let missing: BTreeSet<_> = values

@@ -33,7 +33,9 @@ pub fn rows(
         };
         row.measure(&taken, facts, context, rule);
         // Nothing was recorded after a fault that lasts to the end.
-        row.member_caught_up = caught_up.as_ref().filter(|_| has_after).map(|slowest| slowest.time);
+        if has_after {
+            row.member_caught_up = caught_up.as_ref().map(|slowest| slowest.time);
+        }
         row
     };
     Ok(kinds.into_iter().map(row).collect())
