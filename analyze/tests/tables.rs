@@ -9,6 +9,7 @@ use analyze_measure::per_run::summary::Summary;
 use analyze_measure::per_run::time_bins::Bins;
 use analyze_measure::per_run::{latency, throughput};
 use analyze_read::load::{Factors, Listed, RunInfo};
+use findings::bootstrap::Bootstrap;
 use findings::design::Condition;
 use findings::recording::Recording;
 use polars::prelude::*;
@@ -144,7 +145,8 @@ fn analysed(name: &str, factors: Factors, leader_changes: usize, summary: Summar
 
 fn summarise(operations: &DataFrame, info: &RunInfo, is_baseline: bool) -> Summary {
     let mut summary = Summary::new(operations, info).expect("a summary");
-    summary.add_intervals(operations, info, is_baseline, Pacing::Constant, Default::default()).expect("intervals");
+    let bootstrap = Bootstrap::new(info.phases, is_baseline, Pacing::Constant).with_service_times(true);
+    summary.add_intervals(operations, info, &bootstrap).expect("intervals");
     summary
 }
 
@@ -174,8 +176,7 @@ fn model(runs: &[RunAnalysis]) -> Analysis {
                 whole_run
             }
         };
-        let levels = Phase::ALL.into_iter().filter_map(|phase| Some((phase, summary.total(phase)?.levels()?)));
-        run.results.recording = recording.with_requests(levels.collect()).into();
+        run.results.recording = recording.with_requests(summary.total_levels()).into();
     }
     Analysis::new(runs, Vec::new())
 }

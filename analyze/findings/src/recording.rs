@@ -23,7 +23,7 @@ use crate::claims::{RunContext, SetupLimit};
 use crate::judge::design::{Elections, Factors, RunFacts};
 use crate::judge::overview::RunLevels;
 use crate::observe::app::AppSummary;
-use crate::observe::bootstrap::{Bootstrap, PhaseIntervals};
+use crate::observe::bootstrap::Bootstrap;
 use crate::observe::cluster::ClusterHistory;
 use crate::observe::distortion::{Distortion, phase_ns};
 use crate::observe::failures::Failures;
@@ -33,9 +33,10 @@ use crate::observe::outage::Writes;
 use crate::observe::recovery::{self, OtherRecoveries, Recovery, Rule, Timeline};
 use crate::observe::resources::Resources;
 use crate::observe::stretches::StretchCollector;
+use crate::observe::summary::Summarizer;
 use crate::observe::{Observations, PhaseLevels, Quantity, log_gaps, watches, why_unsampled};
 
-/// A run, and how much of it to read.
+/// A run to read.
 #[derive(Debug, Clone, Copy)]
 pub struct RunSource<'a> {
     /// Its folder.
@@ -50,10 +51,19 @@ pub struct RunSource<'a> {
     pub cluster: &'a ClusterHistory,
     /// The only kind of operation that counts; by default all kinds of the mix.
     pub kind: Option<Kind>,
+    /// How much of it to read.
+    pub options: RecordingOptions<'a>,
+}
+
+/// How much of a run is read.
+#[derive(Debug, Clone, Copy)]
+pub struct RecordingOptions<'a> {
     /// Whether its numbers get intervals, which answers need.
     pub has_intervals: bool,
     /// What counts as recovered. Without it, recovery and outages are not observed, which saves time and memory.
     pub recovery: Option<Rule>,
+    /// The analyzer's summary of its requests. Without it, they are summarised here.
+    pub summary: Option<&'a BTreeMap<Phase, PhaseLevels>>,
 }
 
 impl RunSource<'_> {
@@ -76,8 +86,6 @@ pub enum ReferenceTime {
 pub struct Recording {
     /// Everything but its requests. The analyzer adds what only it checks: wrong answers, and the members' metrics.
     pub events: Observations,
-    /// The intervals of its requests in each phase. Without a fault, the phases are the thirds of the run.
-    pub intervals: Vec<(Phase, PhaseIntervals)>,
     /// What became of its leases, lock and watches.
     pub other_clients: OtherClients,
     /// What its members used.
@@ -91,7 +99,7 @@ pub struct Recording {
     elections: Elections,
     /// Its only kind of operation, or `all`.
     kind: &'static str,
-    /// By the same phases as the intervals.
+    /// Without a fault, the phases are the thirds of the run.
     levels: BTreeMap<Phase, PhaseLevels>,
     /// The requests during and after the fault, or in the middle third.
     during: Observations,
@@ -115,8 +123,8 @@ impl Recording {
         let faults = &reader::faults(folder)?;
         let phases = reader::phases(folder, manifest)?;
         let cluster = &ClusterHistory::read(folder, manifest, faults, phases.end_ns())?;
-        let recovery = Some(Rule::default());
-        Self::new(&RunSource { folder, manifest, faults, phases, cluster, kind: None, has_intervals: true, recovery })
+        let options = RecordingOptions { has_intervals: true, recovery: Some(Rule::default()), summary: None };
+        Self::new(&RunSource { folder, manifest, faults, phases, cluster, kind: None, options })
     }
 
     /// Reads a run.
@@ -124,7 +132,7 @@ impl Recording {
     /// # Errors
     /// When the folder cannot be read.
     pub fn new(source: &RunSource<'_>) -> Result<Self> {
-        let RunSource { folder, manifest, faults, phases, cluster, .. } = *source;
+        let RunSource { folder, manifest, faults, phases, cluster, options, .. } = *source;
         let workload = &manifest.spec.workload;
         let has_fault = manifest.may_have_fault();
         let compared = if has_fault { phases } else { Phases::middle_third(workload.warm_up_ms, phases.end_ns()) };
@@ -135,25 +143,27 @@ impl Recording {
         let mut stretches = StretchCollector::new(manifest, faults, phases);
         let mut writes = Writes::new(manifest);
         let mut timeline = Timeline::new(&Member::list(manifest, faults));
-        if source.recovery.is_some() {
+        if options.recovery.is_some() {
             timeline.reserve(manifest.rows.operations);
         }
         let is_selected = |kind| source.is_selected(kind);
-        let summary = RunSummary::read_with(folder, manifest, compared, is_selected, |endpoint, kind, request| {
-            groups.add(endpoint, kind, request);
-            stretches.add(endpoint, kind, request);
-            if source.has_intervals {
-                bootstrap.add(&mut tally, request);
-            }
-            if source.recovery.is_some() {
-                writes.add(kind, request);
-                timeline.add(endpoint, request);
-            }
-        })?;
+        let summarizer = if options.summary.is_some() { Summarizer::without_times() } else { Summarizer::default() };
+        let summary =
+            RunSummary::read_with(folder, manifest, compared, summarizer, is_selected, |endpoint, kind, request| {
+                groups.add(endpoint, kind, request);
+                stretches.add(endpoint, kind, request);
+                if options.has_intervals {
+                    bootstrap.add(&mut tally, request);
+                }
+                if options.recovery.is_some() {
+                    writes.add(kind, request);
+                    timeline.add(endpoint, request);
+                }
+            })?;
         let watchers = if source.kind.is_none() { watches::read(folder, manifest, faults, phases)? } else { None };
         let groups = groups.finish().with_watchers(watchers);
         let intervals =
-            if source.has_intervals { bootstrap.intervals(&tally, workload.deadline_ms as f64) } else { Vec::new() };
+            if options.has_intervals { bootstrap.intervals(&tally, workload.deadline_ms as f64) } else { Vec::new() };
         let other_clients = OtherClients::of(folder, manifest)?;
         let failures = if summary.has_failures() || other_clients != OtherClients::default() {
             Failures::read(folder, manifest, &phases, is_selected)?
@@ -162,13 +172,17 @@ impl Recording {
         };
         let levels = Phase::ALL.into_iter().filter_map(|phase| {
             let drawn = intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, intervals)| *intervals);
-            let levels = summary.levels(phase, drawn.unwrap_or_default())?.with_failures(&failures, phase);
+            let drawn = drawn.unwrap_or_default();
+            let mut levels = summary.levels(phase, drawn)?.with_failures(&failures, phase);
+            if let Some(given) = options.summary.and_then(|summary| summary.get(&phase)) {
+                let times = given.times.with_intervals(drawn.response);
+                levels = PhaseLevels { due: given.due, ok: given.ok, ops_per_s: given.ops_per_s, times, ..levels };
+            }
             Some((phase, PhaseLevels { pinned: groups.pinned(phase), ..levels }))
         });
         let mut run = Self {
             events: Observations::default(),
             levels: levels.collect(),
-            intervals,
             other_clients,
             resources: cluster.resources,
             limit: SetupLimit::find(folder, &RunContext { manifest, faults, resources: cluster.resources })?,
@@ -195,7 +209,7 @@ impl Recording {
         run.events.set_other_clients(&other_clients, manifest);
         run.events.set_periods(&failures);
         cluster.observe(manifest, &phases, &mut run.events);
-        if has_fault && let Some(rule) = source.recovery {
+        if has_fault && let Some(rule) = options.recovery {
             let gaps_ns = writes.gaps_ns(&compared);
             writes.observe(&gaps_ns, &phases, &cluster.elections_ns(), &mut run.events);
             run.observe_recovery(source, timeline, &rule)?;
@@ -203,11 +217,10 @@ impl Recording {
         Ok(run)
     }
 
-    /// Returns the recording of only some of its requests, given their levels by the same phases as the intervals.
+    /// Returns the recording of only some of its requests, given their levels in each phase.
     pub fn with_requests(&self, levels: BTreeMap<Phase, PhaseLevels>) -> Self {
         let mut part = Self {
             events: Observations::default(),
-            intervals: Vec::new(),
             name: self.name.clone(),
             manifest: self.manifest.clone(),
             faults: self.faults.clone(),
@@ -321,6 +334,11 @@ impl Recording {
         self.resources.observe(&mut observations, whole.and_then(|whole| whole.ops_per_s));
         observations.distortion.clone_from(&self.distortion);
         observations
+    }
+
+    /// Whether the requests of an open loop kept their rate during the fault.
+    pub fn has_kept_rate(&self) -> bool {
+        self.levels.get(&Phase::During).and_then(|levels| levels.rate).is_some_and(|rate| rate.is_kept)
     }
 
     /// Returns what the tables of the overview need.

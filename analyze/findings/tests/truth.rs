@@ -132,9 +132,9 @@ fn simulate(effect: Effect, is_noisy: bool, random: &mut Random) -> Run {
         }
     }
     let intervals: Vec<(Phase, PhaseIntervals)> = bootstrap.intervals(&tally, 5000.0);
-    let summaries: Vec<_> = summarizer.finish().collect();
+    let summaries = summarizer.finish();
     let [before, mut during] = [Phase::Before, Phase::During].map(|phase| {
-        let summary = &summaries.iter().find(|(known, _)| *known == phase).unwrap().1;
+        let summary = &summaries[&phase];
         let intervals = intervals.iter().find(|(known, _)| *known == phase).unwrap().1;
         Observations::from_phase(&PhaseLevels::new(&phases, phase, summary, intervals, 5000.0).unwrap(), false)
     });

@@ -1,17 +1,11 @@
-//! Tables for `--by` and `--where`, computed by polars expressions. The single pass of [`crate::per_run`] gives the same
-//! numbers faster, but only for whole runs.
+//! Reads the operations that `--where` selects, and makes a table of them for the groups of `--by`. Without either, each
+//! run is one group.
 
-mod bins;
-pub mod cdf;
 pub mod delta;
-mod expressions;
 mod key;
-pub mod latency;
 mod pool;
 pub mod requests;
-pub mod summary;
-pub mod throughput;
-mod times;
+pub mod tables;
 
 use analyze_read::load::Run;
 use clap::Args;
@@ -61,17 +55,11 @@ impl Grouping {
         grouping
     }
 
-    /// Removes the phase from the keys, for bins of time: each has its phase anyway, and no row for another.
-    fn without_phase(&self) -> Self {
+    /// Removes keys that a table has anyway.
+    fn without(&self, keys: &[OperationKey]) -> Self {
         let mut grouping = self.clone();
-        grouping.by.retain(|key| *key != Key::Operation(OperationKey::Phase));
+        grouping.by.retain(|key| !matches!(key, Key::Operation(key) if keys.contains(key)));
         grouping
-    }
-
-    /// Whether this is the default grouping: all operations of each run together.
-    pub fn is_default(&self) -> bool {
-        let is_named_by_run = self.factors().iter().all(|factor| ["run", "label"].contains(&factor.name));
-        self.condition.is_none() && self.operation_keys().is_empty() && is_named_by_run && !self.pools_runs()
     }
 
     /// Whether a row may cover several runs: there is a factor among the keys, and the run is not.

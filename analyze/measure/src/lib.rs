@@ -5,9 +5,9 @@
 //! - [`model`]: the numbers of all selected runs, with their baselines, repeats and gaps; **start here**
 //! - [`export`]: frames as CSV, JSON, Parquet and Arrow
 //! - [`check`]: whether etcd's responses are consistent with its guarantees
-//! - [`grouped`]: tables for `--by` and `--where`, computed by polars expressions
+//! - [`grouped`]: reads and pools the operations for `--by` and `--where`, or for neither
 //! - [`sql`]: SQL queries and conditions, and the tables that they see
-//! - [`per_run`]: tables of one whole run, computed with the crate [`stats`]
+//! - [`per_run`]: computes tables from the frames of a run
 //! - [`renamed`]: what replaces the columns of earlier versions
 //! - [`table_row`](mod@table_row): declares the rows of tables, with their documented columns
 

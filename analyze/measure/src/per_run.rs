@@ -4,6 +4,7 @@
 //! Column names end in their unit. Missing is null, never zero and never NaN. Functions fail where a frame lacks a
 //! column or holds what the format does not allow.
 
+pub(crate) mod bin_groups;
 pub mod causes;
 pub mod cdf;
 pub mod closed_loop;
@@ -11,10 +12,11 @@ pub mod detection;
 pub mod disk_latency;
 pub mod factors;
 pub mod group_by;
-pub mod groups;
+pub(crate) mod groups;
 pub mod interrupted;
 pub mod latency;
 pub mod metric;
+pub(crate) mod phase_groups;
 pub mod recovery;
 pub mod repeats;
 pub mod runs;
@@ -29,9 +31,7 @@ pub mod timeouts;
 pub mod undisturbed;
 pub mod writes;
 
-use findings::summary::Counts;
-pub use groups::ALL_KINDS;
-pub(crate) use groups::partition;
+pub use phase_groups::{ALL_KINDS, place_of_kind};
 use polars::prelude::*;
 use run_folder::operation::{Outcome, Timing};
 
@@ -158,7 +158,7 @@ fn fold_by_kind<T: Clone>(
     }
     let name = if kinds.len() == 1 { kinds.remove(0).0 } else { ALL_KINDS.to_owned() };
     kinds.retain(|_| detail == KindDetail::Each);
-    kinds.sort_by_key(|(kind, _)| groups::place_of_kind(kind));
+    kinds.sort_by_key(|(kind, _)| place_of_kind(kind));
     kinds.push((name, total));
     Ok(kinds)
 }

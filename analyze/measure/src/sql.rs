@@ -16,7 +16,7 @@ pub mod recorded;
 mod response_due;
 mod rewrite;
 pub mod run_columns;
-mod scan;
+pub(crate) mod scan;
 mod syntax;
 pub(crate) mod text_keys;
 mod tree;

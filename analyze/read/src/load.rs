@@ -18,14 +18,14 @@ use std::iter;
 use std::num::NonZero;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, mpsc};
 
 pub use catalog::{Catalog, EXCLUDED, Entry, is_run_folder};
 use findings::cluster::ClusterHistory;
 use findings::design::{ExperimentName, name_experiments};
 pub use findings::design::{Factors, reading_order};
-use findings::recording::{Recording, RunSource};
+use findings::recording::{Recording, RecordingOptions, RunSource};
 use findings::recovery::{OtherRecoveries, Rule};
 use findings::resources::Resources;
 use findings::{HeldBack, NoOps, RunContext, SetupLimit};
@@ -312,16 +312,15 @@ impl Run {
         })
     }
 
-    /// Returns what findings are computed from. The arguments are those of [`RunSource`].
+    /// Returns what findings are computed from.
     pub fn recording(
         &self,
         phases: Phases,
         cluster: &ClusterHistory,
-        has_intervals: bool,
-        recovery: Option<Rule>,
+        options: RecordingOptions<'_>,
     ) -> Result<Recording> {
         let Self { folder, listed: Listed { manifest, faults, .. }, of_kind: kind, .. } = self;
-        let source = RunSource { folder, manifest, faults, phases, cluster, kind: *kind, has_intervals, recovery };
+        let source = RunSource { folder, manifest, faults, phases, cluster, kind: *kind, options };
         undamaged(&folder.operations_parquet(), || Ok(Recording::new(&source)?))
     }
 
@@ -343,31 +342,6 @@ impl Run {
     fn is_asked(&self) -> impl Fn(Kind) -> bool + use<> {
         let of_kind = self.of_kind;
         move |kind| of_kind.map_or(kind.is_of_mix(), |asked| asked == kind)
-    }
-
-    /// Calls `take` with `columns` of the operations, one part after the other. Memory is bounded by a few parts,
-    /// however long the run is. `runs` is the number of runs that [`each`] works on, this one included.
-    pub fn operations_in_parts(
-        &self,
-        columns: &[&str],
-        runs: usize,
-        take: &mut dyn FnMut(&DataFrame) -> PolarsResult<()>,
-    ) -> Result<()> {
-        let mut frames = self.operations_in_frames(columns, reader::BATCH_ROWS, self.is_asked())?;
-        let take = |part: Result<DataFrame>| {
-            interruption::check()?;
-            Ok(take(&part?)?)
-        };
-        if runs >= cpus() {
-            return frames.try_for_each(take);
-        }
-        // A CPU is idle, which decodes the next parts while `take` runs, up to a limit.
-        std::thread::scope(|scope| {
-            let (decoded, parts) = mpsc::sync_channel(PARTS_AHEAD);
-            // Sending fails after `take` has failed.
-            scope.spawn(move || frames.try_for_each(|part| decoded.send(part)));
-            parts.into_iter().try_for_each(take)
-        })
     }
 
     /// Reads `columns`, which must not be empty, of the operations of wanted kinds.
@@ -437,10 +411,7 @@ impl Run {
 const RUN_NS_MAX: i64 = 366 * 24 * 3600 * 1_000_000_000;
 
 /// Rows that polars gets at a time: few enough to bound memory, many enough that planning a query does not count.
-const PART_ROWS: usize = 1 << 18;
-
-/// Number of parts that are decoded ahead.
-const PARTS_AHEAD: usize = 4;
+const PART_ROWS: usize = 1 << 16;
 
 /// Runs a decoder that panics on some kinds of damage, and converts the panic to an error.
 fn undamaged<T>(path: &Path, read: impl FnOnce() -> Result<T>) -> Result<T> {

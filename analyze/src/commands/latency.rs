@@ -1,6 +1,6 @@
 //! The percentiles of each second, for SQL and Python.
 
-use analyze_measure::grouped::{self, Grouping};
+use analyze_measure::grouped::{Grouping, tables};
 use analyze_measure::per_run::latency::LatencyRow;
 use analyze_measure::table_row::Cells;
 use analyze_read::load::{CapacityRuns, Selection};
@@ -9,7 +9,7 @@ use analyze_render::columns::DocumentedTable;
 use analyze_render::output;
 use polars::prelude::*;
 
-use super::grouped::select_runs;
+use super::grouped::{select_runs, table};
 use super::{Answer, BinWidth, Query};
 
 /// The options of the table `latency_by_second`.
@@ -35,9 +35,7 @@ impl Query for Latency {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
         let bins = self.bins.divide(&runs)?;
-        let frame = super::grouped::table(&runs, &grouping, messages, |runs, grouping| {
-            grouped::latency::table(runs, grouping, bins)
-        })?;
+        let frame = table(&runs, &grouping, messages, |runs, grouping| tables::latency(runs, grouping, bins))?;
         if (&frame["ok"] + &frame["failed"])?.as_materialized_series().equal(0)?.any() {
             messages.warn(
                 "some bins have no percentiles, because no request was due in them; in a closed loop these are the \

@@ -1,19 +1,17 @@
 //! `analyze list`, `summary`, `throughput` and `cdf`: tables of each run by itself.
 
-use analyze_measure::grouped::{self, Grouping};
-use analyze_measure::model::select::{all, map};
+use analyze_measure::grouped::{Grouping, tables};
 use analyze_measure::per_run::runs::{self, RunRow};
-use analyze_measure::per_run::summary::{self, SummaryRow};
-use analyze_measure::per_run::{KindDetail, cdf, throughput};
+use analyze_measure::per_run::summary::SummaryRow;
+use analyze_measure::per_run::{cdf, throughput};
 use analyze_measure::table_row::{Cells, TableRow};
-use analyze_read::load::{self, CapacityRuns, Run, Selection, warnings};
+use analyze_read::load::{self, CapacityRuns, Selection, warnings};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::{output, text};
 use clap::Args;
-use polars::prelude::DataFrame;
 
-use super::grouped::select_runs;
+use super::grouped::{select_runs, table};
 use super::{Answer, BinWidth, Query};
 
 pub(super) const SUMMARY_HELP: &str = "\
@@ -88,21 +86,7 @@ impl Query for Summary {
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
-        let frame = if grouping.is_default() {
-            let rows = map(&runs, messages, |run| {
-                let facts = run.facts_beforehand()?;
-                let mut parts = summary::Parts::new(&facts);
-                run.operations_in_parts(&summary::COLUMNS_NEEDED, runs.len(), &mut |operations| parts.add(operations))?;
-                let mut rows = parts.rows();
-                if let Some(others) = run.not_of_mix(&summary::COLUMNS_NEEDED)? {
-                    rows.extend(summary::rows_without_total(&others, &facts)?);
-                }
-                Ok(rows)
-            })?;
-            SummaryRow::frame(&rows.concat())?
-        } else {
-            super::grouped::table(&runs, &grouping, messages, grouped::summary::table)?
-        };
+        let frame = table(&runs, &grouping, messages, tables::summary)?;
         let text = text::summary::table(&frame, self.wide)?;
         Ok(Answer::new(frame, text).with_width(SummaryRow::describe(), self.wide).with_grouping(
             &self.grouping,
@@ -136,21 +120,7 @@ impl Query for Throughput {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
         let bins = self.bins.divide(&runs)?;
-        let frame = if grouping.is_default() {
-            let rows = map(&runs, messages, |run| {
-                let facts = run.facts_beforehand()?;
-                let mut parts = throughput::Parts::new(&facts, bins.divide(&facts));
-                run.operations_in_parts(&throughput::COLUMNS_NEEDED, runs.len(), &mut |operations| {
-                    parts.add(operations)
-                })?;
-                Ok(parts.rows())
-            })?;
-            throughput::ThroughputRow::frame(&rows.concat())?
-        } else {
-            super::grouped::table(&runs, &grouping, messages, |runs, grouping| {
-                grouped::throughput::table(runs, grouping, bins)
-            })?
-        };
+        let frame = table(&runs, &grouping, messages, |runs, grouping| tables::throughput(runs, grouping, bins))?;
         let has_failures = frame.height() > 0 && frame.column("failed")?.u64()?.iter().any(|failed| failed > Some(0));
         let notes = has_failures.then(|| FAILURES_NOTE.to_owned());
         let text = output::text::by_run(&frame)?;
@@ -175,28 +145,18 @@ impl Query for Cdf {
             "cdf",
             "analyze cdf",
             "latency distribution; one row per run, operation kind, phase and quantile",
-            &[&cdf::CdfRow::describe()],
+            &[&cdf::describe()],
         )]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, &self.grouping, messages)?;
-        let frame = if grouping.is_default() {
-            all(map(&runs, messages, cdf_of_run)?)?
-        } else {
-            super::grouped::table(&runs, &grouping, messages, grouped::cdf::table)?
-        };
+        let frame = table(&runs, &grouping, messages, tables::cdf)?;
         let text = text::cdf::table(&frame)?;
-        Ok(Answer::new(frame, text).with_width(cdf::CdfRow::describe(), self.wide).with_grouping(
+        Ok(Answer::new(frame, text).with_width(cdf::describe(), self.wide).with_grouping(
             &self.grouping,
             &runs,
             messages,
         ))
     }
-}
-
-/// Returns the distributions of one run.
-fn cdf_of_run(run: &Run) -> Result<DataFrame> {
-    let operations = run.operations(&cdf::COLUMNS_NEEDED)?;
-    Ok(cdf::table(&operations, &run.facts(&operations)?, KindDetail::Each)?)
 }

@@ -129,7 +129,7 @@ fn needs(runs: &[Run]) -> Needs {
     use Need::*;
     let mut needs = Needs::for_findings(Rule::default());
     needs.parts.extend([App, AppRows, CdfLine, Checks, Detection, LatencyLine, Members, Rates, Recovery]);
-    needs.parts.extend([RecoveryCurve, Settings, Throughput, ThroughputLine]);
+    needs.parts.extend([RecoveryCurve, Settings, Summary, Throughput, ThroughputLine]);
     let examples = detail::choose_examples(runs);
     let timelines = detail::choose_timelines(runs);
     let limited_parts = BTreeMap::from([

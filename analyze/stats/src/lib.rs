@@ -99,7 +99,7 @@ pub fn median(mut values: Vec<f64>) -> Option<f64> {
 mod tests {
     use polars::prelude::*;
 
-    use super::sorted::Sorted;
+    use super::sorted::{Ranked, Sorted};
     // The prelude of polars has a `quantile` too.
     use super::{quantile, *};
 

@@ -8,6 +8,48 @@ use std::sync::Arc;
 
 use super::nearest_rank;
 
+/// Values in ascending order.
+pub trait Ranked {
+    /// Number of values.
+    fn len(&self) -> usize;
+
+    /// Their sum. It is an integer, so that the order of the values has no effect.
+    fn sum(&self) -> i128;
+
+    /// The value at `rank`, counted from 0; `None` beyond the last.
+    fn at(&self, rank: usize) -> Option<i64>;
+
+    /// Whether there are no values.
+    fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// The largest value.
+    fn max(&self) -> Option<i64> {
+        self.at(self.len().checked_sub(1)?)
+    }
+
+    /// Arithmetic mean.
+    fn mean(&self) -> Option<f64> {
+        (!self.is_empty()).then(|| self.sum() as f64 / self.len() as f64)
+    }
+
+    /// Quantile `q`, as [`super::quantile`].
+    fn quantile(&self, q: f64) -> Option<i64> {
+        self.at(nearest_rank(self.len(), q)?)
+    }
+
+    /// Counts the values before the first one that is not low.
+    fn count_while(&self, is_low: impl Fn(i64) -> bool) -> usize {
+        let mut ranks = 0..self.len();
+        while !ranks.is_empty() {
+            let middle = ranks.start.midpoint(ranks.end);
+            ranks = if self.at(middle).is_some_and(&is_low) { middle + 1..ranks.end } else { ranks.start..middle };
+        }
+        ranks.start
+    }
+}
+
 /// A stable sort for keys that are spread about evenly, such as the times or revisions of a run. It distributes the items
 /// over small buckets and sorts those, which is several times faster than comparing throughout.
 pub fn bucket_sort<T: Copy>(items: &mut [T], key: impl Fn(&T) -> i64) {
@@ -150,34 +192,22 @@ impl Sorted {
         self.count += other.count;
         self.sum += other.sum;
     }
+}
 
-    /// Number of values.
-    pub fn len(&self) -> usize {
+impl Ranked for Sorted {
+    fn len(&self) -> usize {
         self.count
     }
 
-    /// Whether there are no values.
-    pub fn is_empty(&self) -> bool {
-        self.count == 0
+    fn sum(&self) -> i128 {
+        self.sum
     }
 
-    /// Arithmetic mean. The sum is an integer, so that the order of the values has no effect.
-    pub fn mean(&self) -> Option<f64> {
-        (self.count > 0).then(|| self.sum as f64 / self.count as f64)
-    }
-
-    /// The largest value.
-    pub fn max(&self) -> Option<i64> {
+    fn max(&self) -> Option<i64> {
         self.parts.iter().filter_map(Part::last).max()
     }
 
-    /// Quantile `q`, as [`super::quantile`].
-    pub fn quantile(&self, q: f64) -> Option<i64> {
-        nearest_rank(self.count, q).and_then(|rank| self.at(rank))
-    }
-
-    /// The value at `rank`, counted from 0; `None` beyond the last.
-    pub fn at(&self, rank: usize) -> Option<i64> {
+    fn at(&self, rank: usize) -> Option<i64> {
         match &self.parts[..] {
             [part] => part.get(rank),
             parts if rank < self.count => {

@@ -3,8 +3,10 @@
 //! A command reads a table several times, so the readers do not verify its checksum. Call [`check`] once for each run.
 
 use std::fs::File;
+use std::panic::resume_unwind;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
+use std::{iter, thread};
 
 use arrow_array::cast::AsArray;
 use arrow_array::types::{Int8Type, Int64Type};
@@ -23,6 +25,9 @@ use crate::{AppRow, Error, FaultEvent, FinalKey, Manifest, Operation, Result, Ru
 
 /// Rows of a batch, unless the caller chooses.
 pub const BATCH_ROWS: usize = 16 * 1024;
+
+/// Smaller runs are read in parallel to each other instead.
+const READ_AHEAD_ROWS_MIN: u64 = 500_000;
 
 /// Reads `columns` of `operations.parquet`, or all of them if none is named, in the order in which operations ended.
 /// Columns are in the schema's order. A table without rows gives one batch without rows.
@@ -66,7 +71,7 @@ pub fn app(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Item = 
     }
     let mut rows = Vec::new();
     each_app_row(folder, |row| rows.push(row))?;
-    Ok(Either::Right(std::iter::once(Ok(AppRow::batch(&rows)))))
+    Ok(Either::Right(iter::once(Ok(AppRow::batch(&rows)))))
 }
 
 /// Calls `take` with each operation, in the order in which operations ended.
@@ -242,13 +247,24 @@ fn batches<R: ChunkReader + 'static>(
     };
     let broken =
         |folder: &RunFolder, path: &Path, error: String| damaged(folder, path, format!("the file is damaged: {error}"));
-    let is_empty = row_count(&table) == 0;
+    let rows = row_count(&table);
     let reader = table.with_batch_size(batch_rows).build();
     let reader = reader.map_err(|error| broken(folder, path, error.to_string()))?;
-    let columns_alone = is_empty.then(|| Ok(RecordBatch::new_empty(reader.schema())));
+    let columns_alone = (rows == 0).then(|| Ok(RecordBatch::new_empty(reader.schema())));
     let (folder, path) = (folder.clone(), path.to_path_buf());
     let batches = reader.map(move |batch| batch.map_err(|error| broken(&folder, &path, error.to_string())));
+    let batches = if rows < READ_AHEAD_ROWS_MIN { Either::Left(batches) } else { Either::Right(read_ahead(batches)) };
     Ok(columns_alone.into_iter().chain(batches))
+}
+
+/// Produces the next items on another thread, whose panic is passed on.
+fn read_ahead<T: Send + 'static>(mut items: impl Iterator<Item = T> + Send + 'static) -> impl Iterator<Item = T> {
+    const ITEMS_AHEAD: usize = 4;
+    let (sender, receiver) = mpsc::sync_channel(ITEMS_AHEAD);
+    // Sending fails once the receiver has been dropped.
+    let producer = thread::spawn(move || items.try_for_each(|item| sender.send(item).ok()));
+    let end = iter::once(producer).filter_map(|producer| producer.join().err()).map(|panic| resume_unwind(panic));
+    receiver.into_iter().chain(end)
 }
 
 /// Opens a table and checks its columns.

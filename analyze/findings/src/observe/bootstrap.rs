@@ -41,6 +41,7 @@ pub struct Bootstrap {
     phases: Phases,
     /// Each phase with its start.
     draws: Vec<(Phase, i64, Draws)>,
+    has_service_times: bool,
 }
 
 impl Bootstrap {
@@ -56,12 +57,17 @@ impl Bootstrap {
             let from_ns = phases.start_of(phase)?;
             Some((phase, from_ns, Draws::new(phases.end_of(phase)? - from_ns, &mut random)?.with_drift(drift)))
         });
-        Self { draws: draws.collect(), phases }
+        Self { draws: draws.collect(), phases, has_service_times: false }
+    }
+
+    /// Decides whether service times get intervals too, which doubles the work.
+    pub fn with_service_times(self, has_service_times: bool) -> Self {
+        Self { has_service_times, ..self }
     }
 
     /// Returns a tally without operations.
     pub fn tally(&self) -> Tally {
-        Tally(self.draws.iter().map(|(.., draws)| Slices::new(draws.cells())).collect())
+        Tally(self.draws.iter().map(|(.., draws)| Slices::new(draws.cells(), self.has_service_times)).collect())
     }
 
     /// Adds an operation to a tally.
@@ -80,7 +86,9 @@ impl Bootstrap {
                 slices.due[cell as usize] += 1.0;
                 if is_ok {
                     slices.response_ns.push(cell, end_ns.saturating_sub(intended_ns));
-                    slices.service_ns.push(cell, end_ns.saturating_sub(start_ns));
+                    if let Some(service_ns) = &mut slices.service_ns {
+                        service_ns.push(cell, end_ns.saturating_sub(start_ns));
+                    }
                 }
             }
         }
@@ -107,26 +115,27 @@ struct Slices {
     due: Vec<f64>,
     not_ok: Vec<f64>,
     response_ns: Values,
-    service_ns: Values,
+    service_ns: Option<Values>,
 }
 
 impl Slices {
-    fn new(cells: usize) -> Self {
+    fn new(cells: usize, has_service_times: bool) -> Self {
         Self {
             arrived: vec![0.0; cells],
             due: vec![0.0; cells],
             not_ok: vec![0.0; cells],
             response_ns: Values::new(cells),
-            service_ns: Values::new(cells),
+            service_ns: has_service_times.then(|| Values::new(cells)),
         }
     }
 
     fn intervals(&self, draws: &Draws, length_s: Option<f64>, deadline_ms: f64) -> PhaseIntervals {
         let not_ok_share = draws.of_sums([&self.not_ok, &self.due], |[not_ok, due]| (due > 0.0).then(|| not_ok / due));
+        let service = self.service_ns.as_ref().map(|service_ns| self.time_intervals(service_ns, draws, deadline_ms));
         PhaseIntervals {
             ops_per_s: draws.of_sums([&self.arrived], |[ok]| Some(ok / length_s?)),
             response: self.time_intervals(&self.response_ns, draws, deadline_ms),
-            service: self.time_intervals(&self.service_ns, draws, deadline_ms),
+            service: service.unwrap_or_default(),
             not_ok_share: not_ok_share.map(|(low, high)| (low, high.min(1.0))),
         }
     }

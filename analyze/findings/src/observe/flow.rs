@@ -129,12 +129,8 @@ impl Flow {
         is_short.then_some(if is_growing { Backlog::Growing } else { Backlog::Steady })
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.whole().due + self.whole().acknowledged == 0
-    }
-
-    /// Adds another kind or phase.
-    pub fn merge(&mut self, other: &Self) {
+    /// Adds another phase.
+    pub(super) fn merge(&mut self, other: &Self) {
         self.halves = [0, 1].map(|half| self.halves[half].plus(other.halves[half]));
         self.in_flight += other.in_flight;
         self.in_flight_at_end += other.in_flight_at_end;
@@ -145,13 +141,13 @@ impl Flow {
 }
 
 /// Counts the flow of every phase.
-#[derive(Debug, Default)]
-pub struct FlowCounter([Flow; Phase::ALL.len()]);
+#[derive(Debug, Clone, Default)]
+pub(super) struct FlowCounter([Flow; Phase::ALL.len()]);
 
 impl FlowCounter {
     /// Adds a request.
     #[inline(always)]
-    pub fn add(&mut self, phases: &Phases, Timing { intended_ns, end_ns, outcome, .. }: Timing) {
+    pub(super) fn add(&mut self, phases: &Phases, Timing { intended_ns, end_ns, outcome, .. }: Timing) {
         let is_ok = outcome == Outcome::Ok;
         let phase = phases.of(intended_ns);
         let Flow { halves, trend, .. } = &mut self.0[phase as usize];
@@ -181,7 +177,7 @@ impl FlowCounter {
     }
 
     /// Returns a phase's flow. [`Phase::All`] is empty in a run with a fault, where it is a union of others.
-    pub fn get(&self, phase: Phase) -> Flow {
+    pub(super) fn get(&self, phase: Phase) -> Flow {
         self.0[phase as usize]
     }
 }

@@ -1,4 +1,7 @@
-//! Assigns operations to the phases of their run, and summarises each phase.
+//! Assigns operations to the phases of their run, and summarises each phase. The recorder has no polars, so these counts
+//! and percentiles are a twin of the analyzer's summary; tests keep them equal.
+
+use std::collections::BTreeMap;
 
 use run_folder::operation::{Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
@@ -7,9 +10,6 @@ use stats::sorted::{Sorted, Values};
 use crate::observe::flow::{Flow, FlowCounter};
 use crate::observe::rate::SlowestResponses;
 use crate::observe::{Estimate, ResponseTimes};
-
-/// Number of values whose sorting takes some tens of milliseconds.
-const WORTH_A_THREAD: usize = 1_000_000;
 
 /// Operations by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -28,11 +28,17 @@ impl Counts {
     /// Counts an operation.
     #[inline]
     pub fn add(&mut self, outcome: Outcome) {
+        self.add_many(outcome, 1);
+    }
+
+    /// Counts operations with one outcome.
+    #[inline]
+    pub fn add_many(&mut self, outcome: Outcome, count: u64) {
         match outcome {
-            Outcome::Ok => self.ok += 1,
-            Outcome::Failed => self.failed += 1,
-            Outcome::Unknown => self.unknown += 1,
-            Outcome::Unsent => self.unsent += 1,
+            Outcome::Ok => self.ok += count,
+            Outcome::Failed => self.failed += count,
+            Outcome::Unknown => self.unknown += count,
+            Outcome::Unsent => self.unsent += count,
         }
     }
 
@@ -63,10 +69,8 @@ pub struct PhaseSummary {
     pub counts: Counts,
     /// The requests and responses in the phase's time.
     pub flow: Flow,
-    /// Service times of the acknowledged operations.
-    pub service_ns: Sorted,
-    /// Their response times.
-    pub response_ns: Sorted,
+    /// Response times of the acknowledged operations.
+    response_ns: Sorted,
     /// How long the other operations waited.
     failed_ns: Sorted,
     /// The slowest of those that were acknowledged within the phase. A fault's end may release the others early.
@@ -86,21 +90,10 @@ impl PhaseSummary {
         ResponseTimes::new(&self.response_ns, &self.failed_ns, deadline_ms)
     }
 
-    /// Returns their service times, in which failures rank last too.
-    pub fn service_times(&self, deadline_ms: f64) -> ResponseTimes {
-        ResponseTimes::new(&self.service_ns, &self.failed_ns, deadline_ms)
-    }
-
-    /// Whether no operation was due or acknowledged in the phase.
-    pub fn is_empty(&self) -> bool {
-        self.counts.due() == 0 && self.flow.is_empty()
-    }
-
-    /// Adds the operations of another kind or phase.
-    pub fn merge(&mut self, other: &Self) {
+    /// Adds the operations of another phase.
+    fn merge(&mut self, other: &Self) {
         self.counts.merge(other.counts);
         self.flow.merge(&other.flow);
-        self.service_ns.add(&other.service_ns);
         self.response_ns.add(&other.response_ns);
         self.failed_ns.add(&other.failed_ns);
         self.slowest.merge(&other.slowest);
@@ -109,66 +102,66 @@ impl PhaseSummary {
 }
 
 /// Collects operations in a single pass.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Summarizer {
     phases: [Unsorted; Phase::ALL.len()],
     flows: FlowCounter,
+    skips_times: bool,
 }
 
 impl Summarizer {
+    /// Collects only what the rate and the backlog are judged by, for callers that have the percentiles already.
+    pub fn without_times() -> Self {
+        Self { skips_times: true, ..Self::default() }
+    }
+
     /// Adds an operation.
     #[inline]
     pub fn add(&mut self, phases: &Phases, operation: Timing) {
-        let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
+        let Timing { intended_ns, end_ns, outcome, .. } = operation;
+        let is_ok = outcome == Outcome::Ok;
         self.flows.add(phases, operation);
-        let phase = phases.operation_phase(intended_ns, end_ns, outcome == Outcome::Ok);
+        let phase = phases.operation_phase(intended_ns, end_ns, is_ok);
         if phase != Phase::Before && phases.of(intended_ns) == Phase::Before {
             self.phases[Phase::Before as usize].summary.outlasting.push(operation);
         }
-        let Unsorted { summary, failed_ns, service_ns, response_ns } = &mut self.phases[phase as usize];
+        let Unsorted { summary, failed_ns, response_ns } = &mut self.phases[phase as usize];
         summary.counts.add(outcome);
-        if outcome == Outcome::Ok {
-            if phases.end_of(phase).is_some_and(|phase_end_ns| end_ns >= phase_end_ns) {
-                summary.outlasting.push(operation);
-            } else {
-                summary.slowest.add(operation);
-            }
-            response_ns.push(operation.response_ns());
-            service_ns.push(end_ns.saturating_sub(start_ns));
-        } else {
-            failed_ns.push(end_ns.saturating_sub(intended_ns));
+        if is_ok && phases.end_of(phase).is_some_and(|phase_end_ns| end_ns >= phase_end_ns) {
+            summary.outlasting.push(operation);
+        } else if is_ok {
+            summary.slowest.add(operation);
+        }
+        if !self.skips_times {
+            let times_ns = if is_ok { response_ns } else { failed_ns };
+            times_ns.push(operation.response_ns());
         }
     }
 
-    /// Returns the summary of every phase. [`Phase::All`] is empty in a run with a fault, where it is a union of others.
-    pub fn finish(self) -> impl Iterator<Item = (Phase, PhaseSummary)> {
-        let phases = Phase::ALL.into_iter().zip(self.phases);
-        phases.map(move |(phase, times)| (phase, PhaseSummary { flow: self.flows.get(phase), ..times.sort() }))
+    /// Returns the summary of every phase.
+    pub fn finish(self) -> BTreeMap<Phase, PhaseSummary> {
+        let mut summaries = BTreeMap::new();
+        let mut whole = PhaseSummary::default();
+        for (phase, Unsorted { summary, response_ns, failed_ns }) in Phase::ALL.into_iter().zip(self.phases) {
+            let summary = PhaseSummary {
+                flow: self.flows.get(phase),
+                response_ns: Sorted::new(response_ns),
+                failed_ns: Sorted::new(failed_ns),
+                ..summary
+            };
+            if Phase::All.includes(phase) {
+                whole.merge(&summary);
+            }
+            summaries.insert(phase, summary);
+        }
+        summaries.insert(Phase::All, whole);
+        summaries
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Unsorted {
     summary: PhaseSummary,
-    service_ns: Values,
     response_ns: Values,
     failed_ns: Values,
-}
-
-impl Unsorted {
-    fn sort(self) -> PhaseSummary {
-        let Self { mut summary, service_ns, response_ns, failed_ns } = self;
-        summary.failed_ns = Sorted::new(failed_ns);
-        if service_ns.len() < WORTH_A_THREAD {
-            summary.service_ns = Sorted::new(service_ns);
-            summary.response_ns = Sorted::new(response_ns);
-        } else {
-            // Runs of a sweep are sorted in parallel; for a single long run, its two kinds of times are.
-            std::thread::scope(|scope| {
-                scope.spawn(|| summary.service_ns = Sorted::new(service_ns));
-                summary.response_ns = Sorted::new(response_ns);
-            });
-        }
-        summary
-    }
 }

@@ -32,17 +32,18 @@ impl RunSummary {
     /// # Errors
     /// When the folder cannot be read.
     pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
-        Self::read_with(folder, manifest, reader::phases(folder, manifest)?, Kind::is_of_mix, |_, _, _| {})
+        let phases = reader::phases(folder, manifest)?;
+        Self::read_with(folder, manifest, phases, Summarizer::default(), Kind::is_of_mix, |_, _, _| {})
     }
 
     pub(super) fn read_with(
         folder: &RunFolder,
         manifest: &Manifest,
         phases: Phases,
+        mut summarizer: Summarizer,
         is_selected: impl Fn(Kind) -> bool,
         mut inspect: impl FnMut(usize, Kind, Timing),
     ) -> Result<Self> {
-        let mut summarizer = Summarizer::default();
         let mut kinds: Vec<Kind> = Vec::new();
         reader::each_timing(folder, &mut |endpoint, kind, request| {
             if !is_selected(kind) {
@@ -55,10 +56,7 @@ impl RunSummary {
             inspect(endpoint, kind, request);
         })?;
         let kind = if let [only] = kinds[..] { only.as_str() } else { "all" };
-        let mut summaries: BTreeMap<Phase, PhaseSummary> = summarizer.finish().collect();
-        let mut whole = PhaseSummary::default();
-        summaries.iter().filter(|(phase, _)| **phase != Phase::WarmUp).for_each(|(_, part)| whole.merge(part));
-        summaries.insert(Phase::All, whole);
+        let summaries = summarizer.finish();
         Ok(Self { phases, kind, deadline_ms: manifest.spec.workload.deadline_ms as f64, summaries })
     }
 

@@ -29,8 +29,7 @@ pub(super) fn observe(source: &RunSource<'_>, part: &UndisturbedPart) -> Result<
         }
     })?;
     let intervals = bootstrap.intervals(&tally, deadline_ms).pop().map(|(_, intervals)| intervals).unwrap_or_default();
-    let summary = summarizer.finish().find(|(phase, _)| *phase == Phase::All).map(|(_, summary)| summary);
-    let Some(levels) = PhaseLevels::new(&phases, Phase::All, &summary.unwrap_or_default(), intervals, deadline_ms)
+    let Some(levels) = PhaseLevels::new(&phases, Phase::All, &summarizer.finish()[&Phase::All], intervals, deadline_ms)
     else {
         return Ok(Observations::default());
     };

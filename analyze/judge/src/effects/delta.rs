@@ -5,8 +5,8 @@ mod parts;
 mod warnings;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::groups::place_of_kind;
 use analyze_measure::per_run::metric::Metric;
+use analyze_measure::per_run::place_of_kind;
 use analyze_measure::per_run::summary::Group;
 use analyze_measure::table_row::table_row;
 use analyze_read::load::reading_order;

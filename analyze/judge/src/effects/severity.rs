@@ -17,7 +17,6 @@ use findings::text::load;
 use findings::{Answer, Contrast, Finding, Scale};
 pub use rows::{CurveName, SeverityRow, rows};
 use run_folder::manifest::Role;
-use run_folder::phases::Phase;
 use run_folder::spec::SeverityScale;
 
 use super::curves::{find_curves, strength};
@@ -183,6 +182,5 @@ fn point(runs: &[&RunAnalysis], metric: Metric, finding: &Finding) -> Point {
 }
 
 fn kept_rate(runs: &[&RunAnalysis]) -> Option<bool> {
-    let mut totals = runs.iter().filter_map(|run| run.results.summary.total(Phase::During));
-    runs[0].is_open_loop().then(|| totals.all(|row| row.has_kept_rate()))
+    runs[0].is_open_loop().then(|| runs.iter().all(|run| run.results.recording.has_kept_rate()))
 }

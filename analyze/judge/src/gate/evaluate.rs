@@ -19,7 +19,7 @@ use std::collections::HashMap;
 
 use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use analyze_measure::per_run::factors::ExperimentColumns;
-use analyze_measure::per_run::metric::Metric;
+use analyze_measure::per_run::metric::{Metric, Time};
 use analyze_measure::table_row::{enum_cells, table_row};
 use analyze_read::load::Entry;
 use analyze_read::numbers::number;
@@ -142,10 +142,13 @@ pub fn needs(rules: &[Rule]) -> Needs {
             Source::Health(_) => Need::OtherClients,
         };
         needs.parts.push(by_source);
-        if let Source::Summary(_) = rule.condition.quantity.source {
+        if let Source::Summary(metric) = rule.condition.quantity.source {
             needs.parts.extend([Need::ClosedLoop, Need::LogGaps]);
             if let Limit::Relative { .. } = rule.condition.limit {
                 needs.parts.push(Need::Undisturbed);
+                needs
+                    .parts
+                    .extend(matches!(metric, Metric::Latency(Time::Service, _)).then_some(Need::ServiceIntervals));
             }
         }
         if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {

@@ -3,14 +3,14 @@
 
 use analyze_read::Result;
 use analyze_read::load::{Kinds, reading_order};
+use findings::bootstrap::Bootstrap;
 use polars::prelude::*;
 
-use super::expressions::columns;
 use super::pool::first_row_text;
-use super::summary::{is_of_mix, kind_order};
 use super::{Grouping, OperationKey, PooledRun};
+use crate::per_run::phase_groups::{is_of_mix, kind_order};
 use crate::per_run::summary::{self, Group, Summary, SummaryRow};
-use crate::per_run::{ALL_KINDS, KindDetail, group_by};
+use crate::per_run::{ALL_KINDS, group_by, stack};
 
 /// Factors that are columns of the table, and never differ within one of its rows.
 const OWN_FACTORS: [&str; 8] = ["run", "label", "experiment", "family", "sweep", "fault", "fault_value", "etcd"];
@@ -22,31 +22,33 @@ pub fn is_default(grouping: &Grouping) -> bool {
 
 /// Summarises each group of a run in which operations were due.
 pub(crate) fn summarise(run: &PooledRun<'_>, grouping: &Grouping) -> Result<Vec<Summary>> {
-    let keys = grouping.key_columns(&["phase"]);
-    let needed = &summary::COLUMNS_NEEDED;
-    let selected: Vec<&str> = keys.iter().filter(|key| !needed.contains(key)).chain(needed).copied().collect();
-    let operations = grouping
-        .read(std::slice::from_ref(run), Kinds::All, needed, |rows, _| rows.select(columns(&selected)).collect())?;
+    let grouping = &grouping.without(&[OperationKey::Phase]);
+    let keys = grouping.key_columns();
+    let mut parts = Vec::new();
+    grouping.read(run, Kinds::All, &summary::COLUMNS_NEEDED, |part| {
+        parts.push(part);
+        Ok(())
+    })?;
+    let operations = stack(parts)?.unwrap_or_default();
     let kinds = operations.column("kind")?.unique()?;
     let has_total = kinds.str()?.iter().flatten().filter(|kind| is_of_mix(kind)).count() > 1;
 
+    let pacing = run.run.listed.manifest.spec.workload.pacing;
+    let bootstrap = Bootstrap::new(run.info.phases, run.run.factors.fault.is_none(), pacing);
     let mut summaries = Vec::new();
     for operations in group_by::split(&operations, &keys)? {
         let is_in_mix: BooleanChunked =
             operations.column("kind")?.str()?.iter().map(|kind| kind.is_none_or(is_of_mix)).collect();
         let mix = operations.filter(&is_in_mix)?;
         let mut summary = if mix.height() > 0 { Summary::new(&mix, &run.info)? } else { Summary::default() };
-        let pacing = run.run.listed.manifest.spec.workload.pacing;
-        summary.add_intervals(&mix, &run.info, run.run.factors.fault.is_none(), pacing, KindDetail::Each)?;
-        let others = summary::rows_without_total(&operations.filter(&!is_in_mix)?, &run.info)?;
+        summary.add_intervals(&mix, &run.info, &bootstrap)?;
         // Plots draw only totals, so the only kind of a group is also its total.
+        if has_total && !keys.contains(&"kind") && summary.main_kind() != ALL_KINDS {
+            summary.rows.extend(as_total(&summary.rows));
+        }
+        summary.add_others(&operations.filter(&!is_in_mix)?, &run.info)?;
         if keys.contains(&"kind") {
-            summary.rows = as_total(&[summary.rows, others].concat());
-        } else {
-            if has_total && summary.main_kind() != ALL_KINDS {
-                summary.rows.extend(as_total(&summary.rows));
-            }
-            summary.rows.extend(others);
+            summary.rows = as_total(&summary.rows);
         }
         // Taking the row copies it. A slice would keep the run's operations in memory.
         let first = operations.select(keys.iter().copied())?.take(&IdxCa::from_vec(PlSmallStr::EMPTY, vec![0]))?;
@@ -56,7 +58,7 @@ pub(crate) fn summarise(run: &PooledRun<'_>, grouping: &Grouping) -> Result<Vec<
     summaries.sort_by(|a, b| reading_order(&a.group.name, &b.group.name));
     summaries.sort_by_key(|summary| {
         let kind = summary.group.keys.column("kind").ok()?.str().ok()?.get(0)?;
-        Some(kind_order().take_while(|known| *known != kind).count())
+        Some(kind_order(kind))
     });
     Ok(summaries)
 }

@@ -9,9 +9,9 @@ use polars::prelude::*;
 
 use super::{Grouping, Key, OperationKey};
 use crate::per_run::group_by::group_items;
-use crate::per_run::{outcomes, stack};
 use crate::sql::factors::{self, Factor};
 use crate::sql::recorded::Recorded;
+use crate::sql::scan::filter_rows;
 
 /// Runs with the same factors; a single run unless [`Grouping::pools_runs`].
 #[derive(Clone)]
@@ -79,15 +79,14 @@ impl Grouping {
         Ok(pools)
     }
 
-    /// Reads the operations of a pool that meet the condition, with the keys and `columns`, and concatenates what
-    /// `reduce` makes of each part of them.
+    /// Calls `take` with the operations of a run that meet the condition, in parts that have the keys and `columns`.
     pub(super) fn read(
         &self,
-        runs: &[PooledRun<'_>],
+        PooledRun { run, info }: &PooledRun<'_>,
         kinds: Kinds,
         columns: &[&str],
-        mut reduce: impl FnMut(LazyFrame, &RunInfo) -> PolarsResult<DataFrame>,
-    ) -> Result<DataFrame> {
+        mut take: impl FnMut(DataFrame) -> PolarsResult<()>,
+    ) -> Result<()> {
         let keys = self.operation_keys();
         let condition_columns = self.condition.as_ref().map(|condition| condition.columns()).unwrap_or_default();
         let mut needed = columns.to_vec();
@@ -95,24 +94,18 @@ impl Grouping {
         needed.extend(condition_columns.iter().map(PlSmallStr::as_str));
         needed.sort_unstable();
         needed.dedup();
-        let mut reduced = Vec::new();
-        for PooledRun { run, info } in runs {
-            for part in Recorded::Operations.read(run, info, kinds, &needed)? {
-                let part = part?;
-                check_members_known(run, &keys, &part)?;
-                // An outcome of a later version would be counted in no column.
-                outcomes(&part)?;
-                let mut rows = part.lazy();
-                if let Some(condition) = &self.condition {
-                    rows = rows.filter(condition.predicate());
-                }
-                if keys.contains(&OperationKey::Member) {
-                    rows = rows.with_column(col(OperationKey::Member.source()).alias(OperationKey::Member.column()));
-                }
-                reduced.push(reduce(rows, info).map_err(|error| self.blame_condition(error))?);
+        for part in Recorded::Operations.read(run, info, kinds, &needed)? {
+            let mut part = part?;
+            check_members_known(run, &keys, &part)?;
+            if let Some(condition) = &self.condition {
+                part = filter_rows(&part, &part, condition.predicate()).map_err(|error| condition.failure(&error))?;
             }
+            if keys.contains(&OperationKey::Member) {
+                part.rename(OperationKey::Member.source(), OperationKey::Member.column().into())?;
+            }
+            take(part)?;
         }
-        Ok(stack(reduced)?.unwrap_or_default())
+        Ok(())
     }
 
     /// A condition can fail on values that its check did not have, as in a cast of text.
@@ -123,9 +116,9 @@ impl Grouping {
         }
     }
 
-    /// Returns the columns of the keys that split a run, without those that a table has anyway.
-    pub fn key_columns(&self, except: &[&str]) -> Vec<&'static str> {
-        self.operation_keys().into_iter().map(OperationKey::column).filter(|name| !except.contains(name)).collect()
+    /// Returns the columns of the keys that split a run.
+    pub fn key_columns(&self) -> Vec<&'static str> {
+        self.operation_keys().into_iter().map(OperationKey::column).collect()
     }
 }
 

@@ -136,7 +136,7 @@ impl Layer {
 
 /// Counts the requests to etcd, or with `is_app` those to the application, in a layer for each group that has any.
 pub fn count(run: &PooledRun<'_>, grouping: &Grouping, grid: &Grid, is_app: bool) -> Result<Vec<Layer>> {
-    let keys = grouping.key_columns(&[]);
+    let keys = grouping.key_columns();
     let mut layers = PlIndexMap::default();
     if is_app {
         let condition = grouping.condition.as_ref().map_or(lit(true), |condition| condition.predicate());
@@ -144,15 +144,9 @@ pub fn count(run: &PooledRun<'_>, grouping: &Grouping, grid: &Grid, is_app: bool
         add_to_layers(&mut layers, &run.info.run, requests, &keys, grid)
             .map_err(|error| grouping.blame_condition(error))?;
     } else {
-        grouping.read(
-            std::slice::from_ref(run),
-            Kinds::Mix,
-            &["intended_ns", "end_ns", "outcome", "error"],
-            |requests, _| {
-                let completed = requests.filter(is_interrupted().not());
-                add_to_layers(&mut layers, &run.info.run, completed, &keys, grid).map(|()| DataFrame::empty())
-            },
-        )?;
+        grouping.read(run, Kinds::Mix, &["intended_ns", "end_ns", "outcome", "error"], |requests| {
+            add_to_layers(&mut layers, &run.info.run, requests.lazy().filter(is_interrupted().not()), &keys, grid)
+        })?;
     }
     Ok(layers.into_values().filter(|layer| !layer.counts.is_empty()).collect())
 }

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, HashSet};
 
 use analyze_read::Result;
-use analyze_read::load::Run;
+use analyze_read::load::{Run, RunInfo};
+use findings::bootstrap::Bootstrap;
 use findings::cluster::ClusterHistory;
 use findings::members::Member;
+use findings::recording::RecordingOptions;
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
@@ -35,8 +37,10 @@ pub enum Need {
     /// [`super::Analysis::missing`].
     MissingRuns,
     Summary,
-    /// The summary's intervals within the run.
+    /// The intervals within the run, of the summary and the recording.
     Intervals,
+    /// These also for service times.
+    ServiceIntervals,
     App,
     AppRows,
     Causes,
@@ -82,12 +86,12 @@ impl Need {
     /// Returns the columns of `operations` that it reads.
     fn columns(self) -> &'static [&'static str] {
         match self {
-            Self::Summary | Self::Intervals | Self::Cdf | Self::CdfLine => &summary::COLUMNS_NEEDED,
+            Self::Cdf | Self::CdfLine | Self::Rates => &summary::COLUMNS_NEEDED,
             Self::Recovery | Self::RecoveryCurve => &recovery::COLUMNS_NEEDED,
             Self::ClosedLoop | Self::Undisturbed => &closed_loop::COLUMNS_NEEDED,
             Self::Detection => &detection::COLUMNS_NEEDED,
             Self::Latency | Self::LatencyLine | Self::Members => &latency::COLUMNS_NEEDED,
-            Self::Rates | Self::Throughput | Self::ThroughputLine => &throughput::COLUMNS_NEEDED,
+            Self::Throughput | Self::ThroughputLine => &throughput::COLUMNS_NEEDED,
             _ => &[],
         }
     }
@@ -129,7 +133,17 @@ impl Needs {
     /// Requests everything that findings are computed from.
     pub fn for_findings(recovery: Rule) -> Self {
         use Need::*;
-        let parts = [Need::ANSWERS, &[RecordedRecovery, ResponseChecks, NoOps, Causes]].concat();
+        let parts = [
+            References,
+            Intervals,
+            SetupLimit,
+            Recording,
+            MissingRuns,
+            RecordedRecovery,
+            ResponseChecks,
+            NoOps,
+            Causes,
+        ];
         Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
     }
 
@@ -142,11 +156,9 @@ impl Needs {
         self.parts.contains(&need)
     }
 
-    /// Whether only the summary reads the operations, so that they need not all be in memory.
-    fn can_stream(&self) -> bool {
-        let has_intervals = self.has(Need::Recording) && self.kinds == KindDetail::Total;
-        let mut others = self.parts.iter().filter(|need| !matches!(need, Need::Summary | Need::Intervals));
-        self.has(Need::Summary) && has_intervals && others.all(|need| need.columns().is_empty())
+    /// Whether the rate and the intervals of each kind are needed. The recording has those of the total.
+    fn judges_kinds(&self, summary: &Summary) -> bool {
+        self.kinds == KindDetail::Each && (!self.has(Need::Recording) || summary.main_kind() == ALL_KINDS)
     }
 }
 
@@ -183,7 +195,8 @@ impl<'a> Reader<'a> {
     pub(super) fn read_reference(&self, run: &Run) -> Result<RunAnalysis> {
         use Need::*;
         let analysis = self.read(run, |need| match need {
-            Summary | Intervals | App | Causes | Cdf | CdfLine | ClosedLoop | Recording | Disks | Undisturbed => true,
+            Summary | Intervals | ServiceIntervals | Recording | Undisturbed => true,
+            App | Causes | Cdf | CdfLine | ClosedLoop | Disks => true,
             // Plots draw baselines behind a whole-run fault.
             Latency | LatencyLine | Rates | ThroughputLine => run.factors.role == Role::Baseline,
             _ => false,
@@ -218,10 +231,17 @@ fn read(run: &Run, bins: &SharedBins<'_>, needs: &Needs) -> Result<RunAnalysis> 
         analysis.results.checks = check_responses(run)?.into();
     }
     run.release_memory();
+    if needs.has(Need::Summary) {
+        analysis.results.summary = summarise(run, &analysis.compared_info(), needs)?.into();
+    }
     if needs.has(Need::Recording) {
-        let rule = needs.has(Need::RecordedRecovery).then_some(needs.recovery);
-        analysis.results.recording =
-            run.recording(analysis.info.phases, &cluster, needs.has(Need::Intervals), rule)?.into();
+        let summary = analysis.results.summary.if_requested().map(Summary::total_levels);
+        let options = RecordingOptions {
+            has_intervals: needs.has(Need::Intervals),
+            recovery: needs.has(Need::RecordedRecovery).then_some(needs.recovery),
+            summary: summary.as_ref(),
+        };
+        analysis.results.recording = run.recording(analysis.info.phases, &cluster, options)?.into();
     }
     run.release_memory();
     if let Some(grouping) = &needs.grouping {
@@ -229,51 +249,44 @@ fn read(run: &Run, bins: &SharedBins<'_>, needs: &Needs) -> Result<RunAnalysis> 
             grouped::delta::summarise(&PooledRun { run, info: analysis.compared_info() }, grouping)?;
     }
 
-    let columns: PlIndexSet<&str> = needs.parts.iter().flat_map(|need| need.columns()).copied().collect();
-    let mut ends = Ends::default();
-    let mut operations = DataFrame::empty();
-    if needs.can_stream() {
-        let info = analysis.compared_info();
-        let mut parts = summary::Parts::new(&info);
-        run.operations_in_parts(&summary::COLUMNS_NEEDED, usize::MAX, &mut |part| {
-            ends.add(part);
-            parts.add(part)
-        })?;
-        analysis.results.summary = Summary { rows: parts.rows(), ..Summary::default() }.into();
-    } else if !columns.is_empty() {
-        operations = run.operations(&columns.into_iter().collect::<Vec<_>>())?;
-        ends.add(&operations);
+    let mut columns: PlIndexSet<&str> = needs.parts.iter().flat_map(|need| need.columns()).copied().collect();
+    if needs.has(Need::Summary) || needs.has(Need::Intervals) {
+        columns.insert("end_ns");
     }
+    let columns: Vec<&str> = columns.into_iter().collect();
+    let operations = if columns.is_empty() { DataFrame::empty() } else { run.operations(&columns)? };
     let has_samples = [Need::Causes, Need::Detection, Need::Disks, Need::Members].iter().any(|&need| needs.has(need));
     let samples = match samples {
         None if has_samples => run.samples(&samples::COLUMNS_NEEDED)?,
         read => read.unwrap_or_default(),
     };
     let rows = RawRows { run, operations, samples, cluster };
-    analysis.gaps.cut_off_ns = rows.cut_off_ns(&analysis, ends);
+    analysis.gaps.cut_off_ns = rows.cut_off_ns(&analysis);
     for &need in &needs.parts {
         rows.compute(need, needs, bins, &mut analysis)?;
     }
     Ok(analysis)
 }
 
-/// When the operations of a run ended.
-#[derive(Debug, Clone, Copy, Default)]
-struct Ends {
-    first_ns: Option<i64>,
-    last_ns: Option<i64>,
-    count: usize,
-}
-
-impl Ends {
-    /// Does nothing if the column was not read.
-    fn add(&mut self, operations: &DataFrame) {
-        if let Ok(ends_ns) = operations.column("end_ns").and_then(Column::i64) {
-            self.first_ns = self.first_ns.into_iter().chain(ends_ns.min()).min();
-            self.last_ns = self.last_ns.max(ends_ns.max());
-            self.count += ends_ns.len();
+fn summarise(run: &Run, info: &RunInfo, needs: &Needs) -> Result<Summary> {
+    let mut summary = Summary::read(run, info)?;
+    if needs.judges_kinds(&summary) {
+        let operations = run.operations(&summary::COLUMNS_NEEDED)?;
+        summary.add_rates(&operations, &info.phases)?;
+        if needs.has(Need::Intervals) {
+            let pacing = run.listed.manifest.spec.workload.pacing;
+            let bootstrap = Bootstrap::new(info.phases, run.factors.fault.is_none(), pacing);
+            summary.add_intervals(
+                &operations,
+                info,
+                &bootstrap.with_service_times(needs.has(Need::ServiceIntervals)),
+            )?;
         }
     }
+    if let Some(others) = run.not_of_mix(&summary::COLUMNS_NEEDED)? {
+        summary.add_others(&others, info)?;
+    }
+    Ok(summary)
 }
 
 /// The raw rows of a run.
@@ -293,29 +306,7 @@ impl RawRows<'_> {
         let RunAnalysis { factors, info, leader_changes, gaps, results, .. } = analysis;
         match need {
             Need::References | Need::MissingRuns | Need::Intervals | Need::Checks | Need::ResponseChecks => {}
-            Need::Recording | Need::RecordedRecovery => {}
-            Need::Summary => {
-                if !needs.can_stream() {
-                    results.summary = Summary::new(operations, compared)?.into();
-                }
-                let kind = results.summary.main_kind().to_owned();
-                let needs_only_total = needs.kinds == KindDetail::Total || kind != ALL_KINDS;
-                if let Some(recording) = results.recording.if_requested().filter(|_| needs_only_total) {
-                    results.summary.set_intervals(&kind, &recording.intervals);
-                } else if needs.has(Need::Intervals) {
-                    let pacing = run.listed.manifest.spec.workload.pacing;
-                    results.summary.add_intervals(
-                        operations,
-                        compared,
-                        factors.fault.is_none(),
-                        pacing,
-                        needs.kinds,
-                    )?;
-                }
-                if let Some(others) = run.not_of_mix(&summary::COLUMNS_NEEDED)? {
-                    results.summary.rows.extend(summary::rows_without_total(&others, compared)?);
-                }
-            }
+            Need::Recording | Need::RecordedRecovery | Need::Summary | Need::ServiceIntervals => {}
             Need::App => results.app = run.app_summary(info.phases)?.into(),
             Need::AppRows => results.app_rows = run.has_app().then(|| run.app_rows()).transpose()?.into(),
             Need::Causes => {
@@ -405,7 +396,7 @@ impl RawRows<'_> {
     }
 
     /// Returns when the operations end, if the run was planned to go on.
-    fn cut_off_ns(&self, analysis: &RunAnalysis, ends: Ends) -> Option<i64> {
+    fn cut_off_ns(&self, analysis: &RunAnalysis) -> Option<i64> {
         /// Random arrivals leave a pause of this many mean intervals once in 500 million runs.
         const PAUSE_INTERVALS: i64 = 20;
         const PAUSE_MIN_NS: i64 = 500_000_000;
@@ -427,9 +418,10 @@ impl RawRows<'_> {
         if self.run.of_kind.is_some() {
             return None;
         }
-        let last_ns = ends.last_ns?;
+        let ends_ns = self.operations.column("end_ns").and_then(Column::i64).ok()?;
+        let (first_ns, last_ns) = ends_ns.min_max()?;
         let pause_ns =
-            (last_ns.saturating_sub(ends.first_ns?) / (ends.count as i64 - 1).max(1)).saturating_mul(PAUSE_INTERVALS);
+            (last_ns.saturating_sub(first_ns) / (ends_ns.len() as i64 - 1).max(1)).saturating_mul(PAUSE_INTERVALS);
         (last_ns < end_ns - pause_ns.max(PAUSE_MIN_NS)).then_some(last_ns)
     }
 }

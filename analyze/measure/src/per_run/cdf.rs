@@ -5,11 +5,11 @@ use polars::prelude::*;
 use run_folder::phases::Phase;
 
 use super::group_by::group_items;
-use super::{KindDetail, groups, ms, stack};
-use crate::table_row::{TableRow, table_row};
-
-/// Columns of `operations` that the table reads.
-pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;
+use super::phase_groups::{PhaseGroup, PhaseGroups};
+use super::summary::main_kind_of;
+use super::{KindDetail, stack};
+use crate::sql::recorded::divide_exactly;
+use crate::table_row::{Documented, documented};
 
 /// Fractions are multiples of 1 / `STEP`, so that each is exactly the decimal number that a user would type.
 const STEP: f64 = 100_000.0;
@@ -22,49 +22,64 @@ pub fn fractions() -> Vec<f64> {
     steps.chain([100_000]).map(|step| f64::from(step) / STEP).collect()
 }
 
-table_row! {
-    /// A quantile of the operations of a kind and phase.
-    pub struct CdfRow {
-        run: String, "text", "run folder name";
-        label: String, "text", "the run's label, shared by its repeats";
-        kind: String, "text", "operation kind, such as put";
-        phase: Phase, "text", "phase, such as before, during or after the fault";
-        operations: u64, "count", "number of operations in the distribution, including failed ones";
-        fraction: f64, "share", "share of the operations that took at most the time of this row";
-        response_due_ms: Option<f64>, "ms",
+/// Describes the columns: a row is a quantile of the operations of a kind and phase.
+pub fn describe() -> Vec<Documented> {
+    let usual = documented! {
+        "run", "text", "run folder name";
+        "label", "text", "the run's label, shared by its repeats";
+        "kind", "text", "operation kind, such as put";
+        "phase", "text", "phase, such as before, during or after the fault";
+        "operations", "count", "number of operations in the distribution, including failed ones";
+        "fraction", "share", "share of the operations that took at most the time of this row";
+        "response_due_ms", "ms",
             "response time at this quantile (nearest rank); null if it falls among failed operations, which rank last";
-        #[wide] service_ms: Option<f64>, "ms", "service time, from sending, at this quantile; likewise";
-    }
+    };
+    let service = Documented::new("service_ms", "ms", "service time, from sending, at this quantile; likewise");
+    usual.iter().copied().chain([Documented { is_wide: true, ..service }]).collect()
 }
 
-/// Computes the distributions of one run, for each kind and phase of [`super::summary`]. It has the fractions of the grid
-/// that the number of operations supports: below the maximum, those with at least one operation above. `operations` has
-/// the columns [`COLUMNS_NEEDED`].
-pub fn table(operations: &DataFrame, facts: &RunInfo, kinds: KindDetail) -> PolarsResult<DataFrame> {
-    let fractions = fractions();
-    let groups = groups::by_kind_and_phase(operations, facts)?;
-    let total = super::summary::main_kind_of(groups.keys().map(|((_, kind), _)| kind.as_str()));
-    let mut rows: Vec<CdfRow> = Vec::new();
-    for (((_, kind), phase), group) in &groups {
-        if kinds == KindDetail::Total && kind != total {
-            continue;
-        }
-        let count = group.counts.due() as usize;
-        for &fraction in fractions.iter().filter(|&&fraction| stats::is_supported(count, fraction)) {
-            let Some(rank) = stats::nearest_rank(count, fraction) else { continue };
-            rows.push(CdfRow {
-                run: facts.run.clone(),
-                label: facts.label.clone(),
-                kind: kind.clone(),
-                phase: *phase,
-                operations: count as u64,
-                fraction,
-                response_due_ms: group.response_ns.at(rank).map(ms),
-                service_ms: group.service_ns.at(rank).map(ms),
-            });
-        }
+/// Computes the distributions of one run, for each kind and phase of [`super::summary`], whose columns `operations` has.
+pub fn table(operations: &DataFrame, info: &RunInfo, kinds: KindDetail) -> PolarsResult<DataFrame> {
+    let mut groups = PhaseGroups::from_run(operations, info, true)?;
+    if kinds == KindDetail::Total {
+        let total = main_kind_of(groups.iter().map(|group| group.kind.as_str())).to_owned();
+        groups.retain(|group| group.kind == total);
     }
-    CdfRow::frame(&rows)
+    let names = df!("run" => [info.run.as_str()], "label" => [info.label.as_str()])?;
+    quantiles(&groups, names.new_from_index(0, groups.len()))
+}
+
+/// Returns a row for each group and each fraction that its number of operations supports: below the maximum, those with
+/// at least one operation above. `names` has a row for each group, with the first columns of the result.
+pub(crate) fn quantiles(groups: &[PhaseGroup], names: DataFrame) -> PolarsResult<DataFrame> {
+    let grid = fractions();
+    let mut row_groups = Vec::new();
+    let mut row_fractions = Vec::new();
+    let mut times_ns = ["response_due_ms", "service_ms"].map(|name| Int64Chunked::default().with_name(name.into()));
+    for (index, group) in (0..).zip(groups) {
+        let count = group.requests.counts.due() as usize;
+        let supported = grid.iter().filter(|&&fraction| stats::is_supported(count, fraction));
+        let (fractions, ranks): (Vec<f64>, Vec<usize>) =
+            supported.filter_map(|&fraction| Some((fraction, stats::nearest_rank(count, fraction)?))).unzip();
+        for (column, sorted) in times_ns.iter_mut().zip(group.requests.sort_acknowledged()) {
+            column.append_owned(sorted.take(&ranks)?)?;
+        }
+        row_fractions.extend(fractions);
+        row_groups.resize(row_fractions.len(), index);
+    }
+    let descriptions = df!(
+        "kind" => groups.iter().map(|group| group.kind.as_str()).collect::<Vec<_>>(),
+        "phase" => groups.iter().map(|group| group.phase.as_str()).collect::<Vec<_>>(),
+        "operations" => groups.iter().map(|group| group.requests.counts.due()).collect::<Vec<_>>(),
+    )?;
+    let row_groups = IdxCa::from_vec(PlSmallStr::EMPTY, row_groups);
+    let descriptions = names.columns().iter().chain(descriptions.columns());
+    let mut columns = descriptions.map(|column| column.take(&row_groups)).collect::<PolarsResult<Vec<_>>>()?;
+    columns.push(Column::new("fraction".into(), row_fractions));
+    for column in times_ns {
+        columns.push(divide_exactly(&column.into_column().rechunk(), 1e6)?);
+    }
+    DataFrame::new(row_groups.len(), columns)
 }
 
 /// Combines several runs without a fault: the geometric mean over the runs of each quantile that all of them have, in
@@ -90,5 +105,5 @@ pub fn geometric_mean(runs: &[&DataFrame]) -> PolarsResult<Option<DataFrame>> {
 
 /// Returns the kind that covers all requests in the table of a single run, or of its baselines.
 pub fn total_kind(table: &DataFrame) -> PolarsResult<&str> {
-    Ok(super::summary::main_kind_of(table.column("kind")?.str()?.iter().flatten()))
+    Ok(main_kind_of(table.column("kind")?.str()?.iter().flatten()))
 }

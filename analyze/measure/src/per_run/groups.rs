@@ -1,161 +1,202 @@
-//! Groups operations by kind and phase, the basis of every table of latencies.
+//! Groups operations and sorts their times, with polars. `summary`, `throughput`, `latency` and `cdf` are built on it.
 //!
-//! The rows of a run are read once. Each kind and phase gets one vector of service times and one of response times;
-//! each is sorted once, and all percentiles are read from it. Totals over phases or kinds share the vectors of their
-//! parts, see [`stats::sorted::Sorted`].
+//! It uses the eager functions of polars, because planning a lazy query takes longer than a small run's rows.
 
 use std::collections::BTreeMap;
 
-use analyze_read::load::RunInfo;
-use findings::summary::{PhaseSummary, Summarizer};
+use findings::summary::Counts;
 use polars::prelude::*;
-use polars_arrow::array::Int64Array;
-use run_folder::operation::{Kind, Outcome, Timing};
-use run_folder::phases::{Phase, Phases};
+use polars::series::IsSorted;
+use run_folder::operation::Outcome;
+use stats::sorted::Ranked;
 
-use super::{codes, integers, outcomes};
+use super::{integers, outcomes};
+use crate::sql::text_keys::refine;
 
-/// Columns of `operations` that are read.
-pub(super) const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome"];
+/// Sorting this many times takes some milliseconds.
+const WORTH_A_THREAD: usize = 500_000;
 
-/// Name of the group with all kinds together.
-pub const ALL_KINDS: &str = "all";
-
-/// Returns the position of a kind in the order of every table: unknown ones come after the known ones, [`ALL_KINDS`] last.
-pub fn place_of_kind(kind: &str) -> usize {
-    let unknown = if kind == ALL_KINDS { usize::MAX } else { Kind::ALL.len() };
-    Kind::ALL.iter().position(|known| known.as_str() == kind).unwrap_or(unknown)
+/// The value of a key, in the order of tables.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum KeyValue {
+    Number(i64),
+    Text(String),
+    Missing,
 }
 
-/// A kind's position in the order of the table, and its name.
-pub(crate) type KindKey = (usize, String);
+/// A value for each key.
+pub(crate) type GroupKey = Vec<KeyValue>;
 
-/// Groups the operations of one run, with phase `all` for each kind, and kind `all` where there are several kinds or
-/// none.
-pub(super) fn by_kind_and_phase(
-    operations: &DataFrame,
-    facts: &RunInfo,
-) -> PolarsResult<BTreeMap<(KindKey, Phase), PhaseSummary>> {
-    let mut parts = Parts::new(facts);
-    parts.add(operations)?;
-    Ok(parts.groups())
+/// Operations by their keys, and by a slot that follows from their times, such as a phase or a bin.
+pub(super) struct Groups<Slot> {
+    keys: Vec<&'static str>,
+    has_times: bool,
+    pub(super) requests: BTreeMap<(GroupKey, Slot), Requests>,
 }
 
-/// Groups the operations of one run that are read in parts.
-pub struct Parts<'a> {
-    pub(super) facts: &'a RunInfo,
-    kinds: Vec<String>,
-    found: Vec<Summarizer>,
-}
-
-impl<'a> Parts<'a> {
-    /// Starts without operations.
-    pub fn new(facts: &'a RunInfo) -> Self {
-        let kinds = Kind::ALL.iter().map(|kind| kind.as_str().to_owned()).collect();
-        Self { facts, kinds, found: Vec::new() }
+impl<Slot: Copy + Ord + Into<u32>> Groups<Slot> {
+    /// Starts without operations. Unless it `has_times`, it only counts them.
+    pub(super) fn new(keys: &[&'static str], has_times: bool) -> Self {
+        Self { keys: keys.to_vec(), has_times, requests: BTreeMap::new() }
     }
 
-    /// Adds the next part, with the columns [`COLUMNS_NEEDED`].
-    pub fn add(&mut self, part: &DataFrame) -> PolarsResult<()> {
-        part.clone().split_chunks().try_for_each(|rows| self.add_chunk(&rows))
-    }
-
-    /// Adds rows whose columns are in one piece each.
-    fn add_chunk(&mut self, rows: &DataFrame) -> PolarsResult<()> {
-        let Self { facts, kinds, found } = self;
-        let kinds_at = codes(rows.column("kind")?.str()?, |kind| {
-            Ok(kinds.iter().position(|known| known == kind).unwrap_or_else(|| {
-                kinds.push(kind.to_owned());
-                kinds.len() - 1
-            }))
-        })?;
-        found.resize_with(kinds.len(), Default::default);
-        let cells = Cells {
-            kinds_at: &kinds_at,
-            outcomes: &outcomes(rows)?,
-            due_ns: integers(rows, "intended_ns")?.cont_slice()?,
-            starts_ns: rows.column("start_ns")?.i64()?.downcast_as_array(),
-            ends_ns: integers(rows, "end_ns")?.cont_slice()?,
-        };
-        cells.add_to(found, facts.phases)
-    }
-
-    /// Returns the groups, as [`by_kind_and_phase`] does.
-    pub(super) fn groups(self) -> BTreeMap<(KindKey, Phase), PhaseSummary> {
-        let facts = self.facts;
-        let mut groups = BTreeMap::new();
-        for (kind_at, phases) in self.found.into_iter().enumerate() {
-            let key = (kind_at, self.kinds[kind_at].clone());
-            let phases: Vec<(Phase, PhaseSummary)> = phases.finish().filter(|(_, group)| !group.is_empty()).collect();
-            if !phases.is_empty() {
-                // Every kind has a row for each phase of the run, even without operations in it.
-                groups.extend(partition(facts).map(|phase| ((key.clone(), phase), PhaseSummary::default())));
-            }
-            groups.extend(phases.into_iter().map(|(phase, group)| ((key.clone(), phase), group)));
+    /// Adds a frame of one chunk. `find_slot` gets the index of a row, and returns `None` to leave it out.
+    pub(super) fn add(
+        &mut self,
+        operations: &DataFrame,
+        find_slot: impl Fn(usize, Outcome) -> Option<Slot>,
+    ) -> PolarsResult<()> {
+        if operations.height() == 0 {
+            return Ok(());
         }
-        add_totals(&mut groups, facts);
-        groups
-    }
-}
-
-/// The columns of some operations, all of one length.
-struct Cells<'a> {
-    kinds_at: &'a [usize],
-    outcomes: &'a [Outcome],
-    due_ns: &'a [i64],
-    starts_ns: &'a Int64Array,
-    ends_ns: &'a [i64],
-}
-
-impl Cells<'_> {
-    /// A function of its own: after many `?`, the compiler takes a loop for rarely reached, and inlines nothing into it.
-    fn add_to(&self, found: &mut [Summarizer], phases: Phases) -> PolarsResult<()> {
-        let cells = self.kinds_at.iter().zip(self.outcomes).zip(self.due_ns).zip(self.ends_ns);
-        for (at, (((&kind_at, &outcome), &intended_ns), &end_ns)) in cells.enumerate() {
-            let start_ns = match self.starts_ns.get(at) {
-                Some(start_ns) => start_ns,
-                None if outcome != Outcome::Ok => intended_ns,
-                None => {
-                    polars_bail!(ComputeError: "invalid recording: a successful operation scheduled at {intended_ns} ns has no start_ns")
-                }
-            };
-            found[kind_at].add(&phases, Timing { intended_ns, start_ns, end_ns, outcome });
+        let outcomes = outcomes(operations)?;
+        let ids = outcomes.iter().enumerate().map(|(row, &outcome)| {
+            find_slot(row, outcome).map_or(0, |slot| (slot.into() + 1) * Outcome::ALL.len() as u32 + outcome as u32)
+        });
+        let keys = operations.select(self.keys.iter().copied())?;
+        let times = if self.has_times { Some(Times::new(operations)?) } else { None };
+        for rows in group_rows(operations, ids.collect(), keys.columns())?.iter() {
+            let first = rows.first() as usize;
+            let outcome = outcomes[first];
+            let Some(slot) = find_slot(first, outcome) else { continue };
+            let key = keys.columns().iter().map(|column| KeyValue::read(column, first)).collect::<PolarsResult<_>>()?;
+            let requests = self.requests.entry((key, slot)).or_default();
+            requests.counts.add_many(outcome, rows.len() as u64);
+            if let Some(times) = &times {
+                requests.add_times(times, &rows, outcome)?;
+            }
         }
         Ok(())
     }
 }
 
-/// Returns the phases that partition the run's operations.
-pub(crate) fn partition(facts: &RunInfo) -> impl Iterator<Item = Phase> {
-    facts.phases.parts().into_iter().chain(facts.phases.has_edges().then_some(Phase::Edge))
-}
-
-/// Adds phase `all` for each kind, and kind `all` where there are several kinds or none.
-fn add_totals(groups: &mut BTreeMap<(KindKey, Phase), PhaseSummary>, facts: &RunInfo) {
-    let mut kinds: Vec<KindKey> = groups.keys().map(|(kind, _)| kind.clone()).collect();
-    kinds.dedup();
-    let all_kinds = (usize::MAX, ALL_KINDS.to_owned());
-    if kinds.len() != 1 {
-        for phase in partition(facts) {
-            groups.insert((all_kinds.clone(), phase), PhaseSummary::default());
-        }
-        for kind in &kinds {
-            for phase in Phase::ALL {
-                add_copy(groups, (kind, phase), (&all_kinds, phase));
-            }
-        }
-        kinds.push(all_kinds);
-    }
-    for kind in kinds {
-        for part in [Phase::Before, Phase::During, Phase::After, Phase::Edge] {
-            add_copy(groups, (&kind, part), (&kind, Phase::All));
+/// Groups rows by `ids` and `keys`. Keys of text become part of the ids, because polars hashes integers much faster.
+fn group_rows(operations: &DataFrame, mut ids: Vec<u32>, keys: &[Column]) -> PolarsResult<GroupPositions> {
+    let mut by = Vec::new();
+    for key in keys {
+        match key.str() {
+            Ok(texts) => refine(&mut ids, texts),
+            Err(_) => by.push(key.clone()),
         }
     }
+    // Then the groups are slices, which need neither hashing nor copying.
+    let order = if ids.is_sorted() { IsSorted::Ascending } else { IsSorted::Not };
+    by.push(UInt32Chunked::from_vec("id".into(), ids).with_sorted_flag(order).into_column());
+    Ok(operations.group_by_with_series(by, false, false)?.into_groups())
 }
 
-fn add_copy(groups: &mut BTreeMap<(KindKey, Phase), PhaseSummary>, from: (&KindKey, Phase), into: (&KindKey, Phase)) {
-    if let Some(part) = groups.remove(&(from.0.clone(), from.1)) {
-        groups.entry((into.0.clone(), into.1)).or_default().merge(&part);
-        groups.insert((from.0.clone(), from.1), part);
+impl KeyValue {
+    fn read(column: &Column, row: usize) -> PolarsResult<Self> {
+        let value = column.get(row)?;
+        Ok(match value.get_str() {
+            Some(text) => Self::Text(text.to_owned()),
+            None => value.extract().map_or(Self::Missing, Self::Number),
+        })
+    }
+
+    pub(crate) fn as_value(&self) -> AnyValue<'_> {
+        match self {
+            Self::Number(number) => AnyValue::Int64(*number),
+            Self::Text(text) => AnyValue::String(text),
+            Self::Missing => AnyValue::Null,
+        }
+    }
+}
+
+/// The times of every row of a frame.
+struct Times {
+    response_ns: Int64Chunked,
+    service_ns: Int64Chunked,
+}
+
+impl Times {
+    fn new(operations: &DataFrame) -> PolarsResult<Self> {
+        let ends_ns = integers(operations, "end_ns")?;
+        Ok(Self {
+            response_ns: ends_ns - integers(operations, "intended_ns")?,
+            service_ns: ends_ns - operations.column("start_ns")?.i64()?,
+        })
+    }
+}
+
+/// The operations of a group. A total shares the chunks of its parts.
+#[derive(Clone, Default)]
+pub(super) struct Requests {
+    pub(super) counts: Counts,
+    response_ns: Int64Chunked,
+    service_ns: Int64Chunked,
+    /// How long those waited that were not acknowledged. The other times are of the acknowledged ones.
+    failed_ns: Int64Chunked,
+}
+
+impl Requests {
+    fn add_times(&mut self, times: &Times, rows: &GroupsIndicator<'_>, outcome: Outcome) -> PolarsResult<()> {
+        let response_ns = select(&times.response_ns, rows)?;
+        if outcome != Outcome::Ok {
+            return self.failed_ns.append_owned(response_ns);
+        }
+        let service_ns = select(&times.service_ns, rows)?;
+        polars_ensure!(!service_ns.has_nulls(), ComputeError: "invalid recording: a successful operation has no start_ns");
+        self.response_ns.append_owned(response_ns)?;
+        self.service_ns.append_owned(service_ns)
+    }
+
+    pub(super) fn merge(&mut self, other: &Self) -> PolarsResult<()> {
+        self.counts.merge(other.counts);
+        self.response_ns.append(&other.response_ns)?;
+        self.service_ns.append(&other.service_ns)?;
+        self.failed_ns.append(&other.failed_ns)
+    }
+
+    /// Sorts the response times and the service times.
+    pub(super) fn sort_acknowledged(&self) -> [SortedTimes; 2] {
+        if self.response_ns.len() < WORTH_A_THREAD {
+            return [&self.response_ns, &self.service_ns].map(SortedTimes::new);
+        }
+        // The runs of a sweep are sorted in parallel. For a single long run, its two kinds of times are.
+        std::thread::scope(|scope| {
+            let service = scope.spawn(|| SortedTimes::new(&self.service_ns));
+            [SortedTimes::new(&self.response_ns), service.join().expect("sorting does not panic")]
+        })
+    }
+
+    pub(super) fn sort_failed(&self) -> SortedTimes {
+        SortedTimes::new(&self.failed_ns)
+    }
+}
+
+fn select(times_ns: &Int64Chunked, rows: &GroupsIndicator<'_>) -> PolarsResult<Int64Chunked> {
+    match *rows {
+        GroupsIndicator::Slice([first, length]) => Ok(times_ns.slice(first.into(), length as usize)),
+        GroupsIndicator::Idx((_, indices)) => times_ns.take(indices.as_slice()),
+    }
+}
+
+/// Nanoseconds in ascending order.
+pub(super) struct SortedTimes(Int64Chunked);
+
+impl SortedTimes {
+    fn new(times_ns: &Int64Chunked) -> Self {
+        Self(times_ns.sort_with(SortOptions::default().with_multithreaded(false)))
+    }
+
+    /// Returns the time at each rank; null beyond the last.
+    pub(super) fn take(&self, ranks: &[usize]) -> PolarsResult<Int64Chunked> {
+        let known: IdxCa = ranks.iter().map(|&rank| (rank < self.len()).then_some(rank as IdxSize)).collect();
+        self.0.take(&known)
+    }
+}
+
+impl Ranked for SortedTimes {
+    fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    fn sum(&self) -> i128 {
+        self.0.data_views().flatten().map(|&time_ns| i128::from(time_ns)).sum()
+    }
+
+    fn at(&self, rank: usize) -> Option<i64> {
+        if rank < self.len() { self.0.get(rank) } else { None }
     }
 }

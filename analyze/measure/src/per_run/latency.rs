@@ -1,17 +1,17 @@
 //! Computes latency over time: quantiles of service and response time in time bins.
 
-use std::ops::Range;
-
 use analyze_read::load::RunInfo;
 use findings::Estimate;
 use findings::design::ExperimentName;
 use polars::prelude::*;
-use stats::sorted::{Sorted, Values};
+use stats::sorted::Ranked;
 
+use super::bin_groups::BinGroups;
 use super::factors::ExperimentColumns;
+use super::groups::{GroupKey, Requests};
 use super::repeats::{self, Repeats};
 use super::time_bins::{BinColumns, RunBins};
-use super::{Counts, NS_PER_S, ms};
+use super::{NS_PER_S, ms};
 use crate::table_row::table_row;
 
 /// Columns of `operations` that the table reads.
@@ -51,7 +51,7 @@ table_row! {
 }
 
 /// The fields of [`Quantiles`].
-pub(crate) const QUANTILES: [(&str, f64); 5] = [("min", 0.0), ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)];
+const QUANTILES: [(&str, f64); 5] = [("min", 0.0), ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)];
 
 impl LatencyRow {
     /// Returns the start and the end of the bin.
@@ -59,22 +59,21 @@ impl LatencyRow {
         self.bin.span_s()
     }
 
-    fn new(info: &RunInfo, span_ns: &Range<i64>, bin: Bin) -> Self {
-        let due = bin.counts.due() as usize;
-        let response_ns = Sorted::new(bin.response_ns);
-        let service_ns = Sorted::new(bin.service_ns);
-        let percentiles =
-            QUANTILES.map(|(_, quantile)| Estimate::percentile(&response_ns, due, quantile, info.deadline_ms));
+    fn new(info: &RunInfo, deadline_ms: f64, bin: BinColumns, requests: &Requests) -> Self {
+        let counts = requests.counts;
+        let due = counts.due() as usize;
+        let [response_ns, service_ns] = requests.sort_acknowledged();
+        let percentiles = QUANTILES.map(|(_, quantile)| Estimate::percentile(&response_ns, due, quantile, deadline_ms));
         let first_bound = percentiles.iter().position(|found| found.is_some_and(|found| found.is_lower_bound));
         let [min_ms, p50_ms, p90_ms, p99_ms, max_ms] = percentiles.map(|found| Some(found?.value));
         let [service_p50_ms, service_p99_ms] =
-            [0.5, 0.99].map(|quantile| Some(Estimate::percentile(&service_ns, due, quantile, info.deadline_ms)?.value));
+            [0.5, 0.99].map(|quantile| Some(Estimate::percentile(&service_ns, due, quantile, deadline_ms)?.value));
         Self {
             run: info.run.clone(),
             label: info.label.clone(),
-            bin: BinColumns::new(span_ns, &info.phases),
-            ok: bin.counts.ok,
-            failed: bin.counts.due() - bin.counts.ok,
+            bin,
+            ok: counts.ok,
+            failed: counts.due() - counts.ok,
             response_due: Quantiles { min_ms, p50_ms, p90_ms, p99_ms, max_ms },
             response_due_bound_from: first_bound.map(|index| QUANTILES[index].0),
             service_p50_ms,
@@ -93,14 +92,6 @@ pub fn bin_ns(length_ns: i64, bins: usize) -> i64 {
     ((step.unwrap_or(10.0) * decade_ns).round() as i64).max(1_000_000)
 }
 
-/// The operations of a bin, and the times of ok ones.
-#[derive(Clone, Default)]
-struct Bin {
-    counts: Counts,
-    response_ns: Values,
-    service_ns: Values,
-}
-
 /// Returns quantiles of latency in each bin. An operation belongs to the bin of its intended start, unless a fault
 /// caught it in flight. `operations` has the columns [`COLUMNS_NEEDED`].
 pub fn rows(operations: &DataFrame, info: &RunInfo, bins: &RunBins) -> PolarsResult<Vec<LatencyRow>> {
@@ -110,21 +101,20 @@ pub fn rows(operations: &DataFrame, info: &RunInfo, bins: &RunBins) -> PolarsRes
 /// As [`rows`], for some of a run's operations.
 pub(super) fn rows_with_onsets(
     operations: &DataFrame,
-    facts: &RunInfo,
+    info: &RunInfo,
     bins: &RunBins,
     onsets: &Onsets,
 ) -> PolarsResult<Vec<LatencyRow>> {
-    let mut contents = vec![Bin::default(); bins.spans_ns().len()];
-    for operation in super::operations(operations)? {
-        let Some(index) = bins.index(onsets.time_ns(operation.intended_ns, operation.end_ns)) else { continue };
-        let bin = &mut contents[index];
-        bin.counts.add(operation.outcome);
-        if operation.is_ok() {
-            bin.response_ns.push(operation.response_ns());
-            bin.service_ns.push(operation.service_ns());
-        }
-    }
-    Ok(bins.spans_ns().zip(contents).map(|(span_ns, bin)| LatencyRow::new(facts, &span_ns, bin)).collect())
+    let mut groups = BinGroups::new(&[], vec![(info, bins.clone())], true);
+    groups.add_by_start(0, operations, onsets)?;
+    Ok(group_rows(&groups, &[Vec::new()]))
+}
+
+/// Returns a row for each bin and each of `keys`, named after the first run.
+pub(crate) fn group_rows(groups: &BinGroups<'_>, keys: &[GroupKey]) -> Vec<LatencyRow> {
+    let (info, _) = groups.runs[0];
+    let deadline_ms = groups.runs.iter().map(|(info, _)| info.deadline_ms).fold(f64::INFINITY, f64::min);
+    groups.rows(keys, |bin, requests| LatencyRow::new(info, deadline_ms, bin, requests))
 }
 
 /// Decides at which time a request counts, in every plot and table of latency over time.
@@ -138,6 +128,8 @@ struct Onset {
 }
 
 impl Onsets {
+    pub(crate) const COLUMNS_NEEDED: [&str; 3] = ["intended_ns", "end_ns", "outcome"];
+
     /// `onsets_ns` is in ascending order. `operations` has all requests of the run, so that no selection changes their times.
     pub(crate) fn new(onsets_ns: &[i64], operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
         const REQUESTS_MIN: i64 = 5;

@@ -1,24 +1,23 @@
 //! Summarises runs: one row for each run, kind of operation and phase.
 
-use analyze_read::load::RunInfo;
+use std::collections::BTreeMap;
+
+use analyze_read::load::{Kinds, Run, RunInfo};
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::flow::Backlog;
-use findings::summary::{Counts, PhaseSummary};
+use findings::summary::{Counts, Summarizer};
 use findings::{Estimate, PhaseLevels, Rate, ResponseTimes};
 use polars::prelude::*;
-use run_folder::operation::Kind;
-use run_folder::phases::Phase;
-use run_folder::spec::Pacing;
+use run_folder::phases::{Phase, Phases};
 
-pub use super::groups::Parts;
-use super::groups::{self, KindKey};
+use super::phase_groups::{PhaseGroup, PhaseGroups, is_of_mix};
 use super::{ALL_KINDS, KindDetail, fold_by_kind};
 use crate::table_row::{enum_cells, table_row};
 
 enum_cells!(Phase);
 
 /// Columns of `operations` that the summary reads.
-pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;
+pub const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome"];
 
 table_row! {
     /// The operations of a kind and phase of a run.
@@ -49,7 +48,7 @@ table_row! {
         response_times: ResponseTimes,
         /// From sending.
         service_times: ResponseTimes,
-        /// Whether requests were piling up.
+        /// Whether requests were piling up. Like `rate`, it is known only where the rate was judged.
         backlog: Option<Backlog>,
         /// How the responses compare with the requests.
         rate: Option<Rate>,
@@ -108,46 +107,8 @@ table_row! {
 
 /// Summarises one run: a row for each kind that occurs and each phase of the run, and a kind `all` when several occur.
 /// `operations` has the columns [`COLUMNS_NEEDED`] and one row for each operation that was due.
-pub fn rows(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<SummaryRow>> {
-    let mut parts = Parts::new(facts);
-    parts.add(operations)?;
-    Ok(parts.rows())
-}
-
-impl Parts<'_> {
-    /// Returns the summary, as [`rows`] does.
-    pub fn rows(self) -> Vec<SummaryRow> {
-        let facts = self.facts;
-        self.groups().iter().map(|((kind, phase), group)| row(kind, *phase, group, facts)).collect()
-    }
-}
-
-fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> SummaryRow {
-    let length_s = facts.phases.length_s(phase);
-    let response_times = group.response_times(facts.deadline_ms);
-    let service_times = group.service_times(facts.deadline_ms);
-    SummaryRow {
-        run: facts.run.clone(),
-        label: facts.label.clone(),
-        kind: kind.1.clone(),
-        phase,
-        length_s,
-        count: group.counts.due(),
-        outcomes: group.counts.into(),
-        in_flight: group.flow.in_flight(phase),
-        ops_per_s: group.flow.ops_per_s(&facts.phases, phase),
-        intervals: PhaseIntervals::default(),
-        response_times,
-        backlog: group.flow.backlog(&facts.phases, phase),
-        rate: Rate::new(&facts.phases, phase, group),
-        times: TimeColumns::new(&response_times, &service_times),
-        service_times,
-    }
-}
-
-/// Summarises leases, locks, watches and attempts, which have no total.
-pub fn rows_without_total(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Vec<SummaryRow>> {
-    Ok(rows(operations, info)?.into_iter().filter(|row| row.kind != ALL_KINDS).collect())
+pub fn rows(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Vec<SummaryRow>> {
+    Ok(Summary::from_groups(&PhaseGroups::from_run(operations, info, true)?, info).rows)
 }
 
 /// Returns the kind that represents all operations of a run: `all`, or the only one.
@@ -180,40 +141,64 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Summarises operations, without intervals.
+    /// Summarises operations, and judges their rate.
     pub fn new(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
-        Ok(Self { group: Group::default(), rows: rows(operations, info)? })
+        let mut summary = Self { group: Group::default(), rows: rows(operations, info)? };
+        summary.add_rates(operations, &info.phases)?;
+        Ok(summary)
     }
 
-    /// Adds the intervals of [`Bootstrap`], for [`Phase::All`] only in a baseline. The draws are not kept, because they
-    /// would take 56 kB for each row.
-    pub fn add_intervals(
-        &mut self,
-        operations: &DataFrame,
-        info: &RunInfo,
-        is_baseline: bool,
-        pacing: Pacing,
-        detail: KindDetail,
-    ) -> PolarsResult<()> {
-        let bootstrap = Bootstrap::new(info.phases, is_baseline, pacing);
-        let tallies = fold_by_kind(operations, detail, &bootstrap.tally(), |tally, operation| {
-            bootstrap.add(tally, operation.timing())
-        })?;
-        for (kind, tally) in tallies {
-            self.set_intervals(&kind, &bootstrap.intervals(&tally, info.deadline_ms));
+    /// Summarises a run without holding all its columns in memory. Its rate is not judged.
+    pub(crate) fn read(run: &Run, info: &RunInfo) -> analyze_read::Result<Self> {
+        let mut groups = PhaseGroups::new(&[], [info], true);
+        for part in run.operation_parts(&COLUMNS_NEEDED, Kinds::Mix)? {
+            groups.add(&part?, &info.phases)?;
+        }
+        Ok(Self::from_groups(&groups.finish()?, info))
+    }
+
+    fn from_groups(groups: &[PhaseGroup], info: &RunInfo) -> Self {
+        let rows = groups.iter().map(|group| SummaryRow::new(group, info, info.deadline_ms));
+        Self { group: Group::default(), rows: rows.collect() }
+    }
+
+    /// Adds the rows of leases, locks, watches and attempts, which have no total.
+    pub(crate) fn add_others(&mut self, operations: &DataFrame, info: &RunInfo) -> PolarsResult<()> {
+        self.rows.extend(Self::new(operations, info)?.rows.into_iter().filter(|row| row.kind != ALL_KINDS));
+        Ok(())
+    }
+
+    /// Adds whether each kind kept its rate, and whether it piled up.
+    pub(crate) fn add_rates(&mut self, operations: &DataFrame, phases: &Phases) -> PolarsResult<()> {
+        let summarizers =
+            fold_by_kind(operations, KindDetail::Each, &Summarizer::without_times(), |kind, operation| {
+                kind.add(phases, operation.timing())
+            })?;
+        for (kind, summarizer) in summarizers {
+            let by_phase = summarizer.finish();
+            for row in self.rows.iter_mut().filter(|row| row.kind == kind) {
+                row.rate = Rate::new(phases, row.phase, &by_phase[&row.phase]);
+                row.backlog = by_phase[&row.phase].flow.backlog(phases, row.phase);
+            }
         }
         Ok(())
     }
 
-    /// Sets the intervals of one kind.
-    pub(crate) fn set_intervals(&mut self, kind: &str, by_phase: &[(Phase, PhaseIntervals)]) {
-        for &(phase, intervals) in by_phase {
-            if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
-                row.intervals = intervals;
-                row.response_times = row.response_times.with_intervals(intervals.response);
-                row.service_times = row.service_times.with_intervals(intervals.service);
+    /// Adds the intervals of each kind. The draws are not kept, because they would take 56 kB for each row.
+    pub fn add_intervals(&mut self, operations: &DataFrame, info: &RunInfo, bootstrap: &Bootstrap) -> PolarsResult<()> {
+        let tallies = fold_by_kind(operations, KindDetail::Each, &bootstrap.tally(), |tally, operation| {
+            bootstrap.add(tally, operation.timing())
+        })?;
+        for (kind, tally) in tallies {
+            for (phase, intervals) in bootstrap.intervals(&tally, info.deadline_ms) {
+                if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
+                    row.intervals = intervals;
+                    row.response_times = row.response_times.with_intervals(intervals.response);
+                    row.service_times = row.service_times.with_intervals(intervals.service);
+                }
             }
         }
+        Ok(())
     }
 
     /// Returns the kind that represents all operations.
@@ -230,12 +215,41 @@ impl Summary {
     pub fn total(&self, phase: Phase) -> Option<&SummaryRow> {
         self.get(self.main_kind(), phase)
     }
+
+    /// Returns what findings need of each phase of the main kind.
+    pub fn total_levels(&self) -> BTreeMap<Phase, PhaseLevels> {
+        Phase::ALL.into_iter().filter_map(|phase| Some((phase, self.total(phase)?.levels()?))).collect()
+    }
 }
 
 impl SummaryRow {
+    pub(crate) fn new(group: &PhaseGroup, info: &RunInfo, deadline_ms: f64) -> Self {
+        let counts = group.requests.counts;
+        let failed_ns = group.requests.sort_failed();
+        let [response_times, service_times] =
+            group.requests.sort_acknowledged().map(|ok_ns| ResponseTimes::new(&ok_ns, &failed_ns, deadline_ms));
+        Self {
+            run: info.run.clone(),
+            label: info.label.clone(),
+            kind: group.kind.clone(),
+            phase: group.phase,
+            length_s: group.length_s,
+            count: counts.due(),
+            outcomes: counts.into(),
+            in_flight: group.in_flight(),
+            ops_per_s: group.ops_per_s(),
+            times: TimeColumns::new(&response_times, &service_times),
+            intervals: PhaseIntervals::default(),
+            response_times,
+            service_times,
+            backlog: None,
+            rate: None,
+        }
+    }
+
     /// Whether the row is about requests of the mix, not leases, locks, watches or attempts.
     pub fn is_of_mix(&self) -> bool {
-        Kind::named(&self.kind).is_none_or(Kind::is_of_mix)
+        is_of_mix(&self.kind)
     }
 
     /// Whether the requests of an open loop kept their rate.

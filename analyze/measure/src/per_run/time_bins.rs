@@ -2,9 +2,10 @@
 
 mod run_bins;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-use analyze_read::load::Run;
+use analyze_read::load::{Run, RunInfo};
 pub use run_bins::LatencyBins;
 pub(crate) use run_bins::{RunBins, onsets_ns};
 use run_folder::phases::{Phase, Phases};
@@ -134,20 +135,33 @@ table_row! {
         second: i64, "s", "second in which the bin starts, from the end of the warm-up";
         from_s: f64, "s", "start of the bin, from the end of the warm-up";
         length_s: f64, "s", "length of the bin; the last one may be shorter. Summed over pooled runs";
-        phase: Phase, "text",
+        phase: Option<Phase>, "text",
             "before, during or after the fault; edge if the bin spans the fault's start or end, by more than 1 % of \
              it or 10 ms; all without a fault. Pooled runs that differ in it give edge if one has that, and else null";
+    }
+    unprinted {
+        /// False for a last bin that the workload did not fill, which would look like a drop in a plot.
+        is_whole: bool,
     }
 }
 
 impl BinColumns {
-    pub(crate) fn new(span_ns: &Range<i64>, phases: &Phases) -> Self {
-        Self {
-            second: span_ns.start / NS_PER_S,
-            from_s: seconds(span_ns.start),
-            length_s: seconds(span_ns.end - span_ns.start),
-            phase: bin_phase(phases, span_ns),
+    /// Describes the bin with this index, which at least one of the runs has.
+    pub(super) fn new(index: usize, runs: &[(&RunInfo, RunBins)]) -> Self {
+        let mut from_ns = 0;
+        let mut length_ns = 0;
+        let mut phases = BTreeSet::new();
+        let mut is_whole = false;
+        for (info, bins) in runs {
+            let Some(span_ns) = bins.span_ns(index) else { continue };
+            let end_ns = info.phases.end_ns();
+            from_ns = span_ns.start;
+            length_ns += span_ns.end - span_ns.start;
+            phases.insert(bin_phase(&info.phases, &span_ns));
+            is_whole |= span_ns.end < end_ns || span_ns.start + bins.length_ns <= end_ns;
         }
+        let phase = if phases.len() == 1 { phases.pop_first() } else { phases.take(&Phase::Edge) };
+        Self { second: from_ns / NS_PER_S, from_s: seconds(from_ns), length_s: seconds(length_ns), phase, is_whole }
     }
 
     /// Returns its start and end.

@@ -399,7 +399,7 @@ fn texts(texts: &[impl AsRef<str>], indices: IdxCa) -> PolarsResult<Column> {
     Column::new(PlSmallStr::EMPTY, texts).take(&indices)
 }
 
-/// Divides by a constant. polars would multiply by its reciprocal, which rounds differently from the single pass.
+/// Divides by a constant. polars would multiply by its reciprocal, which rounds differently from the recorder.
 pub(crate) fn divide_exactly(dividends: &Column, divisor: f64) -> PolarsResult<Column> {
     Ok(dividends.cast(&DataType::Float64)?.f64()?.apply_values(|dividend| dividend / divisor).into_column())
 }

@@ -82,6 +82,12 @@ pub(super) fn lazy_frame(scan: impl AnonymousScan + 'static, schema: SchemaRef) 
     LazyFrame::anonymous_scan(Arc::new(scan), ScanArgsAnonymous { schema: Some(schema), ..Default::default() })
 }
 
+/// Returns the `rows` for which a condition on `inputs` holds. It uses one thread, because runs are read in parallel.
+pub(crate) fn filter_rows(rows: &DataFrame, inputs: &DataFrame, condition: Expr) -> PolarsResult<DataFrame> {
+    let mask = inputs.clone().lazy().select([condition]).collect()?;
+    rows.filter_seq(mask[0].bool()?)
+}
+
 /// Reads a recorded table of some runs of a set.
 #[derive(Clone)]
 pub(super) struct TableScan {
@@ -118,8 +124,7 @@ impl TableScan {
             let part = part?;
             let mut kept = part.select(own.iter().copied())?;
             if let Some(filter) = &self.filter {
-                let mask = part.lazy().select([filter.clone()]).collect()?;
-                kept = kept.filter_seq(mask[0].bool()?)?;
+                kept = filter_rows(&kept, &part, filter.clone())?;
             }
             rows.vstack_mut_owned(kept)?;
             if rows.height() >= rows_max {

@@ -6,9 +6,8 @@
 use polars::prelude::*;
 use polars_arrow::array::Array;
 
-/// As `rows.group_by(texts and others).agg(aggregates)`, with the columns in no particular order. Up to four of
-/// `texts` may be `u32` columns of codes below 256 instead.
-pub(crate) fn group_by_text(rows: LazyFrame, texts: &[&str], others: &[Expr], aggregates: &[Expr]) -> LazyFrame {
+/// As `rows.group_by(texts and others).agg(aggregates)`, with the columns in no particular order.
+pub(super) fn group_by_text(rows: LazyFrame, texts: &[&str], others: &[Expr], aggregates: &[Expr]) -> LazyFrame {
     const GROUP: &str = "__group";
     let inputs: Vec<Expr> = texts.iter().copied().map(col).collect();
     let firsts: Vec<Expr> = inputs.iter().cloned().map(Expr::first).collect();
@@ -19,23 +18,20 @@ pub(crate) fn group_by_text(rows: LazyFrame, texts: &[&str], others: &[Expr], ag
 /// Returns numbers that are equal exactly for rows with equal texts.
 fn group_ids(columns: &mut [Column]) -> PolarsResult<Column> {
     let mut ids = vec![0; columns.iter().map(Column::len).max().unwrap_or(0)];
-    let mut varying = Vec::from_iter(columns.iter().filter(|column| column.as_scalar_column().is_none()));
-    for codes in varying.extract_if(.., |column| column.dtype() == &DataType::UInt32) {
-        for (id, code) in ids.iter_mut().zip(codes.u32()?.rechunk().cont_slice()?) {
-            *id = *id << u8::BITS | code;
-        }
-    }
-    for column in varying {
+    for column in columns.iter().filter(|column| column.as_scalar_column().is_none()) {
         refine(&mut ids, column.str()?);
     }
     Ok(UInt32Chunked::from_vec(PlSmallStr::EMPTY, ids).into_column())
 }
 
 /// Gives each pair of an id and a text a new id.
-fn refine(ids: &mut [u32], texts: &StringChunked) {
+pub(crate) fn refine(ids: &mut [u32], texts: &StringChunked) {
     const SLOT_BITS: u32 = 8;
     /// No text has this view, because its length would be 4 GB.
     const NULL_VIEW: u128 = u128::MAX;
+    if has_one_text(texts) {
+        return;
+    }
     let mut new_ids: PlHashMap<(u32, Option<&str>), u32> = PlHashMap::default();
     let mut remaining = ids;
     for array in texts.downcast_iter() {
@@ -59,6 +55,13 @@ fn refine(ids: &mut [u32], texts: &StringChunked) {
             };
         }
     }
+}
+
+/// Whether all rows are known to have the same text, as in most columns of kinds.
+fn has_one_text(texts: &StringChunked) -> bool {
+    texts.chunks().len() == 1
+        && !texts.has_nulls()
+        && texts.downcast_as_array().views().windows(2).all(|pair| pair[0].as_u128() == pair[1].as_u128())
 }
 
 #[cfg(test)]

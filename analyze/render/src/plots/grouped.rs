@@ -127,7 +127,7 @@ impl GroupedPlot<'_> {
         if self.key.is_some() {
             self.grouping.factors().iter().map(|factor| factor.name).collect()
         } else {
-            self.grouping.key_columns(&[])
+            self.grouping.key_columns()
         }
     }
 

@@ -101,7 +101,7 @@ fn add_repeats(graph: &mut Graph, name: &str, pen: Pen, alpha: f64, runs: &[&Run
 
 /// Combines the throughput of runs. A last bin that the workload did not fill would look like a drop.
 pub(super) fn spread<'a>(rows: impl Iterator<Item = &'a ThroughputRow>) -> Spread {
-    Spread::new(rows.filter(|row| row.is_whole).map(|row| (row.span_s(), Some(row.ops_per_s))))
+    Spread::new(rows.filter(|row| row.bin.is_whole).map(|row| (row.span_s(), Some(row.ops_per_s))))
 }
 
 /// Each bar shows the worst run.

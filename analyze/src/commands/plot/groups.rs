@@ -1,6 +1,6 @@
 //! Plots with `--by` or `--where`: a line for each group.
 
-use analyze_measure::grouped::{Grouping, Pool, PooledRun, cdf, latency, throughput};
+use analyze_measure::grouped::{Grouping, Pool, PooledRun, tables};
 use analyze_measure::model::select::all;
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::per_run::latency::bin_ns;
@@ -143,9 +143,9 @@ impl Content {
 
     fn table(&self, runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
         match self.chart {
-            Chart::Latency => latency::table(runs, grouping, self.bins),
-            Chart::Throughput => throughput::table(runs, grouping, self.bins),
-            Chart::Cdf(_) => cdf::table(runs, grouping),
+            Chart::Latency => tables::latency(runs, grouping, self.bins),
+            Chart::Throughput => tables::throughput(runs, grouping, self.bins),
+            Chart::Cdf(_) => tables::cdf(runs, grouping),
         }
     }
 

@@ -57,7 +57,7 @@ pub(super) fn draw_delta(
         ));
     }
     let groups: BTreeSet<_> = labels.iter().map(|row| &row.group.name).collect();
-    plots::grouped::check_line_count(groups.len(), &grouping.key_columns(&[]))?;
+    plots::grouped::check_line_count(groups.len(), &grouping.key_columns())?;
     messages.note_all(grouping_notes);
     let filter = groups::condition_clause(grouping);
     let figure = &Figure { subject: filter.clone() + &figure.subject, filter, ..figure.clone() };

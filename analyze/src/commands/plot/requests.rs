@@ -110,7 +110,7 @@ pub(in crate::commands) fn count(
     // Cells are no larger than a dot, and panels are smaller if there are several.
     let mut grid = Grid { range, end_ns, columns: if panels.len() > 4 { 500 } else { 1000 }, rows_per_decade: 100 };
     let mut grouping = options.grouping.clone();
-    let keys = grouping.key_columns(&[]);
+    let keys = grouping.key_columns();
     if options.kind == Some(PlotKind::Histogram) {
         grid = Grid { columns: 1, rows_per_decade: 10, ..grid };
         grouping.by.push(Key::Operation(OperationKey::Phase));
@@ -145,7 +145,7 @@ fn check_grouping(grouping: &Grouping, is_app: bool) -> Result<()> {
         return Err(Error::usage(OptionName::By + problem + "\nhint: use run, label, member, role or kind"));
     }
     let filtered = Vec::from_iter(grouping.condition.iter().flat_map(|condition| condition.columns()));
-    let mut columns = grouping.key_columns(&[]).into_iter().chain(filtered.iter().map(PlSmallStr::as_str));
+    let mut columns = grouping.key_columns().into_iter().chain(filtered.iter().map(PlSmallStr::as_str));
     if let Some(column) = columns.find(|column| is_app && !APP_COLUMNS.contains(column)) {
         let problem = format!(": an application's requests have no {column}\nhint: use kind, phase or outcome");
         return Err(Error::usage(OptionName::App + problem));

@@ -3,7 +3,7 @@
 use run_folder::AppRow;
 use run_folder::app::AppOutcome;
 use run_folder::spec::AppSpec;
-use stats::sorted::{Sorted, Values};
+use stats::sorted::{Ranked, Sorted, Values};
 
 use crate::observe::ResponseTimes;
 use crate::observe::failures::Reasons;

@@ -95,8 +95,12 @@ fn scheduled_windows(listed: &Listed, run: &RunInfo) -> Vec<Window> {
 }
 
 impl RunBins {
-    pub(crate) fn spans_ns(&self) -> impl ExactSizeIterator<Item = Range<i64>> {
-        self.bounds_ns.windows(2).map(|bounds| bounds[0]..bounds[1])
+    pub(crate) fn len(&self) -> usize {
+        self.bounds_ns.len() - 1
+    }
+
+    pub(crate) fn span_ns(&self, index: usize) -> Option<Range<i64>> {
+        Some(*self.bounds_ns.get(index)?..*self.bounds_ns.get(index + 1)?)
     }
 
     /// Returns the bin that contains a time.

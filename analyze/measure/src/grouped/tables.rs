@@ -1,0 +1,110 @@
+//! The tables `summary`, `cdf`, `throughput` and `latency` of a pool of runs.
+
+use analyze_read::Result;
+use analyze_read::load::{Kinds, RunInfo};
+use polars::prelude::*;
+
+use super::{Grouping, OperationKey, PooledRun};
+use crate::per_run::bin_groups::BinGroups;
+use crate::per_run::cdf;
+use crate::per_run::groups::{GroupKey, KeyValue};
+use crate::per_run::latency::{self, LatencyRow, Onsets};
+use crate::per_run::phase_groups::{PhaseGroup, PhaseGroups};
+use crate::per_run::summary::{self, SummaryRow};
+use crate::per_run::throughput::{self, ThroughputRow};
+use crate::per_run::time_bins::{Bins, RunBins, onsets_ns};
+use crate::table_row::TableRow;
+
+/// Returns a row for each group, kind and phase. Rows without operations are left out, except for whole runs and members.
+pub fn summary(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+    let grouping = &grouping.without(&[OperationKey::Kind, OperationKey::Phase]);
+    let keeps_empty = grouping.condition.is_none() && matches!(grouping.key_columns()[..], [] | ["member"]);
+    let groups = group_by_phase(runs, grouping, Kinds::All)?;
+    let deadline_ms = runs.iter().map(|run| run.info.deadline_ms).fold(f64::INFINITY, f64::min);
+    let mut keys = Vec::new();
+    let mut rows = Vec::new();
+    for group in &groups {
+        let row = SummaryRow::new(group, &runs[0].info, deadline_ms);
+        // With a condition, as on the phase, responses in another phase would make a row that was not asked for.
+        let has_responses = grouping.condition.is_none() && row.ops_per_s > Some(0.0);
+        if keeps_empty || row.count > 0 || row.in_flight > Some(0) || has_responses {
+            keys.push(&group.key);
+            rows.push(row);
+        }
+    }
+    with_keys(grouping, &keys, &SummaryRow::frame(&rows)?)
+}
+
+/// Returns a row for each group, kind, phase, and fraction that the number of operations supports.
+pub fn cdf(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+    let grouping = &grouping.without(&[OperationKey::Kind, OperationKey::Phase]);
+    let groups = group_by_phase(runs, grouping, Kinds::Mix)?;
+    let keys: Vec<_> = groups.iter().map(|group| &group.key).collect();
+    Ok(cdf::quantiles(&groups, key_frame(grouping, &keys)?)?)
+}
+
+/// Returns a row for each bin and group. In a pool of several runs, rates are means over the runs.
+pub fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
+    let grouping = &grouping.without(&[OperationKey::Phase]);
+    let mut groups = BinGroups::new(&grouping.key_columns(), divide(runs, bins), false);
+    for (index, run) in runs.iter().enumerate() {
+        grouping.read(run, Kinds::Mix, &throughput::COLUMNS_NEEDED, |part| groups.add_by_end(index, &part))?;
+    }
+    // Whole runs and members have rows even if they got no request.
+    let mut keys: PlIndexSet<GroupKey> = match (&grouping.condition, &grouping.key_columns()[..]) {
+        (None, []) => [Vec::new()].into_iter().collect(),
+        (None, ["member"]) => {
+            runs.iter().flat_map(|run| &run.info.members).map(|name| vec![KeyValue::Text(name.clone())]).collect()
+        }
+        _ => PlIndexSet::default(),
+    };
+    keys.extend(groups.keys());
+    let keys: Vec<_> = keys.into_iter().collect();
+    with_keys_in_each_bin(grouping, &keys, &ThroughputRow::frame(&throughput::group_rows(&groups, &keys))?)
+}
+
+/// Returns a row for each bin, and for each group that has operations at all.
+pub fn latency(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
+    let grouping = &grouping.without(&[OperationKey::Phase]);
+    let mut groups = BinGroups::new(&grouping.key_columns(), divide(runs, bins), true);
+    for (index, pooled @ PooledRun { run, info }) in runs.iter().enumerate() {
+        let onsets_ns = onsets_ns(&run.listed, info);
+        let all = if onsets_ns.is_empty() { DataFrame::empty() } else { run.operations(&Onsets::COLUMNS_NEEDED)? };
+        let onsets = Onsets::new(&onsets_ns, &all, info)?;
+        drop(all);
+        grouping
+            .read(pooled, Kinds::Mix, &latency::COLUMNS_NEEDED, |part| groups.add_by_start(index, &part, &onsets))?;
+    }
+    let keys = groups.keys();
+    with_keys_in_each_bin(grouping, &keys, &LatencyRow::frame(&latency::group_rows(&groups, &keys))?)
+}
+
+fn group_by_phase(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) -> Result<Vec<PhaseGroup>> {
+    let mut groups = PhaseGroups::new(&grouping.key_columns(), runs.iter().map(|run| &run.info), true);
+    for run in runs {
+        grouping.read(run, kinds, &summary::COLUMNS_NEEDED, |part| groups.add(&part, &run.info.phases))?;
+    }
+    Ok(groups.finish()?)
+}
+
+fn divide<'a>(runs: &'a [PooledRun<'_>], bins: Bins) -> Vec<(&'a RunInfo, RunBins)> {
+    runs.iter().map(|run| (&run.info, bins.divide(&run.info))).collect()
+}
+
+fn key_frame(grouping: &Grouping, keys: &[&GroupKey]) -> PolarsResult<DataFrame> {
+    let columns = grouping.operation_keys().into_iter().enumerate().map(|(index, key)| {
+        let values: Vec<AnyValue<'_>> = keys.iter().map(|values| values[index].as_value()).collect();
+        let dtype = if key == OperationKey::Worker { DataType::Int64 } else { DataType::String };
+        Ok(Series::from_any_values_and_dtype(key.column().into(), &values, &dtype, true)?.into_column())
+    });
+    DataFrame::new(keys.len(), columns.collect::<PolarsResult<_>>()?)
+}
+
+/// Names each row by its keys, instead of by a run of the pool.
+fn with_keys(grouping: &Grouping, keys: &[&GroupKey], rows: &DataFrame) -> Result<DataFrame> {
+    Ok(key_frame(grouping, keys)?.hstack(rows.drop_many(["run", "label"]).columns())?)
+}
+
+fn with_keys_in_each_bin(grouping: &Grouping, keys: &[GroupKey], rows: &DataFrame) -> Result<DataFrame> {
+    with_keys(grouping, &keys.iter().cycle().take(rows.height()).collect::<Vec<_>>(), rows)
+}

@@ -1,0 +1,74 @@
+//! Groups operations by bins of time, for `throughput` and `latency`.
+
+use analyze_read::load::RunInfo;
+use polars::prelude::*;
+use run_folder::phases::counts_for_throughput;
+
+use super::groups::{GroupKey, Groups, Requests};
+use super::integers;
+use super::latency::Onsets;
+use super::time_bins::{BinColumns, RunBins};
+
+/// Collects the operations of one run, or of a pool of runs.
+pub(crate) struct BinGroups<'a> {
+    /// By the index of the bin.
+    groups: Groups<u32>,
+    /// Bins with the same index start at the same time.
+    pub(super) runs: Vec<(&'a RunInfo, RunBins)>,
+}
+
+impl<'a> BinGroups<'a> {
+    pub(crate) fn new(keys: &[&'static str], runs: Vec<(&'a RunInfo, RunBins)>, has_times: bool) -> Self {
+        Self { groups: Groups::new(keys, has_times), runs }
+    }
+
+    /// Adds operations of the run with this index, by when they ended.
+    pub(crate) fn add_by_end(&mut self, run: usize, operations: &DataFrame) -> PolarsResult<()> {
+        let (info, bins) = &self.runs[run];
+        // A group that has responses only outside of a zoom keeps its line.
+        let not_shown = self.bin_count() as u32;
+        for chunk in operations.clone().split_chunks() {
+            let ends_ns = integers(&chunk, "end_ns")?.cont_slice()?;
+            self.groups.add(&chunk, |row, _| match bins.index(ends_ns[row]) {
+                Some(index) => Some(index as u32),
+                None => counts_for_throughput(ends_ns[row], info.phases.end_ns()).then_some(not_shown),
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Adds operations of the run with this index, by when they were due, unless a fault caught them in flight.
+    pub(crate) fn add_by_start(&mut self, run: usize, operations: &DataFrame, onsets: &Onsets) -> PolarsResult<()> {
+        let (_, bins) = &self.runs[run];
+        for chunk in operations.clone().split_chunks() {
+            let due_ns = integers(&chunk, "intended_ns")?.cont_slice()?;
+            let ends_ns = integers(&chunk, "end_ns")?.cont_slice()?;
+            self.groups.add(&chunk, |row, _| Some(bins.index(onsets.time_ns(due_ns[row], ends_ns[row]))? as u32))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the groups that have operations, in order.
+    pub(crate) fn keys(&self) -> Vec<GroupKey> {
+        let mut keys: Vec<&GroupKey> = self.groups.requests.keys().map(|(key, _)| key).collect();
+        keys.dedup();
+        keys.into_iter().cloned().collect()
+    }
+
+    /// Returns a row for each bin, and within it for each of these groups.
+    pub(super) fn rows<Row>(&self, keys: &[GroupKey], row: impl Fn(BinColumns, &Requests) -> Row) -> Vec<Row> {
+        let empty = Requests::default();
+        let mut rows = Vec::new();
+        for index in 0..self.bin_count() {
+            let bin = BinColumns::new(index, &self.runs);
+            for key in keys {
+                rows.push(row(bin, self.groups.requests.get(&(key.clone(), index as u32)).unwrap_or(&empty)));
+            }
+        }
+        rows
+    }
+
+    fn bin_count(&self) -> usize {
+        self.runs.iter().map(|(_, bins)| bins.len()).max().unwrap_or(0)
+    }
+}
