@@ -70,6 +70,7 @@ mod _core {
         run_folder::version::set_commit(build_commit::commit!());
         module.add("COMMIT", run_folder::version::commit())?;
         crate::work::begin();
+        analyze_read::memory::enable();
         crate::queries::add_to(module)
     }
 

@@ -34,7 +34,7 @@ pub(crate) mod watches;
 pub use estimate::{Estimate, ResponseTimes};
 pub use held_back::HeldBack;
 pub(crate) use no_ops::NoOpCount;
-pub use no_ops::NoOps;
+pub use no_ops::{NoOpCounter, NoOps};
 pub use observations::{Observation, Observations, StaleReads, why_unmeasured, why_unsampled};
 pub use period::{Period, Periods};
 pub use quantity::{MARGIN, Quantity, Unit};

@@ -5,12 +5,13 @@ pub mod delta;
 mod key;
 mod pool;
 pub mod requests;
-pub mod tables;
+mod tables;
 
 use analyze_read::load::Run;
 use clap::Args;
 pub use key::{COLUMNS, Key, OperationKey};
 pub use pool::{Pool, PooledRun, cell_text};
+pub use tables::TableKind;
 
 use crate::sql::Condition;
 use crate::sql::factors::Factor;

@@ -17,6 +17,7 @@ pub mod interrupted;
 pub mod latency;
 pub mod metric;
 pub(crate) mod phase_groups;
+mod ranks;
 pub mod recovery;
 pub mod repeats;
 pub mod runs;
@@ -52,7 +53,7 @@ pub const NS_PER_S: i64 = 1_000_000_000;
 
 pub(crate) fn outcomes(operations: &DataFrame) -> PolarsResult<Vec<Outcome>> {
     codes(operations.column("outcome")?.str()?, |text| {
-        Outcome::ALL.iter().copied().find(|outcome| outcome.as_str() == text).ok_or_else(
+        Outcome::named(text).ok_or_else(
             || polars_err!(ComputeError: "unrecognized outcome {text:?} in the recording\nhint: update Laggard"),
         )
     })
@@ -129,38 +130,36 @@ pub enum KindDetail {
     /// Each kind, and their total.
     #[default]
     Each,
+    /// Each kind, without their total.
+    Parts,
     /// Only the total, or the only kind.
     Total,
 }
 
-/// Folds operations into one value for each kind, in the order of tables. The last one is the total, which is named
-/// after the only kind if there is just one.
+/// Folds operations into one value for each kind, in the order of tables. The total comes last, and is named after the
+/// only kind if there is just one.
 fn fold_by_kind<T: Clone>(
     frame: &DataFrame,
     detail: KindDetail,
     empty: &T,
     add: impl Fn(&mut T, &Operation<'_>),
 ) -> PolarsResult<Vec<(String, T)>> {
-    let mut total = empty.clone();
-    let mut kinds: Vec<(String, T)> = Vec::new();
+    let mut names = PlIndexSet::default();
+    if let Ok(column) = frame.column("kind") {
+        codes(column.str()?, |kind| Ok(names.insert(kind)))?;
+    }
+    let has_parts = names.len() > 1 && detail != KindDetail::Total;
+    let mut parts: Vec<_> = names.iter().filter(|_| has_parts).map(|&kind| (kind.to_owned(), empty.clone())).collect();
+    let name = if names.len() == 1 { names[0] } else { ALL_KINDS };
+    let mut total = (!has_parts || detail == KindDetail::Each).then(|| (name.to_owned(), empty.clone()));
     for operation in operations(frame)? {
-        if operation.kind_index == kinds.len() {
-            // Until a second kind appears, the total stands for the first.
-            if let ([(_, first)], KindDetail::Each) = (&mut kinds[..], detail) {
-                first.clone_from(&total);
-            }
-            kinds.push((operation.kind.to_owned(), empty.clone()));
-        }
-        add(&mut total, &operation);
-        if detail == KindDetail::Each && kinds.len() > 1 {
-            add(&mut kinds[operation.kind_index].1, &operation);
+        for (_, value) in parts.get_mut(operation.kind_index).into_iter().chain(&mut total) {
+            add(value, &operation);
         }
     }
-    let name = if kinds.len() == 1 { kinds.remove(0).0 } else { ALL_KINDS.to_owned() };
-    kinds.retain(|_| detail == KindDetail::Each);
-    kinds.sort_by_key(|(kind, _)| place_of_kind(kind));
-    kinds.push((name, total));
-    Ok(kinds)
+    parts.sort_by_key(|(kind, _)| place_of_kind(kind));
+    parts.extend(total);
+    Ok(parts)
 }
 
 /// Returns a code for each string of a column with few distinct ones. `code_of` is called only for strings that are not

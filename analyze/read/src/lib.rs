@@ -3,6 +3,7 @@
 //!
 //! Its modules, each of which uses only those below it:
 //!
+//! - [`memory`]: remembers results of runs, for Python
 //! - [`load`]: finds, reads and describes runs
 //! - [`import`]: converts files of the older scripts to run folders
 //! - [`bundle`]: archives of runs
@@ -15,6 +16,7 @@ mod error;
 pub mod import;
 pub mod interruption;
 pub mod load;
+pub mod memory;
 pub mod numbers;
 
 pub use crate::error::{Error, Message, Messages, OptionName, Result, Topic};

@@ -28,7 +28,7 @@ pub use findings::design::{Factors, reading_order};
 use findings::recording::{Recording, RecordingOptions, RunSource};
 use findings::recovery::{OtherRecoveries, Rule};
 use findings::resources::Resources;
-use findings::{HeldBack, NoOps, RunContext, SetupLimit};
+use findings::{HeldBack, RunContext, SetupLimit};
 pub use for_checks::OlderFiles;
 pub use frames::{frame_from_batch, read_batches};
 use listed::FAULT_COLUMNS_NEEDED;
@@ -283,11 +283,6 @@ impl Run {
     pub fn faults(&self) -> Result<DataFrame> {
         let batch = run_folder::fault::to_batch(&self.listed.faults);
         frames::whole(frames::frames(self.folder.faults_parquet(), &|| Ok(iter::once(Ok(batch.clone()))))?)
-    }
-
-    /// Returns the acknowledged requests that did nothing.
-    pub fn no_ops(&self) -> Result<NoOps> {
-        undamaged(&self.folder.operations_parquet(), || Ok(NoOps::read(&self.folder, &self.listed.manifest)?))
     }
 
     /// Returns the unusual times without a request in an imported log.

@@ -56,7 +56,7 @@ impl Query for Check {
         let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind: None };
         let runs = open_with(load::find(selection)?, terms, messages)?;
         let found = map(&runs, messages, |run| {
-            Ok(conclusions::check::rows(&run.listed.run, &run.listed.label, &check_run(run, &run.samples(&[])?)?))
+            Ok(conclusions::check::rows(&run.listed.run, &run.listed.label, &check_run(run, &run.samples(&[])?, None)?))
         })?;
         let rows = found.concat();
         let has = |verdict| rows.iter().any(|row| row.result == verdict);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use analyze_measure::grouped::{self, Grouping, Pool, PooledRun};
+use analyze_measure::grouped::{self, Grouping, Pool, TableKind};
 use analyze_measure::model::select::{OpenRuns, all, map, select};
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::sql::Condition;
@@ -14,21 +14,16 @@ use polars::prelude::DataFrame;
 use super::Answer;
 
 /// Computes a table for each pool of runs, and concatenates them.
-pub(super) fn table(
-    runs: &[Run],
-    grouping: &Grouping,
-    messages: &mut Messages,
-    compute: impl Fn(&[PooledRun<'_>], &Grouping) -> Result<DataFrame> + Sync,
-) -> Result<DataFrame> {
-    all(pool_tables(runs, grouping, messages, compute)?.into_iter().map(|(_, table)| table).collect())
+pub(super) fn table(runs: &[Run], grouping: &Grouping, kind: TableKind, messages: &mut Messages) -> Result<DataFrame> {
+    all(pool_tables(runs, grouping, kind, messages)?.into_iter().map(|(_, table)| table).collect())
 }
 
 /// Returns each pool of runs with its table.
 pub(super) fn pool_tables<'a>(
     runs: &'a [Run],
     grouping: &Grouping,
+    kind: TableKind,
     messages: &mut Messages,
-    compute: impl Fn(&[PooledRun<'_>], &Grouping) -> Result<DataFrame> + Sync,
 ) -> Result<Vec<(Pool<'a>, DataFrame)>> {
     let grouping = &grouping.with_experiments_apart(runs);
     let pools = grouping.pools(runs)?;
@@ -39,7 +34,7 @@ pub(super) fn pool_tables<'a>(
         let warning = Message::warning(Topic::Result, "lines pool runs that are not repeats", problem);
         messages.warn(warning + "; to separate them, add label to " + OptionName::By);
     }
-    map(&pools, messages, |pool| Ok((pool.clone(), pool.table(|runs| compute(runs, grouping))?)))
+    map(&pools, messages, |pool| Ok((pool.clone(), pool.table(kind, grouping)?)))
 }
 
 /// Opens the runs that the selection and the condition choose. Also returns the grouping for their operations.

@@ -1,6 +1,6 @@
 //! The percentiles of each second, for SQL and Python.
 
-use analyze_measure::grouped::{Grouping, tables};
+use analyze_measure::grouped::{Grouping, TableKind};
 use analyze_measure::per_run::latency::LatencyRow;
 use analyze_measure::table_row::Cells;
 use analyze_read::load::{CapacityRuns, Selection};
@@ -35,7 +35,7 @@ impl Query for Latency {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
         let bins = self.bins.divide(&runs)?;
-        let frame = table(&runs, &grouping, messages, |runs, grouping| tables::latency(runs, grouping, bins))?;
+        let frame = table(&runs, &grouping, TableKind::Latency(bins), messages)?;
         if (&frame["ok"] + &frame["failed"])?.as_materialized_series().equal(0)?.any() {
             messages.warn(
                 "some bins have no percentiles, because no request was due in them; in a closed loop these are the \

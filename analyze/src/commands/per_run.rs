@@ -1,6 +1,6 @@
 //! `analyze list`, `summary`, `throughput` and `cdf`: tables of each run by itself.
 
-use analyze_measure::grouped::{Grouping, tables};
+use analyze_measure::grouped::{Grouping, TableKind};
 use analyze_measure::per_run::runs::{self, RunRow};
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_measure::per_run::{cdf, throughput};
@@ -86,7 +86,7 @@ impl Query for Summary {
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
-        let frame = table(&runs, &grouping, messages, tables::summary)?;
+        let frame = table(&runs, &grouping, TableKind::Summary, messages)?;
         let text = text::summary::table(&frame, self.wide)?;
         Ok(Answer::new(frame, text).with_width(SummaryRow::describe(), self.wide).with_grouping(
             &self.grouping,
@@ -120,7 +120,7 @@ impl Query for Throughput {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
         let bins = self.bins.divide(&runs)?;
-        let frame = table(&runs, &grouping, messages, |runs, grouping| tables::throughput(runs, grouping, bins))?;
+        let frame = table(&runs, &grouping, TableKind::Throughput(bins), messages)?;
         let has_failures = frame.height() > 0 && frame.column("failed")?.u64()?.iter().any(|failed| failed > Some(0));
         let notes = has_failures.then(|| FAILURES_NOTE.to_owned());
         let text = output::text::by_run(&frame)?;
@@ -151,7 +151,7 @@ impl Query for Cdf {
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, &self.grouping, messages)?;
-        let frame = table(&runs, &grouping, messages, tables::cdf)?;
+        let frame = table(&runs, &grouping, TableKind::Cdf, messages)?;
         let text = text::cdf::table(&frame)?;
         Ok(Answer::new(frame, text).with_width(cdf::describe(), self.wide).with_grouping(
             &self.grouping,

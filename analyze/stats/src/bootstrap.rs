@@ -52,8 +52,7 @@ fn blocks(cells: usize, random: &mut Random) -> impl Iterator<Item = (usize, usi
 
 /// Returns the 95 % percentile interval of drawn numbers; `None` where some could not be computed.
 pub fn interval(draws: impl Iterator<Item = Option<f64>>) -> Option<(f64, f64)> {
-    let mut sorted: Vec<f64> = draws.collect::<Option<_>>()?;
-    sorted.sort_by(f64::total_cmp);
-    let at = |q: f64| nearest_rank(sorted.len(), q).map(|rank| sorted[rank]);
-    at(0.025).zip(at(0.975))
+    let mut values: Vec<f64> = draws.collect::<Option<_>>()?;
+    let ranks = [nearest_rank(values.len(), 0.025)?, nearest_rank(values.len(), 0.975)?];
+    Some(ranks.map(|rank| *values.select_nth_unstable_by(rank, f64::total_cmp).1).into())
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::nearest_rank;
 
-/// Values in ascending order.
+/// Values that can be looked up in ascending order.
 pub trait Ranked {
     /// Number of values.
     fn len(&self) -> usize;
@@ -18,6 +18,9 @@ pub trait Ranked {
 
     /// The value at `rank`, counted from 0; `None` beyond the last.
     fn at(&self, rank: usize) -> Option<i64>;
+
+    /// Counts the values that are low. Any value below a low one must be low too.
+    fn count_low(&self, is_low: impl Fn(i64) -> bool) -> usize;
 
     /// Whether there are no values.
     fn is_empty(&self) -> bool {
@@ -37,16 +40,6 @@ pub trait Ranked {
     /// Quantile `q`, as [`super::quantile`].
     fn quantile(&self, q: f64) -> Option<i64> {
         self.at(nearest_rank(self.len(), q)?)
-    }
-
-    /// Counts the values before the first one that is not low.
-    fn count_while(&self, is_low: impl Fn(i64) -> bool) -> usize {
-        let mut ranks = 0..self.len();
-        while !ranks.is_empty() {
-            let middle = ranks.start.midpoint(ranks.end);
-            ranks = if self.at(middle).is_some_and(&is_low) { middle + 1..ranks.end } else { ranks.start..middle };
-        }
-        ranks.start
     }
 }
 
@@ -151,10 +144,10 @@ impl Part {
         }
     }
 
-    fn up_to(&self, bound: i64) -> usize {
+    fn count_low(&self, is_low: impl Fn(i64) -> bool) -> usize {
         match self {
-            Self::Short(values) => values.partition_point(|&value| i64::from(value) <= bound),
-            Self::Long(values) => values.partition_point(|&value| value <= bound),
+            Self::Short(values) => values.partition_point(|&value| is_low(value.into())),
+            Self::Long(values) => values.partition_point(|&value| is_low(value)),
         }
     }
 }
@@ -203,6 +196,10 @@ impl Ranked for Sorted {
         self.sum
     }
 
+    fn count_low(&self, is_low: impl Fn(i64) -> bool) -> usize {
+        self.parts.iter().map(|part| part.count_low(&is_low)).sum()
+    }
+
     fn max(&self) -> Option<i64> {
         self.parts.iter().filter_map(Part::last).max()
     }
@@ -217,7 +214,7 @@ impl Ranked for Sorted {
                 while low < high {
                     // Rounds down, also below 0, without overflow: the common bits plus half of the differing ones.
                     let middle = (low & high) + ((low ^ high) >> 1);
-                    let up_to: usize = parts.iter().map(|part| part.up_to(middle)).sum();
+                    let up_to = self.count_low(|value| value <= middle);
                     if up_to > rank { high = middle } else { low = middle + 1 }
                 }
                 Some(low)

@@ -135,8 +135,12 @@ macro_rules! stored_enum {
             }
 
             /// Returns the value of this name.
+            #[inline]
             pub fn named(text: &str) -> Option<Self> {
-                Self::ALL.iter().copied().find(|value| value.as_str() == text)
+                match text {
+                    $($text => Some(Self::$variant),)*
+                    _ => None,
+                }
             }
 
             /// Returns the value of a journal byte.

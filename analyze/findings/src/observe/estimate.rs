@@ -86,6 +86,13 @@ pub struct ResponseTimes {
 impl ResponseTimes {
     /// Combines the times of the acknowledged requests and of the others.
     pub fn new(ok_ns: &impl Ranked, failed_ns: &impl Ranked, deadline_ms: f64) -> Self {
+        let bulk_ms = ok_ns.quantile(0.1).map(to_ms).zip(ok_ns.quantile(0.9).map(to_ms));
+        let times = Self::without_bulk(ok_ns, failed_ns, deadline_ms);
+        Self { bulk_ms: if stats::is_supported(ok_ns.len(), 0.9) { bulk_ms } else { None }, ..times }
+    }
+
+    /// As [`Self::new`], for times that are not judged.
+    pub fn without_bulk(ok_ns: &impl Ranked, failed_ns: &impl Ranked, deadline_ms: f64) -> Self {
         let due = ok_ns.len() + failed_ns.len();
         let percentiles = std::array::from_fn(|index| {
             let quantile = QUANTILES.get(index).map_or(1.0, |(_, quantile)| *quantile);
@@ -95,17 +102,16 @@ impl ResponseTimes {
             percentiles[index].filter(|percentile| percentile.is_lower_bound).is_some_and(|bound| {
                 let timeout_ms = if deadline_ms > 0.0 { deadline_ms } else { bound.value };
                 let is_early = |wait_ns| to_ms(wait_ns) * DEADLINE_TOLERANCE < timeout_ms;
-                let early = ok_ns.count_while(is_early) + failed_ns.count_while(is_early);
+                let early = ok_ns.count_low(is_early) + failed_ns.count_low(is_early);
                 stats::nearest_rank(due, QUANTILES[index].1).is_some_and(|rank| rank < early)
             })
         });
-        let bulk_ms = ok_ns.quantile(0.1).map(to_ms).zip(ok_ns.quantile(0.9).map(to_ms));
         let is_lower_bound = failed_ns.max() > ok_ns.max();
         Self {
             mean: Estimate::mean(ok_ns, due, deadline_ms),
             percentiles,
             has_failed_early,
-            bulk_ms: bulk_ms.filter(|_| stats::is_supported(ok_ns.len(), 0.9)),
+            bulk_ms: None,
             longest_wait: ok_ns
                 .max()
                 .max(failed_ns.max())

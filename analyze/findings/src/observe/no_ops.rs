@@ -1,7 +1,7 @@
 //! Finds acknowledged requests that did nothing, and reads whose size drifted. Either makes the load differ from the one
 //! that was requested.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use run_folder::operation::{Kind, Outcome};
 use run_folder::{Manifest, Operation, Result, RunFolder, reader};
@@ -19,7 +19,7 @@ const DRIFT_ERRORS_MIN: f64 = 4.0;
 /// The acknowledged requests of one or several runs after the warm-up, by kind.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct NoOps {
-    kinds: HashMap<Kind, KindCounts>,
+    kinds: [KindCounts; Kind::ALL.len()],
     pub(crate) is_unfilled: bool,
 }
 
@@ -130,32 +130,60 @@ impl WriteHistory {
     }
 }
 
+/// Counts the no-ops of a run in a single pass.
+#[derive(Debug)]
+pub struct NoOpCounter<'a> {
+    manifest: &'a Manifest,
+    /// False if the run has only puts, or was imported.
+    is_needed: bool,
+    no_ops: NoOps,
+    writes: WriteHistory,
+}
+
+impl<'a> NoOpCounter<'a> {
+    /// Starts without operations.
+    pub fn new(manifest: &'a Manifest) -> Self {
+        let workload = &manifest.spec.workload;
+        Self {
+            manifest,
+            is_needed: workload.mix.needs_keys() && manifest.imported.is_none(),
+            no_ops: NoOps { is_unfilled: !workload.filled, ..NoOps::default() },
+            writes: WriteHistory::default(),
+        }
+    }
+
+    /// Adds an operation.
+    pub fn add(&mut self, operation: &Operation) {
+        if self.is_needed && self.manifest.spec.workload.mix.delete > 0 {
+            self.writes.add(operation);
+        }
+        if self.is_needed && operation.outcome == Outcome::Ok && operation.intended_ns >= 0 {
+            self.no_ops.add(operation, self.manifest);
+        }
+    }
+
+    /// Returns the counts.
+    pub fn finish(mut self) -> NoOps {
+        self.no_ops.kinds[Kind::Delete as usize].no_ops = self.writes.count_no_op_deletes(self.manifest);
+        self.no_ops
+    }
+}
+
 impl NoOps {
     /// Reads a run's operations, unless it has only puts.
     ///
     /// # Errors
     /// When the operations cannot be read.
     pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
-        let workload = &manifest.spec.workload;
-        let mut no_ops = Self { is_unfilled: !workload.filled, ..Self::default() };
-        if !workload.mix.needs_keys() || manifest.imported.is_some() {
-            return Ok(no_ops);
+        let mut counter = NoOpCounter::new(manifest);
+        if counter.is_needed {
+            reader::each_operation(folder, |operation| counter.add(&operation))?;
         }
-        let mut writes = WriteHistory::default();
-        reader::each_operation(folder, |operation| {
-            if workload.mix.delete > 0 {
-                writes.add(&operation);
-            }
-            if operation.outcome == Outcome::Ok && operation.intended_ns >= 0 {
-                no_ops.add(&operation, manifest);
-            }
-        })?;
-        no_ops.kinds.entry(Kind::Delete).or_default().no_ops = writes.count_no_op_deletes(manifest);
-        Ok(no_ops)
+        Ok(counter.finish())
     }
 
     fn add(&mut self, operation: &Operation, manifest: &Manifest) {
-        let counts = self.kinds.entry(operation.kind).or_default();
+        let counts = &mut self.kinds[operation.kind as usize];
         counts.acknowledged += 1;
         counts.no_ops += u64::from(match operation.kind {
             Kind::Get | Kind::GetSerializable => operation.seen_mod_revision == Some(0),
@@ -175,8 +203,7 @@ impl NoOps {
         let mut sum = Self::default();
         for run in runs {
             sum.is_unfilled |= run.is_unfilled;
-            for (&kind, counts) in &run.kinds {
-                let total = sum.kinds.entry(kind).or_default();
+            for (total, counts) in sum.kinds.iter_mut().zip(&run.kinds) {
                 total.acknowledged += counts.acknowledged;
                 total.no_ops += counts.no_ops;
                 total.first.add(counts.first);
@@ -187,7 +214,7 @@ impl NoOps {
     }
 
     fn by_kind(&self) -> impl Iterator<Item = (Kind, &KindCounts)> {
-        KINDS.into_iter().filter_map(|kind| Some((kind, self.kinds.get(&kind)?)))
+        KINDS.into_iter().map(|kind| (kind, &self.kinds[kind as usize]))
     }
 
     /// Returns the kinds that have no-ops.

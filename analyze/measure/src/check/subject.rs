@@ -2,6 +2,7 @@
 
 use analyze_read::load::{Run, RunInfo};
 use analyze_read::{Error, Result};
+use findings::NoOpCounter;
 use polars::prelude::DataFrame;
 
 use super::history::History;
@@ -9,8 +10,8 @@ use super::recording::{Intake, Known};
 use super::run::judge_responses;
 use super::{Finding, Subject, counters, judge};
 
-/// Runs all checks.
-pub fn check_run(run: &Run, samples: &DataFrame) -> Result<Vec<Finding>> {
+/// Runs all checks. The no-ops are counted in the same pass over the rows.
+pub fn check_run(run: &Run, samples: &DataFrame, mut no_ops: Option<&mut NoOpCounter<'_>>) -> Result<Vec<Finding>> {
     let manifest = &run.listed.manifest;
     let names_members = manifest.knows("operations.endpoint") && manifest.knows("cluster.members");
     let known = Known {
@@ -20,7 +21,10 @@ pub fn check_run(run: &Run, samples: &DataFrame) -> Result<Vec<Finding>> {
         starts: manifest.imported.is_none(),
     };
     let mut intake = Intake::new(manifest.rows.operations, known);
-    run.each_operation(|row| intake.take(row))?;
+    run.each_operation(|row| {
+        intake.take(row);
+        no_ops.iter_mut().for_each(|no_ops| no_ops.add(row));
+    })?;
     let (mut history, recording) = intake.finish(run.is_recovered(), &run.older_files()?);
     // The first grant of each lease, and its end.
     history.logged_without_effect += 2 * manifest.spec.workload.leases.map_or(0, |leases| u64::from(leases.count));
@@ -29,10 +33,13 @@ pub fn check_run(run: &Run, samples: &DataFrame) -> Result<Vec<Finding>> {
 }
 
 /// Runs only the checks that can find a wrong answer.
-pub(crate) fn check_responses(run: &Run) -> Result<Vec<Finding>> {
+pub(crate) fn check_responses(run: &Run, no_ops: &mut NoOpCounter<'_>) -> Result<Vec<Finding>> {
     run.release_memory();
     let mut history = History::with_capacity(run.listed.manifest.rows.operations);
-    run.each_operation(|row| history.push(row))?;
+    run.each_operation(|row| {
+        history.push(row);
+        no_ops.add(row);
+    })?;
     let history = history.sorted();
     run.release_memory();
     Ok(judge_responses(&history, &read_subject(run)?))

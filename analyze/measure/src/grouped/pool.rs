@@ -3,11 +3,11 @@
 use std::cmp::Ordering;
 
 use analyze_read::load::{Kinds, Run, RunInfo, reading_order};
-use analyze_read::{Error, Result};
+use analyze_read::{Error, Result, memory};
 use findings::design::{effect_order, group};
 use polars::prelude::*;
 
-use super::{Grouping, Key, OperationKey};
+use super::{Grouping, Key, OperationKey, TableKind};
 use crate::per_run::group_by::group_items;
 use crate::sql::factors::{self, Factor};
 use crate::sql::recorded::Recorded;
@@ -163,9 +163,11 @@ impl Pool<'_> {
     }
 
     /// Computes a table of the pool's runs, and puts the columns that name the pool before it.
-    pub fn table(&self, compute: impl FnOnce(&[PooledRun<'_>]) -> Result<DataFrame>) -> Result<DataFrame> {
-        let runs = self.runs.iter().map(|&run| Ok(PooledRun { run, info: run.facts_beforehand()? }));
-        let rows = compute(&runs.collect::<Result<Vec<_>>>()?)?;
+    pub fn table(&self, kind: TableKind, grouping: &Grouping) -> Result<DataFrame> {
+        let rows = memory::remember(&self.runs, &(kind, grouping), DataFrame::estimated_size, || {
+            let runs = self.runs.iter().map(|&run| Ok(PooledRun { run, info: run.facts_beforehand()? }));
+            kind.compute(&runs.collect::<Result<Vec<_>>>()?, grouping)
+        })?;
         Ok(self.keys.new_from_index(0, rows.height()).hstack(rows.columns())?)
     }
 }

@@ -15,8 +15,29 @@ use crate::per_run::throughput::{self, ThroughputRow};
 use crate::per_run::time_bins::{Bins, RunBins, onsets_ns};
 use crate::table_row::TableRow;
 
+/// Which table is made.
+#[derive(Debug, Clone, Copy)]
+#[allow(missing_docs, reason = "named after their tables")]
+pub enum TableKind {
+    Summary,
+    Cdf,
+    Throughput(Bins),
+    Latency(Bins),
+}
+
+impl TableKind {
+    pub(super) fn compute(self, runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+        match self {
+            Self::Summary => summary(runs, grouping),
+            Self::Cdf => cdf(runs, grouping),
+            Self::Throughput(bins) => throughput(runs, grouping, bins),
+            Self::Latency(bins) => latency(runs, grouping, bins),
+        }
+    }
+}
+
 /// Returns a row for each group, kind and phase. Rows without operations are left out, except for whole runs and members.
-pub fn summary(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+fn summary(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
     let grouping = &grouping.without(&[OperationKey::Kind, OperationKey::Phase]);
     let keeps_empty = grouping.condition.is_none() && matches!(grouping.key_columns()[..], [] | ["member"]);
     let groups = group_by_phase(runs, grouping, Kinds::All)?;
@@ -36,7 +57,7 @@ pub fn summary(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame>
 }
 
 /// Returns a row for each group, kind, phase, and fraction that the number of operations supports.
-pub fn cdf(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+fn cdf(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
     let grouping = &grouping.without(&[OperationKey::Kind, OperationKey::Phase]);
     let groups = group_by_phase(runs, grouping, Kinds::Mix)?;
     let keys: Vec<_> = groups.iter().map(|group| &group.key).collect();
@@ -44,7 +65,7 @@ pub fn cdf(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
 }
 
 /// Returns a row for each bin and group. In a pool of several runs, rates are means over the runs.
-pub fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
+fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
     let grouping = &grouping.without(&[OperationKey::Phase]);
     let mut groups = BinGroups::new(&grouping.key_columns(), divide(runs, bins), false);
     for (index, run) in runs.iter().enumerate() {
@@ -64,7 +85,7 @@ pub fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Re
 }
 
 /// Returns a row for each bin, and for each group that has operations at all.
-pub fn latency(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
+fn latency(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
     let grouping = &grouping.without(&[OperationKey::Phase]);
     let mut groups = BinGroups::new(&grouping.key_columns(), divide(runs, bins), true);
     for (index, pooled @ PooledRun { run, info }) in runs.iter().enumerate() {

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use analyze_read::Result;
 use analyze_read::load::{Run, RunInfo};
+use analyze_read::{Result, memory};
+use findings::NoOpCounter;
 use findings::bootstrap::Bootstrap;
 use findings::cluster::ClusterHistory;
 use findings::members::Member;
@@ -28,6 +29,9 @@ use crate::per_run::{
 };
 use crate::sql::factors::settings;
 
+/// An upper estimate for a run with all parts that are [`Need::is_small`].
+const SMALL_PARTS_BYTES: usize = 150_000;
+
 /// A part of the model that is computed only on request. Most fill the field of [`super::Results`] with their name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[allow(missing_docs, reason = "named after their fields")]
@@ -49,7 +53,7 @@ pub enum Need {
     CdfLine,
     /// All checks.
     Checks,
-    /// Only the checks that can find a wrong answer.
+    /// Only the checks that can find a wrong answer. Either also counts the no-ops.
     ResponseChecks,
     ClosedLoop,
     Detection,
@@ -61,7 +65,6 @@ pub enum Need {
     LatencyLine,
     LogGaps,
     Members,
-    NoOps,
     OtherClients,
     Rates,
     /// What findings are computed from.
@@ -82,6 +85,13 @@ impl Need {
     /// What the findings about requests are computed from.
     pub const ANSWERS: &[Self] =
         &[Self::References, Self::Summary, Self::Intervals, Self::SetupLimit, Self::Recording, Self::MissingRuns];
+
+    /// Whether it depends on no other run, and its size hardly on the run's length.
+    fn is_small(self) -> bool {
+        use Need::*;
+        Self::ANSWERS.contains(&self)
+            || matches!(self, Causes | Detection | RecordedRecovery | Recovery | ResponseChecks)
+    }
 
     /// Returns the columns of `operations` that it reads.
     fn columns(self) -> &'static [&'static str] {
@@ -133,17 +143,8 @@ impl Needs {
     /// Requests everything that findings are computed from.
     pub fn for_findings(recovery: Rule) -> Self {
         use Need::*;
-        let parts = [
-            References,
-            Intervals,
-            SetupLimit,
-            Recording,
-            MissingRuns,
-            RecordedRecovery,
-            ResponseChecks,
-            NoOps,
-            Causes,
-        ];
+        let parts =
+            [References, Intervals, SetupLimit, Recording, MissingRuns, RecordedRecovery, ResponseChecks, Causes];
         Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
     }
 
@@ -208,7 +209,11 @@ impl<'a> Reader<'a> {
         let Needs { kinds, recovery, bin_ns, range, .. } = *self.needs;
         let parts: Vec<Need> = self.needs.parts.iter().copied().filter(is_wanted).collect();
         let grouping = self.needs.grouping.clone();
-        read(run, &self.bins, &Needs { kinds, grouping, recovery, bin_ns, range, ..Needs::new(&parts) })
+        let needs = Needs { kinds, grouping, recovery, bin_ns, range, ..Needs::new(&parts) };
+        if needs.grouping.is_some() || !parts.iter().all(|need| need.is_small()) {
+            return read(run, &self.bins, &needs);
+        }
+        memory::remember(&[run], &(parts, kinds, recovery), |_| SMALL_PARTS_BYTES, || read(run, &self.bins, &needs))
     }
 }
 
@@ -225,17 +230,26 @@ fn read(run: &Run, bins: &SharedBins<'_>, needs: &Needs) -> Result<RunAnalysis> 
 
     // The checks stream every column. They come first, so that their history and the frame below are never held together.
     let mut samples = None;
-    if needs.has(Need::Checks) {
-        analysis.results.checks = check_run(run, samples.insert(run.samples(&samples::COLUMNS_NEEDED)?))?.into();
-    } else if needs.has(Need::ResponseChecks) {
-        analysis.results.checks = check_responses(run)?.into();
+    if needs.has(Need::Checks) || needs.has(Need::ResponseChecks) {
+        let mut no_ops = NoOpCounter::new(&run.listed.manifest);
+        let checks = if needs.has(Need::Checks) {
+            check_run(run, samples.insert(run.samples(&samples::COLUMNS_NEEDED)?), Some(&mut no_ops))?
+        } else {
+            check_responses(run, &mut no_ops)?
+        };
+        analysis.results.checks = checks.into();
+        analysis.results.no_ops = no_ops.finish().into();
     }
     run.release_memory();
     if needs.has(Need::Summary) {
         analysis.results.summary = summarise(run, &analysis.compared_info(), needs)?.into();
     }
     if needs.has(Need::Recording) {
-        let summary = analysis.results.summary.if_requested().map(Summary::total_levels);
+        let mut summary = analysis.results.summary.if_requested().map(Summary::total_levels);
+        if needs.grouping.is_some() {
+            // The levels of each group take the place of the run's.
+            summary = Some(BTreeMap::new());
+        }
         let options = RecordingOptions {
             has_intervals: needs.has(Need::Intervals),
             recovery: needs.has(Need::RecordedRecovery).then_some(needs.recovery),
@@ -272,15 +286,13 @@ fn summarise(run: &Run, info: &RunInfo, needs: &Needs) -> Result<Summary> {
     let mut summary = Summary::read(run, info)?;
     if needs.judges_kinds(&summary) {
         let operations = run.operations(&summary::COLUMNS_NEEDED)?;
-        summary.add_rates(&operations, &info.phases)?;
+        let kinds = if needs.has(Need::Recording) { KindDetail::Parts } else { KindDetail::Each };
+        summary.add_rates(&operations, &info.phases, kinds)?;
         if needs.has(Need::Intervals) {
             let pacing = run.listed.manifest.spec.workload.pacing;
             let bootstrap = Bootstrap::new(info.phases, run.factors.fault.is_none(), pacing);
-            summary.add_intervals(
-                &operations,
-                info,
-                &bootstrap.with_service_times(needs.has(Need::ServiceIntervals)),
-            )?;
+            let bootstrap = bootstrap.with_service_times(needs.has(Need::ServiceIntervals));
+            summary.add_intervals(&operations, info, &bootstrap, kinds)?;
         }
     }
     if let Some(others) = run.not_of_mix(&summary::COLUMNS_NEEDED)? {
@@ -373,7 +385,6 @@ impl RawRows<'_> {
             }
             Need::LogGaps => results.log_gaps_ns = run.log_gaps(&info.phases)?.into(),
             Need::Undisturbed => results.undisturbed = undisturbed::phases(operations, &run.listed, info)?.into(),
-            Need::NoOps => results.no_ops = run.no_ops()?.into(),
             Need::OtherClients => results.other_clients = run.other_clients()?.into(),
             Need::Rates => results.rates = throughput::by_phase(operations, info)?.into(),
             Need::Recovery => {

@@ -6,6 +6,7 @@ use run_folder::phases::Phase;
 
 use super::group_by::group_items;
 use super::phase_groups::{PhaseGroup, PhaseGroups};
+use super::ranks::take_ranks;
 use super::summary::main_kind_of;
 use super::{KindDetail, stack};
 use crate::sql::recorded::divide_exactly;
@@ -61,8 +62,8 @@ pub(crate) fn quantiles(groups: &[PhaseGroup], names: DataFrame) -> PolarsResult
         let supported = grid.iter().filter(|&&fraction| stats::is_supported(count, fraction));
         let (fractions, ranks): (Vec<f64>, Vec<usize>) =
             supported.filter_map(|&fraction| Some((fraction, stats::nearest_rank(count, fraction)?))).unzip();
-        for (column, sorted) in times_ns.iter_mut().zip(group.requests.sort_acknowledged()) {
-            column.append_owned(sorted.take(&ranks)?)?;
+        for (column, taken) in times_ns.iter_mut().zip(group.requests.map_times(|_, ok_ns| take_ranks(ok_ns, &ranks))) {
+            column.append_owned(taken?)?;
         }
         row_fractions.extend(fractions);
         row_groups.resize(row_fractions.len(), index);

@@ -1,6 +1,9 @@
 //! Groups rows with polars, for results that are not aggregates: typed rows for the statistics, or parts of a frame.
 
 use polars::prelude::*;
+use polars::series::IsSorted;
+
+use crate::sql::text_keys::refine;
 
 /// Builds a frame of keys with a row for each item, as in `keys!(runs, |run| { "label" => run.label.as_str() })`.
 #[macro_export]
@@ -33,10 +36,26 @@ fn row_indices(keys: &DataFrame) -> PolarsResult<Vec<Vec<IdxSize>>> {
     if keys.height() == 0 {
         return Ok(Vec::new());
     }
-    let groups = keys.group_by_stable(keys.get_column_names_owned())?;
-    let indices = groups.get_groups().iter().map(|group| match group {
+    let groups = group_rows(keys, vec![0; keys.height()])?;
+    let indices = groups.iter().map(|group| match group {
         GroupsIndicator::Idx((_, rows)) => rows.to_vec(),
         GroupsIndicator::Slice([first, length]) => (first..first + length).collect(),
     });
     Ok(indices.collect())
+}
+
+/// Groups rows by `keys` and `ids`, in the order of their first rows. Keys of text become part of the ids, because polars
+/// hashes integers much faster.
+pub(super) fn group_rows(keys: &DataFrame, mut ids: Vec<u32>) -> PolarsResult<GroupPositions> {
+    let mut by = Vec::new();
+    for key in keys.columns() {
+        match key.str() {
+            Ok(texts) => refine(&mut ids, texts),
+            Err(_) => by.push(key.clone()),
+        }
+    }
+    // Then the groups are slices, which need neither hashing nor copying.
+    let order = if ids.is_sorted() { IsSorted::Ascending } else { IsSorted::Not };
+    by.push(UInt32Chunked::from_vec("__id".into(), ids).with_sorted_flag(order).into_column());
+    Ok(keys.group_by_with_series(by, false, true)?.into_groups())
 }

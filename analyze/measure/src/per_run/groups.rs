@@ -1,19 +1,19 @@
-//! Groups operations and sorts their times, with polars. `summary`, `throughput`, `latency` and `cdf` are built on it.
+//! Groups and counts operations with polars. `summary`, `throughput`, `latency` and `cdf` are built on it.
 //!
 //! It uses the eager functions of polars, because planning a lazy query takes longer than a small run's rows.
 
 use std::collections::BTreeMap;
+use std::panic::resume_unwind;
 
 use findings::summary::Counts;
 use polars::prelude::*;
-use polars::series::IsSorted;
 use run_folder::operation::Outcome;
-use stats::sorted::Ranked;
 
+use super::group_by::group_rows;
+use super::metric::Time;
 use super::{integers, outcomes};
-use crate::sql::text_keys::refine;
 
-/// Sorting this many times takes some milliseconds.
+/// Ranking this many times takes some milliseconds.
 const WORTH_A_THREAD: usize = 500_000;
 
 /// The value of a key, in the order of tables.
@@ -53,9 +53,9 @@ impl<Slot: Copy + Ord + Into<u32>> Groups<Slot> {
         let ids = outcomes.iter().enumerate().map(|(row, &outcome)| {
             find_slot(row, outcome).map_or(0, |slot| (slot.into() + 1) * Outcome::ALL.len() as u32 + outcome as u32)
         });
-        let keys = operations.select(self.keys.iter().copied())?;
+        let keys = DataFrame::new(operations.height(), operations.select_to_vec(self.keys.iter().copied())?)?;
         let times = if self.has_times { Some(Times::new(operations)?) } else { None };
-        for rows in group_rows(operations, ids.collect(), keys.columns())?.iter() {
+        for rows in group_rows(&keys, ids.collect())?.iter() {
             let first = rows.first() as usize;
             let outcome = outcomes[first];
             let Some(slot) = find_slot(first, outcome) else { continue };
@@ -68,21 +68,6 @@ impl<Slot: Copy + Ord + Into<u32>> Groups<Slot> {
         }
         Ok(())
     }
-}
-
-/// Groups rows by `ids` and `keys`. Keys of text become part of the ids, because polars hashes integers much faster.
-fn group_rows(operations: &DataFrame, mut ids: Vec<u32>, keys: &[Column]) -> PolarsResult<GroupPositions> {
-    let mut by = Vec::new();
-    for key in keys {
-        match key.str() {
-            Ok(texts) => refine(&mut ids, texts),
-            Err(_) => by.push(key.clone()),
-        }
-    }
-    // Then the groups are slices, which need neither hashing nor copying.
-    let order = if ids.is_sorted() { IsSorted::Ascending } else { IsSorted::Not };
-    by.push(UInt32Chunked::from_vec("id".into(), ids).with_sorted_flag(order).into_column());
-    Ok(operations.group_by_with_series(by, false, false)?.into_groups())
 }
 
 impl KeyValue {
@@ -126,7 +111,7 @@ pub(super) struct Requests {
     response_ns: Int64Chunked,
     service_ns: Int64Chunked,
     /// How long those waited that were not acknowledged. The other times are of the acknowledged ones.
-    failed_ns: Int64Chunked,
+    pub(super) failed_ns: Int64Chunked,
 }
 
 impl Requests {
@@ -148,20 +133,16 @@ impl Requests {
         self.failed_ns.append(&other.failed_ns)
     }
 
-    /// Sorts the response times and the service times.
-    pub(super) fn sort_acknowledged(&self) -> [SortedTimes; 2] {
+    /// Computes a result from the response times, and one from the service times.
+    pub(super) fn map_times<T: Send>(&self, compute: impl Fn(Time, &Int64Chunked) -> T + Sync) -> [T; 2] {
         if self.response_ns.len() < WORTH_A_THREAD {
-            return [&self.response_ns, &self.service_ns].map(SortedTimes::new);
+            return [compute(Time::ResponseDue, &self.response_ns), compute(Time::Service, &self.service_ns)];
         }
-        // The runs of a sweep are sorted in parallel. For a single long run, its two kinds of times are.
+        // The runs of a sweep are handled in parallel. For a single long run, its two kinds of times are.
         std::thread::scope(|scope| {
-            let service = scope.spawn(|| SortedTimes::new(&self.service_ns));
-            [SortedTimes::new(&self.response_ns), service.join().expect("sorting does not panic")]
+            let service = scope.spawn(|| compute(Time::Service, &self.service_ns));
+            [compute(Time::ResponseDue, &self.response_ns), service.join().unwrap_or_else(|panic| resume_unwind(panic))]
         })
-    }
-
-    pub(super) fn sort_failed(&self) -> SortedTimes {
-        SortedTimes::new(&self.failed_ns)
     }
 }
 
@@ -169,34 +150,5 @@ fn select(times_ns: &Int64Chunked, rows: &GroupsIndicator<'_>) -> PolarsResult<I
     match *rows {
         GroupsIndicator::Slice([first, length]) => Ok(times_ns.slice(first.into(), length as usize)),
         GroupsIndicator::Idx((_, indices)) => times_ns.take(indices.as_slice()),
-    }
-}
-
-/// Nanoseconds in ascending order.
-pub(super) struct SortedTimes(Int64Chunked);
-
-impl SortedTimes {
-    fn new(times_ns: &Int64Chunked) -> Self {
-        Self(times_ns.sort_with(SortOptions::default().with_multithreaded(false)))
-    }
-
-    /// Returns the time at each rank; null beyond the last.
-    pub(super) fn take(&self, ranks: &[usize]) -> PolarsResult<Int64Chunked> {
-        let known: IdxCa = ranks.iter().map(|&rank| (rank < self.len()).then_some(rank as IdxSize)).collect();
-        self.0.take(&known)
-    }
-}
-
-impl Ranked for SortedTimes {
-    fn len(&self) -> usize {
-        self.0.len()
-    }
-
-    fn sum(&self) -> i128 {
-        self.0.data_views().flatten().map(|&time_ns| i128::from(time_ns)).sum()
-    }
-
-    fn at(&self, rank: usize) -> Option<i64> {
-        if rank < self.len() { self.0.get(rank) } else { None }
     }
 }

@@ -9,6 +9,7 @@ use stats::sorted::Ranked;
 use super::bin_groups::BinGroups;
 use super::factors::ExperimentColumns;
 use super::groups::{GroupKey, Requests};
+use super::ranks::RankedTimes;
 use super::repeats::{self, Repeats};
 use super::time_bins::{BinColumns, RunBins};
 use super::{NS_PER_S, ms};
@@ -62,7 +63,7 @@ impl LatencyRow {
     fn new(info: &RunInfo, deadline_ms: f64, bin: BinColumns, requests: &Requests) -> Self {
         let counts = requests.counts;
         let due = counts.due() as usize;
-        let [response_ns, service_ns] = requests.sort_acknowledged();
+        let [response_ns, service_ns] = requests.map_times(|_, ok_ns| RankedTimes::new(ok_ns));
         let percentiles = QUANTILES.map(|(_, quantile)| Estimate::percentile(&response_ns, due, quantile, deadline_ms));
         let first_bound = percentiles.iter().position(|found| found.is_some_and(|found| found.is_lower_bound));
         let [min_ms, p50_ms, p90_ms, p99_ms, max_ms] = percentiles.map(|found| Some(found?.value));

@@ -85,19 +85,16 @@ const EDGE_NS: i64 = 500_000_000;
 
 impl SampleSeries {
     pub(super) fn of(samples: &DataFrame, end_ns: i64) -> PolarsResult<Self> {
-        let mut series: BTreeMap<_, BTreeMap<String, Points>> = BTreeMap::new();
+        // There are few series with many rows each.
+        let mut points_by_name: PlHashMap<_, Points> = PlHashMap::default();
         for Sampled { time_ns, member, metric, label, value } in rows(samples, |_| true)? {
-            let labels = series.entry((metric.to_owned(), member)).or_default();
-            // There are few labels with many rows each.
-            match labels.get_mut(label) {
-                Some(points) => points.push((time_ns, value)),
-                None => {
-                    labels.insert(label.to_owned(), vec![(time_ns, value)]);
-                }
-            }
+            points_by_name.entry((metric, member, label)).or_default().push((time_ns, value));
         }
-        let all = series.values_mut().flat_map(BTreeMap::values_mut);
-        all.for_each(|points| points.sort_by_key(|&(time_ns, _)| time_ns));
+        let mut series: BTreeMap<_, BTreeMap<String, Points>> = BTreeMap::new();
+        for ((metric, member, label), mut points) in points_by_name {
+            points.sort_by_key(|&(time_ns, _)| time_ns);
+            series.entry((metric.to_owned(), member)).or_default().insert(label.to_owned(), points);
+        }
         Ok(Self { series, end_ns })
     }
 

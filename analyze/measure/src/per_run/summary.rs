@@ -10,7 +10,9 @@ use findings::{Estimate, PhaseLevels, Rate, ResponseTimes};
 use polars::prelude::*;
 use run_folder::phases::{Phase, Phases};
 
+use super::metric::Time;
 use super::phase_groups::{PhaseGroup, PhaseGroups, is_of_mix};
+use super::ranks::RankedTimes;
 use super::{ALL_KINDS, KindDetail, fold_by_kind};
 use crate::table_row::{enum_cells, table_row};
 
@@ -144,7 +146,7 @@ impl Summary {
     /// Summarises operations, and judges their rate.
     pub fn new(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
         let mut summary = Self { group: Group::default(), rows: rows(operations, info)? };
-        summary.add_rates(operations, &info.phases)?;
+        summary.add_rates(operations, &info.phases, KindDetail::Each)?;
         Ok(summary)
     }
 
@@ -168,12 +170,11 @@ impl Summary {
         Ok(())
     }
 
-    /// Adds whether each kind kept its rate, and whether it piled up.
-    pub(crate) fn add_rates(&mut self, operations: &DataFrame, phases: &Phases) -> PolarsResult<()> {
-        let summarizers =
-            fold_by_kind(operations, KindDetail::Each, &Summarizer::without_times(), |kind, operation| {
-                kind.add(phases, operation.timing())
-            })?;
+    /// Adds whether these kinds kept their rate, and whether they piled up.
+    pub(crate) fn add_rates(&mut self, operations: &DataFrame, phases: &Phases, kinds: KindDetail) -> PolarsResult<()> {
+        let summarizers = fold_by_kind(operations, kinds, &Summarizer::without_times(), |kind, operation| {
+            kind.add(phases, operation.timing())
+        })?;
         for (kind, summarizer) in summarizers {
             let by_phase = summarizer.finish();
             for row in self.rows.iter_mut().filter(|row| row.kind == kind) {
@@ -184,9 +185,15 @@ impl Summary {
         Ok(())
     }
 
-    /// Adds the intervals of each kind. The draws are not kept, because they would take 56 kB for each row.
-    pub fn add_intervals(&mut self, operations: &DataFrame, info: &RunInfo, bootstrap: &Bootstrap) -> PolarsResult<()> {
-        let tallies = fold_by_kind(operations, KindDetail::Each, &bootstrap.tally(), |tally, operation| {
+    /// Adds the intervals of these kinds. The draws are not kept, because they would take 56 kB for each row.
+    pub fn add_intervals(
+        &mut self,
+        operations: &DataFrame,
+        info: &RunInfo,
+        bootstrap: &Bootstrap,
+        kinds: KindDetail,
+    ) -> PolarsResult<()> {
+        let tallies = fold_by_kind(operations, kinds, &bootstrap.tally(), |tally, operation| {
             bootstrap.add(tally, operation.timing())
         })?;
         for (kind, tally) in tallies {
@@ -225,9 +232,14 @@ impl Summary {
 impl SummaryRow {
     pub(crate) fn new(group: &PhaseGroup, info: &RunInfo, deadline_ms: f64) -> Self {
         let counts = group.requests.counts;
-        let failed_ns = group.requests.sort_failed();
-        let [response_times, service_times] =
-            group.requests.sort_acknowledged().map(|ok_ns| ResponseTimes::new(&ok_ns, &failed_ns, deadline_ms));
+        let failed_ns = RankedTimes::new(&group.requests.failed_ns);
+        let [response_times, service_times] = group.requests.map_times(|time, ok_ns| {
+            let ok_ns = RankedTimes::new(ok_ns);
+            match time {
+                Time::ResponseDue => ResponseTimes::new(&ok_ns, &failed_ns, deadline_ms),
+                Time::Service => ResponseTimes::without_bulk(&ok_ns, &failed_ns, deadline_ms),
+            }
+        });
         Self {
             run: info.run.clone(),
             label: info.label.clone(),

@@ -1,6 +1,6 @@
 //! Plots with `--by` or `--where`: a line for each group.
 
-use analyze_measure::grouped::{Grouping, Pool, PooledRun, tables};
+use analyze_measure::grouped::{Grouping, Pool, TableKind};
 use analyze_measure::model::select::all;
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::per_run::latency::bin_ns;
@@ -43,11 +43,10 @@ pub(super) fn draw(
     }
     let (selected, baselines) = runs.split_at(selected);
 
-    let mut pools = pool_tables(selected, &grouping, messages, |runs, grouping| content.table(runs, grouping))?;
+    let mut pools = pool_tables(selected, &grouping, content.table_kind(), messages)?;
     let mut tables = vec![Data::new(content.table_name, concatenate(&pools)?)];
     if !baselines.is_empty() {
-        let added =
-            pool_tables(baselines, &grouping.with_label(), messages, |runs, grouping| content.table(runs, grouping))?;
+        let added = pool_tables(baselines, &grouping.with_label(), content.table_kind(), messages)?;
         tables.push(Data::new("baselines", concatenate(&added)?));
         pools.extend(added);
     }
@@ -141,11 +140,11 @@ impl Content {
         })
     }
 
-    fn table(&self, runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+    fn table_kind(&self) -> TableKind {
         match self.chart {
-            Chart::Latency => tables::latency(runs, grouping, self.bins),
-            Chart::Throughput => tables::throughput(runs, grouping, self.bins),
-            Chart::Cdf(_) => tables::cdf(runs, grouping),
+            Chart::Latency => TableKind::Latency(self.bins),
+            Chart::Throughput => TableKind::Throughput(self.bins),
+            Chart::Cdf(_) => TableKind::Cdf,
         }
     }
 

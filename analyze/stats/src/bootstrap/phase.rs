@@ -96,10 +96,12 @@ impl Draws {
         let failed = CumulativeSums::new(failed);
         let whole = [(0, self.cells as u32)];
         let total = values.packed.len() as f64 + failed.within(&whole);
-        let measured = counts.quantiles(&whole, failed.within(&whole) as usize);
-        let drawn = Vec::from_iter(self.blocks.iter().map(|draw| counts.quantiles(draw, failed.within(draw) as usize)));
+        let supported = QUANTILES.partition_point(|(_, quantile)| total - total * quantile >= TAIL_MIN);
+        let measured = counts.quantiles(&whole, failed.within(&whole) as usize, supported);
+        let drawn: Vec<_> =
+            self.blocks.iter().map(|draw| counts.quantiles(draw, failed.within(draw) as usize, supported)).collect();
         std::array::from_fn(|index| {
-            let value = measured[index].filter(|_| total - total * QUANTILES[index].1 >= TAIL_MIN)?;
+            let value = measured[index]?;
             let (low, high) = interval(drawn.iter().map(|drawn| drawn[index]))?;
             if value.is_finite() {
                 high.is_finite().then(|| self.widen(value, (low, high)))
@@ -214,12 +216,13 @@ impl Counts {
         blocks.iter().map(|&(from, to)| (row[to as usize] - row[from as usize]) as usize).sum()
     }
 
-    /// Returns the quantiles of a draw; infinite where they fall among its `failed` operations.
-    fn quantiles(&self, blocks: &[(u32, u32)], failed: usize) -> [Option<f64>; QUANTILES.len()] {
+    /// Returns the first `count` quantiles of a draw; infinite where they fall among its `failed` operations.
+    fn quantiles(&self, blocks: &[(u32, u32)], failed: usize, count: usize) -> [Option<f64>; QUANTILES.len()] {
         let total = if self.bins.is_empty() { 0 } else { self.up_to(self.bins.len() - 1, blocks) };
         let mut from = 0;
-        QUANTILES.map(|(_, q)| {
-            let rank = nearest_rank(total + failed, q)?;
+        std::array::from_fn(|index| {
+            let (_, quantile) = QUANTILES[..count].get(index)?;
+            let rank = nearest_rank(total + failed, *quantile)?;
             if rank >= total {
                 return Some(f64::INFINITY);
             }
@@ -284,9 +287,9 @@ mod tests {
                 .collect();
             drawn.sort_unstable();
             let expected = QUANTILES.map(|(_, q)| nearest_rank(drawn.len(), q).map(|rank| drawn[rank] as f64));
-            assert_eq!(counts.quantiles(&blocks, 0), expected);
+            assert_eq!(counts.quantiles(&blocks, 0, QUANTILES.len()), expected);
         }
-        assert_eq!(Counts::of(&[], 40).quantiles(&[(0, 40)], 0), [None; QUANTILES.len()]);
+        assert_eq!(Counts::of(&[], 40).quantiles(&[(0, 40)], 0, QUANTILES.len()), [None; QUANTILES.len()]);
     }
 
     #[test]
