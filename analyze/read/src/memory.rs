@@ -1,15 +1,15 @@
 //! Remembers results of runs, so that a notebook's next table does not compute them again.
 //!
-//! The limit is for the whole process, and the oldest results go first. A result is used only while the files of its runs
-//! have the same sizes and times of change.
+//! The limit is for the whole process, and the oldest results go first. A result is used only while its runs have the
+//! same manifests, which include the checksums of their tables, and their files the same sizes and times.
 
 use std::any::Any;
 use std::ffi::OsString;
 use std::fmt::Debug;
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::SystemTime;
 
 use polars::prelude::PlIndexMap;
 
@@ -89,7 +89,7 @@ impl Memory {
 #[derive(PartialEq)]
 struct Source {
     run: Run,
-    files: Vec<(OsString, u64, i64, i64)>,
+    files: Vec<(OsString, u64, SystemTime)>,
 }
 
 impl Source {
@@ -98,8 +98,7 @@ impl Source {
         for entry in std::fs::read_dir(run.folder.dir())? {
             let entry = entry?;
             let metadata = std::fs::metadata(entry.path())?;
-            // Unlike the time of modification, this one cannot be set back, as copies and archives do.
-            files.push((entry.file_name(), metadata.len(), metadata.ctime(), metadata.ctime_nsec()));
+            files.push((entry.file_name(), metadata.len(), metadata.modified()?));
         }
         Ok(Self { run: run.clone(), files })
     }
