@@ -407,6 +407,6 @@ fn a_bin_that_spans_an_end_of_the_fault_is_in_neither_phase() {
         (Bins::new(2 * S), &["edge", "during", "after"]),
     ] {
         let rows = throughput::rows(&operations(&[]), &info, bins.divide(&info)).unwrap();
-        assert_eq!(rows.iter().map(|row| row.bin.phase.as_str()).collect::<Vec<_>>(), expected);
+        assert_eq!(rows.iter().map(|row| row.bin.phase.unwrap().as_str()).collect::<Vec<_>>(), expected);
     }
 }

@@ -65,6 +65,12 @@ mod _core {
         analyze_measure::sql::factors::Factor::find(&name.replace('_', "-")).map(|factor| factor.name)
     }
 
+    /// Returns the memory of tables that were dropped to the system.
+    #[pyo3::pyfunction]
+    fn release_memory() {
+        analyze_read::release_memory();
+    }
+
     #[pymodule_init]
     fn init(module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
         run_folder::version::set_commit(build_commit::commit!());

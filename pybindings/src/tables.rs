@@ -107,6 +107,15 @@ impl Answer {
         })
     }
 
+    /// Returns a table for each column, so that they can be freed one by one.
+    fn split_columns(&self) -> Vec<Self> {
+        let tables = self.frame.columns().iter().map(|column| Self {
+            category_orders: self.category_orders.clone(),
+            ..Self::new(column.clone().into_frame(), TextTable::default())
+        });
+        tables.collect()
+    }
+
     /// Sorts the distinct values of a column of text.
     fn sort_categories(&self, column: &str, mut values: Vec<String>) -> Vec<String> {
         self.category_orders.sort(column, &mut values);

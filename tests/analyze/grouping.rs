@@ -1,7 +1,9 @@
 //! Grouped tables and SQL on real recordings.
 
-use end_to_end::recorded::RULES;
+use end_to_end::recorded::{FORMAT_13, RULES};
 use end_to_end::{Workplace, run, workspace};
+use findings::recording::RunSummary;
+use run_folder::RunFolder;
 use serde_json::Value;
 
 /// Runs `analyze` with arguments that may contain spaces.
@@ -10,23 +12,9 @@ fn table(place: &Workplace, args: &[&str]) -> Vec<Value> {
     serde_json::from_str(&finished.stdout).unwrap()
 }
 
-fn assert_same_numbers(single_pass: &[Value], polars: &[Value], context: &str) {
-    assert!(!single_pass.is_empty(), "{context}");
-    assert_eq!(single_pass.len(), polars.len(), "{context}");
-    for (expected, row) in single_pass.iter().zip(polars) {
-        // A verdict is about all requests, so filtered rows have no answers.
-        let is_number = |name: &str| !["_answer", "_reason", "_remark"].iter().any(|ending| name.ends_with(ending));
-        for (name, cell) in expected.as_object().unwrap().iter().filter(|(name, _)| is_number(name)) {
-            // polars may divide by multiplying with the reciprocal.
-            let is_rounded =
-                (cell.as_f64().zip(row[name].as_f64())).is_some_and(|(a, b)| (a - b).abs() <= 1e-12 * a.abs());
-            assert!(row[name] == *cell || is_rounded, "{context}: {name} is {} in place of {expected}", row[name]);
-        }
-    }
-}
-
+/// Without a condition, `delta` takes its rates and intervals from the recorder's code.
 #[test]
-fn polars_and_the_single_pass_agree_on_all_fixtures() {
+fn delta_of_a_group_with_all_requests_equals_that_of_the_run() {
     let place = Workplace::new();
     let older_runs = workspace().join("tests/fixtures/older_runs");
     let imported = place.path().join("imported");
@@ -37,12 +25,18 @@ fn polars_and_the_single_pass_agree_on_all_fixtures() {
     assert!(sources.len() >= 5, "{sources:?}");
     sources.push(imported);
     for source in &sources {
-        for command in ["summary", "throughput", "cdf", "delta"] {
-            let args = [command, "--include-failed", "--dir", source.to_str().unwrap()];
-            // Either leaves every row as it is, but takes the other path.
-            let neutral = if command == "delta" { ["--where", "TRUE"] } else { ["--by", "run,sweep"] };
-            let polars = table(&place, &[&args[..], &neutral].concat());
-            assert_same_numbers(&table(&place, &args), &polars, &format!("{args:?}"));
+        let args = ["delta", "--include-failed", "--dir", source.to_str().unwrap()];
+        let whole = table(&place, &args);
+        let grouped = table(&place, &[&args[..], &["--where", "TRUE"]].concat());
+        assert!(!whole.is_empty() && whole.len() == grouped.len(), "{source:?}");
+        for (expected, row) in whole.iter().zip(&grouped) {
+            // A verdict is about all requests, so filtered rows have no answers.
+            let cells = expected.as_object().unwrap().iter();
+            for (name, cell) in
+                cells.filter(|(name, _)| !["_answer", "_reason", "_remark"].iter().any(|end| name.ends_with(end)))
+            {
+                assert_eq!(row[name], *cell, "{name} in {source:?}");
+            }
         }
     }
 }
@@ -71,4 +65,29 @@ fn a_slow_follower_stands_out_among_round_robin_clients() {
         };
         assert!(roles.contains(&row["role"].as_str().unwrap()), "{row}");
     }
+}
+
+#[test]
+fn the_recorders_summary_equals_that_of_polars() {
+    let place = Workplace::with_runs(FORMAT_13, &["delayed", "paused", "whole"]);
+    let rows = table(&place, &["summary"]);
+    let mut compared = 0;
+    for folder in RunFolder::list(&place.results()).unwrap() {
+        let twin = RunSummary::read(&folder, &folder.manifest().unwrap()).unwrap();
+        for phase in twin.phases.parts() {
+            let name = (folder.name(), phase.as_str());
+            let row =
+                rows.iter().find(|row| row["run"] == name.0 && row["kind"] == twin.kind && row["phase"] == name.1);
+            let row = row.unwrap();
+            let counts = twin.phase(phase).unwrap().counts;
+            assert!(row["count"] == counts.due() && row["ok"] == counts.ok, "{counts:?} in {row}");
+            assert_eq!(row["ops_per_s"].as_f64(), twin.ops_per_s(phase), "{name:?}");
+            for (column, quantile) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)] {
+                let expected = twin.percentile(phase, quantile).map(|estimate| estimate.value);
+                assert_eq!(row[format!("response_due_{column}_ms")].as_f64(), expected, "{column} of {name:?}");
+            }
+            compared += 1;
+        }
+    }
+    assert!(compared >= 7, "{compared}");
 }

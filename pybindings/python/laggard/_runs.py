@@ -5,6 +5,7 @@ from __future__ import annotations
 import builtins
 import difflib
 import errno
+import functools
 import json
 import operator
 import os
@@ -427,7 +428,8 @@ class Runs(Tables, Sequence["Run"]):
             ArgumentError: A column is unknown.
             UnreadableRunError: All runs are damaged.
         """
-        return self._table("operations", _core.operations(self._selected(), words("columns", columns)))
+        read = functools.partial(_core.operations, self._selected(), words("columns", columns))
+        return self._table("operations", read(), read_again=read)
 
     def report(self, path: _StrPath, *, title: str | None = None, note: str | None = None) -> Path:
         """Writes a report of these runs to one HTML file; see :func:`laggard.report`."""

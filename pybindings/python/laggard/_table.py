@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import importlib.util
 import operator
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from html import escape
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, SupportsIndex
@@ -27,6 +27,8 @@ __all__ = ["Table"]
 # A recorded table is shown whole up to the first number of rows; of a longer one, the second number is shown.
 _SHOWN_ROWS_MAX = 60
 _PREVIEW_ROWS = 5
+# A longer table of requests gives its rows away to pandas, and reads them again if it is used afterwards.
+_RELEASED_ROWS_MIN = 1_000_000
 _PHASES = ["warm_up", "before", "during", "after", "edge", "all"]
 _OUTCOMES = ["ok", "failed", "unknown", "unsent"]
 # The tables that `analyze columns` lists under another name.
@@ -51,15 +53,29 @@ class Table:
     Recorded tables (``Run.operations()`` and the like) are decoded in batches on every read; the table itself holds no rows.
     """
 
-    __slots__ = ("_plot_notes", "_rows", "_source", "name")
+    __slots__ = ("_held_rows", "_plot_notes", "_read_again", "_source", "name")
 
     def __init__(
-        self, name: str, rows: _core.Answer | _core.Rows, plot_notes: Iterable[str] = (), source: _Source | None = None
+        self,
+        name: str,
+        rows: _core.Answer | _core.Rows,
+        plot_notes: Iterable[str] = (),
+        source: _Source | None = None,
+        read_again: Callable[[], _core.Answer] | None = None,
     ) -> None:
         self.name = name
         self._plot_notes = tuple(plot_notes)
-        self._rows = rows
+        self._held_rows: _core.Answer | _core.Rows | None = rows
         self._source = source
+        self._read_again = read_again
+
+    @property
+    def _rows(self) -> _core.Answer | _core.Rows:
+        rows = self._held_rows
+        if rows is None:
+            assert self._read_again is not None
+            rows = self._held_rows = self._read_again()
+        return rows
 
     # Type checkers would accept every attribute and index.
     if not TYPE_CHECKING:
@@ -173,16 +189,31 @@ class Table:
             UnreadableRunError: Recorded rows are damaged.
         """
         library = require("pandas", "to_pandas")
+        attributes = {"notes": self.notes, "units": self.units}
+        if self._read_again is not None and len(self) >= _RELEASED_ROWS_MIN:
+            frames = [column._convert_to_pandas(library, categories, options) for column in self._release_columns()]
+            frame: pandas.DataFrame = library.DataFrame({name: part[name] for part in frames for name in part}, copy=False)
+        else:
+            frame = self._convert_to_pandas(library, categories, options)
+        frame.attrs.update(attributes)
+        return frame
+
+    def _convert_to_pandas(self, library: Any, categories: bool | Sequence[str] | None, options: dict[str, Any]) -> Any:
         if categories is True:
             arrow = require("pyarrow", "to_pandas")
-            table = self._to_arrow_with_categories(arrow)
-            options.setdefault("types_mapper", {arrow.bool_(): library.BooleanDtype()}.get)
-        else:
-            table = self.to_arrow()
-            options["categories"] = [categories] if isinstance(categories, str) else categories or None
-        frame: pandas.DataFrame = table.to_pandas(**options)
-        frame.attrs.update(notes=self.notes, units=self.units)
-        return frame
+            defaults = {"types_mapper": {arrow.bool_(): library.BooleanDtype()}.get}
+            return self._to_arrow_with_categories(arrow).to_pandas(**defaults | options)
+        names = [categories] if isinstance(categories, str) else categories or None
+        return self.to_arrow().to_pandas(**options | {"categories": names})
+
+    def _release_columns(self) -> Iterator[Table]:
+        """Yields the columns, and frees each after its use, so that the rows are never in memory twice."""
+        assert isinstance(self._rows, _core.Answer)
+        columns = self._rows.split_columns()
+        self._held_rows = None
+        while columns:
+            yield Table(self.name, columns.pop(0))
+            _core.release_memory()
 
     def _to_arrow_with_categories(self, arrow: Any) -> pyarrow.Table:
         rows = self._rows

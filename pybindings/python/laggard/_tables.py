@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Iterable, Mapping, Sized
+from collections.abc import Callable, Iterable, Mapping, Sized
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -82,11 +82,11 @@ class Tables:
         """Descriptions of these runs, each a kind and a name, from the shortest to the most exact."""
         raise NotImplementedError
 
-    def _table(self, name: str, answer: _core.Answer) -> Table:
+    def _table(self, name: str, answer: _core.Answer, read_again: Callable[[], _core.Answer] | None = None) -> Table:
         """A table, whose warnings are also raised, because pandas drops ``attrs`` in a merge."""
         for message in answer.warnings:
             warnings.warn(message, LaggardWarning, stacklevel=4)
-        return Table(name, answer, source=self._source)
+        return Table(name, answer, source=self._source, read_again=read_again)
 
     def overview(self, *, wide: bool = False) -> Table:
         """One row for each experiment: throughput, median, p99 and the share of failures in each phase.

@@ -82,9 +82,10 @@ pub fn each_operation(folder: &RunFolder, take: impl FnMut(Operation)) -> Result
 /// Calls `take` with the member, the kind and the timing of each operation. It is faster than [`each_operation`].
 pub fn each_timing(folder: &RunFolder, take: &mut dyn FnMut(usize, Kind, Timing)) -> Result<()> {
     let invalid = |column| damaged(folder, &folder.operations_parquet(), format!("column {column} is damaged"));
-    for batch in operations(folder, &["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"])? {
+    let columns = ["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"];
+    for batch in operations_in_views(folder, &columns, BATCH_ROWS)? {
         let batch = batch?;
-        let [kinds, outcomes] = ["kind", "outcome"].map(|name| batch[name].as_string::<i32>());
+        let [kinds, outcomes] = ["kind", "outcome"].map(|name| batch[name].as_string_view());
         let [due_ns, starts_ns, ends_ns] =
             ["intended_ns", "start_ns", "end_ns"].map(|name| batch[name].as_primitive::<Int64Type>());
         let endpoints = batch["endpoint"].as_primitive::<Int8Type>();

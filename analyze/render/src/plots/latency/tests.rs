@@ -94,7 +94,7 @@ fn service_time_is_drawn_only_where_it_differs_visibly() {
     let rows = factors.into_iter().zip(0..).map(|(factor, second)| LatencyRow {
         run: String::new(),
         label: String::new(),
-        bin: BinColumns { second, from_s: second as f64, length_s: 1.0, phase: Phase::All },
+        bin: BinColumns { second, from_s: second as f64, length_s: 1.0, phase: Some(Phase::All), is_whole: true },
         ok: 1,
         failed: 0,
         response_due: latency::Quantiles {
