@@ -375,7 +375,9 @@ fn latency_bins_keep_the_outliers() {
         ("put", 2000, Some(2000), 2007, "ok", 0),
         ("put", 3000, Some(3000), 3001, "ok", 0),
     ];
-    let rows = latency::rows(&operations(&planted), &facts(false), &Bins::SECONDS.divide(&facts(false))).expect("rows");
+    let rows =
+        latency::rows(&operations(&planted), &facts(false), Bins::SECONDS.divide(&facts(false)), &Default::default())
+            .expect("rows");
     let found: Vec<_> = rows.iter().map(|row| (row.bin.from_s, row.ok, row.failed)).collect();
     assert_eq!(found, [(0.0, 2, 0), (1.0, 0, 1), (2.0, 1, 0)]);
     let times: Vec<_> =

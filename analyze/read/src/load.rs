@@ -364,23 +364,16 @@ impl Run {
         }))
     }
 
-    /// Returns the run's facts for tables; `operations` must have the column `intended_ns`.
-    pub fn facts(&self, operations: &DataFrame) -> Result<RunInfo> {
-        self.facts_until(|| Ok(operations.column("intended_ns")?.i64()?.max()))
-    }
-
-    /// As [`Self::facts`], for callers that read the operations in parts.
-    pub fn facts_beforehand(&self) -> Result<RunInfo> {
-        self.facts_until(|| Ok(self.operations(&["intended_ns"])?.column("intended_ns")?.i64()?.max()))
-    }
-
-    /// Returns the run's facts. A run that failed early has no end of the workload in its manifest: then the last operation
+    /// Returns its phases and members. A run that failed early has no end of the workload in its manifest: then the last operation
     /// that was due ends it.
-    pub(crate) fn facts_until(&self, last_due_ns: impl FnOnce() -> Result<Option<i64>>) -> Result<RunInfo> {
+    pub fn info(&self) -> Result<RunInfo> {
         let manifest = &self.listed.manifest;
         let end_ns = match manifest.clock.workload_end_ns {
             end_ns if end_ns > 0 => end_ns,
-            _ => last_due_ns()?.map_or(0, |last_ns| last_ns.saturating_add(1)),
+            _ => self.operations(&["intended_ns"])?["intended_ns"]
+                .i64()?
+                .max()
+                .map_or(0, |last_ns| last_ns.saturating_add(1)),
         };
         if end_ns > RUN_NS_MAX {
             let problem = format!("invalid workload duration: {end_ns} ns");

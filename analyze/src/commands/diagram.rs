@@ -156,7 +156,7 @@ fn written(drawing: &Drawing, language: Language) -> Result<String> {
 /// Returns all data of a run that diagrams use.
 fn recorded_of(run: &Run) -> Result<Recorded> {
     let operations = run.operations(&writes::COLUMNS_NEEDED)?;
-    let facts = run.facts(&operations)?;
+    let facts = run.info()?;
     let leadership = run.cluster(&facts.phases)?.leadership;
     let manifest = &run.listed.manifest;
     Ok(Recorded {

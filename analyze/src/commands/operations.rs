@@ -36,7 +36,7 @@ pub fn operations(selection: &Selection, columns: &[String], messages: &mut Mess
 /// Concatenates the runs without a copy. Unreadable ones are reported, and fail the call if no other remains.
 fn read(runs: &[Run], columns: &[&str], messages: &mut Messages) -> Result<DataFrame> {
     let parts = load::each(runs, |run| {
-        let info = run.facts_beforehand()?;
+        let info = run.info()?;
         Recorded::Operations.read(run, &info, Kinds::All, columns)?.collect::<Result<Vec<_>>>()
     });
     let is_any_readable = parts.iter().any(Result::is_ok);

@@ -56,7 +56,7 @@ impl Query for Samples {
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         messages.warn_all(warn_missing(runs.iter().map(|run| &run.listed), &[Input::Samples]));
         let rows = map(&runs, messages, |run| {
-            let info = run.facts_beforehand()?;
+            let info = run.info()?;
             let samples = run.samples(&members::COLUMNS_NEEDED)?;
             Ok(members::rows(
                 &samples,

@@ -46,7 +46,7 @@ pub(crate) fn check_responses(run: &Run, no_ops: &mut NoOpCounter<'_>) -> Result
 }
 
 fn read_subject(run: &Run) -> Result<Subject> {
-    let RunInfo { members, phases, .. } = run.facts_beforehand()?;
+    let RunInfo { members, phases, .. } = run.info()?;
     let end_ns = phases.end_ns();
     let phases = match phases.window() {
         Some(window) => vec![

@@ -165,7 +165,7 @@ impl Pool<'_> {
     /// Computes a table of the pool's runs, and puts the columns that name the pool before it.
     pub fn table(&self, kind: TableKind, grouping: &Grouping) -> Result<DataFrame> {
         let rows = memory::remember(&self.runs, &(kind, grouping), DataFrame::estimated_size, || {
-            let runs = self.runs.iter().map(|&run| Ok(PooledRun { run, info: run.facts_beforehand()? }));
+            let runs = self.runs.iter().map(|&run| Ok(PooledRun { run, info: run.info()? }));
             kind.compute(&runs.collect::<Result<Vec<_>>>()?, grouping)
         })?;
         Ok(self.keys.new_from_index(0, rows.height()).hstack(rows.columns())?)

@@ -12,7 +12,7 @@ use crate::per_run::latency::{self, LatencyRow, Onsets};
 use crate::per_run::phase_groups::{PhaseGroup, PhaseGroups};
 use crate::per_run::summary::{self, SummaryRow};
 use crate::per_run::throughput::{self, ThroughputRow};
-use crate::per_run::time_bins::{Bins, RunBins, onsets_ns};
+use crate::per_run::time_bins::{Bins, RunBins};
 use crate::table_row::TableRow;
 
 /// Which table is made.
@@ -89,10 +89,7 @@ fn latency(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<Da
     let grouping = &grouping.without(&[OperationKey::Phase]);
     let mut groups = BinGroups::new(&grouping.key_columns(), divide(runs, bins), true);
     for (index, pooled @ PooledRun { run, info }) in runs.iter().enumerate() {
-        let onsets_ns = onsets_ns(&run.listed, info);
-        let all = if onsets_ns.is_empty() { DataFrame::empty() } else { run.operations(&Onsets::COLUMNS_NEEDED)? };
-        let onsets = Onsets::new(&onsets_ns, &all, info)?;
-        drop(all);
+        let onsets = Onsets::new(&run.listed, &run.operations(&Onsets::COLUMNS_NEEDED)?, info)?;
         grouping
             .read(pooled, Kinds::Mix, &latency::COLUMNS_NEEDED, |part| groups.add_by_start(index, &part, &onsets))?;
     }

@@ -21,9 +21,10 @@ use crate::per_run::closed_loop::ClosedLoop;
 use crate::per_run::disk_latency::DiskHistogram;
 use crate::per_run::interrupted::{self, InterruptedRequests};
 
+use crate::per_run::latency::{LatencyRow, Onsets};
 use crate::per_run::recovery::{self, Rule, curve};
 use crate::per_run::summary::{self, Summary};
-use crate::per_run::time_bins::{Bins, LatencyBins, TimeRange};
+use crate::per_run::time_bins::{Bins, RunBins, TimeRange};
 use crate::per_run::{
     ALL_KINDS, KindDetail, NS_PER_S, causes, cdf, closed_loop, detection, latency, samples, throughput, undisturbed,
 };
@@ -164,8 +165,8 @@ impl Needs {
 }
 
 /// The bins of time that all runs share.
-struct SharedBins<'a> {
-    latency: LatencyBins<'a>,
+struct SharedBins {
+    latency: Bins,
     latency_line: Bins,
     throughput: Bins,
     throughput_line: Bins,
@@ -174,11 +175,11 @@ struct SharedBins<'a> {
 /// Reads the selected runs and their references.
 pub(super) struct Reader<'a> {
     needs: &'a Needs,
-    bins: SharedBins<'a>,
+    bins: SharedBins,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(selected: &'a [Run], needs: &'a Needs) -> Self {
+    pub(super) fn new(selected: &[Run], needs: &'a Needs) -> Self {
         let bins = SharedBins {
             latency: needs.range.latency_bins((needs.bin_ns)(selected), selected),
             latency_line: needs.range.latency_line_bins(selected),
@@ -217,8 +218,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-fn read(run: &Run, bins: &SharedBins<'_>, needs: &Needs) -> Result<RunAnalysis> {
-    let mut analysis = RunAnalysis::new(run.listed.clone(), run.factors.clone(), run.facts_beforehand()?);
+fn read(run: &Run, bins: &SharedBins, needs: &Needs) -> Result<RunAnalysis> {
+    let mut analysis = RunAnalysis::new(run.listed.clone(), run.factors.clone(), run.info()?);
     let cluster = run.cluster(&analysis.info.phases)?;
     analysis.leader_changes.clone_from(&cluster.leader_changes);
     analysis.leader_losses.clone_from(&cluster.leadership.changes);
@@ -310,7 +311,7 @@ struct RawRows<'a> {
 }
 
 impl RawRows<'_> {
-    fn compute(&self, need: Need, needs: &Needs, bins: &SharedBins<'_>, analysis: &mut RunAnalysis) -> Result<()> {
+    fn compute(&self, need: Need, needs: &Needs, bins: &SharedBins, analysis: &mut RunAnalysis) -> Result<()> {
         let Self { run, operations, samples, cluster } = self;
         let leadership = &cluster.leadership;
         let compared = &analysis.compared_info();
@@ -350,10 +351,10 @@ impl RawRows<'_> {
             }
             Need::Settings => results.settings = settings(run).into(),
             Need::SetupLimit => results.setup_limit = run.setup_limit(cluster.resources)?.into(),
-            Need::Latency => results.latency = latency::rows(operations, info, &bins.latency.divide(info))?.into(),
+            Need::Latency => results.latency = self.latency(info, bins.latency.divide(info))?.into(),
             Need::LatencyLine => {
                 let bins = bins.latency_line.cut_at_faults(&run.listed, info);
-                results.latency_line = latency::rows(operations, info, &bins)?.into();
+                results.latency_line = self.latency(info, bins)?.into();
             }
             Need::Members => {
                 /// Latency in shorter bins could not be compared with samples taken once a second.
@@ -373,11 +374,8 @@ impl RawRows<'_> {
                         .iter()
                         .map(|&index| manifest.member_name(index).to_owned())
                         .collect(),
-                    latency: latency::rows(
-                        operations,
-                        info,
-                        &needs.range.latency_bins(bin_ns, std::slice::from_ref(run)).divide(info),
-                    )?,
+                    latency: self
+                        .latency(info, needs.range.latency_bins(bin_ns, std::slice::from_ref(run)).divide(info))?,
                     phases,
                     seconds,
                     roles: samples::roles(&leadership.role_periods, info),
@@ -404,6 +402,10 @@ impl RawRows<'_> {
             }
         }
         Ok(())
+    }
+
+    fn latency(&self, info: &RunInfo, bins: RunBins) -> PolarsResult<Vec<LatencyRow>> {
+        latency::rows(&self.operations, info, bins, &Onsets::new(&self.run.listed, &self.operations, info)?)
     }
 
     /// Returns when the operations end, if the run was planned to go on.

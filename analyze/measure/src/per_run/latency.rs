@@ -1,6 +1,6 @@
 //! Computes latency over time: quantiles of service and response time in time bins.
 
-use analyze_read::load::RunInfo;
+use analyze_read::load::{Listed, RunInfo};
 use findings::Estimate;
 use findings::design::ExperimentName;
 use polars::prelude::*;
@@ -11,7 +11,7 @@ use super::factors::ExperimentColumns;
 use super::groups::{GroupKey, Requests};
 use super::ranks::RankedTimes;
 use super::repeats::{self, Repeats};
-use super::time_bins::{BinColumns, RunBins};
+use super::time_bins::{BinColumns, RunBins, onsets_ns};
 use super::{NS_PER_S, ms};
 use crate::table_row::table_row;
 
@@ -95,18 +95,8 @@ pub fn bin_ns(length_ns: i64, bins: usize) -> i64 {
 
 /// Returns quantiles of latency in each bin. An operation belongs to the bin of its intended start, unless a fault
 /// caught it in flight. `operations` has the columns [`COLUMNS_NEEDED`].
-pub fn rows(operations: &DataFrame, info: &RunInfo, bins: &RunBins) -> PolarsResult<Vec<LatencyRow>> {
-    rows_with_onsets(operations, info, bins, &Onsets::new(&bins.onsets_ns, operations, info)?)
-}
-
-/// As [`rows`], for some of a run's operations.
-pub(super) fn rows_with_onsets(
-    operations: &DataFrame,
-    info: &RunInfo,
-    bins: &RunBins,
-    onsets: &Onsets,
-) -> PolarsResult<Vec<LatencyRow>> {
-    let mut groups = BinGroups::new(&[], vec![(info, bins.clone())], true);
+pub fn rows(operations: &DataFrame, info: &RunInfo, bins: RunBins, onsets: &Onsets) -> PolarsResult<Vec<LatencyRow>> {
+    let mut groups = BinGroups::new(&[], vec![(info, bins)], true);
     groups.add_by_start(0, operations, onsets)?;
     Ok(group_rows(&groups, &[Vec::new()]))
 }
@@ -119,7 +109,8 @@ pub(crate) fn group_rows(groups: &BinGroups<'_>, keys: &[GroupKey]) -> Vec<Laten
 }
 
 /// Decides at which time a request counts, in every plot and table of latency over time.
-pub(crate) struct Onsets(Vec<Onset>);
+#[derive(Default)]
+pub struct Onsets(Vec<Onset>);
 
 /// The start of a fault.
 struct Onset {
@@ -131,9 +122,10 @@ struct Onset {
 impl Onsets {
     pub(crate) const COLUMNS_NEEDED: [&str; 3] = ["intended_ns", "end_ns", "outcome"];
 
-    /// `onsets_ns` is in ascending order. `operations` has all requests of the run, so that no selection changes their times.
-    pub(crate) fn new(onsets_ns: &[i64], operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
+    /// `operations` has all requests of the run, so that no selection changes their times.
+    pub(crate) fn new(listed: &Listed, operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
         const REQUESTS_MIN: i64 = 5;
+        let onsets_ns = onsets_ns(listed, info);
         let mut onsets: Vec<_> = onsets_ns.iter().map(|&at_ns| Onset { at_ns, slowest_ns: 0 }).collect();
         if !onsets.is_empty() {
             let interval_ns = info.phases.end_ns() / operations.height().max(1) as i64;

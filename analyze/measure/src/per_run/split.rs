@@ -81,10 +81,9 @@ impl<'a> Splitter<'a> {
 
     /// Reads the run's requests, and bins both sides.
     pub fn read(self, run: &Run, latency_bins: Bins, throughput_bins: Bins) -> Result<SplitSeries> {
-        let info = &run.facts_beforehand()?;
+        let info = &run.info()?;
         let operations = run.operations(&COLUMNS_NEEDED)?;
-        let bins = latency_bins.cut_at_faults(&run.listed, info);
-        let onsets = Onsets::new(&bins.onsets_ns, &operations, info)?;
+        let onsets = Onsets::new(&run.listed, &operations, info)?;
         let is_hurt = super::operations(&operations)?.map(|operation| {
             let member = operation.asked(info.members.len()).unwrap_or(usize::MAX);
             Kind::named(operation.kind).is_some_and(|kind| (self.is_hurt)(member, kind))
@@ -97,7 +96,8 @@ impl<'a> Splitter<'a> {
             } else {
                 Vec::new()
             };
-            Ok(SideSeries { name, latency: latency::rows_with_onsets(&requests, info, &bins, &onsets)?, throughput })
+            let latency = latency::rows(&requests, info, latency_bins.cut_at_faults(&run.listed, info), &onsets)?;
+            Ok(SideSeries { name, latency, throughput })
         };
         let [hurt, others] = self.names;
         Ok(SplitSeries {

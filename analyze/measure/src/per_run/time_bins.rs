@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use analyze_read::load::{Run, RunInfo};
-pub use run_bins::LatencyBins;
 pub(crate) use run_bins::{RunBins, onsets_ns};
 use run_folder::phases::{Phase, Phases};
 
@@ -42,8 +41,8 @@ impl TimeRange {
     }
 
     /// Returns the bins of latency, whose length for whole runs is `whole_ns`.
-    pub fn latency_bins(self, whole_ns: i64, runs: &[Run]) -> LatencyBins<'_> {
-        LatencyBins { bins: self.bins(whole_ns, 125, runs), runs }
+    pub fn latency_bins(self, whole_ns: i64, runs: &[Run]) -> Bins {
+        self.bins(whole_ns, 125, runs)
     }
 
     /// Returns the bins of a plot's table of throughput: seconds, unless there would be too many to hold in memory.
@@ -62,7 +61,7 @@ impl TimeRange {
 
     /// At 200 requests a second, a p99 needs half a second.
     pub fn latency_line_bins(self, runs: &[Run]) -> Bins {
-        self.latency_bins(self.line_bin_ns(NS_PER_S / 2, runs), runs).bins
+        self.latency_bins(self.line_bin_ns(NS_PER_S / 2, runs), runs)
     }
 
     /// Returns `usual_ns`, or a round time that gives a long or sparse recording a readable line.
@@ -106,7 +105,7 @@ fn request_intervals_ns(runs: &[Run]) -> impl Iterator<Item = i64> {
 
 /// Returns the duration of the longest workload.
 pub fn longest_ns<'a>(runs: impl Iterator<Item = &'a Run>) -> i64 {
-    runs.filter_map(|run| Some(run.facts_beforehand().ok()?.phases.end_ns())).max().unwrap_or(0)
+    runs.filter_map(|run| Some(run.info().ok()?.phases.end_ns())).max().unwrap_or(0)
 }
 
 /// Returns the phase of a bin of time: [`Phase::Edge`] if it spans the fault's start or end. Faults are applied a moment
@@ -195,9 +194,5 @@ impl Bins {
     pub(crate) fn span_ns(self, end_ns: i64) -> Range<i64> {
         let Range { start, end } = self.range.until(end_ns);
         start - start % self.length_ns..(end + (-end).rem_euclid(self.length_ns)).min(end_ns)
-    }
-
-    pub(crate) fn starts_ns(self, end_ns: i64) -> impl Iterator<Item = i64> {
-        self.span_ns(end_ns).step_by(self.length_ns as usize)
     }
 }

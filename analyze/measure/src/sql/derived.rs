@@ -30,7 +30,7 @@ impl DerivedColumns {
     /// # Errors
     /// When the run cannot be read.
     pub fn new(table: Recorded, run: Run, names: Vec<String>) -> Result<Self> {
-        let info = run.facts_beforehand()?;
+        let info = run.info()?;
         let needs_roles = names.iter().any(|name| name == "role");
         let leadership = if needs_roles { run.cluster(&info.phases)?.leadership } else { Leadership::default() };
         Ok(Self { table, names, run, info, leadership, bounds: LowerBounds::default() })

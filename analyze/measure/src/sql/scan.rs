@@ -118,7 +118,7 @@ impl TableScan {
             self.filter.iter().flat_map(|filter| filter.clone().meta().root_names()).collect();
         let needed: BTreeSet<&str> = filtered.iter().map(PlSmallStr::as_str).chain(own.iter().copied()).collect();
         let needed = Vec::from_iter(needed);
-        let info = run.facts_beforehand()?;
+        let info = run.info()?;
         let mut rows = DataFrame::empty();
         for part in self.table.read(run, &info, Kinds::All, &needed)? {
             let part = part?;

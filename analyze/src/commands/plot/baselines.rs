@@ -11,7 +11,7 @@ use run_folder::phases::Phase;
 /// Whether a run has no time before its fault, so that only a baseline can show what the fault did.
 pub(super) fn has_whole_run_fault(runs: &[Run]) -> bool {
     let mut faulted = runs.iter().filter(|run| run.factors.fault.is_some());
-    faulted.any(|run| run.facts_beforehand().is_ok_and(|info| !info.phases.parts().contains(&Phase::Before)))
+    faulted.any(|run| run.info().is_ok_and(|info| !info.phases.parts().contains(&Phase::Before)))
 }
 
 /// Opens the baselines of the faults for which none is selected, unless the condition excludes them.

@@ -126,7 +126,7 @@ impl Content {
                 let default: &[Metric] = if key.is_some() { &[Metric::P99] } else { &[Metric::P50, Metric::P99] };
                 // In shorter bins, the lines of many levels jump across each other.
                 let bin_min_ns = if key.is_some_and(LineKey::is_experiment) { NS_PER_S } else { 0 };
-                let bins = figure.range.latency_bins(bin_ns(end_ns, BINS).max(bin_min_ns), runs).bins;
+                let bins = figure.range.latency_bins(bin_ns(end_ns, BINS).max(bin_min_ns), runs);
                 Self {
                     chart: Chart::Latency,
                     key,

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use analyze_read::load::{Listed, Run, RunInfo};
+use analyze_read::load::{Listed, RunInfo};
 use run_folder::FaultEvent;
 use run_folder::phases::{Window, own_windows};
 
@@ -20,16 +20,14 @@ pub struct RunBins {
     bounds_ns: Vec<i64>,
     /// The length of a bin that is not cut.
     pub(crate) length_ns: i64,
-    /// The times at which a fault starts; only latency needs them.
-    pub(crate) onsets_ns: Vec<i64>,
 }
 
 impl Bins {
     /// Divides a run evenly.
     pub fn divide(self, run: &RunInfo) -> RunBins {
-        let end_ns = run.phases.end_ns();
-        let bounds_ns = self.starts_ns(end_ns).chain([self.span_ns(end_ns).end]).collect();
-        RunBins { bounds_ns, length_ns: self.length_ns, onsets_ns: Vec::new() }
+        let span_ns = self.span_ns(run.phases.end_ns());
+        let bounds_ns = span_ns.clone().step_by(self.length_ns as usize).chain([span_ns.end]).collect();
+        RunBins { bounds_ns, length_ns: self.length_ns }
     }
 
     /// Moves the nearest bound to each start and end of a fault, so that no bin mixes the times with and without it.
@@ -50,23 +48,7 @@ impl Bins {
         });
         bins.bounds_ns.extend(cuts_ns);
         bins.bounds_ns.sort_unstable();
-        RunBins { onsets_ns: onsets_ns(listed, run), ..bins }
-    }
-}
-
-/// Even bins of latency, with the runs whose faults decide which bin a request is in.
-#[derive(Clone, Copy)]
-pub struct LatencyBins<'a> {
-    /// The bins.
-    pub bins: Bins,
-    pub(super) runs: &'a [Run],
-}
-
-impl LatencyBins<'_> {
-    /// Divides one of the runs, or a baseline.
-    pub fn divide(self, info: &RunInfo) -> RunBins {
-        let run = self.runs.iter().find(|run| run.listed.run == info.run);
-        RunBins { onsets_ns: run.map_or_else(Vec::new, |run| onsets_ns(&run.listed, info)), ..self.bins.divide(info) }
+        bins
     }
 }
 

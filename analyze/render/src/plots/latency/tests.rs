@@ -26,9 +26,13 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
     let phases = Phases::derive(&[], 0, OPERATIONS * 100_000);
     let (run, label) = ("20270115_080000_x".to_owned(), "x".to_owned());
     let facts = RunInfo { run, label, phases, deadline_ms: 5000.0, members: vec!["etcd0".to_owned()] };
-    let table =
-        latency::rows(&operations, &facts, &Bins::new(latency::bin_ns(phases.end_ns(), bins(1))).divide(&facts))
-            .expect("rows");
+    let table = latency::rows(
+        &operations,
+        &facts,
+        Bins::new(latency::bin_ns(phases.end_ns(), bins(1))).divide(&facts),
+        &Default::default(),
+    )
+    .expect("rows");
     let results = tempfile::tempdir().unwrap();
     let manifest = write_run(results.path(), &Shape::busy(1, 1), Default::default()).unwrap().manifest().unwrap();
     let factors = Factors { label: "x".to_owned(), family: "x".to_owned(), etcd: None, ..Factors::new(&manifest, &[]) };
