@@ -399,7 +399,7 @@ impl Run {
 const RUN_NS_MAX: i64 = 366 * 24 * 3600 * 1_000_000_000;
 
 /// Rows that polars gets at a time: few enough to bound memory, many enough that planning a query does not count.
-const PART_ROWS: usize = 1 << 16;
+const PART_ROWS: usize = 1 << 17;
 
 /// Runs a decoder that panics on some kinds of damage, and converts the panic to an error.
 fn undamaged<T>(path: &Path, read: impl FnOnce() -> Result<T>) -> Result<T> {

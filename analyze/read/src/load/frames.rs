@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use arrow_array::ffi::{FFI_ArrowArray, FFI_ArrowSchema, to_ffi};
 use arrow_array::{Array, RecordBatch, RecordBatchReader};
 use polars::prelude::*;
-use polars_arrow::array::StructArray;
 use polars_arrow::ffi::{ArrowArray, ArrowSchema, import_array_from_c, import_field_from_c};
 
 use super::undamaged;
@@ -42,15 +41,16 @@ pub(super) fn whole(mut frames: impl Iterator<Item = Result<DataFrame>>) -> Resu
     })
 }
 
-/// Passes a batch to polars without a copy.
+/// Passes a batch to polars without a copy. Each column goes by itself, so that it can be freed by itself.
 pub fn frame_from_batch(batch: RecordBatch) -> PolarsResult<DataFrame> {
-    let rows = arrow_array::StructArray::from(batch);
-    let (array, schema) = to_ffi(&rows.to_data()).map_err(|error| polars_err!(ComputeError: "{error}"))?;
-    // SAFETY: the interface prescribes how both crates lay out these structs, and `arrow` has just filled them in.
-    let rows = unsafe {
-        let schema = transmute::<FFI_ArrowSchema, ArrowSchema>(schema);
-        import_array_from_c(transmute::<FFI_ArrowArray, ArrowArray>(array), import_field_from_c(&schema)?.dtype)?
-    };
-    let rows = rows.as_any().downcast_ref::<StructArray>().expect("rows are structs");
-    DataFrame::try_from(rows.clone())
+    let columns = batch.schema_ref().fields().iter().zip(batch.columns()).map(|(field, column)| {
+        let (array, schema) = to_ffi(&column.to_data()).map_err(|error| polars_err!(ComputeError: "{error}"))?;
+        // SAFETY: the interface prescribes how both crates lay out these structs, and `arrow` has just filled them in.
+        let array = unsafe {
+            let schema = transmute::<FFI_ArrowSchema, ArrowSchema>(schema);
+            import_array_from_c(transmute::<FFI_ArrowArray, ArrowArray>(array), import_field_from_c(&schema)?.dtype)?
+        };
+        Ok(Series::from_arrow(field.name().into(), array)?.into_column())
+    });
+    DataFrame::new(batch.num_rows(), columns.collect::<PolarsResult<_>>()?)
 }
