@@ -23,7 +23,8 @@ pub(crate) const STREAM: &CStr = c"arrow_array_stream";
 const ROWS_SHOWN: usize = 60;
 
 /// A table with its text and notes.
-#[pyclass(frozen, module = "laggard._core")]
+#[derive(Clone)]
+#[pyclass(frozen, skip_from_py_object, module = "laggard._core")]
 pub(crate) struct Answer {
     frame: Frame,
     /// The table as the command line prints it, or its first rows.
@@ -114,6 +115,11 @@ impl Answer {
             ..Self::new(column.clone().into_frame(), TextTable::default())
         });
         tables.collect()
+    }
+
+    /// Returns the text, the notes and the names of the columns.
+    fn without_rows(&self) -> Self {
+        Self { frame: self.frame.clear(), ..self.clone() }
     }
 
     /// Sorts the distinct values of a column of text.

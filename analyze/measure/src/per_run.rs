@@ -210,6 +210,11 @@ pub fn seconds(ns: i64) -> f64 {
     ns as f64 / 1e9
 }
 
+/// Divides by a constant. polars would multiply by its reciprocal, which rounds differently from the recorder.
+pub(crate) fn divide_exactly(dividends: &Column, divisor: f64) -> PolarsResult<Column> {
+    Ok(dividends.cast(&DataType::Float64)?.f64()?.apply_values(|dividend| dividend / divisor).into_column())
+}
+
 /// Makes counts signed, so that their differences do not wrap around. A seed may be too large for that.
 pub(crate) fn with_signed_integers(frame: &DataFrame) -> DataFrame {
     let columns = frame.columns().iter().map(|column| match column.dtype() {

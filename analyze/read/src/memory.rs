@@ -1,15 +1,12 @@
 //! Remembers results of runs, so that a notebook's next table does not compute them again.
 //!
 //! The limit is for the whole process, and the oldest results go first. A result is used only while its runs have the
-//! same manifests, which include the checksums of their tables, and their files the same sizes and times.
+//! same manifests, and their tables the same checksums.
 
 use std::any::Any;
-use std::ffi::OsString;
 use std::fmt::Debug;
-use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::SystemTime;
 
 use polars::prelude::PlIndexMap;
 
@@ -36,9 +33,7 @@ pub fn remember<T: Clone + Send + Sync + 'static>(
     compute: impl FnOnce() -> Result<T>,
 ) -> Result<T> {
     let Some(memory) = MEMORY.get() else { return compute() };
-    let Ok(sources) = runs.iter().map(|run| Source::read(run)).collect::<io::Result<Vec<_>>>() else {
-        return compute();
-    };
+    let sources = runs.iter().copied().map(with_checksums).collect::<Result<Vec<_>>>()?;
     let key = (runs.iter().map(|run| run.folder.dir().to_owned()).collect(), format!("{options:?}"));
     let known = memory.lock().unwrap_or_else(PoisonError::into_inner).get(&key, &sources);
     if let Some(value) = known.as_deref().and_then(|value| value.downcast_ref::<T>()) {
@@ -62,11 +57,11 @@ struct Memory {
 struct Entry {
     value: Arc<dyn Any + Send + Sync>,
     bytes: usize,
-    sources: Vec<Source>,
+    sources: Vec<Run>,
 }
 
 impl Memory {
-    fn get(&self, key: &Key, sources: &[Source]) -> Option<Arc<dyn Any + Send + Sync>> {
+    fn get(&self, key: &Key, sources: &[Run]) -> Option<Arc<dyn Any + Send + Sync>> {
         self.entries.get(key).filter(|entry| entry.sources == sources).map(|entry| Arc::clone(&entry.value))
     }
 
@@ -85,23 +80,11 @@ impl Memory {
     }
 }
 
-/// A run as it was opened, with the name, the size and the time of the last change of each file.
-#[derive(PartialEq)]
-struct Source {
-    run: Run,
-    files: Vec<(OsString, u64, SystemTime)>,
-}
-
-impl Source {
-    fn read(run: &Run) -> io::Result<Self> {
-        let mut files = Vec::new();
-        for entry in std::fs::read_dir(run.folder.dir())? {
-            let entry = entry?;
-            let metadata = std::fs::metadata(entry.path())?;
-            files.push((entry.file_name(), metadata.len(), metadata.modified()?));
-        }
-        Ok(Self { run: run.clone(), files })
-    }
+/// Returns a copy with the checksums that its tables have now, which older recordings lack.
+fn with_checksums(run: &Run) -> Result<Run> {
+    let mut copy = run.clone();
+    copy.listed.manifest.update_checksums(&run.folder)?;
+    Ok(copy)
 }
 
 #[cfg(test)]

@@ -53,7 +53,7 @@ class Table:
     Recorded tables (``Run.operations()`` and the like) are decoded in batches on every read; the table itself holds no rows.
     """
 
-    __slots__ = ("_held_rows", "_plot_notes", "_read_again", "_source", "name")
+    __slots__ = ("_length", "_plot_notes", "_read_again", "_rows", "_source", "name")
 
     def __init__(
         self,
@@ -65,16 +65,23 @@ class Table:
     ) -> None:
         self.name = name
         self._plot_notes = tuple(plot_notes)
-        self._held_rows: _core.Answer | _core.Rows | None = rows
+        self._rows = rows
+        self._length = len(rows)
         self._source = source
         self._read_again = read_again
 
-    @property
-    def _rows(self) -> _core.Answer | _core.Rows:
-        rows = self._held_rows
-        if rows is None:
-            assert self._read_again is not None
-            rows = self._held_rows = self._read_again()
+    def _load_rows(self) -> _core.Answer | _core.Rows:
+        """Returns the rows, which are read again if they were given to pandas."""
+        if self._read_again is None or len(self._rows) == self._length:
+            return self._rows
+        problem = "to_pandas() freed this table's rows, and its runs have changed since\nhint: call operations() again"
+        try:
+            rows = self._read_again()
+        except LaggardError as error:
+            raise UnreadableRunError(problem) from error
+        if len(rows) != self._length:
+            raise UnreadableRunError(problem)
+        self._rows = rows
         return rows
 
     # Type checkers would accept every attribute and index.
@@ -93,7 +100,7 @@ class Table:
 
     def __len__(self) -> int:
         """Number of rows."""
-        return len(self._rows)
+        return self._length
 
     def __bool__(self) -> bool:
         """For a gate or a check, whether it passed, so that ``assert runs.gate(...)`` works; otherwise whether it has rows."""
@@ -136,7 +143,7 @@ class Table:
         """
         if not isinstance(n, SupportsIndex) or operator.index(n) < 0:
             raise ArgumentError(f"n={n!r}: expected a whole number of 0 or more")
-        return Table(self.name, self._rows.head(min(operator.index(n), len(self))), self._plot_notes, self._source)
+        return Table(self.name, self._load_rows().head(min(operator.index(n), len(self))), self._plot_notes, self._source)
 
     @property
     def verdict(self) -> str | None:
@@ -149,7 +156,7 @@ class Table:
 
     def __arrow_c_stream__(self, requested_schema: object | None = None) -> object:
         """The rows as an Arrow C stream in a PyCapsule."""
-        return self._rows.__arrow_c_stream__(requested_schema)
+        return self._load_rows().__arrow_c_stream__(requested_schema)
 
     def to_arrow(self) -> pyarrow.Table:
         """The rows as a ``pyarrow.Table``.
@@ -208,15 +215,17 @@ class Table:
 
     def _release_columns(self) -> Iterator[Table]:
         """Yields the columns, and frees each after its use, so that the rows are never in memory twice."""
-        assert isinstance(self._rows, _core.Answer)
-        columns = self._rows.split_columns()
-        self._held_rows = None
+        rows = self._load_rows()
+        assert isinstance(rows, _core.Answer)
+        columns = rows.split_columns()
+        self._rows = rows.without_rows()
+        del rows
         while columns:
             yield Table(self.name, columns.pop(0))
             _core.release_memory()
 
     def _to_arrow_with_categories(self, arrow: Any) -> pyarrow.Table:
-        rows = self._rows
+        rows = self._load_rows()
         views = SimpleNamespace(__arrow_c_stream__=lambda _=None: rows.stream_views()) if isinstance(rows, _core.Answer) else rows
         reader = arrow.RecordBatchReader.from_stream(views)
         texts = [field.name for field in reader.schema if field.type in (arrow.string(), arrow.large_string(), arrow.string_view())]
@@ -248,7 +257,7 @@ class Table:
         """
         library = require("polars", "to_polars")
         if isinstance(self._rows, _core.Answer):
-            frame: polars.DataFrame = library.DataFrame(self._rows)
+            frame: polars.DataFrame = library.DataFrame(self._load_rows())
         elif importlib.util.find_spec("pyarrow"):
             frame = library.from_arrow(self.to_arrow())
         else:

@@ -8,8 +8,7 @@ use super::group_by::group_items;
 use super::phase_groups::{PhaseGroup, PhaseGroups};
 use super::ranks::take_ranks;
 use super::summary::main_kind_of;
-use super::{KindDetail, stack};
-use crate::sql::recorded::divide_exactly;
+use super::{KindDetail, divide_exactly, stack};
 use crate::table_row::{Documented, documented};
 
 /// Fractions are multiples of 1 / `STEP`, so that each is exactly the decimal number that a user would type.

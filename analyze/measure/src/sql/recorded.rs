@@ -14,7 +14,7 @@ use run_folder::{app, fault, operation, sample};
 
 use super::factors::{FACTORS, Factor};
 use super::response_due::LowerBounds;
-use crate::per_run::{NS_PER_S, integers, seconds};
+use crate::per_run::{NS_PER_S, divide_exactly, integers, seconds};
 use crate::table_row::{Documented, documented};
 
 /// The derived columns of `operations`.
@@ -397,9 +397,4 @@ fn due_and_end(rows: &DataFrame) -> PolarsResult<impl Iterator<Item = (i64, i64)
 fn texts(texts: &[impl AsRef<str>], indices: IdxCa) -> PolarsResult<Column> {
     let texts: Vec<&str> = texts.iter().map(AsRef::as_ref).collect();
     Column::new(PlSmallStr::EMPTY, texts).take(&indices)
-}
-
-/// Divides by a constant. polars would multiply by its reciprocal, which rounds differently from the recorder.
-pub(crate) fn divide_exactly(dividends: &Column, divisor: f64) -> PolarsResult<Column> {
-    Ok(dividends.cast(&DataType::Float64)?.f64()?.apply_values(|dividend| dividend / divisor).into_column())
 }

@@ -8,8 +8,7 @@ use polars::prelude::*;
 use run_folder::operation::{Outcome, lower_bound_ms};
 use run_folder::phases::Phase;
 
-use super::recorded::divide_exactly;
-use crate::per_run::{Operation, ms, operations};
+use crate::per_run::{Operation, divide_exactly, ms, operations};
 
 /// The slowest acknowledged response of each kind, by phase.
 type Slowest = PlHashMap<String, [Option<i64>; Phase::ALL.len()]>;
