@@ -24,7 +24,7 @@ const ROWS_SHOWN: usize = 60;
 
 /// A table with its text and notes.
 #[derive(Clone)]
-#[pyclass(frozen, skip_from_py_object, module = "laggard._core")]
+#[pyclass(frozen, module = "laggard._core")]
 pub(crate) struct Answer {
     frame: Frame,
     /// The table as the command line prints it, or its first rows.
