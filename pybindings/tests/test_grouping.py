@@ -54,7 +54,7 @@ def test_summary_by_member_equals_plain_pandas(run: laggard.Run) -> None:
             for time, start in [("response_due", "intended_ns"), ("service", "start_ns")]:
                 times_ms = numpy.sort(ok["end_ns"] - ok[start]) / 1e6
                 for name, fraction in PERCENTILES.items():
-                    nearest_rank = times_ms[math.ceil(fraction * len(times_ms)) - 1]
+                    nearest_rank = times_ms[math.ceil(round(fraction * len(times_ms), 9)) - 1]
                     assert row[f"{time}_{name}_ms"] == pytest.approx(nearest_rank, abs=1e-9), (phase, time, name)
 
 
