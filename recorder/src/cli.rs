@@ -11,10 +11,10 @@ mod etcd_options;
 pub mod fault;
 mod help;
 mod keys;
+mod lists;
 mod places;
 mod profiles;
 mod run;
-mod settings;
 pub mod status;
 mod sweep;
 mod torture;
@@ -95,7 +95,7 @@ pub enum Command {
     Run(Box<RunCommand>),
     /// Record a run with a slow leader, using the older scripts' arguments
     ///
-    /// Sends 10,000 evenly paced puts, round-robin over all members. The fault is injected into the member that is the
+    /// Ten clients send puts to all members in turn, in a closed loop. The fault is injected into the member that is the
     /// leader at INJECT_AT_SECONDS, and removed DURATION_SECONDS later. The run takes INJECT_AT + DURATION + INJECT_AT
     /// seconds, or 120 seconds if that sum is 0.
     #[command(after_long_help = EXIT_CODES)]
@@ -104,7 +104,7 @@ pub enum Command {
     SlowLeader(Box<SlowLeaderCommand>),
     /// Record a run with a slow follower, using the older scripts' arguments
     ///
-    /// Clients send requests to the slow follower in a closed loop. The fault lasts from INJECT_AT_S to the end of the
+    /// Ten clients send puts to all members in turn, in a closed loop. The fault lasts from INJECT_AT_S to the end of the
     /// run; by convention, the label ends in `_full` if it starts at 0, and otherwise in `_mid`. The fault targets the
     /// second member, or the third if the second is the leader.
     #[command(after_long_help = EXIT_CODES)]
@@ -220,7 +220,7 @@ pub enum Command {
     #[command(hide = true)]
     Host,
     /// Serve the recorder from inside a container (started by the recorder itself)
-    #[command(hide = true, alias = "outpost")]
+    #[command(hide = true)]
     Agent {
         /// Folder of the socket at which the recorder listens
         folder: PathBuf,

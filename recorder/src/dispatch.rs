@@ -46,7 +46,6 @@ pub fn main() -> ExitCode {
 fn complete(command: &mut Command, mut options: CredentialOptions) -> Result<Credentials> {
     if let Command::Sweep(args) = command {
         sweep::earlier::complete(args, &mut options)?;
-        args.resolve()?;
     }
     // etcd's credentials must not go to Prometheus.
     let prefix = match &command {

@@ -60,6 +60,8 @@ pub(crate) fn planned_run(command: &str, spec: RunSpec, places: &Places) -> Plan
 const SLOW_LEADER_DEFAULT_MS: u64 = 120_000;
 /// Number of puts that `slow-leader` and `slow-follower` pace evenly.
 const SCRIPT_OPERATIONS: u64 = 10_000;
+/// Number of clients in the older scripts.
+const SCRIPT_CLIENTS: u32 = 10;
 const RUN_DEFAULT_MS: u64 = 30_000;
 /// The default load next to an application: enough to measure etcd, and too little to disturb it.
 const APP_RATE_PER_S: f64 = 20.0;
@@ -125,7 +127,7 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
     if load.is_some_and(|load| load.0 <= 0.0) {
         return Err(OptionError::new("--load", "must be greater than 0%"));
     }
-    let pacing = choose_pacing(options.pacing, rate_option, Pacing::Closed)?;
+    let pacing = choose_pacing(options.pacing, rate_option)?;
     if let Some(rate) = rate {
         check_rate(rate, duration_ms)?;
     }
@@ -147,7 +149,7 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
         operations,
         rate_per_s: rate,
         load: load.map(|Percent(percent)| Load { percent, capacity_per_s: 0.0, capacity_run: String::new() }),
-        ..workload(pacing, Attachment::RoundRobin, &options.shared)?
+        ..workload(pacing, &options.shared)?
     };
     let needs_end =
         workload.leases.map(|_| "--leases").or(workload.lock.map(|_| "--candidates")).or(has_app.then_some("--app"));
@@ -158,9 +160,9 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
 }
 
 /// Checks `--pacing` against the option that sets a rate, if one was given.
-fn choose_pacing(requested: Option<Pacing>, rate_option: Option<&str>, default: Pacing) -> Result<Pacing, OptionError> {
+fn choose_pacing(requested: Option<Pacing>, rate_option: Option<&str>) -> Result<Pacing, OptionError> {
     match (requested, rate_option) {
-        (None, None) => Ok(default),
+        (None, None) => Ok(Pacing::Closed),
         (None, Some(_)) => Ok(Pacing::Constant),
         (Some(Pacing::Constant | Pacing::Poisson), None) => {
             Err(OptionError::new("--pacing", "requires a rate when set to constant or poisson").hint("add --rate 200"))
@@ -172,23 +174,21 @@ fn choose_pacing(requested: Option<Pacing>, rate_option: Option<&str>, default: 
     }
 }
 
-/// Plans the workload of `slow-leader` or `slow-follower`, given the command's defaults.
-fn script_workload(
-    load: &LoadArgs,
-    duration_ms: u64,
-    default_pacing: Pacing,
-    default_attachment: Attachment,
-    shared: &SharedOptions,
-) -> Result<WorkloadSpec, OptionError> {
-    let pacing = choose_pacing(load.pacing, load.rate.map(|_| "--rate"), default_pacing)?;
+/// Plans the workload of `slow-leader` and `slow-follower`.
+fn script_workload(load: &LoadArgs, duration_ms: u64, shared: &SharedOptions) -> Result<WorkloadSpec, OptionError> {
+    let pacing = choose_pacing(load.pacing, load.rate.map(|_| "--rate"))?;
     if let Some(rate) = load.rate {
         check_rate(rate, Some(duration_ms))?;
+    }
+    let mut workload = workload(pacing, shared)?;
+    if pacing == Pacing::Closed && shared.concurrency.is_none() {
+        workload.concurrency = SCRIPT_CLIENTS;
     }
     Ok(WorkloadSpec {
         duration_ms: Some(duration_ms),
         operations: (pacing == Pacing::Even).then_some(SCRIPT_OPERATIONS),
         rate_per_s: load.rate,
-        ..workload(pacing, default_attachment, shared)?
+        ..workload
     })
 }
 
@@ -238,7 +238,7 @@ pub(crate) fn slow_leader(args: &SlowLeaderCommand) -> Result<PlannedRun, Option
         0 => SLOW_LEADER_DEFAULT_MS,
         duration_ms => duration_ms,
     };
-    let workload = script_workload(&args.load, duration_ms, Pacing::Even, Attachment::RoundRobin, shared)?;
+    let workload = script_workload(&args.load, duration_ms, shared)?;
     let names = WindowOptions { first: Some(["inject_at_seconds", "duration_seconds"]), duration: "the run duration" };
     planned("slow-leader", &args.label, workload, fault.into_iter().collect(), shared, names)
 }
@@ -253,7 +253,7 @@ pub(crate) fn slow_follower(args: &SlowFollowerCommand) -> Result<PlannedRun, Op
     }
     let fault = FaultArgs::from_cli(args.fault_type, Some(&args.fault_value), "fault_value", Target::Follower, shared);
     let fault = first_fault(&fault, shared)?.map(|fault| FaultSpec { at_ms: args.inject_at_s.0, ..fault });
-    let workload = script_workload(&args.load, duration_ms, Pacing::Closed, Attachment::Target, shared)?;
+    let workload = script_workload(&args.load, duration_ms, shared)?;
     let names = WindowOptions { first: Some(["inject_at_s", "the window"]), duration: "duration_s" };
     planned("slow-follower", &args.label, workload, fault.into_iter().collect(), shared, names)
 }

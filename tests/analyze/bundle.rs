@@ -2,7 +2,7 @@
 
 use end_to_end::recorded::{
     FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
-    FORMAT_12, FORMAT_13, FORMAT_14, Recorded, SWEEPS,
+    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, Recorded, SWEEPS,
 };
 use end_to_end::{Workplace, run};
 use serde_json::Value;
@@ -128,6 +128,7 @@ fn every_format_has_a_fixture_whose_manifest_is_read_without_loss() {
         (FORMAT_12, "delay20ms"),
         (FORMAT_13, "paused"),
         (FORMAT_14, "delay50_mid"),
+        (FORMAT_15, "healthy_value-size64KiB"),
     ];
     assert_eq!(fixtures.len() as u32, run_folder::FORMAT_VERSION);
     for (version, (bundle, label)) in (1..).zip(fixtures) {

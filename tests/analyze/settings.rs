@@ -1,5 +1,6 @@
 //! Sweeps over settings, on the runs of `tests/fixtures/record-settings`.
 
+use end_to_end::recorded::FORMAT_15;
 use end_to_end::{Workplace, run, workspace};
 
 const SETTINGS: &str = "tests/fixtures/settings.tar.zst";
@@ -73,4 +74,33 @@ fn compare_pairs_equal_settings_if_only_one_side_varies_more() {
     let compared = run(few.analyze("compare").args([few.results(), many.results()])).expect_code(0);
     let printed = compared.stdout + &compared.stderr;
     assert!(printed.contains("runs with equal faults and settings were compared"), "{printed}");
+}
+
+#[test]
+fn plot_has_a_curve_for_each_strength_of_a_fault() {
+    let plot = "plot --kind settings --sweep 20270104_181705_slow-follower-short --format csv --dir";
+    let csv = run(Workplace::new().analyze(plot).arg(workspace().join(SETTINGS))).expect_code(0).stdout;
+    let rows: Vec<_> =
+        csv.lines().skip(1).map(|line| line.split(',').skip(1).take(3).collect::<Vec<_>>().join(" ")).collect();
+    let expected = [
+        "members 3 fault delay 10ms",
+        "members 3 fault delay 100ms",
+        "members 5 fault delay 10ms",
+        "members 5 fault delay 100ms",
+    ];
+    assert_eq!(rows, expected);
+}
+
+#[test]
+fn sizes_are_in_order_and_a_value_that_was_added_later_is_not_ranked() {
+    let labels = ["healthy_value-size256B", "healthy_value-size4KiB", "healthy_value-size64KiB"];
+    let place = Workplace::with_runs(FORMAT_15, &labels);
+    let summary = summary(&place);
+    let positions = ["memory 256 B ", "MiB 4 KiB ", "MiB 64 KiB "].map(|row| summary.find(row).expect(&summary));
+    assert!(positions.is_sorted() && summary.contains("added to the sweep later"), "{summary}");
+
+    let medians = place.table("verdict --findings").into_iter().filter(|row| row["quantity"] == "median");
+    let reasons: Vec<_> =
+        medians.filter(|row| row["against"] == labels[0]).map(|row| row["reason"].to_string()).collect();
+    assert_eq!(reasons.iter().map(|reason| reason.contains("drifts")).collect::<Vec<_>>(), [false, true]);
 }

@@ -4,7 +4,6 @@ use end_to_end::namespace::without_namespaces;
 use end_to_end::recorded::{FORMAT_12, FORMAT_14};
 use end_to_end::resumable::{RESUME, pending, study};
 use end_to_end::{Finished, Workplace, run, skip};
-use run_folder::SweepManifest;
 
 fn dry_run(place: &Workplace, plan: &str, options: &str) -> Finished {
     std::fs::write(place.path().join("plan.toml"), plan).unwrap();
@@ -35,10 +34,7 @@ fn preset_omits_its_round_trip_outside_a_sandbox_and_says_so() {
     {
         let plan = run(&mut place.recorder(&format!("sweep leader-or-follower --print-plan {cluster}"))).expect_code(0);
         assert_eq!(plan.stdout.contains("rtt = "), has_round_trip, "{}", plan.stdout);
-        assert_eq!(
-            plan.stderr.contains("`recorder sweep --preset leader-or-follower --cluster sandbox"),
-            !has_round_trip
-        );
+        assert_eq!(plan.stderr.contains("use --cluster sandbox instead"), !has_round_trip);
         assert!(dry_run(&place, &plan.stdout, "").expect_code(0).stdout.contains("pinned-follower_100ms"));
     }
 }
@@ -68,18 +64,6 @@ fn keys_that_do_not_fit_are_reduced_or_left_empty() {
         let finished = dry_run(&Workplace::new(), &plan, "--repeat 2").expect_code(code);
         assert_eq!(finished.stderr.matches(message).count(), 1, "{finished:?}");
     }
-}
-
-#[test]
-fn a_sweep_that_began_without_filled_keys_resumes_without_them() {
-    let place = Workplace::with_runs(FORMAT_12, &["baseline", "delay10ms", "delay20ms"]);
-    let mut earlier = SweepManifest::list(&place.results()).unwrap().remove(0);
-    earlier.runs.iter_mut().for_each(|run| run.spec.workload.mix.get = 1);
-    earlier.write(&place.results()).unwrap();
-    let plan = earlier.plan.replace("[run]", "[run]\nmix = 'put,get'");
-    dry_run(&place, &plan, "--resume --repeat 2").expect_code(0);
-    let refused = dry_run(&place, &plan.replace("[run]", "[run]\nfill-keys = true"), "--resume").expect_code(2);
-    assert!(refused.error().contains("workload.filled changed"), "{refused:?}");
 }
 
 #[test]
@@ -115,8 +99,35 @@ fn unclear_changes_are_refused_with_a_command_that_works() {
 }
 
 #[test]
-fn sweep_of_an_earlier_version_resumes_without_its_plan_file() {
-    let place = Workplace::with_runs(FORMAT_12, &["baseline", "delay10ms", "delay20ms"]);
-    let planned = run(&mut place.recorder("sweep --resume --repeat 2 --dry-run")).expect_code(0);
+fn sweep_of_an_earlier_version_resumes_without_its_plan_file_unless_it_is_too_old() {
+    let command = "sweep --resume --repeat 2 --dry-run --cluster sandbox";
+    let place = study(str::to_owned);
+    std::fs::remove_file(place.path().join("plan.toml")).unwrap();
+    let planned = run(&mut place.recorder(command)).expect_code(0);
     assert!(planned.stdout.contains("\n5 runs to record"), "{planned:?}");
+
+    let too_old = Workplace::with_runs(FORMAT_12, &["baseline"]);
+    let refused = run(&mut too_old.recorder(command)).expect_code(2);
+    assert!(refused.error().contains("Laggard 0.1.0 began sweep"), "{refused:?}");
+}
+
+#[test]
+fn sweep_of_settings_keeps_the_clients_that_an_earlier_version_gave_it() {
+    let place = Workplace::with_runs("tests/fixtures/settings.tar.zst", &["pause_mid_election-timeout1s"]);
+    let typed = "--fault pause --target leader --for 2s --etcd-flag election-timeout=1s,2.5s --rate 50 --duration 10";
+    for name in ["20270104_181445_slow-follower-short", typed] {
+        let table = run(&mut place.recorder(&format!("sweep {name} --resume --dry-run"))).expect_code(0).stdout;
+        assert!(table.contains("\n3 runs to record") && table.matches("round-robin").count() == 6, "{table}");
+    }
+    let more = format!("sweep {typed} --resume --repeat 4 --dry-run");
+    assert!(run(&mut place.recorder(&more)).expect_code(2).error().contains("workload.attachment changed"));
+    run(place.recorder(&more).args(["--attach", "round-robin"])).expect_code(0);
+}
+
+#[test]
+fn flags_that_do_not_go_together_get_a_hint_on_pairs() {
+    let lists = "--etcd-flag heartbeat-interval=100ms,500ms --etcd-flag election-timeout=1s,5s";
+    let refused =
+        run(&mut Workplace::new().recorder(&format!("sweep --fault none {lists} --cluster sandbox --dry-run")));
+    assert!(refused.expect_code(2).stderr.contains("an [[etcd]] block for each pair"));
 }

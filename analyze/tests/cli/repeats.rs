@@ -75,7 +75,6 @@ fn two_followers_are_matched_by_their_faults() {
             manifest.spec.also =
                 vec![FaultSpec { effect: Effect::Pause, target: Target::OtherFollower, ..main.clone() }];
             manifest.fault_targets = vec![0, 2];
-            manifest.format_version = manifest.spec.format_version();
         });
         let event = reader::faults(&run).unwrap().remove(0);
         let events = [(0, first), (1, second)].map(|(number, target)| FaultEvent {

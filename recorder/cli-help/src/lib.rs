@@ -10,6 +10,8 @@ mod suggest;
 
 use std::io::{self, Write};
 
+use clap::error::ErrorKind;
+use clap::parser::ValueSource;
 use clap::{Arg, Command, Parser};
 
 pub use format::{FormatShortcuts, format_from_extension, misleading_file_name};
@@ -43,7 +45,7 @@ pub struct Page {
     pub examples: &'static [&'static str],
     /// The options that `-h` shows, in this order.
     pub common: &'static [&'static str],
-    /// Sets of inherited options that do not apply to the command. They are parsed, but never shown.
+    /// Sets of inherited options that do not apply to the command. They are refused, and never shown.
     pub hidden: &'static [&'static [&'static str]],
 }
 
@@ -51,13 +53,30 @@ impl Help {
     /// Parses the arguments of this process, or prints help or an error and exits.
     pub fn parse<P: Parser>(&self) -> P {
         // Valid arguments never reach the help, so it cannot slow down or change their parsing.
-        P::try_parse().unwrap_or_else(|error| {
+        self.try_parse().unwrap_or_else(|error| {
             let mut program = self.add_short_help(self.add_long_help(P::command()));
             let mut error = program.try_get_matches_from_mut(std::env::args_os()).err().unwrap_or(error);
             self.replace_tips(&mut error, &program, std::env::args_os().skip(1));
             redact::hide_stray_password(&mut error);
             print_and_exit(&error)
         })
+    }
+
+    fn try_parse<P: Parser>(&self) -> Result<P, clap::Error> {
+        let mut program = P::command();
+        let matches = program.try_get_matches_from_mut(std::env::args_os())?;
+        if let Some((name, given)) = matches.subcommand()
+            && let Some(command) = program.find_subcommand(name)
+            && let Some(page) = self.page(command)
+            && let Some(hidden) = command.get_arguments().find(|arg| {
+                page.hides(arg) && given.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine)
+            })
+        {
+            let option = hidden.get_long().unwrap_or_default();
+            let message = format!("--{option} does not apply to `{} {name}`\nhint: omit it\n", program.get_name());
+            return Err(clap::Error::raw(ErrorKind::ArgumentConflict, message));
+        }
+        P::from_arg_matches(&matches)
     }
 
     /// Adds the examples and hides options, for `--help` and manual pages.

@@ -23,7 +23,7 @@ use parquet::file::metadata::{
 };
 
 use crate::checksum::Checksum;
-use crate::{BASE_FORMAT_VERSION, Error, FORMAT_VERSION, Result, RunFolder};
+use crate::{Error, FORMAT_VERSION, Result, RunFolder};
 
 const MAGIC: &[u8; 8] = b"LaggardC";
 const METADATA_AT: usize = 40;
@@ -67,7 +67,7 @@ impl Checkpoint {
         let path = folder.operations_checkpoint();
         let mut bytes = Vec::new();
         bytes.extend_from_slice(MAGIC);
-        bytes.extend_from_slice(&u64::from(BASE_FORMAT_VERSION).to_le_bytes());
+        bytes.extend_from_slice(&u64::from(FORMAT_VERSION).to_le_bytes());
         for number in [self.rows, self.table_bytes, self.table_checksum] {
             bytes.extend_from_slice(&number.to_le_bytes());
         }

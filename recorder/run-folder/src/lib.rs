@@ -74,11 +74,8 @@ pub use sweep::SweepManifest;
 pub use writer::{AppWriter, FaultsWriter, OperationsWriter, SamplesWriter};
 
 /// Version of everything in a run folder. It is raised when a reader of the older version would misread the newer one;
-/// added columns and manifest fields do not raise it. docs/formats.md lists the versions. Each run is written in the lowest
-/// version that can hold it, so that older programs go on reading the others.
-pub const FORMAT_VERSION: u32 = 14;
-/// The lowest version that is written.
-pub const BASE_FORMAT_VERSION: u32 = 2;
+/// added columns and manifest fields do not raise it. docs/formats.md lists the versions.
+pub const FORMAT_VERSION: u32 = 15;
 
 /// Default results folder, in which run folders are created, relative to the current directory.
 pub const DEFAULT_RESULTS_DIR: &str = "etcd_bench_results";

@@ -130,16 +130,10 @@ pub struct SweepPlace {
     /// The part of the sweep that made it; absent where one machine makes the whole sweep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part: Option<Part>,
-    /// Whole-run faults that were added to a sweep later form an *extension* with their baselines, because the machine's
-    /// speed may have changed. Extensions are numbered from 1; absent for all other runs.
+    /// Experiments that were added to a sweep later, and have no time before a fault, form an *extension* with their
+    /// baselines, because the machine's speed may have changed. Extensions are numbered from 1; absent for all other runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extension: Option<u32>,
-}
-
-/// Returns the lowest version of the format that can hold a run.
-pub fn format_version(spec: &RunSpec, extension: Option<u32>) -> u32 {
-    const WITH_EXTENSIONS: u32 = 12;
-    spec.format_version().max(extension.map_or(0, |_| WITH_EXTENSIONS))
 }
 
 /// The purpose of a run in a sweep.
@@ -493,7 +487,7 @@ impl Manifest {
     /// Returns the manifest of a run that this program is about to write.
     pub fn new(command: String, spec: RunSpec) -> Self {
         Self {
-            format_version: spec.format_version(),
+            format_version: FORMAT_VERSION,
             tool_version: crate::version::NUMBER.to_owned(),
             tool_commit: crate::version::commit(),
             command,

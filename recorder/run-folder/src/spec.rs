@@ -27,7 +27,7 @@ pub use self::etcd::{EtcdSpec, Version, is_version};
 pub use self::fault::{Direction, FaultSpec, Mechanism, Peer, Scope, Shape, Target, ms_as_typed};
 pub use self::other_clients::{LeaseKind, LeaseSpec, LockKind, LockSpec, OnTimeout, TimeoutSpec, WatchKind};
 use crate::operation::Kind;
-use crate::{BASE_FORMAT_VERSION, FaultEvent, Label};
+use crate::{FaultEvent, Label};
 
 /// Of more faults than this, equal ones are described once.
 const FAULTS_NAMED_MAX: usize = 4;
@@ -54,43 +54,6 @@ pub struct RunSpec {
 }
 
 impl RunSpec {
-    /// Returns the lowest version of the format that has everything in this spec.
-    pub fn format_version(&self) -> u32 {
-        let workload = &self.workload;
-        let has_kubernetes_leases = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
-        let has_others = workload.lock.is_some() || workload.watchers > 0 || workload.on_timeout.is_some();
-        let changes_member = |fault: &FaultSpec| {
-            matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
-        };
-        if self.cluster.loopback.is_some() || matches!(workload.client_at, ClientPlace::AssumedTarget(_)) {
-            14
-        } else if workload.attachment == Attachment::Pinned
-            || self.faults().any(|fault| fault.target == Target::OtherFollower)
-        {
-            13
-        } else if workload.attachment == Attachment::Follower {
-            12
-        } else if matches!(self.cluster.congestion_control, Some(CongestionControl::Bbr | CongestionControl::Reno)) {
-            11
-        } else if self.faults().any(|fault| matches!(fault.peer, Some(Peer::Zone { .. }))) {
-            10
-        } else if !self.cluster.conditions.is_empty() {
-            9
-        } else if self.faults().any(|fault| fault.effect.is_burst()) {
-            8
-        } else if workload.needs_format_7() {
-            7
-        } else if self.cluster.backend == Backend::Hosts {
-            5
-        } else if workload.mix.list > 0 || has_kubernetes_leases || has_others || self.faults().any(changes_member) {
-            4
-        } else if workload.leases.is_some() || self.faults().any(|fault| fault.effect.is_maintenance()) {
-            3
-        } else {
-            BASE_FORMAT_VERSION
-        }
-    }
-
     /// Whether it slows a member, besides maintenance.
     pub fn has_fault(&self) -> bool {
         self.faults().any(|fault| !fault.effect.is_maintenance())
@@ -389,15 +352,6 @@ impl WorkloadSpec {
     /// Whether each client waits only for its own member, so that a slow member's clients send hardly any requests.
     pub fn is_pinned_closed_loop(&self) -> bool {
         self.attachment == Attachment::Pinned && self.pacing == Pacing::Closed
-    }
-
-    /// Whether older programs would fail to read it, or would repeat it with other clients.
-    fn needs_format_7(&self) -> bool {
-        self.app.is_some()
-            || self.attachment == Attachment::Balanced
-            || self.keepalive_timeout_ms.is_some()
-            || self.lock.is_some_and(|lock| lock.kind == LockKind::Patroni)
-            || self.watch_kind == WatchKind::Kubernetes
     }
 
     /// Whether a run may have operations of this kind.

@@ -7,8 +7,9 @@
 
 mod attempts;
 mod definition;
+mod older;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,16 +17,18 @@ use std::path::{Path, PathBuf};
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-pub use self::definition::{Asked, ClusterChoice, PlanChanges, PlanOrigin, SweepOptions};
+pub use self::definition::{Definition, Options, PlanOrigin};
 use crate::lock::LockAttempt;
-use crate::manifest::{Role, Status, format_version, read_json, replace_json};
+use crate::manifest::{Role, Status, read_json, replace_json};
 use crate::secrets::Secrets;
-use crate::{BASE_FORMAT_VERSION, Error, Label, Part, Result, RunSpec, folder, lock};
+use crate::{Error, FORMAT_VERSION, Label, Part, Result, RunSpec, folder, lock};
 
 /// Name of the folder in the results folder that holds the sweeps' manifests.
 pub(crate) const SWEEPS: &str = "sweeps";
 /// Size limit of a sweep's manifest, which has some 2 kB for each of up to 100,000 runs.
 const MANIFEST_MIB_MAX: u64 = 512;
+/// The first format whose sweeps have a [`Definition`].
+const DEFINITION_FORMAT_VERSION: u32 = 15;
 
 /// The content of a sweep's manifest.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -39,9 +42,9 @@ pub struct SweepManifest {
     pub tool_commit: Option<String>,
     /// `<STAMP>_<NAME>`.
     pub id: String,
-    /// The plan's name.
+    /// The name of its plan, or of what it varies.
     pub name: Label,
-    /// The plan's text, in TOML.
+    /// The plan as it was written, in TOML.
     pub plan: String,
     /// Seed of the order of the runs and of their own seeds.
     pub seed: u64,
@@ -51,11 +54,9 @@ pub struct SweepManifest {
     /// was given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<String>,
-    /// Options that replaced values of the plan.
-    pub asked: Asked,
-    /// The other options; absent in searches, and in sweeps of earlier versions.
+    /// What `recorder sweep` was asked for; absent in searches, `tune` and `torture`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub options: Option<SweepOptions>,
+    pub definition: Option<Definition>,
     /// Version of etcd that the runs use.
     pub etcd_version: String,
     /// Whether runs share a cluster instead of having a fresh one each.
@@ -165,7 +166,7 @@ impl SweepManifest {
             time += chrono::TimeDelta::seconds(1);
         };
         Self {
-            format_version: BASE_FORMAT_VERSION,
+            format_version: FORMAT_VERSION,
             tool_version: crate::version::NUMBER.to_owned(),
             tool_commit: crate::version::commit(),
             id,
@@ -174,8 +175,7 @@ impl SweepManifest {
             seed: 0,
             repeat: 1,
             until: None,
-            asked: Asked::default(),
-            options: None,
+            definition: None,
             etcd_version: String::new(),
             reuse_cluster: false,
             parts: None,
@@ -200,9 +200,7 @@ impl SweepManifest {
     }
 
     fn write_to(&self, path: &Path) -> Result<()> {
-        let versions = self.runs.iter().map(|run| format_version(&run.spec, run.extension));
-        let format_version = versions.max().unwrap_or(BASE_FORMAT_VERSION);
-        let mut manifest = Self { format_version, ..self.clone() };
+        let mut manifest = self.clone();
         manifest.take_secrets();
         replace_json(path, &manifest)
     }
@@ -250,11 +248,6 @@ impl SweepManifest {
         Ok(ids)
     }
 
-    /// Returns the names of all sweeps in a results folder, each once.
-    pub fn names(results: &Path) -> Result<BTreeSet<Label>> {
-        Ok(Self::ids(results)?.iter().filter_map(|id| Some(folder::split_name(id)?.1)).collect())
-    }
-
     /// Reads all sweeps of a results folder, ordered by time.
     pub fn list(results: &Path) -> Result<Vec<Self>> {
         let mut sweeps = Self::ids(results)?.iter().map(|id| Self::read(results, id)).collect::<Result<Vec<_>>>()?;
@@ -263,12 +256,17 @@ impl SweepManifest {
         Ok(sweeps)
     }
 
-    /// Reads the newest sweep of this name, if there is one that was not made in parts.
-    pub fn newest(results: &Path, name: &Label) -> Result<Option<Self>> {
-        let mut ids = Self::ids(results)?;
-        ids.retain(|id| folder::split_name(id).is_some_and(|(_, found)| found == *name));
-        let mut sweeps = ids.iter().rev().map(|id| Self::read(results, id));
-        sweeps.find(|sweep| sweep.as_ref().map_or(true, |sweep| sweep.parts.is_none())).transpose()
+    /// Reads the newest sweep with this name and these changes to its plan, except for sweeps in parts.
+    pub fn newest(results: &Path, name: &Label, changes: &Options) -> Result<Option<Self>> {
+        for id in Self::ids(results)?.iter().rev() {
+            if folder::split_name(id).is_some_and(|(_, found)| found == *name) {
+                let sweep = Self::read(results, id)?;
+                if sweep.parts.is_none() && sweep.definition.as_ref().is_some_and(|own| own.changes == *changes) {
+                    return Ok(Some(sweep));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Reads a sweep by its id, without its secrets.
@@ -280,6 +278,10 @@ impl SweepManifest {
     pub fn read_with_secrets(results: &Path, id: &str) -> Result<(Self, Secrets)> {
         let path = path(results, id);
         let mut manifest: Self = read_json(&path, MANIFEST_MIB_MAX)?;
+        if manifest.format_version < DEFINITION_FORMAT_VERSION {
+            manifest.definition = older::read_definition(&manifest, &read_json(&path, MANIFEST_MIB_MAX)?);
+        }
+        manifest.format_version = FORMAT_VERSION;
         if manifest.id == id {
             let secrets = manifest.take_secrets();
             return Ok((manifest, secrets));
@@ -301,29 +303,23 @@ fn path(results: &Path, id: &str) -> PathBuf {
 pub struct SweepLock {
     path: PathBuf,
     _file: File,
-    _folder: Option<File>,
 }
 
 impl SweepLock {
     /// Locks `results`, and creates the folder of its sweeps if it is missing.
     pub fn take(results: &Path) -> Result<Self> {
-        let dir = create_sweeps_folder(results)?;
-        let busy = Error::SweepUnderWay { path: results.to_path_buf() };
-        // Earlier versions lock only the folder. On NFS, other machines see only the lock of a file.
-        let folder = File::open(&dir).map_err(Error::io(&dir, "cannot open the sweeps folder"))?;
-        if lock::try_lock(&folder) == LockAttempt::Busy {
-            return Err(busy);
-        }
-        Self::lock_file(dir.join(".lock"), Some(folder), busy)
+        // On NFS, other machines see the lock of a file, but not that of a folder.
+        let path = create_sweeps_folder(results)?.join(".lock");
+        Self::lock_file(path, Error::SweepUnderWay { path: results.to_path_buf() })
     }
 
     /// Locks one part of a sweep, as the others may be made in the same folder at the same time.
     pub fn take_part(results: &Path, id: &str, part: Part) -> Result<Self> {
         let path = create_sweeps_folder(results)?.join(format!("{id}.{}-of-{}.lock", part.number, part.of));
-        Self::lock_file(path, None, Error::PartUnderWay { path: results.to_path_buf(), part })
+        Self::lock_file(path, Error::PartUnderWay { path: results.to_path_buf(), part })
     }
 
-    fn lock_file(path: PathBuf, folder: Option<File>, busy: Error) -> Result<Self> {
+    fn lock_file(path: PathBuf, busy: Error) -> Result<Self> {
         // Unlike `File::create`, this never creates or truncates a file behind a link.
         let file = match File::create_new(&path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => lock::open(&path),
@@ -333,7 +329,7 @@ impl SweepLock {
         if lock::try_lock(&file) == LockAttempt::Busy {
             return Err(busy);
         }
-        Ok(Self { path, _file: file, _folder: folder })
+        Ok(Self { path, _file: file })
     }
 }
 
@@ -386,9 +382,12 @@ mod tests {
         odd.id = "../../escaped".to_owned();
         fs::write(&path, serde_json::to_string(&odd).unwrap()).unwrap();
         let name = Label::new("quick").unwrap();
-        assert!(matches!(SweepManifest::newest(results.path(), &name), Err(Error::Corrupt { .. })));
+        assert!(matches!(
+            SweepManifest::newest(results.path(), &name, &Options::default()),
+            Err(Error::Corrupt { .. })
+        ));
         fs::rename(&path, path.with_file_name("notes.json")).unwrap();
-        assert_eq!(SweepManifest::newest(results.path(), &name).unwrap(), None);
+        assert_eq!(SweepManifest::newest(results.path(), &name, &Options::default()).unwrap(), None);
     }
 
     /// Writes a finished run that the machine `host` made at `second`.

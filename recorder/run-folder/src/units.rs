@@ -45,7 +45,7 @@ const UNITS: &[Unit] = &[
     Unit::new("sec", Dimension::Time, 1e6),
     Unit::new("m", Dimension::Time, 60e6),
     Unit::new("min", Dimension::Time, 60e6),
-    Unit::new("h", Dimension::Time, 3600e6),
+    Unit::HOUR,
     Unit::PERCENT,
     Unit::BIT_PER_SECOND,
     Unit::new("kbit", Dimension::BitRate, 1e3),
@@ -77,6 +77,8 @@ impl Unit {
     pub const MILLISECOND: Self = Self::new("ms", Dimension::Time, 1e3);
     /// `s`.
     pub const SECOND: Self = Self::new("s", Dimension::Time, 1e6);
+    /// `h`.
+    pub const HOUR: Self = Self::new("h", Dimension::Time, 3600e6);
     /// `%`.
     pub const PERCENT: Self = Self::new("%", Dimension::Share, 1.0);
     /// A share of which 1 is 100%. It cannot be typed.
@@ -92,6 +94,16 @@ impl Unit {
 
     const fn new(name: &'static str, dimension: Dimension, factor: f64) -> Self {
         Self { name, dimension, factor }
+    }
+
+    /// Returns it as it is typed.
+    pub fn name(self) -> &'static str {
+        self.name
+    }
+
+    /// Whether both are names of one unit, as `s` and `sec` are.
+    pub fn equals(self, other: Self) -> bool {
+        (self.dimension, self.factor) == (other.dimension, other.factor)
     }
 
     /// Looks a unit up. Sizes and bit rates may have any case, but an exact match wins: `m` is a minute.
@@ -123,6 +135,14 @@ pub fn parse_in(text: &str, unit: Unit) -> Result<f64, ParseError> {
         return Ok(quantity.number);
     }
     quantity.number_in(unit).ok_or_else(|| ParseError::InvalidUnit(quantity.unit.name.to_owned()))
+}
+
+/// Formats a size in the unit that gives the shortest exact number, which is how it was probably typed: `4 KiB`, `1.5 MB`.
+pub fn bytes_as_typed(bytes: f64) -> String {
+    let units = UNITS.iter().filter(|unit| unit.name.ends_with('B') && (unit.factor <= bytes || **unit == Unit::BYTE));
+    let spellings = units.map(|unit| ((bytes / unit.factor).to_string(), unit.name));
+    let (number, unit) = spellings.min_by_key(|(number, _)| number.len()).expect("bytes are a unit");
+    format!("{number} {unit}")
 }
 
 /// A finite number with its unit, as in `4.2ms`.
@@ -198,6 +218,11 @@ impl Quantity {
     /// Returns its size, comparable among quantities of one dimension.
     pub fn size(self) -> f64 {
         self.number * self.unit.factor
+    }
+
+    /// Returns the unit that it was typed with.
+    pub fn unit(self) -> Unit {
+        self.unit
     }
 
     /// Returns the number in its own unit.

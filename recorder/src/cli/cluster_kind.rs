@@ -4,7 +4,10 @@ use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use recorder_faults::docker::Selection;
+use recorder_system::error::Error;
 use run_folder::spec::Backend;
+
+use super::values::FromText;
 
 /// The value of `--cluster`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +37,18 @@ impl ClusterKind {
     /// Returns the value that selects the same cluster again, after it was found on this backend.
     pub fn pinned_to(&self, backend: Backend) -> Self {
         if backend == Backend::Docker { Self::Docker(self.selection()) } else { Self::Sandbox }
+    }
+}
+
+impl FromText for ClusterKind {
+    fn from_text(text: &str) -> Result<Self, Error> {
+        match (text, text.strip_prefix("docker:")) {
+            ("auto", _) => Ok(Self::Auto),
+            ("sandbox", _) => Ok(Self::Sandbox),
+            ("docker", _) => Ok(Self::Docker(Selection::Any)),
+            (_, Some(name)) if !name.is_empty() => Ok(Self::Docker(Selection::Named(name.to_owned()))),
+            _ => Err(Error::new(format!("unknown kind of cluster {text:?}"))),
+        }
     }
 }
 
@@ -76,15 +91,12 @@ impl TypedValueParser for ClusterParser {
         argument: Option<&clap::Arg>,
         value: &OsStr,
     ) -> Result<ClusterKind, clap::Error> {
-        if let Some(name) = value.to_str().and_then(|text| text.strip_prefix("docker:")).filter(|name| !name.is_empty())
-        {
-            return Ok(ClusterKind::Docker(Selection::Named(name.to_owned())));
+        let text = value.to_string_lossy();
+        if let Ok(named @ ClusterKind::Docker(Selection::Named(_))) = ClusterKind::from_text(&text) {
+            return Ok(named);
         }
-        Ok(match PossibleValuesParser::new(self.values()).parse_ref(command, argument, value)?.as_str() {
-            "docker" => ClusterKind::Docker(Selection::Any),
-            "sandbox" => ClusterKind::Sandbox,
-            _ => ClusterKind::Auto,
-        })
+        let name = PossibleValuesParser::new(self.values()).parse_ref(command, argument, value)?;
+        Ok(ClusterKind::from_text(&name).expect("each possible value is a kind"))
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {

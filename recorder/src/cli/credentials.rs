@@ -6,9 +6,11 @@ use std::path::PathBuf;
 use clap::Args;
 use recorder_cluster::access::credentials::{Credentials, Secret};
 use recorder_system::error::{Error, Result};
-use run_folder::sweep::SweepOptions;
+use run_folder::sweep::Options;
 
 use crate::ui::terminal;
+
+const SKIP_VERIFY: &str = "insecure-skip-tls-verify";
 
 /// How to reach members that the recorder did not start.
 #[derive(Debug, Clone, Default, Args)]
@@ -37,15 +39,36 @@ pub struct CredentialOptions {
 }
 
 impl CredentialOptions {
+    /// The options that a sweep stores.
+    pub(crate) const STORED: [&str; 5] = ["cacert", "cert", "key", SKIP_VERIFY, "user"];
+
     /// Takes what neither an option nor a variable sets from the sweep that is resumed.
-    pub(crate) fn inherit(&mut self, earlier: &SweepOptions) {
+    pub(crate) fn inherit(&mut self, earlier: &Options) {
         let variables = Credentials::default().with_variables("ETCDCTL");
-        self.cacert = self.cacert.take().or(variables.cacert).or_else(|| earlier.cacert.clone());
-        self.cert = self.cert.take().or(variables.cert).or_else(|| earlier.cert.clone());
-        self.key = self.key.take().or(variables.key).or_else(|| earlier.key.clone());
-        self.insecure_skip_tls_verify |= earlier.insecure_skip_tls_verify;
+        let paths = [
+            ("cacert", &mut self.cacert, variables.cacert),
+            ("cert", &mut self.cert, variables.cert),
+            ("key", &mut self.key, variables.key),
+        ];
+        for (name, path, variable) in paths {
+            *path = path.take().or(variable).or_else(|| earlier.get(name).last().map(PathBuf::from));
+        }
+        self.insecure_skip_tls_verify |= earlier.contains(SKIP_VERIFY);
         if self.user.is_none() && variables.user.is_none() {
-            self.user = earlier.user.clone().map(Secret);
+            self.user = earlier.get("user").last().cloned().map(Secret);
+        }
+    }
+
+    /// Adds the options that a sweep stores of its credentials, which are all but the password.
+    pub(crate) fn store(credentials: &Credentials, options: &mut Options) {
+        for (name, path) in [("cacert", &credentials.cacert), ("cert", &credentials.cert), ("key", &credentials.key)] {
+            path.iter().for_each(|path| options.set(name, &path.display()));
+        }
+        if credentials.insecure_skip_tls_verify {
+            options.0.insert(SKIP_VERIFY.to_owned(), Vec::new());
+        }
+        if let Some(user) = &credentials.user {
+            options.set("user", user.0.split(':').next().unwrap_or_default());
         }
     }
 

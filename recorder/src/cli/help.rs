@@ -70,6 +70,7 @@ const START: &[Page] = &[
             "analyze verdict --sweep latest",
             "recorder sweep leader-or-follower  # which is worse?",
             "recorder sweep --fault loss --value 5%,10%,20%",
+            "recorder sweep --fault none --nodes 3,5,7  # any option of `run` takes a list",
             "# Compare etcd versions; `recorder doctor` lists the installed ones",
             "recorder sweep --preset versions --print-plan > plan.toml  # then edit the list under [[etcd]]",
             "recorder sweep plan.toml --repeat 3",
@@ -87,7 +88,7 @@ const EXPERIMENTS: &[Page] = &[
             "recorder slow-leader 0ms 0 baseline none 0",
             "recorder slow-leader 20ms 60 slowleader_mid20ms delay 30",
         ],
-        common: &["pacing", "rate", "attach", "cluster", "nodes", "etcd", "dir"],
+        common: &["pacing", "rate", "attach", "concurrency", "cluster", "nodes", "etcd", "dir"],
         hidden: &[],
     },
     Page {

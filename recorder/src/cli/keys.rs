@@ -12,14 +12,18 @@ use std::sync::LazyLock;
 
 use clap::{Arg, Args, Command};
 use itertools::Itertools;
+use recorder_cluster::access::credentials::Credentials;
 use recorder_system::error::{Error, OptionError};
 use run_folder::spec::{Mechanism, OnTimeout};
 
+use super::places::{host_name, parse_quota};
 use super::values::{FromText, optional_choice};
-use super::{AUTO, EtcdOptions, Places, RunOptions, WAIT};
+use super::{AUTO, EtcdOptions, ExternalOptions, Places, RunOptions, WAIT};
 
-/// The options of [`Places`] that a plan may vary; the others describe this machine.
+/// The keys that `[[etcd]]` blocks vary.
 pub const ETCD_KEYS: [&str; 2] = ["etcd", "etcd-flag"];
+/// With these, the options of [`Places`] that a plan may vary; the others describe this machine.
+const ETCD_SWITCHES: [&str; 2] = ["tls", "users"];
 /// Other options that are not keys: a sweep draws each run's seed, makes no searches, and reads no other files.
 const NOT_KEYS: [&str; 5] = ["seed", "find", "repeat", "tolerance", "like"];
 
@@ -51,9 +55,14 @@ impl RunOptions {
             let places = Places::augment_args(Command::new("places"));
             let args = ARGS.values().filter(|arg| places.get_arguments().all(|place| place.get_id() != arg.get_id()));
             let keys = args.filter_map(Arg::get_long).filter(|key| !NOT_KEYS.contains(key));
-            keys.chain(ETCD_KEYS).sorted_unstable().collect()
+            keys.chain(ETCD_KEYS).chain(ETCD_SWITCHES).sorted_unstable().collect()
         });
         &KEYS
+    }
+
+    /// Whether an option is among [`Self::keys`].
+    pub fn is_key(name: &str) -> bool {
+        Self::keys().contains(&name)
     }
 
     /// Whether a key describes a fault, which its heading in the help says.
@@ -69,7 +78,7 @@ impl RunOptions {
         ARGS.values().find(|arg| arg.get_long() == Some(key))
     }
 
-    /// Parses values of [`Self::keys`]. All other options have their defaults.
+    /// Parses the values of options, by their names without dashes. All other options have their defaults.
     pub fn from_keys(values: &[(&str, &str)]) -> Result<Self, OptionError> {
         Self::read("", values)
     }
@@ -129,11 +138,17 @@ impl<T: FromText> Field for T {
     }
 }
 
+pub(super) fn parse_switch(text: &str) -> Result<bool, Error> {
+    match text.trim() {
+        "true" | "on" => Ok(true),
+        "false" | "off" => Ok(false),
+        _ => Err(Error::new(format!("expected true or false, found {text:?}"))),
+    }
+}
+
 impl Field for bool {
     fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
-        let parse =
-            |text: &str| text.parse().map_err(|_| Error::new(format!("expected true or false, found {text:?}")));
-        Ok(parse_all(id, values, parse)?.pop().unwrap_or(false))
+        Ok(parse_all(id, values, parse_switch)?.pop().unwrap_or(false))
     }
 }
 
@@ -158,8 +173,28 @@ impl Field for Option<OnTimeout> {
 
 impl Field for Places {
     fn read(_: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
-        let program = Field::read("etcd", values)?;
-        let flags = Field::read("etcd_flag", values)?;
-        Ok(Self { etcd: EtcdOptions { program, flags, ..EtcdOptions::default() }, ..Self::default() })
+        Ok(Self {
+            dir: Field::read("dir", values)?,
+            keep_raw: Field::read("keep_raw", values)?,
+            etcd: EtcdOptions {
+                program: Field::read("etcd", values)?,
+                version: Field::read("etcd_version", values)?,
+                flags: Field::read("etcd_flag", values)?,
+                is_tls: Field::read("is_tls", values)?,
+                has_users: Field::read("has_users", values)?,
+                image: Field::read("image", values)?,
+            },
+            data_dir: Field::read("data_dir", values)?,
+            cluster: Field::read("cluster", values)?,
+            endpoints: Field::read("endpoints", values)?,
+            hosts: parse_all("hosts", values, host_name)?,
+            allow_remote: Field::read("allow_remote", values)?,
+            external: ExternalOptions {
+                metrics_endpoints: Field::read("metrics_endpoints", values)?,
+                quota: parse_all("quota", values, parse_quota)?.pop(),
+            },
+            credentials: Credentials::default(),
+            containers: None,
+        })
     }
 }

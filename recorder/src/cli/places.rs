@@ -11,7 +11,7 @@ use recorder_system::error::{self, Error, OptionError, Result};
 use recorder_system::units::Size;
 use run_folder::DEFAULT_RESULTS_DIR;
 
-use super::{ClusterKind, ClusterParser, EtcdOptions};
+use super::{ClusterKind, ClusterParser, EtcdOptions, RunOptions};
 
 /// Places that a run needs on this machine, and what its cluster runs in.
 #[derive(Debug, Clone, Args)]
@@ -78,7 +78,7 @@ impl ExternalOptions {
     }
 }
 
-fn parse_quota(text: &str) -> Result<u64, Error> {
+pub(super) fn parse_quota(text: &str) -> Result<u64, Error> {
     match text.parse()? {
         Size(0) => Err(Error::new("the quota must be greater than 0").hint("etcd's default is 2GiB")),
         Size(bytes) => Ok(bytes),
@@ -98,19 +98,7 @@ pub(crate) fn host_name(text: &str) -> Result<String> {
 
 impl Default for Places {
     fn default() -> Self {
-        Self {
-            dir: DEFAULT_RESULTS_DIR.into(),
-            keep_raw: false,
-            etcd: EtcdOptions::default(),
-            data_dir: None,
-            cluster: ClusterKind::Auto,
-            endpoints: None,
-            hosts: Vec::new(),
-            allow_remote: false,
-            external: ExternalOptions::default(),
-            credentials: Credentials::default(),
-            containers: None,
-        }
+        RunOptions::default().shared.places
     }
 }
 

@@ -193,9 +193,9 @@ pub struct SlowFollowerCommand {
 /// The load of `slow-leader` and `slow-follower`.
 #[derive(Debug, Args)]
 pub struct LoadArgs {
-    /// How requests are spread over time; 'closed' measures lost throughput
+    /// How requests are spread over time [default: closed; with --rate: constant]
     ///
-    /// 'even' sends 10,000 requests. [default: even for slow-leader, closed for slow-follower; with --rate: constant]
+    /// 'even' sends 10,000 requests.
     #[arg(long, value_enum, help_heading = "Workload")]
     pub pacing: Option<Pacing>,
     /// Requests per second, sent even when etcd is slow (open loop)
@@ -265,7 +265,7 @@ options! {
         /// 'target' is the member with the fault, and 'follower' the one that --target follower selects. Also accepts a
         /// member's name, 'healthy-follower', 'balanced' (all connected members, as in etcd's Go client), and 'pinned'
         /// (clients are spread over the members, and each stays with its own).
-        /// [default: round-robin; for slow-follower: target]
+        /// [default: round-robin]
         #[arg(long, value_name = "MEMBERS", value_parser = Attachment::from_text, help_heading = "Workload")]
         pub attach: Option<Attachment>,
         /// Where the clients connect from
@@ -278,7 +278,7 @@ options! {
         /// Maximum requests in flight [default: 16; with --rate: 30000]
         ///
         /// In a closed loop, this is the number of clients; each waits for a response before it sends its next request.
-        /// With --rate, the default is 512 on clusters that Laggard did not start.
+        /// slow-leader and slow-follower have 10 by default. With --rate, the default is 512 on clusters that Laggard did not start.
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub concurrency: Option<u32>,
         /// Number of connections to each member, shared by all clients

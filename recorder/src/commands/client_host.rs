@@ -8,13 +8,13 @@ use recorder_cluster::hosts;
 use recorder_cluster::hosts::clients::{OutputLine, RemoteCommand};
 use recorder_system::error::{Error, Result};
 use recorder_system::shell::without;
-use run_folder::SweepManifest;
 use run_folder::spec::ClientPlace;
-use run_folder::sweep::SweepOptions;
+use run_folder::sweep::PlanOrigin;
+use run_folder::{DEFAULT_RESULTS_DIR, SweepManifest};
 
-use super::sweep::definition;
+use super::sweep::source::PlanSource;
 use crate::cli::values::parse_option;
-use crate::cli::{Command, SweepCommand};
+use crate::cli::{Command, CredentialOptions, Places, SweepCommand};
 use crate::plan::file::PlanFile;
 use crate::ui::terminal;
 use crate::{launch, plan};
@@ -22,28 +22,70 @@ use crate::{launch, plan};
 /// Options that are not for the clients' host.
 const OF_HERE: [&str; 5] = ["--dir", "--data-dir", "--etcd", "--etcd-version", "--client-at"];
 
-/// Runs the command on the clients' host, if it is another one, and returns its exit code. Must be called while the process
-/// has a single thread.
+/// Records a run from the clients' host, if that is another one, and returns the exit code. Must be called while the
+/// process has a single thread.
 pub(crate) fn record(command: &Command) -> Result<Option<u8>> {
+    let shared = match command {
+        Command::Run(args) => &args.options.shared,
+        Command::SlowLeader(args) => &args.shared,
+        Command::SlowFollower(args) => &args.shared,
+        _ => return Ok(None),
+    };
+    let remote = prepare(&shared.places, shared.client_at.clone(), without(credentials::arguments(), &OF_HERE))?;
+    remote.map(|remote| launch::in_own_process_group(|| execute(&remote))).transpose()
+}
+
+/// As [`record`], for a sweep.
+pub(super) fn record_sweep(source: &PlanSource, args: &SweepCommand) -> Result<Option<u8>> {
+    if args.dry_run || args.print.is_some() {
+        return Ok(None);
+    }
+    let results = &args.places.dir;
+    let mut definition = source.definition.clone();
+    definition.options.remove(&CredentialOptions::STORED);
+    let mut portable = definition.clone();
+    portable.options.remove(&OF_HERE.map(|option| option.trim_start_matches('-')));
+    let mut arguments = portable.arguments(Path::new(DEFAULT_RESULTS_DIR));
+    arguments.extend(args.earlier.iter().flat_map(|sweep| [sweep.id.clone(), "--resume".to_owned()]));
+    arguments.extend(args.part.map(|part| format!("--part={}/{}", part.number, part.of)));
+    let flags = [("--force", args.force), ("--yes", args.yes)];
+    arguments.extend(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
+    let client = source.file.client_at().map(|text| parse_option("client-at", text)).transpose()?;
+    let Some(mut remote) = prepare(&args.places, client, arguments)? else { return Ok(None) };
+    if let PlanOrigin::File(path) = &definition.origin {
+        if !path.is_file() || PlanFile::read_text(path)? != source.text {
+            return Err(Error::usage(
+                "client-at: running clients on another host requires the plan to be a regular file",
+            )
+            .hint("save the plan to a file and pass its path to `recorder sweep`"));
+        }
+        remote.plan = Some(path.clone());
+    }
+    let before = SweepManifest::ids(results)?;
+    let code = launch::in_own_process_group(|| execute(&remote))?;
+    let added = SweepManifest::ids(results)?.into_iter().find(|id| !before.contains(id));
+    let Some(id) = added.or_else(|| args.earlier.as_ref().map(|sweep| sweep.id.clone())) else { return Ok(Some(code)) };
+    let mut sweep = SweepManifest::read(results, &id)?;
+    // After a refusal, the sweep is still as it was. Otherwise it lacks the options that the clients' host did not get.
+    if args.earlier.as_ref() != Some(&sweep)
+        && sweep.parts.is_none()
+        && let Some(stored) = &mut sweep.definition
+    {
+        stored.origin = definition.origin;
+        stored.options = definition.options;
+        sweep.write(results)?;
+        if let Some(command) = sweep.command_to_resume(results).filter(|_| code != 0) {
+            terminal::line(format_args!("hint: continue with `{command}`"));
+        }
+    }
+    Ok(Some(code))
+}
+
+/// Returns the command for the clients' host, unless that is this one.
+fn prepare(places: &Places, client: Option<ClientPlace>, arguments: Vec<String>) -> Result<Option<RemoteCommand>> {
     if hosts::is_client_host() {
         return Ok(None);
     }
-    let (places, client, plan) = match command {
-        Command::Run(typed) => (&typed.options.shared.places, typed.options.shared.client_at.clone(), None),
-        Command::SlowLeader(typed) => (&typed.shared.places, typed.shared.client_at.clone(), None),
-        Command::SlowFollower(typed) => (&typed.shared.places, typed.shared.client_at.clone(), None),
-        Command::Sweep(typed) if typed.dry_run || typed.print_plan || typed.print.is_some() => return Ok(None),
-        Command::Sweep(typed) if typed.recorded_plan.is_some() => return Ok(None),
-        // A plan from a pipe can be read only once.
-        Command::Sweep(typed) if !typed.plan.as_ref().is_some_and(|plan| plan.is_file()) => return Ok(None),
-        Command::Sweep(typed) => {
-            let path = typed.plan.clone().unwrap_or_default();
-            let file = PlanFile::parse(&path.display().to_string(), &PlanFile::read_text(&path)?)?;
-            let places = file.places(&typed.places);
-            (&places.clone(), file.client_at().map(|text| parse_option("client-at", text)).transpose()?, Some(path))
-        }
-        _ => return Ok(None),
-    };
     let Some(ClientPlace::Member(client)) = client.filter(|_| !places.hosts.is_empty()) else {
         return Ok(None);
     };
@@ -60,57 +102,15 @@ pub(crate) fn record(command: &Command) -> Result<Option<u8>> {
             .hint("use the same --etcd for all members"));
     }
     let program = plan::etcd::program_of_all(&options);
-    let remote = RemoteCommand {
+    Ok(Some(RemoteCommand {
         client: member.map_or(client, |member| places.hosts[member].clone()),
         hosts: places.hosts.clone(),
         etcd: etcd::Program::find(program.as_deref().map(Path::new), options.version.as_deref())?,
-        arguments: without(arguments(command)?, &OF_HERE),
-        plan,
+        arguments,
+        plan: None,
         results: places.dir.clone(),
         data: places.data_dir.clone(),
-    };
-    let Command::Sweep(args) = command else {
-        return launch::in_own_process_group(|| execute(&remote)).map(Some);
-    };
-    let before = newest_sweep(args)?;
-    let code = launch::in_own_process_group(|| execute(&remote))?;
-    // After a refusal, the newest sweep is still an earlier command's.
-    if let Some(sweep) = newest_sweep(args)?.filter(|sweep| before.as_ref() != Some(sweep)) {
-        complete_sweep(sweep, args, code)?;
-    }
-    Ok(Some(code))
-}
-
-fn newest_sweep(args: &SweepCommand) -> Result<Option<SweepManifest>> {
-    Ok(SweepManifest::newest(&args.places.dir, &definition::name(args)?)?)
-}
-
-/// Returns the arguments of this process, with those that a resumed sweep has inherited.
-fn arguments(command: &Command) -> Result<Vec<String>> {
-    let args = match command {
-        Command::Sweep(args) if args.resume && args.part.is_none() => args,
-        _ => return Ok(credentials::arguments()),
-    };
-    let flags = [("--resume", true), ("--force", args.force), ("--yes", args.yes)];
-    let mut arguments = definition::from_args(args)?.arguments(&args.places.dir);
-    arguments.extend(flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
-    Ok(arguments)
-}
-
-/// Stores the options that the clients' host did not get, and prints how to continue an unfinished sweep from here.
-fn complete_sweep(mut sweep: SweepManifest, args: &SweepCommand, code: u8) -> Result<()> {
-    let results = &args.places.dir;
-    if let Some(remote) = &mut sweep.options {
-        let local = definition::without_credentials(definition::options(args));
-        *remote = SweepOptions { are_inferred: remote.are_inferred, ..local };
-        sweep.write(results)?;
-    }
-    if code != 0
-        && let Some(command) = sweep.command_to_resume(results)
-    {
-        terminal::line(format_args!("hint: continue with `{command}`"));
-    }
-    Ok(())
+    }))
 }
 
 fn execute(remote: &RemoteCommand) -> Result<u8> {

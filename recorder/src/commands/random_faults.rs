@@ -82,15 +82,6 @@ pub(crate) fn record(typed: &TortureCommand) -> Result<u8> {
 }
 
 fn check_options(args: &TortureCommand) -> Result<(), OptionError> {
-    let own_members = "`recorder torture` only runs in a local sandbox";
-    let hint = "omit this option";
-    if args.places.cluster.is_docker() {
-        return Err(OptionError::invalid("--cluster", own_members).value("docker").hint(hint));
-    }
-    if args.places.endpoints.is_some() || !args.places.hosts.is_empty() {
-        let option = if args.places.endpoints.is_some() { "--endpoints" } else { "--hosts" };
-        return Err(OptionError::invalid(option, own_members).hint(hint));
-    }
     if !(LENGTH_MIN_MS..=LENGTH_MAX_MS).contains(&args.length.0) {
         let cause = format!(
             "must be between {} s and {} s, including time for the cluster to recover",

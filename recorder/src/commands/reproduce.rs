@@ -208,10 +208,8 @@ fn move_from_containers_to_sandbox(spec: &mut RunSpec) {
     }
 }
 
-/// Returns the command that continues the original's sweep, if that is the newest one of its name.
+/// Returns the command that continues the original's sweep.
 fn command_to_resume(original: &RunFolder, manifest: &Manifest) -> Option<String> {
     let results = original.dir().parent()?;
-    let sweep = SweepManifest::read(results, &manifest.sweep.as_ref()?.sweep).ok()?;
-    let newest = SweepManifest::newest(results, &sweep.name).ok()??;
-    if newest.id == sweep.id { sweep.command_to_resume(results) } else { None }
+    SweepManifest::read(results, &manifest.sweep.as_ref()?.sweep).ok()?.command_to_resume(results)
 }

@@ -1,7 +1,6 @@
 //! `recorder sweep`: records the runs of a plan, each in a child process, so that a failed run cannot affect the others.
 
 mod default_plan;
-pub(crate) mod definition;
 mod disturbed;
 mod draft;
 pub(crate) mod earlier;
@@ -13,9 +12,8 @@ mod parts;
 mod plan_table;
 mod preview;
 mod resume;
-mod round_trip;
 mod running;
-mod source;
+pub(crate) mod source;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -24,11 +22,12 @@ mod until;
 use recorder_cluster::hosts;
 use recorder_system::error::Result;
 use run_folder::SweepManifest;
-use run_folder::sweep::{PlanChanges, SweepLock, SweepRun};
+use run_folder::sweep::{PlanOrigin, SweepLock, SweepRun};
 
 use self::draft::Draft;
 use self::running::RunningSweep;
 use self::source::PlanSource;
+use super::client_host;
 use crate::cli::{Scheduler, SweepCommand};
 use crate::plan::sweep::{Planned, SweepPlan};
 use crate::resolve::{self, Purpose, Request, ResolvedCluster, requirements};
@@ -42,10 +41,16 @@ pub(crate) const BETWEEN_RUNS_MS: u64 = 2_500;
 
 /// Records a sweep, or prints its plan, and returns the exit code.
 pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
-    let (source, args) = &source::read(args)?;
+    let (mut source, args) = source::read(args)?;
+    let args = &args;
     if args.print_plan {
-        return terminal::data(source.to_toml(args)?).map(|()| 0);
+        return terminal::data(source.to_toml()).map(|()| 0);
     }
+    if let Some(code) = client_host::record_sweep(&source, args)? {
+        return Ok(code);
+    }
+    source::fit_to_hosts(&mut source, args)?;
+    let source = &source;
     if let Some((scheduler, parts)) = args.print.zip(args.parts) {
         return print_job_file(source, args, scheduler, parts).map(|()| 0);
     }
@@ -85,9 +90,9 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
 }
 
 fn print_job_file(source: &PlanSource, args: &SweepCommand, scheduler: Scheduler, parts: u32) -> Result<()> {
-    let plan = SweepPlan::new(&source.file.with_versions_in_labels(), &resume::overrides(args, None))?;
+    let plan = SweepPlan::new(&source.file.with_versions_in_labels())?;
     parts::check(plan.repeat, parts)?;
-    terminal::data(job_file::text(args, scheduler, &source.name, &plan, &source.text, parts)?)
+    terminal::data(job_file::text(source, args, scheduler, &plan, parts)?)
 }
 
 /// Locks the results before earlier sweeps are read. Without any, the lock waits, so that an error leaves no folder.
@@ -99,9 +104,10 @@ fn lock_earlier_sweeps(args: &SweepCommand) -> Result<Option<SweepLock>> {
     Ok(Some(SweepLock::take(results)?))
 }
 
-fn resolve_cluster(draft: &Draft, source: &PlanSource, args: &SweepCommand) -> Result<ResolvedCluster> {
-    let purpose = if args.plan.is_none() && args.preset.is_none() {
-        if !args.resume && PlanChanges::from(args.changes.clone()).is_empty() {
+fn resolve_cluster(draft: &Draft<'_>, source: &PlanSource, args: &SweepCommand) -> Result<ResolvedCluster> {
+    let changes = &source.definition.changes;
+    let purpose = if source.definition.origin == PlanOrigin::Default {
+        if !args.resume && changes.0.keys().all(|key| key == "duration") {
             default_plan::announce(&draft.plan);
         }
         Purpose::DefaultSweep
@@ -113,7 +119,7 @@ fn resolve_cluster(draft: &Draft, source: &PlanSource, args: &SweepCommand) -> R
         purpose,
         sets_nodes: source.file.sets("nodes"),
         is_dry_run: args.dry_run,
-        inherits_load: source.is_preset && !PlanChanges::from(args.changes.clone()).has_load(),
+        inherits_load: source.is_preset() && !changes.contains("rate") && !changes.contains("concurrency"),
     };
     resolve::cluster(&request, &draft.specs())
 }

@@ -51,20 +51,6 @@ const STARTING_MS: u64 = 2_000;
 
 /// Makes the trials, prints the result, and returns the exit code. Must be called while the process has a single thread.
 pub(crate) fn record(typed: &TuneCommand) -> Result<u8> {
-    if typed.places.cluster.is_docker() {
-        let cause = "`recorder tune` only runs its trials in a local sandbox";
-        let hint = "omit --cluster";
-        return Err(OptionError::invalid("--cluster", cause).value("docker").hint(hint).into());
-    }
-    if !typed.places.hosts.is_empty() {
-        let cause = "`recorder tune` only runs its trials in a local sandbox";
-        return Err(OptionError::invalid("--hosts", cause)
-            .hint(
-                "omit --hosts; to copy a running cluster's network and disk latency into the sandbox, use --endpoints \
-                 instead of --rtt",
-            )
-            .into());
-    }
     let mut places = Places { cluster: ClusterKind::Sandbox, endpoints: None, ..typed.places.clone() };
     let budget = Duration::from_millis(typed.budget.0);
     let mut nodes = typed.nodes;

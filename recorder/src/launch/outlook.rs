@@ -22,13 +22,10 @@ pub(super) fn warn_of_overload(manifest: &Manifest, overload: &Overload, results
     terminal::line(format_args!("warning: {}, so this load cannot show what a fault does", overload.description));
     let Some(rate) = sustainable_rate(overload.ops_per_s) else { return };
     match SweepManifest::read(results, &place.sweep) {
-        Ok(mut sweep) if sweep.options.is_some() && sweep.parts.is_none() && !hosts::is_client_host() => {
-            sweep.asked.changes.rate = vec![rate];
-            sweep.asked.changes.concurrency.clear();
-            terminal::line(format_args!(
-                "hint: to start again with less load: `{} --force`",
-                sweep.command_to_start(results)
-            ));
+        Ok(SweepManifest { definition: Some(mut definition), parts: None, .. }) if !hosts::is_client_host() => {
+            definition.changes.remove(&["concurrency", "load"]);
+            definition.changes.set("rate", &rate);
+            terminal::line(format_args!("hint: to start again with less load: `{}`", definition.command(results)));
         }
         _ => terminal::line(format_args!("hint: use a rate of {rate} or less")),
     }

@@ -40,7 +40,7 @@ pub(crate) fn spec(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
         }
     }
     for text in &options.flags {
-        let (member, flag) = of_member(text).unwrap_or((None, text));
+        let (member, flag) = split_member(text).unwrap_or((None, text));
         let (name, value) =
             etcd_flags::parse(flag).map_err(|problem| OptionError::invalid("--etcd-flag", problem).value(text))?;
         if member.is_some() && [etcd_flags::TLS, etcd_flags::PEER_TLS, etcd_flags::USERS].contains(&name.as_str()) {
@@ -118,7 +118,7 @@ pub(crate) fn label_texts(values: &[&str]) -> BTreeMap<String, String> {
 fn by_member(text: &str) -> Vec<(Option<&str>, String)> {
     let mut parts: Vec<(Option<&str>, String)> = Vec::new();
     for part in text.split(',') {
-        match (of_member(part), parts.last_mut()) {
+        match (split_member(part), parts.last_mut()) {
             (Some((member, rest)), _) => parts.push((member, rest.to_owned())),
             (None, Some(last)) if !is_version(part.trim()) => last.1 += &format!(",{part}"),
             (None, _) => parts.push((None, part.trim().to_owned())),
@@ -128,7 +128,7 @@ fn by_member(text: &str) -> Vec<(Option<&str>, String)> {
 }
 
 /// Splits a text such as `etcd1: 3.6`.
-fn of_member(text: &str) -> Option<(Option<&str>, &str)> {
+pub(super) fn split_member(text: &str) -> Option<(Option<&str>, &str)> {
     let (member, rest) = text.trim().split_once(':')?;
     let number = member.strip_prefix("etcd")?;
     (!number.is_empty() && number.chars().all(|c| c.is_ascii_digit())).then(|| (Some(member), rest.trim()))

@@ -64,6 +64,17 @@ impl Factor {
         let values = texts.into_iter().map(|text| Located { text, line: COMMAND_LINE });
         Self { name: name.to_owned(), values: values.collect() }
     }
+
+    /// Returns the part of a template that gives labels such as `rate100` or `attach-pinned`.
+    pub(super) fn placeholder_with_name(&self) -> String {
+        let separator = label_separator(self.values.iter().map(|value| value.text.as_str()));
+        format!("{0}{separator}{{{0}}}", self.name)
+    }
+}
+
+/// Returns what stands between a key and these values in labels.
+pub(super) fn label_separator<'a>(mut values: impl Iterator<Item = &'a str>) -> &'static str {
+    if values.all(|value| value.starts_with(|c: char| c.is_ascii_digit())) { "" } else { "-" }
 }
 
 /// How the lists of a block are combined.
@@ -95,7 +106,7 @@ pub(crate) struct Block {
 pub(crate) struct PlanFile {
     /// Its name in messages, as in `plan.toml`.
     pub name: String,
-    /// Whether it is the default plan, whose clients and windows the user has not chosen.
+    /// Whether the user named neither a file nor a preset.
     pub is_default: bool,
     /// Number of times that each run is repeated.
     pub repeat: Option<u32>,
@@ -118,10 +129,6 @@ pub(crate) struct PlanFile {
     pub blocks: Vec<Block>,
     /// Replacements for values of `etcd` in labels; empty until [`Self::with_versions_in_labels`].
     pub etcd_label_texts: BTreeMap<String, String>,
-    /// Whether experiments without a fault get baselines too, as in a resumed sweep that began with them.
-    pub has_baselines_for_all: bool,
-    /// Whether `target` reaches neither tasks nor a baseline's `client-at`, as in a resumed sweep that began so.
-    pub has_older_targets: bool,
     /// Replaces the default of `baselines`, which would otherwise change as a resumed sweep grows.
     pub earlier_baselines: Option<usize>,
 }
@@ -169,7 +176,11 @@ impl PlanFile {
     /// Returns an error at a line of the plan.
     pub(super) fn error(&self, line: usize, problem: impl Into<Error>) -> Error {
         let error = Error::usage(problem);
-        if line == COMMAND_LINE { error } else { error.context(format_args!("{}:{line}", self.name)) }
+        if line == COMMAND_LINE || self.is_default {
+            error
+        } else {
+            error.context(format_args!("{}:{line}", self.name))
+        }
     }
 
     /// Returns the place of all runs' clients.
@@ -201,8 +212,6 @@ impl PlanFile {
             etcd: Vec::new(),
             blocks: Vec::new(),
             etcd_label_texts: BTreeMap::new(),
-            has_baselines_for_all: false,
-            has_older_targets: false,
             earlier_baselines: None,
         };
         for (key, value) in in_order(table.get_ref()) {
@@ -402,7 +411,7 @@ impl Source<'_> {
         let missing =
             Error::new("this block has no label").hint("add one, for example label = \"delay{value.number}_{window}\"");
         let varied = factors.iter().filter(|factor| factor.values.len() > 1);
-        let template = varied.map(|Factor { name, .. }| format!("{name}{{{name}}}")).join("_");
+        let template = varied.map(Factor::placeholder_with_name).join("_");
         let label = label.or_else(|| (!template.is_empty()).then_some(Located { text: template, line }));
         let label = label.ok_or_else(|| self.error(header, missing))?;
         if label.text.len() > TEMPLATE_BYTES_MAX {

@@ -56,14 +56,10 @@ pub(super) fn check_member(option: &str, name: &str, nodes: u8) -> Result<(), Op
     )))
 }
 
-pub(super) fn workload(
-    pacing: Pacing,
-    default_attachment: Attachment,
-    shared: &SharedOptions,
-) -> Result<WorkloadSpec, OptionError> {
+pub(super) fn workload(pacing: Pacing, shared: &SharedOptions) -> Result<WorkloadSpec, OptionError> {
     let shared = &shared.with_profile();
     let attachment =
-        conditions::attachment(shared.attach.clone().unwrap_or(default_attachment), &shared.conditions.zones);
+        conditions::attachment(shared.attach.clone().unwrap_or(Attachment::RoundRobin), &shared.conditions.zones);
     if let Attachment::Member(name) = &attachment {
         check_member("--attach", name, named_members(shared))?;
     }

@@ -16,7 +16,6 @@ impl Preset {
             Self::SlowFollowerStudy => include_str!("presets/slow-follower-study.toml"),
             Self::SlowLeaderStudy => include_str!("presets/slow-leader-study.toml"),
             Self::LeaderOrFollower => include_str!("presets/leader-or-follower.toml"),
-            Self::EarlierLeaderOrFollower => include_str!("presets/leader-or-follower-0.2.toml"),
             Self::Placement => include_str!("presets/placement.toml"),
             Self::Maintenance => include_str!("presets/maintenance.toml"),
             Self::Versions => include_str!("presets/versions.toml"),
@@ -31,24 +30,4 @@ impl Preset {
         let (_, after) = rest.split_once('\n')?;
         Some(format!("{before}\n{after}"))
     }
-
-    /// Whether this or an earlier release has had `plan` as this preset, apart from comments.
-    pub(crate) fn has_had(self, plan: &str) -> bool {
-        let texts = [Some(self.text().to_owned()), self.without_round_trip(), self.earlier_text()];
-        texts.iter().flatten().any(|text| without_comments(text).eq(without_comments(plan)))
-    }
-
-    fn earlier_text(self) -> Option<String> {
-        match self {
-            Self::SlowFollowerShort => {
-                Some(Self::SlowFollower.text().replace("duration = \"120s\"", "duration = \"15s\"\nwarm-up = \"1s\""))
-            }
-            Self::LeaderOrFollower => Some(Self::EarlierLeaderOrFollower.text().to_owned()),
-            _ => None,
-        }
-    }
-}
-
-fn without_comments(plan: &str) -> impl Iterator<Item = &str> {
-    plan.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty())
 }

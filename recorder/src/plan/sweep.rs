@@ -1,5 +1,5 @@
 //! Turns a plan file into the runs of a sweep, in the order in which they are made. The result depends only on the
-//! file, the options and the seed.
+//! file and the seed.
 //!
 //! Each combination of a block's values becomes a [`RunOptions`](crate::cli::RunOptions), so that a plan can vary every
 //! option of `recorder run`, with the same checks.
@@ -20,15 +20,14 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use recorder_system::error::{Error, Result};
-use run_folder::Label;
 use run_folder::manifest::Role;
 use run_folder::spec::{ClusterSpec, KeyDistribution, Pacing, RunSpec, WorkloadSpec};
-use run_folder::sweep::Asked;
+use run_folder::{Label, SweepManifest};
 
 use self::combination::Baseline;
-pub(super) use self::combination::window_times;
 use self::expansion::Expansion;
 pub(super) use self::labels::number_for_label;
+pub(crate) use self::labels::shortened;
 use super::file::{Block, PlanFile};
 use super::ignored;
 
@@ -41,7 +40,7 @@ const CAPACITY_CONCURRENCY: u32 = 64;
 const CAPACITY_MS: u64 = 5_000;
 const CAPACITY_WARM_UP_MS: u64 = 2_000;
 /// Maximum number of runs; more are probably a mistake.
-const RUNS_MAX: usize = 100_000;
+pub(super) const RUNS_MAX: usize = 100_000;
 
 /// A run of a sweep, without its folder.
 #[derive(Debug, Clone, PartialEq)]
@@ -65,28 +64,47 @@ pub(crate) struct SweepPlan {
     pub repeat: u32,
     /// The runs in the order in which they are made.
     pub runs: Vec<Planned>,
+    /// The labels of experiments that are left out, because their values are other spellings of an earlier one's.
+    pub duplicates: Vec<Label>,
 }
 
 impl SweepPlan {
-    /// Plans the sweep. `overrides` replace values of the plan.
-    pub(crate) fn new(file: &PlanFile, overrides: &Asked) -> Result<Self> {
-        let seed = overrides.seed.or(file.seed).unwrap_or_else(super::drawn_seed);
-        let repeat = overrides.repeat.or(file.repeat).unwrap_or(1);
-        let expansion = Expansion::new(file, overrides.duration.as_deref())?;
+    /// Returns the runs that a sweep has stored.
+    pub(crate) fn from_manifest(sweep: &SweepManifest) -> Self {
+        let runs = sweep.runs.iter().map(|run| Planned {
+            repeat: run.repeat,
+            role: run.role,
+            extension: run.extension,
+            spec: run.spec.clone(),
+        });
+        Self { seed: sweep.seed, repeat: sweep.repeat, runs: runs.collect(), duplicates: Vec::new() }
+    }
+
+    /// Plans the sweep.
+    pub(crate) fn new(file: &PlanFile) -> Result<Self> {
+        let seed = file.seed.unwrap_or_else(super::drawn_seed);
+        let repeat = file.repeat.unwrap_or(1);
+        let expansion = Expansion::new(file)?;
         check_size(file, expansion.count, 0, repeat)?;
         let baseline_label = Label::new(BASELINE)?;
         let mut kinds = Vec::new();
         let mut bases = Vec::new();
         let mut workloads = HashSet::new();
+        let mut known = HashSet::new();
+        let mut duplicates = Vec::new();
         for combination in expansion.combinations() {
             let experiment = combination.experiment(&expansion.etcd_keys)?;
+            let unnamed = RunSpec { label: baseline_label.clone(), seed: 0, ..experiment.clone() };
+            if !known.insert((combination.block.line, to_key(&unnamed))) {
+                duplicates.push(experiment.label);
+                continue;
+            }
             // The baseline of an experiment without a fault would be that experiment again, so it is only added on request.
-            let needs_baseline = experiment.fault.is_some() || file.baselines.is_some() || file.has_baselines_for_all;
+            let needs_baseline = experiment.fault.is_some() || file.baselines.is_some();
             let baseline = needs_baseline.then(|| combination.baseline(&baseline_label, &experiment)).transpose()?;
             kinds.push((experiment, combination.block));
             let Some(baseline) = baseline else { continue };
-            // Specs contain floats, so they are compared as they are stored.
-            if workloads.insert(serde_json::to_string(&baseline.spec).expect("a spec can be stored")) {
+            if workloads.insert(to_key(&baseline.spec)) {
                 bases.push(baseline);
                 check_size(file, expansion.count, bases.len(), repeat)?;
             }
@@ -111,16 +129,21 @@ impl SweepPlan {
         }
         // Another generator, so that the number of repeats does not change these runs.
         let capacities = capacity_runs(&runs, &mut Xoshiro256PlusPlus::seed_from_u64(!seed));
-        Ok(Self { seed, repeat, runs: [capacities, runs].concat() })
+        Ok(Self { seed, repeat, runs: [capacities, runs].concat(), duplicates })
     }
 }
 
+/// Specs contain floats, so they are compared as they are stored.
+fn to_key(spec: &RunSpec) -> String {
+    serde_json::to_string(spec).expect("a spec can be stored")
+}
+
 /// Returns a warning for each key that has no effect in any of its runs, and for faults that seem to inherit settings.
-pub(crate) fn warnings(file: &PlanFile, overrides: &Asked) -> Result<Vec<Error>> {
+pub(crate) fn warnings(file: &PlanFile) -> Result<Vec<Error>> {
     let mut warnings = Vec::new();
     let mut ignored = Vec::new();
     let mut used = HashSet::new();
-    for combination in Expansion::new(file, overrides.duration.as_deref())?.combinations() {
+    for combination in Expansion::new(file)?.combinations() {
         let options = combination.options_with_window()?;
         warnings.extend(ignored::not_inherited(&options).iter().map(|warning| combination.locate(warning)));
         let mut acting = combination.settings.clone();
@@ -256,8 +279,7 @@ fn labelled(file: &PlanFile, bases: &[Baseline<'_>]) -> Result<Vec<(Role, RunSpe
     let differing = labels::differing_keys(settings.iter().map(Vec::as_slice));
     let mut baselines = Vec::new();
     for (base, settings) in bases.iter().zip(&settings) {
-        let label = Label::new(BASELINE.to_owned() + &labels::suffix(file, settings, &differing))
-            .map_err(|error| Error::usage(format!("{}: cannot generate a label for a baseline: {error}", file.name)))?;
+        let label = labels::shortened(BASELINE.to_owned() + &labels::suffix(file, settings, &differing))?;
         baselines.push((Role::Baseline, RunSpec { label, ..base.spec.clone() }));
     }
     Ok(baselines)

@@ -110,7 +110,7 @@ impl ResolvedCluster {
             plan::conditions::check_election_timeout(cluster)?;
         } else if !cluster.etcd.is_empty() {
             return Err(Error::usage("cannot change the etcd version or flags of an external cluster")
-                .hint("remove the plan's [[etcd]] blocks, or remove --endpoints"));
+                .hint("remove --etcd-flag, --tls, --users and the plan's [[etcd]] blocks, or remove --endpoints"));
         }
         Ok(())
     }

@@ -48,11 +48,8 @@ pub enum ErrorKind {
 /// Wrap an error with [`Error::context`], not with `format!`, so that its hints stay separate from its message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Error {
-    // With defaults, the reply of a daemon that an earlier release started can be read.
-    #[serde(default)]
     kind: ErrorKind,
     message: String,
-    #[serde(default)]
     hints: Vec<String>,
     source: Option<Box<Error>>,
 }

@@ -3,7 +3,7 @@
 mod parse;
 mod refusal;
 
-pub use parse::parse;
+pub use parse::{bare_unit, parse, split};
 pub use refusal::{UNKNOWN_FLAG, refusal};
 
 /// Beginnings of flags that the recorder sets, or whose effect would keep it from starting and watching the members.

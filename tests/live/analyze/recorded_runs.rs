@@ -11,7 +11,8 @@ use end_to_end::{Workplace, python_with_pandas, run, workspace};
 fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
     let place = Workplace::new();
     // More clients would take all CPU time from concurrent tests.
-    run(&mut place.recorder("slow-follower 200ms 6 delay200_mid delay 3 --warm-up 0 --concurrency 4")).expect_code(0);
+    run(&mut place.recorder("slow-follower 200ms 6 delay200_mid delay 3 --warm-up 0 --concurrency 4 --attach target"))
+        .expect_code(0);
     let recorded = Recorded::only_one_in(&place.results());
 
     let rows = place.table("summary");

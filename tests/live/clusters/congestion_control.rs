@@ -6,8 +6,8 @@ use std::path::Path;
 
 use end_to_end::recorded::Recorded;
 use end_to_end::{Workplace, run};
+use run_folder::RunFolder;
 use run_folder::spec::CongestionControl;
-use run_folder::{RunFolder, SweepManifest};
 
 const SHORT_RUNS: &str = "baselines = 1\n[run]\nrate = 20\nduration = \"1s\"\nwarm-up = \"0s\"\n";
 
@@ -101,18 +101,10 @@ fn older_recordings_keep_the_algorithm_of_the_host() {
     fs::write(place.path().join("plan.toml"), format!("{SHORT_RUNS}[[experiment]]\nlabel = \"x\"\nfault = \"null\"\n"))
         .unwrap();
     run(&mut place.recorder("sweep plan.toml")).expect_code(0);
-    let mut sweep = SweepManifest::list(&place.results()).unwrap().remove(0);
-    sweep.runs.iter_mut().for_each(|run| run.spec.cluster.congestion_control = None);
-    sweep.write(&place.results()).unwrap();
     let Recorded { folder: baseline, mut manifest, .. } = Recorded::labelled(&place.results(), "baseline");
     manifest.spec.cluster.congestion_control = None;
     manifest.cluster.congestion_control = None;
     manifest.write(&baseline.manifest_json()).unwrap();
-    fs::remove_dir_all(Recorded::labelled(&place.results(), "x").folder.dir()).unwrap();
-
-    run(&mut place.recorder("sweep plan.toml --resume")).expect_code(0);
-    assert_eq!(Recorded::labelled(&place.results(), "x").manifest.congestion_control().unwrap(), host_algorithm());
-    assert_eq!(place.table("delta --wide --pattern x")[0]["baselines"], 1);
 
     run(place.recorder("reproduce --dir again").arg(baseline.dir())).expect_code(0);
     let again = RunFolder::list(&place.path().join("again")).unwrap()[0].manifest().unwrap();

@@ -47,7 +47,6 @@ fn attributes_by_id_behind(kind: &str) {
     let recorded = Recorded::labelled(&home.place.results(), "balanced");
     let manifest = &recorded.manifest;
     assert_eq!(manifest.cluster.shared_endpoints, [0]);
-    assert_eq!(manifest.format_version, 6);
     assert!(manifest.warnings.iter().any(|warning| warning.contains("forwards to several members")), "{manifest:?}");
     assert!(recorded.samples(metric::RAFT_INDEX, 0).is_empty(), "the proxy has no index");
     let rows = recorded.rows();
@@ -118,7 +117,6 @@ fn an_endpoint_that_fails_over_is_not_taken_for_its_first_member() {
 
     let recorded = Recorded::labelled(&home.place.results(), "failover");
     let manifest = &recorded.manifest;
-    assert_eq!(manifest.format_version, 6);
     let backup = 1 + manifest.cluster.outside_leaders.iter().position(|id| *id == backup_id).unwrap();
     let first_of_backup = recorded.samples(metric::RAFT_INDEX, backup as i8)[0].time_ns;
     for name in [metric::RAFT_INDEX, etcd::PEER_SENT] {

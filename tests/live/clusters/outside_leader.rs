@@ -51,7 +51,6 @@ fn a_leader_outside_the_endpoints_is_a_leader() {
     assert_eq!(moved["leader_changes"], 1, "{moved}");
     let manifest = Recorded::labelled(&home.place.results(), "moved").manifest;
     assert_eq!(manifest.cluster.outside_leaders, [leader, other].map(|member| format!("{:x}", ids[member])));
-    assert_eq!(manifest.format_version, 2);
     assert_eq!((manifest.leaders.start, manifest.leaders.end), (Some(1), Some(2)));
 
     record_with(&home, "silent", &endpoints[follower], || cluster.kill(follower));

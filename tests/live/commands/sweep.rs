@@ -432,7 +432,6 @@ fn labels_have_versions_instead_of_paths_and_older_labels_are_resumed() {
         run.attempts.clear();
     }
     older.ended_unix_ns = None;
-    older.options = None;
     std::fs::create_dir_all(SweepManifest::folder(&place.results())).expect("a folder");
     older.write(&place.results()).expect("the sweep is written");
     sweep(&place, "--resume").expect_code(0);

@@ -20,7 +20,6 @@ fn bursts_reach_their_member_and_raw_files_show_them() {
 
     let recorded = Recorded::only_one_in(&place.results());
     recorded.assert_consistent();
-    assert_eq!(recorded.manifest.format_version, 8);
     let acknowledged: Vec<f64> =
         recorded.faults.iter().map(|fault| fault.evidence.split(' ').next().unwrap().parse().unwrap()).collect();
     let pages = ["etcd1", "etcd2"]

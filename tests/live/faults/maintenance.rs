@@ -34,7 +34,6 @@ fn maintenance_is_done_and_recorded_with_the_time_that_it_took() {
 
     let recorded = Recorded::only_one_in(&home.place.results());
     recorded.assert_consistent();
-    assert_eq!(recorded.manifest.format_version, 3, "older programs refuse it instead of taking it for a fault");
     let kinds: Vec<_> = recorded.faults.iter().map(|fault| fault.kind.as_str()).collect();
     assert_eq!(kinds, ["compact", "defrag", "snapshot", "move-leader"]);
     for fault in &recorded.faults {

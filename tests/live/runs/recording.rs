@@ -196,7 +196,8 @@ mod alone {
 
     #[test]
     fn slow_follower_mid_delay() {
-        let (_place, run) = record("slow-follower 100ms 8 delay100_mid delay 4 --warm-up 1 --seed 7 --mechanism queue");
+        let (_place, run) =
+            record("slow-follower 100ms 8 delay100_mid delay 4 --warm-up 1 --seed 7 --mechanism queue --attach target");
         let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
         assert_window(&run, fault, 4, 8);
         assert_eq!((fault.role.as_str(), fault.mechanism.as_str()), ("follower", "queue"));
@@ -216,7 +217,7 @@ mod alone {
     #[test]
     fn slow_follower_full_loss_as_an_unprivileged_user() {
         let place = Workplace::new();
-        let arguments = "slow-follower 20% 5 loss20_full loss 0 --warm-up 1 --attach round-robin";
+        let arguments = "slow-follower 20% 5 loss20_full loss 0 --warm-up 1";
         run(&mut place.recorder_unprivileged(arguments)).expect_code(0);
         let recorded = Recorded::only_one_in(&place.results());
         assert_whole(&place, &recorded);
@@ -231,7 +232,7 @@ mod alone {
 
     #[test]
     fn slow_leader_paces_ten_thousand_puts_evenly_and_lifts_the_fault() {
-        let (_place, run) = record("slow-leader 20ms 6 slowleader_mid20ms delay 3 --warm-up 0");
+        let (_place, run) = record("slow-leader 20ms 6 slowleader_mid20ms delay 3 --warm-up 0 --pacing even");
         let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
         assert_window(&run, fault, 3, 9);
         assert_eq!(fault.role, "leader");

@@ -13,7 +13,6 @@ fn record(options: &str) -> (Recorded, Vec<Operation>) {
         .expect_code(0);
     let recorded = Recorded::only_one_in(&home.place.results());
     recorded.assert_consistent();
-    assert_eq!(recorded.manifest.format_version, 7);
     let rows = recorded.rows();
     (recorded, rows)
 }

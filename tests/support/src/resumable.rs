@@ -17,6 +17,9 @@ pub const RESUME: &str = "sweep plan.toml --cluster sandbox --resume";
 pub fn study(edit: impl Fn(&str) -> String) -> Workplace {
     let place = Workplace::with_runs(FORMAT_12, &["baseline", "delay10ms", "delay20ms"]);
     let sweep = SweepManifest::list(&place.results()).unwrap().remove(0);
+    // It already has the defaults of 0.4.0, whose sweeps are the oldest that can be resumed.
+    let path = sweep.path(&place.results());
+    fs::write(&path, fs::read_to_string(&path).unwrap().replace("\"0.1.0\"", "\"0.4.0\"")).unwrap();
     fs::write(place.path().join("plan.toml"), edit(&sweep.plan)).unwrap();
     place
 }

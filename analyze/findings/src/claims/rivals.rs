@@ -93,6 +93,8 @@ pub(crate) fn to_variant(parts: &[&JudgedExperiment<'_>], absent: &[AbsentRun]) 
         faults: factors.condition.faults.clone(),
         is_incomplete: absent.iter().any(|run| run.may_repeat(factors)),
         condition: factors.planned_condition(),
+        sweep: factors.sweep.clone(),
+        extension: factors.extension,
     }
 }
 

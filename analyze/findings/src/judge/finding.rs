@@ -107,6 +107,8 @@ pub enum Doubt {
     DisturbedReference,
     /// An imported log has an unusual time without requests.
     LogGap,
+    /// One variant was added to the sweep later, when the machine's speed may have been another.
+    Drift,
     /// The clients of a closed loop sent fewer requests, which makes these faster.
     LowerLoad,
     /// Only a lower bound is known.
@@ -154,6 +156,7 @@ impl Doubt {
             Self::Disturbed => "other programs loaded the machine",
             Self::DisturbedReference => "other programs disturbed the time without the fault",
             Self::LogGap => "the log has a gap",
+            Self::Drift => "one was added to the sweep later, and a machine's speed drifts",
             Self::LowerLoad => "the load was lower",
             Self::LowerBound => "only a lower bound is known",
             Self::WithinNoise => "runs without a fault differ as much",
@@ -167,7 +170,7 @@ impl Doubt {
 
     /// Whether the numbers themselves may mislead.
     pub fn is_bad_evidence(self) -> bool {
-        matches!(self, Self::ClientSaturated | Self::Disturbed | Self::DisturbedReference | Self::LogGap)
+        matches!(self, Self::ClientSaturated | Self::Disturbed | Self::DisturbedReference | Self::LogGap | Self::Drift)
     }
 }
 

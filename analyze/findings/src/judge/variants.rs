@@ -39,6 +39,10 @@ pub struct Variant {
     pub is_incomplete: bool,
     /// Its settings; `None` unless it belongs to a sweep, whose settings were chosen.
     pub condition: Option<Arc<Condition>>,
+    /// Its sweep, if it has one.
+    pub sweep: Option<String>,
+    /// See [`run_folder::manifest::SweepPlace::extension`].
+    pub extension: Option<u32>,
 }
 
 impl Variant {
@@ -92,6 +96,10 @@ impl Variant {
     /// Returns why an answer may be an artefact. A disturbed variant can win, but not lose; one with a gap only lose.
     fn find_doubt(&self, other: &Self, finding: &Finding) -> Option<Doubt> {
         let quantity = finding.quantity;
+        let may_have_drifted = self.sweep == other.sweep && self.extension != other.extension;
+        if may_have_drifted && quantity.is_ratio() && finding.ratio.is_some() {
+            return Some(Doubt::Drift);
+        }
         let looks_worse = self.why_too_slow(quantity).or(other.why_too_fast(quantity));
         let looks_better = self.why_too_fast(quantity).or(other.why_too_slow(quantity));
         match finding.answer {

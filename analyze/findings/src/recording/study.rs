@@ -166,12 +166,15 @@ impl<'a> Study<'a> {
 
     /// Returns repeats for a comparison with other ones.
     pub fn variant(&self, repeats: &[RunId], name: String, is_incomplete: bool) -> Variant {
+        let factors = self.design.factors(repeats[0]);
         Variant {
             name,
             runs: self.map(repeats, Recording::observe_as_variant),
-            faults: self.design.factors(repeats[0]).condition.faults.clone(),
+            faults: factors.condition.faults.clone(),
             is_incomplete,
-            condition: self.design.factors(repeats[0]).planned_condition(),
+            condition: factors.planned_condition(),
+            sweep: factors.sweep.clone(),
+            extension: factors.extension,
         }
     }
 

@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use run_folder::units::bytes_as_typed;
+
 use super::doubts::uncertain_because;
 use super::numbers::{self, counted};
 use super::phrases::quantity_name;
@@ -54,14 +56,11 @@ fn name(setting: &Setting) -> String {
 fn value(setting: &Setting) -> String {
     let unit = if setting.key.ends_with("-bytes") { "_bytes" } else { unit_suffix(setting) };
     match (setting.number(), unit) {
-        (Some(bytes), "_bytes" | ".bytes") if bytes >= 1e9 => format!("{} GB", bytes / 1e9),
+        (Some(bytes), "_bytes" | ".bytes") => bytes_as_typed(bytes),
         (Some(ms), "_ms") if ms >= 1e3 => format!("{} s", ms / 1e3),
         (Some(ms), "_ms") => format!("{ms} ms"),
         (Some(rate), "_per_s") => format!("{rate}/s"),
         (Some(seconds), "_s") => format!("{seconds} s"),
-        (Some(bytes), "_bytes" | ".bytes") if bytes >= 1e6 => format!("{} MB", bytes / 1e6),
-        (Some(bytes), "_bytes" | ".bytes") if bytes >= 1e3 && bytes % 1e3 == 0.0 => format!("{} kB", bytes / 1e3),
-        (Some(bytes), "_bytes" | ".bytes") => format!("{bytes} B"),
         (Some(percent), ".percent") => format!("{percent} %"),
         _ if setting.key == "mix" => setting.value.clone().unwrap_or_default(),
         _ if setting.value.is_some() => setting.value.clone().unwrap_or_default().replace('_', "-"),

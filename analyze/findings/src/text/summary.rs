@@ -7,7 +7,7 @@ mod sentences;
 mod table;
 
 pub use chance::CHECK_REPEATS;
-use run_folder::sweep::PlanChanges;
+use run_folder::sweep::Options;
 use terminal_text::TextTable;
 
 use self::benchmark::Benchmark;
@@ -33,7 +33,7 @@ pub struct Summary {
     /// One for each series, and one for the experiments without a fault.
     pub sections: Vec<Section>,
     /// The levels around the thresholds that rest on single runs of a random fault, for each such kind of fault.
-    pub uncertain_levels: Vec<PlanChanges>,
+    pub uncertain_levels: Vec<Options>,
     /// What the controls show, unless that is harm.
     controls: Option<String>,
     /// What the marks and headings of the tables mean.

@@ -81,32 +81,35 @@ pub fn by_strength(experiments: &[(Experiment, &RunAnalysis)]) -> Vec<Trend> {
     points_by_kind.into_iter().map(|(kind, points)| Trend::new(kind.to_owned(), strength_label(kind), points)).collect()
 }
 
-/// Returns the runs without a fault along the setting that has the most values, or else the experiments if they have the
-/// same fault; `None` with fewer than two labels. Baselines of a sweep are left out if it has enough other such runs.
+/// Returns the runs without a fault along the setting that has the most values, or else the experiments, with a
+/// curve for each fault; `None` unless a setting varies. Baselines of a sweep are left out if it has enough other such runs.
 pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
     let mut chosen: Vec<_> = experiments.iter().filter(|(experiment, _)| !experiment.has_fault()).collect();
     if count_labels(chosen.iter().copied().filter(|(_, run)| run.is_benchmark())) > 1 {
         chosen.retain(|(_, run)| run.is_benchmark());
     }
+    let mut has_several_faults = false;
     if count_labels(chosen.iter().copied()) < 2 {
         chosen = experiments
             .iter()
             .filter(|(_, run)| run.factors.role == Role::Experiment && !run.factors.is_imported)
             .collect();
         let faults = chosen.iter().map(|(experiment, run)| (&run.factors.fault, window(&experiment.manifest)));
-        if faults.collect::<BTreeSet<_>>().len() > 1 {
-            return None;
-        }
+        has_several_faults = faults.collect::<BTreeSet<_>>().len() > 1;
     }
     let label_count = Some(count_labels(chosen.iter().copied())).filter(|count| *count > 1)?;
     let rows = Vec::from_iter(chosen.iter().map(|(_, run)| &run.results.settings[..]));
-    let varied = (0..rows[0].len()).rev().max_by_key(|&column| {
+    let axes = (0..rows[0].len()).filter(|&column| !(has_several_faults && rows[0][column].is_about_faults()));
+    let varied = axes.rev().max_by_key(|&column| {
         let Setting { name, number, .. } = &rows[0][column];
         let values = count_values(&rows, &[column]);
         // The defaults of these follow from other settings: the size of values, and what is done on a timeout.
         let may_follow = matches!(*name, "keys" | "attempt_timeout_ms");
         (values > 1 && *name != "sweep", values, !may_follow, number.is_some())
     })?;
+    if has_several_faults && (count_values(&rows, &[varied]) < 2 || rows[0][varied].name == "sweep") {
+        return None;
+    }
     // A setting that follows from the varied one, as the kind of watcher does from their number, distinguishes nothing.
     let mut columns = vec![varied];
     for column in 0..rows[0].len() {

@@ -5,6 +5,7 @@ use std::cell::OnceCell;
 use analyze_read::load::Run;
 use polars::prelude::*;
 use run_folder::spec::{ClusterSpec, FaultSpec, KEEPALIVE_TIMEOUT_MS, SAMPLE_INTERVAL_MS, WorkloadSpec};
+use run_folder::units::bytes_as_typed;
 use serde_json::Value;
 
 use crate::per_run::runs::{fault_kind, target_asked, window};
@@ -332,6 +333,11 @@ impl Setting {
         Factor::find(self.name).map_or(self.name.to_owned(), Factor::title)
     }
 
+    /// Whether it describes the run's faults.
+    pub fn is_about_faults(&self) -> bool {
+        Factor::find(self.name).is_some_and(Factor::is_about_faults)
+    }
+
     /// Returns the label of an axis with its values.
     pub fn axis_label(&self) -> String {
         match self.unit {
@@ -342,30 +348,18 @@ impl Setting {
 
     /// Returns the title and the value, as in `value size 1 kB`.
     pub fn describe(&self) -> String {
-        format!("{} {}", self.title(), self.with_unit())
+        if self.name == "fault" { self.text.clone() } else { format!("{} {}", self.title(), self.with_unit()) }
     }
 
     /// Formats the value for a legend, as in `1 kB`.
     pub fn with_unit(&self) -> String {
-        let multiples: &[(f64, &str)] = match self.unit {
-            "bytes" => &[
-                (1e9, "GB"),
-                (1_073_741_824.0, "GiB"),
-                (1e6, "MB"),
-                (1_048_576.0, "MiB"),
-                (1e3, "kB"),
-                (1024.0, "KiB"),
-            ],
-            "us" => &[(1e3, "ms")],
-            "ms" => &[(1e3, "s")],
-            _ => &[],
-        };
         let Some(number) = self.number else { return self.text.clone() };
-        if let Some((size, unit)) = multiples.iter().find(|(size, _)| number > 0.0 && number % size == 0.0) {
-            return format!("{} {unit}", number / size);
-        }
+        let is_whole_thousand = number > 0.0 && number % 1e3 == 0.0;
         match self.unit {
             "count" | "number" => self.text.clone(),
+            "bytes" => bytes_as_typed(number),
+            "us" if is_whole_thousand => format!("{} ms", number / 1e3),
+            "ms" if is_whole_thousand => format!("{} s", number / 1e3),
             "percent" => format!("{number} %"),
             unit => format!("{} {unit}", (number * 1e3).round() / 1e3),
         }
@@ -391,14 +385,13 @@ pub(crate) fn varied(runs: &[&Run]) -> Vec<&'static Factor> {
     factors.collect()
 }
 
-/// Separates the options and values in a label that a sweep generated, such as `baseline_attachleader`. The label itself
-/// must stay as it is, because patterns and resumed sweeps depend on it.
+/// Separates the options and values in a label that a sweep generated, such as `baseline_attach-leader`.
 pub fn spell_out_baseline(label: &str) -> String {
     let Some(suffix) = label.strip_prefix("baseline_") else { return label.to_owned() };
     let settings = suffix.split('_').map(|setting| {
         let keys = FACTORS.iter().flat_map(|factor| factor.plan_name.into_iter().chain([factor.name]));
         let key = keys.map(|key| key.replace('_', "-")).filter(|key| setting.starts_with(key)).max_by_key(String::len);
-        key.map_or(setting.to_owned(), |key| format!("{key} {}", &setting[key.len()..]))
+        key.map_or(setting.to_owned(), |key| format!("{key} {}", setting[key.len()..].trim_start_matches('-')))
     });
     format!("baseline, {}", settings.collect::<Vec<_>>().join(", "))
 }

@@ -7,7 +7,7 @@ use cli_help::printable;
 use run_folder::manifest::{self, Clock, Cluster, Leaders, Member};
 use run_folder::operation::{ENDPOINT_UNKNOWN, Kind};
 use run_folder::spec::{Backend, ClientPlace, ClusterSpec, Effect, FaultSpec, Mix, Target, WorkloadSpec};
-use run_folder::{BASE_FORMAT_VERSION, FaultEvent, Manifest, RunSpec, Status, folder};
+use run_folder::{FORMAT_VERSION, FaultEvent, Manifest, RunSpec, Status, folder};
 
 use super::consistency::{Texts, cross_check};
 use super::fault::{self, ImportedFault, Moment, RunSpan};
@@ -118,7 +118,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
     let missing = source.missing().into_iter().map(|name| format!("{name}: file not found"));
     let command = if metadata.is_of_script() { "import" } else { metadata.command().unwrap_or("import") };
     let manifest = Manifest {
-        format_version: BASE_FORMAT_VERSION,
+        format_version: FORMAT_VERSION,
         imported: Some(manifest::Imported {
             source: printable(&source.name),
             sha256: sha256.to_owned(),

@@ -326,7 +326,6 @@ impl<'a> Inventory<'a> {
         }
     }
 
-    /// `--resume` continues only the newest sweep of a plan.
     fn next_step(&self, plan: &SweepManifest, dir: &Path) -> Message {
         // Without the folder, which is a temporary one for a bundle.
         let completion = match plan.command_to_resume(Path::new(run_folder::DEFAULT_RESULTS_DIR)) {
@@ -334,8 +333,10 @@ impl<'a> Inventory<'a> {
             None if plan.parts.is_some() => "run its unfinished parts again".to_owned(),
             None => "record it again".to_owned(),
         };
-        match SweepManifest::newest(dir, &plan.name) {
-            Ok(Some(newest)) if newest.id != plan.id && plan.parts.is_none() => {
+        let newest =
+            plan.definition.as_ref().map(|definition| SweepManifest::newest(dir, &plan.name, &definition.changes));
+        match newest {
+            Some(Ok(Some(newest))) if newest.id != plan.id && plan.parts.is_none() && newest.is_same_question(plan) => {
                 Message::from(format!("its plan was recorded again as {}; select that with ", newest.id))
                     + OptionName::Sweep
             }

@@ -63,7 +63,13 @@ pub fn draw_by_setting(trend: &Trend, chosen: &[Quantity], figure: &Figure) -> R
     ]);
     let grid = Grid::new(trends, quantities, figure)?;
     let heading = Heading::for_figure(&format!("Performance by {}", trend.axis_label), grid.describe(), WIDTH, figure);
-    let runs = fault.map_or("runs without a fault".to_owned(), |fault| format!("during {fault}"));
+    let runs = match fault {
+        None => "runs without a fault".to_owned(),
+        Some(_) if trend.points.iter().any(|point| point.experiment.factors.fault.as_ref() != fault) => {
+            "during the fault".to_owned()
+        }
+        Some(fault) => format!("during {fault}"),
+    };
     grid.draw_figure(heading.context(&format!("{runs}; {}; {}", figure.subject, figure.workload)), &notes)
 }
 

@@ -75,7 +75,7 @@ pub(super) fn draw_settings(
 
         Error::nothing(
             OptionName::Kind
-                + " settings needs at least two labels without a fault, or with the same fault\n\
+                + " settings needs at least two labels that differ in a setting of the cluster or the clients\n\
                      hint: record a sweep with a list, such as `recorder sweep --fault none --nodes 3,5`",
         )
     })?;

@@ -323,7 +323,6 @@ impl Case {
             workload.pacing = Pacing::Constant;
             workload.rate_per_s = Some(RATE as f64);
         }
-        manifest.format_version = manifest.spec.format_version();
         let loads = self.load(repeat).into_iter();
         let episodes = loads
             .map(|Load { from_ns, to_ns, .. }| Episode { resource: Resource::Cpu, from_ns, to_ns, mean: 1.5 })

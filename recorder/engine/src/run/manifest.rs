@@ -17,15 +17,9 @@ use crate::workload::saturation;
 
 /// A workload that ended this long before its fault was healed leaves part of the window without load.
 const IDLE_WINDOW_NS: i64 = 500_000_000;
-/// Older readers take a row of a member outside the endpoints for a damaged one.
-const OUTSIDE_MEMBERS_FORMAT_VERSION: u32 = 6;
 
 pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
     Manifest {
-        format_version: run_folder::manifest::format_version(
-            &planned.spec,
-            planned.sweep.as_ref().and_then(|place| place.extension),
-        ),
         sweep: planned.sweep.clone(),
         reproduces: planned.reproduces.clone(),
         host: host_info::facts(),
@@ -95,9 +89,6 @@ pub(super) async fn cluster_at_end(manifest: &mut Manifest, cluster: &Cluster) {
 /// Adds the ids of members that were unknown so far. A member that was replaced keeps the id that it had at the start.
 fn member_ids(manifest: &mut Manifest, cluster: &Cluster) {
     manifest.cluster.outside_leaders = cluster.member_index.outside_ids().into_iter().map(hexadecimal).collect();
-    if cluster.member_index.has_outside_responders() {
-        manifest.format_version = manifest.format_version.max(OUTSIDE_MEMBERS_FORMAT_VERSION);
-    }
     for (recorded, member) in manifest.cluster.members.iter_mut().zip(&cluster.members) {
         if recorded.id == hexadecimal(0) {
             recorded.id = hexadecimal(member.id.get());

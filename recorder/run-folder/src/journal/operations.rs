@@ -29,7 +29,7 @@ use super::Appender;
 use crate::checksum::Checksum;
 use crate::lock::{self, LockAttempt, RunLock};
 use crate::operation::{ErrorKind, Kind, Outcome};
-use crate::{BASE_FORMAT_VERSION, Error, FORMAT_VERSION, Operation, Result, RunFolder};
+use crate::{Error, FORMAT_VERSION, Operation, Result, RunFolder};
 
 /// Width of a row.
 pub const ROW_BYTES: usize = 80;
@@ -182,7 +182,7 @@ impl JournalReader {
 fn header(base: u64) -> [u8; HEADER_BYTES] {
     let mut header = [0; HEADER_BYTES];
     header[..8].copy_from_slice(MAGIC);
-    header[8..12].copy_from_slice(&BASE_FORMAT_VERSION.to_le_bytes());
+    header[8..12].copy_from_slice(&FORMAT_VERSION.to_le_bytes());
     header[12..16].copy_from_slice(&(ROW_BYTES as u32).to_le_bytes());
     header[16..24].copy_from_slice(&base.to_le_bytes());
     let checksum = Checksum::of(&header[..HEADER_CHECKSUM_AT]);

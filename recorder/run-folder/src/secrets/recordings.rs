@@ -76,13 +76,17 @@ impl SweepManifest {
     pub(crate) fn take_secrets(&mut self) -> Secrets {
         let mut secrets = Secrets::default();
         self.runs.iter_mut().for_each(|run| secrets.hide_in_spec(&mut run.spec));
-        for flag in self.options.iter_mut().flat_map(|options| &mut options.etcd_flags) {
+        let Some(definition) = &mut self.definition else {
+            self.plan = secrets.hide(&self.plan);
+            return secrets;
+        };
+        for flag in definition.changes.0.get_mut("etcd-flag").into_iter().flatten() {
             *flag = secrets.mask(flag);
         }
-        // Both have only what the runs have, unless they are a search's, which plans its runs as it goes.
-        if !secrets.found.is_empty() || self.runs.is_empty() {
-            self.plan = secrets.hide(&self.plan);
-            self.asked.changes.settings.values_mut().flatten().for_each(|text| *text = secrets.hide(text));
+        // These have only the secrets that the runs have.
+        if !secrets.found.is_empty() {
+            let texts = definition.changes.0.values_mut().flatten().chain(&mut definition.resolved_plan);
+            texts.chain([&mut self.plan]).for_each(|text| *text = secrets.hide(text));
         }
         secrets
     }

@@ -14,11 +14,9 @@ fn parse_args(args: &[&str]) -> Option<RunOptions> {
 fn every_option_of_run_is_a_plan_key_or_a_known_exception() {
     let machine = ["dir", "keep-raw", "data-dir", "cluster", "hosts", "image", "etcd-version"];
     let external_members = ["endpoints", "allow-remote", "metrics-endpoints", "quota"];
-    let short_for_etcd_flags = ["tls", "users"];
     let chosen_by_the_sweep = ["seed", "find", "repeat", "tolerance"];
     let sets_other_options = ["like"];
-    let exceptions =
-        [&machine[..], &external_members, &short_for_etcd_flags, &chosen_by_the_sweep, &sets_other_options].concat();
+    let exceptions = [&machine[..], &external_members, &chosen_by_the_sweep, &sets_other_options].concat();
     let cli = Cli::command();
     let options = cli.find_subcommand("run").unwrap().get_arguments().filter_map(Arg::get_long);
     assert_eq!(

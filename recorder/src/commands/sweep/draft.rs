@@ -1,16 +1,16 @@
 //! Expands a plan into runs, merges them with an earlier sweep, and turns them into the sweep's manifest.
 
 use recorder_engine::app::secrets;
-use recorder_system::error::Result;
+use recorder_system::error::{ErrorKind, Result};
 use run_folder::spec::{Backend, Loopback};
-use run_folder::sweep::{Asked, ClusterChoice, LeftOut, SweepOptions};
-use run_folder::{Label, RunSpec, SweepManifest};
+use run_folder::sweep::{Definition, LeftOut, PlanOrigin};
+use run_folder::{RunSpec, SweepManifest};
 
 use super::resume::Network;
 use super::source::PlanSource;
 use super::until::{self, Until};
-use super::{definition, earlier, left_out, parts, resume, sweep_run};
-use crate::cli::SweepCommand;
+use super::{left_out, parts, resume, sweep_run};
+use crate::cli::{CredentialOptions, SweepCommand};
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{self, SweepPlan};
 use crate::plan::value_size;
@@ -18,68 +18,49 @@ use crate::resolve::{ResolvedCluster, requirements};
 use crate::ui::terminal;
 
 /// The runs of a sweep before they are fitted to a cluster.
-pub(super) struct Draft {
+pub(super) struct Draft<'a> {
     pub(super) plan: SweepPlan,
-    name: Label,
-    text: String,
-    is_preset: bool,
-    options: SweepOptions,
-    /// The options that replace values of the plan, including the earlier sweep's.
-    overrides: Asked,
-    /// `--until` as written, and parsed.
-    until: Option<(String, Precision)>,
+    source: &'a PlanSource,
+    definition: Definition,
+    precision: Option<Precision>,
     /// The sweep that is resumed.
     earlier: Option<SweepManifest>,
-    /// The id that all parts of the sweep derive, if it has parts.
+    /// The id that all parts of the sweep have, if it has parts.
     shared_id: Option<String>,
-    keeps_host_congestion_control: bool,
-    earlier_network: Option<Network>,
 }
 
-impl Draft {
-    /// Expands the plan. Options that are not given are taken from the sweep that is resumed.
-    pub(super) fn new(source: &PlanSource, args: &SweepCommand) -> Result<Self> {
-        let results = &args.places.dir;
-        let earlier = resume::find_earlier(args, &source.name)?;
-        let until = args.until.clone().or_else(|| earlier.as_ref()?.until.clone());
-        let until = until.map(|text| Precision::parse(&text).map(|precision| (text, precision))).transpose()?;
-        let overrides = resume::overrides(args, earlier.as_ref());
-        let text = source.text.clone();
-        let common = args.part.map(|part| parts::Common::of(&text, &overrides, part));
-        let shared_id = common.as_ref().map(|common| common.id(&source.name));
-        let seed = overrides.seed.or(source.file.seed).or_else(|| Some(earlier.as_ref()?.seed));
-        if until.is_some() && source.file.repeat.is_some() && args.plan.is_some() {
-            terminal::line("warning: --until ignores `repeat` in the plan\nhint: use --repeat to limit the repeats");
+impl<'a> Draft<'a> {
+    /// Expands the plan.
+    pub(super) fn new(source: &'a PlanSource, args: &SweepCommand) -> Result<Self> {
+        let earlier = resume::read_earlier(source, args)?;
+        let begun = earlier.as_ref().or(source.begun.as_ref());
+        let precision = args.until.as_deref().map(Precision::parse).transpose()?;
+        let common = args.part.map(|part| parts::Common::new(&source.file, part));
+        let shared_id = common.as_ref().map(|common| begun.map_or(common.id(&source.name), |sweep| sweep.id.clone()));
+
+        let mut file = source.file.with_versions_in_labels();
+        file.seed = file.seed.or(begun.map(|sweep| sweep.seed)).or(common.map(|common| common.seed));
+        file.earlier_baselines = begun.and_then(resume::count_baselines);
+        if precision.is_some() {
+            if file.repeat.is_some() && args.repeat.is_none() && matches!(source.definition.origin, PlanOrigin::File(_))
+            {
+                terminal::line(
+                    "warning: --until ignores `repeat` in the plan\nhint: use --repeat to limit the repeats",
+                );
+            }
+            file.repeat = Some(until::most(args.repeat)?.max(begun.map_or(0, |sweep| sweep.repeat)));
         }
-        let repeat = match until {
-            Some(_) => Some(until::most(overrides.repeat)?.max(earlier.as_ref().map_or(0, |earlier| earlier.repeat))),
-            None => overrides.repeat,
+        let plan = match begun {
+            Some(sweep) if source.definition.resolved_plan.is_none() => SweepPlan::from_manifest(sweep),
+            _ => SweepPlan::new(&file)?,
         };
-        let effective = Asked { seed: seed.or(common.map(|common| common.seed)), repeat, ..overrides.clone() };
-        let from_other_parts = shared_id.as_ref().and_then(|id| SweepManifest::read(results, id).ok());
-        let begun = earlier.as_ref().or(from_other_parts.as_ref());
-        let mut plan = resume::plan(&source.file, &effective, begun)?;
-        for warning in sweep::warnings(&source.file, &effective)? {
+        for warning in sweep::warnings(&file)? {
             terminal::line(format_args!("warning: {warning}"));
         }
-        resume::keep_default_concurrency(&mut plan, begun);
-        resume::keep_keys_unfilled(&mut plan, begun);
-        let keeps_host_congestion_control = resume::predates_congestion_control(&plan, begun);
-        let earlier_network = begun.and_then(resume::common_network);
-        let name = source.name.clone();
-        Ok(Self {
-            plan,
-            name,
-            text,
-            is_preset: source.is_preset,
-            options: source.options.clone(),
-            overrides,
-            until,
-            earlier,
-            shared_id,
-            keeps_host_congestion_control,
-            earlier_network,
-        })
+        for label in &plan.duplicates {
+            terminal::line(format_args!("note: {label} is left out, because its settings equal another experiment's"));
+        }
+        Ok(Self { plan, source, definition: source.definition.clone(), precision, earlier, shared_id })
     }
 
     pub(super) fn specs(&self) -> Vec<&RunSpec> {
@@ -94,18 +75,15 @@ impl Draft {
         args: &SweepCommand,
     ) -> Result<(SweepManifest, Option<Until>)> {
         let left_out = self.fit(cluster, args)?;
-        if self.keeps_host_congestion_control {
-            self.plan.runs.iter_mut().for_each(|run| run.spec.cluster.congestion_control = None);
-        }
         if let Some(earlier) = &self.earlier {
             resume::check_cluster(earlier, cluster, args)?;
         }
         if matches!(cluster.backend(), Backend::Sandbox | Backend::Hosts) {
-            self.options = definition::without_credentials(self.options);
+            self.definition.options.remove(&CredentialOptions::STORED);
         }
         // Containers that are started later must not take its place.
         if cluster.backend() == Backend::Sandbox {
-            self.options.cluster = Some(ClusterChoice::Sandbox);
+            self.definition.options.set("cluster", "sandbox");
         }
         let etcd_version = self.check_requirements(args)?;
         let (manifest, until) = self.into_manifest(args, etcd_version)?;
@@ -120,37 +98,35 @@ impl Draft {
     ) -> Result<(SweepManifest, Option<Until>)> {
         let mut dropped = Vec::new();
         if let Some(earlier) = &self.earlier {
-            if !self.overrides.changes.is_empty() {
-                resume::keep_labels(&mut self.plan, earlier);
-            }
             dropped = earlier.find_dropped(&args.places.dir)?;
-            self.plan.assign_extensions(&[&earlier.runs[..], &dropped].concat());
-            self.options.are_inferred = earlier::options(earlier).are_inferred;
+            if self.definition.resolved_plan.is_some() {
+                resume::keep_labels(&mut self.plan, earlier);
+                self.plan.assign_extensions(&[&earlier.runs[..], &dropped].concat());
+            }
         }
-        let mut until =
-            self.until.as_ref().map(|(_, precision)| Until::new(*precision, &mut self.plan, self.earlier.as_ref()));
+        let mut until = self.precision.map(|precision| Until::new(precision, &mut self.plan, self.earlier.as_ref()));
         let plan = &self.plan;
         let manifest = match self.earlier {
             Some(earlier) => resume::merge(earlier, &dropped, plan, args, etcd_version.as_deref())?,
             None => SweepManifest {
                 runs: (1..).zip(&plan.runs).map(|(number, run)| sweep_run(number, run)).collect(),
-                ..SweepManifest::new(&args.places.dir, self.name, chrono::Utc::now())
+                ..SweepManifest::new(&args.places.dir, self.source.name.clone(), chrono::Utc::now())
             },
         };
-        let has_app = plan.runs.iter().any(|run| run.spec.workload.app.is_some());
-        if has_app {
-            self.overrides.changes.settings.values_mut().flatten().for_each(|text| *text = secrets::hide(text));
+        let mut text = self.source.text.clone();
+        if plan.runs.iter().any(|run| run.spec.workload.app.is_some()) {
+            let texts = self.definition.changes.0.values_mut().flatten().chain(&mut self.definition.resolved_plan);
+            texts.chain([&mut text]).for_each(|text| *text = secrets::hide(text));
         }
         let mut manifest = SweepManifest {
             id: self.shared_id.unwrap_or(manifest.id),
-            plan: if has_app { secrets::hide(&self.text) } else { self.text },
+            plan: text,
             seed: plan.seed,
             repeat: plan.repeat,
-            until: self.until.map(|(text, _)| text),
-            asked: self.overrides,
-            reuse_cluster: args.reuse_cluster || manifest.reuse_cluster,
+            until: args.until.clone(),
+            definition: Some(self.definition),
+            reuse_cluster: args.reuse_cluster,
             etcd_version: etcd_version.unwrap_or_default(),
-            options: Some(self.options),
             ..manifest
         };
         if let Some(until) = &mut until {
@@ -162,14 +138,15 @@ impl Draft {
     /// Fits the runs to the cluster, and returns the experiments that it leaves out. A sweep keeps the network that it
     /// began with, because its later runs must be comparable with the finished ones.
     fn fit(&mut self, cluster: &ResolvedCluster, args: &SweepCommand) -> Result<Option<LeftOut>> {
-        if self.is_preset {
+        let is_preset = self.source.is_preset();
+        if is_preset {
             left_out::remove_unsupported_controls(&mut self.plan, cluster);
         }
         let mut specs: Vec<_> = self.plan.runs.iter_mut().map(|run| &mut run.spec).collect();
         if cluster.backend() != Backend::Sandbox {
             return cluster.fit(specs).map(|()| None);
         }
-        match self.earlier_network {
+        match self.source.begun.as_ref().and_then(resume::common_network) {
             Some(Network::Namespaces) if specs.iter().all(|spec| spec.cluster.loopback.is_none()) => {
                 if !args.dry_run {
                     resume::require_namespaces()?;
@@ -183,7 +160,11 @@ impl Draft {
             _ => cluster.fit(specs)?,
         }
         let began_whole = self.earlier.as_ref().is_some_and(|earlier| earlier.left_out.is_none());
-        let left_out = if self.is_preset && !began_whole { left_out::remove_impossible(&mut self.plan)? } else { None };
+        let left_out = match &self.source.begun {
+            Some(sweep) if self.definition.resolved_plan.is_none() => sweep.left_out.clone(),
+            _ if is_preset && !began_whole => left_out::remove_impossible(&mut self.plan)?,
+            _ => None,
+        };
         if args.dry_run {
             left_out::warn_of_refusal(&self.plan)?;
         }
@@ -194,10 +175,19 @@ impl Draft {
     fn check_requirements(&self, args: &SweepCommand) -> Result<Option<String>> {
         let specs = self.specs();
         specs.iter().try_for_each(|spec| value_size::check_request_limit(spec))?;
-        if args.dry_run {
+        let checked = if args.dry_run {
             requirements::etcd_flags(specs, &args.places).map(|()| None)
         } else {
             requirements::check_all(specs, &args.places).map(Some)
-        }
+        };
+        let mut blocks = self.source.file.etcd.iter();
+        let crosses_lists = blocks.any(|factors| factors.iter().filter(|factor| factor.values.len() > 1).count() > 1);
+        checked.map_err(|error| {
+            let is_about_flags = crosses_lists && error.kind() == ErrorKind::Usage;
+            error.hints(is_about_flags.then_some(
+                "lists give every combination; to pair values, save the plan with --print-plan, and write an [[etcd]] \
+                 block for each pair",
+            ))
+        })
     }
 }

@@ -1,136 +1,166 @@
-//! Finds the sweep that `--resume` continues, and completes the arguments from its manifest.
+//! Finds the sweep that `--resume` continues, and completes the options from its definition.
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::Path;
 
-use clap::ValueEnum;
 use itertools::Itertools;
-use recorder_cluster::hosts;
 use recorder_system::error::{Error, OptionError, Result};
-use run_folder::shell::{dir_option, quoted};
-use run_folder::spec::Backend;
-use run_folder::sweep::{ClusterChoice, PlanOrigin, SweepOptions};
-use run_folder::{Label, SweepManifest};
+use run_folder::SweepManifest;
+use run_folder::sweep::{Definition, Options, PlanOrigin};
 
-use super::{default_plan, definition};
-use crate::cli::{CredentialOptions, Preset, SweepCommand, name_of};
-use crate::plan::file::PlanFile;
-use crate::ui::terminal;
+use super::source::name_from_path;
+use crate::cli::{CredentialOptions, RunOptions, SweepCommand, name_of};
+use crate::plan::changes::split_flag;
 
-/// How a plan's copy in the manifest marks a password that was removed.
-const HIDDEN_SECRET: &str = "{secret.";
+/// Options, and the stored ones that they void if they are given another value.
+const REPLACED: [(&[&str], &[&str]); 4] = [
+    (&["fault"], &["value"]),
+    (&["rate", "concurrency", "load"], &["rate", "concurrency", "load"]),
+    (&["cluster", "endpoints", "hosts"], &["cluster", "endpoints", "hosts"]),
+    (&["cluster", "endpoints", "hosts"], &["allow-remote", "metrics-endpoints", "quota"]),
+];
 
-/// Adds the plan and the options of the sweep that is resumed. Without such a sweep, a later step reports the error.
+/// Decides what the words on the command line mean. With `--resume`, finds the sweep, and takes its credentials.
 pub(crate) fn complete(args: &mut SweepCommand, credentials: &mut CredentialOptions) -> Result<()> {
-    // A part is continued by its own command, and the clients' host has got complete arguments.
-    if !args.resume || args.part.is_some() || hosts::is_client_host() {
-        return Ok(());
+    let mut words = args.take_words();
+    // A part is continued by its own command.
+    if !args.resume || args.part.is_some() {
+        return args.set_plan(words);
     }
-    let has_file = args.plan.as_ref().is_some_and(|plan| plan.exists() && !plan.is_dir());
-    let name = match &args.plan {
-        None if args.preset.is_none() => Some(choose(args)?),
-        Some(name) if !has_file => Label::new(name.to_string_lossy()).ok(),
-        _ => Some(definition::name(args)?),
+    let results = &args.typed.dir.clone();
+    let ids = SweepManifest::ids(results)?;
+    let id = words.iter().find_map(|word| ids.iter().find(|id| is_sweep(word, id)));
+    words.retain(|word| id.is_none_or(|id| !is_sweep(word, id)));
+    args.set_plan(words)?;
+    let sweep = match id {
+        Some(id) => SweepManifest::read(results, id)?,
+        None => choose(args, &ids)?,
     };
-    let Some(name) = name else { return Ok(()) };
-    let Some(sweep) = SweepManifest::newest(&args.places.dir, &name)?.filter(SweepManifest::has_plan) else {
-        return Ok(());
-    };
-    let options = options(&sweep);
-    if !has_file {
-        use_recorded_plan(args, &sweep, &options.plan)?;
-    }
-    credentials.inherit(&options);
-    definition::inherit(args, options);
-    args.changes.inherit(sweep.asked.changes);
+    check_resumable(&sweep)?;
+    // Only a file can bring another plan.
+    args.plan.take_if(|plan| !is_file(plan));
+    credentials.inherit(&definition(&sweep).options);
+    args.earlier = Some(sweep);
     Ok(())
 }
 
-/// Returns the options of a sweep. For one of an earlier version, they are only what its plan and its runs show.
-pub(super) fn options(sweep: &SweepManifest) -> SweepOptions {
-    sweep.options.clone().unwrap_or_else(|| {
-        let plan = match preset(&sweep.name).filter(|preset| preset.has_had(&sweep.plan)) {
-            Some(default_plan::PRESET) => PlanOrigin::Default,
-            Some(_) => PlanOrigin::Preset,
-            None => PlanOrigin::File(sweep.plan_file_name().into()),
-        };
-        let is_in_sandbox = sweep.runs.iter().all(|run| run.spec.cluster.backend == Backend::Sandbox);
-        let cluster = is_in_sandbox.then_some(ClusterChoice::Sandbox);
-        SweepOptions { plan, are_inferred: true, cluster, ..SweepOptions::default() }
-    })
+/// Whether a word is a sweep's id, or the path of its manifest.
+fn is_sweep(word: &Path, id: &str) -> bool {
+    word.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.trim_end_matches(".json") == id)
 }
 
-fn preset(name: &Label) -> Option<Preset> {
-    Preset::from_str(name.as_str(), false).ok()
+/// Whether a word names a plan file, which may be a pipe.
+pub(super) fn is_file(word: &Path) -> bool {
+    !word.is_dir() && word.try_exists().unwrap_or(true)
 }
 
-/// Returns the name of the sweep that a bare `--resume` means.
-fn choose(args: &SweepCommand) -> Result<Label> {
-    let results = &args.places.dir;
-    let default_name = name_of(&default_plan::PRESET);
+/// Returns the definition of a sweep that can be resumed.
+pub(crate) fn definition(sweep: &SweepManifest) -> &Definition {
+    sweep.definition.as_ref().expect("only a sweep with a definition is resumed")
+}
+
+fn check_resumable(sweep: &SweepManifest) -> Result<()> {
+    let error = if sweep.definition.is_none() {
+        Error::new(format!("{} was not recorded by `recorder sweep`", sweep.id)).hint("run its command again")
+    } else if sweep.parts.is_some() {
+        Error::new(format!("sweep {} is recorded in parts", sweep.id))
+            .hint("run the command of each unfinished part again")
+    } else if sweep.is_too_old_to_resume() {
+        Error::new(format!("Laggard {} began sweep {}, and had other defaults", sweep.tool_version, sweep.id))
+            .hint("replace --resume with --force to start a new sweep, or finish this one with Laggard 0.6")
+    } else {
+        return Ok(());
+    };
+    Err(OptionError::invalid("--resume", error).into())
+}
+
+/// Returns the sweep whose command is the closest to the typed one. Of several, it takes the unfinished one.
+fn choose(args: &SweepCommand, ids: &[String]) -> Result<SweepManifest> {
+    let results = &args.typed.dir;
+    let name = match &args.plan {
+        Some(path) if is_file(path) => Some(name_from_path(path)?.to_string()),
+        word => word.as_deref().map(|word| word.display().to_string()).or(args.preset.as_ref().map(name_of)),
+    };
     let mut sweeps = Vec::new();
-    for name in SweepManifest::names(results)? {
-        sweeps.extend(SweepManifest::newest(results, &name)?.filter(SweepManifest::has_plan));
+    for id in ids.iter().rev().filter(|id| name.as_ref().is_none_or(|name| id.ends_with(name))) {
+        sweeps.push(SweepManifest::read(results, id)?);
+    }
+    sweeps.retain(|sweep| sweep.definition.is_some() && sweep.parts.is_none());
+    sweeps.retain(|sweep| name.as_ref().is_none_or(|name| sweep.name.as_str() == name));
+    // A command that was typed again has replaced its earlier sweep.
+    sweeps =
+        sweeps.into_iter().unique_by(|sweep| (sweep.name.clone(), definition(sweep).changes.arguments())).collect();
+
+    let typed = list_values(&args.typed.options);
+    if sweeps.iter().any(|sweep| !list_values(&definition(sweep).changes).is_disjoint(&typed)) {
+        sweeps = sweeps.into_iter().min_set_by_key(|sweep| {
+            let Definition { origin, changes, .. } = definition(sweep);
+            let stored = list_values(changes);
+            let is_other_plan = name.is_none() && *origin != PlanOrigin::Default;
+            (typed.difference(&stored).count(), is_other_plan, stored.difference(&typed).count())
+        });
+    } else if name.is_some() {
+        sweeps.truncate(1);
     }
     for sweep in &mut sweeps {
         sweep.find_attempts(results)?;
     }
-    // To add repeats to the default sweep has never needed its name.
-    let adds_repeats = args.repeat.is_some() || args.until.is_some();
-    let mut candidates: Vec<_> = sweeps.iter().collect();
     if sweeps.iter().any(is_unfinished) {
-        candidates.retain(|sweep| is_unfinished(sweep) || (adds_repeats && sweep.name.as_str() == default_name));
+        sweeps.retain(is_unfinished);
     }
-    if let Some(default) = candidates.iter().find(|sweep| sweep.name.as_str() == default_name) {
-        return Ok(default.name.clone());
-    }
-    let dir = results.display();
-    let error = match candidates[..] {
-        [only] => return Ok(only.name.clone()),
-        [] => Error::new(format!("no sweep found in {dir}")).hint("check --dir, or omit --resume to start a new sweep"),
-        _ => {
-            let commands = candidates.iter().filter_map(|sweep| sweep.command_to_resume(results)).join("\n  ");
-            Error::new(format!("{dir} has several sweeps to continue")).hint(format!("choose one:\n  {commands}"))
-        }
-    };
-    Err(OptionError::invalid("--resume", error).into())
+    sweeps.into_iter().exactly_one().map_err(|sweeps| no_single_sweep(&sweeps.collect_vec(), name.as_deref(), results))
+}
+
+/// Returns the values of all lists, with their keys.
+fn list_values(options: &Options) -> BTreeSet<(&str, &str)> {
+    let pairs = options.pairs().into_iter().filter(|(name, _)| RunOptions::is_key(name));
+    pairs.flat_map(|(key, list)| list.unwrap_or_default().split(',').map(move |value| (key, value.trim()))).collect()
 }
 
 fn is_unfinished(sweep: &SweepManifest) -> bool {
     sweep.ended_unix_ns.is_none() || sweep.runs.iter().any(|run| run.finished().is_none())
 }
 
-/// Makes the arguments name the plan that the sweep began with, or was last resumed with.
-fn use_recorded_plan(args: &mut SweepCommand, sweep: &SweepManifest, origin: &PlanOrigin) -> Result<()> {
-    args.plan = None;
-    args.preset = None;
-    args.recorded_plan = Some(sweep.plan.clone());
-    match (origin, preset(&sweep.name)) {
-        (PlanOrigin::Default, Some(default_plan::PRESET)) => {}
-        (PlanOrigin::Default | PlanOrigin::Preset, Some(preset)) => args.preset = Some(preset),
-        (PlanOrigin::Default | PlanOrigin::Preset, None) => args.plan = Some(PathBuf::from(sweep.plan_file_name())),
-        (PlanOrigin::File(path), _) => {
-            args.plan = Some(path.clone());
-            if prefers_file(sweep, path, &args.places.dir)? {
-                args.recorded_plan = None;
-            }
-        }
-    }
-    Ok(())
+fn no_single_sweep(sweeps: &[SweepManifest], name: Option<&str>, results: &Path) -> Error {
+    let dir = results.display();
+    let error = if sweeps.is_empty() {
+        let named = name.map(|name| format!(" named {name}")).unwrap_or_default();
+        Error::new(format!("no sweep{named} found in {dir}")).hint("check --dir, or omit --resume to start a new sweep")
+    } else {
+        let mut choices = sweeps.iter().map(|sweep| {
+            format!("{} {}", sweep.id, definition(sweep).changes.arguments().join(" ")).trim_end().to_owned()
+        });
+        Error::new(format!("{dir} has several sweeps to continue"))
+            .hint(format!("add the id of one to the command:\n  {}", choices.join("\n  ")))
+    };
+    OptionError::invalid("--resume", error).into()
 }
 
-/// Whether the file is still the sweep's plan. It then has the passwords that the copy lacks, and can be sent to a host.
-fn prefers_file(sweep: &SweepManifest, path: &Path, results: &Path) -> Result<bool> {
-    if !path.is_file() {
-        return Ok(false);
+/// Returns the stored options of a sweep, with those that were typed in their place.
+pub(super) fn merge_options(earlier: &Definition, typed: &Options) -> Options {
+    let mut merged = earlier.options.clone();
+    merged.0.extend(earlier.changes.0.clone());
+    let stored = merged.clone();
+    for (causes, voided) in REPLACED {
+        if causes.iter().any(|name| typed.contains(name) && typed.get(name) != stored.get(name)) {
+            merged.remove(voided);
+        }
     }
-    if sweep.plan.contains(HIDDEN_SECRET) || PlanFile::read_text(path)? == sweep.plan {
-        return Ok(true);
+    // An exact number of repeats does not become the largest one.
+    if typed.contains("until") && !stored.contains("until") {
+        merged.remove(&["repeat"]);
     }
-    terminal::line(format_args!(
-        "note: {0} has changed, and the sweep continues with its own copy; to apply the changes, use `recorder sweep {0} \
-         --resume{1}`",
-        quoted(&path.to_string_lossy()),
-        dir_option(results)
-    ));
-    Ok(false)
+    merged.0.extend(typed.0.clone());
+    // Each flag of etcd is an option of its own.
+    if let Some(flags) = merged.0.get_mut("etcd-flag") {
+        let names: Vec<_> = flags.iter().filter_map(|flag| flag_name(flag)).collect();
+        let others =
+            stored.get("etcd-flag").iter().filter(|flag| flag_name(flag).is_some_and(|name| !names.contains(&name)));
+        flags.extend(others.cloned());
+    }
+    merged
+}
+
+fn flag_name(flag: &str) -> Option<String> {
+    split_flag(flag).ok().map(|(name, _)| name)
 }

@@ -77,8 +77,6 @@ impl Estimator {
 
 #[cfg(test)]
 mod tests {
-    use run_folder::sweep::Asked;
-
     use super::*;
     use crate::plan::file::PlanFile;
     use crate::plan::sweep::SweepPlan;
@@ -87,7 +85,7 @@ mod tests {
     fn filling_counts_once_for_each_cluster() {
         let text = "baselines = 0\n[run]\nduration = \"9s\"\nwarm-up = \"1s\"\ndb-size = \"1GB\"\n\
                     [[experiment]]\nlabel = \"idle\"\n[[etcd]]\netcd = [\"3.6\", \"3.7\"]\n";
-        let plan = SweepPlan::new(&PlanFile::parse("plan.toml", text).unwrap(), &Asked::default()).unwrap();
+        let plan = SweepPlan::new(&PlanFile::parse("plan.toml", text).unwrap()).unwrap();
         let first = &plan.runs[0].spec;
         let second = &plan.runs[1].spec;
         let mut estimator = Estimator::default();

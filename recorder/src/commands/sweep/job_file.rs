@@ -5,26 +5,28 @@ use std::path::Path;
 use recorder_system::error::{OptionError, Result};
 use recorder_system::shell::quoted;
 use run_folder::manifest::Role;
+use run_folder::sweep::PlanOrigin;
 use run_folder::{Label, Part};
 use serde_json::json;
 
-use super::{BETWEEN_RUNS_MS, definition};
+use super::BETWEEN_RUNS_MS;
+use super::source::PlanSource;
 use crate::cli::{Scheduler, SweepCommand};
 use crate::plan::sweep::{SweepPlan, length_ms};
 
 /// How many times its expected time a part may take before Slurm ends it.
 const PATIENCE: u64 = 2;
 
-/// Returns the file for a sweep in `of` parts; `plan_text` is the content of its plan file.
+/// Returns the file for a sweep in `of` parts.
 pub(super) fn text(
+    source: &PlanSource,
     typed: &SweepCommand,
     scheduler: Scheduler,
-    name: &Label,
     plan: &SweepPlan,
-    plan_text: &str,
     of: u32,
 ) -> Result<String> {
-    if let Some(folder) = typed.plan.as_deref().and_then(Path::parent).filter(|folder| !folder.as_os_str().is_empty()) {
+    let PlanSource { name, definition, .. } = source;
+    if let Some(folder) = plan_file(source).and_then(Path::parent).filter(|folder| !folder.as_os_str().is_empty()) {
         let folder = quoted(&folder.to_string_lossy());
         return Err(OptionError::invalid(
             "--print",
@@ -33,7 +35,8 @@ pub(super) fn text(
         .hint(format!("run `cd {folder}` and pass only the plan's file name"))
         .into());
     }
-    let words = words(typed)?;
+    let words =
+        [vec!["recorder".to_owned()], definition.arguments(&typed.places.dir), vec!["--yes".to_owned()]].concat();
     let command = words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
     Ok(match scheduler {
         Scheduler::Slurm => {
@@ -41,18 +44,19 @@ pub(super) fn text(
             let place = if typed.places.data_dir.is_none() { " --data-dir \"${TMPDIR:-/tmp}\"" } else { "" };
             slurm(&format!("{command}{place}"), name, minutes(plan, of), of)
         }
-        Scheduler::Parallel => parallel(&command, typed, name, of),
+        Scheduler::Parallel => parallel(&command, source, typed, of),
         Scheduler::Kubernetes => {
             let members = plan.runs.iter().map(|run| run.spec.cluster.nodes).max().unwrap_or(1);
-            kubernetes(words, typed, name, plan_text, members, of)
+            kubernetes(words, source, typed, members, of)
         }
     })
 }
 
-/// Returns the command of a part, without its number.
-fn words(args: &SweepCommand) -> Result<Vec<String>> {
-    let arguments = definition::from_args(args)?.arguments(&args.places.dir);
-    Ok([vec!["recorder".to_owned()], arguments, vec!["--yes".to_owned()]].concat())
+fn plan_file(source: &PlanSource) -> Option<&Path> {
+    match &source.definition.origin {
+        PlanOrigin::File(path) => Some(path),
+        PlanOrigin::Default | PlanOrigin::Preset(_) => None,
+    }
 }
 
 /// Returns the time after which a part has certainly failed; `None` where a run is limited by its operations alone.
@@ -86,8 +90,9 @@ exec {command} --part \"$SLURM_ARRAY_TASK_ID/{of}\""
     )
 }
 
-fn parallel(command: &str, typed: &SweepCommand, name: &Label, of: u32) -> String {
-    let plan = typed.plan.as_ref().map(|plan| format!(" --basefile {}", quoted(&plan.to_string_lossy())));
+fn parallel(command: &str, source: &PlanSource, typed: &SweepCommand, of: u32) -> String {
+    let name = &source.name;
+    let plan = plan_file(source).map(|plan| format!(" --basefile {}", quoted(&plan.to_string_lossy())));
     let (plan, results) = (plan.unwrap_or_default(), quoted(&typed.places.dir.to_string_lossy()));
     let command = quoted(&format!("{command} --part {{}}/{of}"));
     format!(
@@ -103,18 +108,12 @@ exec parallel --sshloginfile hosts --jobs 1 --joblog {name}.joblog --resume-fail
 /// The folder that the parts are started in, in their containers.
 const IN_CONTAINER: &str = "/sweep";
 
-fn kubernetes(
-    mut command: Vec<String>,
-    typed: &SweepCommand,
-    name: &Label,
-    plan_text: &str,
-    members: u8,
-    of: u32,
-) -> String {
+fn kubernetes(mut command: Vec<String>, source: &PlanSource, typed: &SweepCommand, members: u8, of: u32) -> String {
+    let name = &source.name;
     let in_container = |path: &Path| json!(Path::new(IN_CONTAINER).join(path));
     let job = job_name(name);
-    let [config_map, plan_mount, plan_volume] = typed.plan.as_ref().map_or_else(Default::default, |plan| {
-        let lines: String = plan_text.lines().map(|line| format!("    {line}\n")).collect();
+    let [config_map, plan_mount, plan_volume] = plan_file(source).map_or_else(Default::default, |plan| {
+        let lines: String = source.text.lines().map(|line| format!("    {line}\n")).collect();
         [
             // The 2 gives the indentation, because a plan may begin with spaces.
             format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {job}\ndata:\n  plan: |2+\n{lines}---\n"),

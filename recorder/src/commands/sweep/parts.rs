@@ -5,9 +5,12 @@ use std::path::Path;
 
 use recorder_system::error::{Error, Result};
 use recorder_system::host_info;
-use run_folder::sweep::{Asked, SweepLock};
+use run_folder::sweep::{Definition, PlanOrigin, SweepLock};
 use run_folder::{Label, Part, SweepManifest};
 use sha2::{Digest, Sha256};
+
+use super::source::has_same_repeats;
+use crate::plan::file::PlanFile;
 
 /// What all parts have in common without being told.
 pub(super) struct Common {
@@ -17,12 +20,9 @@ pub(super) struct Common {
 }
 
 impl Common {
-    /// Derives it from what determines the runs.
-    pub(super) fn of(plan: &str, asked: &Asked, part: Part) -> Self {
-        let Asked { duration, repeat, seed, changes } = asked;
-        let changes = changes.arguments().join(" ");
-        let text = format!("{plan}\n{duration:?} {repeat:?} {seed:?} {}{changes}", part.of);
-        let hash = Sha256::digest(text);
+    /// Derives it from the resolved plan.
+    pub(super) fn new(file: &PlanFile, part: Part) -> Self {
+        let hash = Sha256::digest(format!("{}\n{}", file.to_toml(), part.of));
         let number = |from: usize| u32::from_le_bytes([hash[from], hash[from + 1], hash[from + 2], hash[from + 3]]);
         Self {
             seed: u64::from(number(0)),
@@ -37,10 +37,27 @@ impl Common {
     }
 }
 
-/// Returns a sweep in parts with this name. Its id is a hash of its plan, so further parts need the same text.
-pub(super) fn begun_sweep(results: &Path, name: &Label) -> Result<Option<SweepManifest>> {
+/// Returns the sweep whose parts have begun with this command, perhaps with another version, which derives another id.
+pub(super) fn find_begun(
+    results: &Path,
+    definition: &Definition,
+    plan: &str,
+    part: Part,
+) -> Result<Option<SweepManifest>> {
     let mut sweeps = SweepManifest::ids(results)?.into_iter().filter_map(|id| SweepManifest::read(results, &id).ok());
-    Ok(sweeps.find(|sweep| sweep.parts.is_some() && sweep.name == *name))
+    Ok(sweeps.find(|sweep| {
+        let Some(stored) = &sweep.definition else { return false };
+        let is_same_plan = match (&stored.origin, &definition.origin) {
+            (PlanOrigin::File(one), PlanOrigin::File(other)) => {
+                one.file_name() == other.file_name() && sweep.plan == plan
+            }
+            (one, other) => one == other,
+        };
+        is_same_plan
+            && sweep.parts == Some(part.of)
+            && stored.changes == definition.changes
+            && has_same_repeats(stored, definition)
+    }))
 }
 
 /// Refuses more parts than repeats.
@@ -75,27 +92,5 @@ impl Whole {
         let lock = SweepLock::take_part(results, &self.sweep.id, self.part)?;
         self.sweep.write_once(results, self.part)?;
         Ok(lock)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::cli::Preset;
-
-    #[test]
-    fn recorded_preset_is_reused_if_only_comments_differ() {
-        let dir = tempfile::tempdir().unwrap();
-        let results = dir.path();
-        let name = Label::new("quick").unwrap();
-        assert!(begun_sweep(results, &name).unwrap().is_none());
-
-        let plan = format!("# Old comment.\n\n{}", Preset::Quick.text());
-        let sweep = SweepManifest { plan, ..SweepManifest::new(results, name.clone(), chrono::Utc::now()) };
-        std::fs::create_dir_all(SweepManifest::folder(results)).unwrap();
-        sweep.write_once(results, Part { number: 1, of: 2 }).unwrap();
-        assert_eq!(begun_sweep(results, &name).unwrap().unwrap().plan, sweep.plan);
-        assert!(Preset::Quick.has_had(&sweep.plan));
-        assert!(!Preset::Quick.has_had(&format!("seed = 3\n{}", sweep.plan)));
     }
 }

@@ -1,20 +1,18 @@
 //! Merges a plan with an earlier sweep, to resume it.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
-use itertools::{Itertools, iproduct};
+use itertools::Itertools;
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::file_system;
 use run_folder::manifest::Role;
 use run_folder::spec::{Backend, RunSpec};
-use run_folder::sweep::{Asked, SweepRun};
-use run_folder::{Label, RunFolder, SweepManifest};
+use run_folder::sweep::SweepRun;
+use run_folder::{RunFolder, SweepManifest};
 use serde_json::Value;
 
-use super::earlier;
+use super::source::PlanSource;
 use crate::cli::SweepCommand;
-use crate::plan::OPEN_CONCURRENCY;
-use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
 use crate::resolve::{ResolvedCluster, machine};
 use crate::ui::terminal;
@@ -22,22 +20,18 @@ use crate::ui::terminal;
 /// Maximum number of differences that are listed.
 const LISTED_MAX: usize = 20;
 
-/// Returns the sweep to resume, if there is one.
-pub(super) fn find_earlier(args: &SweepCommand, name: &Label) -> Result<Option<SweepManifest>> {
+/// Reads the sweep to resume again, now that the results are locked. Refuses to begin an unfinished sweep a second time.
+pub(super) fn read_earlier(source: &PlanSource, args: &SweepCommand) -> Result<Option<SweepManifest>> {
+    let results = &args.places.dir;
+    if let Some(earlier) = &args.earlier {
+        return Ok(Some(SweepManifest::read(results, &earlier.id)?));
+    }
     // A part always goes on with what is there.
-    if args.part.is_some() {
+    if args.part.is_some() || args.force || args.dry_run {
         return Ok(None);
     }
-    let results = &args.places.dir;
-    match SweepManifest::newest(results, name)? {
-        None if args.resume => {
-            let dir = results.display();
-            Err(OptionError::invalid("--resume", format!("no sweep named {name} found in {dir}"))
-                .hint("check --dir, or omit --resume to start a new sweep")
-                .into())
-        }
-        Some(earlier) if args.resume => Ok(Some(earlier)),
-        Some(earlier) if earlier.ended_unix_ns.is_none() && !args.force && !args.dry_run => {
+    match SweepManifest::newest(results, &source.name, &source.definition.changes)? {
+        Some(earlier) if earlier.ended_unix_ns.is_none() => {
             let resume = earlier.command_to_resume(results).map(|command| format!("continue it with `{command}`"));
             Err(Error::usage(format!("found unfinished sweep {} in {}", earlier.id, results.display()))
                 .hints(resume)
@@ -101,101 +95,20 @@ pub(super) fn require_namespaces() -> Result<()> {
         .hint("to start a new sweep on loopback ports, use another --dir, without --resume"))
 }
 
-/// Returns the options that replace values of the plan, completed by the earlier sweep's options.
-pub(super) fn overrides(args: &SweepCommand, earlier: Option<&SweepManifest>) -> Asked {
-    // With a new `--until`, an exact number of repeats does not become the largest one.
-    let with_same_repeat = earlier.filter(|earlier| args.until.is_none() || earlier.until.is_some());
-    Asked {
-        duration: args.duration.clone().or_else(|| earlier?.asked.duration.clone()),
-        repeat: args.repeat.or_else(|| with_same_repeat?.asked.repeat),
-        seed: args.seed.or_else(|| earlier?.asked.seed),
-        changes: args.changes.clone().into(),
-    }
-}
-
-/// Plans the sweep. Earlier releases put the paths of etcd binaries into labels, added baselines to experiments without a
-/// fault, and ignored `target` in places. A sweep that began so continues so, because its remaining runs must be repeats
-/// of the finished ones.
-pub(super) fn plan(file: &PlanFile, asked: &Asked, earlier: Option<&SweepManifest>) -> Result<SweepPlan> {
-    let file = &PlanFile { earlier_baselines: earlier.and_then(count_baselines), ..file.clone() };
-    let with_versions = file.with_versions_in_labels();
-    let mut closest = SweepPlan::new(&with_versions, asked)?;
-    let Some(earlier) = earlier.filter(|earlier| earlier::options(earlier).are_inferred) else { return Ok(closest) };
-    let mut ignores_targets = false;
-    for (has_older_targets, file, has_baselines_for_all) in
-        iproduct!([false, true], [&with_versions, file], [false, true])
-    {
-        let older = SweepPlan::new(&PlanFile { has_older_targets, has_baselines_for_all, ..file.clone() }, asked);
-        if let Some(older) = older.ok().filter(|older| count_lacking(older, earlier) < count_lacking(&closest, earlier))
-        {
-            closest = older;
-            ignores_targets = has_older_targets;
-        }
-    }
-    if ignores_targets {
-        terminal::line(
-            "warning: the version that began this sweep ignored `target` for tasks or baselines, and the sweep continues \
-             so\nhint: record a new sweep, and check its members with --dry-run",
-        );
-    }
-    Ok(closest)
-}
-
-/// Returns how many runs of the earlier sweep have no planned run with their label and their members.
-fn count_lacking(plan: &SweepPlan, earlier: &SweepManifest) -> usize {
-    let planned: HashSet<_> = plan.runs.iter().map(|run| label_and_members(&run.spec)).collect();
-    earlier.runs.iter().filter(|run| !planned.contains(&label_and_members(&run.spec))).count()
-}
-
-fn label_and_members(spec: &RunSpec) -> String {
-    let targets = spec.faults().map(|fault| &fault.target).chain(spec.target_with_clients_inside()).join(" ");
-    format!("{} {} {targets}", spec.label, spec.workload.attachment)
-}
-
 /// Returns how often a sweep records each baseline in a repeat; `None` if it has none.
-fn count_baselines(sweep: &SweepManifest) -> Option<usize> {
+pub(super) fn count_baselines(sweep: &SweepManifest) -> Option<usize> {
     let baselines = sweep.runs.iter().filter(|run| run.role == Role::Baseline && run.extension.is_none());
     let first = baselines.clone().next()?;
     Some(baselines.filter(|run| run.repeat == first.repeat && run.spec.label == first.spec.label).count())
 }
 
-/// Whether an older release began the sweep, with the host's congestion control, and the plan still asks for no other.
-pub(super) fn predates_congestion_control(plan: &SweepPlan, earlier: Option<&SweepManifest>) -> bool {
-    earlier.is_some_and(|earlier| {
-        let specs = earlier.runs.iter().map(|run| &run.spec);
-        specs.chain(plan.runs.iter().map(|run| &run.spec)).all(|spec| spec.cluster.congestion_control.is_none())
-    })
-}
-
-/// Keeps the lower default limit on requests in flight if an older release began the sweep with it.
-pub(super) fn keep_default_concurrency(plan: &mut SweepPlan, earlier: Option<&SweepManifest>) {
-    let specs = earlier.iter().flat_map(|earlier| &earlier.runs).map(|run| &run.spec);
-    let labels: BTreeSet<_> =
-        specs.filter(|spec| spec.workload.concurrency == OPEN_CONCURRENCY).map(|spec| &spec.label).collect();
-    if plan.runs.iter().any(|run| run.spec.workload.defaults.concurrency && labels.contains(&run.spec.label)) {
-        plan.runs.iter_mut().for_each(|run| run.spec.workload.defaults.concurrency = false);
-    }
-}
-
-/// Leaves the keys without values if an older release began the sweep, which did not fill them.
-pub(super) fn keep_keys_unfilled(plan: &mut SweepPlan, earlier: Option<&SweepManifest>) {
-    let specs = earlier.iter().flat_map(|earlier| &earlier.runs).map(|run| &run.spec);
-    if specs.clone().any(|spec| spec.workload.filled) {
-        return;
-    }
-    let labels: BTreeSet<_> = specs.filter(|spec| spec.workload.mix.needs_keys()).map(|spec| &spec.label).collect();
-    if plan.runs.iter().any(|run| run.spec.workload.defaults.filled && labels.contains(&run.spec.label)) {
-        plan.runs.iter_mut().for_each(|run| run.spec.workload.defaults.filled = false);
-    }
-}
-
-/// Keeps the labels of runs that were planned before an option became a list, which labels then show.
+/// Keeps the labels of earlier runs, which a plan now labels differently, as when an option has become a list.
 pub(super) fn keep_labels(plan: &mut SweepPlan, earlier: &SweepManifest) {
     let planned: BTreeSet<_> = plan.runs.iter().map(|run| run.spec.label.clone()).collect();
+    let known: BTreeSet<_> = earlier.runs.iter().map(|run| &run.spec.label).collect();
     let missing = earlier.runs.iter().filter(|run| !planned.contains(&run.spec.label));
     for old in missing.unique_by(|run| &run.spec.label) {
-        let prefix = format!("{}_", old.spec.label);
-        for new in plan.runs.iter_mut().filter(|new| new.spec.label.as_str().starts_with(&prefix)) {
+        for new in plan.runs.iter_mut().filter(|new| !known.contains(&new.spec.label)) {
             let renamed = RunSpec { label: old.spec.label.clone(), ..new.spec.clone() };
             if new.role == old.role && renamed.as_planned() == old.spec.as_planned() {
                 new.spec = renamed;
@@ -260,13 +173,17 @@ pub(super) fn merge(
             earlier.id,
             lines.join("\n  ")
         ))
-        .hints(earlier::options(&earlier).are_inferred.then_some(
-            "an earlier version began this sweep, and did not save its options; repeat them, such as --tls or --etcd-flag",
-        ))
         .hint("use --force to resume anyway, or omit --resume and use another --dir to start a new sweep"));
     }
-    if added.iter().any(|run| run.extension.is_some()) {
+    let extending = added.iter().filter(|run| run.extension.is_some() && run.role != Role::Baseline);
+    if extending.clone().any(|run| run.spec.fault.is_some()) {
         terminal::line("note: added whole-run faults get separate baselines, because a machine's speed drifts");
+    }
+    if extending.clone().any(|run| run.spec.fault.is_none()) {
+        terminal::line(
+            "note: added values are not ranked against the earlier ones, because a machine's speed drifts\nhint: to \
+             compare all of them, record a new sweep, without --resume",
+        );
     }
     if earlier.tool_version != run_folder::version::NUMBER {
         terminal::line(format_args!(

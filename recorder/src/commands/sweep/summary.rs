@@ -11,7 +11,7 @@ use recorder_system::shell;
 use run_folder::manifest::Role;
 use run_folder::shell::dir_option;
 use run_folder::spec::FaultSpec;
-use run_folder::sweep::PlanChanges;
+use run_folder::sweep::Options;
 use run_folder::{RunFolder, SweepManifest};
 
 use crate::ui::terminal;
@@ -65,14 +65,12 @@ fn find_left_out(manifest: &SweepManifest) -> Vec<AbsentRun> {
 }
 
 /// Returns the command that records only some levels of the sweep, with repeats.
-fn command_to_check(sweep: &SweepManifest, levels: &PlanChanges, results: &Path) -> Option<String> {
-    let mut check = sweep.clone();
-    check.asked.changes.fault.clone_from(&levels.fault);
-    check.asked.changes.value.clone_from(&levels.value);
-    check.asked.repeat = Some(CHECK_REPEATS);
-    check.asked.seed = None;
-    check.until = None;
-    sweep.has_plan().then(|| check.command_to_start(results))
+fn command_to_check(sweep: &SweepManifest, levels: &Options, results: &Path) -> Option<String> {
+    let mut check = sweep.definition.clone()?;
+    check.changes.0.extend(levels.0.clone());
+    check.options.set("repeat", &CHECK_REPEATS);
+    check.options.remove(&["seed", "until"]);
+    Some(check.command(results))
 }
 
 /// The first one draws the clearest plot of the sweep.
@@ -82,8 +80,9 @@ fn next_commands(sweep: &SweepManifest, is_clearest_by_strength: bool, results: 
     let is_benchmark = sweep.runs.iter().all(|run| run.spec.fault.is_none())
         && !sweep.runs.iter().filter(|run| run.role == Role::Experiment).map(|run| &run.spec.label).all_equal();
     let has_app = sweep.runs.iter().all(|run| run.spec.workload.app.is_some());
-    let varies_setting = !sweep.asked.changes.settings.is_empty()
-        && sweep.runs.iter().map(|run| run.spec.faults_in_words()).all_equal()
+    let varies_setting = sweep.definition.as_ref().is_some_and(|definition| {
+        definition.changes.0.keys().any(|key| !["fault", "value", "target", "duration"].contains(&key.as_str()))
+    }) && sweep.runs.iter().map(|run| run.spec.faults_in_words()).all_equal()
         && !sweep.runs.iter().map(|run| &run.spec.label).all_equal();
     let commands: &[&str] = if varies_setting && !has_app {
         &["plot --kind settings", "verdict", "report"]

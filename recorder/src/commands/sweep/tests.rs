@@ -1,5 +1,7 @@
 //! Tests of resuming, with run folders that have only a manifest.
 
+mod lists;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
@@ -16,7 +18,7 @@ use run_folder::synthetic::{Shape, write_run};
 use run_folder::{Manifest, RunFolder};
 
 use super::*;
-use crate::cli::{Cli, Command};
+use crate::cli::{Cli, Command, EtcdOptions, Places};
 
 /// Parses and completes a command line, as the program does.
 fn parse(words: &[String]) -> Result<SweepCommand> {
@@ -26,7 +28,7 @@ fn parse(words: &[String]) -> Result<SweepCommand> {
         panic!("not a sweep: {words:?}")
     };
     earlier::complete(&mut args, &mut credentials)?;
-    args.resolve()?;
+    args.places.credentials = credentials.resolve("NO_VARIABLES")?;
     Ok(*args)
 }
 
@@ -135,7 +137,7 @@ proptest! {
 
         let last = steps.last().unwrap();
         let finished = study.finished();
-        prop_assert!(sweep.options.as_ref().unwrap().keep_raw);
+        prop_assert!(sweep.definition.as_ref().unwrap().options.contains("keep-raw"));
         for (repeat, delay_ms) in itertools::iproduct!(1..=last.repeat, &last.delays_ms) {
             let matching = finished.iter().filter(|(_, run)| {
                 let fault = run.spec.fault.as_ref();
@@ -165,34 +167,63 @@ fn folder_with_the_number_of_another_run_does_not_count() {
 }
 
 #[test]
-fn bare_resume_prefers_the_unfinished_default_sweep_and_otherwise_needs_a_single_one() {
+fn bare_resume_takes_the_unfinished_sweep_and_asks_if_there_are_several() {
     let mut study = Study::new();
     assert!(study.resumed_name().unwrap_err().message().contains("no sweep found"));
-    study.record("--fault loss --value 5%", 1);
-    study.record("quick", 1);
-    assert_eq!(study.resumed_name().unwrap(), "slow-follower-short");
-    study.record("--resume", 100);
+    study.record("--fault loss --value 5%", 100);
+    assert_eq!(study.resumed_name().unwrap(), "loss");
+    let quick = study.record("quick", 1);
     assert_eq!(study.resumed_name().unwrap(), "quick");
-    assert_eq!(study.plan("--resume --repeat 2").unwrap().name.as_str(), "slow-follower-short");
-    study.record("placement", 0);
+    let placement = study.record("placement", 0);
     let error = study.resumed_name().unwrap_err().to_string();
-    assert!(
-        error.contains("recorder sweep placement --resume --dir") && error.contains("sweep quick --resume"),
-        "{error}"
-    );
+    assert!(error.contains(&quick.id) && error.contains(&placement.id) && !error.contains("_loss"), "{error}");
 }
 
-fn stored(words: &[String]) -> SweepManifest {
-    let Cli { command: Command::Sweep(mut args), credentials } = Cli::parse_from([&split("recorder"), words].concat())
-    else {
-        panic!("not a sweep: {words:?}")
+#[test]
+fn any_sweep_is_resumed_by_its_id_or_its_command_and_extended_by_a_longer_list() {
+    let commands = [
+        "--fault none --rtt 2ms,20ms",
+        "--fault none --rtt 2ms,20ms --nodes 3,5",
+        "--fault none --rtt 5ms,50ms",
+        "--fault pause --rtt 2ms,20ms",
+        "quick --fault none --rtt 2ms,20ms",
+    ];
+    let mut study = Study::new();
+    let sweeps = commands.map(|command| study.record(command, 1));
+    for (command, sweep) in commands.iter().zip(&sweeps) {
+        let path = sweep.path(study.results()).display().to_string();
+        for name in [*command, &sweep.id, &path] {
+            assert_eq!(study.plan(&format!("{name} --resume")).unwrap().runs, sweep.runs, "{name}");
+        }
+        let longer = study.plan(&format!("{} --resume", command.replace("0ms", "0ms,70ms"))).unwrap();
+        assert_eq!((&longer.id, 2 * longer.runs.len()), (&sweep.id, 3 * sweep.runs.len()), "{command}");
+    }
+}
+
+#[test]
+fn value_that_is_added_to_a_sweep_without_a_fault_is_an_extension() {
+    let mut study = Study::new();
+    study.record("--fault none --nodes 3,5", 100);
+    let sweep = study.plan("--resume --nodes 3,5,7 --repeat 2").unwrap();
+    assert_eq!(sweep.runs.len(), 6);
+    assert!(sweep.runs.iter().all(|run| run.extension == (run.spec.cluster.nodes == 7).then_some(1)));
+}
+
+#[test]
+fn typed_options_replace_the_stored_ones_that_they_contradict() {
+    let stored = "--fault loss --value 5% --rate 50 --etcd-flag max-wals=1 --etcd-flag election-timeout=2s \
+                  --endpoints a:1 --allow-remote --repeat 2";
+    let definition = source::read(&parse(&split(&format!("sweep {stored}"))).unwrap()).unwrap().0.definition;
+    let merge = |typed: &str| {
+        let args = parse(&split(&format!("sweep {typed}"))).unwrap();
+        earlier::merge_options(&definition, &args.typed.options).arguments().join(" ")
     };
-    args.places.credentials = credentials.resolve("NO_VARIABLES").unwrap();
-    definition::from_args(&args).unwrap()
-}
-
-fn option_names(words: &[String]) -> Vec<&String> {
-    words.iter().filter(|word| word.starts_with("--")).sorted().collect()
+    assert_eq!(merge(stored), merge(""));
+    assert_eq!(
+        merge("--fault pause --concurrency 4 --etcd-flag ETCD_MAX_WALS=1,2 --endpoints b:1 --until 10%"),
+        "--fault pause --concurrency 4 --endpoints b:1 --etcd-flag ETCD_MAX_WALS=1,2 --etcd-flag election-timeout=2s \
+         --until 10%"
+    );
 }
 
 #[test]
@@ -207,13 +238,20 @@ fn every_option_comes_back_from_the_manifest_except_the_password() {
     ];
     for cluster in clusters {
         let typed = split(&format!("sweep --preset quick {common} {cluster} --dir results"));
-        let json = serde_json::to_string(&stored(&typed)).unwrap();
-        assert!(!json.contains("hunter2"));
-        let sweep: SweepManifest = serde_json::from_str(&json).unwrap();
-        let printed = sweep.arguments(Path::new("results"));
-        assert_eq!(option_names(&printed), option_names(&typed));
-        let again = stored(&[printed, split("--password secret")].concat());
-        assert_eq!((again.asked, again.options), (sweep.asked, sweep.options));
+        let (source, args) = source::read(&parse(&typed).unwrap()).unwrap();
+        let printed = source.definition.arguments(Path::new("results"));
+        let without_password = typed.iter().map(|word| word.replace(":hunter2", ""));
+        assert_eq!(printed.iter().cloned().sorted().collect_vec(), without_password.sorted().collect_vec());
+
+        let Command::Run(run) =
+            Cli::parse_from(split(&format!("recorder run x {cluster} --keep-raw --dir results"))).command
+        else {
+            panic!("not a run")
+        };
+        let mut expected = Places { credentials: args.places.credentials.clone(), ..run.options.shared.places };
+        // These are in the plan.
+        expected.etcd = EtcdOptions { flags: Vec::new(), is_tls: false, has_users: false, ..expected.etcd };
+        assert_eq!(format!("{:?}", args.places), format!("{expected:?}"));
     }
 }
 
@@ -225,49 +263,53 @@ fn specs(sweep: SweepManifest) -> Vec<run_folder::spec::RunSpec> {
     sweep.runs.into_iter().map(|run| run.spec).collect()
 }
 
-const SWEEPS_OF_SETTINGS: [(&str, &str); 4] = [
-    ("--rtt 2ms,70ms,150ms --fault none", "healthy_rtt150ms healthy_rtt2ms healthy_rtt70ms"),
-    ("--nodes 3,5,7 --fault none --concurrency 64", "healthy_nodes3 healthy_nodes5 healthy_nodes7"),
+/// Options, and the name and the labels of their sweep.
+const SWEEPS_OF_SETTINGS: [(&str, &str, &str); 7] = [
+    ("--rtt 2ms,70ms,150ms --fault none", "healthy_rtt", "healthy_rtt150ms healthy_rtt2ms healthy_rtt70ms"),
+    ("--nodes 3,5,7 --fault none --concurrency 64", "healthy_nodes", "healthy_nodes3 healthy_nodes5 healthy_nodes7"),
+    ("--fault none --tls on,off", "healthy_tls", "healthy_tls-off healthy_tls-on"),
+    ("--fault loss --value 15% --target leader,follower", "loss_target", "loss15_mid_follower loss15_mid_leader"),
     (
         "--fault pause --target leader --for 2s --etcd-flag election-timeout=1s,2.5s",
+        "pause_election-timeout",
         "pause_mid_election-timeout1s pause_mid_election-timeout2.5s",
     ),
     (
-        "quick --fault loss --value 20% --on-timeout wait,next-member",
-        "loss20_mid_on-timeoutnext-member loss20_mid_on-timeoutwait",
+        "--fault none --etcd-flag etcd1:metrics=basic,extensive",
+        "healthy_etcd1-metrics",
+        "healthy_etcd1-metrics-basic healthy_etcd1-metrics-extensive",
+    ),
+    (
+        "--fault loss --value 20% --attach pinned,round-robin",
+        "loss_attach",
+        "loss20_mid_attach-pinned loss20_mid_attach-round-robin",
     ),
 ];
 
 #[test]
-fn sweep_of_a_setting_has_only_a_run_for_each_value() {
-    for (options, expected) in SWEEPS_OF_SETTINGS {
-        assert_eq!(labels(&Study::new().plan(options).unwrap()), expected);
+fn sweep_of_a_setting_is_named_after_it_and_has_only_a_run_for_each_value() {
+    for (options, name, expected) in SWEEPS_OF_SETTINGS {
+        let sweep = Study::new().plan(options).unwrap();
+        assert_eq!((sweep.name.as_str(), labels(&sweep).as_str()), (name, expected));
     }
 }
 
 #[test]
 fn sweep_of_a_setting_is_reproduced_by_resume_by_its_command_and_by_its_printed_plan() {
-    for (options, _) in SWEEPS_OF_SETTINGS {
+    for (options, ..) in SWEEPS_OF_SETTINGS {
         let options = format!("{options} --seed 1");
         let mut study = Study::new();
         let sweep = study.record(&options, 1);
-        let command = sweep.arguments(Path::new("etcd_bench_results"))[1..].join(" ");
+        let stored_plan = sweep.resolved_plan().to_owned();
+        let command = sweep.definition.as_ref().unwrap().arguments(Path::new("etcd_bench_results"))[1..].join(" ");
         let planned = specs(sweep);
         assert_eq!(specs(study.plan("--resume").unwrap()), planned, "{options}");
         assert_eq!(specs(Study::new().plan(&command).unwrap()), planned, "{command}");
 
-        let (source, args) = source::read(&parse(&split(&format!("sweep {options}"))).unwrap()).unwrap();
         let path = study.results().join("printed.toml");
-        fs::write(&path, source.to_toml(&args).unwrap()).unwrap();
+        fs::write(&path, stored_plan).unwrap();
         assert_eq!(specs(Study::new().plan(&format!("{} --seed 1", path.display())).unwrap()), planned, "{options}");
     }
-}
-
-#[test]
-fn flag_whose_value_is_a_list_stays_one_value() {
-    let sweep = Study::new().plan("--fault none --nodes 3,5 --etcd-flag feature-gates=A=true,B=false").unwrap();
-    assert_eq!(labels(&sweep), "healthy_nodes3 healthy_nodes5");
-    assert!(sweep.arguments(Path::new("results")).iter().any(|word| word == "feature-gates=A=true,B=false"));
 }
 
 #[test]
@@ -277,15 +319,4 @@ fn resume_with_a_longer_list_keeps_the_finished_runs() {
     let resumed = study.plan("quick --resume --rate 100,200").unwrap();
     let finished = resumed.runs.iter().filter(|run| run.finished().is_some());
     assert_eq!((finished.count(), resumed.runs.len()), (first.runs.len(), 2 * first.runs.len()));
-}
-
-#[test]
-fn lists_may_name_their_unit_once_and_mix_units() {
-    for (options, expected) in [
-        ("--fault delay --value 10,20ms", ["delay10_mid", "delay20_mid"]),
-        ("--fault rate --value 1mbit,1gbit", ["rate1mbit_mid", "rate1gbit_mid"]),
-    ] {
-        let planned = labels(&Study::new().plan(&format!("quick {options}")).unwrap());
-        assert!(expected.iter().all(|label| planned.contains(label)), "{planned}");
-    }
 }

@@ -124,9 +124,7 @@ impl Until {
         let ids = SweepManifest::ids(results).ok()?;
         let others = ids.iter().rev().filter(|id| **id != sweep.id && id.ends_with(sweep.name.as_str()));
         let mut others = others.filter_map(|id| SweepManifest::read(results, id).ok());
-        let is_same = |other: &SweepManifest| {
-            other.plan == sweep.plan && other.asked.duration == sweep.asked.duration && other.ended_unix_ns.is_some()
-        };
+        let is_same = |other: &SweepManifest| other.is_same_question(sweep) && other.ended_unix_ns.is_some();
         let earlier = others.find(is_same)?;
         let effects = self.reader.read(&earlier, results);
         self.say_left_out(&effects);

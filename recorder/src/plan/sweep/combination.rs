@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::units::Millis;
 use run_folder::Label;
-use run_folder::spec::{Attachment, ClientPlace, FaultKind, Mechanism, RunSpec, Target};
+use run_folder::spec::{Attachment, ClientPlace, FaultKind, Mechanism, RunSpec};
 
 use super::labels;
 use crate::cli::RunOptions;
@@ -69,11 +69,8 @@ impl<'a> Combination<'a> {
     pub(super) fn options_with_window(&self) -> Result<RunOptions> {
         let mut options = self.options()?;
         if let Some((at, lasting)) = self.window(&options)? {
-            options.at = Some(at);
-            options.lasting = Some(lasting);
-        }
-        if self.file.has_older_targets && options.fault == FaultKind::None {
-            options.target = Target::Follower;
+            options.at.get_or_insert(at);
+            options.lasting.get_or_insert(lasting);
         }
         Ok(options)
     }
@@ -91,7 +88,7 @@ impl<'a> Combination<'a> {
         Ok(options)
     }
 
-    /// Checks `window`. Returns the start and the length of a fault in the middle of the run.
+    /// Checks `window`. Returns the start and the length of a fault in the middle of the run, which `at` and `for` replace.
     fn window(&self, options: &RunOptions) -> Result<Option<(Millis, Millis)>> {
         let Some(window) = self.get(WINDOW) else { return Ok(None) };
         if self.get("fault").is_none() {
@@ -104,16 +101,10 @@ impl<'a> Combination<'a> {
         if options.fault == FaultKind::None {
             return Ok(None);
         }
-        if let Some(Setting { key, line, .. }) = self.get("at").or(self.get("for")) {
-            return Err(self.file.error(
-                *line,
-                Error::new(format!("`{key}` and `{WINDOW}` both set the timing of the fault"))
-                    .hint("use only one of them"),
-            ));
-        }
         match (window.text, options.duration) {
             ("full", _) => Ok(None),
-            (name @ ("mid" | "wide"), Some(duration)) => Ok(window_times(name, duration)),
+            ("mid", Some(Millis(run_ms))) => Ok(Some((Millis(run_ms / 3), Millis(run_ms / 3)))),
+            ("wide", Some(Millis(run_ms))) => Ok(Some((Millis(run_ms / 5), Millis(run_ms / 5 * 3)))),
             (name @ ("mid" | "wide"), None) => Err(self.file.error(
                 window.line,
                 Error::new(format!("{WINDOW} = {name:?} requires a run duration"))
@@ -139,7 +130,8 @@ impl<'a> Combination<'a> {
 
     /// Adds the line of the error's option, or of the block if the plan does not set that option.
     pub(super) fn locate(&self, error: &OptionError) -> Error {
-        let setting = self.settings.iter().find(|setting| setting.is_cause_of(error));
+        let causes = self.settings.iter().filter(|setting| setting.is_cause_of(error));
+        let setting = causes.min_by_key(|setting| setting.key == WINDOW);
         self.file.error(setting.map_or(self.block.line, |setting| setting.line), error.clone())
     }
 
@@ -161,24 +153,12 @@ impl<'a> Combination<'a> {
 
         let own = self.options_with_window()?;
         let target = match &experiment.fault {
-            Some(task) if own.fault == FaultKind::None && !self.file.has_older_targets => task.target.clone(),
+            Some(task) if own.fault == FaultKind::None => task.target.clone(),
             _ => own.target,
         };
         let options = RunOptions { target: target.clone(), ..base.options()? };
-        let mut spec = RunSpec { seed: 0, ..base.plan(label, &options)? };
-        if self.file.has_older_targets {
-            spec.workload.client_at = spec.workload.client_at.as_written();
-        }
+        let spec = RunSpec { seed: 0, ..base.plan(label, &options)? };
         Ok(Baseline { spec, settings: base.settings, target: target.to_string() })
-    }
-}
-
-/// Returns the start and the length of a window in the middle of a run.
-pub(crate) fn window_times(name: &str, duration: Millis) -> Option<(Millis, Millis)> {
-    match name {
-        "mid" => Some((Millis(duration.0 / 3), Millis(duration.0 / 3))),
-        "wide" => Some((Millis(duration.0 / 5), Millis(duration.0 / 5 * 3))),
-        _ => None,
     }
 }
 

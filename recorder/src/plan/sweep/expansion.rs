@@ -27,14 +27,14 @@ pub(super) struct Expansion<'a> {
 }
 
 impl<'a> Expansion<'a> {
-    /// Counts the combinations, and refuses too many. `duration` replaces the length of all runs.
-    pub(super) fn new(file: &'a PlanFile, duration: Option<&'a str>) -> Result<Self> {
+    /// Counts the combinations, and refuses too many.
+    pub(super) fn new(file: &'a PlanFile) -> Result<Self> {
         let etcd_lists: Vec<Vec<_>> = file.etcd.iter().map(|factors| factors.iter().map(etcd_list).collect()).collect();
         let etcd_count = etcd_lists.iter().map(|lists| product(lists)).fold(0, usize::saturating_add).max(1);
         let mut blocks = Vec::new();
         let mut count: usize = 0;
         for block in &file.blocks {
-            let lists = block_lists(file, block, duration)?;
+            let lists = block_lists(file, block)?;
             let rows = match block.combine {
                 Combine::Cross => product(&lists),
                 Combine::Zip => zipped_length(file, &lists)?,
@@ -71,17 +71,14 @@ impl<'a> Expansion<'a> {
     }
 }
 
-fn block_lists<'a>(file: &'a PlanFile, block: &'a Block, duration: Option<&'a str>) -> Result<Vec<List<'a>>> {
+fn block_lists<'a>(file: &'a PlanFile, block: &'a Block) -> Result<Vec<List<'a>>> {
     let common = file.common.iter().filter(|common| block.factors.iter().all(|own| own.name != common.name));
-    let mut lists: Vec<_> = common.chain(&block.factors).map(list).collect();
-    if let Some(text) = duration {
-        lists.retain(|list| list[0].key != "duration");
-        lists.push(vec![Setting { key: "duration", text, line: block.line, is_etcd_flag: false }]);
-    }
-    match lists.iter().map(|list| list[0]).find(|setting| ETCD_KEYS.contains(&setting.key)) {
-        Some(Setting { key, line, .. }) if !file.etcd.is_empty() => Err(file.error(
+    let lists: Vec<_> = common.chain(&block.factors).map(list).collect();
+    let has_program = file.etcd.iter().flatten().any(|factor| factor.name == "etcd");
+    match lists.iter().map(|list| list[0]).find(|setting| setting.key == "etcd") {
+        Some(Setting { line, .. }) if has_program => Err(file.error(
             line,
-            Error::new(format!("`{key}` cannot be set here, because the plan has [[etcd]] blocks"))
+            Error::new("`etcd` cannot be set here, because the plan has [[etcd]] blocks")
                 .hint("move the setting to the [[etcd]] blocks"),
         )),
         _ => Ok(lists),

@@ -1,5 +1,5 @@
-//! Gives fresh baselines to the whole-run faults that are added to a sweep. A machine's speed drifts, so the old baselines
-//! would turn that drift into an effect.
+//! Sets apart the experiments that are added to a sweep, and have no time before a fault to be compared with. A machine's
+//! speed drifts, so older runs would turn that drift into an effect. Whole-run faults get fresh baselines.
 //!
 //! An extension has baselines in every repeat, also in repeats that are added later. All repeats of an experiment thus
 //! share one set of baselines, which is spread over time as they are.
@@ -30,8 +30,9 @@ impl SweepPlan {
                 run.spec.label = same.map_or(spec.label, |old| old.spec.label.clone());
             } else if let Some(old) = others.iter().find(|old| old.spec.as_planned() == spec) {
                 run.extension = old.extension;
-            } else if spec.faults().any(|fault| fault.at_ms == 0)
-                && baselines.iter().any(|old| is_baseline_of(&old.spec, &spec))
+            } else if (run.role == Role::Experiment && spec.fault.is_none())
+                || (spec.faults().any(|fault| fault.at_ms == 0)
+                    && baselines.iter().any(|old| is_baseline_of(&old.spec, &spec)))
             {
                 run.extension = Some(next);
             }

@@ -1,14 +1,16 @@
-//! Builds the labels of a plan's runs. They must not change between releases, because resuming matches runs by them.
+//! Builds the labels of a plan's runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use recorder_engine::app::secrets;
 use recorder_system::error::{Error, Result};
 use run_folder::Label;
+use run_folder::label::LABEL_CHARS_MAX;
 use run_folder::units::Quantity;
+use sha2::{Digest, Sha256};
 
 use super::combination::Setting;
-use crate::plan::file::{Located, PlanFile};
+use crate::plan::file::{Located, PlanFile, label_separator};
 
 /// Fills in a template: `{key}` is the value without characters that labels cannot have, `{key.number}` the number in
 /// it. Those of `etcd_keys` that it does not name are appended, so that an `[[etcd]]` block suffices to compare versions.
@@ -37,7 +39,18 @@ pub(super) fn fill(
         rest = after;
     }
     let unnamed = etcd_keys.iter().copied().filter(|key| !template.text.contains(&format!("{{{key}"))).collect();
-    Label::new(label + rest + &suffix(file, settings, &unnamed)).map_err(|error| file.error(template.line, error))
+    shortened(label + rest + &suffix(file, settings, &unnamed)).map_err(|error| file.error(template.line, error))
+}
+
+/// Replaces the end of a label that is too long by a hash, which keeps it unique.
+pub(crate) fn shortened(mut label: String) -> Result<Label> {
+    if label.len() > LABEL_CHARS_MAX {
+        let hash = Sha256::digest(&label);
+        let end = format!("-{:02x}{:02x}{:02x}{:02x}", hash[0], hash[1], hash[2], hash[3]);
+        label.truncate(label.floor_char_boundary(LABEL_CHARS_MAX - end.len()));
+        label += &end;
+    }
+    Ok(Label::new(label.trim_end_matches('.'))?)
 }
 
 /// Returns the part of a label that shows the values of `keys`, as in `_rate100`.
@@ -45,7 +58,9 @@ pub(super) fn suffix(file: &PlanFile, settings: &[Setting<'_>], keys: &BTreeSet<
     let mut suffix = String::new();
     for setting in settings.iter().filter(|setting| keys.contains(setting.key)) {
         // `etcd1: 3.6` is read as `etcd1=3.6`.
-        suffix += &format!("_{}{}", setting.key, sanitize(&shown(file, setting).replace(':', "=")));
+        let value = sanitize(&shown(file, setting).replace(':', "="));
+        let separator = label_separator([value.as_str()].into_iter());
+        suffix += &format!("_{}{separator}{value}", setting.key.replace(':', "-"));
     }
     suffix
 }
@@ -71,8 +86,16 @@ fn shown(file: &PlanFile, setting: &Setting<'_>) -> String {
     version.map_or(setting.text, String::as_str).to_owned()
 }
 
+/// Joins the words of a value with dashes, and drops other characters that labels cannot have.
 fn sanitize(text: &str) -> String {
-    text.chars().filter(|c| Label::may_hold(*c)).collect()
+    let mut label = String::new();
+    for word in text.split([' ', ';']) {
+        if label.ends_with(char::is_alphanumeric) && word.starts_with(char::is_alphanumeric) {
+            label.push('-');
+        }
+        label.extend(word.chars().filter(|c| Label::may_hold(*c)));
+    }
+    label
 }
 
 /// Returns the number in a value as it was typed, or 90 for `1m30s`, whose digits alone would mislead.

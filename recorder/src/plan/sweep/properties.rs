@@ -10,7 +10,7 @@ use super::*;
 use crate::cli::{Preset, RunOptions};
 
 fn plan(text: &str) -> Result<SweepPlan> {
-    SweepPlan::new(&PlanFile::parse("plan.toml", text)?, &Asked { seed: Some(1), ..Asked::default() })
+    SweepPlan::new(&PlanFile { seed: Some(1), ..PlanFile::parse("plan.toml", text)? })
 }
 
 /// Checks that a plan is accepted, or refused by a message that names it.

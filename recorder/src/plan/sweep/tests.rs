@@ -6,12 +6,13 @@ use run_folder::spec::{Attachment, Effect, Pacing, Peer, Scope, Target};
 use super::*;
 use crate::cli::{Cli, Command, Preset};
 
-fn plan_with(text: &str, overrides: &Asked) -> Result<SweepPlan> {
-    SweepPlan::new(&PlanFile::parse("plan.toml", text)?, overrides)
+fn try_plan(text: &str) -> Result<SweepPlan> {
+    let file = PlanFile::parse("plan.toml", text)?;
+    SweepPlan::new(&PlanFile { seed: file.seed.or(Some(1)), ..file })
 }
 
 fn plan(text: &str) -> SweepPlan {
-    plan_with(text, &Asked { seed: Some(1), ..Asked::default() }).unwrap_or_else(|error| panic!("{error}"))
+    try_plan(text).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn labels(plan: &SweepPlan) -> Vec<&str> {
@@ -27,7 +28,7 @@ fn sorted(plan: &SweepPlan, role: Role) -> Vec<&str> {
 
 /// Returns the message for an invalid plan.
 fn refused(text: &str) -> String {
-    plan_with(text, &Asked::default()).expect_err(text).to_string()
+    try_plan(text).expect_err(text).to_string()
 }
 
 fn planned_ms(plan: &SweepPlan) -> u64 {
@@ -59,7 +60,7 @@ fn benchmarks_need_no_label_and_get_baselines_only_on_request() {
     assert_eq!(labels(&plan(watchers)), ["watchers0", "watchers8", "watchers64"]);
     assert_eq!(sorted(&plan(&format!("baselines = 1\n{watchers}")), Role::Baseline).len(), 3);
     let flags = plan("shuffle = false\n[[etcd]]\nunsafe-no-fsync = [false, true]\n");
-    assert_eq!(labels(&flags), ["run_unsafe-no-fsyncfalse", "run_unsafe-no-fsynctrue"]);
+    assert_eq!(labels(&flags), ["run_unsafe-no-fsync-false", "run_unsafe-no-fsync-true"]);
 }
 
 #[test]
@@ -120,14 +121,14 @@ fn every_run_is_what_recorder_run_would_make_of_the_same_options() {
 fn mid_is_the_middle_third_and_full_lasts_from_the_start_to_the_end() {
     let text = "baselines = 0\nshuffle = false\n[run]\nduration = \"60s\"\n[[experiment]]\nlabel = \"loss{value.number}_{window}\"\n\
                 fault = \"loss\"\nvalue = \"2.5%\"\nwindow = [\"mid\", \"full\"]";
-    let check = |overrides: &Asked, third_ms| {
-        let runs = plan_with(text, overrides).unwrap().runs;
+    let check = |duration: &str, third_ms| {
+        let runs = plan(&text.replace("60s", duration)).runs;
         let window = |at: usize| runs[at].spec.fault.as_ref().map(|fault| (fault.at_ms, fault.for_ms));
         assert_eq!(runs[0].spec.label.as_str(), "loss2.5_mid");
         assert_eq!([window(0), window(1)], [Some((third_ms, Some(third_ms))), Some((0, None))]);
     };
-    check(&Asked::default(), 20_000);
-    check(&Asked { duration: Some("12".into()), ..Asked::default() }, 4_000);
+    check("60s", 20_000);
+    check("12", 4_000);
 }
 
 #[test]
@@ -149,15 +150,14 @@ fn repeats_have_an_order_of_their_own_and_the_seed_tells_it() {
     seeds.sort_unstable();
     seeds.dedup();
     assert_eq!(seeds.len(), first.runs.len(), "each run has a seed of its own");
-    let other = plan_with(text, &Asked { seed: Some(2), repeat: Some(1), ..Asked::default() }).unwrap();
+    let other = plan(&text.replace("repeat = 3", "seed = 2"));
     assert_eq!((other.repeat, other.runs.len()), (1, 8));
 }
 
 #[test]
 fn the_first_repeats_do_not_depend_on_how_many_follow() {
     let text = "[[experiment]]\nlabel = \"l{load}\"\nfault = \"delay\"\nvalue = \"1ms\"\nload = [\"50%\", \"70%\"]";
-    let repeated =
-        |repeat| plan_with(text, &Asked { seed: Some(3), repeat: Some(repeat), ..Asked::default() }).unwrap().runs;
+    let repeated = |repeat| plan(&format!("repeat = {repeat}\n{text}")).runs;
     let (few, many) = (repeated(2), repeated(9));
     assert_eq!(few[..], many[..few.len()]);
     assert_eq!(many[few.len()].repeat, 3);
@@ -255,8 +255,8 @@ fn relay_gets_a_separate_baseline() {
         "baselines = 1\n[[experiment]]\nlabel = '{mechanism}'\nfault = 'delay'\nvalue = '1ms'\nmechanism = ['queue', 'relay']",
     );
     let relayed = plan.runs.iter().filter(|run| run.spec.cluster.loopback.is_some());
-    assert_eq!(relayed.map(|run| run.spec.label.as_str()).collect::<Vec<_>>(), ["baseline_mechanismrelay", "relay"]);
-    assert_eq!(sorted(&plan, Role::Baseline), ["baseline", "baseline_mechanismrelay"]);
+    assert_eq!(relayed.map(|run| run.spec.label.as_str()).collect::<Vec<_>>(), ["baseline_mechanism-relay", "relay"]);
+    assert_eq!(sorted(&plan, Role::Baseline), ["baseline", "baseline_mechanism-relay"]);
 }
 
 #[test]
@@ -409,7 +409,6 @@ fn errors_about_options_name_the_line_of_the_option() {
     let endings = [
         "window = \"mid\"\n",
         "window = \"middle\"\nduration = 5\n",
-        "window = \"full\"\nat = 3\n",
         "combine = \"both\"\n",
         "combine = \"zip\"\nkeys = [1, 2]\nnodes = [3, 5, 7]\n",
         "for = \"40s\"\nduration = \"30s\"\n",
@@ -456,7 +455,7 @@ fn a_sweep_may_have_exactly_the_largest_number_of_runs() {
     let text = "repeat = 10000\nbaselines = 1\n[[experiment]]\nlabel = \"d{value}\"\nfault = \"delay\"\n\
                 value = { from = \"1ms\", to = \"9ms\", count = 9 }";
     assert_eq!(plan(text).runs.len(), RUNS_MAX);
-    assert!(plan_with(&text.replace("count = 9", "count = 10"), &Asked::default()).is_err());
+    assert!(try_plan(&text.replace("count = 9", "count = 10")).is_err());
 }
 
 #[test]
@@ -483,11 +482,20 @@ fn every_run_is_made_with_every_etcd() {
 }
 
 #[test]
-fn long_commands_need_no_baseline_label_without_baselines() {
-    let block = |label: &str| {
-        format!("[[experiment]]\nlabel = \"{label}\"\nfault = \"pause\"\napp = \"sleep {}\"\n", label.repeat(80))
-    };
-    assert_eq!(labels(&plan(&format!("baselines = 0\nshuffle = false\n{}{}", block("1"), block("2")))), ["1", "2"]);
+fn labels_that_would_be_too_long_stay_valid_and_distinct() {
+    let commands = ["1", "2"].map(|end| format!("sleep {}{end}", "0".repeat(80)));
+    let runs = plan(&format!("baselines = 1\n[[experiment]]\nfault = 'pause'\napp = {commands:?}")).runs;
+    assert!(runs.len() == 4 && runs.iter().map(|run| &run.spec.label).all_unique());
+    assert!(runs.iter().all(|run| run.spec.label.as_str().contains("app-sleep-000")));
+}
+
+#[test]
+fn at_and_for_replace_their_part_of_a_window() {
+    let block = "baselines = 0\n[[experiment]]\nlabel = 'x'\nfault = 'pause'\nduration = 30\nwindow = 'mid'";
+    for (key, expected) in [("at = 3", (3_000, Some(10_000))), ("for = 2", (10_000, Some(2_000)))] {
+        let fault = plan(&format!("{block}\n{key}")).runs.remove(0).spec.fault.unwrap();
+        assert_eq!((fault.at_ms, fault.for_ms), expected);
+    }
 }
 
 #[test]
@@ -515,7 +523,7 @@ fn baseline_of_a_task_has_its_clients_at_the_tasks_member() {
 }
 
 fn warned(text: &str) -> Vec<String> {
-    let warnings = warnings(&PlanFile::parse("plan.toml", text).unwrap(), &Asked::default()).unwrap();
+    let warnings = warnings(&PlanFile::parse("plan.toml", text).unwrap()).unwrap();
     warnings.iter().map(Error::message).collect()
 }
 

@@ -5,6 +5,16 @@ use run_folder::units::{Quantity, Unit};
 
 /// Returns the name and the value that etcd takes. The error lacks the name of the option.
 pub fn parse(text: &str) -> Result<(String, String)> {
+    let (name, value) = split(text)?;
+    let value = match integer_unit(&name) {
+        Some((unit, expected)) => to_integer(value, unit).ok_or_else(|| format!("expected {expected}"))?,
+        None => value.to_owned(),
+    };
+    Ok((name, value))
+}
+
+/// Returns the name that etcd takes, and the value as it was typed.
+pub fn split(text: &str) -> Result<(String, &str)> {
     let text = text.trim_start();
     let has_dashes = text.starts_with('-');
     let (name, value) = match text.split_once(|c| c == '=' || (has_dashes && c == ' ')) {
@@ -22,18 +32,19 @@ pub fn parse(text: &str) -> Result<(String, String)> {
     if super::is_reserved(&name) {
         return Err(Error::new("this flag is set by the recorder and cannot be overridden").hint("remove the flag"));
     }
-    let value = match (value, integer_unit(&name)) {
-        (Some(value), Some((unit, expected))) => {
-            to_integer(value, unit).ok_or_else(|| format!("expected {expected}"))?
-        }
-        (Some(value), None) => value.to_owned(),
-        // A switch, such as --unsafe-no-fsync.
-        (None, None) => "true".to_owned(),
-        (None, Some(_)) => {
-            return Err(Error::new("the flag has no value").hint("use NAME=VALUE, for example election-timeout=5000"));
-        }
-    };
-    Ok((name, value))
+    if value.is_none() && integer_unit(&name).is_some() {
+        return Err(Error::new("the flag has no value").hint("use NAME=VALUE, for example election-timeout=5000"));
+    }
+    // A switch, such as --unsafe-no-fsync, needs none.
+    Ok((name, value.unwrap_or("true")))
+}
+
+/// Returns the unit of a bare number, if etcd takes one as a time or a size.
+pub fn bare_unit(name: &str) -> Option<Unit> {
+    match name {
+        "auto-compaction-retention" => Some(Unit::HOUR),
+        _ => integer_unit(name).map(|(unit, _)| unit),
+    }
 }
 
 /// Removes the quotes that environment files put around values.

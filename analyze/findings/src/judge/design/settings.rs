@@ -23,6 +23,8 @@ const FOLLOWERS: [(&str, &str); 8] = [
 ];
 /// Flags of etcd whose numbers are milliseconds.
 const FLAGS_IN_MS: [&str; 2] = ["election-timeout", "heartbeat-interval"];
+/// The flags that `--tls` stands for.
+const TLS_FLAGS: [&str; 2] = ["auto-tls", "peer-auto-tls"];
 
 /// A setting with its value. The key is a field of the spec, and ends in its unit, or is a flag of etcd.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -169,6 +171,11 @@ fn list_values(Condition { setup, faults }: &Condition) -> Values {
             Err(_) => values.insert(option.to_owned(), text),
         };
     }
+    if let Some(leader) = &conditions.leader
+        && let Some(zone) = conditions.zones.iter().find(|zone| zone.hosts.contains(leader))
+    {
+        values.insert("leader".to_owned(), format!("{} ({leader})", zone.name));
+    }
     let etcd = &setup.cluster.etcd;
     let common = etcd.flags("");
     for member in etcd.members().chain([""]) {
@@ -180,5 +187,8 @@ fn list_values(Condition { setup, faults }: &Condition) -> Values {
             }
         }
     }
+    let has_tls = TLS_FLAGS.iter().all(|flag| common.get(flag) == Some(&"true"));
+    values.retain(|key, _| !(has_tls && TLS_FLAGS.contains(&key.as_str())));
+    values.insert("tls".to_owned(), if has_tls { "on" } else { "off" }.to_owned());
     values
 }

@@ -1,6 +1,6 @@
 //! Says which thresholds rest on single runs of a random fault, and how to check them.
 
-use run_folder::sweep::PlanChanges;
+use run_folder::sweep::Options;
 
 use crate::claims::onset::SeriesClaims;
 use crate::judge::design::{effect_order, group};
@@ -11,7 +11,7 @@ use crate::judge::variants::random_kind;
 pub const CHECK_REPEATS: u32 = 5;
 
 /// Returns the levels around these thresholds, as the options of a sweep for each kind of fault.
-pub(super) fn find_levels(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Vec<PlanChanges> {
+pub(super) fn find_levels(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Vec<Options> {
     let steps = all
         .iter()
         .zip(claims)
@@ -25,12 +25,15 @@ pub(super) fn find_levels(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Ve
         if values.iter().all(|value| !value.contains(',')) {
             values = vec![values.join(",")];
         }
-        Some(PlanChanges { fault: vec![random_kind(effects[0])?], value: values, ..PlanChanges::default() })
+        let mut levels = Options::default();
+        levels.set("fault", &random_kind(effects[0])?);
+        levels.0.insert("value".to_owned(), values);
+        Some(levels)
     });
     kinds.collect()
 }
 
-pub(super) fn describe(levels: &PlanChanges) -> String {
+pub(super) fn describe(levels: &Options) -> String {
     format!(
         "These thresholds come from single runs of a random fault, and may be chance. To check them, record the sweep with `{} --repeat {CHECK_REPEATS}`.",
         levels.arguments().join(" ")

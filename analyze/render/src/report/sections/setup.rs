@@ -32,7 +32,7 @@ pub(super) fn section(part: &Part, _: &Writer<'_>) -> Result<Option<Markup>> {
             (fact("Recorded by", &values(part, recorder)))
         }
         @if let Some(plan) = &part.plan { @if !plan.plan.is_empty() {
-            details { summary { "Sweep plan" } pre { (plan.plan) } }
+            details { summary { "Sweep plan" } pre { (plan.resolved_plan()) } }
         } }
         details { summary { "etcd command line" } pre { (flags(part)) } }
     }))
@@ -72,10 +72,7 @@ fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
         Some(_) => part.runs().count(),
         None => plan.runs.iter().filter(|run| run.finished().is_some()).count(),
     };
-    let mut asked = Vec::new();
-    asked.extend(plan.asked.duration.as_ref().map(|duration| format!("--duration {duration}")));
-    asked.extend(plan.asked.repeat.map(|repeat| format!("--repeat {repeat}")));
-    asked.extend(plan.asked.seed.map(|seed| format!("--seed {seed}")));
+    let asked = plan.definition.as_ref().map(|definition| definition.changes.arguments()).unwrap_or_default();
     let mut words = vec![
         format!("{} (plan {})", plan.id, plan.name),
         format!(

@@ -36,8 +36,6 @@ pub(super) enum Request {
 pub(super) struct StatusResponse {
     #[serde(flatten)]
     status: ClusterStatus,
-    /// Missing if an older recorder started the daemon.
-    #[serde(default)]
     problems: Vec<Option<Problem>>,
 }
 
@@ -98,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn status_keeps_problem_parts_and_works_with_older_recorders() {
+    fn status_keeps_problem_parts() {
         let mut rows = rows();
         rows[2].problem = Some(Problem { log: logs::quoted("panic"), ..Problem::new("it exited") });
         let status = status(rows);
