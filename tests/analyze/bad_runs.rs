@@ -139,7 +139,7 @@ fn bad_files_are_named_and_do_not_stop_the_others() {
         (RunFolder::samples_parquet, "PAR1PAR1", "samples.parquet"),
         (RunFolder::manifest_json, "{", "manifest.json"),
         (RunFolder::manifest_json, "", "manifest.json"),
-        (RunFolder::manifest_json, newer, "format version 99 is not supported (this program reads up to version 14)"),
+        (RunFolder::manifest_json, newer, "format version 99 is not supported (this program reads up to version 15)"),
     ];
     let bad = cases.map(|(file, content, said)| {
         let run = write(&place, "bad", mid());

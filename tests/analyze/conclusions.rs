@@ -147,9 +147,9 @@ fn missing_runs_are_counted_for_each_sweep() {
     // Each of the three sweeps has six runs, and this keeps three of the first.
     let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12"]);
     assert_snapshot!(run(&mut place.analyze("verdict")).expect_code(0).stderr, @r"
-    warning: sweep 20261225_235008_stall0 is missing 3 runs; complete it with `recorder sweep stall0 --resume` and the sweep's --dir
-    warning: sweep 20261226_010253_compact is missing 6 runs; complete it with `recorder sweep compact --resume` and the sweep's --dir, or move sweeps/20261226_010253_compact.json away
-    warning: sweep 20261226_010745_same is missing 6 runs; complete it with `recorder sweep same --resume` and the sweep's --dir, or move sweeps/20261226_010745_same.json away
+    warning: sweep 20261225_235008_stall0 is missing 3 runs; record it again
+    warning: sweep 20261226_010253_compact is missing 6 runs; record it again, or move sweeps/20261226_010253_compact.json away
+    warning: sweep 20261226_010745_same is missing 6 runs; record it again, or move sweeps/20261226_010745_same.json away
     ");
 }
 

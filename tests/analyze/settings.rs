@@ -99,7 +99,7 @@ fn sizes_are_in_order_and_a_value_that_was_added_later_is_not_ranked() {
     let positions = ["memory 256 B ", "MiB 4 KiB ", "MiB 64 KiB "].map(|row| summary.find(row).expect(&summary));
     assert!(positions.is_sorted() && summary.contains("added to the sweep later"), "{summary}");
 
-    let medians = place.table("verdict --findings").into_iter().filter(|row| row["quantity"] == "median");
+    let medians = place.table("verdict --findings").into_iter().filter(|row| row["quantity"] == "response_p50");
     let reasons: Vec<_> =
         medians.filter(|row| row["against"] == labels[0]).map(|row| row["reason"].to_string()).collect();
     assert_eq!(reasons.iter().map(|reason| reason.contains("drifts")).collect::<Vec<_>>(), [false, true]);

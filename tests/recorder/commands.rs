@@ -138,7 +138,7 @@ fn what_cannot_be_drawn_is_refused_before_anything_is_made() {
     for (arguments, problem) in [
         ("torture --length 5s", "--length 5s"),
         ("torture --timelines 0", "--timelines"),
-        ("torture --cluster docker", "--cluster docker"),
+        ("torture --cluster docker", "--cluster does not apply"),
     ] {
         let refused = run(&mut place.recorder(arguments)).expect_code(2);
         assert!(refused.stderr.contains(problem), "{}", refused.stderr);

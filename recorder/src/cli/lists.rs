@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::builder::Resettable;
+use clap::builder::{PossibleValue, Resettable};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use itertools::Itertools;
@@ -45,7 +45,13 @@ fn to_list(declared: &Arg) -> Arg {
     }
     if declared.get_long().is_some_and(|key| !ETCD_KEYS.contains(&key)) {
         let help = declared.get_help().map(ToString::to_string).unwrap_or_default();
-        arg = arg.help(help.split(" [default:").next().unwrap_or_default().to_owned()).long_help(Resettable::Reset);
+        let mut help = help.split(" [default:").next().unwrap_or_default().to_owned();
+        arg = arg.help(&help);
+        let choices = declared.get_possible_values();
+        if !choices.is_empty() && !is_switch(declared) {
+            help += &format!("\n\n[possible values: {}]", choices.iter().map(PossibleValue::get_name).join(", "));
+        }
+        arg = arg.long_help(help);
     }
     arg.value_parser(clap::value_parser!(String)).action(ArgAction::Append).help_heading(
         "Options of `recorder run`; each replaces a key of the plan, and takes a list, as in --nodes 3,5,7",

@@ -49,7 +49,7 @@ pub struct SweepCommand {
     /// The options of `recorder run`. It comes first, because clap consumes the others as it reads them.
     #[command(flatten)]
     pub typed: TypedOptions,
-    /// TOML file that describes the runs, a preset, or with --resume the id of a sweep [default: slow-follower-short]
+    /// Plan file, preset, or with --resume the id of a sweep [default: slow-follower-short]
     #[arg(value_name = "PLAN.toml", conflicts_with = "preset")]
     pub plan: Option<PathBuf>,
     /// Values of a list that were separated by spaces, for a better error than clap's.

@@ -19,51 +19,38 @@ fn plan(line: &str) -> RunSpec {
 }
 
 /// Checks the positional arguments: `(pacing, operations, duration, fault, target, at, for, attachment)`.
-fn check(
-    line: &str,
-    load: (Pacing, Option<u64>, u64),
-    fault: Option<(Effect, Target, u64, Option<u64>)>,
-    attachment: Attachment,
-) {
+fn check(line: &str, fault: Option<(Effect, Target, u64, Option<u64>)>) {
     let spec = plan(line);
     let workload = &spec.workload;
-    assert_eq!((workload.pacing, workload.operations, workload.duration_ms), (load.0, load.1, Some(load.2)), "{line}");
+    assert_eq!(
+        (workload.pacing, workload.concurrency, workload.duration_ms),
+        (Pacing::Closed, 10, Some(120_000)),
+        "{line}"
+    );
+    assert_eq!(workload.attachment, Attachment::RoundRobin, "{line}");
     let planned = spec.fault.map(|fault| (fault.effect, fault.target, fault.at_ms, fault.for_ms));
     assert_eq!(planned, fault, "{line}");
-    assert_eq!(workload.attachment, attachment, "{line}");
 }
 
 #[test]
-fn the_older_scripts_arguments_work_as_typed() {
-    let (even, closed) = ((Pacing::Even, Some(10_000)), Pacing::Closed);
+fn the_older_scripts_arguments_work_as_typed_and_give_one_load() {
     let delay = |ms: u64| Effect::delay(ms * 1000);
-    check("recorder slow-leader 0ms 0 baseline none 0", (even.0, even.1, 120_000), None, Attachment::RoundRobin);
+    check("recorder slow-leader 0ms 0 baseline none 0", None);
     check(
         "recorder slow-leader 20ms 60 slowleader_mid20ms delay 30",
-        (even.0, even.1, 120_000),
         Some((delay(20), Target::Leader, 30_000, Some(60_000))),
-        Attachment::RoundRobin,
     );
-    check("recorder slow-follower 0ms 120 baseline delay 0", (closed, None, 120_000), None, Attachment::Target);
-    check(
-        "recorder slow-follower 100ms 120 delay100_mid delay 60",
-        (closed, None, 120_000),
-        Some((delay(100), Target::Follower, 60_000, None)),
-        Attachment::Target,
-    );
+    check("recorder slow-follower 0ms 120 baseline delay 0", None);
+    check("recorder slow-follower 100ms 120 delay100_mid delay 60", Some((delay(100), Target::Follower, 60_000, None)));
     check(
         "recorder slow-follower 20% 120 loss20_full loss 0",
-        (closed, None, 120_000),
         Some((Effect::Loss { loss_percent: 20.0 }, Target::Follower, 0, None)),
-        Attachment::Target,
     );
     // These arguments require a value, also for kinds without one.
     for (kind, effect) in [("pause", Effect::Pause), ("kill", Effect::Kill), ("partition", Effect::Partition)] {
         check(
             &format!("recorder slow-follower 0 120 {kind}_mid {kind} 60"),
-            (closed, None, 120_000),
             Some((effect, Target::Follower, 60_000, None)),
-            Attachment::Target,
         );
     }
 }

@@ -213,7 +213,8 @@ fn value_that_is_added_to_a_sweep_without_a_fault_is_an_extension() {
 fn typed_options_replace_the_stored_ones_that_they_contradict() {
     let stored = "--fault loss --value 5% --rate 50 --etcd-flag max-wals=1 --etcd-flag election-timeout=2s \
                   --endpoints a:1 --allow-remote --repeat 2";
-    let definition = source::read(&parse(&split(&format!("sweep {stored}"))).unwrap()).unwrap().0.definition;
+    let definition =
+        source::read(&parse(&split(&format!("sweep {stored} --keep-disturbed"))).unwrap()).unwrap().0.definition;
     let merge = |typed: &str| {
         let args = parse(&split(&format!("sweep {typed}"))).unwrap();
         earlier::merge_options(&definition, &args.typed.options).arguments().join(" ")
@@ -222,7 +223,7 @@ fn typed_options_replace_the_stored_ones_that_they_contradict() {
     assert_eq!(
         merge("--fault pause --concurrency 4 --etcd-flag ETCD_MAX_WALS=1,2 --endpoints b:1 --until 10%"),
         "--fault pause --concurrency 4 --endpoints b:1 --etcd-flag ETCD_MAX_WALS=1,2 --etcd-flag election-timeout=2s \
-         --until 10%"
+         --keep-disturbed --until 10%"
     );
 }
 

@@ -96,8 +96,10 @@ pub(super) fn values(key: &str, texts: &[String]) -> Result<Vec<String>, OptionE
 
 /// Whether the commas of a text belong to its value, as in a command, or in `--also 'reorder 25%,10ms'`.
 fn is_one_value(key: &str, text: &str) -> bool {
+    let is_valid = |text| RunOptions::from_keys(&[(key, text)]).is_ok();
     let has_words = text.split(',').any(|part| part.trim().contains(' '));
-    FREE_TEXT_KEYS.contains(&key) || (has_words && RunOptions::from_keys(&[(key, text)]).is_ok())
+    let is_list = key != "app" && text.split(',').all(is_valid);
+    FREE_TEXT_KEYS.contains(&key) || (has_words && is_valid(text) && !is_list)
 }
 
 /// Returns the values of `--etcd-flag` as keys of an `[[etcd]]` block.

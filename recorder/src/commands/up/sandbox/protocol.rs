@@ -107,9 +107,5 @@ mod tests {
         let received = serde_json::from_value::<StatusResponse>(response).unwrap().into_status();
         assert_eq!(received, status);
         assert_eq!(received.members[2].problem_in_short().as_deref(), Some("it exited"));
-
-        let older_response = serde_json::to_value(&status).unwrap();
-        let received = serde_json::from_value::<StatusResponse>(older_response).unwrap().into_status();
-        assert_eq!(received.members[2].problem, Some(Problem::new(text)));
     }
 }
