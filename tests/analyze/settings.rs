@@ -96,7 +96,8 @@ fn sizes_are_in_order_and_a_value_that_was_added_later_is_not_ranked() {
     let labels = ["healthy_value-size256B", "healthy_value-size4KiB", "healthy_value-size64KiB"];
     let place = Workplace::with_runs(FORMAT_15, &labels);
     let summary = summary(&place);
-    let positions = ["memory 256 B ", "MiB 4 KiB ", "MiB 64 KiB "].map(|row| summary.find(row).expect(&summary));
+    let positions =
+        ["memory 256 B ", "MiB 4 KiB ", "MiB 64 KiB, added later "].map(|row| summary.find(row).expect(&summary));
     assert!(positions.is_sorted() && summary.contains("added to the sweep later"), "{summary}");
 
     let medians = place.table("verdict --findings").into_iter().filter(|row| row["quantity"] == "response_p50");

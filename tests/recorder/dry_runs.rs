@@ -119,9 +119,12 @@ fn sweep_of_settings_keeps_the_clients_that_an_earlier_version_gave_it() {
         let table = run(&mut place.recorder(&format!("sweep {name} --resume --dry-run"))).expect_code(0).stdout;
         assert!(table.contains("\n3 runs to record") && table.matches("round-robin").count() == 6, "{table}");
     }
-    let more = format!("sweep {typed} --resume --repeat 4 --dry-run");
-    assert!(run(&mut place.recorder(&more)).expect_code(2).error().contains("workload.attachment changed"));
-    run(place.recorder(&more).args(["--attach", "round-robin"])).expect_code(0);
+    for (more, runs) in [("--repeat 4", 5), ("--etcd-flag election-timeout=4s", 6)] {
+        let table = run(&mut place.recorder(&format!("sweep {typed} {more} --resume --dry-run"))).expect_code(0).stdout;
+        assert!(table.contains(&format!("\n{runs} runs to record")), "{table}");
+    }
+    let plan = run(&mut place.recorder(&format!("sweep {typed} --resume --print-plan"))).expect_code(0).stdout;
+    assert!(plan.contains("attach = \"round-robin\"") && !plan.contains("attach = \"target\""), "{plan}");
 }
 
 #[test]

@@ -193,9 +193,9 @@ pub struct SlowFollowerCommand {
 /// The load of `slow-leader` and `slow-follower`.
 #[derive(Debug, Args)]
 pub struct LoadArgs {
-    /// How requests are spread over time [default: closed; with --rate: constant]
+    /// How requests are spread over time [default: closed]
     ///
-    /// 'even' sends 10,000 requests.
+    /// 'even' sends 10,000 requests. With --rate, the default is constant.
     #[arg(long, value_enum, help_heading = "Workload")]
     pub pacing: Option<Pacing>,
     /// Requests per second, sent even when etcd is slow (open loop)
@@ -275,10 +275,11 @@ options! {
         /// [default: own; for containers: host, or own with rootless Docker, the queue shaper or a kernel without netem]
         #[arg(long, value_name = "PLACE", value_parser = ClientPlace::from_text, help_heading = "Workload")]
         pub client_at: Option<ClientPlace>,
-        /// Maximum requests in flight [default: 16; with --rate: 30000]
+        /// Clients, or with --rate the most requests in flight
         ///
         /// In a closed loop, this is the number of clients; each waits for a response before it sends its next request.
-        /// slow-leader and slow-follower have 10 by default. With --rate, the default is 512 on clusters that Laggard did not start.
+        /// [default: 16; for slow-leader and slow-follower: 10; with --rate: 30000, or 512 on clusters that Laggard did
+        /// not start]
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub concurrency: Option<u32>,
         /// Number of connections to each member, shared by all clients

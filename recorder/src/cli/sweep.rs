@@ -61,7 +61,7 @@ pub struct SweepCommand {
     /// Number of times to record each run [default: from the plan, or 1]
     ///
     /// Each repeat uses a new random order. With --until, this is the maximum, and defaults to 30.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N")]
     pub repeat: Option<u32>,
     /// Add repeats until results are this precise, as in 'p99 ±10%'
     ///

@@ -87,11 +87,14 @@ impl<'a> Changes<'a> {
             [FaultKind::None] => vec![faults::HEALTHY.to_owned()],
             _ => self.kinds.iter().map(ToString::to_string).collect(),
         };
-        words.extend(self.lists.iter().filter(|(_, values)| values.len() > 1).map(|(key, _)| (*key).to_owned()));
-        words.extend(
-            self.etcd.iter().filter(|factor| factor.values.len() > 1).map(|factor| factor.name.replace(':', "-")),
-        );
+        words.extend(self.varied_keys().map(|key| key.replace(':', "-")));
         words
+    }
+
+    /// Returns the keys that have a list, apart from the faults and their strengths.
+    pub(crate) fn varied_keys(&self) -> impl Iterator<Item = &str> {
+        let keys = self.lists.iter().filter(|(_, values)| values.len() > 1).map(|(key, _)| *key);
+        keys.chain(self.etcd.iter().filter(|factor| factor.values.len() > 1).map(|factor| factor.name.as_str()))
     }
 
     /// Returns the plan with the changes.

@@ -20,9 +20,9 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use recorder_system::error::{Error, Result};
+use run_folder::Label;
 use run_folder::manifest::Role;
 use run_folder::spec::{ClusterSpec, KeyDistribution, Pacing, RunSpec, WorkloadSpec};
-use run_folder::{Label, SweepManifest};
 
 use self::combination::Baseline;
 use self::expansion::Expansion;
@@ -69,17 +69,6 @@ pub(crate) struct SweepPlan {
 }
 
 impl SweepPlan {
-    /// Returns the runs that a sweep has stored.
-    pub(crate) fn from_manifest(sweep: &SweepManifest) -> Self {
-        let runs = sweep.runs.iter().map(|run| Planned {
-            repeat: run.repeat,
-            role: run.role,
-            extension: run.extension,
-            spec: run.spec.clone(),
-        });
-        Self { seed: sweep.seed, repeat: sweep.repeat, runs: runs.collect(), duplicates: Vec::new() }
-    }
-
     /// Plans the sweep.
     pub(crate) fn new(file: &PlanFile) -> Result<Self> {
         let seed = file.seed.unwrap_or_else(super::drawn_seed);

@@ -1,6 +1,5 @@
 //! Numbers members by etcd's ids. A leader, or the member behind a load balancer, need not be one of the endpoints.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use recorder_system::lock;
@@ -14,8 +13,6 @@ use crate::transport::addresses::Endpoint;
 pub struct MemberIndex {
     members: Vec<MemberId>,
     outside: Arc<Mutex<Vec<u64>>>,
-    /// Whether an outside member has responded.
-    has_outside_responder: Arc<AtomicBool>,
     /// The endpoints of an external cluster, which may lead to other members than expected; empty for other clusters.
     endpoints: Arc<[Endpoint]>,
 }
@@ -63,15 +60,8 @@ impl MemberIndex {
         if self.members[endpoint].get() == 0 && !self.is_shared(endpoint) {
             // The member was down at the start.
             self.members[endpoint].set(id);
-        } else {
-            self.has_outside_responder.store(true, Ordering::Relaxed);
         }
         self.resolve(id)
-    }
-
-    /// Whether rows and samples may belong to outside members.
-    pub fn has_outside_responders(&self) -> bool {
-        self.has_outside_responder.load(Ordering::Relaxed) || self.endpoints.iter().any(Endpoint::is_shared)
     }
 
     /// Whether a member is known to belong to the cluster.

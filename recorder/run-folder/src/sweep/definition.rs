@@ -80,7 +80,7 @@ pub struct Definition {
     pub changes: Options,
     /// The other options: repeats, the seed, and those about this machine.
     pub options: Options,
-    /// The plan with the changes, in TOML. Absent before format 15, where only the sweep's runs tell what they meant.
+    /// The plan with the changes, in TOML. Absent before format 15.
     pub resolved_plan: Option<String>,
 }
 

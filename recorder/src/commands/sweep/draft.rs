@@ -50,10 +50,7 @@ impl<'a> Draft<'a> {
             }
             file.repeat = Some(until::most(args.repeat)?.max(begun.map_or(0, |sweep| sweep.repeat)));
         }
-        let plan = match begun {
-            Some(sweep) if source.definition.resolved_plan.is_none() => SweepPlan::from_manifest(sweep),
-            _ => SweepPlan::new(&file)?,
-        };
+        let plan = SweepPlan::new(&file)?;
         for warning in sweep::warnings(&file)? {
             terminal::line(format_args!("warning: {warning}"));
         }
@@ -99,10 +96,8 @@ impl<'a> Draft<'a> {
         let mut dropped = Vec::new();
         if let Some(earlier) = &self.earlier {
             dropped = earlier.find_dropped(&args.places.dir)?;
-            if self.definition.resolved_plan.is_some() {
-                resume::keep_labels(&mut self.plan, earlier);
-                self.plan.assign_extensions(&[&earlier.runs[..], &dropped].concat());
-            }
+            resume::keep_labels(&mut self.plan, earlier);
+            self.plan.assign_extensions(&[&earlier.runs[..], &dropped].concat());
         }
         let mut until = self.precision.map(|precision| Until::new(precision, &mut self.plan, self.earlier.as_ref()));
         let plan = &self.plan;
@@ -160,11 +155,7 @@ impl<'a> Draft<'a> {
             _ => cluster.fit(specs)?,
         }
         let began_whole = self.earlier.as_ref().is_some_and(|earlier| earlier.left_out.is_none());
-        let left_out = match &self.source.begun {
-            Some(sweep) if self.definition.resolved_plan.is_none() => sweep.left_out.clone(),
-            _ if is_preset && !began_whole => left_out::remove_impossible(&mut self.plan)?,
-            _ => None,
-        };
+        let left_out = if is_preset && !began_whole { left_out::remove_impossible(&mut self.plan)? } else { None };
         if args.dry_run {
             left_out::warn_of_refusal(&self.plan)?;
         }

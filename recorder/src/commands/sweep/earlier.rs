@@ -8,9 +8,10 @@ use recorder_system::error::{Error, OptionError, Result};
 use run_folder::SweepManifest;
 use run_folder::sweep::{Definition, Options, PlanOrigin};
 
+use super::default_plan;
 use super::source::name_from_path;
 use crate::cli::{CredentialOptions, RunOptions, SweepCommand, name_of};
-use crate::plan::changes::split_flag;
+use crate::plan::changes::{Changes, split_flag};
 
 /// Options, and the stored ones that they void if they are given another value.
 const REPLACED: [(&[&str], &[&str]); 4] = [
@@ -92,6 +93,17 @@ fn choose(args: &SweepCommand, ids: &[String]) -> Result<SweepManifest> {
         sweeps.into_iter().unique_by(|sweep| (sweep.name.clone(), definition(sweep).changes.arguments())).collect();
 
     let typed = list_values(&args.typed.options);
+    if name.is_none() && !sweeps.is_empty() {
+        sweeps.retain(|sweep| may_extend(&typed, &definition(sweep).changes));
+        if sweeps.is_empty() {
+            return Err(OptionError::invalid(
+                "--resume",
+                format!("no sweep in {} has these options", results.display()),
+            )
+            .hint("omit --resume to start a new sweep; to add an option to a sweep, give its id")
+            .into());
+        }
+    }
     if sweeps.iter().any(|sweep| !list_values(&definition(sweep).changes).is_disjoint(&typed)) {
         sweeps = sweeps.into_iter().min_set_by_key(|sweep| {
             let Definition { origin, changes, .. } = definition(sweep);
@@ -109,6 +121,13 @@ fn choose(args: &SweepCommand, ids: &[String]) -> Result<SweepManifest> {
         sweeps.retain(is_unfinished);
     }
     sweeps.into_iter().exactly_one().map_err(|sweeps| no_single_sweep(&sweeps.collect_vec(), name.as_deref(), results))
+}
+
+/// Whether typed values may be those of a stored sweep, and not another question: it has their keys, and one of their faults.
+fn may_extend(typed: &BTreeSet<(&str, &str)>, stored: &Options) -> bool {
+    let mut faults = typed.iter().filter(|(key, _)| *key == "fault").peekable();
+    let has_fault = faults.peek().is_none() || faults.any(|fault| list_values(stored).contains(fault));
+    has_fault && typed.iter().all(|(key, _)| *key == "etcd" || stored.contains(key))
 }
 
 /// Returns the values of all lists, with their keys.
@@ -134,6 +153,21 @@ fn no_single_sweep(sweeps: &[SweepManifest], name: Option<&str>, results: &Path)
             .hint(format!("add the id of one to the command:\n  {}", choices.join("\n  ")))
     };
     OptionError::invalid("--resume", error).into()
+}
+
+/// Adds what versions before 0.7 implied if these options changed the default plan, so that such a sweep can continue.
+pub(super) fn spell_out_defaults(definition: &mut Definition, stored: &Options) {
+    let mut settings = stored.clone();
+    settings.remove(&["fault", "value", "target", "rate", "concurrency"]);
+    if !Changes::parse(&settings).is_ok_and(|settings| settings.varied_keys().next().is_some()) {
+        if stored.contains("fault") {
+            definition.origin = PlanOrigin::Preset(name_of(&default_plan::PRESET));
+        }
+    } else if stored.get("fault") != ["none"] {
+        for (key, value) in [("attach", "round-robin"), ("fault", "loss,delay")] {
+            definition.changes.0.entry(key.to_owned()).or_insert_with(|| vec![value.to_owned()]);
+        }
+    }
 }
 
 /// Returns the stored options of a sweep, with those that were typed in their place.

@@ -9,7 +9,6 @@ use run_folder::sweep::{Definition, PlanOrigin, SweepLock};
 use run_folder::{Label, Part, SweepManifest};
 use sha2::{Digest, Sha256};
 
-use super::source::has_same_repeats;
 use crate::plan::file::PlanFile;
 
 /// What all parts have in common without being told.
@@ -56,7 +55,7 @@ pub(super) fn find_begun(
         is_same_plan
             && sweep.parts == Some(part.of)
             && stored.changes == definition.changes
-            && has_same_repeats(stored, definition)
+            && ["repeat", "seed"].iter().all(|name| stored.options.get(name) == definition.options.get(name))
     }))
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use findings::design::flatten_json;
 use itertools::Itertools;
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::file_system;
@@ -9,7 +10,7 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Backend, RunSpec};
 use run_folder::sweep::SweepRun;
 use run_folder::{RunFolder, SweepManifest};
-use serde_json::Value;
+use serde_json::json;
 
 use super::source::PlanSource;
 use crate::cli::SweepCommand;
@@ -24,6 +25,9 @@ const LISTED_MAX: usize = 20;
 pub(super) fn read_earlier(source: &PlanSource, args: &SweepCommand) -> Result<Option<SweepManifest>> {
     let results = &args.places.dir;
     if let Some(earlier) = &args.earlier {
+        if args.dry_run {
+            terminal::line(format_args!("--resume continues sweep {}", earlier.id));
+        }
         return Ok(Some(SweepManifest::read(results, &earlier.id)?));
     }
     // A part always goes on with what is there.
@@ -173,7 +177,7 @@ pub(super) fn merge(
             earlier.id,
             lines.join("\n  ")
         ))
-        .hint("use --force to resume anyway, or omit --resume and use another --dir to start a new sweep"));
+        .hint("to add values, list the earlier ones too; use --force to drop the runs that differ, or omit --resume to start a new sweep"));
     }
     let extending = added.iter().filter(|run| run.extension.is_some() && run.role != Role::Baseline);
     if extending.clone().any(|run| run.spec.fault.is_some()) {
@@ -202,12 +206,7 @@ fn is_same(old: &SweepRun, new: &Planned) -> bool {
 
 /// Describes the differences, in a line for each label. For a run in both, it lists the changed fields.
 fn differences(removed: &[&SweepRun], added: &[&Planned]) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    let mut add = |line: String| {
-        if !lines.contains(&line) {
-            lines.push(line);
-        }
-    };
+    let mut lines = Vec::new();
     let mut unmatched: Vec<&&Planned> = added.iter().collect();
     for old in removed {
         let counterpart = unmatched
@@ -216,37 +215,28 @@ fn differences(removed: &[&SweepRun], added: &[&Planned]) -> Vec<String> {
         let what = |role: Role| if role == Role::Experiment { String::new() } else { format!(" ({})", role.as_str()) };
         match counterpart.map(|at| unmatched.remove(at)) {
             Some(new) => {
-                let (was, is) = (value(&old.spec), value(&new.spec));
-                let mut fields = Vec::new();
-                differing("", &was, &is, &mut fields);
-                add(format!("{}{}: {}", old.spec.label, what(old.role), fields.join(", ")));
+                lines.push(format!("{}{}: {}", old.spec.label, what(old.role), changed_fields(&old.spec, &new.spec)));
             }
-            None => add(format!("{}{}, repeat {}: no longer in the plan", old.spec.label, what(old.role), old.repeat)),
+            None => lines.push(format!(
+                "{}{}, repeat {}: no longer in the plan",
+                old.spec.label,
+                what(old.role),
+                old.repeat
+            )),
         }
     }
     for new in unmatched {
-        add(format!("{}, repeat {}: new in the plan", new.spec.label, new.repeat));
+        lines.push(format!("{}, repeat {}: new in the plan", new.spec.label, new.repeat));
     }
-    lines
+    lines.into_iter().unique().collect()
 }
 
-fn value(spec: &RunSpec) -> Value {
-    serde_json::to_value(spec.as_planned()).unwrap_or_default()
-}
-
-fn differing(path: &str, was: &Value, is: &Value, fields: &mut Vec<String>) {
-    match (was, is) {
-        (Value::Object(was), Value::Object(is)) => {
-            let mut keys: Vec<_> = was.keys().chain(is.keys()).collect();
-            keys.sort();
-            keys.dedup();
-            for key in keys {
-                let of = |object: &serde_json::Map<String, Value>| object.get(key).cloned().unwrap_or_default();
-                let path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
-                differing(&path, &of(was), &of(is), fields);
-            }
-        }
-        _ if was == is => {}
-        _ => fields.push(format!("{path} changed from {was} to {is}")),
-    }
+fn changed_fields(old: &RunSpec, new: &RunSpec) -> String {
+    let [old, new] = [old, new].map(|spec| flatten_json(&json!(spec.as_planned())));
+    let changed = old.keys().merge(new.keys()).dedup().filter(|field| old.get(*field) != new.get(*field));
+    let mut changes = changed.map(|field| {
+        let [was, is] = [&old, &new].map(|fields| fields.get(field).map_or("none", String::as_str));
+        format!("{field} changed from {was} to {is}")
+    });
+    changes.join(", ")
 }

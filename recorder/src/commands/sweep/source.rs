@@ -26,7 +26,6 @@ pub(crate) struct PlanSource {
     pub(crate) name: Label,
     /// The plan as it was written.
     pub(crate) text: String,
-    /// It has no resolved plan if the runs of an older sweep stand for that.
     pub(crate) definition: Definition,
     /// The resolved plan.
     pub(crate) file: PlanFile,
@@ -64,9 +63,10 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
     CredentialOptions::store(&args.places.credentials, &mut options);
     let mut args = with_options(args, &options)?;
     let (origin, text) = read_text(&args)?;
-    let written = parse(&origin, &text, &args.places)?;
+    let mut written = parse(&origin, &text, &args.places)?;
     let (changes, options) = options.0.into_iter().partition(|(name, texts)| is_change(name, texts, &written));
-    let definition = Definition { origin, changes: Options(changes), options: Options(options), resolved_plan: None };
+    let mut definition =
+        Definition { origin, changes: Options(changes), options: Options(options), resolved_plan: None };
     if definition.changes.contains("etcd") {
         args.places.etcd.program = None;
     }
@@ -75,6 +75,13 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
         Some(part) => parts::find_begun(&args.places.dir, &definition, &text, part)?,
         None => args.earlier.clone(),
     };
+    if let Some(stored) = begun.as_ref().map(earlier::definition)
+        && stored.resolved_plan.is_none()
+        && definition.origin == PlanOrigin::Default
+    {
+        earlier::spell_out_defaults(&mut definition, &stored.changes);
+        written.is_default = definition.origin == PlanOrigin::Default;
+    }
     // Unless the command changes a sweep, it continues as it was resolved, whatever the options mean in this version.
     let unchanged = begun.as_ref().filter(|sweep| sweep.plan == text || args.part.is_some()).map(earlier::definition);
     let unchanged = unchanged.filter(|stored| stored.changes == definition.changes);
@@ -85,8 +92,6 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
     };
     file.repeat = args.repeat.or(file.repeat);
     file.seed = args.seed.or(file.seed);
-    let keeps_stored_runs = args.until.is_none()
-        && unchanged.is_some_and(|stored| stored.resolved_plan.is_none() && has_same_repeats(stored, &definition));
 
     let name = match (&begun, &definition.origin) {
         (Some(sweep), _) => sweep.name.clone(),
@@ -96,13 +101,8 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
     };
     args.places = file.places(&args.places);
     let mut source = PlanSource { name, text, definition, file, begun };
-    source.definition.resolved_plan = (!keeps_stored_runs).then(|| source.to_toml());
+    source.definition.resolved_plan = Some(source.to_toml());
     Ok((source, args))
-}
-
-/// Whether two definitions ask for the same repeats, in the same order.
-pub(super) fn has_same_repeats(one: &Definition, other: &Definition) -> bool {
-    ["repeat", "seed"].iter().all(|name| one.options.get(name) == other.options.get(name))
 }
 
 /// Parses the options that are not keys of the plan.
@@ -110,6 +110,9 @@ fn with_options(args: &SweepCommand, options: &Options) -> Result<SweepCommand> 
     let mut pairs: Vec<_> = options.pairs().into_iter().map(|(name, value)| (name, value.unwrap_or("true"))).collect();
     pairs.retain(|(name, _)| *name == "etcd" || !RunOptions::is_key(name));
     let parsed = RunOptions::from_keys(&pairs)?;
+    if parsed.repeat == Some(0) {
+        return Err(OptionError::new("--repeat", "is 0").hint("use 1 or more").into());
+    }
     Ok(SweepCommand {
         repeat: parsed.repeat,
         seed: parsed.shared.seed,

@@ -201,6 +201,27 @@ fn any_sweep_is_resumed_by_its_id_or_its_command_and_extended_by_a_longer_list()
 }
 
 #[test]
+fn another_question_does_not_extend_a_sweep_unless_that_is_named() {
+    let mut study = Study::new();
+    let sweep = study.record("--fault none --watchers 0,4", 1);
+    for other in ["--fault none --tls on,off", "--fault pause --watchers 0,4"] {
+        assert!(study.plan(&format!("{other} --resume")).unwrap_err().message().contains("has these options"));
+    }
+    assert_eq!(study.plan(&format!("{} --tls on,off --resume", sweep.id)).unwrap().runs.len(), 4);
+}
+
+#[test]
+fn default_sweep_of_an_earlier_version_keeps_its_controls_and_whole_run_faults() {
+    let mut study = Study::new();
+    let mut sweep = study.record("slow-follower-short --fault delay --value 20ms --target leader", 1);
+    let definition = sweep.definition.as_mut().unwrap();
+    definition.origin = PlanOrigin::Default;
+    definition.resolved_plan = None;
+    sweep.write(study.results()).unwrap();
+    assert_eq!(study.plan("--resume --repeat 2").unwrap().runs.len(), 2 * sweep.runs.len());
+}
+
+#[test]
 fn value_that_is_added_to_a_sweep_without_a_fault_is_an_extension() {
     let mut study = Study::new();
     study.record("--fault none --nodes 3,5", 100);

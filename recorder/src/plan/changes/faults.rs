@@ -27,6 +27,9 @@ pub(super) fn apply(file: &mut PlanFile, changes: &Changes<'_>) -> Result<()> {
         set_values(file, changes)?;
     }
     let Some(targets) = changes.lists.get("target") else { return Ok(()) };
+    if changes.kinds == [FaultKind::None] && changes.typed.contains("do") {
+        return super::set(file, "target", targets);
+    }
     let targets: Vec<Target> = targets.iter().map(|target| parse_option("--target", target)).try_collect()?;
     set_targets(file, &targets)
 }
@@ -177,7 +180,7 @@ fn set_values(file: &mut PlanFile, changes: &Changes<'_>) -> Result<()> {
     if let Some(error) = error {
         return Err(match with_value.iter().find(|&&kind| split_values(kind, lists).is_ok()) {
             Some(&kind) => suggest(error, changes, &[kind], lists),
-            None => suggest(error, changes, &[first_kind], kinds::example(first_kind).map(str::to_owned).as_slice()),
+            None => suggest(error, changes, &[first_kind], &guess_values(first_kind, lists)),
         });
     }
     for block in file.blocks.iter_mut().filter(|block| block.has_experimental_fault()) {
@@ -186,6 +189,14 @@ fn set_values(file: &mut PlanFile, changes: &Changes<'_>) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns the lists with the usual unit of a kind of fault if they lack only that, and otherwise an example.
+fn guess_values(kind: FaultKind, lists: &[String]) -> Vec<String> {
+    let example = kinds::example(kind).unwrap_or_default();
+    let unit = example.trim_start_matches(|c: char| c.is_ascii_digit());
+    let completed: Vec<_> = lists.iter().map(|list| format!("{list}{unit}")).collect();
+    if split_values(kind, &completed).is_ok() { completed } else { vec![example.to_owned()] }
 }
 
 /// Splits the lists, and checks each value. Times become milliseconds, because labels show only their number.

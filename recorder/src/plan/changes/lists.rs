@@ -30,6 +30,7 @@ pub(super) fn split(list: &str, separators: &[char], bare_unit: Option<Unit>) ->
         _ => None,
     };
     let values = match (last_unit.filter(|unit| *unit != Unit::NONE), bare_unit) {
+        (_, Some(bare)) if bare == Unit::NONE => with_unit(&parts, Unit::NONE),
         (Some(last), Some(bare)) if !last.equals(bare) && with_unit(&parts, last) != parts => {
             let [own, borrowed] = [bare, last].map(|unit| with_unit(&parts, unit).join(","));
             return Err(Error::new(format!("{list} is unclear, because only its last number has a unit"))
@@ -67,7 +68,7 @@ pub(super) fn values(key: &str, texts: &[String]) -> Result<Vec<String>, OptionE
         _ if RunOptions::from_keys(&[(key, "1")]).is_err() => None,
         "TIME" => Some(Unit::SECOND),
         "SIZE" => Some(Unit::BYTE),
-        _ => None,
+        _ => Some(Unit::NONE),
     };
     let mut lists = Vec::new();
     for text in texts {

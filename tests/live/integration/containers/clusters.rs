@@ -203,7 +203,7 @@ fn sweep_stops_below_the_quota_and_its_commands_make_room() {
                 value-size = 16000\nclient-at = 'host'\nattach = 'small'";
     std::fs::write(place.path().join("plan.toml"), plan).unwrap();
     let stopped = recorder(&place, "sweep plan.toml --cluster docker:small").expect_code(3).stderr;
-    for part in ["will probably not fit into etcd's quota", "stopped with 1 of 2", "`recorder sweep plan --resume`"] {
+    for part in ["will probably not fit into etcd's quota", "stopped with 1 of 2", "_plan --resume`"] {
         assert!(stopped.contains(part), "no {part:?} in {stopped}");
     }
     assert_eq!(lines_of("exec small etcdctl alarm list"), [""; 0]);

@@ -215,6 +215,9 @@ fn row_name(series: &Series<'_>, row: &Row<'_>) -> String {
     match *row {
         Row::Reference if series.is_curve() => "none".to_owned(),
         Row::Reference => "no fault".to_owned(),
+        Row::Recorded(step, part) if part.factors().extension.is_some() && !part.experiment.has_fault() => {
+            format!("{}, added later", step_name(series, step))
+        }
         Row::Recorded(step, _) if series.varies_setting() => step_name(series, step),
         Row::Recorded(step, part) if part.experiment.has_leader_change => {
             format!("{}, leader changed", step_name(series, step))

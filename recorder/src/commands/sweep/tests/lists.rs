@@ -192,6 +192,18 @@ fn commas_separate_the_values_of_a_flag_unless_it_takes_a_list() {
 }
 
 #[test]
+fn errors_and_suggestions_keep_the_typed_numbers() {
+    assert!(plan("--rate 100,1k").unwrap_err().message().contains("\"1k\""));
+    assert!(plan("--fault loss --value 5,10").unwrap_err().to_string().contains("--value 5,10%"));
+}
+
+#[test]
+fn target_reaches_a_task_without_a_fault() {
+    let runs = plan("--fault none --do defrag --target leader").unwrap().runs;
+    assert_eq!(runs[0].spec.fault.as_ref().unwrap().target, Target::Leader);
+}
+
+#[test]
 fn word_after_a_switch_may_be_the_plan() {
     let runs = plan("--tls quick").unwrap().runs;
     assert!(runs.len() == 6 && runs.iter().all(|run| run.spec.cluster.etcd.settings().contains("auto-tls=true")));
