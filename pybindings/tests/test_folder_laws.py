@@ -305,7 +305,8 @@ def test_incomplete_sweep_gets_advice_that_works(builder, run, tmp_path):
     assert [run(command, tmp_path).code for command in [gate, f"{gate} --sweep {SWEEP}"]] == [5, 0]
 
     shutil.rmtree(min(tmp_path.glob("*_new")))
-    assert "--resume" in run(f"{gate} --sweep latest", tmp_path).stderr
+    # The plan is of a release whose sweeps cannot be resumed.
+    assert f"sweep {SWEEP} is missing 1 run; record it again" in run(f"{gate} --sweep latest", tmp_path).stderr
     shutil.rmtree(min(tmp_path.glob("*_new")))
     assert run(f"{gate} --sweep latest", tmp_path).code == 3
 
