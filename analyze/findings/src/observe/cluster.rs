@@ -120,8 +120,7 @@ impl ClusterHistory {
             );
         }
         let mut leaderless = Observation::default();
-        let gaps_ns = self.leadership.changes.iter().filter_map(|change| change.leaderless_ns);
-        for (from_ns, to_ns) in gaps_ns.filter(|&(_, to_ns)| to_ns > start_ns) {
+        for (from_ns, to_ns) in self.leadership.leaderless_ns().filter(|&(_, to_ns)| to_ns > start_ns) {
             let span_ns = from_ns.max(start_ns)..to_ns;
             leaderless.value += (span_ns.end - span_ns.start) as f64 / 1e6;
             leaderless.periods.extend(Period::spanning(phases, &span_ns));

@@ -122,7 +122,7 @@ pub enum Quantity {
     LeaderChanges,
     /// Elections that the previous leader won again.
     Reelections,
-    /// Time in which no majority reported a leader. Members that respond too late report none, even if they have one.
+    /// Time in which no majority reported a leader, unless the members only responded late.
     Leaderless,
     /// Time from the fault's end until no member was behind the leader.
     CatchUp,

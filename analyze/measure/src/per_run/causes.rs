@@ -90,7 +90,7 @@ fn elections(leadership: &Leadership, from_ns: i64, to_ns: i64) -> f64 {
 
 /// Returns the time in which no majority named a leader.
 fn leaderless_s(leadership: &Leadership, from_ns: i64, to_ns: i64) -> f64 {
-    let gaps = leadership.changes.iter().filter_map(|change| change.leaderless_ns);
+    let gaps = leadership.leaderless_ns();
     let inside = gaps.map(|(since_ns, until_ns)| (until_ns.min(to_ns) - since_ns.max(from_ns)).max(0));
     seconds(inside.sum())
 }

@@ -154,6 +154,17 @@ impl Leadership {
         }
     }
 
+    /// Returns the times without a leader. One that kept its term was never lost if the members were only silent.
+    pub fn leaderless_ns(&self) -> impl Iterator<Item = (i64, i64)> {
+        self.changes.iter().filter_map(|change| {
+            let (from_ns, to_ns) = change.leaderless_ns?;
+            let replies = self.replies.iter().filter(|reply| (from_ns..to_ns).contains(&reply.time_ns));
+            let mut answers = replies.filter_map(|reply| reply.answer);
+            let was_lost = change.outcome != Outcome::FoundAgain || answers.any(|answer| answer.leader.is_none());
+            was_lost.then_some((from_ns, to_ns))
+        })
+    }
+
     /// Whether the existing samples are conclusive throughout this time. See also [`Self::unsampled`].
     pub fn is_measured(&self, from_ns: i64, to_ns: i64) -> bool {
         self.recorded_ns.is_some()
@@ -515,6 +526,14 @@ mod tests {
         assert_eq!(periods(&found), [(0, Some(2), 0, 1000), (0, Some(2), 1100, 1100)]);
         let outcomes: Vec<_> = found.changes.iter().map(|change| change.outcome).collect();
         assert_eq!(outcomes, [Outcome::FoundAgain]);
+        assert_eq!(found.leaderless_ns().count(), 1, "two members reported no leader");
+    }
+
+    #[test]
+    fn members_that_answer_late_have_not_lost_their_leader() {
+        let found = leadership(&[(0, [(0, 2)]), (1000, [(-2, 2)]), (2000, [(0, 2)])]);
+        assert_eq!(found.changes[0].leaderless_ns, Some((1000 * MS, 2000 * MS)));
+        assert_eq!(found.leaderless_ns().count(), 0);
     }
 
     #[test]
