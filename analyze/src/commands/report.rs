@@ -29,8 +29,8 @@ pub(super) const HELP: &str = "\
 The report opens with the summary of the sweep. Its rows and plots link to a section for each experiment, and these to \
 their runs. Each sweep is reported separately; use --sweep to select one.
 
-It is one HTML file that works offline. Tables can be sorted and saved as CSV, and figures saved as SVG. Collapsed \
-details are expanded when you print it.
+It is one HTML file that works offline. Tables can be sorted and saved as CSV, and figures saved as SVG. In print, it has \
+the experiments, and whatever else you have unfolded.
 
 Only the 50 worst experiments of a sweep get plots. With over 200 runs, only the first repeats get a section.";
 
@@ -113,11 +113,16 @@ pub(super) fn read(matches: Matches, selection: &Selection, messages: &mut Messa
         part.requests = draw_requests(&part, &selected, messages)?;
         parts.push(part);
     }
+    // The latest sweep will be another one.
+    let lasting = match (&selection.sweep, &parts[..]) {
+        (Some(SweepChoice::Latest), [part]) => &part.selection,
+        _ => selection,
+    };
     Ok(report::Report {
         title: None,
         note: None,
         subject: subject(selection, &parts),
-        selection: selection.clone(),
+        selection: lasting.clone(),
         parts,
         warnings: messages.warnings.iter().map(|warning| one_line(&warning.to_string())).collect(),
         notes: messages.notes.iter().map(|note| one_line(&note.to_string())).collect(),
@@ -146,6 +151,12 @@ fn needs(runs: &[Run]) -> Needs {
 fn narrow(selection: &Selection, selected: &OpenRuns, part: &Analysis, is_divided: bool) -> Selection {
     let sweep = part.runs()[0].factors.sweep.clone().map(SweepChoice::Id);
     let mut narrowed = Selection { sweep, ..selection.clone() };
+    // A pattern that matches no run of the sweep would be an error.
+    let labels: Vec<_> = part.selected().map(|run| run.listed.label.clone()).collect();
+    narrowed.patterns = selected.matches.selection.patterns.clone();
+    if is_divided && narrowed.patterns.iter().any(|pattern| pattern.matches_any(&labels)) {
+        narrowed.patterns.retain(|pattern| pattern.matches_any(&labels));
+    }
     if selected.matches.catalog.is_single_run || !selection.names.is_empty() || (is_divided && narrowed.sweep.is_none())
     {
         narrowed.names = part.selected().map(|run| run.name().to_owned()).collect();

@@ -296,6 +296,22 @@ fn sweeps_have_parts_of_their_own() {
 }
 
 #[test]
+fn commands_of_a_part_have_only_its_own_patterns() {
+    let bundle = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../notebooks/data/recorded.tar.zst"));
+    let folder = tempfile::tempdir().unwrap();
+    let [page, plot] = ["report.html", "plot.svg"].map(|name| folder.path().join(name).display().to_string());
+    run_shown("analyze report DIR --pattern slowleader_mid20ms --pattern delay20_mid", bundle, &["--output", &page]);
+    let page = std::fs::read_to_string(page).unwrap();
+    let tree = parsed(&page);
+    let commands = named(&tree, "code").filter(|code| code.attribute("class") == Some("command")).map(text);
+    let commands: BTreeSet<_> = commands.filter(|command| command.contains("--kind delta")).collect();
+    assert_eq!(commands.len(), 2, "{commands:?}");
+    for command in commands {
+        run_shown(&command, bundle, &["--output", &plot]);
+    }
+}
+
+#[test]
 fn where_the_page_goes_and_what_is_left_out() {
     let results = tempfile::tempdir().expect("a folder");
     let steady: Vec<_> = (0..3000).map(|at| put(at * S / 100, S / 500)).collect();

@@ -75,11 +75,17 @@ fn a_reader_follows_links_sorts_and_saves() {
     browser.click("table th:nth-child(3) button");
     assert_eq!(browser.evaluate(p99s), recorded);
 
-    assert_eq!(browser.save("#table-1 .save"), ("overview.csv".to_owned(), export));
+    let (name, csv) = browser.save("#table-1 .save");
+    assert_eq!(name, "table-1.csv");
+    let shown = "[...document.querySelector('table').rows].map((row) => [...row.cells].map((cell) => cell.innerText))";
+    assert_eq!(json!(read_csv(&csv)), browser.evaluate(shown));
+    assert_eq!(browser.save("a[download='overview.csv']"), ("overview.csv".to_owned(), export));
     let (name, svg) = browser.save("#figure-1 .wide .save");
     assert_eq!(name, "figure-1.svg");
     let svg = roxmltree::Document::parse(&svg).unwrap();
     assert!(svg.descendants().any(|node| node.text().is_some_and(|text| text.trim() == "packet loss (%)")));
+    let text: String = svg.descendants().filter(|node| node.is_text()).filter_map(|node| node.text()).collect();
+    assert!(text.contains("onerror=alert(1)"), "the page's title is missing: {text}");
 
     let target = "{ const target = document.querySelector(':target');
                     const top = target.getBoundingClientRect().top;
@@ -106,6 +112,11 @@ fn a_reader_follows_links_sorts_and_saves() {
     fs::copy(&page, &sent).unwrap();
     browser.open(&sent, "#run-20270102_115437_loss20_mid");
     assert_eq!(browser.evaluate(target), json!(["run-20270102_115437_loss20_mid", true]));
+}
+
+fn read_csv(text: &str) -> Vec<Vec<String>> {
+    let reader = csv::ReaderBuilder::new().has_headers(false).from_reader(text.as_bytes());
+    reader.into_deserialize().map(Result::unwrap).collect()
 }
 
 /// Measures the page as it stands on screens, folded and unfolded.
@@ -160,7 +171,7 @@ fn on_paper(place: &Workplace, page: &Path, text: &str) {
     chromium::print(page, &pdf);
     let bytes = fs::read(&pdf).expect("a PDF");
     let pages = String::from_utf8_lossy(&bytes).matches("/Type /Page\n").count();
-    assert!((5..40).contains(&pages), "{pages} pages for twelve runs");
+    assert!((5..20).contains(&pages), "{pages} pages for twelve runs");
 
     assert_eq!(text.matches("@media print").count(), 1);
     let paper = text.replace("@media print", "@media all");
@@ -171,7 +182,8 @@ fn on_paper(place: &Workplace, page: &Path, text: &str) {
     assert!(seen["tables"].as_array().expect("tables").iter().all(fits), "tables are cut: {}", seen["tables"]);
     assert!(seen["pictures"].as_array().expect("pictures").iter().all(|size| fits(&size[0])), "{}", seen["pictures"]);
     let folded = seen["folded"].as_array().expect("details");
-    assert!(folded.iter().all(|height| pixels(height) > 20.0), "everything is unfolded: {folded:?}");
+    let printed = folded.iter().filter(|height| pixels(height) > 20.0).count();
+    assert_eq!(printed, text.matches("<details class=\"experiment\"").count(), "only experiments unfold: {folded:?}");
 }
 
 /// Has Chromium lay the page out in frames, and gives what it measured.

@@ -1,7 +1,10 @@
 //! The commands that a page shows. They name the results folder DIR, because its path means nothing to a reader.
 
+use std::collections::BTreeSet;
+
 use analyze_measure::model::RunAnalysis;
 use analyze_read::load::Selection;
+use run_folder::manifest::Role;
 use run_folder::shell::quoted;
 
 use super::Part;
@@ -27,6 +30,18 @@ pub(super) fn for_runs(command: &str, part: &Part, runs: &[&RunAnalysis]) -> Str
             Selection { names, patterns: Vec::new(), sweep: None, ..part.selection.clone() }
         }
     };
+    for_selection(command, &selection)
+}
+
+/// Returns a command for the part without its baselines and controls, unless it has nothing else.
+pub(super) fn for_experiments(command: &str, part: &Part) -> String {
+    let (experiments, others): (Vec<_>, Vec<_>) = part.runs().partition(|run| run.factors.role == Role::Experiment);
+    let labels: BTreeSet<_> = experiments.iter().map(|run| &run.factors.label).collect();
+    let mut selection = part.selection.clone();
+    if !labels.is_empty() && !others.is_empty() {
+        selection.patterns = labels.iter().filter_map(|label| label.parse().ok()).collect();
+        selection.names.retain(|name| experiments.iter().any(|run| run.name() == name));
+    }
     for_selection(command, &selection)
 }
 

@@ -25,7 +25,7 @@ const WORDS: &[(&str, &str)] = &[
         "ok: acknowledged. failed: definitely not applied. unknown: not acknowledged, but may have been applied. \
          unsent: abandoned before it was sent.",
     ),
-    ("throughput", "Acknowledged operations per second, counted in the phase in which they were scheduled."),
+    ("throughput", "Acknowledged operations per second, counted in the phase in which their responses arrived."),
     (
         "quantile, percentile, p50, p99",
         "p99 is the 99th percentile: 99 % of the operations took no longer. p50 is the median. High percentiles are where \

@@ -115,13 +115,9 @@ impl<'a> Writer<'a> {
         self.exports.borrow_mut().insert(export);
         let caption = html! {
             b { "Table " (number) ". " } (caption) " "
-            @if export.is_included(self.part) {
-                a .save href={ "#" (self.anchor_of(export)) } {
-                    @if export == Export::Summary { "Save all runs as CSV" } @else { "Save as CSV" }
-                }
-            } @else {
-                a href={ "#" (self.anchor_of(export)) } { "How to export it" }
-            }
+            // The script reveals it.
+            button .save type="button" hidden="hidden" { "Save as CSV" } " "
+            a .data href={ "#" (self.anchor_of(export)) } { "Unrounded data" }
         };
         html! { div .table { (html::table(table, &format!("table-{number}"), caption, find_anchor)) } }
     }

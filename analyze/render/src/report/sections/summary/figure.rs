@@ -56,7 +56,8 @@ fn draw_at(
     };
     if !over_time.is_empty() && !prefers_rows {
         writer.opening_timelines.get_or_init(|| over_time.iter().map(|run| run.experiment.clone()).collect());
-        return Ok(Some(with_command(part, "plot", plots::over_time::draw_svg(over_time, &figure)?)));
+        let Picture { svg, caption, .. } = plots::over_time::draw_svg(over_time, &figure)?;
+        return Ok(Some(CaptionedSvg { svg, caption, command: Some(commands::for_experiments("plot", part)) }));
     }
     (!rows.is_empty()).then(|| draw_rows(part, rows, &figure, width)).transpose()
 }
