@@ -158,7 +158,9 @@ fn recorder_agrees_with_the_verdict_and_the_report() {
         let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();
         let mut cells = report.split(['<', '>']).map(|text| text.replace("&gt;", ">"));
         for section in read_sweep(&place, &id).summary(&[]).sections {
-            assert!(verdict.contains(&section.table.to_string()), "{}\n{verdict}", section.table);
+            for block in section.table.to_blocks(80, 5) {
+                assert!(verdict.contains(&block.to_string()), "{block}\n{verdict}");
+            }
             for cell in section.table.rows.iter().flat_map(|row| &row.cells).filter(|cell| !cell.is_empty()) {
                 assert!(cells.any(|text| text == *cell), "{cell} is missing from the report, or out of order");
             }

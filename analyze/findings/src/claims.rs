@@ -42,3 +42,4 @@ pub(crate) mod variants;
 pub use all_clear::is_all_clear;
 pub use evidence::{Basis, Evidence, RunContext};
 pub use limits::SetupLimit;
+pub use shortfall::LateResponses;

@@ -14,7 +14,7 @@ mod observe;
 pub mod recording;
 pub mod text;
 
-pub use claims::{Basis, Evidence, RunContext, SetupLimit, is_all_clear};
+pub use claims::{Basis, Evidence, LateResponses, RunContext, SetupLimit, is_all_clear};
 pub use judge::{
     AbsentRun, Against, Answer, Assessment, Certainty, Contrast, Doubt, Finding, Harm, IntervalKind, JudgedExperiment,
     Level, NOISE_FLOOR_MIN, REPEATS_MAX, Reference, Scale, Split, agreement, assess, compare, design, mark_incomplete,

@@ -10,7 +10,6 @@ use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::output::text::TextTable;
 use analyze_render::text;
 use clap::{Args, ValueEnum};
 use run_folder::manifest::Role;
@@ -25,7 +24,7 @@ who was hurt, and what the rows show about the cause. With several faults, it gi
 below it is one finding, compared with the value before the fault, or with the baselines if the fault lasts the whole \
 run. A sweep's experiments \
 without a fault are compared with each other. Several experiments end with a summary, which says where the harm begins; \
---by sweep prints only that, and exports the rows of its tables with the columns of --overview.
+--by sweep prints only that, and exports the rows of its tables with the columns of --overview --wide.
 
 Latency or throughput counts as changed if it moved by more than x1.25 and beyond normal variation, with p < 0.01 \
 over the repeats. A large effect in every run also counts as a change. A value counts as unchanged only if its entire \
@@ -71,7 +70,7 @@ impl Query for Verdict {
             DocumentedTable::new(
                 "verdict",
                 "analyze verdict",
-                "what the fault did, in words; one row per label or run. With --by sweep, it has the columns of overview",
+                "what the fault did, in words; one row per label or run. With --by sweep, it has all columns of overview",
                 &[&VerdictRow::describe()],
             ),
             DocumentedTable::new(
@@ -95,7 +94,7 @@ impl Query for Verdict {
         let analysis = super::load_ratios(selection, &needs, messages)?;
         let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Repeats };
         if self.by == VerdictBy::Sweep && !self.findings {
-            return self.answer_summaries(&analysis);
+            return Self::answer_summaries(&analysis);
         }
         let verdicts = verdict::by_repeats(&analysis, pooling);
         if self.overview {
@@ -103,7 +102,8 @@ impl Query for Verdict {
             let mut tables = text::overview::tables(&ranked);
             let mut text = tables.next().unwrap_or_default();
             text.appendices.extend(tables);
-            return self.answer_overview(&overview::rows(&analysis), text);
+            let frame = OverviewRow::frame(&overview::rows(&analysis))?;
+            return Ok(Answer::new(frame, text).with_width(OverviewRow::describe(), self.wide));
         }
         if self.findings {
             return Answer::from_findings(&verdicts.iter().flat_map(list_findings).collect::<Vec<_>>());
@@ -117,12 +117,8 @@ impl Query for Verdict {
 }
 
 impl Verdict {
-    fn answer_overview(&self, rows: &[OverviewRow], text: TextTable) -> Result<Answer> {
-        Ok(Answer::new(OverviewRow::frame(rows)?, text).with_width(OverviewRow::describe(), self.wide))
-    }
-
     /// A summary has rows for baselines and controls only if its sweep has nothing else.
-    fn answer_summaries(&self, analysis: &Analysis) -> Result<Answer> {
+    fn answer_summaries(analysis: &Analysis) -> Result<Answer> {
         let summaries = summary::by_sweep(analysis);
         let mut rows = overview::rows(analysis);
         rows.retain(|OverviewRow { repeats, .. }| {
@@ -130,7 +126,7 @@ impl Verdict {
             repeats.run_role == Role::Experiment || runs.all(|run| run.factors.role != Role::Experiment)
         });
         let data_notes = summaries.iter().flat_map(|(_, summary)| summary.sentences()).collect();
-        Ok(Answer { data_notes, ..self.answer_overview(&rows, text::verdict::summaries(&summaries))? })
+        Ok(Answer { data_notes, ..Answer::new(OverviewRow::frame(&rows)?, text::verdict::summaries(&summaries)) })
     }
 }
 

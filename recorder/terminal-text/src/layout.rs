@@ -1,6 +1,7 @@
 //! Fits a table into a width, and writes it.
 
 use std::cmp::Reverse;
+use std::ops::Range;
 
 use textwrap::core::display_width;
 
@@ -18,6 +19,37 @@ impl TextTable {
     pub fn render(&self, width: Width) -> String {
         let parts = self.parts().into_iter().map(|part| part.lines(width)).filter(|lines| !lines.is_empty());
         parts.map(|lines| lines.join("\n") + "\n").collect::<Vec<_>>().join("\n")
+    }
+
+    /// Divides a table that is wider than `chars_max` into several, each with the column of names. The first has
+    /// `first_columns`, and the last has the sentences below the table.
+    pub fn to_blocks(&self, chars_max: usize, first_columns: usize) -> Vec<Self> {
+        let fits = |table: &Self| span_chars(&Layout::new(table, Width::FILE).slots) <= chars_max;
+        let count = self.columns.len();
+        if fits(self) || count <= first_columns {
+            return vec![self.clone()];
+        }
+        let mut blocks = vec![self.select(1..first_columns).bare()];
+        let rest = (first_columns + 1..count).fold(first_columns, |start, next| {
+            if fits(&self.select(start..next + 1)) {
+                return start;
+            }
+            blocks.push(self.select(start..next).bare());
+            next
+        });
+        blocks.push(self.select(rest..count));
+        blocks
+    }
+
+    /// Returns the column of names and these columns, without the rows that have nothing in them.
+    fn select(&self, columns: Range<usize>) -> Self {
+        let mut table = self.clone();
+        table.columns = [&self.columns[..1], &self.columns[columns.clone()]].concat();
+        for row in &mut table.rows {
+            row.cells = [&row.cells[..1], row.cells.get(columns.clone()).unwrap_or_default()].concat();
+        }
+        table.rows.retain(|row| row.cells[1..].iter().any(|cell| !cell.is_empty()));
+        table
     }
 
     fn lines(&self, width: Width) -> Vec<String> {
@@ -213,6 +245,18 @@ mod tests {
                         loss30   1.700    5000    57 %\n";
         assert_eq!(latencies().to_string(), expected);
         assert_eq!(latencies().render(Width::from_columns(30)), expected);
+    }
+
+    #[test]
+    fn wide_table_continues_in_blocks_with_the_names() {
+        let headings = |chars_max| -> Vec<Vec<String>> {
+            let blocks = latencies().to_blocks(chars_max, 2);
+            blocks.into_iter().map(|block| block.columns.into_iter().map(|column| column.heading).collect()).collect()
+        };
+        assert_eq!(headings(30), [["label", "before", "during", "failed"]]);
+        assert_eq!(headings(29), [vec!["label", "before"], vec!["label", "during", "failed"]]);
+        assert_eq!(headings(21), [["label", "before"], ["label", "during"], ["label", "failed"]]);
+        assert_eq!(latencies().to_blocks(29, 2)[1].rows[1].cells, ["loss30", "5000", "57 %"]);
     }
 
     #[test]

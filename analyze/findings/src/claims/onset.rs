@@ -5,26 +5,34 @@ use std::collections::BTreeSet;
 use super::all_clear::points_to_harm;
 use super::reference::FailingReference;
 use super::relevance::{distinct_harms, harm_kind, undecided};
-use super::shortfall::LateResponses;
 use crate::judge::design::group;
 use crate::judge::series::{Series, Step};
 use crate::judge::variants::random_kind;
 use crate::judge::{Finding, Level};
 use crate::observe::Quantity;
 
-/// A kind of harm whose beginning is named.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// A kind of harm whose beginning is named. The most serious is last.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Symptom {
     Latency,
     Throughput,
-    Failures,
+    /// That of the pinned clients that lost the most.
+    MemberThroughput,
     /// Failures after the fault.
     LateFailures,
     LeaderChange,
+    Failures,
 }
 
 impl Symptom {
-    const ALL: [Self; 5] = [Self::Latency, Self::Throughput, Self::Failures, Self::LateFailures, Self::LeaderChange];
+    const ALL: [Self; 6] = [
+        Self::Latency,
+        Self::Throughput,
+        Self::MemberThroughput,
+        Self::Failures,
+        Self::LateFailures,
+        Self::LeaderChange,
+    ];
 
     fn from_finding(finding: &Finding) -> Option<Self> {
         let quantity = finding.quantity;
@@ -32,6 +40,9 @@ impl Symptom {
             _ if quantity.is_app() => None,
             Quantity::Failed if quantity == Quantity::FailedAfter => Some(Self::LateFailures),
             Quantity::Failed => Some(Self::Failures),
+            _ if matches!(quantity, Quantity::PinnedThroughput | Quantity::StretchPinnedThroughput) => {
+                Some(Self::MemberThroughput)
+            }
             Quantity::Throughput | Quantity::FellBehind => Some(Self::Throughput),
             Quantity::LeaderChanges => Some(Self::LeaderChange),
             // Requests that failed immediately did not wait.
@@ -55,52 +66,26 @@ impl Symptom {
     }
 }
 
-/// A kind of harm that is no [`Symptom`], such as an outage or a slow recovery.
-#[derive(Debug)]
-pub(crate) struct OtherHarm<'a> {
-    pub(crate) extent: Extent,
-    /// The step in which it was worst.
-    pub(crate) step: usize,
-    pub(crate) worst: &'a Finding,
-}
-
-impl<'a> OtherHarm<'a> {
-    /// Returns each kind, the earliest first. Incidents precede all series, so only one that comes before any symptom is among them.
-    fn find_all(series: &Series<'a>, onsets: &[Onset<'a>]) -> Vec<Self> {
-        let first_symptom = onsets.first().map_or(series.steps.len(), |onset| onset.extent.harmed[0]);
-        let mut harms: Vec<(usize, &Finding)> = Vec::new();
-        for (index, step) in series.steps.iter().enumerate() {
-            for harm in step.parts.iter().flat_map(|part| distinct_harms(&part.findings.iter().collect::<Vec<_>>())) {
-                let is_new = match harm.quantity {
-                    quantity if quantity.is_incident() => {
-                        harms.first().map_or(index < first_symptom, |(_, first)| first.quantity == quantity)
-                    }
-                    Quantity::Slowest => Symptom::Latency.find_harm(step).is_none(),
-                    Quantity::MedianAfter => {
-                        !step.findings().any(|other| other.quantity == Quantity::ClientsNotRecovered && other.is_harm())
-                    }
-                    quantity => {
-                        Symptom::from_finding(harm).is_none()
-                            && (quantity.quantile().is_none() || quantity != quantity.during())
-                    }
-                };
-                harms.extend(is_new.then_some((index, harm)));
-            }
+/// Returns the harms of a step that are no [`Symptom`], such as an outage or a slow recovery: one of each kind for each
+/// of its parts.
+pub(crate) fn other_harms<'a>(step: &Step<'a>) -> Vec<&'a Finding> {
+    let is_other = |harm: &&Finding| match harm.quantity {
+        quantity if quantity.is_incident() => true,
+        Quantity::Slowest => Symptom::Latency.find_harm(step).is_none(),
+        Quantity::MedianAfter => {
+            !step.findings().any(|other| other.quantity == Quantity::ClientsNotRecovered && other.is_harm())
         }
-        let kinds = group(harms, |(_, a), (_, b)| harm_kind(a.quantity) == harm_kind(b.quantity));
-        kinds.iter().map(|harms| Self::new(series, harms)).collect()
-    }
-
-    fn new(series: &Series<'a>, harms: &[(usize, &'a Finding)]) -> Self {
-        let size = |harm: &Finding| harm.level.as_ref().map_or(0.0, |level| level.range().1);
-        let is_typical = |harm: &Finding| harm_kind(harm.quantity) == harm.quantity;
-        let worst =
-            harms.iter().min_by(|(_, a), (_, b)| is_typical(b).cmp(&is_typical(a)).then(size(b).total_cmp(&size(a))));
-        let (step, worst) = *worst.expect("no group is empty");
-        let recorded = (0..series.steps.len()).filter(|&index| !series.steps[index].parts.is_empty());
-        let (harmed, others) = recorded.partition(|index| harms.iter().any(|(step, _)| step == index));
-        Self { extent: Extent { harmed, suspect: Vec::new(), others }, step, worst }
-    }
+        quantity => {
+            Symptom::from_finding(harm).is_none() && (quantity.quantile().is_none() || quantity != quantity.during())
+        }
+    };
+    let kinds = step.parts.iter().flat_map(|part| {
+        let harms = distinct_harms(&part.findings.iter().collect::<Vec<_>>());
+        group(harms.into_iter().filter(is_other), |a, b| harm_kind(a.quantity) == harm_kind(b.quantity))
+    });
+    let typical =
+        kinds.filter_map(|alike| alike.into_iter().min_by_key(|harm| harm_kind(harm.quantity) != harm.quantity));
+    typical.collect()
 }
 
 /// Which steps of a series have a symptom. Each recorded step is in one of the lists, as its index.
@@ -170,9 +155,10 @@ pub(crate) struct SeriesClaims<'a> {
     pub(crate) onsets: Vec<Onset<'a>>,
     /// Those that are only suspected, as far as they add something.
     pub(crate) suspicions: Vec<Onset<'a>>,
-    pub(crate) other_harms: Vec<OtherHarm<'a>>,
-    /// Of each step that has them.
-    pub(crate) late_responses: Vec<(usize, LateResponses)>,
+    /// The first of the [`other_harms`] with its step, if that comes before any symptom.
+    pub(crate) earlier_harm: Option<(usize, &'a Finding)>,
+    /// Otherwise the most serious of them that is no incident, where it begins. Incidents precede all series.
+    pub(crate) later_harm: Option<(usize, &'a Finding)>,
     pub(crate) conclusion: Option<Conclusion>,
     /// Whether every request is known to have succeeded, unless the conclusion covers that.
     pub(crate) has_no_failures: bool,
@@ -196,24 +182,25 @@ impl<'a> SeriesClaims<'a> {
         suspicions.retain(|onset| {
             !onset.extent.suspect.is_empty() && (onsets.is_empty() || onset.symptom != Symptom::Latency)
         });
-        let other_harms = OtherHarm::find_all(series, &onsets);
+        let first_symptom = onsets.first().map_or(series.steps.len(), |onset| onset.extent.harmed[0]);
+        let steps = series.steps.iter().enumerate();
+        let harms = steps.flat_map(|(index, step)| other_harms(step).into_iter().map(move |harm| (index, harm)));
+        let earlier_harm = harms.clone().next().filter(|&(step, _)| step < first_symptom);
+        let later_harms = harms.filter(|(_, harm)| earlier_harm.is_none() && !harm.quantity.is_incident());
         let findings = series.parts().flat_map(|part| &part.findings);
         let conclusion = Conclusion::find(series, findings.clone().any(Finding::is_harm), !suspicions.is_empty());
         let mut failures =
             findings.clone().filter(|finding| finding.quantity.is_failed_share() && !finding.quantity.is_app());
-        let steps = series.steps.iter().enumerate();
         Self {
             failing_reference: FailingReference::find(findings),
-            late_responses: steps
-                .filter_map(|(index, step)| Some((index, LateResponses::find(step.findings())?)))
-                .collect(),
+            earlier_harm,
+            later_harm: later_harms.min_by_key(|(_, harm)| harm.quantity),
             has_no_failures: !series.is_incomplete
                 && failures.all(is_known_zero)
                 && !matches!(conclusion, Some(Conclusion::AllClear(_))),
             conclusion,
             onsets,
             suspicions,
-            other_harms,
         }
     }
 

@@ -33,15 +33,16 @@ impl<'a> Shortfall<'a> {
 
 /// Many requests were answered only because the fault ended, so that their times say little about a longer one.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct LateResponses {
+pub struct LateResponses {
     /// Their share, in the runs that had many.
-    pub(crate) share: f64,
+    pub share: f64,
     pub(crate) affected_runs: usize,
     pub(crate) runs: usize,
 }
 
 impl LateResponses {
-    pub(super) fn find<'a>(findings: impl Iterator<Item = &'a Finding>) -> Option<Self> {
+    /// Returns `None` unless some run had many.
+    pub fn find<'a>(findings: impl Iterator<Item = &'a Finding>) -> Option<Self> {
         let failures = findings.filter(|finding| finding.quantity == Quantity::Failed);
         let rates: Vec<_> = failures.flat_map(|finding| &finding.level).flat_map(|level| level.rates()).collect();
         let shares: Vec<_> =

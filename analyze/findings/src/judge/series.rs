@@ -9,7 +9,7 @@ use run_folder::spec::{Effect, FaultSpec, SeverityScale};
 use super::design::{Factors, Setting, SettingTable, family, group, group_curves};
 use super::overview::Experiment;
 use super::{Finding, Harm};
-use crate::observe::Observations;
+use crate::observe::{Observations, Quantity};
 
 /// The repeats of an experiment, and what they show.
 #[derive(Debug, Clone)]
@@ -33,6 +33,11 @@ pub struct JudgedExperiment<'a> {
 impl JudgedExperiment<'_> {
     pub(crate) fn factors(&self) -> &Factors {
         &self.experiment.factors
+    }
+
+    /// Returns its finding about a quantity, if that applies to it.
+    pub fn finding(&self, quantity: Quantity) -> Option<&Finding> {
+        self.findings.iter().find(|finding| finding.quantity == quantity)
     }
 
     pub(crate) fn harm(&self) -> Harm {

@@ -3,6 +3,7 @@
 mod benchmark;
 mod chance;
 mod doubts;
+mod harms;
 mod sentences;
 mod table;
 
@@ -37,7 +38,7 @@ pub struct Summary {
     /// What the controls show, unless that is harm.
     controls: Option<String>,
     /// What the marks and headings of the tables mean.
-    pub legends: Vec<String>,
+    pub legend: Option<String>,
 }
 
 /// The answer about one series.
@@ -45,7 +46,7 @@ pub struct Summary {
 pub struct Section {
     /// Its labels and its fault.
     pub title: String,
-    /// Where each kind of harm begins.
+    /// Where harm begins, or which setting is better.
     pub sentences: String,
     /// Its values, from the mildest fault to the strongest.
     pub table: TextTable,
@@ -55,13 +56,7 @@ pub struct Section {
 
 impl Section {
     fn new(title: String, sentences: String, series: &Series<'_>) -> Self {
-        let sentences: Vec<_> = [sentences].into_iter().chain(table::describe_steady_leader(series)).collect();
-        Self {
-            title,
-            sentences: sentences.join(" "),
-            table: table::build(series),
-            experiments: table::experiments(series),
-        }
+        Self { title, sentences, table: table::build(series), experiments: table::experiments(series) }
     }
 }
 
@@ -85,7 +80,7 @@ impl Summary {
             setup: (!setup.is_empty()).then(|| capitalized(&setup.join("; ")) + "."),
             uncertain_levels: chance::find_levels(&series, &claims),
             controls: doubts::describe_controls(experiments, absent),
-            legends: table::legends(&all_series),
+            legend: table::legend(&all_series),
         }
     }
 
@@ -106,10 +101,12 @@ impl Summary {
         let opening = self.doubts.iter().chain(&self.setup).chain(&self.comparisons);
         let mut text = TextTable::from_sentences(opening.cloned().collect());
         for Section { title, sentences, table, .. } in &self.sections {
-            text.appendices.push(TextTable { leads: vec![title.clone(), sentences.clone()], ..table.clone() });
+            let mut blocks = table::to_blocks(table);
+            blocks[0].leads = vec![title.clone(), sentences.clone()];
+            text.appendices.extend(blocks);
         }
         let closing = TextTable::from_sentences(self.closing());
-        text.appendices.push(TextTable { legends: self.legends.clone(), ..closing });
+        text.appendices.push(TextTable { legends: Vec::from_iter(self.legend.clone()), ..closing });
         text
     }
 }

@@ -5,7 +5,7 @@ use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::table_row;
 use findings::overview::{Experiment, PHASES};
 use findings::text::load;
-use findings::{Finding, Harm, JudgedExperiment, Quantity};
+use findings::{Finding, Harm, JudgedExperiment, LateResponses, Quantity};
 use run_folder::phases::Phase;
 
 use super::verdict::Verdict;
@@ -47,8 +47,15 @@ table_row! {
         #[wide] kept_low: Option<f64>, "share", "lower 95 % confidence limit of that share";
         #[wide] kept_high: Option<f64>, "share", "upper 95 % confidence limit of that share";
         worst_member_kept: Option<f64>, "share", "the same share for the pinned clients that lost the most";
-        longest_gap_mean_s: Option<f64>, "s",
-            "longest time without an acknowledged write after the fault started; mean over runs. Null if writes were rare";
+        longest_gap_s: Option<f64>, "s",
+            "longest time without an acknowledged write after the fault started, in any run; null if writes were rare";
+        #[wide] longest_recovery_s: Option<f64>, "s",
+            "time from the fault's end until clients had recovered, in the worst run";
+        #[wide] has_recovered: Option<bool>, "yes/no", "false if that time is a lower bound, because a recording ended first";
+        #[wide] worst_median_ms: Option<f64>, "ms",
+            "median of the requests that were hurt most; null if all fared alike";
+        #[wide] answered_late_share: Option<f64>, "share",
+            "requests that were answered only after the fault; null if few";
         leases_lost_share: Option<f64>, "share", "share of the leases that were lost; null without leases";
         reelections: Option<u64>, "count", "elections that the previous leader won again, over all runs";
         task_ms: Option<f64>, "ms", "how long a maintenance task took in the slowest run";
@@ -100,16 +107,21 @@ pub fn rows(analysis: &Analysis) -> Vec<OverviewRow> {
 impl SummaryColumns {
     fn new(judged: &JudgedExperiment<'_>) -> Self {
         let experiment = &judged.experiment;
-        let find = |quantity| judged.findings.iter().find(|finding| finding.quantity == quantity);
+        let find = |quantity| judged.finding(quantity);
         let level = |quantity| find(quantity)?.level.as_ref();
         let kept = |quantity| find(quantity).filter(|_| experiment.has_fault()).and_then(Finding::known_ratio);
         let (kept_low, kept_high) = kept(Quantity::Throughput).and_then(|kept| kept.interval).unzip();
+        let longest_s = |quantity| level(quantity).map(|ms| ms.range().1 / 1e3);
         Self {
             kept: kept(Quantity::Throughput).map(|kept| kept.value),
             kept_low,
             kept_high,
             worst_member_kept: kept(Quantity::PinnedThroughput).map(|kept| kept.value),
-            longest_gap_mean_s: level(Quantity::LongestGap).map(|gap_ms| gap_ms.value / 1e3),
+            longest_gap_s: longest_s(Quantity::LongestGap),
+            longest_recovery_s: longest_s(Quantity::Recovery),
+            has_recovered: level(Quantity::Recovery).map(|time| !time.is_lower_bound()),
+            worst_median_ms: level(Quantity::GroupMedian).map(|median| median.value),
+            answered_late_share: LateResponses::find(judged.findings.iter()).map(|late| late.share),
             leases_lost_share: level(Quantity::LeasesLost).map(|lost| lost.value),
             reelections: level(Quantity::Reelections).map(|elections| elections.events()),
             task_ms: judged.task_ms,

@@ -64,7 +64,9 @@ pub(super) fn draw(
     let figure = Figure { filter: condition_clause(requested), ..figure.clone() };
     let figure = annotate_runs(&figure, &analysis.listed().collect::<Vec<_>>(), messages);
     let picture = figure.fit(|figure| plot.draw_svg(figure))?;
-    if options.kind.is_none() && analysis.selected().any(|run| run.is_open_loop()) {
+    if matches!(options.kind.unwrap_or_default(), PlotKind::Throughput)
+        && analysis.selected().any(|run| run.is_open_loop())
+    {
         let note = Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; use ");
         messages.note(note + OptionName::Kind + " latency");
     }

@@ -4,7 +4,7 @@ use run_folder::{RunFolder, Status};
 
 use super::json;
 use super::model::{Case, Cause};
-use super::onsets::{plant_level, summary};
+use super::onsets::{plant_level, read_cell, summary};
 use crate::planted::{MS, S, analyze_in, plant_leaders};
 
 #[test]
@@ -35,7 +35,8 @@ fn a_summary_says_that_puts_succeeded_only_because_the_fault_ended() {
     plant_level(results.path(), "slow", 10, Case::plain(1, Cause::Capacity(30)));
     let summary = summary(results.path());
     // 20 of 50 puts a second pile up.
-    let expected = "no put failed, but 40 % of the puts were answered only after the fault ended";
+    let expected = "late: answered only after the fault ended";
+    assert_eq!(read_cell(results.path(), "slow", "late").as_deref(), Some("40 %"), "{summary}");
     assert!(summary.contains(expected) && summary.contains("faults last 6.0 s"), "{summary}");
 }
 

@@ -40,6 +40,19 @@ pub(super) fn summary(results: &Path) -> String {
     out.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
 }
 
+/// Returns the summary's cell in the row whose name begins with `row`; `None` if it is empty or absent.
+pub(super) fn read_cell(results: &Path, row: &str, heading: &str) -> Option<String> {
+    let (_, text, _) = analyze_in(results, &["verdict", "--by", "sweep"]);
+    text.split("\n\n").find_map(|block| {
+        let headings = block.lines().find(|line| line.split("  ").any(|cell| cell.trim() == heading))?;
+        // Cells end where their heading does.
+        let end = format!("{headings}  ").find(&format!("  {heading}  "))? + 2 + heading.len();
+        let line = block.lines().find(|line| line.starts_with(row) && line.contains("  "))?;
+        let cell = line.get(..end)?.rsplit("  ").next()?.trim();
+        (!cell.is_empty()).then(|| cell.to_owned())
+    })
+}
+
 fn summarize(causes: &[Cause], is_closed_loop: bool) -> String {
     let results = tempfile::tempdir().unwrap();
     plant_curve(results.path(), "delay", causes, is_closed_loop);
@@ -56,16 +69,20 @@ fn latency_rises_from_the_planted_level() {
 }
 
 #[test]
-fn each_kind_of_harm_has_its_own_beginning() {
+fn the_first_and_the_most_serious_harm_have_their_beginning() {
     let summary = summarize(&[HARMLESS, SLOW, OVERLOADED, FAILING, FAILING], false);
-    for claim in [
-        "from 20 ms, latency rose",
-        "from 30 ms, throughput fell (to 30 of 50 puts a second at 30 ms)",
-        "from 40 ms, puts failed",
-    ] {
-        assert!(summary.contains(claim), "{claim}: {summary}");
-    }
+    assert!(summary.contains("from 20 ms, latency rose. from 40 ms, puts failed. delay median"), "{summary}");
     assert!(!summary.contains("no put failed"), "{summary}");
+}
+
+#[test]
+fn a_plot_of_throughput_says_what_a_fixed_rate_hides() {
+    for is_closed_loop in [false, true] {
+        let results = tempfile::tempdir().unwrap();
+        plant_curve(results.path(), "delay", &[SLOW; 2], is_closed_loop);
+        let (code, _, notes) = analyze_in(results.path(), &["plot", "--kind", "throughput", "--by", "value"]);
+        assert_eq!((code, notes.contains("at a fixed rate")), (0, !is_closed_loop), "{notes}");
+    }
 }
 
 #[test]
@@ -83,7 +100,7 @@ fn harm_at_the_mildest_level_has_no_known_beginning() {
 #[test]
 fn harm_that_stops_is_not_said_to_continue() {
     let summary = summarize(&[HARMLESS, SLOW, HARMLESS, SLOW], false);
-    assert!(summary.contains("at 20 ms and 40 ms, latency rose. that was not found at 30 ms"), "{summary}");
+    assert!(summary.contains("at 20 ms and 40 ms, latency rose, but that was not found at 30 ms"), "{summary}");
 }
 
 #[test]

@@ -103,6 +103,14 @@ fn a_gate_names_the_member_whose_clients_break_a_rule() {
 }
 
 #[test]
+fn a_summary_says_what_pinned_clients_lost() {
+    let results = tempfile::tempdir().unwrap();
+    pinned(Cause::DelayAtFollower(200)).write(results.path(), "slow");
+    let summary = super::onsets::summary(results.path());
+    assert!(summary.contains("the worst member's clients kept") && summary.contains("worst median"), "{summary}");
+}
+
+#[test]
 fn compare_sees_pinned_clients_in_both_orders() {
     let results = tempfile::tempdir().unwrap();
     pinned(Cause::DelayAtFollower(5)).write(results.path(), "mild");

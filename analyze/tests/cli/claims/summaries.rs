@@ -14,11 +14,11 @@ use run_folder::{RunFolder, Sample};
 use tempfile::TempDir;
 
 use super::model::{Case, Cause, Setup};
-use super::onsets::{plant_level, summary};
+use super::onsets::{plant_level, read_cell, summary};
 use crate::planted::{MS, S, analyze_in, plant_samples};
 
 const LEVELS_MS: [u64; 3] = [10, 20, 30];
-const REASSURANCES: [&str; 4] = ["no put failed", "no harm", "no difference", "stayed"];
+const REASSURANCES: [&str; 3] = ["no put failed", "no harm", "no difference"];
 const SHIPPED: [&str; 2] = ["notebooks/data/recorded.tar.zst", "docs/pictures/start.tar.zst"];
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -31,14 +31,14 @@ enum Harm {
     NoRecovery,
 }
 
-/// Each kind of harm, and the words that name it.
+/// Each kind of harm, and the column that shows it. A leader change is in the row's name.
 const HARMS: [(Harm, &str); 6] = [
-    (Harm::Failures, "puts failed"),
-    (Harm::Outage, "no write was acknowledged"),
-    (Harm::LeaderChange, "the leader changed"),
-    (Harm::Alarm, "nospace"),
-    (Harm::SlowRecovery, "to recover"),
-    (Harm::NoRecovery, "did not recover"),
+    (Harm::Failures, "failed"),
+    (Harm::Outage, "no writes"),
+    (Harm::LeaderChange, "median"),
+    (Harm::Alarm, "alarms"),
+    (Harm::SlowRecovery, "recovery"),
+    (Harm::NoRecovery, "recovery"),
 ];
 
 /// Three levels of a fault, which at most slows requests down.
@@ -146,15 +146,22 @@ fn both_programs_summarise_shipped_recordings_alike() {
 
 /// Law 16. `HARM_CURVES=100` draws more curves.
 #[test]
-fn a_summary_names_each_planted_harm_and_reassures_no_more() {
+fn a_summary_shows_each_planted_harm_and_reassures_no_more() {
     let curves = std::env::var("HARM_CURVES").map_or(3, |cases| cases.parse().unwrap());
     for curve in (0..curves).map(Curve::draw) {
         // An all-clear includes that no put failed.
-        let before = summary(curve.write(None).path()).replace("no harm to", "no put failed, and no harm to");
-        for (harm, words) in HARMS {
-            let after = summary(curve.write(Some(harm)).path());
+        let unharmed = curve.write(None);
+        let before = summary(unharmed.path()).replace("no harm to", "no put failed, and no harm to");
+        for (harm, column) in HARMS {
+            let harmed = curve.write(Some(harm));
+            let after = summary(harmed.path());
             let context = format!("{harm:?} in {curve:?}\nbefore: {before}\nafter: {after}");
-            assert!(after.contains(words) && !before.contains(words), "{context}");
+            let remark = if harm == Harm::LeaderChange { ", leader changed" } else { "" };
+            let row = format!("{} ms{remark}", LEVELS_MS[curve.chosen]);
+            let [usual, shown] = [&unharmed, &harmed]
+                .map(|results| read_cell(results.path(), &row, column).filter(|cell| cell != "0 %"));
+            assert!(usual.is_none() && shown.is_some(), "{context}");
+            assert!(harm != Harm::NoRecovery || shown.is_some_and(|cell| cell.starts_with('>')), "{context}");
             for reassurance in REASSURANCES {
                 assert!(after.matches(reassurance).count() <= before.matches(reassurance).count(), "{context}");
             }

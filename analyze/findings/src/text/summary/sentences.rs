@@ -1,44 +1,42 @@
 //! Words where the harm of a series begins.
 
+use std::cmp::Reverse;
+
 use super::table::step_name;
-use crate::claims::onset::{Conclusion, Extent, Onset, OtherHarm, SeriesClaims, Symptom};
+use crate::claims::onset::{Conclusion, Extent, Onset, SeriesClaims, Symptom};
 use crate::judge::design::group;
 use crate::judge::series::{Series, scale};
 use crate::judge::{Finding, Level};
 use crate::observe::{Quantity, Rate, Unit};
-use crate::text::clause::{clause_in_context, starts_with_name};
+use crate::text::clause::{clause, starts_with_name};
 use crate::text::doubts::not_ruled_out;
-use crate::text::phrases::{in_some_runs, late_responses};
-use crate::text::{Subject, capitalized, enumerate, join_clauses, numbers, reference, settings};
+use crate::text::phrases::in_some_runs;
+use crate::text::{Subject, capitalized, enumerate, numbers, reference, settings};
 
 /// The most steps that a clause names.
 const NAMED_MAX: usize = 3;
+/// A doubt about the reference is not counted.
+const SENTENCES_MAX: usize = 2;
 
-/// Returns a sentence for each kind of harm. Doubts about the reference precede them.
+/// Says where harm begins, and where the most serious later one does. The table has the rest.
 pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> String {
     let first = series.first();
     let subject = Subject::new(first.kind, "", &first.experiment.manifest.spec);
     let wording = Wording { series, subject };
-    let mut sentences = Vec::new();
-    if let Some(failing) = &claims.failing_reference {
-        sentences.push(capitalized(&reference::with_consequence(failing, subject.noun, subject.operation())));
-    }
-    let (incidents, other_harms): (Vec<_>, Vec<_>) =
-        claims.other_harms.iter().partition(|harm| harm.worst.quantity.is_incident());
-    sentences.extend(incidents.into_iter().filter_map(|harm| wording.other_harm(harm)));
-    let together = group(&claims.onsets, |a, b| a.extent == b.extent);
+    let mut together = group(&claims.onsets, |a, b| a.extent == b.extent);
+    let later = usize::from(claims.earlier_harm.is_none()).min(together.len());
+    together[later..].sort_by_key(|onsets| Reverse(onsets.iter().map(|onset| onset.symptom).max()));
+
+    let mut sentences = Vec::from_iter(claims.earlier_harm.and_then(|(step, harm)| wording.other_harm(step, harm)));
     sentences.extend(together.iter().map(|onsets| capitalized(&wording.onsets(onsets))));
-    sentences.extend(other_harms.into_iter().filter_map(|harm| wording.other_harm(harm)));
     sentences.extend(claims.suspicions.iter().map(|onset| capitalized(&wording.suspicion(onset))));
+    sentences.extend(claims.later_harm.and_then(|(step, harm)| wording.other_harm(step, harm)));
     sentences.extend(claims.conclusion.iter().map(|conclusion| capitalized(&describe_conclusion(conclusion))));
-    let no_failures = claims.has_no_failures.then(|| format!("no {} failed", subject.operation()));
-    let (steps, late): (Vec<_>, Vec<_>) = claims.late_responses.iter().copied().unzip();
-    let late = late.into_iter().max_by(|a, b| a.share.total_cmp(&b.share)).map(|most| {
-        let bound = if steps.len() > 1 { "up to " } else { "" };
-        wording.place(&steps, &format!("{bound}{}", late_responses(most, subject)))
-    });
-    let closing = no_failures.into_iter().chain(late).reduce(|no_failures, late| format!("{no_failures}, but {late}"));
-    sentences.extend(closing.as_deref().map(capitalized));
+    sentences.extend(claims.has_no_failures.then(|| format!("No {} failed", subject.operation())));
+    sentences.truncate(SENTENCES_MAX);
+    if let Some(failing) = &claims.failing_reference {
+        sentences.insert(0, capitalized(&reference::with_consequence(failing, subject.noun, subject.operation())));
+    }
     sentences.iter().map(|sentence| format!("{sentence}.")).collect::<Vec<_>>().join(" ")
 }
 
@@ -113,7 +111,7 @@ impl Wording<'_> {
         }
         let exceptions = extent.exceptions();
         if self.series.is_curve() && !exceptions.is_empty() {
-            text += &format!(". That was not found {}", self.steps(&exceptions));
+            text += &format!(", but that was not found {}", self.steps(&exceptions));
         }
         text
     }
@@ -121,10 +119,6 @@ impl Wording<'_> {
     /// With `has_value`, the sentence is about the first harmed step, and gives its value. With `has_failures`, it
     /// names failures during the fault.
     fn symptom(&self, onset: &Onset<'_>, has_value: bool, has_failures: bool) -> String {
-        let is_only_pinned = onset
-            .harms
-            .iter()
-            .all(|harm| matches!(harm.quantity, Quantity::PinnedThroughput | Quantity::StretchPinnedThroughput));
         let harm = onset.harms[0];
         let exact = harm.level.as_ref().filter(|level| !level.is_lower_bound());
         let is_total = matches!(harm.quantity, Quantity::Median | Quantity::P90 | Quantity::P99);
@@ -135,8 +129,16 @@ impl Wording<'_> {
                 format!("the {} rose to {}", harm.quantity.title(), numbers::value(Unit::Ms, level.value))
             }
             (Symptom::Latency, _) => "latency rose".to_owned(),
-            (Symptom::Throughput, _) if is_only_pinned => "one member's clients lost throughput".to_owned(),
-            (Symptom::Throughput, _) => self.throughput(harmed, has_value),
+            (Symptom::Throughput, _) => {
+                has_value.then(|| self.lost_rate(harmed[0])).flatten().unwrap_or_else(|| "throughput fell".to_owned())
+            }
+            (Symptom::MemberThroughput, _) => match harm.ratio.filter(|_| has_value) {
+                Some(kept) => {
+                    let kept = numbers::value(Unit::Share, kept.value);
+                    format!("the worst member's clients kept {kept} of their throughput")
+                }
+                None => "the worst member's clients lost throughput".to_owned(),
+            },
             (Symptom::Failures, _) => format!("{request}s failed{}", self.repeats(harmed, Quantity::Failed)),
             (Symptom::LateFailures, _) => format!(
                 "{} failed after the {}{}",
@@ -150,24 +152,14 @@ impl Wording<'_> {
         }
     }
 
-    /// At a fixed rate, it gives the measurement: where it begins on a curve, and else where it is worst.
-    fn throughput(&self, harmed: &[usize], has_value: bool) -> String {
-        let candidates = if self.series.is_curve() { &harmed[..1] } else { harmed };
-        let rates = candidates.iter().filter_map(|&step| {
-            let rates = self.levels(step, Quantity::AchievedRate).flat_map(Level::rates);
-            let lost: Vec<_> = rates.filter(|rate| rate.is_lost).collect();
-            Some((Rate::pool(&lost)?, lost.len(), step))
-        });
-        let Some((rate, lost_runs, step)) = rates.min_by(|a, b| a.0.ops_per_s.total_cmp(&b.0.ops_per_s)) else {
-            return "throughput fell".to_owned();
-        };
-        let requests = format!("{rate} {}s a second", self.subject.operation());
-        let runs = in_some_runs(lost_runs, self.series.steps[step].runs());
-        if has_value {
-            format!("{}{requests} were answered{runs}", if rate.ops_per_s > 0.0 { "only " } else { "" })
-        } else {
-            format!("throughput fell (to {requests}{runs} {})", self.steps(&[step]))
-        }
+    /// Says how much of a fixed rate was answered; `None` unless some of it was lost.
+    fn lost_rate(&self, step: usize) -> Option<String> {
+        let rates = self.levels(step, Quantity::AchievedRate).flat_map(Level::rates);
+        let lost: Vec<_> = rates.filter(|rate| rate.is_lost).collect();
+        let rate = Rate::pool(&lost)?;
+        let only = if rate.ops_per_s > 0.0 { "only " } else { "" };
+        let runs = in_some_runs(lost.len(), self.series.steps[step].runs());
+        Some(format!("{only}{rate} {}s a second were answered{runs}", self.subject.operation()))
     }
 
     fn levels(&self, step: usize, quantity: Quantity) -> impl Iterator<Item = &Level> {
@@ -175,32 +167,19 @@ impl Wording<'_> {
         findings.flat_map(|finding: &Finding| &finding.level)
     }
 
-    /// Says how many repeats had failures or a leader change, at the steps where not all of them did.
+    /// Says how many repeats had failures or a leader change, unless all of them did.
     fn repeats(&self, steps: &[usize], quantity: Quantity) -> String {
         let describe = |step: usize| {
             let affected = self.levels(step, quantity).flat_map(Level::values).filter(|value| *value > 0.0).count();
             in_some_runs(affected, self.series.steps[step].runs())
         };
-        let alike = group(steps.iter().copied(), |&a, &b| describe(a) == describe(b));
-        if alike.len() == 1 {
-            return describe(steps[0]);
-        }
-        let partial = alike.iter().filter(|steps| !describe(steps[0]).is_empty());
-        let clauses: Vec<_> =
-            partial.map(|steps| format!("{} {}", describe(steps[0]).trim_start(), self.steps(steps))).collect();
-        format!(" ({})", join_clauses(&clauses))
+        let first = describe(steps[0]);
+        if steps.iter().all(|&step| describe(step) == first) { first } else { " in some runs".to_owned() }
     }
 
-    /// Gives the worst case of a harm, and says where else it is.
-    fn other_harm(&self, harm: &OtherHarm<'_>) -> Option<String> {
-        let mut text = self.place(&[harm.step], &clause_in_context(harm.worst, self.subject)?);
-        let others: Vec<_> = harm.extent.harmed.iter().copied().filter(|&step| step != harm.step).collect();
-        if self.series.is_curve() && harm.extent.is_unbroken() && others.len() > 1 && others[0] < harm.step {
-            text += &format!("; that is the worst case, and the first is {}", self.steps(&others[..1]));
-        } else if !others.is_empty() {
-            text += &format!("; there was such harm {} too", self.steps(&others));
-        }
-        Some(if self.series.steps.len() == 1 && starts_with_name(harm.worst) { text } else { capitalized(&text) })
+    fn other_harm(&self, step: usize, harm: &Finding) -> Option<String> {
+        let text = self.place(&[step], &clause(harm, self.subject)?);
+        Some(if self.series.steps.len() == 1 && starts_with_name(harm) { text } else { capitalized(&text) })
     }
 
     fn suspicion(&self, onset: &Onset<'_>) -> String {
@@ -210,6 +189,7 @@ impl Wording<'_> {
         let what = match onset.symptom {
             Symptom::Latency => "latency may have risen".to_owned(),
             Symptom::Throughput => "throughput may have fallen".to_owned(),
+            Symptom::MemberThroughput => "one member's clients may have lost throughput".to_owned(),
             Symptom::Failures => format!(
                 "some {request}s failed{}, perhaps not because of the {noun}",
                 self.repeats(suspect, Quantity::Failed)

@@ -4,24 +4,24 @@ use run_folder::phases::Phase;
 use run_folder::spec::{Pacing, Target};
 use terminal_text::{Importance, MISSING, TextTable};
 
+use super::harms;
+use crate::judge::Level;
 use crate::judge::design::Setting;
 use crate::judge::series::{JudgedExperiment, Series, scale};
-use crate::judge::{Finding, Level};
 use crate::observe::{MARGIN, Quantity, Unit};
 use crate::text::numbers::{self, counted};
-use crate::text::{load, settings};
+use crate::text::{capitalized, load, settings};
 
 /// Healthy tails differ by this factor.
 const TAIL_MARGIN: f64 = 2.0;
+/// A wider table continues in another block.
+const CHARS_MAX: usize = 80;
+const THROUGHPUT: &str = "ops/s";
 const KEPT: &str = "kept";
 const LASTED: &str = "lasted";
 const WORST_MEMBER: &str = "worst member";
-/// A table of settings has these if some row has such harm.
-const HARMS: [(&str, Quantity); 3] = [
-    ("no writes", Quantity::LongestGap),
-    ("lost leases", Quantity::LeasesLost),
-    ("re-elections", Quantity::Reelections),
-];
+const LATE: &str = "late";
+const DISTURBED: &str = "disturbed";
 const LEADER_CHANGES: &str = "leader changes";
 const RESOURCES: [(&str, Quantity); 3] =
     [("CPU", Quantity::Cpu), ("CPU/request", Quantity::CpuPerRequest), ("memory", Quantity::PeakMemory)];
@@ -61,20 +61,30 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
         ("median", Quantity::Median),
         ("p99", Quantity::P99),
         ("failed", Quantity::Failed),
-        ("ops/s", Quantity::Throughput),
+        (THROUGHPUT, Quantity::Throughput),
     ] {
         table = table.right(heading, |row| cell(series, row, quantity));
     }
-    if series.varies_setting() && series.parts().any(|part| part.task_ms.is_some()) {
-        table = table.right(LASTED, |row| match row {
-            Row::Recorded(_, part) => part.task_ms.map_or(MISSING.to_owned(), |ms| numbers::value(Unit::Ms, ms)),
-            Row::Reference | Row::Missing(_) => String::new(),
-        });
+    if series.parts().any(|part| disturbed_runs(part).is_some()) {
+        table = table.right(DISTURBED, recorded(|part| disturbed_runs(part).unwrap_or_default()));
     }
-    for (heading, quantity) in HARMS {
-        if series.varies_setting() && series.parts().any(|part| find(part, quantity).is_some_and(Finding::is_harm)) {
-            table = table.right(heading, |row| finding_cell(row, quantity));
-        }
+    if series.parts().any(is_closed_loop) && first.experiment.has_fault() {
+        table = table.right(KEPT, recorded(|part| kept_share(part, Quantity::Throughput)));
+    }
+    if series.parts().any(is_pinned) && first.experiment.has_fault() {
+        table = table.right(WORST_MEMBER, recorded(|part| kept_share(part, Quantity::PinnedThroughput)));
+    }
+    if series.varies_setting() && series.parts().any(|part| part.task_ms.is_some()) {
+        let lasted = |ms| numbers::value(Unit::Ms, ms);
+        table = table.right(LASTED, recorded(|part| part.task_ms.map_or(MISSING.to_owned(), lasted)));
+    }
+    for column in harms::columns(series) {
+        // Settings are compared with each other, so the harmless value is of interest too.
+        table =
+            table.right(harms::heading(column), recorded(|part| harms::cell(part, column, series.varies_setting())));
+    }
+    if series.parts().any(|part| harms::late_share(part).is_some()) {
+        table = table.right(LATE, recorded(|part| harms::late_share(part).unwrap_or_default()));
     }
     if shows_leader_changes(series) {
         table = table.right(LEADER_CHANGES, |row| leader_cell(series, row));
@@ -84,20 +94,30 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
             table = table.right(heading, |row| cell(series, row, quantity));
         }
     }
-    if series.parts().any(is_closed_loop) && first.experiment.has_fault() {
-        table = table.right(KEPT, |row| kept_share(row, Quantity::Throughput));
-    }
-    if series.parts().any(is_pinned) && first.experiment.has_fault() {
-        table = table.right(WORST_MEMBER, |row| kept_share(row, Quantity::PinnedThroughput));
-    }
     if series.parts().any(|part| part.manifests.len() != first.manifests.len()) {
-        table = table.right("runs", |row| match row {
-            Row::Recorded(_, part) => part.manifests.len().to_string(),
-            Row::Reference | Row::Missing(_) => String::new(),
-        });
+        table = table.right("runs", recorded(|part| part.manifests.len().to_string()));
     }
     let table = table.table().with_importance(Importance::Low, &RESOURCES.map(|(heading, _)| heading));
-    table.with_importance(Importance::High, &["failed", WORST_MEMBER, LEADER_CHANGES])
+    table.with_importance(Importance::High, &["failed", WORST_MEMBER, LEADER_CHANGES, DISTURBED])
+}
+
+/// Divides a wide table after its main numbers, and the doubt about them.
+pub(super) fn to_blocks(table: &TextTable) -> Vec<TextTable> {
+    let last = table.columns.iter().rposition(|column| [THROUGHPUT, DISTURBED].contains(&column.heading.as_str()));
+    table.to_blocks(CHARS_MAX, last.map_or(table.columns.len(), |last| last + 1))
+}
+
+/// Makes a column whose cells are empty in rows without runs of their own.
+fn recorded(cell: impl Fn(&JudgedExperiment<'_>) -> String) -> impl Fn(&Row<'_>) -> String {
+    move |row| match row {
+        Row::Recorded(_, part) => cell(part),
+        Row::Reference | Row::Missing(_) => String::new(),
+    }
+}
+
+fn disturbed_runs(part: &JudgedExperiment<'_>) -> Option<String> {
+    let disturbed = part.manifests.iter().filter(|manifest| manifest.disturbed_by().is_some()).count();
+    (disturbed > 0).then(|| counted(disturbed as u64, "run"))
 }
 
 /// Returns the experiment of each row of [`build`].
@@ -118,14 +138,8 @@ fn shows_leader_changes(series: &Series<'_>) -> bool {
             || series.steps[0].settings.iter().any(Setting::affects_elections))
 }
 
-/// Says that the leader stayed, if the table of a setting shows that.
-pub(super) fn describe_steady_leader(series: &Series<'_>) -> Option<String> {
-    let has_stayed = !series.is_incomplete && series.parts().all(has_kept_leader);
-    (has_stayed && shows_leader_changes(series)).then(|| "The leader stayed in every run.".to_owned())
-}
-
 fn has_kept_leader(part: &JudgedExperiment<'_>) -> bool {
-    let level = find(part, Quantity::LeaderChanges).and_then(|finding| finding.level.as_ref());
+    let level = part.finding(Quantity::LeaderChanges).and_then(|finding| finding.level.as_ref());
     !part.experiment.has_leader_change
         && level
             .is_some_and(|level| level.events() == 0 && level.runs() == part.manifests.len() && !level.is_lower_bound())
@@ -146,38 +160,44 @@ fn leader_cell(series: &Series<'_>, row: &Row<'_>) -> String {
     }
 }
 
-fn find<'a>(part: &'a JudgedExperiment<'_>, quantity: Quantity) -> Option<&'a Finding> {
-    part.findings.iter().find(|finding| finding.quantity == quantity)
-}
-
-fn finding_cell(row: &Row<'_>, quantity: Quantity) -> String {
-    let Row::Recorded(_, part) = row else { return String::new() };
-    let level = find(part, quantity).and_then(|finding| finding.level.as_ref());
-    level.map_or(MISSING.to_owned(), |level| numbers::cell(quantity, level))
-}
-
-/// Returns what a reader must know about the tables of these series.
-pub(super) fn legends(all: &[Series<'_>]) -> Vec<String> {
+/// Returns what a reader must know about the tables of these series, as one paragraph.
+pub(super) fn legend(all: &[Series<'_>]) -> Option<String> {
     let parts = all.iter().flat_map(Series::parts);
-    let mut tails = parts.clone().filter_map(|part| part.experiment.level(Phase::During, Quantity::P99));
+    let tails = parts.clone().filter_map(|part| part.experiment.level(Phase::During, Quantity::P99));
+    let harms = all.iter().flat_map(|series| {
+        let columns = harms::columns(series).into_iter();
+        columns.flat_map(|column| series.parts().filter_map(move |part| part.finding(column)?.level.clone()))
+    });
     let mut workloads = parts.clone().map(|part| part.experiment.workload());
     let faulted = parts.clone().filter(|part| part.experiment.has_fault());
     let legends = [
         (
             parts.clone().any(|part| !part.experiment.has_fault()),
-            "CPU is the time of all members together, and memory the peak of the largest one",
+            "CPU: of all members together; memory: the peak of the largest one",
         ),
         (
             workloads.clone().any(|workload| workload.pacing != Pacing::Closed) && faulted.clone().next().is_none(),
             load::FIXED_RATE_NOTE,
         ),
-        (
-            tails.any(|tail| tail.is_lower_bound() && !tail.has_failed_early()),
-            "> marks a lower bound: in at least one run, the percentile falls among requests that timed out",
-        ),
+        (tails.chain(harms).any(|level| level.is_lower_bound() && !level.has_failed_early()), ">: at least"),
         (
             all.iter().any(|series| series.varies_setting() && series.parts().any(|part| part.task_ms.is_some())),
             "lasted: how long the task took in the slowest run; the other columns cover only that time",
+        ),
+        (
+            all.iter().any(|series| {
+                series.parts().any(|part| part.manifests.len() > 1)
+                    && harms::columns(series).into_iter().any(numbers::is_duration)
+            }),
+            "durations: of the worst run",
+        ),
+        (
+            all.iter().any(|series| harms::columns(series).contains(&Quantity::GroupMedian)),
+            "worst median: of the requests that were hurt most, such as those through the slow member",
+        ),
+        (
+            parts.clone().any(|part| harms::late_share(part).is_some()),
+            "late: answered only after the fault ended, so a longer fault may be worse",
         ),
         (faulted.clone().any(is_closed_loop), "kept: the share of the throughput without the fault"),
         (faulted.clone().any(is_pinned), "worst member: the same for the pinned clients that lost the most"),
@@ -186,7 +206,8 @@ pub(super) fn legends(all: &[Series<'_>]) -> Vec<String> {
             "the verdict has more on applications, leases, locks and watches",
         ),
     ];
-    legends.into_iter().filter(|(applies, _)| *applies).map(|(_, legend)| legend.to_owned()).collect()
+    let sentences = legends.into_iter().filter(|(applies, _)| *applies).map(|(_, legend)| capitalized(legend) + ".");
+    sentences.reduce(|earlier, sentence| format!("{earlier} {sentence}"))
 }
 
 fn is_closed_loop(part: &JudgedExperiment<'_>) -> bool {
@@ -258,8 +279,7 @@ fn reference_cell(references: &[Level], quantity: Quantity) -> Option<String> {
     }
 }
 
-fn kept_share(row: &Row<'_>, quantity: Quantity) -> String {
-    let Row::Recorded(_, part) = row else { return String::new() };
-    let ratio = find(part, quantity).and_then(|finding| finding.ratio);
+fn kept_share(part: &JudgedExperiment<'_>, quantity: Quantity) -> String {
+    let ratio = part.finding(quantity).and_then(|finding| finding.ratio);
     ratio.map_or(MISSING.to_owned(), |ratio| numbers::value(Unit::Share, ratio.value))
 }

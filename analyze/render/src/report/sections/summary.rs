@@ -36,7 +36,7 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
         @for section in &summary.sections {
             (writer.table_of_experiments(&section.table, &format!("{}.", section.title), &section.experiments))
         }
-        @for legend in &summary.legends { p .aside { (legend) } }
+        @if let Some(legend) = &summary.legend { p .aside { (legend) } }
         @for sentence in summary.closing() { p { (sentence) } }
         (amount(part))
     }))

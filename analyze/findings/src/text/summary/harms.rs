@@ -1,0 +1,68 @@
+//! The columns that a table has only if some row has such harm.
+
+use std::collections::BTreeSet;
+
+use terminal_text::MISSING;
+
+use crate::claims::onset::other_harms;
+use crate::claims::shortfall::LateResponses;
+use crate::judge::series::{JudgedExperiment, Series};
+use crate::observe::{Quantity, Unit};
+use crate::text::numbers;
+
+/// Failures and latencies that the totals of the fault's time do not show.
+const HIDDEN_IN_TOTALS: [Quantity; 3] = [Quantity::FailedAfter, Quantity::GroupMedian, Quantity::StretchFailed];
+
+/// Returns the quantities that get a column, the most serious first.
+pub(super) fn columns(series: &Series<'_>) -> BTreeSet<Quantity> {
+    let findings = series.parts().flat_map(|part| &part.findings);
+    let hidden = findings.filter(|finding| finding.is_harm() && HIDDEN_IN_TOTALS.contains(&finding.quantity));
+    let harms = series.steps.iter().flat_map(other_harms).chain(hidden);
+    harms.map(|harm| column_of(harm.quantity)).collect()
+}
+
+/// A recovery that did not end is a lower bound of its time.
+fn column_of(quantity: Quantity) -> Quantity {
+    match quantity {
+        Quantity::ClientsNotRecovered => Quantity::Recovery,
+        Quantity::MemberNotRecovered => Quantity::CatchUp,
+        other => other,
+    }
+}
+
+pub(super) fn heading(column: Quantity) -> &'static str {
+    match column {
+        Quantity::LongestGap => "no writes",
+        Quantity::FailedAfter => "failed later",
+        Quantity::SlowestAfter => "slowest later",
+        Quantity::GroupMedian => "worst median",
+        Quantity::Recovery => "recovery",
+        Quantity::CatchUp => "catch-up",
+        Quantity::Leaderless => "no leader",
+        other => other.title(),
+    }
+}
+
+/// Gives a duration as in the worst run. Without a sign of harm, the cell is empty unless `shows_all`.
+pub(super) fn cell(part: &JudgedExperiment<'_>, column: Quantity, shows_all: bool) -> String {
+    let Some(finding) = part.finding(column) else { return String::new() };
+    let Some(level) = &finding.level else { return MISSING.to_owned() };
+    let has_harm = part.findings.iter().any(|finding| column_of(finding.quantity) == column && finding.may_be_harm());
+    if !(has_harm || shows_all || level.is_lower_bound()) {
+        String::new()
+    } else if column == Quantity::Alarms {
+        level.names().join(", ")
+    } else if column.unit() == Unit::Count {
+        level.events().to_string()
+    } else if numbers::is_duration(column) {
+        let bound = if level.is_lower_bound() { "> " } else { "" };
+        format!("{bound}{}", numbers::value(Unit::Ms, level.range().1))
+    } else {
+        numbers::cell(column, level)
+    }
+}
+
+/// Returns the share of requests that were answered only after the fault, if they are many.
+pub(super) fn late_share(part: &JudgedExperiment<'_>) -> Option<String> {
+    LateResponses::find(part.findings.iter()).map(|late| numbers::value(Unit::Share, late.share))
+}
