@@ -126,11 +126,3 @@ fn sweep_of_settings_keeps_the_clients_that_an_earlier_version_gave_it() {
     let plan = run(&mut place.recorder(&format!("sweep {typed} --resume --print-plan"))).expect_code(0).stdout;
     assert!(plan.contains("attach = \"round-robin\"") && !plan.contains("attach = \"target\""), "{plan}");
 }
-
-#[test]
-fn flags_that_do_not_go_together_get_a_hint_on_pairs() {
-    let lists = "--etcd-flag heartbeat-interval=100ms,500ms --etcd-flag election-timeout=1s,5s";
-    let refused =
-        run(&mut Workplace::new().recorder(&format!("sweep --fault none {lists} --cluster sandbox --dry-run")));
-    assert!(refused.expect_code(2).stderr.contains("an [[etcd]] block for each pair"));
-}

@@ -117,3 +117,11 @@ fn the_reason_is_found_in_a_members_log() {
         assert_mentions(&finished, &[reason]);
     }
 }
+
+#[test]
+fn flags_that_do_not_go_together_get_a_hint_on_pairs() {
+    let lists = "--etcd-flag heartbeat-interval=100ms,500ms --etcd-flag election-timeout=1s,5s";
+    let refused =
+        run(&mut Workplace::new().recorder(&format!("sweep --fault none {lists} --cluster sandbox --dry-run")));
+    assert!(refused.expect_code(2).stderr.contains("an [[etcd]] block for each pair"));
+}
