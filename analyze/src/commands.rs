@@ -336,6 +336,9 @@ impl TableWriter {
         }
         let text = &mut answer.text;
         text.add_warnings(messages.warning_lines(Message::to_string));
+        if format.is_text() && text.has_conclusion() && destination.is_shared_with_stderr() {
+            text.add_warnings(messages.notes.drain(..).map(|note| format!("note: {note}")).collect());
+        }
         output::write(&answer.frame, text, *format, destination)?;
         if format.is_text() {
             messages.notes.retain(|note| !text.leads.iter().chain(&text.notes).any(|line| *line == note.to_string()));

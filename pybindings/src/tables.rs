@@ -53,7 +53,10 @@ impl Answer {
         let warnings: Vec<_> = warning_texts(&messages).into_iter().chain(data_warning).unique().collect();
         let notes = messages.notes.iter().map(message_text).chain(data_notes).chain(warnings.clone());
         let notes = notes.chain(text.notes.clone()).unique().collect();
-        text.add_warnings(messages.warning_lines(message_text));
+        // They are raised too, and a conclusion marks its doubtful rows itself.
+        if !text.is_conclusion {
+            text.add_warnings(messages.warning_lines(message_text));
+        }
         Self { notes, warnings, unreadable, verdict: messages.verdict, category_orders, ..Self::new(frame, text) }
     }
 

@@ -124,7 +124,10 @@ fn experiments_without_a_fault_are_compared_with_each_other() {
     let place = Workplace::with_runs(CLIENTS, &["at_leader", "at_follower"]);
     let sweep = read_sweep(&place, &sweep_ids(&place)[0]);
     let headline = sweep.summary(&[]).sections.remove(0).sentences;
-    assert!(headline.starts_with("With attach leader instead of healthy-follower, median latency fell"), "{headline}");
+    assert!(
+        headline.starts_with("Clients on the leader instead of on a healthy follower raised throughput"),
+        "{headline}"
+    );
     assert!(run(&mut place.analyze("verdict --by sweep --format csv")).expect_code(0).stderr.contains(&headline));
 
     run(&mut place.analyze("report --output report.html")).expect_code(0);
@@ -158,7 +161,8 @@ fn recorder_agrees_with_the_verdict_and_the_report() {
         let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();
         let mut cells = report.split(['<', '>']).map(|text| text.replace("&gt;", ">"));
         for section in read_sweep(&place, &id).summary(&[]).sections {
-            for block in section.table.to_blocks(80, 5) {
+            let numbers = section.table.columns.iter().position(|column| column.heading == "ops/s").unwrap();
+            for block in section.table.to_blocks(80, numbers + 1) {
                 assert!(verdict.contains(&block.to_string()), "{block}\n{verdict}");
             }
             for cell in section.table.rows.iter().flat_map(|row| &row.cells).filter(|cell| !cell.is_empty()) {

@@ -86,7 +86,7 @@ fn demo_on_a_busy_machine_says_what_delay_and_loss_did() {
     assert!(summary.contains("puts a second were answered") && !summary.contains("No harm to requests"), "{summary}");
     let summary = run(&mut place.analyze("verdict --by sweep")).expect_code(0).stdout;
     let row = summary.lines().find(|line| line.starts_with("delay50_mid  ")).unwrap();
-    assert!(summary.contains("ops/s  disturbed") && row.ends_with("3 runs"), "{summary}");
+    assert!(summary.contains("ops/s  disturbed") && row.ends_with("yes"), "{summary}");
 }
 
 #[test]

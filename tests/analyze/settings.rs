@@ -4,6 +4,10 @@ use end_to_end::recorded::FORMAT_15;
 use end_to_end::{Workplace, run, workspace};
 
 const SETTINGS: &str = "tests/fixtures/settings.tar.zst";
+/// A follower with 100 ms of delay, and clients that are pinned or take turns.
+const PINNED: &str = "tests/fixtures/pinned.tar.zst";
+/// Two and three members without a fault. Other programs ran next to the two.
+const DISTURBED: &str = "tests/fixtures/disturbed-members.tar.zst";
 const ROUND_TRIPS: [&str; 3] = ["healthy_nodes3_rtt2ms", "healthy_nodes3_rtt20ms", "healthy_nodes3_rtt100ms"];
 const TIMEOUTS: [&str; 2] = ["pause_mid_election-timeout1s", "pause_mid_election-timeout2.5s"];
 
@@ -22,15 +26,62 @@ fn wording() {
 #[test]
 fn summary_says_which_timeout_keeps_the_leader() {
     let summary = summary(&Workplace::with_runs(SETTINGS, &TIMEOUTS));
-    assert!(summary.contains("With an election timeout of 2.5 s instead of 1 s, leader changes fell"), "{summary}");
+    assert!(summary.contains("An election timeout of 2.5 s instead of 1 s lowered leader changes"), "{summary}");
     assert!(summary.contains("0 of 3 runs") && !summary.contains("pause_mid"), "{summary}");
 }
 
 #[test]
 fn summary_gives_the_gain_and_the_cost_of_more_clients() {
     let summary = summary(&Workplace::with_runs(SETTINGS, &["healthy_concurrency1", "healthy_concurrency16"]));
-    assert!(summary.contains("With 16 clients instead of 1, throughput rose"), "{summary}");
-    assert!(summary.contains("but median latency rose"), "{summary}");
+    assert!(summary.contains("16 clients instead of 1 raised throughput"), "{summary}");
+    assert!(summary.contains("but raised median latency"), "{summary}");
+}
+
+#[test]
+fn summary_names_the_price_of_pinning() {
+    let printed = run(Workplace::new().analyze("verdict --by sweep --dir").arg(workspace().join(PINNED)));
+    let summary = printed.expect_code(0).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(summary.contains("lowered throughput from 288/s to 71/s"), "{summary}");
+    assert!(summary.contains("the slowest member's clients kept only 9.9 %"), "{summary}");
+}
+
+#[test]
+fn disturbed_variant_is_marked_and_not_compared() {
+    let place = Workplace::new();
+    let analyze = |command| run(place.analyze(command).arg("--dir").arg(workspace().join(DISTURBED))).expect_code(0);
+    let summary = analyze("verdict --by sweep").stdout;
+    assert!(summary.contains("disturbed the result with 2 members") && !summary.contains("raised"), "{summary}");
+    assert_eq!(summary.matches("other programs used").count(), 1, "{summary}");
+    let marked: Vec<_> = summary.lines().filter(|line| line.ends_with("  yes")).map(|line| &line[..2]).collect();
+    assert_eq!(marked, ["2 "], "{summary}");
+    analyze("plot --kind settings --metric p50 --output plot.svg");
+    let svg = std::fs::read_to_string(place.path().join("plot.svg")).unwrap();
+    let tree = roxmltree::Document::parse(&svg).unwrap();
+    let marks = tree.descendants().filter(|node| node.is_text() && node.text().is_some_and(|text| text.trim() == "!"));
+    assert_eq!(marks.count(), 2, "one point and the legend");
+}
+
+#[test]
+fn summaries_are_short_and_end_with_their_tables() {
+    let others = ["cases", "claims", "clients", "hidden-harm", "regressions", "studies/limits"];
+    let bundles = others.map(|name| format!("tests/fixtures/{name}.tar.zst"));
+    for bundle in
+        bundles.iter().map(String::as_str).chain([SETTINGS, PINNED, DISTURBED, "docs/pictures/levels.tar.zst"])
+    {
+        let printed = run(Workplace::new().analyze("verdict --by sweep --dir").arg(workspace().join(bundle)));
+        // Lines that continue a sentence are indented by two spaces, and shared headings by more.
+        let text = printed.expect_code(0).stdout.replace("\n   ", "\n-  ").replace("\n  ", " ");
+        let is_row = |line: &&str| line.contains("  ");
+        assert!(text.lines().filter(is_row).all(|row| row.chars().count() <= 80), "{text}");
+        assert!(
+            text.lines().rev().take_while(|line| !is_row(line)).filter(|line| !line.is_empty()).count() <= 2,
+            "{text}"
+        );
+        let blocks = text.split("\n\n").filter(|block| block.lines().any(|line| is_row(&line)));
+        for answer in blocks.filter_map(|block| block.lines().take_while(|line| !is_row(line)).nth(1)) {
+            assert!(answer.split_whitespace().count() <= 45 && answer.split(". ").count() <= 2, "{answer}");
+        }
+    }
 }
 
 /// A write needs one round trip if it is sent to the leader, and two if a follower forwards it.

@@ -37,6 +37,7 @@ pub(crate) mod rivals;
 pub(crate) mod shortfall;
 pub(crate) mod survival;
 pub(crate) mod targets;
+pub(crate) mod tradeoff;
 pub(crate) mod variants;
 
 pub use all_clear::is_all_clear;

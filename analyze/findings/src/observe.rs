@@ -37,6 +37,6 @@ pub(crate) use no_ops::NoOpCount;
 pub use no_ops::{NoOpCounter, NoOps};
 pub use observations::{Observation, Observations, StaleReads, why_unmeasured, why_unsampled};
 pub use period::{Period, Periods};
-pub use quantity::{MARGIN, Quantity, Unit};
+pub use quantity::{MARGIN, OUTAGE_MS_MIN, Quantity, Unit};
 pub use rate::Rate;
 pub use requests::PhaseLevels;

@@ -347,6 +347,9 @@ impl Recording {
         levels.has_disturbed_throughput = [Phase::Before, Phase::During]
             .into_iter()
             .any(|phase| self.distortion.may_worsen_in(Quantity::Throughput, &phase_ns(&self.phases, phase)));
+        levels.is_disturbed = self.distortion.is_disturbed();
+        levels.longest_gap = self.events.get(Quantity::LongestGap).cloned();
+        levels.slow_member = self.groups.slow_member();
         levels
     }
 

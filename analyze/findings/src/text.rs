@@ -30,7 +30,7 @@ pub use headline::Headline;
 pub use list::{describe, lines, list, notes, titled};
 pub use remark::{REMARKS, remark};
 pub use run_folder::in_words::enumerate;
-pub use variants::{benchmark_headline, variants_headline};
+pub use variants::variants_headline;
 
 use run_folder::RunSpec;
 use run_folder::in_words::join;

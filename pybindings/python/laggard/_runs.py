@@ -454,10 +454,10 @@ class Runs(Tables, Sequence["Run"]):
 
     def _summary_html(self) -> str:
         try:
-            # The summary has the warnings itself.
-            with warnings.catch_warnings():
-                warnings.simplefilter("ignore", LaggardWarning)
-                return self.verdict("sweep")._repr_html_()
+            with warnings.catch_warnings(record=True) as raised:
+                warnings.simplefilter("always", LaggardWarning)
+                summary = self.verdict("sweep")._repr_html_()
+            return "".join(f"<p>warning: {escape(str(warning.message))}</p>" for warning in raised) + summary
         except errors.LaggardError as error:
             return f"<p>cannot show the summary: {escape(str(error))}</p>"
 

@@ -21,34 +21,44 @@ impl TextTable {
         parts.map(|lines| lines.join("\n") + "\n").collect::<Vec<_>>().join("\n")
     }
 
-    /// Divides a table that is wider than `chars_max` into several, each with the column of names. The first has
-    /// `first_columns`, and the last has the sentences below the table.
+    /// Divides a table that is wider than `chars_max` into several, each with the leading columns of text. The first has at
+    /// most `first_columns`, no shared heading is divided, and the last has the sentences below the table.
     pub fn to_blocks(&self, chars_max: usize, first_columns: usize) -> Vec<Self> {
         let fits = |table: &Self| span_chars(&Layout::new(table, Width::FILE).slots) <= chars_max;
-        let count = self.columns.len();
-        if fits(self) || count <= first_columns {
+        if fits(self) {
             return vec![self.clone()];
         }
-        let mut blocks = vec![self.select(1..first_columns).bare()];
-        let rest = (first_columns + 1..count).fold(first_columns, |start, next| {
-            if fits(&self.select(start..next + 1)) {
-                return start;
-            }
-            blocks.push(self.select(start..next).bare());
-            next
+        let count = self.columns.len();
+        let mut ends: Vec<_> = (self.count_names() + 1..=count).collect();
+        ends.retain(|&end| {
+            let above = &self.columns[end - 1].above;
+            above.is_empty() || self.columns.get(end).is_none_or(|next| next.above != *above)
         });
-        blocks.push(self.select(rest..count));
+        let mut blocks = Vec::new();
+        let mut start = self.count_names();
+        for pair in ends.windows(2) {
+            if (blocks.is_empty() && pair[0] >= first_columns) || !fits(&self.select(start..pair[1])) {
+                blocks.push(self.select(start..pair[0]).bare());
+                start = pair[0];
+            }
+        }
+        blocks.push(self.select(start..count));
         blocks
     }
 
-    /// Returns the column of names and these columns, without the rows that have nothing in them.
+    fn count_names(&self) -> usize {
+        self.columns.iter().take_while(|column| !column.is_right).count()
+    }
+
+    /// Returns the leading columns of text and these columns, without the rows that have nothing in them.
     fn select(&self, columns: Range<usize>) -> Self {
+        let names = self.count_names();
         let mut table = self.clone();
-        table.columns = [&self.columns[..1], &self.columns[columns.clone()]].concat();
+        table.columns = [&self.columns[..names], &self.columns[columns.clone()]].concat();
         for row in &mut table.rows {
-            row.cells = [&row.cells[..1], row.cells.get(columns.clone()).unwrap_or_default()].concat();
+            row.cells = [&row.cells[..names], &row.cells[columns.clone()]].concat();
         }
-        table.rows.retain(|row| row.cells[1..].iter().any(|cell| !cell.is_empty()));
+        table.rows.retain(|row| row.cells[names..].iter().any(|cell| !cell.is_empty()));
         table
     }
 

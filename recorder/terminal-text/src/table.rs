@@ -67,6 +67,8 @@ pub struct TextTable {
     pub notes: Vec<String>,
     /// See [`Self::hint`].
     pub hints: Vec<String>,
+    /// Whether it is an answer that must stay last, so that warnings go above it.
+    pub is_conclusion: bool,
     /// Tables with other columns that are printed below it.
     pub appendices: Vec<Self>,
 }
@@ -119,12 +121,18 @@ impl TextTable {
         self.hints.push(hint.to_owned());
     }
 
-    /// Adds warnings below the last table, where they do not scroll away.
+    /// Adds warnings where they do not scroll away: below the last table, or above a conclusion.
     pub fn add_warnings(&mut self, warnings: Vec<String>) {
         match self.appendices.last_mut() {
+            _ if self.is_conclusion => self.leads.extend(warnings),
             Some(last) => last.add_warnings(warnings),
             None => self.notes.extend(warnings),
         }
+    }
+
+    /// Whether it is a conclusion, or ends with one.
+    pub fn has_conclusion(&self) -> bool {
+        self.is_conclusion || self.appendices.last().is_some_and(Self::has_conclusion)
     }
 
     /// Appends the rows of a table with the same columns.

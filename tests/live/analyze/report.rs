@@ -75,10 +75,6 @@ fn a_reader_follows_links_sorts_and_saves() {
     browser.click("table th:nth-child(3) button");
     assert_eq!(browser.evaluate(p99s), recorded);
 
-    let (name, csv) = browser.save("#table-1 .save");
-    assert_eq!(name, "table-1.csv");
-    let shown = "[...document.querySelector('table').rows].map((row) => [...row.cells].map((cell) => cell.innerText))";
-    assert_eq!(json!(read_csv(&csv)), browser.evaluate(shown));
     assert_eq!(browser.save("a[download='overview.csv']"), ("overview.csv".to_owned(), export));
     let (name, svg) = browser.save("#figure-1 .wide .save");
     assert_eq!(name, "figure-1.svg");
@@ -112,6 +108,42 @@ fn a_reader_follows_links_sorts_and_saves() {
     fs::copy(&page, &sent).unwrap();
     browser.open(&sent, "#run-20270102_115437_loss20_mid");
     assert_eq!(browser.evaluate(target), json!(["run-20270102_115437_loss20_mid", true]));
+}
+
+#[test]
+fn each_saved_csv_has_the_rows_and_columns_of_its_table() {
+    if !chromium::is_there() {
+        return;
+    }
+    let place = Workplace::new();
+    let mut report = place.analyze("report --output report.html");
+    run(report.arg(workspace().join("tests/fixtures/pinned.tar.zst"))).expect_code(0);
+    let mut browser = Browser::start();
+    browser.open(&place.path().join("report.html"), "");
+    browser.evaluate("document.querySelectorAll('details').forEach((folded) => (folded.open = true)); 0");
+    let count = browser.evaluate("document.querySelectorAll('.table').length").as_u64().unwrap();
+    assert!(count >= 10, "{count} tables");
+    for number in 1..=count {
+        let (name, csv) = browser.save(&format!("#table-{number} .save"));
+        assert_eq!(name, format!("table-{number}.csv"));
+        let mut cells = |rows: &str| -> Vec<Vec<String>> {
+            let rows =
+                format!("[...document.getElementById('table-{number}').parentElement.querySelectorAll('{rows}')]");
+            serde_json::from_value(
+                browser.evaluate(&format!("{rows}.map((row) => [...row.cells].map((cell) => cell.innerText))")),
+            )
+            .unwrap()
+        };
+        let shown = [cells("thead tr:last-child"), cells("tbody tr:not(.group)")].concat();
+        let saved = read_csv(&csv);
+        assert_eq!(saved.len(), shown.len(), "{name}");
+        for (saved, shown) in saved.iter().zip(&shown) {
+            // A group's name precedes its rows, a shared heading precedes a column's, and a quote precedes a formula.
+            assert!((0..=1).contains(&(saved.len() - shown.len())), "{name}: {saved:?}");
+            let mut pairs = saved.iter().rev().zip(shown.iter().rev());
+            assert!(pairs.all(|(saved, shown)| saved.ends_with(shown.trim())), "{name}: {saved:?} is not {shown:?}");
+        }
+    }
 }
 
 fn read_csv(text: &str) -> Vec<Vec<String>> {

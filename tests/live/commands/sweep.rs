@@ -390,7 +390,6 @@ fn versions_and_flags_of_etcd_are_factors_and_members_may_differ() {
     std::os::unix::fs::symlink(program.trim(), place.path().join("other/etcd")).expect("a link");
     let finished = sweep(&place, "").expect_code(0);
     assert!(finished.stderr.contains("next: analyze plot --kind recovery "), "{}", finished.stderr);
-    assert!(finished.stderr.contains(" analyze etcd "), "{}", finished.stderr);
     for manifest in manifests(&place) {
         assert_eq!(manifest.spec.cluster.etcd.program("etcd1"), Some("./other/etcd"));
         assert!(manifest.cluster.flags.iter().any(|flag| flag.starts_with("--election-timeout=")));

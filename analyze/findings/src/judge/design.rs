@@ -33,7 +33,7 @@ pub use names::{
     ExperimentName, describe_differences, describe_unused_baseline, flatten_json, name_experiments, with_details,
 };
 pub use order::{effect_order, group_order, reading_order};
-pub(crate) use settings::{Setting, SettingTable};
+pub(crate) use settings::{Choice, Setting, choice_order, find_choices};
 
 /// The index of a run in the list given to [`Design::new`].
 pub type RunId = usize;

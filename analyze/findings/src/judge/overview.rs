@@ -7,6 +7,7 @@ use run_folder::spec::WorkloadSpec;
 
 use crate::judge::Level;
 use crate::judge::design::Factors;
+use crate::observe::groups::SlowMember;
 use crate::observe::resources::Resources;
 use crate::observe::{Observation, Observations, PhaseLevels, Quantity};
 
@@ -21,6 +22,10 @@ pub struct RunLevels {
     resources: Resources,
     /// Whether a disturbance may have changed its throughput before or during the fault.
     pub(crate) has_disturbed_throughput: bool,
+    /// Whether other programs or a saturated load generator may have slowed it down.
+    pub is_disturbed: bool,
+    pub(crate) slow_member: Option<SlowMember>,
+    pub(crate) longest_gap: Option<Observation>,
 }
 
 impl RunLevels {
@@ -35,7 +40,14 @@ impl RunLevels {
             }
             Some(observations.without_unmeasured(manifest))
         });
-        Self { phases, resources, has_disturbed_throughput: false }
+        Self {
+            phases,
+            resources,
+            has_disturbed_throughput: false,
+            is_disturbed: false,
+            slow_member: None,
+            longest_gap: None,
+        }
     }
 
     fn phase(&self, phase: Phase) -> Option<&Observations> {
@@ -50,6 +62,7 @@ impl RunLevels {
             Quantity::CpuPerRequest => {
                 self.resources.cpu_us_per_request(observations.get(Quantity::Throughput)?.value).map(Observation::new)
             }
+            Quantity::LongestGap => self.longest_gap.clone().filter(|_| phase == Phase::During),
             Quantity::PeakMemory => self.resources.memory_peak_mib.map(Observation::new),
             _ => observations.get(quantity).cloned(),
         }
@@ -93,6 +106,23 @@ impl Experiment {
             self.runs.iter().filter_map(|run| run.observe(phase, quantity)).collect()
         };
         Level::new(quantity, observations)
+    }
+
+    /// Pools a quantity of the requests through the member with the fault, if others went through healthy members.
+    pub fn slow_member_level(&self, quantity: Quantity) -> Option<Level> {
+        let runs = self.runs.iter().filter_map(|run| run.slow_member.as_ref()?.observations.get(quantity));
+        Level::new(quantity, runs.cloned().collect())
+    }
+
+    /// Whether those requests fared clearly worse than the others in at least half of the runs.
+    pub(crate) fn has_hurt_slow_member(&self) -> bool {
+        let hurt = self.runs.iter().filter_map(|run| run.slow_member.as_ref()).filter(|member| member.is_hurt);
+        2 * hurt.count() >= self.runs.len()
+    }
+
+    /// Whether any of its runs was disturbed.
+    pub fn is_disturbed(&self) -> bool {
+        self.runs.iter().any(|run| run.is_disturbed)
     }
 
     pub(crate) fn workload(&self) -> &WorkloadSpec {

@@ -541,7 +541,7 @@ fn measured(runs: &[Observations], quantity: Quantity) -> Vec<Observation> {
     runs.iter().filter_map(|run| run.get(quantity)).cloned().collect()
 }
 
-fn changed(is_worse: bool, certainty: Certainty) -> Answer {
+pub(super) fn changed(is_worse: bool, certainty: Certainty) -> Answer {
     if is_worse { Answer::Worse(certainty) } else { Answer::Better(certainty) }
 }
 

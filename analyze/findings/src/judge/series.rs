@@ -6,7 +6,7 @@ use run_folder::Manifest;
 use run_folder::manifest::Role;
 use run_folder::spec::{Effect, FaultSpec, SeverityScale};
 
-use super::design::{Factors, Setting, SettingTable, family, group, group_curves};
+use super::design::{Choice, Factors, Setting, choice_order, family, find_choices, group, group_curves};
 use super::overview::Experiment;
 use super::{Finding, Harm};
 use crate::observe::{Observations, Quantity};
@@ -33,6 +33,10 @@ pub struct JudgedExperiment<'a> {
 impl JudgedExperiment<'_> {
     pub(crate) fn factors(&self) -> &Factors {
         &self.experiment.factors
+    }
+
+    pub(crate) fn is_experiment(&self) -> bool {
+        self.factors().role == Role::Experiment
     }
 
     /// Returns its finding about a quantity, if that applies to it.
@@ -65,13 +69,18 @@ impl AbsentRun {
 pub(crate) struct Step<'a> {
     /// `None` outside of curves.
     pub(crate) strength: Option<f64>,
-    /// The values in which it differs from the other steps; empty unless the series varies a setting.
-    pub(crate) settings: Vec<Setting>,
+    /// The values in which it differs from the other steps; empty in a curve, and if there is no other step.
+    pub(crate) choices: Vec<Choice>,
     /// The repeats without and with a leader change; empty if the step was not recorded.
     pub(crate) parts: Vec<&'a JudgedExperiment<'a>>,
 }
 
 impl<'a> Step<'a> {
+    /// Returns the factors of a step that was recorded.
+    pub(crate) fn factors(&self) -> &'a Factors {
+        self.parts[0].factors()
+    }
+
     pub(crate) fn runs(&self) -> usize {
         self.parts.iter().map(|part| part.manifests.len()).sum()
     }
@@ -81,71 +90,83 @@ impl<'a> Step<'a> {
     }
 }
 
-/// A curve from the mildest strength to the strongest, the values of a setting, or the other experiments with one fault.
+/// A curve from the mildest strength to the strongest, or the variants with one fault or without any.
 #[derive(Debug, Clone)]
 pub(crate) struct Series<'a> {
     /// At least one was recorded.
     pub(crate) steps: Vec<Step<'a>>,
     /// Whether a run that may belong to it is missing.
     pub(crate) is_incomplete: bool,
-    /// The settings that are the same in all its steps, but not in a related series.
+    /// The settings that tell a curve from the others with its fault.
     pub(crate) shared: Vec<Setting>,
 }
 
 impl<'a> Series<'a> {
-    /// Arranges the experiments that have a fault, by their labels. Controls belong to no series.
+    /// Arranges the experiments by their labels. Controls and baselines are shown only if there is nothing else.
     pub(crate) fn arrange(experiments: &'a [JudgedExperiment<'a>], absent: &[AbsentRun]) -> Vec<Self> {
-        let mut faulted: Vec<_> = experiments.iter().collect();
-        faulted.retain(|judged| judged.factors().role == Role::Experiment && judged.experiment.has_fault());
-        faulted.sort_by(|a, b| a.factors().reading_order(b.factors()));
-        let curves = group_curves(faulted.iter().copied(), |judged| judged.factors());
-        let mut all: Vec<Self> = curves.into_iter().filter_map(|curve| Self::from_curve(curve, absent)).collect();
-        all = all.iter().filter_map(|curve| curve.among_related(&all)).collect();
-        faulted.retain(|judged| !all.iter().flat_map(Self::parts).any(|part| std::ptr::eq(part, *judged)));
-        for alike in group(faulted, |a, b| a.factors().fault == b.factors().fault && starts(a).eq(starts(b))) {
-            let by_setting = Self::by_setting(alike.clone(), absent);
-            if by_setting.is_empty() {
-                let variants = group(alike, |a, b| have_same_faults(a.factors(), b.factors()));
-                all.extend(variants.into_iter().map(|variants| Self::new(to_steps(variants, false), absent)));
-            }
-            all.extend(by_setting);
+        let mut shown: Vec<_> = experiments.iter().collect();
+        if experiments.iter().any(JudgedExperiment::is_experiment) {
+            shown.retain(|judged| judged.is_experiment());
         }
-        all.sort_by(|a, b| a.first().factors().reading_order(b.first().factors()));
+        shown.sort_by(|a, b| a.factors().reading_order(b.factors()));
+        let curves = group_curves(shown.iter().copied(), |judged| judged.factors());
+        let curves = curves.into_iter().filter_map(|curve| Self::from_curve(curve, absent));
+        let related = group(curves, |a, b| a.kind_of_faults() == b.kind_of_faults());
+        let mut all: Vec<_> = related.into_iter().flat_map(Self::keep_as_curves).collect();
+        shown.retain(|judged| !all.iter().flat_map(Self::parts).any(|part| std::ptr::eq(part, *judged)));
+        for alike in group(shown, |a, b| a.factors().fault == b.factors().fault && starts(a).eq(starts(b))) {
+            let steps = to_steps(alike, false);
+            if choose_settings(&steps).is_some() {
+                all.push(Self::from_variants(steps, absent));
+            } else {
+                let variants = group(steps, |a, b| have_same_faults(a.factors(), b.factors()));
+                all.extend(variants.into_iter().map(|steps| Self::from_variants(steps, absent)));
+            }
+        }
+        all.sort_by(|a, b| {
+            let [a, b] = [a, b].map(Self::first);
+            b.experiment.has_fault().cmp(&a.experiment.has_fault()).then_with(|| a.factors().reading_order(b.factors()))
+        });
         all
     }
 
-    /// Arranges experiments with the same fault, or without any, by their settings; empty if those do not tell them apart.
-    pub(crate) fn by_setting(experiments: Vec<&'a JudgedExperiment<'a>>, absent: &[AbsentRun]) -> Vec<Self> {
-        let steps = to_steps(experiments, false);
-        if steps.iter().any(|step| step.parts[0].factors().planned_condition().is_none()) {
+    /// Names the steps by their settings, or else by their labels.
+    pub(crate) fn from_variants(mut steps: Vec<Step<'a>>, absent: &[AbsentRun]) -> Self {
+        if let Some(choices) = choose_settings(&steps) {
+            steps.iter_mut().zip(choices).for_each(|(step, choices)| step.choices = choices);
+            steps.sort_by(|a, b| choice_order(&a.choices, &b.choices));
+        } else if steps.len() > 1 {
+            for step in &mut steps {
+                step.choices = vec![vec![Setting::from_label(&step.parts[0].experiment.label)]];
+            }
+        }
+        Self::new(steps.into_iter().map(|step| Step { strength: None, ..step }).collect(), absent)
+    }
+
+    fn kind_of_faults(&self) -> Vec<(Effect, u64, Option<u64>)> {
+        self.first().factors().condition.without_strength().faults.iter().map(timed_effect).collect()
+    }
+
+    /// Returns the curves of one fault with the settings that tell them apart. Returns none if there are more curves than
+    /// strengths, because a table for each strength then says more.
+    fn keep_as_curves(mut curves: Vec<Self>) -> Vec<Self> {
+        // Outside of sweeps, the user has named each curve.
+        if curves[0].first().factors().sweep.is_none() {
+            return curves;
+        }
+        let conditions: Vec<_> =
+            curves.iter().map(|curve| curve.first().factors().condition.without_strength()).collect();
+        let Some(choices) = find_choices(&conditions.iter().collect::<Vec<_>>()) else { return curves };
+        if curves.iter().all(|curve| !curve.is_incomplete && curve.steps.len() < curves.len()) {
             return Vec::new();
         }
-        let conditions: Vec<_> = steps.iter().map(|step| &*step.parts[0].factors().condition).collect();
-        let series = SettingTable::arrange(&conditions).into_iter().map(|SettingTable { shared, rows }| {
-            let rows = rows.into_iter().map(|(step, settings)| Step { settings, ..steps[step].clone() });
-            Self { shared, ..Self::new(rows.collect(), absent) }
-        });
-        series.collect()
+        curves.iter_mut().zip(choices).for_each(|(curve, choices)| curve.shared = choices.concat());
+        curves
     }
 
-    /// Returns the curve with the settings that tell it from the curves of the same fault; `None` if a setting has more
-    /// values than it has strengths, and so gets the rows.
-    fn among_related(&self, curves: &[Self]) -> Option<Self> {
-        let own = self.first().factors().condition.without_strength();
-        let planned = curves.iter().filter_map(|curve| curve.first().factors().planned_condition());
-        let conditions = planned.map(|condition| condition.without_strength());
-        let related: Vec<_> = conditions.filter(|condition| condition.faults == own.faults).collect();
-        for SettingTable { shared, rows } in SettingTable::arrange(&related.iter().collect::<Vec<_>>()) {
-            let Some((_, values)) = rows.iter().find(|(curve, _)| related[*curve] == own) else { continue };
-            let keeps_rows = self.is_incomplete || rows.len() <= self.steps.len();
-            return keeps_rows.then(|| Self { shared: [&values[..], &shared].concat(), ..self.clone() });
-        }
-        Some(self.clone())
-    }
-
-    /// Whether its steps are the values of a setting.
-    pub(crate) fn varies_setting(&self) -> bool {
-        !self.steps[0].settings.is_empty()
+    /// Whether its steps are compared with each other.
+    pub(crate) fn has_variants(&self) -> bool {
+        !self.steps[0].choices.is_empty()
     }
 
     /// Returns `None` if only one strength was planned.
@@ -156,7 +177,7 @@ impl<'a> Series<'a> {
             let strength = fault.as_ref().and_then(|fault| fault.effect.severity());
             let is_related = label.as_ref().is_some_and(|label| family(label, fault.as_ref()) == factors.family);
             if is_related && strength.is_some() && steps.iter().all(|step| step.strength != strength) {
-                steps.push(Step { strength, settings: Vec::new(), parts: Vec::new() });
+                steps.push(Step { strength, choices: Vec::new(), parts: Vec::new() });
             }
         }
         steps.sort_by(|a, b| strength_order(factors, a.strength, b.strength));
@@ -183,10 +204,18 @@ impl<'a> Series<'a> {
     }
 }
 
+/// The settings of an imported run are only partly known.
+fn choose_settings(steps: &[Step<'_>]) -> Option<Vec<Vec<Choice>>> {
+    if steps.iter().any(|step| step.factors().is_imported) {
+        return None;
+    }
+    find_choices(&steps.iter().map(|step| &*step.factors().condition).collect::<Vec<_>>())
+}
+
 fn to_steps<'a>(experiments: Vec<&'a JudgedExperiment<'a>>, is_curve: bool) -> Vec<Step<'a>> {
     let steps = group(experiments, |a, b| a.factors().is_repeat(b.factors())).into_iter().map(|mut parts| {
         parts.sort_by_key(|part| part.experiment.has_leader_change);
-        Step { strength: if is_curve { parts[0].factors().value } else { None }, settings: Vec::new(), parts }
+        Step { strength: if is_curve { parts[0].factors().value } else { None }, choices: Vec::new(), parts }
     });
     steps.collect()
 }

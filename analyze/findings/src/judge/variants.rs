@@ -1,19 +1,20 @@
 //! Compares variants of one experiment with each other, such as versions of etcd or numbers of members.
 
-use std::sync::Arc;
-
 use run_folder::spec::{Effect, FaultKind, FaultSpec};
 
-use crate::judge::design::{Condition, SettingTable};
-use crate::judge::rules::{mark_chance, mark_incomplete};
+use crate::judge::rules::{changed, mark_chance, mark_incomplete};
 use crate::judge::stretches;
 use crate::judge::{Answer, Certainty, Doubt, Finding, Level, compare};
-use crate::observe::{MARGIN, Observations, Quantity};
+use crate::observe::{Observations, Quantity, Unit};
 
-/// With more variants than this, a benchmark compares only those that are the best or the worst in something.
-const BENCHMARK_VARIANTS_MAX: usize = 12;
 /// Members wait for a random time before an election, which moved the medians of like runs sevenfold.
 const BETWEEN_ELECTIONS: f64 = 10.0;
+/// A count or a time differs plainly if each run of one variant has this many times as much as each run of the other,
+const PLAIN_RATIO: f64 = 2.5;
+/// and also this much more of all requests or leases,
+const PLAIN_SHARE: f64 = 0.25;
+/// or this much more time without a write.
+const PLAIN_GAP_MS: f64 = 2000.0;
 
 /// Two variants and how the first differs from the second.
 #[derive(Debug, Clone, PartialEq)]
@@ -37,8 +38,6 @@ pub struct Variant {
     pub faults: Vec<FaultSpec>,
     /// Whether planned repeats, or the end of a recording, are missing.
     pub is_incomplete: bool,
-    /// Its settings; `None` unless it belongs to a sweep, whose settings were chosen.
-    pub condition: Option<Arc<Condition>>,
     /// Its sweep, if it has one.
     pub sweep: Option<String>,
     /// See [`run_folder::manifest::SweepPlace::extension`].
@@ -81,6 +80,10 @@ impl Variant {
     fn compare_as_measured(&self, other: &Self, tests: usize, margin: f64) -> Vec<Finding> {
         let by_stretch = stretches::compare(&self.runs, &other.runs, tests, margin);
         let mut findings = stretches::apply(compare(&self.runs, &other.runs, tests, margin), &by_stretch);
+        let is_random = chance_factor(&self.faults, &other.faults).is_some();
+        if !is_random && !self.has_election() && !other.has_election() {
+            findings.iter_mut().for_each(state_plain_difference);
+        }
         if self.is_incomplete || other.is_incomplete {
             findings = mark_incomplete(findings);
         }
@@ -90,6 +93,7 @@ impl Variant {
                 findings = mark_chance(findings, factor);
             }
         }
+        share_certainty(&mut findings);
         findings
     }
 
@@ -141,6 +145,45 @@ impl Variant {
     }
 }
 
+/// States a large difference in failures or in the time without a write, however few the runs are.
+fn state_plain_difference(finding: &mut Finding) {
+    let (Some(level), Some(reference)) = (&finding.level, &finding.reference) else { return };
+    let least_difference = match finding.quantity {
+        Quantity::LongestGap | Quantity::GapDuring => PLAIN_GAP_MS,
+        quantity if quantity.unit() == Unit::Share => PLAIN_SHARE,
+        _ => return,
+    };
+    if finding.answer.doubt() != Some(Doubt::TooFewRuns) {
+        return;
+    }
+    let is_worse = level.value > reference.value;
+    let (higher, lower) = if is_worse { (level, reference) } else { (reference, level) };
+    let (least, _) = higher.range();
+    let (_, most) = lower.range();
+    if least - most >= least_difference && least >= PLAIN_RATIO * most {
+        finding.answer = changed(is_worse, Certainty::EveryRun);
+    }
+}
+
+/// At a fixed rate, the requests that failed are missing from the throughput. So if they explain its difference, and one
+/// of the two is certain, the other is too.
+fn share_certainty(findings: &mut [Finding]) {
+    let find = |quantity| findings.iter().position(|finding| finding.quantity == quantity);
+    let (Some(failed), Some(rate)) = (find(Quantity::Failed), find(Quantity::AchievedRate)) else { return };
+    let (Some(own), Some(other)) = (&findings[failed].level, &findings[failed].reference) else { return };
+    let Some(ratio) = findings[rate].ratio else { return };
+    let explained = ((1.0 - own.value) / (1.0 - other.value)).ln() / ratio.value.ln();
+    if explained.is_nan() || explained < 0.5 {
+        return;
+    }
+    for (certain, open) in [(failed, rate), (rate, failed)] {
+        let lacks_runs = matches!(findings[open].answer.doubt(), Some(Doubt::TooFewRuns | Doubt::RunsVary));
+        if findings[certain].answer.is_change() && lacks_runs {
+            findings[open].answer = findings[certain].answer;
+        }
+    }
+}
+
 fn is_disturbed(run: &Observations) -> bool {
     run.distortion.may_worsen(Quantity::Slowest)
 }
@@ -169,12 +212,6 @@ pub(crate) fn random_kind(effect: Effect) -> Option<FaultKind> {
     }
 }
 
-/// Arranges variants by their settings; empty if those do not tell them apart.
-pub(crate) fn arrange_by_setting(variants: &[Variant]) -> Vec<SettingTable> {
-    let conditions: Option<Vec<_>> = variants.iter().map(|variant| variant.condition.as_deref()).collect();
-    conditions.map_or_else(Vec::new, |conditions| SettingTable::arrange(&conditions))
-}
-
 /// Returns the number of unordered pairs.
 pub fn count_pairs(variants: usize) -> usize {
     variants * variants.saturating_sub(1) / 2
@@ -183,54 +220,11 @@ pub fn count_pairs(variants: usize) -> usize {
 /// Compares each variant with each other one, in both orders. `experiments` is the number of such comparisons that are
 /// read together, which makes each stricter.
 pub fn compare_all(variants: &[Variant], experiments: usize, margin: f64) -> Vec<Variants> {
-    compare_pairs(&Vec::from_iter(variants), experiments * count_pairs(variants.len()), margin)
-}
-
-fn compare_pairs(variants: &[&Variant], tests: usize, margin: f64) -> Vec<Variants> {
+    let tests = experiments * count_pairs(variants.len());
     let mut pairs = Vec::new();
     for (index, variant) in variants.iter().enumerate() {
         let others = variants[..index].iter().chain(&variants[index + 1..]);
         pairs.extend(others.map(|other| variant.compare(other, tests, margin)));
     }
     pairs
-}
-
-/// Compares the experiments of a sweep that have no fault.
-pub(crate) fn compare_benchmark(variants: &[Variant]) -> Vec<Variants> {
-    let mut compared = Vec::from_iter(variants);
-    if variants.len() > BENCHMARK_VARIANTS_MAX {
-        let quantities = variants.iter().flat_map(|variant| &variant.runs).flat_map(Observations::quantities);
-        let quantities = std::collections::BTreeSet::from_iter(quantities);
-        let ends = quantities.into_iter().filter_map(|quantity| extremes(variants, quantity)).flatten();
-        let names = Vec::from_iter(ends.map(|(variant, _)| &variant.name));
-        compared.retain(|variant| names.contains(&&variant.name));
-    }
-    compare_pairs(&compared, count_pairs(variants.len()), MARGIN)
-}
-
-/// Returns the variants with the lowest and the highest level of a quantity, if at least two have one.
-pub(crate) fn extremes(variants: &[Variant], quantity: Quantity) -> Option<[(&Variant, Level); 2]> {
-    let mut levels = Vec::from_iter(variants.iter().filter_map(|variant| Some((variant, variant.level(quantity)?))));
-    levels.sort_by(|(_, a), (_, b)| a.value.total_cmp(&b.value));
-    let highest = levels.pop()?;
-    Some([levels.into_iter().next()?, highest])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::observe::Observation;
-
-    #[test]
-    fn only_a_large_benchmark_is_reduced_to_its_extremes() {
-        let variants: Vec<_> = (1..=20)
-            .map(|ms| {
-                let mut run = Observations::default();
-                run.set(Quantity::Median, Observation::new(f64::from(ms)));
-                Variant { name: ms.to_string(), runs: vec![run], ..Variant::default() }
-            })
-            .collect();
-        assert_eq!(compare_benchmark(&variants[..3]).len(), 3 * 2);
-        assert_eq!(compare_benchmark(&variants).len(), 2);
-    }
 }

@@ -47,6 +47,21 @@ impl Group {
     }
 }
 
+/// The requests that went through a member while it had a fault.
+#[derive(Debug, Clone)]
+pub(crate) struct SlowMember {
+    pub(crate) observations: Observations,
+    /// Whether they fared clearly worse than those through a healthy member.
+    pub(crate) is_hurt: bool,
+}
+
+/// The factors are those of a large effect in a single run.
+fn fared_worse(own: &Observations, other: &Observations) -> bool {
+    [(Quantity::Median, 2.5), (Quantity::P99, 6.0), (Quantity::Failed, 2.5)].into_iter().any(|(quantity, factor)| {
+        own.get(quantity).zip(other.get(quantity)).is_some_and(|(own, other)| own.value > factor * other.value)
+    })
+}
+
 /// The groups of a run; none if all its requests are of one kind and went to one member.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct RunGroups {
@@ -76,6 +91,19 @@ impl RunGroups {
 
     pub(crate) fn get(&self, member: Option<usize>, kind: Kind) -> Option<&Group> {
         self.groups.iter().find(|group| group.member == member && group.kind == kind)
+    }
+
+    /// Returns the slowest group at a member with a fault, if requests of its kind also went to a healthy member.
+    pub(crate) fn slow_member(&self) -> Option<SlowMember> {
+        let (slow, healthy): (Vec<_>, Vec<_>) =
+            self.groups.iter().partition(|group| group.member.is_some_and(|member| self.members[member].has_fault()));
+        let medians = slow.into_iter().filter_map(|group| Some((group.median_ms()?, group)));
+        let (_, slowest) = medians.max_by(|(a, _), (b, _)| a.total_cmp(b))?;
+        let observations = Observations::from_all_statistics(&slowest.phase(Phase::During)?);
+        let others = healthy.iter().filter(|group| group.kind == slowest.kind && group.member.is_some());
+        let others: Vec<_> = others.filter_map(|group| group.phase(Phase::During)).collect();
+        let is_hurt = others.iter().any(|other| fared_worse(&observations, &Observations::from_all_statistics(other)));
+        (!others.is_empty()).then_some(SlowMember { observations, is_hurt })
     }
 
     pub(crate) fn is_leader(&self, member: Option<usize>) -> bool {

@@ -49,6 +49,10 @@ impl Member {
         }
     }
 
+    pub(crate) fn has_fault(&self) -> bool {
+        self.fault.is_some()
+    }
+
     /// Returns the key that sorts the members of repeats alike.
     pub fn role_order(&self) -> impl Ord + use<> {
         (self.fault.unwrap_or(i64::MAX), !self.is_peer, !self.is_leader)

@@ -3,7 +3,7 @@
 /// Latencies and throughputs within this factor count as unchanged.
 pub const MARGIN: f64 = 1.25;
 /// Shorter outages and recoveries are no harm.
-pub(crate) const OUTAGE_MS_MIN: f64 = 1000.0;
+pub const OUTAGE_MS_MIN: f64 = 1000.0;
 
 /// Something that is measured in a run. Findings are listed in this order, the most serious first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

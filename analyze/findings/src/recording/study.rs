@@ -172,7 +172,6 @@ impl<'a> Study<'a> {
             runs: self.map(repeats, Recording::observe_as_variant),
             faults: factors.condition.faults.clone(),
             is_incomplete,
-            condition: factors.planned_condition(),
             sweep: factors.sweep.clone(),
             extension: factors.extension,
         }

@@ -34,12 +34,12 @@ pub(super) fn doubts(findings: &[&Finding]) -> String {
     }
 }
 
-pub(super) fn shared_reasons(findings: &[&Finding], describe: fn(Doubt) -> &'static str) -> String {
+fn shared_reasons(findings: &[&Finding], describe: fn(Doubt) -> &'static str) -> String {
     let reasons: BTreeSet<_> = findings.iter().filter_map(|finding| Some(describe(shared_doubt(finding)?.0))).collect();
     reasons.into_iter().collect::<Vec<_>>().join(", or ")
 }
 
-pub(super) fn shared_advice(findings: &[&Finding]) -> Option<String> {
+fn shared_advice(findings: &[&Finding]) -> Option<String> {
     let repeats: Vec<_> = findings.iter().filter_map(|finding| Some(shared_doubt(finding)?.1)).collect();
     let fewest = *repeats.iter().flatten().min()?;
     let settles_all = repeats.iter().all(|more| *more == Some(fewest));

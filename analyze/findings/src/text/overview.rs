@@ -172,18 +172,13 @@ fn gather_curves<'a>(ranked: &[&'a Experiment]) -> Vec<&'a Experiment> {
 }
 
 /// Returns the table of experiments that have no fault, if there are any.
-pub(super) fn without_fault(experiments: &[&Experiment]) -> Option<Table> {
+fn without_fault(experiments: &[&Experiment]) -> Option<Table> {
     if experiments.is_empty() {
         return None;
     }
     let mut table = Table::new("Runs without a fault", &WITHOUT_FAULT, experiments);
     table.legends.push("CPU is the time of all members together, and memory the peak of the largest one".to_owned());
     Some(table)
-}
-
-/// Says whether a slow leader or a slow follower cost a closed loop more, if the experiments compare them.
-pub(super) fn target_conclusions<'a>(experiments: impl Iterator<Item = &'a Experiment>) -> Vec<String> {
-    targets::tables(experiments).into_iter().flat_map(|table| table.conclusions).collect()
 }
 
 fn cell(experiment: &Experiment, column: &Column) -> String {

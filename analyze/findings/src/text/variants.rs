@@ -1,74 +1,17 @@
 //! Words the headline of a comparison of variants.
 
-use super::doubts::{not_ruled_out, reason_clause, shared_advice, shared_reasons, uncertain_because};
+use super::doubts::{not_ruled_out, uncertain_because};
 use super::numbers::{self, factor};
 use super::phrases::quantity_name;
-use super::{capitalized, enumerate, join_clauses, settings};
-use crate::claims::variants::{
-    Comparison, WorseVariant, comparisons, has_notable_difference, margin_of_real_difference, uncertain_speeds,
-};
-use crate::judge::variants::{Variant, Variants, compare_benchmark, extremes};
+use super::{enumerate, join_clauses};
+use crate::claims::variants::{Comparison, WorseVariant, comparisons, margin_of_real_difference};
+use crate::judge::variants::Variants;
 use crate::judge::{Answer, Doubt, Finding};
 use crate::observe::Quantity;
-
-const SPEEDS: [Quantity; 3] = [Quantity::Throughput, Quantity::Median, Quantity::P99];
 
 /// Returns the headline of a comparison of two or more variants. `pairs` has each pair in both orders.
 pub fn variants_headline(pairs: &[Variants]) -> String {
     comparisons(pairs).iter().map(sentence).collect::<Vec<_>>().join(" ")
-}
-
-/// Compares the experiments of a sweep that have no fault, if there are several: how far apart they are, and which of the
-/// differences are certain.
-pub fn benchmark_headline(variants: &[Variant]) -> Option<String> {
-    let pairs = compare_benchmark(variants);
-    if pairs.is_empty() {
-        return None;
-    }
-    if let Some(sentences) = settings::headline(variants, &pairs) {
-        return Some(sentences);
-    }
-    let ranges: Vec<_> = SPEEDS.into_iter().filter_map(|quantity| range_clause(variants, quantity)).take(2).collect();
-    if ranges.is_empty() {
-        return Some(variants_headline(&pairs));
-    }
-    let uncertain = uncertain_speeds(&pairs);
-    let conclusion = if has_notable_difference(&pairs) {
-        variants_headline(&pairs)
-    } else if uncertain.is_empty() {
-        format!("{} was found in throughput or latency.", no_difference(&pairs))
-    } else {
-        not_certain(&pairs, &uncertain)
-    };
-    Some(format!("Without a fault, {}. {conclusion}", join_clauses(&ranges)))
-}
-
-/// Gives the ranges of what may differ, for variants between which no difference is certain or likely.
-pub(super) fn undecided_headline(variants: &[Variant], pairs: &[Variants]) -> String {
-    let uncertain = uncertain_speeds(pairs);
-    let open = [Quantity::Failed].into_iter().chain(SPEEDS).filter(|&quantity| match extremes(variants, quantity) {
-        Some([_, (_, highest)]) if quantity == Quantity::Failed => highest.value > 0.0,
-        Some([(_, lowest), _]) => !lowest.is_lower_bound() && uncertain.iter().any(|open| open.quantity == quantity),
-        None => false,
-    });
-    let ranges: Vec<_> = open.filter_map(|quantity| range_clause(variants, quantity)).take(2).collect();
-    if ranges.is_empty() || uncertain.is_empty() {
-        return variants_headline(pairs);
-    }
-    format!("{}. {}", capitalized(&join_clauses(&ranges)), not_certain(pairs, &uncertain))
-}
-
-fn not_certain(pairs: &[Variants], uncertain: &[&Finding]) -> String {
-    let reasons = shared_reasons(uncertain, reason_clause);
-    let because = if reasons.is_empty() { "" } else { ", because " };
-    let advice = shared_advice(uncertain).map(|advice| format!("; {advice}")).unwrap_or_default();
-    format!("{} is certain{because}{reasons}{advice}.", no_difference(pairs))
-}
-
-fn range_clause(variants: &[Variant], quantity: Quantity) -> Option<String> {
-    let ends = extremes(variants, quantity)?;
-    let [low, high] = ends.map(|(variant, level)| format!("{} ({})", numbers::level(quantity, &level), variant.name));
-    Some(format!("{} ranged from {low} to {high}", quantity_name(quantity)))
 }
 
 fn no_difference(pairs: &[Variants]) -> String {

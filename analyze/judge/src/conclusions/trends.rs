@@ -174,6 +174,7 @@ table_row! {
         response_due_p50_ms: Option<f64>, "ms", "median response time of all operations; geometric mean over the runs";
         response_due_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
         response_due_bound_from: Option<&'static str>, "text", "p50 or p99, if from it on they are lower bounds";
+        longest_gap_s: Option<f64>, "s", "longest time without an acknowledged write in any run; null if writes were rare";
         cpu_cores: Option<f64>, "cores", "CPU time per second of all members together; null unless all reported it";
         memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member; null unless all reported it";
         experiment: ExperimentColumns;
@@ -201,6 +202,7 @@ impl SettingRow {
                 response_due_p50_ms,
                 response_due_p99_ms,
                 response_due_bound_from: first_bound_in(experiment, Phase::During),
+                longest_gap_s: experiment.level(Phase::During, Quantity::LongestGap).map(|ms| ms.range().1 / 1e3),
                 cpu_cores,
                 memory_peak_mib,
             }

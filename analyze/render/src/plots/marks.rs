@@ -34,6 +34,8 @@ pub(super) enum Mark {
     Interrupted,
     /// A line, point or row whose runs had a leader change.
     ChangedRun,
+    /// A point with a run that other load on the machine may have slowed down.
+    Disturbed,
     LowerBound,
     /// An effect whose answer is worse or better.
     Changed,
@@ -53,6 +55,7 @@ impl Mark {
             Self::Reelection => "▽",
             Self::Interrupted => "⊣",
             Self::ChangedRun => "†",
+            Self::Disturbed => "!",
             Self::LowerBound => "≥",
             Self::Changed => "*",
             Self::SingleRun => "•",
@@ -72,6 +75,7 @@ impl Mark {
             Self::Reelection => "leader re-elected",
             Self::Interrupted => "interrupted",
             Self::ChangedRun => "leader changed",
+            Self::Disturbed => "disturbed",
             Self::LowerBound => "lower bound",
             Self::Changed => "worse or better",
             Self::SingleRun => "run",
@@ -92,6 +96,7 @@ impl Mark {
             Self::Reelection => canvas.line(&triangle, colour, 1.0, 1.3),
             Self::Interrupted => canvas.text((x, y + 6.0), Anchor::Right, font, self.symbol()),
             Self::ChangedRun => canvas.text((x + 4.0, y), Anchor::Left, font, self.symbol()),
+            Self::Disturbed => canvas.text((x - 5.0, y), Anchor::Right, font.bold(), self.symbol()),
             Self::LowerBound => canvas.text((x, y - 8.0), Anchor::Middle, Font::new(11.0, colour), self.symbol()),
             Self::NotSent | Self::Changed => canvas.text((x, y + 2.5), Anchor::Middle, font.bold(), self.symbol()),
             Self::SingleRun => canvas.dot((x, y), 1.8, colour.mix(0.45)),

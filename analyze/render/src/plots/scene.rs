@@ -165,6 +165,7 @@ impl Shape {
         let offset = match mark {
             _ if y.is_none() => [0.0, -5.0],
             Mark::ChangedRun => [8.0, 0.0],
+            Mark::Disturbed => [-8.0, 0.0],
             Mark::LowerBound => [0.0, 9.0],
             _ => [0.0, 0.0],
         };

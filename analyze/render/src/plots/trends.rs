@@ -6,7 +6,7 @@ use analyze_judge::conclusions::trends::{Point, STRENGTH_METRICS, Trend};
 use analyze_judge::effects::levels::interval_over_repeats;
 use analyze_read::Result;
 use findings::text::numbers;
-use findings::{Level, Quantity};
+use findings::{Level, OUTAGE_MS_MIN, Quantity};
 use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 
@@ -53,7 +53,10 @@ pub fn draw_by_setting(trend: &Trend, chosen: &[Quantity], figure: &Figure) -> R
     let trends = std::slice::from_ref(trend);
     let fault = trend.points[0].experiment.factors.fault.as_ref();
     // CPU and memory are known only for a whole run, not for the time of a fault.
-    let usual = if fault.is_some() { default_quantities(trends) } else { BY_SETTING.to_vec() };
+    let mut usual = if fault.is_some() { default_quantities(trends) } else { BY_SETTING.to_vec() };
+    if points(trends).filter_map(|point| level(point, Quantity::LongestGap)).any(|gap| gap.range().1 > OUTAGE_MS_MIN) {
+        usual.push(Quantity::LongestGap);
+    }
     let quantities = if chosen.is_empty() { &usual } else { chosen };
     let notes = join_notes([
         Some("Geometric means over repeats."),
@@ -157,6 +160,7 @@ impl<'a> Grid<'a> {
             .mark_if(levels.iter().any(|level| level.runs() > 1), Mark::SingleRun, "")
             .mark_if(levels.iter().any(Level::is_lower_bound), Mark::LowerBound, "")
             .mark_if(has_changes, Mark::ChangedRun, "")
+            .mark_if(points(self.trends).any(|point| point.experiment.is_disturbed()), Mark::Disturbed, "")
             .clip_keys((0.0, 1.0), self.scales.iter().flat_map(|scale| scale.relative_extent))
     }
 

@@ -128,6 +128,16 @@ function unfold(hash) {
   }
 }
 
+/** Keeps each number of a sentence on one line with its unit. */
+function bindUnits(paragraph) {
+  for (const node of paragraph.childNodes) {
+    if (node.nodeType === Node.TEXT_NODE) {
+      node.data = node.data.replace(/(\d) (%|[mu]?s\b|[KMG]iB)/g, "$1\u00a0$2");
+    }
+  }
+}
+
+document.querySelectorAll(".lead, .answer, .line > span").forEach(bindUnits);
 document.querySelectorAll("table").forEach(makeSortable);
 for (const button of document.querySelectorAll("button.save")) {
   const [figure, caption] = [button.closest("figure"), button.parentElement];

@@ -39,5 +39,5 @@ pub fn summaries(summaries: &[(Option<String>, Summary)]) -> TextTable {
         }
         parts.push(text);
     }
-    TextTable { appendices: parts, ..TextTable::default() }
+    TextTable { appendices: parts, is_conclusion: true, ..TextTable::default() }
 }

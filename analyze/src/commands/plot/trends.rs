@@ -67,7 +67,8 @@ pub(super) fn draw_settings(
         .filter(|(metric, _)| chosen.contains(metric))
         .map(|(_, quantity)| quantity)
         .collect();
-    let analysis = Analysis::load(selection, &Needs::new(&[Need::Recording, Need::Settings]), messages)?;
+    let needs = Needs::new(&[Need::Recording, Need::RecordedRecovery, Need::Settings]);
+    let analysis = Analysis::load(selection, &needs, messages)?;
     let trend = trends::by_setting(&overview::experiments(&analysis)).ok_or_else(|| {
         if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::Fault]) {
             return missing.into_error("runs without a fault by their settings", "recorder sweep");

@@ -35,7 +35,7 @@ fn a_summary_says_that_puts_succeeded_only_because_the_fault_ended() {
     plant_level(results.path(), "slow", 10, Case::plain(1, Cause::Capacity(30)));
     let summary = summary(results.path());
     // 20 of 50 puts a second pile up.
-    let expected = "late: answered only after the fault ended";
+    let expected = "late: answered only after the fault";
     assert_eq!(read_cell(results.path(), "slow", "late").as_deref(), Some("40 %"), "{summary}");
     assert!(summary.contains(expected) && summary.contains("faults last 6.0 s"), "{summary}");
 }

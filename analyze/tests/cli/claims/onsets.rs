@@ -115,7 +115,10 @@ fn the_worse_target_is_named_at_a_fixed_rate() {
     plant_curve(results.path(), "leader", &[SLOW, SLOW], false);
     plant_curve(results.path(), "follower", &[Cause::DelayAtFollower(40); 2], false);
     let summary = summary(results.path());
-    assert!(summary.contains("leader20 is worse than follower20"), "{summary}");
+    assert!(
+        summary.contains("the fault on the leader instead of a follower raised median latency from 22 ms to 220 ms"),
+        "{summary}"
+    );
 }
 
 #[test]
@@ -128,7 +131,32 @@ fn targets_are_compared_within_each_setup() {
         }
     }
     let summary = summary(results.path());
-    for setup in ["short", "long"] {
-        assert!(summary.contains(&format!("leader_{setup} is worse than follower_{setup} ")), "{summary}");
+    let expected = "with a deadline of 20 s, the fault on the leader instead of a follower raised median latency from 22 ms to 920 ms";
+    assert!(summary.contains(expected) && summary.contains("leader_short the leader 5 s 220 ms"), "{summary}");
+}
+
+#[test]
+fn requests_through_the_slow_member_have_columns_only_if_they_fared_worse() {
+    for (cause, is_shown) in [(Cause::DelayAtFollower(200), true), (Cause::Delay(200), false)] {
+        let results = tempfile::tempdir().unwrap();
+        Case::plain(1, cause).write(results.path(), "slow");
+        let summary = summary(results.path());
+        assert_eq!(summary.contains("through the slow member"), is_shown, "{summary}");
+        // The total's median, and then that of the member, whose healthy response time is 20 ms.
+        assert_eq!(summary.contains("slow 22 ms 224 ms 0 % 49 220 ms"), is_shown, "{summary}");
     }
+}
+
+#[test]
+fn single_runs_show_a_plain_difference_in_failures_unless_the_fault_is_random() {
+    let compare = |mild: Cause, harsh: Cause| {
+        let results = tempfile::tempdir().unwrap();
+        Case { deadline_ms: 5000, ..Case::plain(1, mild) }.write(results.path(), "long");
+        Case { deadline_ms: 400, ..Case::plain(2, harsh) }.write(results.path(), "short");
+        let rows = super::json(results.path(), &["compare", "short", "long", "--findings"]);
+        let failed = rows.into_iter().find(|row| row["quantity"] == "failed").unwrap();
+        failed["answer"].as_str().unwrap().to_owned()
+    };
+    assert_eq!(compare(Cause::Delay(900), Cause::Delay(900)), "better");
+    assert_eq!(compare(Cause::Drops(0.1), Cause::Drops(0.6)), "cannot tell");
 }

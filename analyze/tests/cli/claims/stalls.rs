@@ -107,7 +107,10 @@ fn a_summary_says_what_pinned_clients_lost() {
     let results = tempfile::tempdir().unwrap();
     pinned(Cause::DelayAtFollower(200)).write(results.path(), "slow");
     let summary = super::onsets::summary(results.path());
-    assert!(summary.contains("the worst member's clients kept") && summary.contains("worst median"), "{summary}");
+    assert!(
+        summary.contains("the slowest member's clients kept 25 %") && summary.contains("through the slow member"),
+        "{summary}"
+    );
 }
 
 #[test]

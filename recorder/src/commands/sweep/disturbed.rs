@@ -152,7 +152,7 @@ impl Reruns {
                 attempts_folder.display()
             ));
         }
-        // The summary names them.
+        // The summary marks them.
         if finished.iter().all(|run| run.disturbed_by().is_none()) {
             return lines;
         }

@@ -283,6 +283,7 @@ impl<'a> RunningSweep<'a> {
         let runs = counted(total as u64, "run");
         let gaps = gaps::describe(manifest, results, self.start_unix_ns).map(|gaps| format!("; {gaps}"));
         terminal::line(format_args!("{} of {runs} finished in {elapsed}{}", total - left, gaps.unwrap_or_default()));
+        left_out::print(manifest);
         // The clients' host does not know the results folder of the machine that started it.
         let resume = if hosts::is_client_host() { None } else { manifest.command_to_resume(results) };
         if stop.is_none() {
@@ -295,7 +296,6 @@ impl<'a> RunningSweep<'a> {
                 &self.reruns.report(&finished, &manifest.attempts_folder(results), command),
             );
         }
-        left_out::print(manifest);
         // The error that stopped the sweep is right above.
         let failed = if stop == Some(Stop::Environment) { Vec::new() } else { self.failed().collect() };
         for run in failed {

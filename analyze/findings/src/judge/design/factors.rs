@@ -178,11 +178,6 @@ impl Factors {
         }
     }
 
-    /// Returns its condition, if a plan chose it. Single runs have labels that their user chose instead.
-    pub fn planned_condition(&self) -> Option<Arc<Condition>> {
-        self.sweep.is_some().then(|| Arc::clone(&self.condition))
-    }
-
     /// Whether both runs are of one cohort.
     pub fn is_comparable(&self, other: &Self) -> bool {
         self.sweep == other.sweep && self.condition.setup == other.condition.setup

@@ -1,9 +1,9 @@
-//! Finds the *settings* in which experiments differ, and arranges the experiments in tables with a row for each value.
+//! Finds the *settings* in which experiments differ.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use run_folder::spec::{Attachment, FaultSpec, Pacing};
+use run_folder::spec::{Attachment, FaultSpec, Pacing, Target};
 use run_folder::units::{self, Unit};
 use serde_json::json;
 
@@ -21,6 +21,10 @@ const FOLLOWERS: [(&str, &str); 8] = [
     ("watch_kind", "watchers"),
     ("leases.renew_ms", "leases.ttl_s"),
 ];
+/// With more independent settings than this, labels name experiments better.
+const DIMENSIONS_MAX: usize = 3;
+/// The settings that say where the first fault is.
+const PLACE_KEYS: [&str; 4] = ["target", "scope", "direction", "peer"];
 /// Flags of etcd whose numbers are milliseconds.
 const FLAGS_IN_MS: [&str; 2] = ["election-timeout", "heartbeat-interval"];
 /// The flags that `--tls` stands for.
@@ -35,6 +39,19 @@ pub(crate) struct Setting {
 }
 
 impl Setting {
+    /// Stands for the settings of an experiment that is known by its label.
+    pub(crate) fn from_label(label: &str) -> Self {
+        Self { key: "experiment".to_owned(), value: Some(label.to_owned()) }
+    }
+
+    pub(crate) fn is_label(&self) -> bool {
+        self.key == "experiment"
+    }
+
+    pub(crate) fn is_place(&self) -> bool {
+        PLACE_KEYS.contains(&self.key.as_str())
+    }
+
     pub(crate) fn number(&self) -> Option<f64> {
         self.value.as_ref()?.parse().ok()
     }
@@ -52,57 +69,32 @@ impl Setting {
     }
 }
 
-/// Experiments that differ in one setting, or in several that change together.
-#[derive(Debug, Clone)]
-pub(crate) struct SettingTable {
-    /// The other varied settings, which are the same in all its rows.
-    pub(crate) shared: Vec<Setting>,
-    /// The position of each experiment with its values, in their natural order.
-    pub(crate) rows: Vec<(usize, Vec<Setting>)>,
-}
+/// An experiment's value in one *dimension*: of one setting, or of several that change together.
+pub(crate) type Choice = Vec<Setting>;
 
-impl SettingTable {
-    /// Returns one table for the setting with the most values, for each value of the others. Returns none unless
-    /// settings alone tell the experiments apart.
-    pub(crate) fn arrange(conditions: &[&Condition]) -> Vec<Self> {
-        let faults: Vec<_> = conditions.iter().map(|condition| faults_of_any_length(condition)).collect();
-        if faults.iter().any(|own| *own != faults[0]) {
-            return Vec::new();
-        }
-        let values: Vec<_> = conditions.iter().map(|condition| list_values(condition)).collect();
-        let mut dimensions = find_dimensions(&values);
-        dimensions.sort_by_key(|keys| partition(&values, keys).len());
-        let Some(row_keys) = dimensions.pop() else { return Vec::new() };
-        let shared_keys = dimensions.concat();
-        let mut tables = Vec::new();
-        for experiments in partition(&values, &shared_keys) {
-            let mut rows: Vec<_> = experiments.iter().map(|&row| (row, pick(&values[row], &row_keys))).collect();
-            rows.sort_by(|(_, own), (_, other)| order(own, other));
-            if rows.len() < 2 || rows.windows(2).any(|pair| pair[0].1 == pair[1].1) {
-                return Vec::new();
-            }
-            tables.push(Self { shared: pick(&values[experiments[0]], &shared_keys), rows });
-        }
-        tables.sort_by(|own, other| order(&own.shared, &other.shared));
-        tables
+/// Returns each experiment's choices, or `None` unless a few settings alone tell the experiments apart. The place of the
+/// fault comes first, and the dimension with the most values last.
+pub(crate) fn find_choices(conditions: &[&Condition]) -> Option<Vec<Vec<Choice>>> {
+    let faults: Vec<_> = conditions.iter().map(|condition| faults_without_settings(condition)).collect();
+    let values: Vec<_> = conditions.iter().map(|condition| list_values(condition)).collect();
+    let mut dimensions = find_dimensions(&values);
+    if faults.iter().any(|own| *own != faults[0])
+        || conditions.iter().any(|own| own.setup.external_members != conditions[0].setup.external_members)
+        || !(1..=DIMENSIONS_MAX).contains(&dimensions.len())
+        || partition(&values, &dimensions.concat()).len() < conditions.len()
+    {
+        return None;
     }
-
-    /// Returns the table that goes across these at the last value of the first, if another one has that value.
-    pub(crate) fn across(tables: &[Self]) -> Option<Self> {
-        let (_, shared) = tables.first()?.rows.last()?;
-        let rows = tables.iter().filter_map(|table| {
-            let (experiment, _) = table.rows.iter().find(|(_, values)| values == shared)?;
-            Some((*experiment, table.shared.clone()))
-        });
-        let table = Self { shared: shared.clone(), rows: rows.collect() };
-        (table.rows.len() > 1).then_some(table)
-    }
+    dimensions.sort_by_key(|keys| (!keys.contains(&"target"), partition(&values, keys).len()));
+    Some(values.iter().map(|own| dimensions.iter().map(|keys| pick(own, keys)).collect()).collect())
 }
 
 type Values = BTreeMap<String, String>;
 
-fn order(own: &[Setting], other: &[Setting]) -> Ordering {
-    own.iter().zip(other).map(|(own, other)| own.order(other)).fold(Ordering::Equal, Ordering::then)
+/// Orders experiments by their values, numbers by size.
+pub(crate) fn choice_order(own: &[Choice], other: &[Choice]) -> Ordering {
+    let pairs = own.iter().flatten().zip(other.iter().flatten());
+    pairs.map(|(own, other)| own.order(other)).fold(Ordering::Equal, Ordering::then)
 }
 
 fn pick(values: &Values, keys: &[&str]) -> Vec<Setting> {
@@ -133,11 +125,14 @@ fn is_varied(values: &[Values], key: &str) -> bool {
     given.collect::<BTreeSet<_>>().len() > 1
 }
 
-fn faults_of_any_length(condition: &Condition) -> Vec<FaultSpec> {
+/// Returns the faults without the place and the length of the first.
+fn faults_without_settings(condition: &Condition) -> Vec<FaultSpec> {
     let mut faults: Vec<_> =
         condition.faults.iter().map(|fault| FaultSpec { mechanism: None, ..fault.clone() }).collect();
-    if let Some(length_ms) = faults.first_mut().and_then(|fault| fault.for_ms.as_mut()) {
-        *length_ms = 0;
+    if let Some(fault) = faults.first_mut() {
+        let FaultSpec { effect, shape, follow_leader, at_ms, for_ms, .. } = *fault;
+        let for_ms = for_ms.and(Some(0));
+        *fault = FaultSpec { shape, follow_leader, at_ms, for_ms, ..FaultSpec::new(effect, Target::Leader) };
     }
     faults
 }
@@ -161,10 +156,19 @@ fn list_values(Condition { setup, faults }: &Condition) -> Values {
         "app": workload.app.as_ref().map(|app| &app.name),
         "attach": if is_follower { &Attachment::Follower } else { &workload.attachment }.to_string(),
         "client_at": workload.client_at.to_string(),
+        "congestion_control": setup.congestion_control,
         "etcd": setup.etcd_version,
-        "fault_length_ms": faults.first().and_then(|fault| fault.for_ms),
         "mix": weights.map(|(kind, weight)| format!("{kind}={weight}")).collect::<Vec<_>>().join(","),
     })));
+    if let Some(fault) = faults.first() {
+        values.extend(flatten_json(&json!({
+            "fault_length_ms": fault.for_ms,
+            "target": fault.target.to_string(),
+            "scope": fault.scope,
+            "direction": fault.direction,
+            "peer": fault.peer.as_ref().map(ToString::to_string),
+        })));
+    }
     for (option, text) in conditions.options() {
         match units::parse_in(&text, Unit::MILLISECOND) {
             Ok(ms) => values.insert(format!("{option}_ms"), ms.to_string()),

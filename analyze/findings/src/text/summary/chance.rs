@@ -8,10 +8,10 @@ use crate::judge::series::Series;
 use crate::judge::variants::random_kind;
 
 /// The repeats that are advised.
-pub const CHECK_REPEATS: u32 = 5;
+const CHECK_REPEATS: u32 = 5;
 
 /// Returns the levels around these thresholds, as the options of a sweep for each kind of fault.
-pub(super) fn find_levels(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Vec<Options> {
+fn find_levels(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Vec<Options> {
     let steps = all
         .iter()
         .zip(claims)
@@ -33,9 +33,11 @@ pub(super) fn find_levels(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Ve
     kinds.collect()
 }
 
-pub(super) fn describe(levels: &Options) -> String {
-    format!(
-        "These thresholds come from single runs of a random fault, and may be chance. To check them, record the sweep with `{} --repeat {CHECK_REPEATS}`.",
-        levels.arguments().join(" ")
-    )
+pub(super) fn describe(all: &[Series<'_>], claims: &[SeriesClaims<'_>]) -> Option<String> {
+    let sweeps = find_levels(all, claims).into_iter();
+    let options: Vec<_> =
+        sweeps.map(|levels| format!("`{} --repeat {CHECK_REPEATS}`", levels.arguments().join(" "))).collect();
+    (!options.is_empty()).then(|| {
+        format!("Loss is random, so a threshold may be chance. To check, record with {}.", options.join(" and "))
+    })
 }

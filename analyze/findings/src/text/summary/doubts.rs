@@ -1,15 +1,14 @@
-//! Words what precedes the series of a summary: incidents, missing runs, and doubts about the machine.
+//! Words what precedes the series of a summary: incidents, missing runs, and the result of the controls.
 
-use run_folder::Manifest;
 use run_folder::manifest::Role;
 
 use crate::claims::relevance::{distinct_harms, harm_kind};
 use crate::judge::Finding;
-use crate::judge::design::{group, reading_order};
+use crate::judge::design::reading_order;
 use crate::judge::series::{AbsentRun, JudgedExperiment, Series};
 use crate::text::clause::clause;
 use crate::text::numbers::counted;
-use crate::text::{Subject, capitalized, enumerate, harmed_controls, interference, settings};
+use crate::text::{Subject, enumerate, fault, harmed_controls, settings};
 
 /// The most labels that a sentence names.
 const NAMED_MAX: usize = 4;
@@ -19,12 +18,9 @@ pub(super) fn describe(
     series: &[Series<'_>],
     absent: &[AbsentRun],
 ) -> Vec<String> {
-    let runs: Vec<&Manifest> = experiments.iter().flat_map(|judged| judged.manifests.iter().copied()).collect();
     let harmed: Vec<_> = controls(experiments).filter(|control| has_harm(control)).collect();
     let mut sentences = describe_incidents(experiments, series);
     sentences.extend(describe_absent(absent));
-    sentences.extend(describe_disturbed(&runs));
-    sentences.extend(describe_saturated(&runs));
     if !harmed.is_empty() {
         sentences.push(harmed_controls(&distinct(harmed.iter().map(|control| control.experiment.label.as_str()))));
     }
@@ -52,69 +48,48 @@ fn has_harm(judged: &JudgedExperiment<'_>) -> bool {
     judged.findings.iter().any(Finding::is_harm)
 }
 
-/// Returns an experiment's incidents, one of each kind. Without a fault, any harm is one.
-fn find_incidents<'a>(judged: &'a JudgedExperiment<'_>) -> impl Iterator<Item = &'a Finding> {
-    let mut harms = distinct_harms(&judged.findings.iter().collect::<Vec<_>>());
-    harms.retain(|harm| harm.quantity.is_incident() || !judged.experiment.has_fault());
-    group(harms, |a, b| harm_kind(a.quantity) == harm_kind(b.quantity)).into_iter().map(|alike| alike[0])
-}
-
-/// Returns a sentence for each kind of incident, about the experiment in which it was worst.
+/// Describes the worst incident under a fault, and the worst harm without one. The tables have the other incidents.
 fn describe_incidents(experiments: &[JudgedExperiment<'_>], series: &[Series<'_>]) -> Vec<String> {
-    let mut incidents: Vec<_> =
-        experiments.iter().flat_map(|judged| find_incidents(judged).map(move |incident| (judged, incident))).collect();
-    incidents.sort_by_key(|(judged, incident)| (harm_kind(incident.quantity), judged.harm()));
-    let sentences = group(incidents, |(_, a), (_, b)| harm_kind(a.quantity) == harm_kind(b.quantity))
-        .into_iter()
-        .filter_map(|alike| {
-            let (worst, incident) = alike[0];
-            let clause = clause(incident, Subject::new(worst.kind, "", &worst.experiment.manifest.spec))?;
-            let place = locate(worst, series);
-            let mut others: Vec<_> = alike.iter().map(|(judged, _)| locate(judged, series)).collect();
-            others.sort_by(|a, b| reading_order(a, b));
-            others.dedup();
-            others.retain(|other| *other != place);
-            let also = if others.is_empty() {
-                String::new()
-            } else {
-                format!(" There was such harm {} too.", enumerate(&others, NAMED_MAX).replace(" in ", " "))
-            };
-            Some(format!("{}, {clause}.{also}", capitalized(&place)))
-        });
-    sentences.collect()
+    let mut sentences = Vec::new();
+    for has_fault in [true, false] {
+        let mut incidents = Vec::new();
+        for judged in experiments.iter().filter(|judged| judged.experiment.has_fault() == has_fault) {
+            let harms = distinct_harms(&judged.findings.iter().collect::<Vec<_>>()).into_iter();
+            incidents.extend(harms.filter(|harm| harm.quantity.is_incident() || !has_fault).map(|harm| (judged, harm)));
+        }
+        incidents.sort_by_key(|(judged, incident)| (harm_kind(incident.quantity), judged.harm()));
+        sentences.extend(incidents.into_iter().find_map(|(judged, incident)| {
+            let clause = clause(incident, Subject::new(judged.kind, "", &judged.experiment.manifest.spec))?;
+            Some(format!("{}, {clause}.", locate(judged, series)))
+        }));
+    }
+    sentences
 }
 
-/// Names an experiment by its settings if a table has it under these, and else by its label.
+/// Names an experiment of a sweep by its fault and its settings, and any other by its label.
 fn locate(judged: &JudgedExperiment<'_>, all: &[Series<'_>]) -> String {
-    for series in all.iter().filter(|series| series.varies_setting()) {
-        let step = series.steps.iter().find(|step| step.parts.iter().any(|part| std::ptr::eq(*part, judged)));
-        // With several faults, the settings alone would not say under which.
-        if let Some(step) = step
-            && all.iter().all(|other| other.first().factors().fault == judged.factors().fault)
-        {
-            return format!("with {}", settings::list(&[&step.settings[..], &series.shared].concat()));
-        }
+    let mut steps = all.iter().flat_map(|series| series.steps.iter().map(move |step| (series, step)));
+    let found = steps.find(|(_, step)| step.parts.iter().any(|part| std::ptr::eq(*part, judged)));
+    let mut phrases = Vec::new();
+    if let Some((series, step)) = found
+        && judged.factors().sweep.is_some()
+    {
+        let mut own = [step.choices.concat(), series.shared.clone()].concat();
+        own.retain(|setting| !setting.is_place());
+        phrases = vec![fault::describe_faults(&judged.experiment.manifest, &[]), settings::list(&own)];
+        phrases.retain(|phrase| !phrase.is_empty());
     }
-    format!("in {}", judged.experiment.label)
+    if phrases.is_empty() {
+        format!("In {}", judged.experiment.label)
+    } else {
+        format!("With {}", phrases.join(" and "))
+    }
 }
 
 fn describe_absent(absent: &[AbsentRun]) -> Option<String> {
     let labels = distinct(absent.iter().filter_map(|run| run.label.as_deref()));
     let which = if labels.is_empty() { String::new() } else { format!(", of {}", enumerate(&labels, NAMED_MAX)) };
     (!absent.is_empty()).then(|| format!("The sweep is missing {}{which}.", counted(absent.len() as u64, "run")))
-}
-
-fn describe_disturbed(runs: &[&Manifest]) -> Option<String> {
-    let load = interference::describe_runs(runs, "run")?;
-    let disturbed = runs.iter().filter(|run| run.disturbed_by().is_some());
-    let labels = distinct(disturbed.map(|run| run.spec.label.as_str()));
-    Some(format!("warning: {load}; this may distort {}", enumerate(&labels, NAMED_MAX)))
-}
-
-fn describe_saturated(runs: &[&Manifest]) -> Option<String> {
-    let labels = distinct(runs.iter().filter(|run| run.is_client_saturated()).map(|run| run.spec.label.as_str()));
-    (!labels.is_empty())
-        .then(|| format!("warning: a saturated load generator may distort {}", enumerate(&labels, NAMED_MAX)))
 }
 
 /// Returns each label once, in reading order.

@@ -6,8 +6,9 @@ use terminal_text::MISSING;
 
 use crate::claims::onset::other_harms;
 use crate::claims::shortfall::LateResponses;
+use crate::judge::Level;
 use crate::judge::series::{JudgedExperiment, Series};
-use crate::observe::{Quantity, Unit};
+use crate::observe::{MARGIN, Quantity, Unit};
 use crate::text::numbers;
 
 /// Failures and latencies that the totals of the fault's time do not show.
@@ -18,7 +19,23 @@ pub(super) fn columns(series: &Series<'_>) -> BTreeSet<Quantity> {
     let findings = series.parts().flat_map(|part| &part.findings);
     let hidden = findings.filter(|finding| finding.is_harm() && HIDDEN_IN_TOTALS.contains(&finding.quantity));
     let harms = series.steps.iter().flat_map(other_harms).chain(hidden);
-    harms.map(|harm| column_of(harm.quantity)).collect()
+    let mut columns: BTreeSet<_> = harms.map(|harm| column_of(harm.quantity)).collect();
+    if shows_slow_member(series) && series.parts().all(is_slow_member_worst) {
+        columns.remove(&Quantity::GroupMedian);
+    }
+    columns
+}
+
+/// Whether the requests through the slow member get columns.
+pub(super) fn shows_slow_member(series: &Series<'_>) -> bool {
+    series.parts().any(|part| part.experiment.has_hurt_slow_member())
+}
+
+fn is_slow_member_worst(part: &JudgedExperiment<'_>) -> bool {
+    let Some(worst) = part.finding(Quantity::GroupMedian).and_then(|finding| finding.level.as_ref()) else {
+        return true;
+    };
+    part.experiment.slow_member_level(Quantity::Median).is_some_and(|median| MARGIN * median.value >= worst.value)
 }
 
 /// A recovery that did not end is a lower bound of its time.
@@ -43,7 +60,7 @@ pub(super) fn heading(column: Quantity) -> &'static str {
     }
 }
 
-/// Gives a duration as in the worst run. Without a sign of harm, the cell is empty unless `shows_all`.
+/// Without a sign of harm, the cell is empty unless `shows_all`.
 pub(super) fn cell(part: &JudgedExperiment<'_>, column: Quantity, shows_all: bool) -> String {
     let Some(finding) = part.finding(column) else { return String::new() };
     let Some(level) = &finding.level else { return MISSING.to_owned() };
@@ -52,13 +69,20 @@ pub(super) fn cell(part: &JudgedExperiment<'_>, column: Quantity, shows_all: boo
         String::new()
     } else if column == Quantity::Alarms {
         level.names().join(", ")
-    } else if column.unit() == Unit::Count {
+    } else {
+        amount(column, level)
+    }
+}
+
+/// Gives events as their total, and a duration as in the worst run.
+pub(super) fn amount(quantity: Quantity, level: &Level) -> String {
+    if quantity.unit() == Unit::Count {
         level.events().to_string()
-    } else if numbers::is_duration(column) {
+    } else if numbers::is_duration(quantity) {
         let bound = if level.is_lower_bound() { "> " } else { "" };
         format!("{bound}{}", numbers::value(Unit::Ms, level.range().1))
     } else {
-        numbers::cell(column, level)
+        numbers::cell(quantity, level)
     }
 }
 

@@ -11,18 +11,11 @@ use crate::observe::{Quantity, Rate, Unit};
 use crate::text::clause::{clause, starts_with_name};
 use crate::text::doubts::not_ruled_out;
 use crate::text::phrases::in_some_runs;
-use crate::text::{Subject, capitalized, enumerate, numbers, reference, settings};
-
-/// The most steps that a clause names.
-const NAMED_MAX: usize = 3;
-/// A doubt about the reference is not counted.
-const SENTENCES_MAX: usize = 2;
+use crate::text::{Subject, capitalized, enumerate, numbers, reference};
 
 /// Says where harm begins, and where the most serious later one does. The table has the rest.
-pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> String {
-    let first = series.first();
-    let subject = Subject::new(first.kind, "", &first.experiment.manifest.spec);
-    let wording = Wording { series, subject };
+pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> Vec<String> {
+    let wording = Wording { series, subject: subject(series) };
     let mut together = group(&claims.onsets, |a, b| a.extent == b.extent);
     let later = usize::from(claims.earlier_harm.is_none()).min(together.len());
     together[later..].sort_by_key(|onsets| Reverse(onsets.iter().map(|onset| onset.symptom).max()));
@@ -32,12 +25,23 @@ pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> String
     sentences.extend(claims.suspicions.iter().map(|onset| capitalized(&wording.suspicion(onset))));
     sentences.extend(claims.later_harm.and_then(|(step, harm)| wording.other_harm(step, harm)));
     sentences.extend(claims.conclusion.iter().map(|conclusion| capitalized(&describe_conclusion(conclusion))));
-    sentences.extend(claims.has_no_failures.then(|| format!("No {} failed", subject.operation())));
-    sentences.truncate(SENTENCES_MAX);
-    if let Some(failing) = &claims.failing_reference {
-        sentences.insert(0, capitalized(&reference::with_consequence(failing, subject.noun, subject.operation())));
-    }
-    sentences.iter().map(|sentence| format!("{sentence}.")).collect::<Vec<_>>().join(" ")
+    sentences.extend(claims.has_no_failures.then(|| format!("No {} failed", wording.subject.operation())));
+    sentences
+}
+
+/// Says that the harm cannot be blamed on the fault, if that is so.
+pub(super) fn doubt_reference(series: &Series<'_>, claims: &SeriesClaims<'_>) -> Option<String> {
+    let subject = subject(series);
+    Some(capitalized(&reference::with_consequence(
+        claims.failing_reference.as_ref()?,
+        subject.noun,
+        subject.operation(),
+    )))
+}
+
+fn subject<'a>(series: &Series<'a>) -> Subject<'a> {
+    let first = series.first();
+    Subject::new(first.kind, "", &first.experiment.manifest.spec)
 }
 
 fn describe_conclusion(conclusion: &Conclusion) -> String {
@@ -57,20 +61,10 @@ struct Wording<'a> {
 }
 
 impl Wording<'_> {
-    /// Names steps, as in `at 5 % and 20 %` and `in slow-leader`.
+    /// Names steps of a curve, as in `at 5 % and 20 %`.
     fn steps(&self, steps: &[usize]) -> String {
         let names: Vec<_> = steps.iter().map(|&step| step_name(self.series, step)).collect();
-        if self.series.is_curve() {
-            format!("at {}", enumerate(&names, names.len()))
-        } else if steps.len() == self.series.steps.len() {
-            let preposition = if self.series.varies_setting() { "with" } else { "in" };
-            if steps.len() == 2 { format!("{preposition} both") } else { format!("{preposition} all {}", steps.len()) }
-        } else if self.series.varies_setting() {
-            let rows: Vec<_> = steps.iter().map(|&step| &self.series.steps[step].settings[..]).collect();
-            format!("with {}", settings::phrase(&rows))
-        } else {
-            format!("in {}", enumerate(&names, NAMED_MAX))
-        }
+        format!("at {}", enumerate(&names, names.len()))
     }
 
     /// Says in which steps something happened, unless the series has only one.
@@ -135,9 +129,9 @@ impl Wording<'_> {
             (Symptom::MemberThroughput, _) => match harm.ratio.filter(|_| has_value) {
                 Some(kept) => {
                     let kept = numbers::value(Unit::Share, kept.value);
-                    format!("the worst member's clients kept {kept} of their throughput")
+                    format!("the slowest member's clients kept {kept} of their throughput")
                 }
-                None => "the worst member's clients lost throughput".to_owned(),
+                None => "the slowest member's clients lost throughput".to_owned(),
             },
             (Symptom::Failures, _) => format!("{request}s failed{}", self.repeats(harmed, Quantity::Failed)),
             (Symptom::LateFailures, _) => format!(

@@ -10,19 +10,26 @@ use crate::judge::design::Setting;
 use crate::judge::series::{JudgedExperiment, Series, scale};
 use crate::observe::{MARGIN, Quantity, Unit};
 use crate::text::numbers::{self, counted};
-use crate::text::{capitalized, load, settings};
+use crate::text::settings;
 
 /// Healthy tails differ by this factor.
 const TAIL_MARGIN: f64 = 2.0;
 /// A wider table continues in another block.
 const CHARS_MAX: usize = 80;
 const THROUGHPUT: &str = "ops/s";
-const KEPT: &str = "kept";
-const LASTED: &str = "lasted";
-const WORST_MEMBER: &str = "worst member";
-const LATE: &str = "late";
-const DISTURBED: &str = "disturbed";
+pub(super) const KEPT: &str = "kept";
+pub(super) const LASTED: &str = "lasted";
+const SLOWEST_CLIENTS: &str = "slowest clients kept";
+pub(super) const SLOW_MEMBER: &str = "through the slow member";
+pub(super) const LATE: &str = "late";
+pub(super) const DISTURBED: &str = "disturbed";
 const LEADER_CHANGES: &str = "leader changes";
+const MAIN: [(&str, Quantity); 4] = [
+    ("median", Quantity::Median),
+    ("p99", Quantity::P99),
+    ("failed", Quantity::Failed),
+    (THROUGHPUT, Quantity::Throughput),
+];
 const RESOURCES: [(&str, Quantity); 3] =
     [("CPU", Quantity::Cpu), ("CPU/request", Quantity::CpuPerRequest), ("memory", Quantity::PeakMemory)];
 
@@ -33,11 +40,19 @@ enum Row<'a> {
     Missing(usize),
 }
 
-/// Names a step by its strength or its setting, or else by its label.
+/// Whether the first column has a setting. Outside of sweeps, it has the labels that the user chose.
+fn is_named_by_choice(series: &Series<'_>) -> bool {
+    series.steps[0]
+        .choices
+        .first()
+        .is_some_and(|choice| choice[0].is_label() || series.first().factors().sweep.is_some())
+}
+
+/// Names a step by its strength or its first choice, or else by its label.
 pub(super) fn step_name(series: &Series<'_>, index: usize) -> String {
     let step = &series.steps[index];
-    if series.varies_setting() {
-        return settings::cell(&step.settings);
+    if is_named_by_choice(series) {
+        return settings::cell(&step.choices[0]);
     }
     let Some(strength) = step.strength else { return step.parts[0].experiment.label.clone() };
     let unit = match scale(series.first().factors()).map(|scale| scale.unit) {
@@ -53,35 +68,45 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
     let first = series.first();
     let heading = match first.factors().condition.faults.first() {
         Some(fault) if series.is_curve() => fault.effect.kind().to_owned(),
-        _ if series.varies_setting() => settings::heading(&series.steps[0].settings),
+        _ if is_named_by_choice(series) => settings::heading(&series.steps[0].choices[0]),
         _ => "experiment".to_owned(),
     };
     let mut table = TextTable::for_rows(&rows).text(&heading, |row| row_name(series, row));
-    for (heading, quantity) in [
-        ("median", Quantity::Median),
-        ("p99", Quantity::P99),
-        ("failed", Quantity::Failed),
-        (THROUGHPUT, Quantity::Throughput),
-    ] {
+    for (dimension, choice) in series.steps[0].choices.iter().enumerate().skip(usize::from(is_named_by_choice(series)))
+    {
+        table = table.text(&settings::heading(choice), |row| match row {
+            Row::Recorded(step, _) => settings::cell(&series.steps[*step].choices[dimension]),
+            Row::Reference | Row::Missing(_) => String::new(),
+        });
+    }
+    for (heading, quantity) in MAIN {
         table = table.right(heading, |row| cell(series, row, quantity));
     }
-    if series.parts().any(|part| disturbed_runs(part).is_some()) {
-        table = table.right(DISTURBED, recorded(|part| disturbed_runs(part).unwrap_or_default()));
+    if is_disturbed(series) {
+        table = table.right(DISTURBED, |row| disturbed_cell(series, row));
     }
     if series.parts().any(is_closed_loop) && first.experiment.has_fault() {
         table = table.right(KEPT, recorded(|part| kept_share(part, Quantity::Throughput)));
     }
     if series.parts().any(is_pinned) && first.experiment.has_fault() {
-        table = table.right(WORST_MEMBER, recorded(|part| kept_share(part, Quantity::PinnedThroughput)));
+        // Clients that are not pinned all fare alike.
+        let quantity = |part: &JudgedExperiment<'_>| {
+            if is_pinned(part) { Quantity::PinnedThroughput } else { Quantity::Throughput }
+        };
+        table = table.right(SLOWEST_CLIENTS, recorded(|part| kept_share(part, quantity(part))));
     }
-    if series.varies_setting() && series.parts().any(|part| part.task_ms.is_some()) {
+    if harms::shows_slow_member(series) {
+        for (heading, quantity) in &MAIN[..3] {
+            table = table.right(heading, recorded(|part| slow_member_cell(part, *quantity))).under(SLOW_MEMBER);
+        }
+    }
+    if series.has_variants() && series.parts().any(|part| part.task_ms.is_some()) {
         let lasted = |ms| numbers::value(Unit::Ms, ms);
         table = table.right(LASTED, recorded(|part| part.task_ms.map_or(MISSING.to_owned(), lasted)));
     }
     for column in harms::columns(series) {
         // Settings are compared with each other, so the harmless value is of interest too.
-        table =
-            table.right(harms::heading(column), recorded(|part| harms::cell(part, column, series.varies_setting())));
+        table = table.right(harms::heading(column), recorded(|part| harms::cell(part, column, series.has_variants())));
     }
     if series.parts().any(|part| harms::late_share(part).is_some()) {
         table = table.right(LATE, recorded(|part| harms::late_share(part).unwrap_or_default()));
@@ -98,7 +123,7 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
         table = table.right("runs", recorded(|part| part.manifests.len().to_string()));
     }
     let table = table.table().with_importance(Importance::Low, &RESOURCES.map(|(heading, _)| heading));
-    table.with_importance(Importance::High, &["failed", WORST_MEMBER, LEADER_CHANGES, DISTURBED])
+    table.with_importance(Importance::High, &["failed", SLOWEST_CLIENTS, SLOW_MEMBER, LEADER_CHANGES, DISTURBED])
 }
 
 /// Divides a wide table after its main numbers, and the doubt about them.
@@ -115,9 +140,33 @@ fn recorded(cell: impl Fn(&JudgedExperiment<'_>) -> String) -> impl Fn(&Row<'_>)
     }
 }
 
-fn disturbed_runs(part: &JudgedExperiment<'_>) -> Option<String> {
-    let disturbed = part.manifests.iter().filter(|manifest| manifest.disturbed_by().is_some()).count();
-    (disturbed > 0).then(|| counted(disturbed as u64, "run"))
+fn is_disturbed(series: &Series<'_>) -> bool {
+    rows(series).iter().any(|row| !disturbed_cell(series, row).is_empty())
+}
+
+/// The time before a fault belongs to the fault's row.
+fn disturbed_cell(series: &Series<'_>, row: &Row<'_>) -> String {
+    let (runs, is_pooled): (Vec<_>, _) = match row {
+        Row::Reference => (series.parts().flat_map(|part| &part.experiment.baselines).collect(), true),
+        Row::Recorded(_, part) => (part.experiment.runs.iter().collect(), false),
+        Row::Missing(_) => return String::new(),
+    };
+    match runs.iter().filter(|run| run.is_disturbed).count() {
+        0 => String::new(),
+        disturbed if disturbed == runs.len() => "yes".to_owned(),
+        _ if is_pooled => "in part".to_owned(),
+        disturbed => format!("{disturbed} of {}", runs.len()),
+    }
+}
+
+/// If all requests went through the slow member, they are the total.
+fn slow_member_cell(part: &JudgedExperiment<'_>, quantity: Quantity) -> String {
+    let experiment = &part.experiment;
+    let is_total = experiment.manifest.spec.target_has_clients() == Some(true)
+        && !experiment.workload().attachment.uses_all_members();
+    let level =
+        if is_total { experiment.level(Phase::During, quantity) } else { experiment.slow_member_level(quantity) };
+    level.map_or(MISSING.to_owned(), |level| numbers::cell(quantity, &level))
 }
 
 /// Returns the experiment of each row of [`build`].
@@ -131,11 +180,11 @@ pub(super) fn experiments(series: &Series<'_>) -> Vec<Option<String>> {
 
 /// Whether the reader of a table of settings will want to know if the leader stayed.
 fn shows_leader_changes(series: &Series<'_>) -> bool {
-    let mut faults = series.first().factors().condition.faults.iter();
-    series.varies_setting()
+    let mut faults = series.parts().flat_map(|part| &part.factors().condition.faults);
+    series.has_variants()
         && (series.parts().any(|part| part.experiment.has_leader_change)
             || faults.any(|fault| matches!(fault.target, Target::Leader | Target::All))
-            || series.steps[0].settings.iter().any(Setting::affects_elections))
+            || series.steps[0].choices.iter().flatten().any(Setting::affects_elections))
 }
 
 fn has_kept_leader(part: &JudgedExperiment<'_>) -> bool {
@@ -158,56 +207,6 @@ fn leader_cell(series: &Series<'_>, row: &Row<'_>) -> String {
     } else {
         format!("0 of {runs}")
     }
-}
-
-/// Returns what a reader must know about the tables of these series, as one paragraph.
-pub(super) fn legend(all: &[Series<'_>]) -> Option<String> {
-    let parts = all.iter().flat_map(Series::parts);
-    let tails = parts.clone().filter_map(|part| part.experiment.level(Phase::During, Quantity::P99));
-    let harms = all.iter().flat_map(|series| {
-        let columns = harms::columns(series).into_iter();
-        columns.flat_map(|column| series.parts().filter_map(move |part| part.finding(column)?.level.clone()))
-    });
-    let mut workloads = parts.clone().map(|part| part.experiment.workload());
-    let faulted = parts.clone().filter(|part| part.experiment.has_fault());
-    let legends = [
-        (
-            parts.clone().any(|part| !part.experiment.has_fault()),
-            "CPU: of all members together; memory: the peak of the largest one",
-        ),
-        (
-            workloads.clone().any(|workload| workload.pacing != Pacing::Closed) && faulted.clone().next().is_none(),
-            load::FIXED_RATE_NOTE,
-        ),
-        (tails.chain(harms).any(|level| level.is_lower_bound() && !level.has_failed_early()), ">: at least"),
-        (
-            all.iter().any(|series| series.varies_setting() && series.parts().any(|part| part.task_ms.is_some())),
-            "lasted: how long the task took in the slowest run; the other columns cover only that time",
-        ),
-        (
-            all.iter().any(|series| {
-                series.parts().any(|part| part.manifests.len() > 1)
-                    && harms::columns(series).into_iter().any(numbers::is_duration)
-            }),
-            "durations: of the worst run",
-        ),
-        (
-            all.iter().any(|series| harms::columns(series).contains(&Quantity::GroupMedian)),
-            "worst median: of the requests that were hurt most, such as those through the slow member",
-        ),
-        (
-            parts.clone().any(|part| harms::late_share(part).is_some()),
-            "late: answered only after the fault ended, so a longer fault may be worse",
-        ),
-        (faulted.clone().any(is_closed_loop), "kept: the share of the throughput without the fault"),
-        (faulted.clone().any(is_pinned), "worst member: the same for the pinned clients that lost the most"),
-        (
-            workloads.any(|workload| workload.app.is_some() || workload.has_other_clients()),
-            "the verdict has more on applications, leases, locks and watches",
-        ),
-    ];
-    let sentences = legends.into_iter().filter(|(applies, _)| *applies).map(|(_, legend)| capitalized(legend) + ".");
-    sentences.reduce(|earlier, sentence| format!("{earlier} {sentence}"))
 }
 
 fn is_closed_loop(part: &JudgedExperiment<'_>) -> bool {
@@ -239,7 +238,7 @@ fn row_name(series: &Series<'_>, row: &Row<'_>) -> String {
         Row::Recorded(step, part) if part.factors().extension.is_some() && !part.experiment.has_fault() => {
             format!("{}, added later", step_name(series, step))
         }
-        Row::Recorded(step, _) if series.varies_setting() => step_name(series, step),
+        Row::Recorded(step, _) if series.has_variants() => step_name(series, step),
         Row::Recorded(step, part) if part.experiment.has_leader_change => {
             format!("{}, leader changed", step_name(series, step))
         }

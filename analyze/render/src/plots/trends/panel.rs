@@ -114,7 +114,7 @@ pub(super) struct TrendPanel<'a> {
     panel: Panel,
     /// The x of each point.
     positions: Vec<f64>,
-    /// Settings without an order have nothing between them, so no line joins them.
+    /// Whether the x axis has numbers instead of names.
     is_numeric: bool,
     has_log_x: bool,
 }
@@ -166,9 +166,13 @@ impl<'a> TrendPanel<'a> {
         self.points(curve).filter_map(|(point, x)| Some((x, reference(point, self.scale.quantity)?)))
     }
 
-    /// Returns the position and the value of the points that a line joins.
+    /// Returns the position and the value of the points that a line joins. Where only some repeats had a leader change,
+    /// it goes through the others.
     fn joined(&self, curve: &str) -> impl Iterator<Item = (f64, f64)> {
-        let points = self.points(curve).filter(|(point, _)| self.is_numeric && !point.experiment.has_leader_change);
+        let points = self.points(curve).filter(move |(point, _)| {
+            !point.experiment.has_leader_change
+                || self.points(curve).filter(|(other, _)| other.value == point.value).count() == 1
+        });
         points.filter_map(|(point, x)| Some((x, level(point, self.scale.quantity)?.value)))
     }
 
@@ -215,6 +219,9 @@ impl<'a> TrendPanel<'a> {
         }
         if point.experiment.has_leader_change {
             Mark::ChangedRun.draw(canvas, (x, y), colour)?;
+        }
+        if point.experiment.is_disturbed() {
+            Mark::Disturbed.draw(canvas, (x, y), INK)?;
         }
         if level.is_lower_bound() {
             Mark::LowerBound.draw(canvas, (x, y), INK)?;

@@ -33,7 +33,9 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
     let findings = part.tables.verdicts.iter().flat_map(|verdict| &verdict.findings);
     Ok(Some(html! {
         @if !variants.is_empty() {
-            (writer.table(&text::etcd::table(variants), "etcd versions and flags compared under the same fault.", Export::Etcd))
+            // The summary has the answer.
+            @let table = TextTable { leads: Vec::new(), notes: Vec::new(), ..text::etcd::table(variants) };
+            (writer.table(&table, "etcd versions and flags compared under the same fault.", Export::Etcd))
         }
         div .experiments {
             @for (runs, plots) in experiments.iter().zip(plots) { (experiment(part, writer, runs, &plots?)) }

@@ -29,7 +29,7 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
         @if summary::has_several_experiments(&part.analysis) {
             // The sentences begin with the doubts, so their details can follow the figure.
             (sentences(&summary)) (opening) (remarks)
-            @if let Some(setup) = &summary.setup { p .aside { (setup) } }
+            @for sentence in &summary.setup { p .aside { (sentence) } }
         } @else {
             p .answer { (first.headline) } (remarks) (opening)
         }
@@ -37,7 +37,7 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
             (writer.table_of_experiments(&section.table, &format!("{}.", section.title), &section.experiments))
         }
         @if let Some(legend) = &summary.legend { p .aside { (legend) } }
-        @for sentence in summary.closing() { p { (sentence) } }
+        @if let Some(chance) = &summary.chance { p { (chance) } }
         (amount(part))
     }))
 }
@@ -45,7 +45,6 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
 fn sentences(summary: &Summary) -> Markup {
     html! {
         @for doubt in &summary.doubts { p .lead { (doubt) } }
-        @for comparison in &summary.comparisons { p .answer { (comparison) } }
         @for section in &summary.sections { p .lead { b { (section.title) ". " } (section.sentences) } }
     }
 }

@@ -89,6 +89,9 @@ impl TrendPanel<'_> {
         if point.experiment.has_leader_change {
             shapes.push(Shape::mark(Mark::ChangedRun, colour, x, Some(y)));
         }
+        if point.experiment.is_disturbed() {
+            shapes.push(Shape::mark(Mark::Disturbed, INK, x, Some(y)));
+        }
         if level.is_lower_bound() {
             shapes.push(Shape::mark(Mark::LowerBound, INK, x, Some(y)));
         }

@@ -1,0 +1,146 @@
+//! Words which variant of a series is better, and at what price.
+
+use super::{SENTENCES_MAX, WORDS_MAX, count_words, harms};
+use crate::claims::rivals::Rivalry;
+use crate::claims::tradeoff::Tradeoff;
+use crate::judge::design::{Choice, Setting, group};
+use crate::judge::series::{Series, Step};
+use crate::judge::{Answer, Doubt, Finding};
+use crate::observe::{MARGIN, Quantity, Unit};
+use crate::text::doubts::reason_clause;
+use crate::text::phrases::quantity_name;
+use crate::text::{capitalized, enumerate, numbers, settings};
+
+/// The most gains, and the most costs, that a sentence names.
+const CHANGES_MAX: usize = 2;
+const SPEEDS: [Quantity; 4] = [Quantity::Throughput, Quantity::Median, Quantity::P90, Quantity::P99];
+
+/// Returns a sentence for each dimension, those with a certain difference first, in as much detail as fits.
+pub(super) fn describe(series: &Series<'_>, rivalries: &[Rivalry]) -> Vec<String> {
+    let mut comparisons: Vec<_> = rivalries
+        .iter()
+        .map(|rivalry| Comparison { series, rivalry, tradeoff: Tradeoff::find(&rivalry.pairs) })
+        .collect();
+    comparisons.sort_by_key(|comparison| match &comparison.tradeoff {
+        Some(tradeoff) => u8::from(!tradeoff.is_certain()),
+        None => 2,
+    });
+    comparisons.truncate(SENTENCES_MAX);
+    let mut sentences = Vec::new();
+    for changes_max in (1..=CHANGES_MAX).rev() {
+        sentences = comparisons.iter().map(|comparison| comparison.describe(changes_max)).collect();
+        if count_words(&sentences) <= WORDS_MAX {
+            break;
+        }
+    }
+    sentences
+}
+
+struct Comparison<'a> {
+    series: &'a Series<'a>,
+    rivalry: &'a Rivalry,
+    tradeoff: Option<Tradeoff<'a>>,
+}
+
+impl Comparison<'_> {
+    fn describe(&self, changes_max: usize) -> String {
+        let Some(tradeoff) = &self.tradeoff else { return self.describe_similarity() };
+        let [earlier, later] = tradeoff.steps.map(|step| &self.series.steps[step]);
+        let doubt = tradeoff.findings().next().and_then(|finding| finding.answer.doubt());
+        let doubt = if tradeoff.is_certain() { None } else { doubt };
+        if let Some(doubt @ (Doubt::Disturbed | Doubt::ClientSaturated)) = doubt {
+            let slower = if tradeoff.gains.is_empty() { later } else { earlier };
+            let cause = if doubt == Doubt::Disturbed { "Other programs" } else { "A saturated load generator" };
+            let runs = settings::list(&slower.choices.concat());
+            return format!("{cause} disturbed the result with {runs}, so it cannot be compared");
+        }
+        let gains = describe_changes(&tradeoff.gains, true, changes_max);
+        let costs = describe_changes(&tradeoff.costs, false, changes_max);
+        let changes: Vec<_> = gains.into_iter().chain(costs).collect();
+        let (varied, shared) = self.split(later);
+        let context = if shared.is_empty() { String::new() } else { format!("with {}, ", settings::list(&shared)) };
+        let remark = match doubt {
+            Some(doubt) => format!(" (not certain: {})", reason_clause(doubt)),
+            None => [earlier, later].into_iter().find_map(describe_pinning).unwrap_or_default(),
+        };
+        capitalized(&format!(
+            "{context}{} instead of {} {}{remark}",
+            settings::list(&varied),
+            settings::cell(&self.split(earlier).0),
+            changes.join(", but ")
+        ))
+    }
+
+    /// Returns a step's settings that are compared, and its others.
+    fn split(&self, step: &Step<'_>) -> (Choice, Vec<Setting>) {
+        let mut varied = Vec::new();
+        let mut shared = Vec::new();
+        for (dimension, choice) in step.choices.iter().enumerate() {
+            let side = if self.rivalry.dimensions.contains(&dimension) { &mut varied } else { &mut shared };
+            side.extend_from_slice(choice);
+        }
+        (varied, shared)
+    }
+
+    /// Says how close the variants are, if that was measured well, and otherwise why no difference is certain.
+    fn describe_similarity(&self) -> String {
+        let mut steps: Vec<_> = self.rivalry.pairs.iter().map(|pair| pair.steps[0]).collect();
+        steps.sort_unstable();
+        let choices = group(steps.into_iter().map(|step| self.split(&self.series.steps[step]).0), Choice::eq);
+        let variants = settings::phrase(&choices.iter().map(|equal| &equal[0][..]).collect::<Vec<_>>());
+        let findings = self.rivalry.findings();
+        let speeds = findings.clone().filter(|finding| SPEEDS.contains(&finding.quantity));
+        let doubts = findings.clone().filter_map(|finding| finding.answer.doubt());
+        let flaw = doubts.clone().find(|doubt| doubt.is_bad_evidence() || *doubt == Doubt::Incomplete);
+        let close: Vec<_> = SPEEDS
+            .into_iter()
+            .filter_map(|quantity| Some((quantity, find_spread(self.rivalry, quantity).filter(|by| *by <= MARGIN)?)))
+            .collect();
+        let has_median = close.iter().any(|(quantity, _)| *quantity == Quantity::Median);
+        if flaw.is_none() && has_median {
+            let names: Vec<_> = close.iter().map(|(quantity, _)| quantity_name(*quantity)).collect();
+            let percent = (100.0 * close.iter().map(|(_, spread)| spread - 1.0).fold(0.0, f64::max)).ceil();
+            let names = capitalized(&enumerate(&names, names.len()));
+            return format!("{names} differed by at most {percent} % between {variants}");
+        }
+        let mut open = speeds.filter(|finding| !matches!(finding.answer, Answer::Unchanged { .. }));
+        let doubt = flaw.or_else(|| open.find_map(|finding| finding.answer.doubt()));
+        let because = doubt.map(|doubt| format!(", because {}", reason_clause(doubt))).unwrap_or_default();
+        format!("No difference between {variants} is certain{because}")
+    }
+}
+
+/// Returns the largest ratio between two variants; `None` unless all are exact.
+fn find_spread(rivalry: &Rivalry, quantity: Quantity) -> Option<f64> {
+    let findings = rivalry.findings().filter(|finding| finding.quantity == quantity);
+    let ratios: Option<Vec<_>> = findings.map(|finding| Some(finding.known_ratio()?.value)).collect();
+    ratios?.into_iter().reduce(f64::max)
+}
+
+/// A total hides the clients that are pinned to the slow member.
+fn describe_pinning(step: &Step<'_>) -> Option<String> {
+    let part = step.parts[0];
+    let pinned = part.finding(Quantity::PinnedThroughput).filter(|finding| finding.is_harm())?.ratio?.value;
+    let total = part.finding(Quantity::Throughput)?.ratio?.value;
+    let kept = numbers::value(Unit::Share, pinned);
+    (MARGIN * pinned < total)
+        .then(|| format!("; but when pinned, the slowest member's clients kept only {kept} of their rate"))
+}
+
+/// Says how the first of these quantities changed from the earlier step to the later one. A gain is a harm of the
+/// earlier step.
+fn describe_changes(findings: &[&Finding], is_gain: bool, changes_max: usize) -> Option<String> {
+    let mut clauses = Vec::new();
+    let mut last_verb = String::new();
+    for finding in findings.iter().take(changes_max) {
+        let (Some(worse), Some(better)) = (&finding.level, &finding.reference) else { continue };
+        let [from, to] = if is_gain { [worse, better] } else { [better, worse] };
+        let modal = if finding.is_harm() { "" } else { "may have " };
+        let verb = format!("{modal}{} ", if to.value > from.value { "raised" } else { "lowered" });
+        let [from, to] = [from, to].map(|level| harms::amount(finding.quantity, level).replace('>', "at least"));
+        let shown_verb = if verb == last_verb { "" } else { &verb };
+        clauses.push(format!("{shown_verb}{} from {from} to {to}", quantity_name(finding.quantity)));
+        last_verb = verb;
+    }
+    (!clauses.is_empty()).then(|| clauses.join(" and "))
+}
