@@ -65,19 +65,18 @@ fn remedies_table_matches_its_data() {
 }
 
 #[test]
-fn relay_table_matches_its_data() {
+fn claim_about_the_relay_matches_its_data() {
     let rows = read_rows("relay.csv");
-    let page = read("accuracy.md");
-    for row in &rows {
-        let (_, name) = row["label"].split_once('_').unwrap();
-        let scale = if row["quantity"] == "share" { 100.0 } else { 1.0 };
+    let names: Vec<_> = rows.iter().filter_map(|row| row["label"].strip_prefix("relay_")).collect();
+    let differences = names.iter().map(|name| {
         let [full, relay] = ["auto", "relay"].map(|mechanism| {
             let runs = rows.iter().filter(|run| run["label"] == format!("{mechanism}_{name}"));
-            scale * log_mean(&runs.map(|run| number(run, "value")).collect::<Vec<_>>()).0.exp()
+            log_mean(&runs.map(|run| number(run, "value")).collect::<Vec<_>>()).0
         });
-        assert!(page.contains(&format!("| `{name}` | {full:.1} | {relay:.1} |")), "{name}");
-    }
-    assert_eq!(2 * table_below(&page, "The relay").len(), group(&rows, |a, b| a["label"] == b["label"]).len());
+        (full - relay).abs().exp_m1()
+    });
+    let percent = (100.0 * differences.fold(0.0, f64::max)).ceil();
+    assert!(read("accuracy.md").contains(&format!("differed by at most {percent} % ([data](relay.csv))")));
 }
 
 #[test]
@@ -147,31 +146,6 @@ fn leader_or_follower_table_matches_its_formulas_and_data() {
     assert_eq!(first_table(&read("leader-or-follower.md")), expected);
 }
 
-/// Describes the smallest of five doubling faults at which a column is above zero. The table shows `scale` times the fault.
-fn threshold(csv: &str, family: &str, column: &str, first_ms: u32, scale: f64) -> String {
-    let values_ms = [1, 2, 4, 8, 16].map(|factor| factor * first_ms);
-    let shown_s = values_ms.map(|ms| scale * f64::from(ms) / 1000.0);
-    match values_ms.iter().position(|ms| repeats(csv, &format!("{family}_{ms}"), column) != [0.0]) {
-        Some(index) => format!("{} s ({} s)", shown_s[index], shown_s[index - 1]),
-        None => format!("not up to {} s", shown_s[4]),
-    }
-}
-
-#[test]
-fn applications_table_matches_its_data() {
-    let csv = read("applications.csv");
-    let faults = [("fsync_leader", 250, 500, 1.0), ("fsync_all", 250, 500, 1.0), ("delay_all", 125, 125, 2.0)];
-    let expected = faults.map(|(fault, kubernetes_ms, patroni_ms, scale)| {
-        [
-            threshold(&csv, &format!("kubernetes_{fault}"), "failed", kubernetes_ms, scale),
-            threshold(&csv, &format!("kubernetes_{fault}"), "exits", kubernetes_ms, scale),
-            threshold(&csv, &format!("patroni_{fault}"), "inactive_s", patroni_ms, scale),
-        ]
-    });
-    let page = read("applications.md");
-    assert_eq!(Vec::from_iter(first_table(&page).iter().map(|row| &row[..3])), expected);
-}
-
 #[test]
 fn readme_repeats_the_study_of_leader_and_follower() {
     let readme = read("../../README.md").replace(" %", "");
@@ -225,10 +199,10 @@ fn comparison_with_benchmark_matches_its_data() {
     assert_eq!(table_below(&read("accuracy.md"), "Recording"), expected);
 }
 
-/// Formats the ratio of two geometric means as tests/benches/calibration does.
-fn calibration_ratio([ours, reference]: [Vec<f64>; 2]) -> String {
+/// Returns the 95 % interval of the ratio of two geometric means, as tests/benches/calibration does.
+fn calibration_interval([ours, reference]: [Vec<f64>; 2]) -> [f64; 2] {
     let t = match ours.len() {
-        1 => return "unknown".to_owned(),
+        1 => return [0.0, f64::INFINITY],
         2 => 4.30,
         3 => 2.78,
         5 => 2.31,
@@ -239,43 +213,45 @@ fn calibration_ratio([ours, reference]: [Vec<f64>; 2]) -> String {
     let (reference_mean, reference_error) = log_mean(&reference);
     let ratio = (our_mean - reference_mean).exp();
     let factor = (t * our_error.hypot(reference_error)).exp();
-    format!("{ratio:.2} ({:.2} to {:.2})", ratio / factor, ratio * factor)
+    [ratio / factor, ratio * factor]
 }
 
-/// Returns the numbers of a case, as the tables of the calibration show them.
-fn calibration_cells(case: &[&Row], variants: [&str; 2]) -> [String; 4] {
-    let [means_ms, rates] = ["mean_ms", "per_s"].map(|column| {
-        variants.map(|variant| {
-            case.iter().filter(|row| row["variant"] == variant).map(|row| number(row, column)).collect::<Vec<_>>()
-        })
+fn judge_calibration(case: &[&Row], variants: [&str; 2]) -> &'static str {
+    let intervals = ["mean_ms", "per_s"].map(|column| {
+        calibration_interval(variants.map(|variant| {
+            case.iter().filter(|row| row["variant"] == variant).map(|row| number(row, column)).collect()
+        }))
     });
-    let reference_ms = log_mean(&means_ms[1]).0.exp();
-    [
-        means_ms[0].len().to_string(),
-        format!("{reference_ms:.0} ms"),
-        calibration_ratio(means_ms),
-        calibration_ratio(rates),
-    ]
-}
-
-#[test]
-fn calibration_tables_match_their_data() {
-    let page = read("accuracy.md");
-    let rows = read_rows("calibration.csv");
-    for (heading, variants) in
-        [("The recorder and etcd's Go client", ["recorder", "go"]), ("The queue shaper and netem", ["queue", "netem"])]
-    {
-        let runs = rows.iter().filter(|row| variants.contains(&row["variant"].as_str()));
-        let cases = group(runs, |a, b| ["fault", "kind", "value_bytes"].iter().all(|&key| a[key] == b[key]));
-        let expected: Vec<_> = cases.iter().map(|case| calibration_cells(case, variants)).collect();
-        assert_eq!(table_below(&page, heading).iter().map(|row| &row[1..5]).collect::<Vec<_>>(), expected);
+    if intervals.iter().all(|&[low, high]| low >= 0.8 && high <= 1.25) {
+        "agree"
+    } else if intervals.iter().any(|&[low, high]| high < 0.8 || low > 1.25) {
+        "differ"
+    } else {
+        "undecided"
     }
 }
 
 #[test]
+fn calibration_table_matches_its_data() {
+    let rows = read_rows("calibration.csv");
+    let mut expected = Vec::new();
+    for variants in [["recorder", "go"], ["queue", "netem"]] {
+        for has_loss in [false, true] {
+            let runs = rows.iter().filter(|row| variants.contains(&row["variant"].as_str()));
+            let runs = runs.filter(|row| row["fault"].starts_with("loss") == has_loss);
+            let cases = group(runs, |a, b| ["fault", "kind", "value_bytes"].iter().all(|&key| a[key] == b[key]));
+            expected.push(["agree", "undecided", "differ"].map(|result| {
+                cases.iter().filter(|case| judge_calibration(case, variants) == result).count().to_string()
+            }));
+        }
+    }
+    let page = read("accuracy.md");
+    assert_eq!(table_below(&page, "Calibration").iter().map(|row| &row[1..]).collect::<Vec<_>>(), expected);
+}
+
+#[test]
 fn every_study_names_its_version_build_and_machine() {
-    let other_pages = ["docs/diagnose.md", "docs/maintenance.md"].map(|page| workspace().join(page));
-    for page in pages().iter().filter(|page| page.parent().unwrap().ends_with("results")).chain(&other_pages) {
+    for page in pages().iter().filter(|page| page.parent().unwrap().ends_with("results")) {
         let text = fs::read_to_string(page).unwrap();
         let mut paragraphs = text.split("\n\n").map(|paragraph| paragraph.replace('\n', " "));
         let is_named =

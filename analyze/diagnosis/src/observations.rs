@@ -1,7 +1,7 @@
 //! The rules. Each looks for the direct evidence of one cause, and checks it against the causes that look alike.
 //!
-//! Slow requests are only symptoms: healthy members often log more of them than the culprit. docs/diagnosis-rules.md
-//! lists the thresholds.
+//! Slow requests are only symptoms: healthy members often log more of them than the culprit. docs/diagnose.md#rules
+//! has an overview, and each module its thresholds.
 
 mod availability;
 mod case;

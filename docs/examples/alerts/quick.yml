@@ -1,4 +1,5 @@
-# Rules that look at means over two minutes, and do not wait. See docs/results/alerts.md.
+# Rules that look at means over two minutes, and do not wait. Try them on your cluster's past metrics before they page anyone.
+# Between regions, raise SlowLink's threshold above your usual round trip.
 groups:
   - name: etcd-quick
     rules:
