@@ -1,7 +1,7 @@
 # The development container: all that `make demo`, `make test` and `make notebook` need, and an ordinary user.
 FROM rust:1-bookworm
 
-# The same packages as in the Makefile's lists, which tests/repo/container.rs checks.
+# The same packages as in .ci/needs.mk, which tests/repo/container.rs checks.
 RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
         make gcc protobuf-compiler libprotobuf-dev \
         etcd-server iproute2 iptables \

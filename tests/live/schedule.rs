@@ -39,7 +39,7 @@ fn every_name_that_is_never_rerun_matches_a_test() {
 
 #[test]
 fn every_short_test_of_the_makefile_matches_a_test() {
-    let makefile = read("Makefile").replace("\\\n", " ");
+    let makefile = read("tests/tests.mk").replace("\\\n", " ");
     let names = makefile.lines().find_map(|line| line.strip_prefix("SHORT_TESTS :=")).expect("the list");
     assert_names_match_tests(names.split_whitespace());
 }

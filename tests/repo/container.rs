@@ -41,7 +41,7 @@ fn compiler_jobs_fit_into_the_memory_of_docker() {
 #[test]
 fn image_has_every_package_that_make_would_install() {
     let dockerfile = fs::read_to_string(workspace().join(".devcontainer/Dockerfile")).unwrap();
-    let makefile = fs::read_to_string(workspace().join("Makefile")).unwrap().replace("\\\n", " ");
+    let makefile = fs::read_to_string(workspace().join(".ci/needs.mk")).unwrap().replace("\\\n", " ");
     for list in ["BUILD_NEEDS :=", "RUN_NEEDS :=", "TEST_NEEDS :=", "PYTHON_NEEDS :="] {
         let needs = makefile.lines().find_map(|line| line.strip_prefix(list)).unwrap();
         for need in needs.split_whitespace() {
