@@ -98,6 +98,19 @@ def test_a_figure_has_the_warnings_and_keeps_text_literal(kind):
     pyplot.close(figure)
 
 
+def test_latex_gets_escaped_text(losses, ax):
+    with matplotlib.rc_context({"text.usetex": True}):
+        losses.plot("overview", metric="ops_per_s", ax=ax, title=r"a_b & \input{x}")
+    assert ax.get_xlabel() == r"packet loss (\%)"
+    assert ax.get_title() == r"a\_b \& \textbackslash{}input\{x\}"
+
+
+def test_a_figure_without_room_for_its_panels_is_refused():
+    runs = laggard.open(FIXTURES / "overload.tar.zst")
+    with pytest.raises(errors.ArgumentError, match="hint: use a height of"):
+        runs.plot().to_matplotlib(figsize=(3.3, 2.2))
+
+
 def test_a_panel_of_two_graphs_divides_its_ax(losses, ax):
     ax.set_title("mine")
     losses[0].plot(ax=ax)

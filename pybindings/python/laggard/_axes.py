@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from typing import Any, Literal
 
+import matplotlib
 import numpy
 from matplotlib.axes import Axes
 from matplotlib.font_manager import FontProperties
@@ -22,10 +23,16 @@ GREY = "#666666"
 LANE_HEIGHT_IN = 0.12
 # A logarithmic axis with this many inches for a factor of ten also has labels at 2 and 5.
 _DENSE_DECADE_IN = {"x": 1.5, "y": 0.7}
+_LATEX = str.maketrans(
+    {character: "\\" + character for character in "%$&#_{}"}
+    | {"\\": r"\textbackslash{}", "^": r"\^{}", "~": r"\~{}", "<": "$<$", ">": "$>$", "|": "$|$", "≥": r"$\geq$"}
+)
 
 
 def literal(text: str) -> str:
     """Keeps matplotlib from reading a user's text as a formula, or as a hidden entry of a legend."""
+    if matplotlib.rcParams["text.usetex"]:
+        return text.translate(_LATEX)
     return (" " if text.startswith("_") else "") + text.replace("$", r"\$")
 
 

@@ -22,6 +22,8 @@ from laggard.errors import ArgumentError, LaggardWarning
 _COLUMN_IN = 5.2
 _MARGIN_IN = 0.06
 _KEY_CHARS = 24
+# The least share of the height that the title, the legend and the notes must leave to the panels.
+_PANELS_SHARE_MIN = 0.2
 _WIDE_AXES_IN = 3.2
 _TIER_RATIOS = [3, 2]
 _WARNING = "#B03010"
@@ -82,8 +84,15 @@ def create_figure(scene: Scene, options: dict[str, Any]) -> Figure:
         figure = pyplot.figure(**sized)
         _draw_panels(figure, scene, has_short_titles=is_low)
         layout = _Layout(figure, scene)
+    margins_in = sum(layout.place_margins(figure))
     if "figsize" not in options:
-        figure.set_figheight(height + sum(layout.place_margins(figure)))
+        figure.set_figheight(height + margins_in)
+    elif margins_in > (1 - _PANELS_SHARE_MIN) * figure.get_figheight():
+        pyplot.close(figure)
+        raise ArgumentError(
+            f"figsize: the title, the legend and the notes take {margins_in:.1f} in, which leaves no room for the plot\n"
+            f"hint: use a height of {height + margins_in:.1f} in, or pass notes=False and title='' to plot()"
+        )
     figure.set_layout_engine(layout)
     return figure
 
