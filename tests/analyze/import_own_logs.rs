@@ -46,6 +46,13 @@ fn fault(place: &Workplace, label: &str) -> Value {
 }
 
 #[test]
+fn fast_log_gets_no_note_about_the_older_scripts() {
+    let text = log("end_us,latency_us", |row| format!("{},{}", 1000 * EPOCH_MS + 125 * row, 1000 + row * 7919 % 900));
+    let messages = import(&place_with("probe.csv", &text), "probe.csv --fault none", 0);
+    assert!(!messages.contains("latency.log") && !messages.contains("older"), "{messages}");
+}
+
+#[test]
 fn each_question_names_the_option_that_answers_it() {
     for (text, answer, max_ms) in [
         (probe("timeStamp,elapsed,Latency", |_| "90,20".into()), "--column elapsed=latency", 90.0),

@@ -29,6 +29,7 @@ impl Texts {
 pub(super) fn cross_check(source: &Source, requests: &[Request], texts: &Texts, notes: &mut Vec<String>) -> Result<()> {
     let answers = requests.iter().filter(|request| request.is_acknowledged());
     let lines = answers.clone().count() as u64;
+    let log = source.latency_log().map(|path| super::lines::name(&path)).unwrap_or_default();
     if let Some(path) = source.file("throughput.csv") {
         match logs::throughput(&path)? {
             // The scripts count once a second, and never after the last put.
@@ -37,7 +38,7 @@ pub(super) fn cross_check(source: &Source, requests: &[Request], texts: &Texts, 
             Some((sum, _)) if sum <= lines && texts.metadata.is_recorded() => {}
             // It also counts late responses to its warm-up, which are not in the log.
             Some(_) if texts.metadata.is_recorded() && texts.metadata.number("warm_up") > Some(0.0) => {}
-            Some((sum, _)) => notes.push(format!("throughput.csv: has {sum} operations, but latency.log has {lines}")),
+            Some((sum, _)) => notes.push(format!("throughput.csv: has {sum} operations, but {log} has {lines}")),
             None => {
                 notes.push("throughput.csv: ignored, because some lines are not in the format second,ops".to_owned())
             }
@@ -49,9 +50,9 @@ pub(super) fn cross_check(source: &Source, requests: &[Request], texts: &Texts, 
     };
     let elapsed_ms = (last_ns - first.start_ns) as f64 / 1e6;
     let ops_per_s = lines as f64 * 1e3 / elapsed_ms;
-    if lines >= 20 && ops_per_s > SHELL_OPS_PER_S_MAX && !texts.metadata.is_recorded() {
+    if lines >= 20 && ops_per_s > SHELL_OPS_PER_S_MAX && texts.metadata.is_of_script() {
         notes.push(format!(
-            "latency.log: {ops_per_s:.0} operations per second is implausibly high for the older benchmark scripts; \
+            "{log}: {ops_per_s:.0} operations per second is implausibly high for the older benchmark scripts; \
              check the timestamps"
         ));
     }
@@ -82,7 +83,7 @@ pub(super) fn cross_check(source: &Source, requests: &[Request], texts: &Texts, 
                 && (said - value).abs() > slack + share * value
             {
                 notes.push(format!(
-                    "{name}: {key} is {said}, but latency.log gives {}; using the value from latency.log",
+                    "{name}: {key} is {said}, but {log} gives {}; using the value from {log}",
                     (value * 10.0).round() / 10.0
                 ));
             }
