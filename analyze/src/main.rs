@@ -15,7 +15,7 @@ fn main() -> ExitCode {
     let width = Width::for_stderr();
     for line in notes.chain(warnings).chain(errors) {
         // A closed standard error is ignored: the exit code has the result.
-        let _ = writeln!(io::stderr(), "{}", wrap_message(&cli_help::printable(&line), width));
+        let _ = writeln!(io::stderr(), "{}", wrap_message(&terminal_text::printable_lines(&line), width));
     }
     ExitCode::from(messages.exit_code())
 }

@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, Datelike};
 use telemetry::time::Clock;
+pub(crate) use terminal_text::{counted, printable};
 
 use crate::span::Span;
 
@@ -27,19 +28,6 @@ pub(crate) fn bytes(bytes: f64) -> String {
         ..1e9 => format!("{:.1} MB", bytes / 1e6),
         _ => format!("{:.1} GB", bytes / 1e9),
     }
-}
-
-/// Formats a count with its noun, as in `1 sync` or `1,200 syncs`.
-pub(crate) fn counted(count: impl TryInto<u64>, noun: &str) -> String {
-    let count = count.try_into().unwrap_or(0);
-    let digits = count.to_string();
-    let groups: Vec<_> = digits.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).collect();
-    format!("{} {noun}{}", groups.join(","), if count == 1 { "" } else { "s" })
-}
-
-/// Replaces characters that could control a terminal, or change the direction of writing.
-pub(crate) fn printable(text: &str) -> String {
-    text.replace(|c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}'), "?")
 }
 
 /// Returns `before` and a duration, or nothing if the input did not give the duration.

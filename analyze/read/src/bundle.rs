@@ -25,7 +25,6 @@ mod texts;
 mod unpacked;
 mod write;
 
-use std::fmt::Write;
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -59,10 +58,7 @@ pub(crate) fn checksum(path: &Path) -> io::Result<(u64, String)> {
 
 /// Formats a SHA-256 in hexadecimal.
 pub(crate) fn hex(digest: Sha256) -> String {
-    digest.finalize().iter().fold(String::with_capacity(64), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("writing to a string cannot fail");
-        text
-    })
+    hex::encode(digest.finalize())
 }
 
 fn sha256(bytes: &[u8]) -> String {

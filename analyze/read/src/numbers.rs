@@ -1,24 +1,6 @@
 //! Rounds and formats numbers for sentences, tables and axes.
 
-pub use terminal_text::{number, number_or_bound};
-
-/// Formats a count with its thousands apart, as in `12,345`.
-pub fn grouped(count: u64) -> String {
-    let digits = count.to_string();
-    let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
-/// Formats a count with its noun, as in `1 run` and `3 runs`.
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{} {noun}{}", grouped(count as u64), if count == 1 { "" } else { "s" })
-}
+pub use terminal_text::{counted, grouped, number, number_or_bound};
 
 /// Returns a ratio with a suitable number of digits: `0.012`, `0.87`, `12.3`, `145`.
 pub fn ratio_in_words(value: f64) -> String {

@@ -15,7 +15,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, Command, Parser};
 
 pub use format::{FormatShortcuts, format_from_extension, misleading_file_name};
-pub use redact::{printable, redact};
+pub use redact::redact;
 pub use suggest::suggest;
 
 /// The parts of a program's help that its clap definition does not have.

@@ -43,19 +43,6 @@ pub(crate) fn hide_stray_password(error: &mut clap::Error) {
     }
 }
 
-/// Replaces the characters that could control a terminal, or reverse its text, with `?`. Lines and tabs stay.
-pub fn printable(text: &str) -> String {
-    text.replace(is_unprintable, "?")
-}
-
-fn is_unprintable(character: char) -> bool {
-    match character {
-        '\n' | '\t' => false,
-        '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => true,
-        _ => character.is_control(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

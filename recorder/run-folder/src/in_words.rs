@@ -1,11 +1,8 @@
 //! Descriptions of a run that the recorder and the analyzer both print.
 
-use crate::spec::{LeaseKind, LockKind, OnTimeout, TimeoutSpec, WatchKind, WorkloadSpec, ms_as_typed};
+pub use terminal_text::counted;
 
-/// Formats a count with its noun, as in `1 run` and `3 runs`.
-pub fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
+use crate::spec::{LeaseKind, LockKind, OnTimeout, TimeoutSpec, WatchKind, WorkloadSpec, ms_as_typed};
 
 /// Joins names as in `a, b and c`, and gives only the number of those after the first `most`.
 pub fn enumerate(names: &[impl AsRef<str>], most: usize) -> String {

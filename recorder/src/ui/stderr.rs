@@ -19,14 +19,21 @@ use recorder_system::lock;
 /// The queue of the [`BackgroundWriter`], while there is one.
 static QUEUE: Mutex<Option<Sender<Vec<u8>>>> = Mutex::new(None);
 static UNWRITTEN: AtomicUsize = AtomicUsize::new(0);
+/// Further messages are dropped while this many are waiting. Only a debug log has so many.
+const UNWRITTEN_MAX: usize = 100_000;
+static DROPPED: AtomicUsize = AtomicUsize::new(0);
 /// `/proc/PID/stat` of the process that the shell started. It stays open, because a sandbox cannot see that process.
 static JOB_STAT: OnceLock<File> = OnceLock::new();
 
 /// Writes the bytes in one piece, which other output cannot come into.
 pub(crate) fn write(bytes: Vec<u8>) {
     if let Some(queue) = &*lock(&QUEUE) {
-        UNWRITTEN.fetch_add(1, Ordering::Relaxed);
-        let _ = queue.send(bytes);
+        if UNWRITTEN.load(Ordering::Relaxed) < UNWRITTEN_MAX {
+            UNWRITTEN.fetch_add(1, Ordering::Relaxed);
+            let _ = queue.send(bytes);
+        } else {
+            DROPPED.fetch_add(1, Ordering::Relaxed);
+        }
         return;
     }
     let _ = io::stderr().write_all(&bytes);
@@ -62,6 +69,11 @@ impl Drop for BackgroundWriter {
         if let Some(thread) = self.0.take() {
             // A panic has printed its message.
             let _ = thread.join();
+        }
+        let dropped = DROPPED.swap(0, Ordering::Relaxed);
+        if dropped > 0 {
+            let messages = terminal_text::counted(dropped, "message");
+            write(format!("warning: dropped {messages}, because the output was not read\n").into_bytes());
         }
     }
 }

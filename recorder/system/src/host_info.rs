@@ -85,7 +85,7 @@ pub(crate) fn id() -> String {
     let machine = fs::read_to_string("/etc/machine-id").unwrap_or_default();
     let name = nix::sys::utsname::uname().map(|names| names.nodename().to_owned()).unwrap_or_default();
     let hash = Sha256::digest([machine.as_bytes(), name.as_encoded_bytes()].concat());
-    hash[..4].iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&hash[..4])
 }
 
 /// Returns the one-minute load average.

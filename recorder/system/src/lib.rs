@@ -31,6 +31,8 @@ use std::net::{IpAddr, UdpSocket};
 
 use tokio::runtime::{Builder, Runtime};
 
+pub use terminal_text::printable;
+
 /// Locks a mutex. Nothing that the recorder keeps in one is left half changed by a panic.
 pub fn lock<T: ?Sized>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
@@ -46,11 +48,6 @@ pub fn runtime() -> error::Result<Runtime> {
 pub fn is_own_address(address: IpAddr) -> bool {
     // The kernel binds sockets only to its own addresses.
     address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
-}
-
-/// Removes control characters from text of other programs, which could confuse a terminal.
-pub fn printable(text: &str) -> String {
-    text.chars().map(|letter| if letter.is_control() { '?' } else { letter }).collect()
 }
 
 /// Default port of members for clients.

@@ -8,8 +8,10 @@ mod layout;
 mod prose;
 mod table;
 mod width;
+mod words;
 
 pub use builder::{MISSING, TableBuilder, number, number_or_bound, or_missing};
 pub use prose::{wrap, wrap_message};
 pub use table::{Importance, TextColumn, TextRow, TextTable};
 pub use width::Width;
+pub use words::{counted, grouped, printable, printable_lines};

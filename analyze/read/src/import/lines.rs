@@ -62,7 +62,7 @@ impl Lines {
             let text =
                 text.trim_start_matches(['\u{feff}', ' ']).trim_end_matches(|c: char| c.is_whitespace() && c != '\t');
             if !text.trim().is_empty() {
-                return Ok(Some(Line { number: self.number, text: cli_help::printable(text), is_ended }));
+                return Ok(Some(Line { number: self.number, text: terminal_text::printable_lines(text), is_ended }));
             }
         }
         Ok(None)

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
-use cli_help::printable;
 use run_folder::manifest::{self, Clock, Cluster, Leaders, Member};
 use run_folder::operation::{ENDPOINT_UNKNOWN, Kind};
 use run_folder::spec::{Backend, ClientPlace, ClusterSpec, Effect, FaultSpec, Mix, Target, WorkloadSpec};
 use run_folder::{FORMAT_VERSION, FaultEvent, Manifest, RunSpec, Status, folder};
+use terminal_text::printable_lines;
 
 use super::consistency::{Texts, cross_check};
 use super::fault::{self, ImportedFault, Moment, RunSpan};
@@ -120,7 +120,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
     let manifest = Manifest {
         format_version: FORMAT_VERSION,
         imported: Some(manifest::Imported {
-            source: printable(&source.name),
+            source: printable_lines(&source.name),
             sha256: sha256.to_owned(),
             files: source.names(),
             unknown: unknown.0,
@@ -142,7 +142,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: &Options) -> Result<O
         fault_targets: target.into_iter().collect(),
         clock,
         cluster,
-        warnings: missing.chain(notes).map(|note| printable(&note)).chain(requests.may_be_starts).collect(),
+        warnings: missing.chain(notes).map(|note| printable_lines(&note)).chain(requests.may_be_starts).collect(),
         ..Manifest::new(command.to_owned(), spec)
     };
     let time = match stamp {

@@ -42,7 +42,7 @@ fn selection_hash(selection: &Selection, options: &PlotOptions, run: Option<&str
     let condition = grouping.condition.as_ref().map(|condition| condition.as_str());
     let shown =
         (runs, selection.of_kind, kind, scale.unwrap_or_default(), suffix(grouping), condition, app, from_ns, to_ns);
-    Sha256::digest(format!("{shown:?}{}", metrics.join(",")))[..4].iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&Sha256::digest(format!("{shown:?}{}", metrics.join(",")))[..4])
 }
 
 /// Returns the end of a file name that keeps a grouped picture from replacing the ordinary one.

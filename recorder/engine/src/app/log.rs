@@ -331,7 +331,8 @@ mod tests {
 
         #[test]
         fn excerpt_is_short_and_has_no_control_characters(bytes in prop::collection::vec(any::<u8>(), 0..500)) {
-            let text = excerpt(&bytes);
+            let text = excerpt(&[b"failed: ", bytes.as_slice()].concat());
+            prop_assert!(text.starts_with("failed:"));
             prop_assert!(text.chars().count() <= TEXT_CHARS_MAX && !text.contains(char::is_control));
         }
     }

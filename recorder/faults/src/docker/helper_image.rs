@@ -91,5 +91,5 @@ fn append(archive: &mut Builder<Vec<u8>>, path: &Path, entry: &Entry) -> io::Res
 }
 
 fn sha256(bytes: &[u8]) -> String {
-    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Sha256::digest(bytes))
 }

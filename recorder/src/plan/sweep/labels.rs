@@ -46,7 +46,7 @@ pub(super) fn fill(
 pub(crate) fn shortened(mut label: String) -> Result<Label> {
     if label.len() > LABEL_CHARS_MAX {
         let hash = Sha256::digest(&label);
-        let end = format!("-{:02x}{:02x}{:02x}{:02x}", hash[0], hash[1], hash[2], hash[3]);
+        let end = format!("-{}", hex::encode(&hash[..4]));
         label.truncate(label.floor_char_boundary(LABEL_CHARS_MAX - end.len()));
         label += &end;
     }

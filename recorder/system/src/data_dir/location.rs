@@ -93,7 +93,7 @@ pub(super) fn create(folder: &Path) -> io::Result<()> {
 pub fn name_for_run(run: &RunFolder) -> String {
     let path = run.dir().canonicalize().unwrap_or_else(|_| run.dir().to_owned());
     let hash = Sha256::digest(format!("{} {}", host_info::id(), path.display()));
-    format!("{}_{:02x}{:02x}{:02x}_{}", run.stamp(), hash[0], hash[1], hash[2], run.label())
+    format!("{}_{}_{}", run.stamp(), hex::encode(&hash[..3]), run.label())
 }
 
 /// Returns a new name for other temporary data. A process id would not do, since it is 1 in every sandbox.
