@@ -25,9 +25,9 @@ pub fn join(names: &[impl AsRef<str>], most: usize, conjunction: &str) -> String
 
 /// Describes what a workload has besides the operations of its mix, as in `, 30 leases, 6 watchers`; empty if it has nothing.
 pub fn beside_the_mix(workload: &WorkloadSpec) -> String {
-    let leases = workload.leases.map(|leases| counted(leases.count.into(), "lease"));
-    let lock = workload.lock.map(|lock| counted(lock.candidates.into(), "lock candidate"));
-    let watchers = (workload.watchers > 0).then(|| counted(workload.watchers.into(), "watcher"));
+    let leases = workload.leases.map(|leases| counted(leases.count, "lease"));
+    let lock = workload.lock.map(|lock| counted(lock.candidates, "lock candidate"));
+    let watchers = (workload.watchers > 0).then(|| counted(workload.watchers, "watcher"));
     let on_timeout = workload.on_timeout.map(|TimeoutSpec { then, after_ms }| {
         let then = match then {
             OnTimeout::Retry => "retried",

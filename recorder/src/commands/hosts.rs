@@ -43,12 +43,7 @@ fn print(host: &Host, etcd: &str) -> Result<()> {
         ("address", host.address().to_string()),
         (
             "machine",
-            format!(
-                "{}, {} GB, Linux {}",
-                counted(machine.cores as u64, "CPU"),
-                machine.memory_bytes >> 30,
-                machine.kernel
-            ),
+            format!("{}, {} GB, Linux {}", counted(machine.cores, "CPU"), machine.memory_bytes >> 30, machine.kernel),
         ),
         ("etcd", format!("{etcd}, copied to the host; data on {}", host.facts.data_file_system)),
         (

@@ -135,7 +135,7 @@ pub(crate) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepPro
         line += "; disturbed";
     }
     if !manifest.warnings.is_empty() {
-        line += &format!("; {}", counted(manifest.warnings.len() as u64, "warning"));
+        line += &format!("; {}", counted(manifest.warnings.len(), "warning"));
     }
     // A terminal shows the time while the next run records.
     if !io::stderr().is_terminal() {
@@ -193,7 +193,7 @@ pub(crate) fn in_words(spec: &RunSpec, version: &str) -> String {
         (None, duration_ms) => seconds(duration_ms.unwrap_or(0)),
     };
     let load = match workload.pacing {
-        Pacing::Closed => format!("closed loop with {}, {amount}", counted(workload.concurrency.into(), "worker")),
+        Pacing::Closed => format!("closed loop with {}, {amount}", counted(workload.concurrency, "worker")),
         Pacing::Even => format!("{amount}, evenly paced"),
         Pacing::Constant => {
             let rate = (workload.rate_per_s.unwrap_or(0.0) * 1e4).round() / 1e4;
@@ -217,7 +217,7 @@ pub(crate) fn in_words(spec: &RunSpec, version: &str) -> String {
     let faults: Vec<_> = spec.faults().map(fault_in_words).collect();
     let fault = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" and ") };
     let noun = if spec.cluster.backend == Backend::Endpoints { "endpoint" } else { "member" };
-    let members = counted(spec.cluster.nodes.into(), noun);
+    let members = counted(spec.cluster.nodes, noun);
     let members = match spec.cluster.backend {
         Backend::Sandbox | Backend::Hosts => {
             let place = match spec.cluster.loopback {

@@ -120,8 +120,8 @@ impl ResolvedCluster {
         match &self.location {
             Location::Hosts(_) => Err(Error::usage(format!(
                 "--hosts lists {}, but the run has {}",
-                counted(size as u64, "host"),
-                counted(nodes as u64, "member")
+                counted(size, "host"),
+                counted(nodes, "member")
             ))
             .hint("list one host per member")),
             Location::Endpoints(_) => {

@@ -89,7 +89,7 @@ pub(crate) fn check_space(cluster: &ClusterSpec, folder: &Path) -> Result<()> {
             folder.parent().unwrap_or(folder).display(),
             bytes_in_words(free_bytes),
             bytes_in_words(needed_bytes),
-            counted(cluster.nodes.into(), "member")
+            counted(cluster.nodes, "member")
         ))
         .hint("free up space, or set --dir or --data-dir to a folder on another disk")),
         _ => Ok(()),

@@ -37,7 +37,7 @@ pub(super) fn describe(finding: &Finding, level: &Level) -> String {
         excuses.entry(excuse).or_default().insert(&alert.name);
     }
     let silent = names(level, |_| true).len() - names(level, |outcome| *outcome != AlertOutcome::Silent).len();
-    parts.extend((silent > 0).then(|| format!("{} stayed silent", counted(silent as u64, "rule"))));
+    parts.extend((silent > 0).then(|| format!("{} stayed silent", counted(silent, "rule"))));
     for (excuse, names) in excuses {
         let names = Vec::from_iter(names);
         parts.push(format!("{} {excuse}", enumerate(&names, names.len())));

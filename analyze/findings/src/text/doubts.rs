@@ -50,7 +50,7 @@ fn advice(repeats: u32, settled: &str) -> String {
     if repeats > ADVISED_REPEATS_MAX {
         return "a few more repeats are unlikely to settle it".to_owned();
     }
-    format!("{} may settle {settled}", counted(repeats.into(), "more repeat"))
+    format!("{} may settle {settled}", counted(repeats, "more repeat"))
 }
 
 /// Says in a few words why a finding is uncertain, and what would settle it.

@@ -35,7 +35,7 @@ pub fn describe_faults(manifest: &Manifest, events: &[FaultEvent]) -> String {
     let suffix = if is_control || manifest.spec.is_control() { " as a control" } else { "" };
     if faults.len() > FAULTS_MAX {
         let others = faults.split_off(FAULTS_MAX - 1);
-        faults.push(counted(others.len() as u64, "more fault"));
+        faults.push(counted(others.len(), "more fault"));
     }
     faults.join(", plus ") + suffix + &time_in_force(manifest, events).unwrap_or_default()
 }
@@ -191,7 +191,7 @@ fn describe_task(task: Maintenance, target: &str) -> String {
         Maintenance::Replace => format!("a replacement of {target}"),
         Maintenance::Burst { kind, clients } => {
             let requests = if kind == BurstKind::Write { "writes" } else { "large reads" };
-            format!("a burst of {requests} from {} to {target}", counted(clients.into(), "client"))
+            format!("a burst of {requests} from {} to {target}", counted(clients, "client"))
         }
     }
 }

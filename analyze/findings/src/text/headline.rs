@@ -228,7 +228,7 @@ impl Narrator<'_> {
             Caveat::Unconfirmed => "the imported files do not show whether the fault worked".to_owned(),
             Caveat::BusyCpus(cpus) => format!(
                 "the members shared {}, so a slow member leaves more CPU time to the others, which may explain the gain",
-                counted(*cpus as u64, "busy CPU")
+                counted(*cpus, "busy CPU")
             ),
             Caveat::HeldBack(held) => held.to_string(),
             Caveat::NoOps(no_ops) => no_ops.warnings().join("; "),

@@ -41,7 +41,7 @@ fn seconds(ns: i64) -> f64 {
 
 /// Describes a load, as in `other programs used 1.6 of 2 CPUs`.
 fn describe_load(resource: Resource, mean: f64, cpus: usize) -> String {
-    let cpus = counted(cpus as u64, "CPU");
+    let cpus = counted(cpus, "CPU");
     match resource {
         Resource::Cpu => format!("other programs used {mean:.1} of {cpus}"),
         Resource::Steal => format!("other virtual machines took {mean:.1} of {cpus}"),

@@ -21,7 +21,7 @@ pub fn describe(workload: &WorkloadSpec) -> String {
     let load = match workload.pacing {
         // Only imported runs have no workers.
         _ if workload.concurrency == 0 => "unknown load".to_owned(),
-        Pacing::Closed => format!("closed loop, {}", counted(workload.concurrency.into(), "worker")),
+        Pacing::Closed => format!("closed loop, {}", counted(workload.concurrency, "worker")),
         Pacing::Even => format!("evenly paced, {rate}"),
         Pacing::Constant => format!("open loop, {rate}"),
         Pacing::Poisson => format!("open loop, {rate} Poisson"),

@@ -84,7 +84,7 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
         Quantity::LeasesLost => format!("{} of {}", level.events(), level.count()),
         _ if quantity.is_failed_share() && level.events() == 0 => format!("{at_least}0 of {}", level.count()),
         Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered | Quantity::FellBehind => {
-            format!("{} of {}", level.events(), counted(level.repeats as u64, "run"))
+            format!("{} of {}", level.events(), counted(level.repeats, "run"))
         }
         _ if unit == Unit::Count && level.runs() > 1 => format!("{} in {} runs", level.events(), level.runs()),
         _ if is_duration(quantity) => {

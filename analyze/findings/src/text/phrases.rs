@@ -31,7 +31,7 @@ pub(super) fn stale_reads(level: &Level) -> Option<String> {
     let (member, most) = by_member.into_iter().max_by_key(|(_, count)| *count)?;
     Some(format!(
         "{stale} of {} returned an outdated revision, up to {} old ({} through {member})",
-        counted(runs.map(|run| run.reads).sum(), "serializable get"),
+        counted(runs.map(|run| run.reads).sum::<u64>(), "serializable get"),
         numbers::value(Unit::Ms, level.range().1),
         if most == stale { "all".to_owned() } else { most.to_string() },
     ))

@@ -16,7 +16,7 @@ impl fmt::Display for HeldBack {
              limit of {} in flight (--concurrency)",
             numbers::value(Unit::Ms, self.total_wait_ms / self.requests as f64),
             numbers::counted(self.requests, "request"),
-            numbers::counted(self.limit.into(), "request")
+            numbers::counted(self.limit, "request")
         )
     }
 }

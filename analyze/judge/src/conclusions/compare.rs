@@ -160,7 +160,7 @@ fn caveats(pairing: &Pairing<'_>, names: &[String; 2]) -> Vec<String> {
         caveats
             .extend(interference::describe_runs(runs, "run").map(|load| format!("{name} may be distorted: {load}.")));
     }
-    let unpaired = pairing.unpaired.iter().map(Vec::len).sum();
+    let unpaired = pairing.unpaired.iter().map(Vec::len).sum::<usize>();
     caveats.extend(
         (unpaired > 0).then(|| format!("This leaves out {} without a counterpart.", counted(unpaired, "experiment"))),
     );

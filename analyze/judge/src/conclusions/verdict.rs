@@ -46,8 +46,7 @@ impl Verdict {
     pub fn title(&self) -> String {
         let Repeats { experiment, runs, leader_changes, .. } = &self.repeats;
         let changed = if *leader_changes > 0 { ", leader changed" } else { "" };
-        let details =
-            Vec::from_iter(experiment.details().into_iter().chain([counted(*runs as usize, "run") + changed]));
+        let details = Vec::from_iter(experiment.details().into_iter().chain([counted(*runs, "run") + changed]));
         self.run.clone().unwrap_or_else(|| with_details(&experiment.label, &details))
     }
 

@@ -196,8 +196,8 @@ fn shortened(name: &str) -> String {
 
 fn describe_outcome(summary: &AppSummary) -> String {
     let totals = summary.totals(Phase::All);
-    let mut parts = vec![counted(totals.exits as usize, "exit")];
-    parts.extend(totals.failovers.map(|failovers| counted(failovers as usize, "failover")));
+    let mut parts = vec![counted(totals.exits, "exit")];
+    parts.extend(totals.failovers.map(|failovers| counted(failovers, "failover")));
     if let Some((inactive_ns, (_, election))) = totals.inactive_ns.zip(summary.spec.elected()) {
         let at_least = if totals.ends_inactive { "at least " } else { "" };
         parts.push(format!("{at_least}{:.1} s without an active {}", seconds(inactive_ns), election.role));
@@ -206,7 +206,7 @@ fn describe_outcome(summary: &AppSummary) -> String {
         let at_least = if totals.ends_overlapping { "at least " } else { "" };
         parts.insert(0, format!("{at_least}{:.1} s with several copies claiming to be active", seconds(overlap_ns)));
     }
-    parts.extend(totals.events.map(|events| counted(events as usize, "event")));
+    parts.extend(totals.events.map(|events| counted(events, "event")));
     format!("Whole run: {}.", parts.join(", "))
 }
 

@@ -81,10 +81,8 @@ fn draw_runs(runs: &[Run], x: XAxis, heading: Heading, figure: &Figure) -> Resul
         (Arrangement::by_family(&names, figure), "n: acknowledged operations. Dot: slowest response.".to_owned())
     };
     let failed: u64 = runs.iter().map(Run::failed).sum();
-    let failures = format!(
-        "{} failed or timed out; percentiles count failures as the deadline.",
-        counted(failed as usize, "operation")
-    );
+    let failures =
+        format!("{} failed or timed out; percentiles count failures as the deadline.", counted(failed, "operation"));
     let notes = join_notes([Some(&note), (failed > 0).then_some(&failures), figure.zoom_note()]);
     LinePlot::new(arrangement, x, graphs, figure)?.draw(heading, &notes)
 }

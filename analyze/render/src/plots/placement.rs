@@ -42,7 +42,7 @@ pub fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<Picture>
     let subject = &figure.subject;
     let grids = grids(placements);
     let title = "Slowdown by slow member and client placement";
-    let runs = counted(grids.iter().map(Grid::runs).sum(), "run");
+    let runs = counted(grids.iter().map(Grid::runs).sum::<usize>(), "run");
     let heading = Heading::for_figure(title, described(&grids, &sentences(placements), subject), WIDTH, figure)
         .context(&format!(
             "{runs}; {}; response time with the fault divided by response time without it, geometric mean over repeats",

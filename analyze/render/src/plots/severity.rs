@@ -64,7 +64,7 @@ pub fn draw_svg(
         heading = heading.labelled_key(Swatch::Point(style), &label, name);
     }
     let of_first = panels.iter().filter(|panel| panel.of.metric == metrics[0]).flat_map(|panel| &panel.curves);
-    let count = counted(of_first.map(Line::runs).sum(), "run");
+    let count = counted(of_first.map(Line::runs).sum::<usize>(), "run");
     let points: Vec<_> = curves().flat_map(|curve| &curve.points).collect();
     let has_single = points.iter().any(|point| point.row.runs == 1 && point.interval.is_some());
     let single = if has_single { "; intervals from a single run do not cover variation between runs" } else { "" };

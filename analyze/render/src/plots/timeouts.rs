@@ -34,7 +34,7 @@ pub fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture> {
     let words: Vec<String> = rows.iter().map(described).collect();
     let description = format!("Needless elections and failover by election timeout for {subject}. {}", words.join(" "));
     let heading = Heading::for_figure("Elections and failover time by election timeout", description, WIDTH, figure);
-    let runs = rows.iter().map(|row| row.runs as usize).sum();
+    let runs = rows.iter().map(|row| row.runs as usize).sum::<usize>();
     let fault =
         shared(rows.iter().map(|row| row.fault.as_str())).map_or(String::new(), |fault| format!("; faults: {fault}"));
     let mut heading = heading.context(&format!("{}{fault}; {}", counted(runs, "run"), figure.workload));

@@ -96,7 +96,7 @@ pub fn draw_by_strength(trends: &[Trend], quantities: &[Quantity], figure: &Figu
     ]);
     let load = &figure.workload;
     let heading = Heading::for_figure("Performance by fault strength", grid.describe(), WIDTH, figure);
-    grid.draw_figure(heading.context(&format!("{}; {load}", counted(repeats.iter().sum(), "run"))), &notes)
+    grid.draw_figure(heading.context(&format!("{}; {load}", counted(repeats.iter().sum::<usize>(), "run"))), &notes)
 }
 
 /// Returns what is drawn against a strength by default. An empty panel of failures would only take room.

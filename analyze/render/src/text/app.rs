@@ -42,7 +42,7 @@ pub fn table(rows: &[AppSummaryRow]) -> TextTable {
     if interrupted > 0 {
         text.note(&format!(
             "the outcome of {} is unknown because a run was interrupted",
-            counted(interrupted as usize, "request")
+            counted(interrupted, "request")
         ));
     }
     text
@@ -53,7 +53,7 @@ fn title(row: &AppSummaryRow) -> String {
     match &row.run {
         Some(run) => format!("{run}: {}", row.app),
         None => {
-            format!("{} ({}{changed}): {}", row.repeats.experiment, counted(row.repeats.runs as usize, "run"), row.app)
+            format!("{} ({}{changed}): {}", row.repeats.experiment, counted(row.repeats.runs, "run"), row.app)
         }
     }
 }

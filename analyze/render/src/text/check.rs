@@ -27,7 +27,7 @@ pub fn table(rows: &[CheckRow], wide: bool) -> TextTable {
             "{}: the \"{}\" check found {}; expected: {}",
             row.run,
             row.check.as_str(),
-            counted(row.violations as usize, "violation"),
+            counted(row.violations, "violation"),
             row.guarantee
         ));
         row.examples

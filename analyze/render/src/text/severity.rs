@@ -57,7 +57,7 @@ pub fn table(severity: &[SeverityRow]) -> TextTable {
             group(row),
             with_unit(&row.curve, &row.fault_value.to_string()),
             row.runs_lost,
-            analyze_read::numbers::counted(row.runs as usize, "run"),
+            analyze_read::numbers::counted(row.runs, "run"),
         ));
     }
     text.hint("use --crossings for the fault strengths that cost 10 % and 50 %, or --wide for all columns");

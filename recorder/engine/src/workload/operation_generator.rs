@@ -228,7 +228,7 @@ mod tests {
         // Neither the order of the draws nor earlier ones matter.
         let generator = OperationGenerator::new(7, &spec(Mix { put: 6, get: 3, txn: 1, ..Mix::default() }));
         for (op_id, (draw, value)) in draws(7).into_iter().enumerate().rev().step_by(3) {
-            assert_eq!(generator.draw(op_id as u64), draw);
+            assert_eq!(generator.draw(op_id as i64), draw);
             assert_eq!(generator.value(draw), value);
         }
     }

@@ -42,7 +42,7 @@ pub(super) fn format(report: &Report, width: Width) -> String {
 fn cluster(report: &Report) -> String {
     let cluster = &report.cluster;
     let noun = if cluster.backend == "endpoints" { "endpoint" } else { "member" };
-    let members = counted(cluster.members.len() as u64, noun);
+    let members = counted(cluster.members.len(), noun);
     let version = cluster.etcd_version.as_ref().map_or_else(String::new, |version| format!(" (etcd {version})"));
     let place = match (cluster.backend.as_str(), cluster.adopted) {
         ("sandbox", true) => "in the running sandbox, measured from inside its network",
@@ -65,7 +65,7 @@ fn workload(report: &Report) -> String {
     };
     let load = match workload.rate_per_s {
         Some(rate) => format!("open loop at {rate:.0} operations/s"),
-        None => counted(workload.concurrency.into(), "client"),
+        None => counted(workload.concurrency, "client"),
     };
     let connections = match workload.connections {
         1 => "1 connection".to_owned(),

@@ -208,7 +208,7 @@ impl CheckContext<'_> {
     /// Returns how many members the check uses, as in `3 members`.
     pub(super) fn members_in_words(&self) -> String {
         let noun = if matches!(self.test.reach, Reach::Hidden(_)) { "endpoint" } else { "member" };
-        counted(self.members.len() as u64, noun)
+        counted(self.members.len(), noun)
     }
 
     /// Returns a key of this check.

@@ -120,7 +120,7 @@ fn judge(answers: &Answers, nodes: usize) -> Result<String, Failure> {
         }
         if status.list.len() != nodes {
             let (count, list) = (status.list.len(), names(&status.list));
-            problems.push((format!("{name} lists {} ({list})", counted(count as u64, "member")), vec![name]));
+            problems.push((format!("{name} lists {} ({list})", counted(count, "member")), vec![name]));
         }
         problems.extend(status.alarms.iter().map(|alarm| (format!("{name}: {alarm}"), vec![*name])));
     }

@@ -43,7 +43,7 @@ pub(super) fn heading(status: &ClusterStatus) -> String {
         (Some(leader), Some(row)) if !row.answers() => format!("leader {leader} (not responding)"),
         (Some(leader), _) => format!("leader {leader}"),
     };
-    format!("{}  {term}, {leads}, {answering} of {} responding", status.time, counted(members as u64, "member"))
+    format!("{}  {term}, {leads}, {answering} of {} responding", status.time, counted(members, "member"))
 }
 
 fn leader_lines(leader: &MemberStatusRow) -> Vec<String> {

@@ -148,7 +148,7 @@ impl Reruns {
         if !self.repeated.is_empty() {
             lines.push(format!(
                 "note: recorded {} again; the attempts that do not count are in {}",
-                counted(self.repeated.len() as u64, "disturbed run"),
+                counted(self.repeated.len(), "disturbed run"),
                 attempts_folder.display()
             ));
         }

@@ -74,7 +74,7 @@ pub(super) fn print(sweep: &SweepManifest) {
     if let Some(LeftOut { labels, reason }) = &sweep.left_out {
         terminal::line(format_args!(
             "warning: this sweep leaves out {} ({}): {reason}\nhint: `recorder doctor` says how to get what is missing",
-            counted(labels.len() as u64, "experiment"),
+            counted(labels.len(), "experiment"),
             labels.iter().join(", ")
         ));
     }

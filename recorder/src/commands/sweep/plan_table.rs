@@ -34,7 +34,7 @@ pub(super) fn table(sweep: &SweepManifest, total: Estimate, width: Width) -> Str
     let mut text = table.with_importance(Importance::High, &["", "label", "fault", "target"]).render(width);
     let left: Vec<_> = runs.iter().filter(|run| run.finished().is_none()).collect();
     let unknown = left.iter().filter(|run| run.spec.planned_ms().is_none()).count();
-    text += &format!("\n{} to record, about {total}", counted(left.len() as u64, "run"));
+    text += &format!("\n{} to record, about {total}", counted(left.len(), "run"));
     if unknown > 0 {
         text += &format!(" (not counting {unknown} whose duration is unknown)");
     }
@@ -88,7 +88,7 @@ fn workload(spec: &RunSpec) -> String {
         (None, rate) => format!("{}/s", rate.unwrap_or(0.0)),
     };
     match workload.pacing {
-        Pacing::Closed => counted(workload.concurrency.into(), "client"),
+        Pacing::Closed => counted(workload.concurrency, "client"),
         Pacing::Even => counted(workload.operations.unwrap_or(0), "operation"),
         Pacing::Constant => rate,
         Pacing::Poisson => format!("{rate} Poisson"),

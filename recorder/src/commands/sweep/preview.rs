@@ -28,7 +28,7 @@ pub(super) fn print_dry_run(sweep: &SweepManifest, until: Option<&mut Until>, ar
     if disturbed > 0 {
         terminal::data(format_args!(
             "{} to record again, if the machine is idle",
-            counted(disturbed as u64, "disturbed run")
+            counted(disturbed, "disturbed run")
         ))?;
     }
     terminal::data_lines(until.map(|until| until.outlook(sweep, results, estimator.repeat_ms(sweep))))
@@ -43,8 +43,7 @@ pub(super) fn confirm_if_long(sweep: &SweepManifest, until: Option<&Until>) -> R
         return Ok(());
     }
     let at_most = if later.is_empty() { "" } else { "up to " };
-    let length =
-        format!("this sweep has {at_most}{}, which will take about {time}", counted(specs.len() as u64, "run"));
+    let length = format!("this sweep has {at_most}{}, which will take about {time}", counted(specs.len(), "run"));
     if !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
         return Err(Error::usage(length)
             .hint("use --yes to confirm, --dry-run to list the runs, or a lower --duration or --repeat"));

@@ -87,7 +87,7 @@ impl<'a> RunningSweep<'a> {
             "sweep {}: {} of {} to record, about {}",
             manifest.id,
             self.pending().len(),
-            counted(manifest.runs.len() as u64, "run"),
+            counted(manifest.runs.len(), "run"),
             self.time_left()
         ));
         if let Some(until) = &mut self.until {
@@ -280,7 +280,7 @@ impl<'a> RunningSweep<'a> {
         let total = manifest.runs.len();
         let left = self.series.count_unfinished();
         let elapsed = units::in_words(self.start.elapsed().as_secs());
-        let runs = counted(total as u64, "run");
+        let runs = counted(total, "run");
         let gaps = gaps::describe(manifest, results, self.start_unix_ns).map(|gaps| format!("; {gaps}"));
         terminal::line(format_args!("{} of {runs} finished in {elapsed}{}", total - left, gaps.unwrap_or_default()));
         left_out::print(manifest);

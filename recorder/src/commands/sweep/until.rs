@@ -221,7 +221,7 @@ fn highest_number(sweep: &SweepManifest) -> usize {
 /// Says how many repeats are needed; `None` are more than can be estimated.
 fn estimate(needed: Option<u32>, noun: &str, repeat_ms: u64) -> String {
     match needed {
-        Some(needed) => format!("probably needs {}, about {}", counted(needed.into(), noun), time(needed, repeat_ms)),
+        Some(needed) => format!("probably needs {}, about {}", counted(needed, noun), time(needed, repeat_ms)),
         None => format!("probably needs over {REPEATS_MAX} {noun}s"),
     }
 }

@@ -37,7 +37,7 @@ pub(super) fn describe_controls(experiments: &[JudgedExperiment<'_>], absent: &[
         .all(|control| control.is_all_clear && !absent.iter().any(|run| run.may_repeat(control.factors())));
     let result = if are_clear { "No harm to requests was found" } else { "No harm is certain" };
     let faults = if labels.len() == 1 { "fault" } else { "faults" };
-    Some(format!("{result} in {}, whose {faults} should do nothing.", counted(labels.len() as u64, "control")))
+    Some(format!("{result} in {}, whose {faults} should do nothing.", counted(labels.len(), "control")))
 }
 
 fn controls<'a>(experiments: &'a [JudgedExperiment<'a>]) -> impl Iterator<Item = &'a JudgedExperiment<'a>> {
@@ -89,7 +89,7 @@ fn locate(judged: &JudgedExperiment<'_>, all: &[Series<'_>]) -> String {
 fn describe_absent(absent: &[AbsentRun]) -> Option<String> {
     let labels = distinct(absent.iter().filter_map(|run| run.label.as_deref()));
     let which = if labels.is_empty() { String::new() } else { format!(", of {}", enumerate(&labels, NAMED_MAX)) };
-    (!absent.is_empty()).then(|| format!("The sweep is missing {}{which}.", counted(absent.len() as u64, "run")))
+    (!absent.is_empty()).then(|| format!("The sweep is missing {}{which}.", counted(absent.len(), "run")))
 }
 
 /// Returns each label once, in reading order.

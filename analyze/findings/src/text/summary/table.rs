@@ -197,13 +197,13 @@ fn has_kept_leader(part: &JudgedExperiment<'_>) -> bool {
 fn leader_cell(series: &Series<'_>, row: &Row<'_>) -> String {
     let Row::Recorded(step, part) = *row else { return String::new() };
     let step = &series.steps[step];
-    let runs = counted(step.runs() as u64, "run");
+    let runs = counted(step.runs(), "run");
     if part.experiment.has_leader_change {
         format!("{} of {runs}", part.manifests.len())
     } else if !has_kept_leader(part) {
         "unknown".to_owned()
     } else if step.parts.len() > 1 {
-        format!("none in {}", counted(part.manifests.len() as u64, "run"))
+        format!("none in {}", counted(part.manifests.len(), "run"))
     } else {
         format!("0 of {runs}")
     }

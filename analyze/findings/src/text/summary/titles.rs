@@ -31,7 +31,7 @@ fn circumstances(judged: &JudgedExperiment<'_>) -> Vec<String> {
     if load::describe_conditions(conditions).is_some() {
         circumstances.extend(conditions.options().iter().map(|(name, value)| format!("{name} {value}")));
     }
-    circumstances.push(format!("{} each", counted(judged.manifests.len() as u64, "run")));
+    circumstances.push(format!("{} each", counted(judged.manifests.len(), "run")));
     circumstances.retain(|circumstance| !circumstance.is_empty());
     circumstances
 }

@@ -116,7 +116,7 @@ impl<'a> Experiment<'a> {
         // The overview counts the requests that were cut off as failed.
         let cut_off: u64 = self.runs.iter().filter_map(|run| count_cut_off(run)).sum();
         if cut_off > 0 {
-            return vec![format!("interrupted, {} cut off", counted(cut_off as usize, "request"))];
+            return vec![format!("interrupted, {} cut off", counted(cut_off, "request"))];
         }
         let first = self.runs[0];
         let p99 = first.table.p99.as_ref().map(|level| {

@@ -162,7 +162,7 @@ pub fn draw_svg(counts: &RequestCounts, figure: &Figure) -> Result<Picture> {
     let omitted = total - rows.iter().map(|row| row.total).sum::<u64>();
     let failed: u64 = counts.panels.iter().map(|panel| panel.count(|outcome| outcome != Outcome::Ok)).sum();
     let failed = grouped(failed - rows.iter().map(|row| row.failed()).sum::<u64>());
-    let edges = format!("Not drawn: {} at the fault's edges ({failed} failed).", counted(omitted as usize, "request"));
+    let edges = format!("Not drawn: {} at the fault's edges ({failed} failed).", counted(omitted, "request"));
     let caption = counts.caption([
         Some("Each phase adds up to 100 %; the smallest bars are enlarged."),
         (omitted > 0).then_some(&edges),

@@ -98,7 +98,7 @@ fn times(group: &[&SeverityRow]) -> String {
     let steady = || group.iter().filter(|row| row.leader_changes == 0).map(|row| row.runs);
     match steady().min().zip(steady().max()) {
         None => String::new(),
-        Some((least, most)) if least == most => format!(" ({})", counted(most as usize, "run")),
+        Some((least, most)) if least == most => format!(" ({})", counted(most, "run")),
         Some((least, most)) => format!(" ({least}–{most} runs)"),
     }
 }

@@ -142,9 +142,9 @@ fn evidence(run: &RunAnalysis) -> Markup {
             }
             (fact("Rows", &format!(
                 "{}, {}, {}",
-                counted(manifest.rows.operations as usize, "operation"),
-                counted(manifest.rows.faults as usize, "fault"),
-                counted(manifest.rows.samples as usize, "sample")
+                counted(manifest.rows.operations, "operation"),
+                counted(manifest.rows.faults, "fault"),
+                counted(manifest.rows.samples, "sample")
             )))
             @if run.listed.faults.is_empty() { (fact("Fault", if manifest.knows("spec.fault") { "none" } else { "unknown" })) }
         }

@@ -79,7 +79,7 @@ fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
             "{finished} of {} finished, shuffled with seed {}; {} of each experiment",
             counted(plan.runs.len(), "planned run"),
             plan.seed,
-            counted(plan.repeat as usize, "repeat")
+            counted(plan.repeat, "repeat")
         ),
     ];
     if finished != part.runs().count() {
@@ -202,7 +202,7 @@ fn keys(workload: &WorkloadSpec) -> String {
     let filled = if workload.filled { ", written before the warm-up" } else { "" };
     format!(
         "{} of {} bytes, {how}{filled}; values of {} bytes",
-        counted(workload.keys as usize, "key"),
+        counted(workload.keys, "key"),
         workload.key_bytes,
         grouped(workload.value_bytes.into())
     )
@@ -211,7 +211,7 @@ fn keys(workload: &WorkloadSpec) -> String {
 fn length(workload: &WorkloadSpec) -> String {
     let mut words = Vec::new();
     words.extend(workload.duration_ms.map(duration));
-    words.extend(workload.operations.map(|operations| counted(operations as usize, "operation")));
+    words.extend(workload.operations.map(|operations| counted(operations, "operation")));
     format!(
         "{} after a warm-up of {}; operations time out {} after their scheduled start",
         words.join(", "),
