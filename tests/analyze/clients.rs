@@ -125,7 +125,7 @@ fn experiments_without_a_fault_are_compared_with_each_other() {
     let sweep = read_sweep(&place, &sweep_ids(&place)[0]);
     let headline = sweep.summary(&[]).sections.remove(0).sentences;
     assert!(
-        headline.starts_with("Clients on the leader instead of on a healthy follower raised throughput"),
+        headline.starts_with("Clients on the leader instead of clients on a healthy follower raised throughput"),
         "{headline}"
     );
     assert!(run(&mut place.analyze("verdict --by sweep --format csv")).expect_code(0).stderr.contains(&headline));

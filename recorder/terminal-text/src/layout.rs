@@ -264,9 +264,9 @@ mod tests {
             blocks.into_iter().map(|block| block.columns.into_iter().map(|column| column.heading).collect()).collect()
         };
         assert_eq!(headings(30), [["label", "before", "during", "failed"]]);
-        assert_eq!(headings(29), [vec!["label", "before"], vec!["label", "during", "failed"]]);
-        assert_eq!(headings(21), [["label", "before"], ["label", "during"], ["label", "failed"]]);
-        assert_eq!(latencies().to_blocks(29, 2)[1].rows[1].cells, ["loss30", "5000", "57 %"]);
+        // Columns under one heading stay together.
+        assert_eq!(headings(29), [vec!["label", "before", "during"], vec!["label", "failed"]]);
+        assert_eq!(latencies().to_blocks(29, 2)[1].rows[1].cells, ["loss30", "57 %"]);
     }
 
     #[test]

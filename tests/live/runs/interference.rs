@@ -82,7 +82,7 @@ mod busy {
         let finished = with_busy_cpus(|| run(command.env_remove("LAGGARD_KEEP_DISTURBED"))).expect_code(0);
         let expected = [
             "warning: this machine is busy: other programs used",
-            "warning: 5 of 5 runs were disturbed",
+            "ops/s  disturbed",
             "busy throughout the sweep",
             "Harm was found in control runs (control)",
         ];

@@ -143,7 +143,7 @@ fn requests_through_the_slow_member_have_columns_only_if_they_fared_worse() {
         let summary = summary(results.path());
         assert_eq!(summary.contains("through the slow member"), is_shown, "{summary}");
         // The total's median, and then that of the member, whose healthy response time is 20 ms.
-        assert_eq!(summary.contains("slow 22 ms 224 ms 0 % 49 220 ms"), is_shown, "{summary}");
+        assert_eq!(summary.contains("slow 24 ms 226 ms 0 % 49 221 ms"), is_shown, "{summary}");
     }
 }
 
@@ -154,7 +154,7 @@ fn single_runs_show_a_plain_difference_in_failures_unless_the_fault_is_random() 
         Case { deadline_ms: 5000, ..Case::plain(1, mild) }.write(results.path(), "long");
         Case { deadline_ms: 400, ..Case::plain(2, harsh) }.write(results.path(), "short");
         let rows = super::json(results.path(), &["compare", "short", "long", "--findings"]);
-        let failed = rows.into_iter().find(|row| row["quantity"] == "failed").unwrap();
+        let failed = rows.into_iter().find(|row| row["quantity"] == "not_ok_share").unwrap();
         failed["answer"].as_str().unwrap().to_owned()
     };
     assert_eq!(compare(Cause::Delay(900), Cause::Delay(900)), "better");

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use run_folder::spec::{Attachment, FaultSpec, Pacing, Target};
+use run_folder::spec::{Attachment, FaultSpec, Mix, Pacing, Target};
 use run_folder::units::{self, Unit};
 use serde_json::json;
 
@@ -22,7 +22,7 @@ const FOLLOWERS: [(&str, &str); 8] = [
     ("leases.renew_ms", "leases.ttl_s"),
 ];
 /// With more independent settings than this, labels name experiments better.
-const DIMENSIONS_MAX: usize = 3;
+const SETTINGS_MAX: usize = 4;
 /// The settings that say where the first fault is.
 const PLACE_KEYS: [&str; 4] = ["target", "scope", "direction", "peer"];
 /// Flags of etcd whose numbers are milliseconds.
@@ -42,6 +42,12 @@ impl Setting {
     /// Stands for the settings of an experiment that is known by its label.
     pub(crate) fn from_label(label: &str) -> Self {
         Self { key: "experiment".to_owned(), value: Some(label.to_owned()) }
+    }
+
+    pub(crate) fn from_mix(mix: &Mix) -> Self {
+        let weights = flatten_json(&json!(mix)).into_iter().filter(|(_, weight)| weight != "0");
+        let weights: Vec<_> = weights.map(|(kind, weight)| format!("{kind}={weight}")).collect();
+        Self { key: "mix".to_owned(), value: Some(weights.join(",")) }
     }
 
     pub(crate) fn is_label(&self) -> bool {
@@ -80,7 +86,7 @@ pub(crate) fn find_choices(conditions: &[&Condition]) -> Option<Vec<Vec<Choice>>
     let mut dimensions = find_dimensions(&values);
     if faults.iter().any(|own| *own != faults[0])
         || conditions.iter().any(|own| own.setup.external_members != conditions[0].setup.external_members)
-        || !(1..=DIMENSIONS_MAX).contains(&dimensions.len())
+        || !(1..=SETTINGS_MAX).contains(&dimensions.concat().len())
         || partition(&values, &dimensions.concat()).len() < conditions.len()
     {
         return None;
@@ -150,7 +156,6 @@ fn list_values(Condition { setup, faults }: &Condition) -> Values {
     {
         values.insert("clients".to_owned(), clients);
     }
-    let weights = flatten_json(&json!(workload.mix)).into_iter().filter(|(_, weight)| weight != "0");
     let is_follower = faults.is_empty() && workload.attachment == Attachment::Target;
     values.extend(flatten_json(&json!({
         "app": workload.app.as_ref().map(|app| &app.name),
@@ -158,7 +163,7 @@ fn list_values(Condition { setup, faults }: &Condition) -> Values {
         "client_at": workload.client_at.to_string(),
         "congestion_control": setup.congestion_control,
         "etcd": setup.etcd_version,
-        "mix": weights.map(|(kind, weight)| format!("{kind}={weight}")).collect::<Vec<_>>().join(","),
+        "mix": Setting::from_mix(&workload.mix).value,
     })));
     if let Some(fault) = faults.first() {
         values.extend(flatten_json(&json!({

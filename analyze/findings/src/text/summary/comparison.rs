@@ -63,10 +63,13 @@ impl Comparison<'_> {
             Some(doubt) => format!(" (not certain: {})", reason_clause(doubt)),
             None => [earlier, later].into_iter().find_map(describe_pinning).unwrap_or_default(),
         };
+        let replaced = self.split(earlier).0;
+        // A bare value is clear only if it is one setting's, and reads like the other value.
+        let is_clear = matches!(replaced.as_slice(), [setting] if setting.key != "attach");
+        let replaced = if is_clear { settings::cell(&replaced) } else { settings::list(&replaced) };
         capitalized(&format!(
-            "{context}{} instead of {} {}{remark}",
+            "{context}{} instead of {replaced} {}{remark}",
             settings::list(&varied),
-            settings::cell(&self.split(earlier).0),
             changes.join(", but ")
         ))
     }

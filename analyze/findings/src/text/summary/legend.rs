@@ -10,7 +10,7 @@ use crate::observe::Quantity;
 use crate::text::{capitalized, load, numbers};
 
 const HEADINGS: [(&str, &str); 5] = [
-    (DISTURBED, "slowed by other load on the machine"),
+    (DISTURBED, "other programs or a saturated recorder may have slowed it"),
     (KEPT, "of the throughput without the fault"),
     (LATE, "answered only after the fault, so a longer one may be worse"),
     (LASTED, "the task, in the slowest run; the other columns cover that time"),

@@ -1,8 +1,8 @@
 //! Says what the rows of a summary's tables have in common.
 
-use run_folder::spec::FaultSpec;
+use run_folder::spec::{FaultSpec, Mix};
 
-use crate::judge::design::{describe_differences, group, with_details};
+use crate::judge::design::{Setting, describe_differences, group, with_details};
 use crate::judge::series::{JudgedExperiment, Series};
 use crate::text::numbers::counted;
 use crate::text::{capitalized, clients_in_words, fault, load, settings};
@@ -27,7 +27,12 @@ pub(super) fn describe_setup(experiments: &[&JudgedExperiment<'_>]) -> Vec<Strin
 fn circumstances(judged: &JudgedExperiment<'_>) -> Vec<String> {
     let manifest = &judged.experiment.manifest;
     let conditions = &manifest.spec.cluster.conditions;
-    let mut circumstances = vec![load::describe(&manifest.spec.workload), clients_in_words(manifest)];
+    let workload = &manifest.spec.workload;
+    let mut circumstances = vec![load::describe(workload)];
+    if workload.mix != Mix::default() {
+        circumstances.push(settings::list(&[Setting::from_mix(&workload.mix)]));
+    }
+    circumstances.push(clients_in_words(manifest));
     if load::describe_conditions(conditions).is_some() {
         circumstances.extend(conditions.options().iter().map(|(name, value)| format!("{name} {value}")));
     }
@@ -38,7 +43,8 @@ fn circumstances(judged: &JudgedExperiment<'_>) -> Vec<String> {
 
 /// Names the settings that set a series apart from related ones, unless they are among its [`circumstances`].
 fn describe_shared(series: &Series<'_>) -> Option<String> {
-    const DESCRIBED: [&str; 8] = ["attach", "clients", "disk-latency", "load.", "pacing", "rate_per_s", "rtt", "zone"];
+    const DESCRIBED: [&str; 9] =
+        ["attach", "clients", "disk-latency", "load.", "mix", "pacing", "rate_per_s", "rtt", "zone"];
     let mut shared = series.shared.clone();
     shared.retain(|setting| !setting.is_place() && !DESCRIBED.iter().any(|key| setting.key.starts_with(key)));
     (!shared.is_empty()).then(|| settings::list(&shared))
@@ -80,13 +86,22 @@ pub(super) fn describe(series: &Series<'_>, setup: &[String]) -> String {
         manifest.spec.fault.iter_mut().for_each(|fault| fault.for_ms = None);
         capitalized(&fault::describe_faults(&manifest, &[]))
     } else {
-        format!("{} in several places", capitalized(first.factors.fault.as_deref().unwrap_or_default()))
+        capitalized(&describe_places(series))
     };
     let mut details = describe_setup(&series.parts().collect::<Vec<_>>());
     details.retain(|detail| !setup.contains(detail));
     details.extend(describe_shared(series));
     let window = (first.has_fault() && fault::is_whole_run(&first.manifest)).then(|| " for the whole run".to_owned());
     [name + &window.unwrap_or_default()].into_iter().chain(details).collect::<Vec<_>>().join("; ")
+}
+
+/// Names a fault that hits another member, or other traffic, in each row.
+fn describe_places(series: &Series<'_>) -> String {
+    let faults = group(series.parts().map(|part| fault::describe_faults(&part.experiment.manifest, &[])), String::eq);
+    if let [one, other] = faults.as_slice() {
+        return format!("{}, or {}", one[0], other[0]);
+    }
+    format!("{}, in one place at a time", series.first().factors().fault.as_deref().unwrap_or_default())
 }
 
 fn places(part: &JudgedExperiment<'_>) -> Vec<FaultSpec> {
