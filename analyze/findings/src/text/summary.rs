@@ -54,6 +54,7 @@ impl Section {
         if series.has_variants() && series.first().is_experiment() {
             candidates.extend(comparison::describe(series, rivalries));
             if matches!(claims.conclusion, Some(Conclusion::AllClear(_))) {
+                candidates.truncate(1);
                 candidates.extend(sentences::describe(series, claims));
             }
         } else if series.first().experiment.has_fault() && !series.has_variants() {

@@ -1,6 +1,6 @@
 //! Words which variant of a series is better, and at what price.
 
-use super::{SENTENCES_MAX, WORDS_MAX, count_words, harms};
+use super::{SENTENCES_MAX, WORDS_MAX, count_words, harms, sentences};
 use crate::claims::rivals::Rivalry;
 use crate::claims::tradeoff::Tradeoff;
 use crate::judge::design::{Choice, Setting, group};
@@ -15,7 +15,8 @@ use crate::text::{capitalized, enumerate, numbers, settings};
 const CHANGES_MAX: usize = 2;
 const SPEEDS: [Quantity; 4] = [Quantity::Throughput, Quantity::Median, Quantity::P90, Quantity::P99];
 
-/// Returns a sentence for each dimension, those with a certain difference first, in as much detail as fits.
+/// Returns a sentence for each dimension, those with a certain difference first, in as much detail as fits. If there is
+/// room, another one says what the fault did to the better variant.
 pub(super) fn describe(series: &Series<'_>, rivalries: &[Rivalry]) -> Vec<String> {
     let mut comparisons: Vec<_> = rivalries
         .iter()
@@ -29,6 +30,9 @@ pub(super) fn describe(series: &Series<'_>, rivalries: &[Rivalry]) -> Vec<String
     let mut sentences = Vec::new();
     for changes_max in (1..=CHANGES_MAX).rev() {
         sentences = comparisons.iter().map(|comparison| comparison.describe(changes_max)).collect();
+        if let [only] = comparisons.as_slice() {
+            sentences.extend(only.describe_better_variant());
+        }
         if count_words(&sentences) <= WORDS_MAX {
             break;
         }
@@ -74,6 +78,22 @@ impl Comparison<'_> {
         ))
     }
 
+    fn describe_better_variant(&self) -> Option<String> {
+        let tradeoff = self.tradeoff.as_ref().filter(|tradeoff| tradeoff.is_certain())?;
+        let [earlier, later] = tradeoff.steps.map(|step| &self.series.steps[step]);
+        let better = match [&tradeoff.gains, &tradeoff.costs].map(|side| side.iter().any(|finding| finding.is_harm())) {
+            [true, false] => later,
+            [false, true] => earlier,
+            _ => return None,
+        };
+        if !better.parts[0].experiment.has_fault() {
+            return None;
+        }
+        let step = Step { choices: Vec::new(), ..better.clone() };
+        let alone = Series { steps: vec![step], is_incomplete: self.series.is_incomplete, shared: Vec::new() };
+        sentences::describe_variant(&alone, &settings::list(&better.choices.concat()))
+    }
+
     /// Returns a step's settings that are compared, and its others.
     fn split(&self, step: &Step<'_>) -> (Choice, Vec<Setting>) {
         let mut varied = Vec::new();
@@ -109,7 +129,27 @@ impl Comparison<'_> {
         let mut open = speeds.filter(|finding| !matches!(finding.answer, Answer::Unchanged { .. }));
         let doubt = flaw.or_else(|| open.find_map(|finding| finding.answer.doubt()));
         let because = doubt.map(|doubt| format!(", because {}", reason_clause(doubt))).unwrap_or_default();
-        format!("No difference between {variants} is certain{because}")
+        match self.describe_extremes() {
+            Some(values) if matches!(doubt, Some(Doubt::TooFewRuns | Doubt::RunsVary)) => {
+                format!("{values}, but that may be chance{because}")
+            }
+            _ => format!("It is unknown whether {variants} differ{because}"),
+        }
+    }
+
+    /// Gives the worst and the best value of the first speed that differs by more than the margin.
+    fn describe_extremes(&self) -> Option<String> {
+        let mut speeds = SPEEDS.into_iter();
+        let quantity = speeds.find(|&speed| find_spread(self.rivalry, speed).is_some_and(|spread| spread > MARGIN))?;
+        let findings = self.rivalry.pairs.iter().filter_map(|pair| {
+            let finding = pair.findings.iter().find(|finding| finding.quantity == quantity)?;
+            Some((pair.steps, finding, finding.known_ratio()?.value))
+        });
+        let (steps, finding, _) = findings.max_by(|(.., a), (.., b)| a.total_cmp(b))?;
+        let [high, low] =
+            [finding.level.as_ref()?, finding.reference.as_ref()?].map(|level| harms::amount(quantity, level));
+        let [first, second] = steps.map(|step| settings::list(&self.series.steps[step].choices.concat()));
+        Some(format!("{} was {high} with {first}, and {low} with {second}", capitalized(&quantity_name(quantity))))
     }
 }
 

@@ -1,5 +1,7 @@
 //! Words what precedes the series of a summary: incidents, missing runs, and the result of the controls.
 
+use std::cmp::Reverse;
+
 use run_folder::manifest::Role;
 
 use crate::claims::relevance::{distinct_harms, harm_kind};
@@ -48,7 +50,7 @@ fn has_harm(judged: &JudgedExperiment<'_>) -> bool {
     judged.findings.iter().any(Finding::is_harm)
 }
 
-/// Describes the worst incident under a fault, and the worst harm without one. The tables have the other incidents.
+/// Describes where the worst kind of incident begins under a fault, and the worst kind of harm without one.
 fn describe_incidents(experiments: &[JudgedExperiment<'_>], series: &[Series<'_>]) -> Vec<String> {
     let mut sentences = Vec::new();
     for has_fault in [true, false] {
@@ -57,10 +59,16 @@ fn describe_incidents(experiments: &[JudgedExperiment<'_>], series: &[Series<'_>
             let harms = distinct_harms(&judged.findings.iter().collect::<Vec<_>>()).into_iter();
             incidents.extend(harms.filter(|harm| harm.quantity.is_incident() || !has_fault).map(|harm| (judged, harm)));
         }
-        incidents.sort_by_key(|(judged, incident)| (harm_kind(incident.quantity), judged.harm()));
-        sentences.extend(incidents.into_iter().find_map(|(judged, incident)| {
+        incidents.sort_by_key(|(judged, incident)| (harm_kind(incident.quantity), Reverse(judged.harm())));
+        sentences.extend(incidents.iter().find_map(|(judged, incident)| {
             let clause = clause(incident, Subject::new(judged.kind, "", &judged.experiment.manifest.spec))?;
-            Some(format!("{}, {clause}.", locate(judged, series)))
+            let alike = incidents.iter().filter(|(_, other)| other.quantity == incident.quantity);
+            let others = distinct(alike.map(|(other, _)| other.experiment.label.as_str())).len() - 1;
+            let remark = match others {
+                0 => String::new(),
+                _ => format!("; {} had such harm too", counted(others, "other experiment")),
+            };
+            Some(format!("{}, {clause}{remark}.", locate(judged, series)))
         }));
     }
     sentences

@@ -10,7 +10,7 @@ use crate::observe::Quantity;
 use crate::text::{capitalized, load, numbers};
 
 const HEADINGS: [(&str, &str); 5] = [
-    (DISTURBED, "other programs or a saturated recorder may have slowed it"),
+    (DISTURBED, "other programs or a saturated load generator may have slowed it"),
     (KEPT, "of the throughput without the fault"),
     (LATE, "answered only after the fault, so a longer one may be worse"),
     (LASTED, "the task, in the slowest run; the other columns cover that time"),
@@ -46,7 +46,7 @@ pub(super) fn describe(all: &[Series<'_>], tables: &[&TextTable]) -> Option<Stri
         ),
         (
             workloads.clone().any(|workload| workload.app.is_some() || workload.has_other_clients()),
-            "the verdict has more on applications, leases, locks and watches",
+            "`analyze verdict` has more on applications, leases, locks and watches",
         ),
     ];
     let headings = HEADINGS.iter().filter(|(heading, _)| has_column(heading));

@@ -29,6 +29,22 @@ pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> Vec<St
     sentences
 }
 
+/// Says what the fault did in the one step of a series, which is the better one of some variants.
+pub(super) fn describe_variant(series: &Series<'_>, name: &str) -> Option<String> {
+    let claims = SeriesClaims::new(series);
+    if claims.onsets.is_empty() {
+        let conclusion = match claims.conclusion? {
+            Conclusion::AllClear(undecided) if !undecided.is_empty() => {
+                "no harm was found, but a change is not ruled out".to_owned()
+            }
+            conclusion => describe_conclusion(&conclusion),
+        };
+        return Some(format!("With {name}, {conclusion}"));
+    }
+    let wording = Wording { series, subject: subject(series) };
+    Some(format!("Even with {name}, {}", wording.onsets(&claims.onsets.iter().collect::<Vec<_>>())))
+}
+
 /// Says that the harm cannot be blamed on the fault, if that is so.
 pub(super) fn doubt_reference(series: &Series<'_>, claims: &SeriesClaims<'_>) -> Option<String> {
     let subject = subject(series);
@@ -123,6 +139,10 @@ impl Wording<'_> {
                 format!("the {} rose to {}", harm.quantity.title(), numbers::value(Unit::Ms, level.value))
             }
             (Symptom::Latency, _) => "latency rose".to_owned(),
+            (Symptom::Throughput, _) if has_value && harm.quantity == Quantity::Throughput => match harm.ratio {
+                Some(kept) => format!("throughput fell by {:.0} %", (100.0 * (1.0 - kept.value)).floor()),
+                None => "throughput fell".to_owned(),
+            },
             (Symptom::Throughput, _) => {
                 has_value.then(|| self.lost_rate(harmed[0])).flatten().unwrap_or_else(|| "throughput fell".to_owned())
             }

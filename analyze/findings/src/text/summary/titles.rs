@@ -1,6 +1,6 @@
 //! Says what the rows of a summary's tables have in common.
 
-use run_folder::spec::{FaultSpec, Mix};
+use run_folder::spec::FaultSpec;
 
 use crate::judge::design::{Setting, describe_differences, group, with_details};
 use crate::judge::series::{JudgedExperiment, Series};
@@ -29,7 +29,7 @@ fn circumstances(judged: &JudgedExperiment<'_>) -> Vec<String> {
     let conditions = &manifest.spec.cluster.conditions;
     let workload = &manifest.spec.workload;
     let mut circumstances = vec![load::describe(workload)];
-    if workload.mix != Mix::default() {
+    if workload.mix.needs_keys() {
         circumstances.push(settings::list(&[Setting::from_mix(&workload.mix)]));
     }
     circumstances.push(clients_in_words(manifest));
