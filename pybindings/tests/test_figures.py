@@ -94,6 +94,16 @@ def test_levels_are_means_of_repeats_and_darken_in_order(folder):
     assert [text for text in texts(svg) if text.startswith("at ")] == with_failures != []
 
 
+def test_cdf_without_baselines_has_the_time_before_the_fault():
+    runs = laggard.open(WORKSPACE / "tests/fixtures/pinned.tar.zst")
+    svg = draw(runs, "cdf", by="label", scale="linear")
+    reference, *others = data_lines(svg)
+    assert reference.get("stroke") == BASELINE_GREY and len(others) == 2 and "before the fault" in texts(svg)
+    log_ms, _ = read_line(svg, reference, np.log10)
+    # The round trip is 10 ms, and the fault adds 200 ms.
+    assert 10 < 10 ** max(log_ms) < 100
+
+
 def test_cdf_has_the_requests_of_the_fault_and_ends_before_failures(folder):
     svg = draw(laggard.open(folder, pattern="loss50_mid"), "cdf", by="value", scale="linear")
     baseline, line = data_lines(svg)

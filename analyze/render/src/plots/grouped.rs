@@ -25,6 +25,7 @@ use super::{Figure, Picture, PlottedRun, counted, counted_repeats, distinct, gro
 /// Limits beyond which a picture cannot be read.
 pub const LINES_MAX: usize = 20;
 const ROWS_MAX: usize = 100;
+const REFERENCE: &str = "before the fault";
 
 /// The kinds of plots that have groups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -133,7 +134,11 @@ impl GroupedPlot<'_> {
 
     /// Puts all pools into one panel. If there are too many experiments, each family of labels gets one.
     fn compare_pools(&self, key: LineKey, figure: &Figure) -> Result<(Legend, Vec<Row>)> {
-        let legend = Legend::new(&self.pools, key, figure);
+        let mut legend = Legend::new(&self.pools, key, figure);
+        let has_reference = self.has_reference_line();
+        if has_reference {
+            legend.push_reference(0, REFERENCE);
+        }
         let is_split = self.pools.len() > LINES_MAX && key.is_experiment();
         let families =
             if is_split { self.split_families(&legend) } else { vec![("", legend.entries.iter().collect())] };
@@ -144,18 +149,23 @@ impl GroupedPlot<'_> {
             check_line_count(entries.len() - baselines, &self.line_keys())?;
             let lines = entries.into_iter().map(|entry| {
                 let pool = &self.pools[entry.index];
-                LineRows {
-                    entry,
-                    runs: &pool.runs,
-                    rows: &self.tables[entry.index],
-                    phase: Some(self.compared_phase(pool)),
-                }
+                let is_reference = has_reference && std::ptr::eq(entry, &legend.entries[0]);
+                let phase = if is_reference { "before" } else { self.compared_phase(pool) };
+                LineRows { entry, runs: &pool.runs, rows: &self.tables[entry.index], phase: Some(phase) }
             });
             let mut title = Title::default();
             title.bold.extend(is_split.then(|| figure.wording.name(&family.replace('#', "*"))));
             rows.push(Row { title, facets: self.facets(self.contents(), &lines.collect::<Vec<_>>(), figure)? });
         }
         Ok((legend, rows))
+    }
+
+    /// Whether the first pool's time before the fault stands in for a missing baseline.
+    fn has_reference_line(&self) -> bool {
+        matches!(self.chart, Chart::Cdf(_))
+            && (1..LINES_MAX).contains(&self.pools.len())
+            && self.pools.iter().all(|pool| self.compared_phase(pool) == "during")
+            && self.tables[0].column("phase").and_then(Column::str).is_ok_and(|phases| phases.equal("before").any())
     }
 
     /// Groups the lines by their family. Baselines join every family that they are the reference of.
@@ -282,8 +292,12 @@ impl GroupedPlot<'_> {
                     "With a leader change",
                     self.pools.iter().filter(|pool| pool.runs.iter().any(|run| run.has_changes())),
                 );
+                let has_reference = is_during && self.has_reference_line();
+                let reference =
+                    list_pools("Grey, before the fault", self.pools.iter().take(usize::from(has_reference)));
                 join_notes([
                     is_during.then_some("During the fault."),
+                    reference.as_deref(),
                     whole.as_deref(),
                     pooled.as_deref(),
                     is_cut.then_some("Lines end where requests are too few."),

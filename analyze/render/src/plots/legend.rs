@@ -201,6 +201,12 @@ impl Legend {
         legend
     }
 
+    /// Adds a line that looks like a baseline, for another phase of one series. It becomes the first entry.
+    pub(super) fn push_reference(&mut self, index: usize, name: &str) {
+        self.push(index, name, "", Pen::BASELINE);
+        self.entries.rotate_right(1);
+    }
+
     /// Gives rows of bars and tooltips the names that the keys will have.
     fn rename_entries<'a>(&mut self, label: impl Fn(usize) -> &'a str, wording: &Wording) {
         for entry in &mut self.entries {
