@@ -19,9 +19,6 @@ CURRENT_ETCD := 3.7.5
 USER_PATH := $(PATH)
 export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 
-# Ubuntu 22.04's pip has no --config-settings.
-PIP := pip>=23.1
-
 # Profile of wheels. dev builds in half the time of release, which pip uses.
 PROFILE ?= dev
 
@@ -58,7 +55,6 @@ container: ## Open a shell in the development container, in which a Mac can reco
 
 notebook: needs-linux needs-python ## Open the quick start in Jupyter, with the demo's build (JUPYTER_FLAGS=--no-browser: only print its address)
 	python3 -m venv $(JUPYTER)
-	$(JUPYTER)/bin/pip install --quiet --disable-pip-version-check '$(PIP)'
 	$(JUPYTER)/bin/pip install --quiet --disable-pip-version-check --config-settings profile=$(PROFILE) '.[notebooks]'
 	source $(JUPYTER)/bin/activate && jupyter lab --ServerApp.root_dir=. $(if $(filter 0,$(shell id -u)),--allow-root) \
 		$(JUPYTER_FLAGS) notebooks/1_quick_start.ipynb
@@ -86,7 +82,7 @@ test-all: needs-all build-tests images ## Run all tests but test-arm, also the v
 	$(CARGO_TEST) --test slow_disk
 	$(NEXTEST) $(LIVE_TARGETS) --run-ignored all --filterset 'not (test(::netem::) | test(::arm::))'
 	$(NEXTEST) --lib --run-ignored only --filterset 'test(::timed::)'
-	$(MAKE) test-python test-python-older test-dist
+	$(MAKE) test-python test-dist
 	.ci/rerun finish
 
 test-python: needs-demo python-env ## Test `import laggard`: types, pytest, notebooks

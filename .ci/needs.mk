@@ -5,7 +5,7 @@ BUILD_NEEDS := cc=gcc protoc=protobuf-compiler proto:google/protobuf/descriptor.
 RUN_NEEDS := ip=iproute2 tc=iproute2 iptables-restore=iptables
 TEST_NEEDS := git=git jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
 	rsvg-convert=librsvg2-bin xz=xz-utils pgrep=procps python3=python3 python:pandas=python3-pandas etcdctl=etcd-client
-INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
+INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client sshd=openssh-server rsync=rsync \
 	patroni=patroni /usr/lib/python3/dist-packages/etcd/__init__.py=python3-etcd /usr/share/doc/postgresql=postgresql \
 	prometheus=prometheus curl=curl
@@ -42,11 +42,11 @@ needs-images: needs-etcd
 
 needs-python: needs-rust
 	@.ci/need $(BUILD_NEEDS) $(PYTHON_NEEDS)
-	@python3 -c 'import sys; sys.exit(sys.version_info < (3, 10))' || { \
-		echo "error: Laggard needs Python 3.10 or later, but PATH has $$(python3 --version)"; \
-		echo 'hint: install a newer one, then run: python3.12 -m venv .venv && . .venv/bin/activate'; exit 1; } >&2
+	@python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' || { \
+		echo "error: Laggard needs Python 3.15 or later, but PATH has $$(python3 --version)"; \
+		echo 'hint: install it, then run: python3.15 -m venv .venv && . .venv/bin/activate'; exit 1; } >&2
 
-needs-etcd: needs-python
+needs-etcd: needs-build
 	@tests/support/etcd/build $(CURRENT_ETCD) >/dev/null || { [ -z "$$LAGGARD_REQUIRE_ALL" ] && \
 		echo "etcd $(CURRENT_ETCD) cannot be built, see above; the one on PATH is taken instead" >&2; }
 	@.ci/need etcd=etcd-server etcdctl=etcd-client

@@ -1,5 +1,9 @@
 # The development container: all that `make demo`, `make test` and `make notebook` need, and an ordinary user.
-FROM rust:1-bookworm
+FROM rust:1.100-bookworm
+
+# Debian's Python is too old for `import laggard`. Both images have the same base, and so the same libraries.
+COPY --from=python:3.15-bookworm /usr/local /usr/local
+RUN ldconfig
 
 # The same packages as in .ci/needs.mk, which tests/repo/container.rs checks.
 RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \

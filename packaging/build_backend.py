@@ -15,7 +15,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-PYTHON_MIN = (3, 10)
+PYTHON_MIN = (3, 15)
 PROTOC_HINT = "install it (Debian, Ubuntu: apt install protobuf-compiler libprotobuf-dev)"
 
 
@@ -34,7 +34,7 @@ def check_tools() -> None:
     if sys.version_info < PYTHON_MIN:
         sys.exit(
             f"error: Laggard needs Python {'.'.join(map(str, PYTHON_MIN))} or later, but this is {platform.python_version()}; "
-            "use the pip of a newer one (RHEL 9: dnf install python3.12-pip, then python3.12 -m pip install .)"
+            "use the pip of a newer one, as in: python3.15 -m pip install ."
         )
     if sys.platform != "linux":
         sys.exit("error: recorder needs Linux (on a Mac: `make container`); `pip install ./pybindings` installs only the module")

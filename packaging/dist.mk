@@ -6,7 +6,7 @@ NEWEST_WHEEL = $$(ls -t $(WHEELS)/laggard-*.whl | head -1)
 DIST = $(TARGET)/dist$(if $(filter-out release distribution,$(PROFILE)),-$(PROFILE))
 
 wheel: needs-python ## Build the wheel of `import laggard` into target/wheels (PROFILE=release: for recordings of millions of rows)
-	@[ -x $(MATURIN)/bin/maturin ] || { python3 -m venv $(MATURIN) && $(MATURIN)/bin/pip install --quiet --disable-pip-version-check 'maturin>=1.9,<2'; }
+	@[ -x $(MATURIN)/bin/maturin ] || { python3 -m venv $(MATURIN) && $(MATURIN)/bin/pip install --quiet --disable-pip-version-check 'maturin>=1.17,<2'; }
 	$(MATURIN)/bin/maturin build --manifest-path pybindings/Cargo.toml --out $(WHEELS) --profile $(PROFILE)
 
 dist: PROFILE = distribution

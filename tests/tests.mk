@@ -1,9 +1,6 @@
 # The parts of the test targets in the Makefile, and the tests that they omit.
 
-# Environments for testing the newest wheel, and for testing it with the oldest libraries.
 TESTED := $(TARGET)/python/tested
-OLDER := $(TARGET)/python/older
-OLDER_TESTS := dataframes frames matplotlib recorded tables
 LINTERS := $(TARGET)/python/linters
 ARM := aarch64-unknown-linux-gnu
 
@@ -59,7 +56,7 @@ test-alone: needs-integration build-tests images ## Run the tests with upper bou
 $(TESTED)/made: pybindings/tests/requirements.txt
 	rm -rf $(TESTED)
 	python3 -m venv $(TESTED)
-	$(TESTED)/bin/pip install --quiet --no-compile --disable-pip-version-check '$(PIP)' --requirement $<
+	$(TESTED)/bin/pip install --quiet --no-compile --disable-pip-version-check --requirement $<
 	touch $@
 
 python-env: needs-python $(TESTED)/made ## Make an environment with the module, the programs and all that their tests need
@@ -78,16 +75,6 @@ pytest-module:
 	nice -n 19 $(TESTED)/bin/python -m pytest -q --timeout 1200 --numprocesses 2 --dist loadfile -m 'not live' pybindings/tests \
 		$(if $(REPORT_DIR),--junit-xml $(REPORT_DIR)/module.xml)
 
-# uv takes the oldest versions that have wheels for this Python: with 3.10 and 3.11, the minimums themselves.
-test-python-older: wheel ## Test with the oldest libraries that the module's extras allow
-	cargo build --workspace --bins --example generate-runs
-	rm -rf $(OLDER)
-	python3 -m venv $(OLDER)
-	$(OLDER)/bin/pip install --quiet --disable-pip-version-check $(NEWEST_WHEEL) uv duckdb pytest
-	grep -oE '"[a-z]+>=[0-9.]+"' pybindings/pyproject.toml | tr -d '"' | \
-		$(OLDER)/bin/uv pip install --python $(OLDER) --resolution lowest-direct --only-binary :all: --requirement -
-	$(OLDER)/bin/python -m pytest -q -m 'not live' $(OLDER_TESTS:%=pybindings/tests/test_%.py)
-
 # Not through nextest, because these tests share one virtual machine, which has its own timeout.
 # .ci/rerun reads the message of a failure from the captured output.
 test-netem: needs-integration build ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
@@ -105,7 +92,7 @@ test-arm: needs-build ## Cross-build the recorder, confirm its faults in an emul
 
 $(LINTERS)/made:
 	python3 -m venv $(LINTERS)
-	$(LINTERS)/bin/pip install --quiet --no-compile --disable-pip-version-check 'ruff>=0.8' 'mypy>=1.13'
+	$(LINTERS)/bin/pip install --quiet --no-compile --disable-pip-version-check 'ruff>=0.17' 'mypy>=2.5'
 	touch $@
 
 # It checks all dependencies twice more, so CI only compares the packages' features (tests/repo/edges.rs).

@@ -17,10 +17,11 @@ jobs:
     runs-on: ${{ matrix.runner }}
     # Programs built on Debian 12 run with glibc 2.34, whatever the runner has. The tests' sandbox needs the privileges.
     container:
-      image: rust:1-bookworm
+      image: python:3.15-bookworm
       options: --privileged
     steps:
       - uses: actions/checkout@v5
+      - uses: dtolnay/rust-toolchain@stable
       - run: make dist
       - run: make test-dist PROFILE=distribution
       - uses: actions/upload-artifact@v5
@@ -51,7 +52,10 @@ jobs:
         with:
           name: ubuntu-24.04
           path: target/dist
-      - run: .ci/need etcd=etcd-server etcdctl=etcd-client ip=iproute2 iptables-restore=iptables python:ensurepip=python3-venv
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - run: .ci/need etcd=etcd-server etcdctl=etcd-client ip=iproute2 iptables-restore=iptables
       - run: tests/support/dist-compose target/dist
 
   # Without the recorder, which needs Linux.
@@ -76,8 +80,8 @@ jobs:
       - run: rustup toolchain install stable --profile minimal
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
-      - run: python -m pip install 'maturin>=1.9,<2' wheel
+          python-version: "3.15"
+      - run: python -m pip install 'maturin>=1.17,<2' wheel
       - run: cargo build --locked --profile distribution --package analyze --package pybindings --bins
       - run: maturin build --locked --profile distribution --manifest-path pybindings/Cargo.toml --out target/wheels
       - run: packaging/pack-analyze "target/distribution/$PROGRAM" target/wheels/*.whl "$PLATFORM" target/dist

@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 180
     # The tests need root, Debian's packages (its kernel too), and a Docker engine that sees their files.
     container:
-      image: rust:1-bookworm
+      image: python:3.15-bookworm
       options: --privileged --init --cgroupns host
       volumes:
         # Docker's overlays cannot be stacked on the container's.
@@ -26,6 +26,10 @@ jobs:
       DOCKER_HOST: unix:///var/lib/docker/laggard.sock
     steps:
       - uses: actions/checkout@v5
+      - uses: dtolnay/rust-toolchain@stable
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -59,7 +59,7 @@ impl Description {
         let probers = Probers::new(has_peer_tls.unwrap_or(false), settings.version);
         let members = current_members(cluster);
         let mut round_trips_s = BTreeMap::new();
-        for ((one, first), (other, second)) in members.iter().enumerate().tuple_combinations() {
+        for [(one, first), (other, second)] in members.iter().enumerate().array_combinations() {
             let both_ways = [(first, second), (second, first)].map(|(from, to)| round_trip_s(from, to, probers));
             round_trips_s.extend(both_ways.into_iter().flatten().reduce(f64::min).map(|time_s| ((one, other), time_s)));
         }

@@ -28,6 +28,5 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Returns freed memory to the system now. The allocator keeps it for a second, which adds up the peaks of large steps.
 pub fn release_memory() {
-    // SAFETY: it has no preconditions.
-    unsafe { libmimalloc_sys::mi_collect(true) }
+    mimalloc::collect(true);
 }

@@ -13,7 +13,7 @@ in the middle of a run; without it, all runs are opened, and `runs.labels` lists
 For your own analysis, take the requests. This is p99 by packet loss and member:
 
     >>> rows = runs.operations().to_pandas(categories=True).query("phase == 'during'")
-    >>> rows.groupby(["fault_value", "role"], observed=True).response_due_ms.quantile(0.99).unstack()
+    >>> rows.groupby(["fault_value", "role"]).response_due_ms.quantile(0.99).unstack()
 
 In `response_due_ms`, a request that failed or timed out counts as the deadline, as in Laggard's tables. A percentile that reaches
 the deadline is a lower bound. The example tells members apart by `role`, such as "slow follower" or "healthy leader", because the

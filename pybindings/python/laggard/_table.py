@@ -47,7 +47,7 @@ class Table:
     """A table of recorded or computed rows.
 
     It has the Arrow PyCapsule interface, so that ``pyarrow.table(table)``, ``polars.DataFrame(table)``,
-    ``pandas.DataFrame.from_arrow(table)`` (pandas 3) and DuckDB accept it directly. Column names end in their unit; missing values
+    ``pandas.DataFrame.from_arrow(table)`` and DuckDB accept it directly. Column names end in their unit; missing values
     are null, never zero and never NaN. :func:`laggard.columns` describes the columns.
 
     Recorded tables (``Run.operations()`` and the like) are decoded in batches on every read; the table itself holds no rows.
@@ -181,7 +181,7 @@ class Table:
         return _read(arrow, self._reader(arrow))
 
     def to_pandas(self, *, categories: bool | Sequence[str] | None = False, **options: Any) -> pandas.DataFrame:
-        """The rows as a ``pandas.DataFrame``, with pandas 2 and 3.
+        """The rows as a ``pandas.DataFrame``.
 
         ``frame.attrs["notes"]`` and ``frame.attrs["units"]`` hold :attr:`notes` and :attr:`units`.
         Integer columns with missing values become floats with NaN, as usual in pandas.

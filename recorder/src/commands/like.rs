@@ -184,7 +184,7 @@ impl Imitation {
 
     fn set_round_trips(&mut self, conditions: &mut ConditionOptions, is_same_size: bool) {
         let description = &self.description;
-        let links = (0..description.members.len()).tuple_combinations().map(|(one, other)| {
+        let links = (0..description.members.len()).array_combinations().map(|[one, other]| {
             let time_us = description.round_trips_s.get(&(one, other)).map(|time_s| rounded_us(*time_s));
             let time_us = time_us.map(|time_us| if time_us < RTT_US_MIN { 0 } else { time_us });
             (format!("{}-{}", member_name(one), member_name(other)), time_us)

@@ -171,9 +171,7 @@ impl Listener {
 
     /// Accepts the next connection. Fails with [`io::ErrorKind::WouldBlock`] when none waits.
     pub fn accept(&self) -> io::Result<Connection> {
-        let socket = accept4(self.0.as_raw_fd(), SockFlag::SOCK_CLOEXEC)?;
-        // SAFETY: accept4 has just made it, and it has no other owner.
-        Ok(Connection(unsafe { OwnedFd::from_raw_fd(socket) }))
+        Ok(Connection(accept4(&self.0, SockFlag::SOCK_CLOEXEC)?))
     }
 }
 

@@ -20,7 +20,7 @@ const LONG_RUN: &str = "run long --nodes 1 --rate 200 --warm-up 0 --duration 60"
 fn lab() -> Workplace {
     let place = Workplace::new();
     let mut compiler = Command::new("cc");
-    compiler.args(["-shared", "-fPIC", "-Wall", "-Werror", "-o"]).arg(place.path().join("lab.so"));
+    compiler.args(["-std=gnu23", "-shared", "-fPIC", "-Wall", "-Werror", "-o"]).arg(place.path().join("lab.so"));
     run(compiler.arg(workspace().join("tests/fixtures/lab_machine.c")).arg("-ldl")).expect_code(0);
     place
 }

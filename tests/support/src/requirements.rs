@@ -38,8 +38,8 @@ pub fn has_programs(programs: &str, packages: &str) -> bool {
 
 /// Whether PATH has a Python that can run this repository's scripts. Otherwise it calls [`skip`].
 pub fn has_python() -> bool {
-    let is_recent = succeeds("python3", &["-c", "import sys; sys.exit(sys.version_info < (3, 10))"]);
-    require(is_recent, "it needs Python 3.10 or later (apt install python3)")
+    let is_recent = succeeds("python3", &["-c", "import sys; sys.exit(sys.version_info < (3, 15))"]);
+    require(is_recent, "it needs Python 3.15 or later")
 }
 
 /// Whether this user may create user namespaces, and mount in them. Otherwise it calls [`skip`].

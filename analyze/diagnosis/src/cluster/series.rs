@@ -156,7 +156,7 @@ impl Metrics {
         let changes =
             histograms.tuple_windows().filter_map(|((start_ns, (earlier, _)), (end_ns, (later, location)))| {
                 let span = Span::new(start_ns, end_ns);
-                Some(Change { span, value: later.since(earlier)?, location }).filter(|_| self.is_usable(span))
+                self.is_usable(span).then_some(Change { span, value: later.since(earlier)?, location })
             });
         let changes = changes.collect();
         self.histograms.insert((metric, peer), changes);

@@ -154,7 +154,8 @@ impl<'a> Unpacker<'a> {
         let mut zip = ZipArchive::new(reader).map_err(|_| damaged())?;
         self.check_size(zip.decompressed_size().unwrap_or(0).try_into().unwrap_or(u64::MAX))?;
         for index in 0..zip.len() {
-            let path = format!("{archive}/{}", zip.name_for_index(index).unwrap_or_default());
+            let name = zip.name_for_index(index).and_then(Result::ok).ok_or_else(damaged)?;
+            let path = format!("{archive}/{name}");
             if !path.ends_with('/') {
                 self.add_file(&path, |this| {
                     this.read_stream(&mut zip.by_index(index).map_err(io::Error::from)?, layers)

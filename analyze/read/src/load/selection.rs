@@ -169,7 +169,7 @@ pub enum SweepChoice {
 }
 
 impl FromStr for SweepChoice {
-    type Err = std::convert::Infallible;
+    type Err = !;
 
     fn from_str(text: &str) -> std::result::Result<Self, Self::Err> {
         Ok(if text == "latest" { Self::Latest } else { Self::Id(text.to_owned()) })

@@ -95,8 +95,8 @@ fn within_run_mark(interval: Option<IntervalKind>) -> &'static str {
 pub fn crossings(crossings: &[CrossingRow]) -> TextTable {
     let has_sweeps = has_several_sweeps(crossings.iter().map(|row| &row.curve));
     let group = |row: &CrossingRow| curve_title(&row.curve, has_sweeps);
-    let both = crossings.chunks_exact(2).map(|both| (&both[0], &both[1]));
-    let rows: Vec<(&CrossingRow, &CrossingRow)> = both.collect();
+    let rows: Vec<(&CrossingRow, &CrossingRow)> =
+        crossings.as_chunks().0.iter().map(|[begins, certain]| (begins, certain)).collect();
     let above = rows.first().map_or(["?".to_owned(), "?".to_owned()], |(begins, certain)| {
         [begins, certain].map(|row| row.threshold_percent.to_string())
     });

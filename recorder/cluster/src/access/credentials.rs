@@ -1,6 +1,5 @@
 //! Certificates and passwords for members that expect TLS or a user.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::str::FromStr;
 
@@ -108,9 +107,9 @@ impl std::fmt::Debug for Secret {
 }
 
 impl FromStr for Secret {
-    type Err = Infallible;
+    type Err = !;
 
-    fn from_str(text: &str) -> Result<Self, Infallible> {
+    fn from_str(text: &str) -> Result<Self, !> {
         Ok(Self(text.to_owned()))
     }
 }

@@ -4,7 +4,6 @@
 //! A candidate that gets the lock has a row whose time is that for which no candidate had it. One that loses it has a row
 //! that failed.
 
-use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -144,7 +143,7 @@ impl Candidate {
     }
 
     /// Gets the lock, holds it until it is lost, and begins again, unless it was lost because etcd denies access.
-    async fn compete(&mut self, context: &Context, holders: &Holders) -> Result<Infallible> {
+    async fn compete(&mut self, context: &Context, holders: &Holders) -> Result<!> {
         let (clock, LockSpec { renew_ms, give_up_ms, .. }) = (context.clock, self.spec);
         loop {
             let revision = self.get(clock, holders).await;

@@ -27,7 +27,8 @@ impl Engine {
     /// Starts a container that ended.
     pub async fn start(&self, container: &str) -> Result<()> {
         let call = self.docker.start_container(container, None);
-        self.call_to(&format!("to start container {container}"), call).await
+        self.call_to(&format!("to start container {container}"), call).await?;
+        Ok(())
     }
 
     /// Stops a container cleanly, kills it after `timeout`, and starts it again. Returns how long it took to exit.

@@ -65,7 +65,9 @@ impl Engine {
         let socket = format!("unix://{}", path.display());
         let docker = Docker::connect_with_unix(&socket, CALL_TIMEOUT.as_secs(), API_DEFAULT_VERSION)
             .map_err(|error| Error::environment(format!("cannot connect to the Docker engine at {socket}: {error}")))?;
-        // The first request, because the other answers of an engine that is too old may be unreadable.
+        // An engine refuses a version of the API that is newer than its own.
+        let docker = first_answer(&socket, docker.negotiate_version()).await?;
+        // Checked first, because the other answers of an engine that is too old may be unreadable.
         let version: SystemVersion = first_answer(&socket, docker.version()).await?;
         check_version(&socket, &version)?;
         let info = first_answer(&socket, docker.info()).await?;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use bollard::query_parameters::CreateImageOptionsBuilder;
+use bollard::query_parameters::{CreateImageOptionsBuilder, InspectImageOptions};
 use run_folder::known_faults::version_numbers;
 use run_folder::spec::is_version;
 // bollard returns tonic's streams; this trait reads them.
@@ -91,7 +91,7 @@ impl Engine {
 
     /// Returns the id of an image; `None` when the engine does not have it.
     pub async fn image_id(&self, image: &str) -> Result<Option<String>> {
-        match self.call(self.docker.inspect_image(image)).await {
+        match self.call(self.docker.inspect_image(image, None::<InspectImageOptions>)).await {
             Ok(found) => Ok(Some(found.id.unwrap_or_else(|| image.to_owned()))),
             Err(failure) if failure.is_not_found() => Ok(None),
             Err(failure) => Err(self.explain(&format!("to inspect image {image}"), &failure)),

@@ -66,7 +66,7 @@ impl ContainerState {
             Some(ContainerStateStatusEnum::RUNNING | ContainerStateStatusEnum::STOPPING) => Status::Running,
             Some(ContainerStateStatusEnum::PAUSED) => Status::Paused,
             Some(ContainerStateStatusEnum::RESTARTING) => Status::Restarting,
-            Some(ContainerStateStatusEnum::EXITED) => Status::Exited,
+            Some(ContainerStateStatusEnum::EXITED | ContainerStateStatusEnum::STOPPED) => Status::Exited,
             Some(ContainerStateStatusEnum::REMOVING | ContainerStateStatusEnum::DEAD) => Status::Removing,
             Some(ContainerStateStatusEnum::CREATED | ContainerStateStatusEnum::EMPTY) | None => Status::Created,
         };

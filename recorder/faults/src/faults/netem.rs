@@ -201,7 +201,7 @@ impl NetemFault {
             // netem has one counter for lost packets and for those that found its queue full. If it held very many
             // packets, the two cannot be told apart.
             Effect::Loss { .. } | Effect::Gemodel { .. } | Effect::Partition => {
-                (qdisc.drops, Some(0).filter(|_| self.backlog_max < u64::from(PACKETS_MAX) / 2))
+                (qdisc.drops, (self.backlog_max < u64::from(PACKETS_MAX) / 2).then_some(0))
             }
             _ => (0, Some(qdisc.drops)),
         };

@@ -58,7 +58,7 @@ impl<'a> Identity<'a> {
         let members = self.initial_cluster.into_iter().flat_map(|list| list.split(','));
         members.filter_map(|member| {
             let (name, url) = member.split_once('=')?;
-            Some((name, url_host(url)?)).filter(|_| is_name(name))
+            is_name(name).then_some((name, url_host(url)?))
         })
     }
 }

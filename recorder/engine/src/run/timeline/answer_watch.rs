@@ -1,7 +1,6 @@
 //! Sends requests to members that should be paused, dead, or delayed by the relay. The kernel shows that a process was
 //! stopped, and the relay that it held data; only the member's responses show that the fault reached it.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -17,16 +16,12 @@ use super::window::Stretch;
 const INTERVAL: Duration = Duration::from_millis(250);
 
 /// Adds the targets' answers to `answers` until it is dropped. Sends nothing under other faults.
-pub(super) async fn record(
-    stretch: &Stretch<'_>,
-    context: &Context<'_>,
-    answers: &mut Vec<StatusAnswer>,
-) -> Infallible {
+pub(super) async fn record(stretch: &Stretch<'_>, context: &Context<'_>, answers: &mut Vec<StatusAnswer>) -> ! {
     let fault = stretch.fault;
     let is_stopped = matches!(fault.effect, Effect::Pause | Effect::Kill);
     let is_relayed = matches!(fault.effect, Effect::Delay { .. }) && fault.mechanism == Some(Mechanism::Relay);
     if !(is_stopped || is_relayed) || fault.shape != Shape::Step {
-        return std::future::pending().await;
+        std::future::pending::<!>().await;
     }
     context.clock.sleep_until(stretch.at_ns).await;
     loop {

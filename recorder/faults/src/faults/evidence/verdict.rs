@@ -449,7 +449,7 @@ pub(super) fn noticed_by_tcp(
     let counters = seen.counters;
     let noticed = counters.noticed_by_tcp.unwrap_or(0);
     let expected = counters.received as f64 * percent / 100.0 * seen.mean_strength();
-    event.confirmed_ns = Some(seen.window.applied_ns).filter(|_| noticed > 0);
+    event.confirmed_ns = (noticed > 0).then_some(seen.window.applied_ns);
     let text = format!(
         "{} packets went through netem, of which about {expected:.0} should have been affected; TCP counted {noticed} \
          segments {what}",

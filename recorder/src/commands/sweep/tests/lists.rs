@@ -211,7 +211,7 @@ fn word_after_a_switch_may_be_the_plan() {
 
 #[test]
 fn lists_are_counted_before_they_are_multiplied() {
-    let links = (0..5).tuple_combinations().map(|(a, b)| format!("--rtt etcd{a}-etcd{b}=1,2,3,4,5,6ms")).join(" ");
+    let links = (0..5).array_combinations().map(|[a, b]| format!("--rtt etcd{a}-etcd{b}=1,2,3,4,5,6ms")).join(" ");
     let error = plan(&format!("--fault none --nodes 5 {links}")).unwrap_err();
     assert!(error.message().contains("more than 100000 runs"), "{error}");
 }
