@@ -53,6 +53,23 @@ fn fast_log_gets_no_note_about_the_older_scripts() {
 }
 
 #[test]
+fn log_that_was_written_client_by_client_has_starts_and_ends() {
+    let rows = (0..4).flat_map(|client| (0..100).map(move |row| (client, 10 * row + client, 3 + row * 7 % 5)));
+    let text: String = rows.map(|(client, start, ms)| format!("key{client},{start},{}\n", start + ms)).collect();
+    let question = import(&place_with("own.csv", &text), "own.csv", 1);
+    assert!(question.contains("--column 2=start_ms --column 3=end_ms"), "{question}");
+}
+
+#[test]
+fn compressed_log_is_read_like_a_plain_one() {
+    let place = Workplace::new();
+    fs::write(place.path().join("probe.csv.zst"), zstd::encode_all(plain_log(90).as_bytes(), 1).unwrap()).unwrap();
+    import(&place, "probe.csv.zst", 0);
+    assert_minute_of_successes(&place, 90.0);
+    assert!(place.table("list")[0]["label"] == "probe");
+}
+
+#[test]
 fn each_question_names_the_option_that_answers_it() {
     for (text, answer, max_ms) in [
         (probe("timeStamp,elapsed,Latency", |_| "90,20".into()), "--column elapsed=latency", 90.0),

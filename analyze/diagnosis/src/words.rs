@@ -2,32 +2,15 @@
 
 use chrono::{DateTime, Datelike};
 use telemetry::time::Clock;
-pub(crate) use terminal_text::{counted, printable};
+pub(crate) use terminal_text::{counted, duration, printable};
 
 use crate::span::Span;
 
 /// Times before this year had none in the input.
 const FIRST_REAL_YEAR: i32 = 1990;
 
-/// Formats a duration with two or three digits, as in `7.8 s` or `455 ms`.
-pub fn duration(seconds: f64) -> String {
-    match seconds {
-        ..0.00995 => format!("{:.1} ms", seconds * 1e3),
-        ..0.9995 => format!("{:.0} ms", seconds * 1e3),
-        ..9.95 => format!("{seconds:.1} s"),
-        ..180.0 => format!("{seconds:.0} s"),
-        ..10_800.0 => format!("{:.0} min", seconds / 60.0),
-        _ => format!("{:.0} h", seconds / 3600.0),
-    }
-}
-
 pub(crate) fn bytes(bytes: f64) -> String {
-    match bytes {
-        ..1e3 => format!("{bytes:.0} bytes"),
-        ..1e6 => format!("{:.0} kB", bytes / 1e3),
-        ..1e9 => format!("{:.1} MB", bytes / 1e6),
-        _ => format!("{:.1} GB", bytes / 1e9),
-    }
+    terminal_text::bytes_in_words(bytes.round() as u64)
 }
 
 /// Returns `before` and a duration, or nothing if the input did not give the duration.

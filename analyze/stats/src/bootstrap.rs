@@ -6,6 +6,9 @@
 //! Annals of Statistics 17(3), 1989). The resulting interval tells how exactly the run determines its own numbers; it
 //! does not cover what the next run would show.
 
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng, SeedableRng};
+
 pub mod phase;
 
 use super::nearest_rank;
@@ -19,26 +22,20 @@ const BLOCKS_MIN: usize = 3;
 /// Number of draws.
 pub const DRAWS: usize = 500;
 
-/// Seeded random numbers: SplitMix64 (G. L. Steele, D. Lea, C. H. Flood, "Fast splittable pseudorandom number
-/// generators", OOPSLA 2014).
+/// Seeded random numbers, the same on every system.
 #[derive(Debug, Clone)]
-pub struct Random(u64);
+pub struct Random(SplitMix64);
 
 impl Random {
     /// Creates a generator with this seed.
     pub fn new(seed: u64) -> Self {
-        Self(seed)
+        Self(SplitMix64::seed_from_u64(seed))
     }
 
     /// Returns a number from 0 to `end`, exclusive.
     pub fn below(&mut self, end: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^= mixed >> 31;
         // Multiplication instead of division; the bias is below 2^-40 for the number of slices in a run.
-        ((u128::from(mixed) * u128::from(end)) >> 64) as u64
+        ((u128::from(self.0.next_u64()) * u128::from(end)) >> 64) as u64
     }
 }
 

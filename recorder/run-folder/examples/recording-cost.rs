@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use cpu_time::ThreadTime;
+use nix::time::ClockId;
 use parquet::arrow::ArrowWriter;
 use run_folder::synthetic::{Shape, Stream};
 use run_folder::{Operation, OperationsWriter, RunFolder, operation};
@@ -97,9 +97,10 @@ struct Clock(Duration);
 
 impl Clock {
     fn time<T>(&mut self, work: impl FnOnce() -> T) -> T {
-        let start = ThreadTime::now();
+        let now = || Duration::from(ClockId::CLOCK_THREAD_CPUTIME_ID.now().expect("a thread has a clock"));
+        let start = now();
         let result = work();
-        self.0 += start.elapsed();
+        self.0 += now() - start;
         result
     }
 }

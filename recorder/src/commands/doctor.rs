@@ -15,13 +15,13 @@ use recorder_faults::docker::sidecar::recorder_path;
 use recorder_faults::faults::Mechanism;
 use recorder_system::data_dir;
 use recorder_system::error::{Error, Result, exit_code};
-use recorder_system::units::bytes_in_words;
 use recorder_system::{file_system, subprocess};
 use run_folder::known_faults::{self, version_numbers};
 use run_folder::reserve::RESERVE_BYTES;
 use run_folder::spec::ClusterSpec;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use terminal_text::bytes_in_words;
 
 use crate::cli::values::Nodes;
 use crate::cli::{EtcdOptions, Places};

@@ -10,8 +10,9 @@ use itertools::Itertools;
 use recorder_cluster::etcd::{installed, member_name};
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::shell::quoted;
-use recorder_system::units::{Size, bytes_in_words};
+use recorder_system::units::Size;
 use run_folder::spec::{Attachment, Mix, us_as_typed};
+use terminal_text::bytes_in_words;
 
 use super::doctor;
 use crate::cli::conditions::{ConditionOptions, Latency};

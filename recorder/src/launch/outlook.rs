@@ -4,9 +4,9 @@ use std::path::Path;
 
 use findings::recording::Overload;
 use recorder_cluster::hosts;
-use recorder_system::units::bytes_in_words;
 use run_folder::manifest::Role;
 use run_folder::{Manifest, SweepManifest};
+use terminal_text::bytes_in_words;
 
 use super::progress::SweepProgress;
 use crate::ui::{once, terminal};

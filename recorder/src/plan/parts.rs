@@ -4,11 +4,12 @@ use std::ops::RangeInclusive;
 
 use recorder_engine::workload::initial_keys::KEY_BYTES_MAX;
 use recorder_system::error::OptionError;
-use recorder_system::units::{ByteCount, Millis, Size, bytes_in_words};
+use recorder_system::units::{ByteCount, Millis, Size};
 use run_folder::spec::{
     Attachment, ClientPlace, DatabaseSpec, KEEPALIVE_TIMEOUT_MS, Mix, Pacing, PendingDefaults, SAMPLE_INTERVAL_MS,
     WorkloadSpec,
 };
+use terminal_text::bytes_in_words;
 
 use super::{app, conditions, first_given, other_clients, value_size};
 use crate::cli::SharedOptions;

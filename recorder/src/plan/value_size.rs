@@ -2,9 +2,9 @@
 
 use recorder_cluster::etcd::member_name;
 use recorder_system::error::{OptionError, Result};
-use recorder_system::units::bytes_in_words;
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, LIST_KEYS, Mix, WorkloadSpec};
+use terminal_text::bytes_in_words;
 
 const VALUE_BYTES_MAX: u32 = 64 << 20;
 /// Limit on the values of all requests in flight, which pile up while a cluster stalls.

@@ -4,9 +4,9 @@ use recorder_cluster::etcd::member_name;
 use recorder_cluster::etcd::quota::{DEFAULT_QUOTA_BYTES, usable};
 use recorder_system::error::{Error, Result};
 use recorder_system::host_info;
-use recorder_system::units::bytes_in_words;
 use run_folder::RunSpec;
 use run_folder::spec::{ClusterSpec, PendingDefaults};
+use terminal_text::bytes_in_words;
 
 /// Limit on the data of the default number of keys, which take a few seconds to write.
 const DEFAULT_KEYS_BYTES_MAX: u64 = 100_000_000;

@@ -7,10 +7,10 @@ use recorder_cluster::etcd::process::FREE_BYTES_MIN;
 use recorder_faults::faults::{self, Mechanism};
 use recorder_faults::sandbox::{self, network};
 use recorder_system::error::{Error, Result};
-use recorder_system::units::bytes_in_words;
 use recorder_system::{file_system, lock, subprocess};
 use run_folder::in_words::counted;
 use run_folder::spec::ClusterSpec;
+use terminal_text::bytes_in_words;
 
 /// The mechanisms that act on real packets, the better one first.
 pub(crate) const PACKET_MECHANISMS: [Mechanism; 2] = [Mechanism::Netem, Mechanism::Queue];

@@ -90,14 +90,6 @@ pub fn in_words(seconds: u64) -> String {
     }
 }
 
-/// Returns a number of bytes as people say it, as in `33.6 MB`.
-pub fn bytes_in_words(bytes: u64) -> String {
-    match bytes as f64 {
-        bytes if bytes < 1e9 => format!("{:.1} MB", bytes / 1e6),
-        bytes => format!("{:.1} GB", bytes / 1e9),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

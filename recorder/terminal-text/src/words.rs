@@ -1,4 +1,4 @@
-//! Formats counts, and makes foreign text safe to print.
+//! Formats counts, sizes and durations, and makes foreign text safe to print.
 
 /// Formats a count with its thousands apart, as in `12,345`.
 pub fn grouped(count: u64) -> String {
@@ -11,6 +11,33 @@ pub fn grouped(count: u64) -> String {
 pub fn counted(count: impl TryInto<u64>, noun: &str) -> String {
     let count = count.try_into().unwrap_or(0);
     format!("{} {noun}{}", grouped(count), if count == 1 { "" } else { "s" })
+}
+
+/// Formats a size, as in `20 kB` or `33.6 MB`.
+pub fn bytes_in_words(bytes: u64) -> String {
+    match bytes {
+        ..1000 => counted(bytes, "byte"),
+        1000..999_500 => format!("{:.0} kB", bytes as f64 / 1e3),
+        999_500..999_950_000 => format!("{:.1} MB", bytes as f64 / 1e6),
+        _ => format!("{:.1} GB", bytes as f64 / 1e9),
+    }
+}
+
+/// Formats a measured duration with two or three digits, as in `7.8 s` or `455 ms`.
+pub fn duration(seconds: f64) -> String {
+    match seconds {
+        ..0.00995 => format!("{:.1} ms", seconds * 1e3),
+        ..0.9995 => format!("{:.0} ms", seconds * 1e3),
+        ..9.95 => format!("{seconds:.1} s"),
+        ..180.0 => format!("{seconds:.0} s"),
+        ..10_800.0 => format!("{:.0} min", seconds / 60.0),
+        _ => format!("{:.0} h", seconds / 3600.0),
+    }
+}
+
+/// Formats a requested duration, without rounding.
+pub fn exact_duration(us: u64) -> String {
+    if us < 1_000_000 { format!("{} ms", us as f64 / 1e3) } else { format!("{} s", us as f64 / 1e6) }
 }
 
 /// Replaces the characters that could control a terminal, or reverse its text, with `?`. The result is one line.
@@ -37,6 +64,12 @@ mod tests {
             [0, 1, 999, 1_234_567].map(|count| counted(count, "run")),
             ["0 runs", "1 run", "999 runs", "1,234,567 runs"]
         );
+    }
+
+    #[test]
+    fn sizes_do_not_round_up_to_a_thousand() {
+        let sizes = [999, 20_480, 999_600, 33_554_432, 999_990_000].map(bytes_in_words);
+        assert_eq!(sizes, ["999 bytes", "20 kB", "1.0 MB", "33.6 MB", "1.0 GB"]);
     }
 
     #[test]

@@ -1,14 +1,11 @@
-//! Decompresses files and walks through archives, without writing to disk.
+//! Walks through archives, without writing to disk.
 
 use std::fs::File;
 use std::io::{self, Cursor, Read, Seek};
 use std::path::Path;
 
-use encoding_rs_io::DecodeReaderBytesBuilder;
-use flate2::read::MultiGzDecoder;
-use liblzma::read::XzDecoder;
-use liblzma::stream::{CONCATENATED, Stream};
 use tar::EntryType;
+use text_file::{Archive, Content, MEMORY_BYTES_MAX};
 use zip::ZipArchive;
 
 use super::collected::Input;
@@ -17,15 +14,9 @@ use super::{documents, text};
 use crate::error::Error;
 use crate::words::printable;
 
-/// Bytes by which a format is recognized.
-const HEAD_BYTES: u64 = 4096;
-/// Each compression and each archive is a layer: a `.log.gz` in a `.tar.xz` in a `.zip` has four.
-const LAYERS_MAX: usize = 6;
 const FILES_MAX: usize = 200_000;
 /// Limit on what all archives and compressed files unpack to.
 const UNPACKED_BYTES_MAX: u64 = 32 << 30;
-/// Limit on xz's window, and on a zip archive in a stream, whose index is at its end.
-const MEMORY_BYTES_MAX: u64 = 128 << 20;
 
 pub(super) struct Unpacker<'a> {
     input: &'a mut Input,
@@ -73,49 +64,33 @@ impl<'a> Unpacker<'a> {
     }
 
     fn read_file(&mut self, path: &Path) -> Result<(), ReadError> {
-        let mut file = File::open(path).map_err(|error| ReadError::File(format!("cannot be opened: {error}")))?;
-        let head = read_head(&mut file)?;
-        if head.starts_with(b"PK\x03\x04") && file.rewind().is_ok() {
-            return self.read_zip(file, 1);
+        let file = File::open(path).map_err(|error| ReadError::File(format!("cannot be opened: {error}")))?;
+        let content = Content::open(&file, 0)?;
+        // The index of a zip archive is at its end, so only a stream must be held in memory.
+        if content.archive() == Some(Archive::Zip) && content.layers == 0 && (&file).rewind().is_ok() {
+            return self.read_zip(&file, 1);
         }
-        self.read_stream(&mut head.chain(file), 0)
+        self.read_content(content)
     }
 
     fn read_stream(&mut self, reader: &mut dyn Read, layers: usize) -> Result<(), ReadError> {
-        if layers > LAYERS_MAX {
-            return Err(ReadError::File(format!(
-                "has more than {LAYERS_MAX} layers of archives or compression; unpack it first"
-            )));
-        }
-        let head = read_head(reader)?;
-        let mut reader = head.chain(reader);
-        let mut decoder: Box<dyn Read> = match head[..] {
-            [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(reader)),
-            // The files of pzstd begin with a frame that is skipped.
-            [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Box::new(zstd::Decoder::new(reader)?),
-            [0xfd, b'7', b'z', b'X', b'Z', ..] => {
-                let stream = Stream::new_stream_decoder(MEMORY_BYTES_MAX, CONCATENATED).map_err(io::Error::from)?;
-                Box::new(XzDecoder::new_stream(reader, stream))
-            }
-            // Windows saves text with a byte order mark, and PowerShell as UTF-16.
-            [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
-                Box::new(DecodeReaderBytesBuilder::new().build(reader))
-            }
-            [b'B', b'Z', b'h', _, b'1', b'A', ..] => {
-                return Err(ReadError::File("is compressed with bzip2; unpack it first".into()));
-            }
-            [b'P', b'K', 3, 4, ..] => return self.read_zip(buffer_zip(reader)?, layers + 1),
-            _ if head.get(257..262) == Some(b"ustar") => return self.read_tar(&mut reader, layers + 1),
-            _ => return self.read_content(&head, &mut reader, layers > 0),
-        };
-        let head = read_head(&mut decoder)
-            .map_err(|error| ReadError::File(format!("cannot be decompressed ({error}); unpack it first")))?;
-        self.read_stream(&mut head.chain(decoder), layers + 1)
+        self.read_content(Content::open(reader, layers)?)
     }
 
-    fn read_content(&mut self, head: &[u8], reader: &mut dyn Read, is_packed: bool) -> Result<(), ReadError> {
-        let mut limited = reader.take(if is_packed { self.remaining_bytes } else { u64::MAX });
-        let result = match documents::Kind::recognize(&String::from_utf8_lossy(head)) {
+    fn read_content(&mut self, mut content: Content<'_>) -> Result<(), ReadError> {
+        let layers = content.layers + 1;
+        match content.archive() {
+            Some(Archive::Zip) => self.read_zip(buffer_zip(content)?, layers),
+            Some(Archive::Tar) => self.read_tar(&mut content, layers),
+            None => self.read_text(content),
+        }
+    }
+
+    fn read_text(&mut self, content: Content<'_>) -> Result<(), ReadError> {
+        let kind = documents::Kind::recognize(&String::from_utf8_lossy(content.head()));
+        let bytes_max = if content.layers > 0 { self.remaining_bytes } else { u64::MAX };
+        let mut limited = content.take(bytes_max);
+        let result = match kind {
             Some(kind) => documents::read(self.input, kind, &mut limited),
             None => text::read(self.input, &mut limited, self.is_interrupted),
         };
@@ -179,13 +154,4 @@ fn buffer_zip(reader: impl Read) -> Result<Cursor<Vec<u8>>, ReadError> {
         ));
     }
     Ok(Cursor::new(bytes))
-}
-
-fn read_head(reader: &mut dyn Read) -> io::Result<Vec<u8>> {
-    let mut head = Vec::new();
-    // After a damaged beginning, the error occurs again when the rest is read.
-    match reader.take(HEAD_BYTES).read_to_end(&mut head) {
-        Err(error) if head.is_empty() => Err(error),
-        _ => Ok(head),
-    }
 }

@@ -80,3 +80,9 @@ impl From<io::Error> for ReadError {
         Self::File(format!("could only be read in part: {error}"))
     }
 }
+
+impl From<text_file::Error> for ReadError {
+    fn from(error: text_file::Error) -> Self {
+        Self::File(error.to_string())
+    }
+}

@@ -7,6 +7,7 @@ use run_folder::spec::{
     Backend, BurstKind, Direction, Effect, FaultSpec, Maintenance, Mechanism, Peer, Scope, Shape, Target,
 };
 use run_folder::{FaultEvent, Manifest};
+use terminal_text::exact_duration;
 
 use super::numbers::{counted, value};
 use super::{capitalized, stretches};
@@ -123,7 +124,7 @@ pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEven
     let target = target(fault, manifest, event);
     let traffic = narrowed_traffic(fault, &target, manifest, event);
     let place = traffic.as_ref().unwrap_or(&target);
-    let length = fault.for_ms.map_or(String::new(), |ms| format!(" for {}", time(ms * 1000)));
+    let length = fault.for_ms.map_or(String::new(), |ms| format!(" for {}", exact_duration(ms * 1000)));
     let severity = fault.effect.severity().unwrap_or(0.0);
     let what = match fault.effect {
         Effect::Delay { delay_us, jitter_us, .. } => format!("{} of delay on {place}", delay(delay_us, jitter_us)),
@@ -133,7 +134,7 @@ pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEven
         Effect::Duplicate { .. } => format!("{severity} % of packets duplicated on {place}"),
         Effect::Corrupt { .. } => format!("{severity} % of packets corrupted on {place}"),
         Effect::Reorder { delay_us, .. } => {
-            format!("{severity} % of packets reordered (the rest delayed by {}) on {place}", time(delay_us))
+            format!("{severity} % of packets reordered (the rest delayed by {}) on {place}", exact_duration(delay_us))
         }
         Effect::Partition if traffic.is_some() => format!("{place} blocked{length}"),
         Effect::Partition => format!("{target} cut off{length}"),
@@ -149,12 +150,12 @@ pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEven
     };
     match fault.shape {
         Shape::Step => what,
-        Shape::Ramp { rise_ms } => format!("{what} (ramped up over {})", time(rise_ms * 1000)),
+        Shape::Ramp { rise_ms } => format!("{what} (ramped up over {})", exact_duration(rise_ms * 1000)),
         Shape::Pulse { on_ms, off_ms } => format!(
             "{} in pulses ({} on, {} off)",
             what.trim_end_matches(&length),
-            time(on_ms * 1000),
-            time(off_ms * 1000)
+            exact_duration(on_ms * 1000),
+            exact_duration(off_ms * 1000)
         ),
     }
 }
@@ -278,10 +279,9 @@ fn traffic(fault: &FaultSpec, target: &str) -> Option<String> {
 }
 
 fn delay(delay_us: u64, jitter_us: u64) -> String {
-    if jitter_us == 0 { time(delay_us) } else { format!("{} ± {}", time(delay_us), time(jitter_us)) }
-}
-
-/// Formats a requested time, without rounding.
-fn time(us: u64) -> String {
-    if us < 1_000_000 { format!("{} ms", us as f64 / 1e3) } else { format!("{} s", us as f64 / 1e6) }
+    if jitter_us == 0 {
+        exact_duration(delay_us)
+    } else {
+        format!("{} ± {}", exact_duration(delay_us), exact_duration(jitter_us))
+    }
 }

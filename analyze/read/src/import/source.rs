@@ -8,8 +8,9 @@ use regex::Regex;
 use run_folder::RunFolder;
 use sha2::{Digest, Sha256};
 
+use super::lines::{self, cannot_read, check_size};
 use super::texts::Pairs;
-use crate::{Error, Result, bundle};
+use crate::{Result, bundle};
 
 /// Names of files of the oldest scripts.
 const OLDEST: [&str; 2] = ["benchmark.log", "latencies_ms.log"];
@@ -18,8 +19,6 @@ const WAL_LOG: &str = "per_op_latency";
 const IO_LOG: &str = "latency_data";
 /// `latency_per_sec.csv` has no single requests.
 const AVERAGES: &str = "per_sec";
-/// Limit on the size of a log: that of 50 million operations. Two tables of a run take as much memory as its log.
-const LOG_BYTES_MAX: u64 = 1 << 30;
 /// What browsers, Windows and macOS add to the name of a copy, in lower case.
 static COPY_MARK: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r" ?\([0-9]+\)|(?: -)? copy(?: [0-9]+)?").expect("the pattern is valid"));
@@ -84,8 +83,9 @@ impl Source {
     /// Takes a file with any name for a latency log.
     pub(super) fn from_log(file: &Path) -> Self {
         let dir = file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        Self { dir: dir.to_owned(), name, files: vec![("latency.log", super::lines::name(file))] }
+        let file = lines::name(file);
+        let name = Path::new(decompressed(&file)).file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        Self { dir: dir.to_owned(), name, files: vec![("latency.log", file)] }
     }
 
     pub(super) fn latency_log(&self) -> Option<PathBuf> {
@@ -119,16 +119,8 @@ impl Source {
         let mut all = Sha256::new();
         for (known, name) in &self.files {
             let path = self.dir.join(name);
-            let cannot_read = |error: io::Error| Error::import(&path, format!("cannot be read: {error}"));
-            let bytes = path.metadata().map_err(cannot_read)?.len();
-            if bytes > LOG_BYTES_MAX {
-                let problem = format!(
-                    "the file exceeds the size limit of 1 GiB ({} MB)\nhint: split it into smaller files",
-                    bytes / 1_000_000
-                );
-                return Err(Error::import(&path, problem));
-            }
-            let (bytes, sha256) = bundle::checksum(&path).map_err(cannot_read)?;
+            check_size(&path)?;
+            let (bytes, sha256) = bundle::checksum(&path).map_err(cannot_read(&path))?;
             all.update(format!("{sha256} {bytes} {known}\n"));
         }
         Ok(bundle::hex(all))
@@ -154,12 +146,16 @@ pub(super) fn is_named_like_log(name: &str) -> bool {
 /// Returns the name that a file had before a browser, an editor or a spreadsheet saved it: `Latency.log.txt` was
 /// `latency.log`.
 fn original(name: &str) -> Option<&'static str> {
-    let stem = stem(name)?;
+    let stem = stem(decompressed(name))?;
     if [WAL_LOG, IO_LOG].contains(&stem.as_str()) {
         return Some("latency.log");
     }
     let known = RunFolder::OLDER.into_iter().chain(OLDEST);
     known.into_iter().find(|known| known.split_once('.').is_some_and(|(known, _)| known == stem))
+}
+
+fn decompressed(name: &str) -> &str {
+    [".gz", ".xz", ".zst"].iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name)
 }
 
 /// Returns a name in lower case without a copy's mark and its extensions, if these are extensions of text files.
@@ -183,6 +179,8 @@ mod tests {
         for (name, expected) in [
             ("latency.log", Some("latency.log")),
             ("Latency.log.txt", Some("latency.log")),
+            ("latency.log.gz", Some("latency.log")),
+            ("latency.log.1.gz", None),
             ("latency.csv", Some("latency.log")),
             ("latency (1).log", Some("latency.log")),
             ("anomaly - Copy.log", Some("anomaly.log")),

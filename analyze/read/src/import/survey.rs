@@ -31,7 +31,8 @@ pub(super) struct Series {
     pub(super) median: f64,
     pub(super) min: f64,
     pub(super) max: f64,
-    /// Whether it moves forward as a clock does, which concurrent requests log a little out of order.
+    /// Whether it moves forward as a clock does, which concurrent requests log a little out of order. It may begin
+    /// again for each client.
     pub(super) rises: bool,
     /// Whether it rises throughout, unlike a latency that a fault raises.
     pub(super) counts_up: bool,
@@ -55,9 +56,10 @@ impl Series {
         if valid.is_empty() {
             return self;
         }
-        self.rises = share(&valid, self.count.div_ceil(2), f64::lt) >= 0.9;
+        let rises_overall = share(&valid, self.count.div_ceil(2), f64::lt) >= 0.9;
+        self.rises = rises_overall || share(&valid, 1, f64::lt) >= 0.95;
         let lag = self.count.div_ceil(ROWS_MIN);
-        self.counts_up = self.rises && share(&valid, lag, f64::le) >= 0.99 && share(&valid, lag, f64::lt) >= 0.5;
+        self.counts_up = rises_overall && share(&valid, lag, f64::le) >= 0.99 && share(&valid, lag, f64::lt) >= 0.5;
         let stray = if self.count < ROWS_MIN { 0 } else { self.count.div_ceil(100) };
         let zeros = valid.iter().filter(|value| **value == 0.0).count();
         let last = self.count - 1;

@@ -2,8 +2,9 @@
 
 use analyze_read::Result;
 use diagnosis::timeline::{Bar, Lane, Timeline, Track};
-use diagnosis::words::{TimeFormat, duration};
+use diagnosis::words::TimeFormat;
 use diagnosis::{Cause, Diagnosis, Span};
+use terminal_text::duration;
 
 use super::Picture;
 use super::axis::Axis;

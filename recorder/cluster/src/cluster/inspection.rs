@@ -3,7 +3,7 @@
 use futures_util::future::{join_all, try_join_all};
 use recorder_system::error::{Error, Result};
 use recorder_system::reporter;
-use recorder_system::units::bytes_in_words;
+use terminal_text::bytes_in_words;
 
 use super::quota::db_size;
 use super::{Cluster, STATUS_TIMEOUT};

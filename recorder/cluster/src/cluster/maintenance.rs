@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use etcd_client::{Client, CompactionOptions, GetOptions, MemberAddOptions};
 use futures_util::future::join_all;
 use recorder_system::error::{Error, Result};
-use recorder_system::units::bytes_in_words;
 use run_folder::spec::Maintenance;
+use terminal_text::bytes_in_words;
 
 use super::{Cluster, Member, STATUS_TIMEOUT};
 use crate::discovery::metrics::MetricsSource;

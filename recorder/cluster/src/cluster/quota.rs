@@ -6,7 +6,7 @@ use std::time::Duration;
 use etcd_client::{Client, ResponseHeader, StatusResponse};
 use itertools::Itertools;
 use recorder_system::error::{Error, Result};
-use recorder_system::units::bytes_in_words;
+use terminal_text::bytes_in_words;
 use tokio::task::JoinSet;
 
 use super::{Cluster, Member};

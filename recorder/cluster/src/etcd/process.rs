@@ -18,8 +18,8 @@ use recorder_faults::faults::seccomp::slow_disk::Supervisor;
 use recorder_faults::sandbox::network::NetNamespace;
 use recorder_system::error::{Error, Result};
 use recorder_system::process_stat::ProcessStat;
-use recorder_system::units::bytes_in_words;
 use recorder_system::{file_system, lock};
+use terminal_text::bytes_in_words;
 use tracing::debug;
 
 use super::action::Condition;

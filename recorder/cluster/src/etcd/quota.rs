@@ -1,6 +1,6 @@
 //! The storage quota of a cluster, and how much of it a run may use.
 
-use recorder_system::units::bytes_in_words;
+use terminal_text::bytes_in_words;
 
 /// A member's quota where `--quota-backend-bytes` is not set.
 pub const DEFAULT_QUOTA_BYTES: u64 = 2 << 30;

@@ -14,7 +14,6 @@ use regex::bytes::{Regex, RegexBuilder};
 use run_folder::spec::Election;
 use serde::Deserialize;
 
-use super::output::strip_colours;
 use super::reporter::{InstanceName, Reporter};
 use super::secrets::{self, Ending};
 
@@ -172,7 +171,8 @@ impl Log {
                 _ => Ending::Unterminated,
             };
             let is_complete = has_newline || output.skip_until(b'\n')? > 0;
-            let line = strip_colours(&line);
+            // Programs add colours on a terminal, which would break patterns.
+            let line = anstream::adapter::strip_bytes(&line).into_vec();
             let problem = self.inspect(&line).err();
             lock(&self.content).push(secrets::mask(&line, ending))?;
             // A program that is killed may leave half a line.

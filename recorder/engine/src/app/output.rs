@@ -3,13 +3,10 @@
 //! Standard output is a pseudo-terminal, because C, Python and Ruby hold lines back on a pipe. Standard error is a pipe: it
 //! is not buffered, and many loggers would change their format on a terminal.
 
-use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, Read};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::OpenOptionsExt;
-
-use std::sync::LazyLock;
 
 use itertools::Itertools;
 use nix::errno::Errno;
@@ -17,10 +14,6 @@ use nix::fcntl::OFlag;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::pty::{PtyMaster, grantpt, posix_openpt, ptsname_r, unlockpt};
 use nix::sys::termios::{SetArg, cfmakeraw, tcgetattr, tcsetattr};
-use regex::bytes::Regex;
-
-static ESCAPE_SEQUENCE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"\x1b\[[0-?]*[ -/]*[@-~]").expect("the pattern is valid"));
 
 /// How long the rest of a line is awaited before the other stream is read.
 const LINE_PATIENCE_MS: u8 = 50;
@@ -95,9 +88,4 @@ impl Read for Output {
         }
         Ok(0)
     }
-}
-
-/// Removes the colours that programs add on a terminal, which would break patterns.
-pub(super) fn strip_colours(line: &[u8]) -> Cow<'_, [u8]> {
-    ESCAPE_SEQUENCE.replace_all(line, b"")
 }

@@ -9,9 +9,9 @@ use recorder_cluster::cluster::Cluster;
 use recorder_cluster::cluster::maintenance::Seen;
 use recorder_cluster::transport::client::{client, reason};
 use recorder_system::error::Result;
-use recorder_system::units::bytes_in_words;
 use run_folder::RunSpec;
 use run_folder::spec::BurstKind;
+use terminal_text::bytes_in_words;
 use tokio::time::Instant;
 
 /// A read asks for as many keys as fit in this size.

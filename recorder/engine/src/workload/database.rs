@@ -9,9 +9,9 @@ use recorder_cluster::cluster::Cluster;
 use recorder_cluster::cluster::quota::QuotaWatch;
 use recorder_system::error::{Error, Result};
 use recorder_system::reporter;
-use recorder_system::units::bytes_in_words;
 use run_folder::RunSpec;
 use run_folder::spec::DatabaseSpec;
+use terminal_text::bytes_in_words;
 
 use super::client::clients_of;
 use super::failover::Failover;

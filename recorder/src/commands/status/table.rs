@@ -55,10 +55,7 @@ fn lines_without(status: &ClusterStatus, left_out: &[&str], width: Width) -> Vec
 
 /// Formats a size in bytes.
 pub(super) fn size(bytes: i64) -> String {
-    match bytes {
-        ..10_000_000 => format!("{} kB", bytes / 1000),
-        _ => format!("{} MB", bytes / 1_000_000),
-    }
+    terminal_text::bytes_in_words(bytes.unsigned_abs())
 }
 
 #[cfg(test)]

@@ -74,14 +74,14 @@ pub(super) fn find(typed: &TuneCommand, like: Option<&Description>) -> Result<Fo
         terminal::line(format_args!(
             "warning: fsync takes {} here but {} on your cluster, so the trials will be slower than the real cluster; \
              use a --dir on a faster disk",
-            in_ms(own_us),
-            in_ms(fsync_us)
+            duration(own_us),
+            duration(fsync_us)
         ));
     }
-    let jitter = if jitter_us > 0 { format!(" ± {}", in_ms(jitter_us)) } else { String::new() };
+    let jitter = if jitter_us > 0 { format!(" ± {}", duration(jitter_us)) } else { String::new() };
     Ok(Found {
-        network: format!("{}{jitter} round trip ({of_network})", in_ms(rtt_us)),
-        disk: format!("{} fsync ({of_disk})", in_ms(fsync_us)),
+        network: format!("{}{jitter} round trip ({of_network})", duration(rtt_us)),
+        disk: format!("{} fsync ({of_disk})", duration(fsync_us)),
         surroundings: Surroundings {
             rtt_us: if rtt_us < RTT_US_MIN { 0 } else { rtt_us },
             jitter_us,
@@ -91,11 +91,8 @@ pub(super) fn find(typed: &TuneCommand, like: Option<&Description>) -> Result<Fo
     })
 }
 
-fn in_ms(us: u64) -> String {
-    match us {
-        0..10_000 => format!("{:.1} ms", us as f64 / 1e3),
-        _ => format!("{:.0} ms", us as f64 / 1e3),
-    }
+fn duration(us: u64) -> String {
+    terminal_text::duration(us as f64 / 1e6)
 }
 
 /// What the members of a cluster show.

@@ -2,6 +2,7 @@
 
 use itertools::Itertools;
 use run_folder::manifest::Role;
+use toml_writer::{ToTomlKey, ToTomlValue, TomlStringBuilder};
 
 use super::{Combine, Factor, PlanFile};
 
@@ -37,13 +38,11 @@ impl PlanFile {
 }
 
 fn assignment(Factor { name, values }: &Factor) -> String {
-    let is_bare = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
-    let key = if is_bare { name.clone() } else { quoted(name) };
+    let key = name.to_toml_key();
     let texts = values.iter().map(|value| quoted(&value.text)).join(", ");
     if values.len() == 1 { format!("{key} = {texts}") } else { format!("{key} = [{texts}]") }
 }
 
-/// TOML has the escapes of JSON.
 fn quoted(text: &str) -> String {
-    serde_json::Value::from(text).to_string()
+    TomlStringBuilder::new(text).as_basic().to_toml_value()
 }

@@ -102,7 +102,7 @@ fn find_origin(object: &Map<String, Value>) -> Option<&str> {
 /// Returns a line without colour codes, without the quoting of a string or a CSV field, and without space around it.
 pub fn unquote(line: &str) -> Cow<'_, str> {
     if line.contains('\u{1b}') {
-        return unquote(&without_colours(line)).into_owned().into();
+        return unquote(&anstream::adapter::strip_str(line).to_string()).into_owned().into();
     }
     let line = line.trim();
     if line.starts_with('{') {
@@ -110,13 +110,6 @@ pub fn unquote(line: &str) -> Cow<'_, str> {
     }
     let field = longest_quoted_field(line).map(|field| field.replace("\"\"", "\""));
     field.or_else(|| unescape_record(line)).map_or(line.into(), Cow::from)
-}
-
-fn without_colours(line: &str) -> String {
-    let mut parts = line.split('\u{1b}');
-    let first = parts.next();
-    let rest = parts.map(|part| part.split_once(|c: char| c.is_ascii_alphabetic()).map_or("", |(_, text)| text));
-    first.into_iter().chain(rest).collect()
 }
 
 /// Unescapes a record that another logger has quoted, as in `msg="{\"level\":...}"`.

@@ -287,13 +287,8 @@ pub(super) fn time(unix_ns: i64) -> String {
     }
 }
 
-/// Milliseconds in the unit that one reads: `250 ms`, `3 s`, `90 s`.
 fn duration(ms: u64) -> String {
-    match ms {
-        0..1000 => format!("{ms} ms"),
-        _ if ms.is_multiple_of(1000) => format!("{} s", ms / 1000),
-        _ => format!("{:.1} s", ms as f64 / 1e3),
-    }
+    terminal_text::exact_duration(ms * 1000)
 }
 
 /// Different texts with the number of runs that have each, the most frequent first.
@@ -329,7 +324,7 @@ mod tests {
 
     #[test]
     fn texts_are_short() {
-        assert_eq!([duration(250), duration(3000), duration(1500)], ["250 ms", "3 s", "1.5 s"]);
+        assert_eq!([250, 3000, 1250].map(duration), ["250 ms", "3 s", "1.25 s"]);
         assert_eq!([time(0), time(1_795_342_926_530_202_422)], ["-", "2026-11-22T10:22:06Z"]);
         assert_eq!(range([0.2, 0.4].into_iter(), "%").as_deref(), Some("0.20 to 0.40 %"));
         assert_eq!(range([3.0].into_iter(), "ms").as_deref(), Some("3.00 ms"));

@@ -486,7 +486,7 @@ fn a_fault_on_a_link_that_etcd_does_not_use_says_so() {
         let own = Own { readings: Ok(&readings), meant: &meant };
         judge(&mut event, &asked(effect), &WINDOW, &probes, Some(own), &counters);
         assert!(
-            event.evidence.ends_with("; etcd itself hardly used this link (0.0 kB)"),
+            event.evidence.ends_with("; etcd itself hardly used this link (0 bytes)"),
             "{effect}: {}",
             event.evidence
         );

@@ -8,6 +8,7 @@ use std::io;
 
 use run_folder::FaultEvent;
 use run_folder::spec::{Direction, Effect, Shape};
+use terminal_text::bytes_in_words;
 
 use super::{Measurements, Probe};
 use crate::faults::connections::{ConnectionFilter, Reading, Traffic};
@@ -74,13 +75,13 @@ pub(super) fn judge(
         event.etcd_rtt_during_us = during.rtt_us.map(f64::from);
     }
     // Then only probes show the fault, which is right for a link that etcd does not need, and must be known.
-    let idle = || format!("; etcd itself hardly used this link ({})", kilobytes(carried));
+    let idle = || format!("; etcd itself hardly used this link ({})", bytes_in_words(carried));
     if asked.effect == Effect::Partition && asked.shape == Shape::Step && !window.is_shared() {
         let standing_us = probes.iter().map(|probe| probe.standing.rtt_us).fold(0.0, f64::max);
         return match between(window.applied_ns + UNDER_WAY_NS + (standing_us * 1e3) as i64, window.whole_until_ns) {
             Some(cut_off) if cut_off.acked > 0 => Err(format!(
                 "etcd's traffic still got through the partition: TCP acknowledged {}{}",
-                kilobytes(cut_off.acked),
+                bytes_in_words(cut_off.acked),
                 by(&cut_off)
             )),
             // Nothing arrives through a cut, however much is sent into it.
@@ -89,7 +90,7 @@ pub(super) fn judge(
         };
     }
     if carried < BYTES_MIN && carried_before >= BYTES_MIN {
-        return Ok(format!("; etcd's own traffic on this link fell to {}", kilobytes(carried)));
+        return Ok(format!("; etcd's own traffic on this link fell to {}", bytes_in_words(carried)));
     }
     if carried < BYTES_MIN {
         return Ok(idle());
@@ -106,8 +107,8 @@ pub(super) fn judge(
         return Err(format!(
             "the fault affected the recorder's test connections but missed etcd's traffic: etcd's connections carried \
              {}, of which only {} was affected{}",
-            kilobytes(carried),
-            kilobytes(data),
+            bytes_in_words(carried),
+            bytes_in_words(data),
             by(&during)
         ));
     }
@@ -120,7 +121,7 @@ pub(super) fn judge(
     });
     Ok(format!(
         "; etcd's connections carried {} over the affected link{}",
-        kilobytes(carried),
+        bytes_in_words(carried),
         rtts.unwrap_or_default()
     ))
 }
@@ -164,8 +165,4 @@ fn by(traffic: &Traffic) -> String {
     traffic.busiest.map_or_else(String::new, |(local, remote)| {
         format!("; the busiest connection was between {local} and {remote}")
     })
-}
-
-fn kilobytes(bytes: u64) -> String {
-    format!("{:.1} kB", bytes as f64 / 1000.0)
 }
