@@ -49,7 +49,7 @@ fn a_socket_without_permission_is_told_with_what_to_do() {
 #[test]
 fn an_engine_that_is_too_old_or_none_is_told() {
     const OLD: &str = r#"{"Version":"19.03.15","ApiVersion":"1.40"}"#;
-    message(connect_to(&answering(&[OLD])), &["too old", "19.03.15", "1.40", "20.10"]);
+    message(connect_to(&answering(&[OLD, OLD])), &["too old", "19.03.15", "1.40", "20.10"]);
     message(connect_to(&answering(&["what?"])), &["Docker API", "DOCKER_HOST"]);
 }
 
@@ -57,14 +57,15 @@ fn an_engine_that_is_too_old_or_none_is_told() {
 #[test]
 fn stopped_container_of_podman_is_not_an_error() {
     const CONTAINERS: &str = r#"[{"Id":"1","Names":["/web"],"Image":"nginx","State":"stopped"}]"#;
-    let host = answering(&[r#"{"Version":"5.4.2","ApiVersion":"1.41"}"#, "{}", CONTAINERS]);
+    const VERSION: &str = r#"{"Version":"5.4.2","ApiVersion":"1.41"}"#;
+    let host = answering(&[VERSION, VERSION, "{}", CONTAINERS]);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let cluster =
         runtime.block_on(async { Engine::connect_to(Some(&host)).await?.find_cluster(&Naming::etcd()).await });
     assert!(cluster.unwrap().is_none());
 }
 
-/// Opens a socket that gives the same answer to every request.
+/// Opens a socket that gives these responses in turn. The client asks for the version twice, first to negotiate it.
 fn answering(bodies: &'static [&'static str]) -> String {
     let place = tempfile::tempdir().unwrap().keep();
     let socket = place.join("docker.sock");

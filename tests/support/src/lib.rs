@@ -49,7 +49,7 @@ pub fn binaries() -> &'static Binaries {
     static BUILT: OnceLock<Binaries> = OnceLock::new();
     BUILT.get_or_init(|| {
         let test = std::env::current_exe().expect("the test has a path");
-        let folder = test.ancestors().nth(2).expect("tests are in target/debug/deps");
+        let folder = test.ancestors().nth(5).expect("tests are in target/debug/build/PACKAGE/HASH/out");
         Binaries {
             recorder: folder.join("recorder"),
             analyze: folder.join("analyze"),
