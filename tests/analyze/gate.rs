@@ -12,7 +12,7 @@ fn gate_fails_on_an_election() {
     std::fs::write(place.path().join("rules.toml"), rules).expect("the rules are written");
     let junit = run(&mut place.analyze("gate rules.toml --format junit")).expect_code(4).stdout;
     // The paused member reported nothing about its disk.
-    assert!(junit.contains(r#"tests="2" failures="1" errors="1""#), "{junit}");
+    assert!(junit.contains(r#"tests="2" skipped="0" failures="1" errors="1""#), "{junit}");
     run(&mut place.analyze("gate --rule before.leader_changes==0 --rule lease.lost==0")).expect_code(0);
 
     run(&mut place.analyze("gate --rule leaderless<1m30s")).expect_code(0);
