@@ -250,7 +250,6 @@ def test_report_opens_with_leader_or_follower_and_the_overview(study, tmp_path):
             replace_run(run, one_client((slow_ms + repeat) * MS), label=label, **CLOSED_LOOP)
             edit(run, {"sweep": None, "spec.fault.target": target, "spec.fault.effect.delay_us": 1000 * delay_ms})
     page = laggard.open(tmp_path).report(tmp_path / "report.html").read_text("utf-8")
-    answer = "A slow leader cost more throughput than a slow follower with clients at every level."
-    assert re.search('class="answer">([^<]*)', page)[1] == answer
+    assert "The fault on a follower instead of the leader raised throughput from 4.8/s to 16/s." in page.partition("<figure")[0]
     figure = re.search("<figure.*?</figure>", page, re.DOTALL)[0]
     assert "Performance by fault strength" in figure and "failed requests" not in figure

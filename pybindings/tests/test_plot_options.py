@@ -53,7 +53,7 @@ def picture(plot):
 
 @pytest.fixture
 def data(plot):
-    return lambda options, **more: pd.read_csv(io.StringIO(plot(f"{options} --format csv", **more)), float_precision="round_trip")
+    return lambda options, **more: pd.read_csv(io.StringIO(plot(f"{options} --format csv", **more)))
 
 
 def find(folder, label):

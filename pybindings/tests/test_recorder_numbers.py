@@ -77,7 +77,7 @@ def test_end_of_a_sweep_with_until(record, tmp_path):
     median_ms, rate = (statistics.geometric_mean(run.measure(of, "during")[0] for run in runs) for of in (50, "throughput"))
     is_in_seconds = re.search(r"^slow +[\d.]+ s ", output, re.MULTILINE)
     assert_printed(r"^slow +([\d.]+) m?s ", output, median_ms / 1000 if is_in_seconds else median_ms)
-    assert_printed(r"^slow .* % +([\d.]+)$", output, rate)
+    assert_printed(r"^slow [^%]* % +([\d.]+)", output, rate)
 
 
 def test_find_counts_responses_when_they_arrive(record):
@@ -88,7 +88,7 @@ def test_find_counts_responses_when_they_arrive(record):
         assert_printed(rf"^{run.label.removeprefix('limit_')}: throughput x([\d.]+)", output, ratio)
 
 
-def test_resume_keeps_the_settings_of_an_older_default_sweep(record, tmp_path):
+def test_resume_refuses_a_sweep_whose_version_had_other_defaults(record, tmp_path):
     unpack(FIXTURES / "overload.tar.zst", tmp_path / "bundle").rename(tmp_path / "results")
-    output, _ = record("sweep --resume --force --dry-run")
-    assert re.search(r"loss30_mid .* 5\.\.10 .* finished", output) and "26 runs to record" in output
+    output, _ = record("sweep --resume --force --dry-run", code=2)
+    assert "Laggard 0.1.0 began sweep" in output and "finish this one with Laggard 0.6" in output

@@ -104,7 +104,7 @@ def test_slowing_some_clients_is_not_worse_than_slowing_all_of_them_more(builder
     builder.add(tmp_path, "some", sorted(builder.sweeps.glob("*_delay50_follower_clients_round-robin")), changes)
     builder.add(tmp_path, worst, builder.pick(worst, 3), changes)
     summary = " ".join(laggard.open(tmp_path).verdict(by="sweep").notes)
-    assert f"{worst} is worse than some" in summary and "some is worse" not in summary
+    assert "Clients on the slow member instead of round-robin clients raised median latency from 3.3 ms to 103 ms." in summary
 
 
 def test_compare_opens_with_effects_that_differ(analyze, builder, tmp_path):

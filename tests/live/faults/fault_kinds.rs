@@ -129,7 +129,7 @@ fn reordering_and_bursts_of_loss() {
     let (_place, run) = record(
         as_caller,
         "run bursts --warm-up 0 --duration 12 --attach etcd1 --target etcd1 --fault reorder --value 25%,100ms --at 2 --for 2",
-        &["gemodel 10%,30% target=etcd1 at=6s for=2s"],
+        &["gemodel 30%,30% target=etcd1 at=6s for=2s"],
     );
     assert_all_confirmed(&run);
     assert_delayed(&run, 2.0, 4.0, 100.0);

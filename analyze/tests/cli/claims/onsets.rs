@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use run_folder::RunFolder;
-use run_folder::spec::Effect;
+use run_folder::spec::{Attachment, Effect};
 
 use super::model::{Case, Cause};
 use crate::planted::analyze_in;
@@ -119,6 +119,23 @@ fn the_worse_target_is_named_at_a_fixed_rate() {
         summary.contains("the fault on the leader instead of a follower raised median latency from 22 ms to 220 ms"),
         "{summary}"
     );
+}
+
+#[test]
+fn clients_on_a_follower_are_not_on_the_slow_leader() {
+    let results = tempfile::tempdir().unwrap();
+    for (label, delay_ms) in [("far", 200), ("near", 50)] {
+        Case { repeats: 3, ..Case::plain(1, Cause::Delay(delay_ms)) }.write(results.path(), label);
+    }
+    for folder in RunFolder::list(results.path()).unwrap() {
+        let mut manifest = folder.manifest().unwrap();
+        let is_far = manifest.spec.label.as_str() == "far";
+        manifest.spec.workload.attachment = if is_far { Attachment::Follower } else { Attachment::Target };
+        manifest.spec.fault.as_mut().unwrap().effect = Effect::delay(10_000);
+        manifest.write(&folder.manifest_json()).unwrap();
+    }
+    let summary = summary(results.path());
+    assert!(summary.contains("clients on the leader instead of clients on a follower lowered"), "{summary}");
 }
 
 #[test]

@@ -82,7 +82,8 @@ pub(crate) type Choice = Vec<Setting>;
 /// fault comes first, and the dimension with the most values last.
 pub(crate) fn find_choices(conditions: &[&Condition]) -> Option<Vec<Vec<Choice>>> {
     let faults: Vec<_> = conditions.iter().map(|condition| faults_without_settings(condition)).collect();
-    let values: Vec<_> = conditions.iter().map(|condition| list_values(condition)).collect();
+    let mut values: Vec<_> = conditions.iter().map(|condition| list_values(condition)).collect();
+    unify_attachments(&mut values);
     let mut dimensions = find_dimensions(&values);
     if faults.iter().any(|own| *own != faults[0])
         || conditions.iter().any(|own| own.setup.external_members != conditions[0].setup.external_members)
@@ -96,6 +97,20 @@ pub(crate) fn find_choices(conditions: &[&Condition]) -> Option<Vec<Vec<Choice>>
 }
 
 type Values = BTreeMap<String, String>;
+
+/// Clients on a slow leader and clients on a slow follower have one setting, unless others stay on a healthy leader.
+fn unify_attachments(values: &mut [Values]) {
+    let is_on_healthy_leader = |own: &Values| has_value(own, "attach", "leader") && !has_value(own, "target", "leader");
+    if values.iter().any(|own| has_value(own, "attach", "target")) && !values.iter().any(is_on_healthy_leader) {
+        for own in values.iter_mut().filter(|own| has_value(own, "attach", "leader")) {
+            own.insert("attach".to_owned(), "target".to_owned());
+        }
+    }
+}
+
+fn has_value(values: &Values, key: &str, value: &str) -> bool {
+    values.get(key).is_some_and(|own| own == value)
+}
 
 /// Orders experiments by their values, numbers by size.
 pub(crate) fn choice_order(own: &[Choice], other: &[Choice]) -> Ordering {
@@ -156,7 +171,9 @@ fn list_values(Condition { setup, faults }: &Condition) -> Values {
     {
         values.insert("clients".to_owned(), clients);
     }
-    let is_follower = faults.is_empty() && workload.attachment == Attachment::Target;
+    // In a setup, this attachment stands for any follower.
+    let is_follower = workload.attachment == Attachment::Target
+        && faults.first().is_none_or(|fault| matches!(fault.target, Target::Leader | Target::Member(_)));
     values.extend(flatten_json(&json!({
         "app": workload.app.as_ref().map(|app| &app.name),
         "attach": if is_follower { &Attachment::Follower } else { &workload.attachment }.to_string(),
