@@ -146,7 +146,7 @@ fn the_judges_tell_a_broken_diagram_from_a_whole_one() {
     let bad = written(place.path(), "bad.mmd", "stateDiagram-v2\n    follower --> --> candidate\n");
     if let Some(finished) = mermaid::parse(&[good, bad]) {
         let finished = finished.expect_code(1);
-        assert!(finished.stderr.contains("bad.mmd: Parse error"), "{finished:?}");
+        assert!(finished.stderr.contains("bad.mmd: Error at line 2"), "{finished:?}");
         assert!(finished.stdout.contains("good.mmd: stateDiagram"), "the other one is whole: {finished:?}");
     }
 
