@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -85,6 +86,8 @@ impl Browser {
     /// Clicks, and returns the name and the text of the file that is saved.
     pub fn save(&mut self, selector: &str) -> (String, String) {
         self.events.retain(|event| !event["method"].as_str().is_some_and(|name| name.contains(".download")));
+        // Chromium silently drops downloads beyond ten in a second.
+        thread::sleep(Duration::from_millis(110));
         self.click(selector);
         let begun = self.wait_for(|event| event["method"] == "Browser.downloadWillBegin");
         self.wait_for(|event| event["method"] == "Browser.downloadProgress" && event["params"]["state"] == "completed");
