@@ -139,6 +139,16 @@ fn clients_on_a_follower_are_not_on_the_slow_leader() {
 }
 
 #[test]
+fn failures_of_both_variants_are_named() {
+    let results = tempfile::tempdir().unwrap();
+    for (label, deadline_ms, share) in [("short", 5000, 0.3), ("long", 20_000, 0.5)] {
+        plant_level(results.path(), label, 10, Case { deadline_ms, ..Case::plain(1, Cause::Drops(share)) });
+    }
+    let summary = summary(results.path());
+    assert!(summary.contains("requests failed with both."), "{summary}");
+}
+
+#[test]
 fn targets_are_compared_within_each_setup() {
     let results = tempfile::tempdir().unwrap();
     for (setup, deadline_ms, delay_ms) in [("short", 5000, 200), ("long", 20_000, 900)] {

@@ -31,11 +31,17 @@ pub(super) fn describe(series: &Series<'_>, rivalries: &[Rivalry]) -> Vec<String
     for changes_max in (1..=CHANGES_MAX).rev() {
         sentences = comparisons.iter().map(|comparison| comparison.describe(changes_max)).collect();
         if let [only] = comparisons.as_slice() {
-            sentences.extend(only.describe_better_variant());
+            sentences.extend(only.describe_better_variant().or_else(|| only.describe_shared_failures()));
         }
         if count_words(&sentences) <= WORDS_MAX {
             break;
         }
+    }
+    if let [only] = comparisons.as_slice()
+        && count_words(&sentences) > WORDS_MAX
+    {
+        sentences.truncate(1);
+        sentences.extend(only.describe_shared_failures());
     }
     sentences
 }
@@ -92,6 +98,16 @@ impl Comparison<'_> {
         let step = Step { choices: Vec::new(), ..better.clone() };
         let alone = Series { steps: vec![step], is_incomplete: self.series.is_incomplete, shared: Vec::new() };
         sentences::describe_variant(&alone, &settings::list(&better.choices.concat()))
+    }
+
+    /// A low median must not make a variant with failures look healthy.
+    fn describe_shared_failures(&self) -> Option<String> {
+        let tradeoff = self.tradeoff.as_ref()?;
+        let have_failures = tradeoff.steps.iter().all(|&step| {
+            let failed = self.series.steps[step].parts[0].finding(Quantity::Failed);
+            failed.and_then(|finding| finding.level.as_ref()).is_some_and(|level| level.value > 0.0)
+        });
+        have_failures.then(|| "Requests failed with both".to_owned())
     }
 
     /// Returns a step's settings that are compared, and its others.

@@ -35,7 +35,7 @@ pub(super) fn describe_variant(series: &Series<'_>, name: &str) -> Option<String
     if claims.onsets.is_empty() {
         let conclusion = match claims.conclusion? {
             Conclusion::AllClear(undecided) if !undecided.is_empty() => {
-                "no harm was found, but a change is not ruled out".to_owned()
+                "no harm was found, although that is not certain".to_owned()
             }
             conclusion => describe_conclusion(&conclusion),
         };

@@ -30,7 +30,8 @@ fn circumstances(judged: &JudgedExperiment<'_>) -> Vec<String> {
     let workload = &manifest.spec.workload;
     let mut circumstances = vec![load::describe(workload)];
     if workload.mix.needs_keys() {
-        circumstances.push(settings::list(&[Setting::from_mix(&workload.mix)]));
+        let mix = settings::list(&[Setting::from_mix(&workload.mix)]);
+        circumstances.push(if mix.contains(',') { format!("{mix} (the numbers pool these kinds)") } else { mix });
     }
     circumstances.push(clients_in_words(manifest));
     if load::describe_conditions(conditions).is_some() {
