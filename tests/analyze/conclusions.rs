@@ -6,7 +6,7 @@ use insta::assert_snapshot;
 use run_folder::RunFolder;
 use serde_json::Value;
 
-/// The three sweeps of docs/results/versions.md.
+/// Three sweeps: etcd 3.5.12 and 3.5.18 against the releases that fix their bugs, and 3.5.18 against itself.
 const REGRESSIONS: &str = "tests/fixtures/regressions.tar.zst";
 const STALL: &str = "20261225_235008_stall0";
 const COMPACT: &str = "20261226_010253_compact";
