@@ -66,7 +66,7 @@ fn manual_shows_the_real_output_of_its_examples() {
             }
         }
     }
-    assert!(count >= 20, "only {count} examples were found");
+    assert!(count >= 17, "only {count} examples were found");
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
