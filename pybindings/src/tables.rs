@@ -144,10 +144,10 @@ impl Answer {
     }
 
     /// The rows as JSON, which Python can read without a library.
-    fn to_json(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
+    fn to_json(&self) -> Vec<u8> {
         let mut json = Vec::new();
-        analyze_measure::export::json::write(&self.frame, &mut json).map_err(|error| raised(py, error.into()))?;
-        Ok(json)
+        analyze_measure::export::json::write(&self.frame, &mut json);
+        json
     }
 
     /// Names of the columns.

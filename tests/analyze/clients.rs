@@ -39,8 +39,10 @@ fn read_sweep(place: &Workplace, id: &str) -> Sweep {
 }
 
 fn sweep_ids(place: &Workplace) -> Vec<String> {
-    let sweeps = place.table("verdict --by sweep");
-    sweeps.iter().map(|row| row["sweep"].as_str().unwrap().to_owned()).collect()
+    let runs = place.table("list");
+    let mut ids: Vec<_> = runs.iter().map(|run| run["sweep"].as_str().unwrap().to_owned()).collect();
+    ids.dedup();
+    ids
 }
 
 #[test]

@@ -1,20 +1,6 @@
 //! Rounds and formats numbers for sentences, tables and axes.
 
-pub use terminal_text::{counted, grouped, number, number_or_bound};
-
-/// Returns a ratio with a suitable number of digits: `0.012`, `0.87`, `12.3`, `145`.
-pub fn ratio_in_words(value: f64) -> String {
-    let decimals = match value {
-        0.0 => return "0".to_owned(),
-        ..0.001 => return "<0.001".to_owned(),
-        9999.5.. => return ">9999".to_owned(),
-        0.3..10.0 => 2,
-        10.0..100.0 => 1,
-        100.0.. => 0,
-        _ => 3,
-    };
-    format!("{value:.decimals$}")
-}
+pub use terminal_text::{counted, grouped, number, number_or_bound, ratio_in_words};
 
 /// Multiples of 1, 2 or 5 times a power of ten within a range, at most `most` steps, and the decimals that they need.
 pub fn round_values((from, to): (f64, f64), most: usize) -> (impl Iterator<Item = f64>, usize) {

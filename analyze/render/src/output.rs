@@ -117,7 +117,7 @@ pub fn write(frame: &DataFrame, text: &text::TextTable, format: Format, to: &Des
     match format {
         Format::Table => bytes.extend_from_slice(text.render(to.width()).as_bytes()),
         Format::Markdown => bytes.extend_from_slice(markdown::page(text).as_bytes()),
-        Format::Json => json::write(frame, &mut bytes)?,
+        Format::Json => json::write(frame, &mut bytes),
         Format::Csv => csv::write(frame, &mut bytes)?,
         Format::Parquet => parquet::write(frame, &mut bytes).map_err(Error::output("standard output"))?,
     }

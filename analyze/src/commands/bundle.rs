@@ -14,6 +14,7 @@ use run_folder::message::one_line;
 use run_folder::output::FileType;
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, Status};
+use terminal_text::counted;
 
 use super::RunArgs;
 
@@ -69,7 +70,7 @@ impl Bundle {
             text += &format!(
                 "{}: intact: {}, {} files, {} bytes unpacked; bundle version {}, written by analyze {}\n",
                 file.display(),
-                runs(contents.runs.len()),
+                counted(contents.runs.len(), "run"),
                 contents.files.len(),
                 verified.unpacked_bytes,
                 contents.bundle_version,
@@ -86,7 +87,7 @@ impl Bundle {
             let compared = written.contents.runs.iter().filter(|run| run.reason == Reason::Compared).count();
             messages.note(format!(
                 "bundled {} ({compared} added automatically for comparison), {} bytes, sha256 {}",
-                runs(written.contents.runs.len()),
+                counted(written.contents.runs.len(), "run"),
                 written.size_bytes,
                 written.sha256
             ));
@@ -129,7 +130,7 @@ impl Bundle {
         messages.errors.append(&mut of_opening.errors);
         if opened.is_empty() {
             messages.warnings.append(&mut of_opening.warnings);
-            let found = runs(found.len());
+            let found = counted(found.len(), "run");
             return Err(Error::nothing(format!(
                 "nothing to bundle: {found} matched, but none is complete\n\
                  hint: use {} to see the status of each run",
@@ -162,10 +163,6 @@ impl Bundle {
         }
         Ok(Parts { results, runs, left_out, report })
     }
-}
-
-fn runs(count: usize) -> String {
-    if count == 1 { "1 run".to_owned() } else { format!("{count} runs") }
 }
 
 /// Returns the run that this one reproduces, if it is complete and in the same folder: the two are compared with each

@@ -13,6 +13,7 @@
 //!
 //! The crate must work on all systems, not only on Linux, because recordings are copied and read elsewhere.
 
+pub mod address;
 pub mod app;
 mod checkpoint;
 mod checksum;

@@ -455,8 +455,7 @@ pub struct MemberHash {
 
 /// Replaces a JSON file atomically, also with respect to power cuts.
 pub(crate) fn replace_json(path: &Path, value: &impl Serialize) -> Result<()> {
-    output::replace(path, &path.with_extension("json.new"), &to_json(value))
-        .map_err(Error::io(path, "cannot write the manifest"))
+    output::replace(path, &to_json(value)).map_err(Error::io(path, "cannot write the manifest"))
 }
 
 /// Returns the content of the file of a run's or a sweep's manifest.

@@ -10,6 +10,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 pub use file_type::FileType;
+use tempfile::NamedTempFile;
 
 use crate::folder::is_recording_file;
 
@@ -107,9 +108,8 @@ fn check_replaceable(target: &Path, file_type: FileType, in_use: &[PathBuf]) -> 
 }
 
 fn check_writable(target: &Path) -> io::Result<()> {
-    let new = new_beside(target)?;
-    match File::create_new(&new) {
-        Ok(_) => fs::remove_file(new),
+    match temporary_file_for(target) {
+        Ok(_) => Ok(()),
         Err(error) if must_stay(target, &error) => OpenOptions::new().append(true).open(target).map(drop),
         Err(error) => Err(error),
     }
@@ -128,7 +128,7 @@ fn write_at(at: &Path, bytes: &[u8], job_summary: Option<&OsStr>) -> io::Result<
     if job_summary.is_some_and(|summary| is_same(Path::new(summary), at)) {
         return add(at, bytes);
     }
-    match replace(at, &new_beside(at)?, bytes) {
+    match replace(at, bytes) {
         Err(error) if must_stay(at, &error) => fs::write(at, bytes),
         done => done,
     }
@@ -201,23 +201,17 @@ fn add(at: &Path, bytes: &[u8]) -> io::Result<()> {
     file.write_all(&[gap.as_bytes(), bytes].concat())
 }
 
-/// Replaces a file atomically, also with respect to power cuts, by writing and renaming `new`, in the same folder.
-pub(crate) fn replace(at: &Path, new: &Path, bytes: &[u8]) -> io::Result<()> {
-    // A killed process may have left it.
-    let _ = fs::remove_file(new);
-    let mut file = File::create_new(new)?;
-    let written = (|| {
-        if let Ok(old) = at.metadata() {
-            file.set_permissions(old.permissions())?;
-        }
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        fs::rename(new, at)
-    })();
-    written.inspect_err(|_| {
-        // A partial file could be mistaken for a result.
-        let _ = fs::remove_file(new);
-    })
+/// Replaces a file atomically, also with respect to power cuts. It keeps its permissions.
+pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let mut temporary = temporary_file_for(path)?;
+    let file = temporary.as_file_mut();
+    if let Ok(old) = path.metadata() {
+        file.set_permissions(old.permissions())?;
+    }
+    file.write_all(bytes)?;
+    file.sync_all()?;
+    temporary.persist(path)?;
+    Ok(())
 }
 
 /// Whether the file must be written in place, because its folder is not writable. That would also change its hard links,
@@ -231,11 +225,10 @@ fn must_stay(at: &Path, error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::PermissionDenied && metadata.is_file()
 }
 
-/// Returns a path in the same folder that no other process uses.
-fn new_beside(at: &Path) -> io::Result<PathBuf> {
-    let mut name = at.file_name().ok_or(io::ErrorKind::InvalidFilename)?.to_owned();
-    name.push(format!(".{}.new", std::process::id()));
-    Ok(at.with_file_name(name))
+/// Creates a temporary file in the same folder, with the permissions of an ordinary new file.
+fn temporary_file_for(path: &Path) -> io::Result<NamedTempFile> {
+    let folder = path.parent().ok_or(io::ErrorKind::InvalidFilename)?;
+    tempfile::Builder::new().suffix(".new").make_in(folder, |path| File::create_new(path))
 }
 
 #[cfg(all(test, unix))]

@@ -28,8 +28,11 @@ fn quoted_for_windows(word: &str) -> String {
 }
 
 fn quoted_for_unix(word: &str) -> String {
-    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_=,.:/%+".contains(c));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+    // shlex would also quote `20%` and `a=1,b=2`, which the manual writes without quotes.
+    if !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_=,.:/%+".contains(c)) {
+        return word.to_owned();
+    }
+    shlex::Quoter::new().allow_nul(true).quote(word).expect("every character is allowed").into_owned()
 }
 
 #[cfg(test)]
@@ -47,7 +50,7 @@ mod tests {
     fn words_survive_a_shell() {
         assert_eq!(quoted_for_unix("pulse:500ms/400ms"), "pulse:500ms/400ms");
         assert_eq!(quoted_for_unix("kill target=etcd1"), "'kill target=etcd1'");
-        assert_eq!(quoted_for_unix("it's"), r"'it'\''s'");
+        assert_eq!(quoted_for_unix("it's"), r#""it's""#);
         assert_eq!(quoted_for_unix(""), "''");
     }
 }

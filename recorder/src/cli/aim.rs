@@ -119,7 +119,7 @@ impl SearchTarget {
     pub fn shown(self, score: f64) -> String {
         match self {
             Self::App(_) => format!("{:.0} % of runs", (1.0 - score) * 100.0),
-            Self::Throughput { .. } => format!("x{:.2}", score.exp()),
+            Self::Throughput { .. } => terminal_text::factor(score.exp()),
             Self::ResponseTime { .. } if score == f64::NEG_INFINITY => "no response".to_owned(),
             Self::ResponseTime { .. } => match (-score).exp() {
                 ms if ms < 10.0 => format!("{ms:.2} ms"),

@@ -186,7 +186,7 @@ pub(crate) fn exec(typed: &ExecCommand, credentials: &Credentials) -> Result<u8>
     let (program, arguments) = typed.program.split_first().expect("clap asks for one");
     let mut command = Command::new(program);
     command.args(arguments).env("PATH", programs::search_path());
-    command.envs(proxy::exemptions(endpoints.iter().filter_map(|url| proxy::host(url))));
+    command.envs(proxy::exemptions(&endpoints));
     if is_etcdctl_with_api_3(Path::new(program)) {
         command.env_remove("ETCDCTL_API");
     } else {

@@ -28,14 +28,11 @@ pub fn search_path() -> OsString {
 
 /// Returns all programs of this name, in the order of the folders.
 pub fn all(name: &str) -> impl Iterator<Item = PathBuf> + use<> {
-    let name = name.to_owned();
-    let folders: Vec<_> = std::env::split_paths(&search_path()).collect();
-    let files = folders.into_iter().filter(|folder| folder.is_absolute()).map(move |folder| folder.join(&name));
-    files.filter(|path| is_executable(path))
+    let found = which::which_in_global(name.to_owned(), Some(search_path()));
+    found.into_iter().flatten().filter(|path| path.is_absolute())
 }
 
 /// Whether this is a file that may be run.
 pub fn is_executable(path: &Path) -> bool {
-    use std::os::unix::fs::PermissionsExt;
-    path.metadata().is_ok_and(|data| data.is_file() && data.permissions().mode() & 0o111 != 0)
+    which::which(path).is_ok()
 }

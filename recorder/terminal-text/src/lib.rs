@@ -14,4 +14,7 @@ pub use builder::{MISSING, TableBuilder, number, number_or_bound, or_missing};
 pub use prose::{wrap, wrap_message};
 pub use table::{Importance, TextColumn, TextRow, TextTable};
 pub use width::Width;
-pub use words::{bytes_in_words, counted, duration, exact_duration, grouped, printable, printable_lines};
+pub use words::{
+    bytes_in_words, counted, duration, exact_duration, factor, grouped, printable, printable_lines, ratio_in_words,
+    times,
+};

@@ -1,4 +1,4 @@
-//! Formats counts, sizes and durations, and makes foreign text safe to print.
+//! Formats counts, ratios, sizes and durations, and makes foreign text safe to print.
 
 /// Formats a count with its thousands apart, as in `12,345`.
 pub fn grouped(count: u64) -> String {
@@ -11,6 +11,35 @@ pub fn grouped(count: u64) -> String {
 pub fn counted(count: impl TryInto<u64>, noun: &str) -> String {
     let count = count.try_into().unwrap_or(0);
     format!("{} {noun}{}", grouped(count), if count == 1 { "" } else { "s" })
+}
+
+/// Formats how often something happened, as in `once` and `3 times`.
+pub fn times(count: u64) -> String {
+    if count == 1 { "once".to_owned() } else { counted(count, "time") }
+}
+
+/// Formats a ratio with three digits, which keep the ends of an interval apart: `0.012`, `0.87`, `12.3`, `145`.
+pub fn ratio_in_words(ratio: f64) -> String {
+    let decimals = match ratio {
+        0.0 => 0,
+        ..0.001 => return "<0.001".to_owned(),
+        ..0.3 => 3,
+        ..10.0 => 2,
+        ..100.0 => 1,
+        ..9999.5 => 0,
+        _ => return ">9999".to_owned(),
+    };
+    format!("{ratio:.decimals$}")
+}
+
+/// Formats a ratio more roughly, for findings: `x1.25`, `x44`.
+pub fn factor(ratio: f64) -> String {
+    match ratio {
+        9.95.. => format!("x{ratio:.0}"),
+        2.0.. => format!("x{ratio:.1}"),
+        0.01.. => format!("x{ratio:.2}"),
+        _ => format!("x{ratio:.4}"),
+    }
 }
 
 /// Formats a size, as in `20 kB` or `33.6 MB`.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-pub use run_folder::in_words::counted;
+pub use terminal_text::{counted, factor, times};
 
 use crate::judge::Level;
 
@@ -59,20 +59,6 @@ pub fn range(unit: Unit, (low, high): (f64, f64)) -> String {
 
 fn extra_digits(unit: Unit, (low, high): (f64, f64)) -> usize {
     usize::from(low != high && value(unit, low) == value(unit, high))
-}
-
-/// Formats a ratio, as in `x1.25` and `x44`.
-pub fn factor(ratio: f64) -> String {
-    match ratio {
-        9.95.. => format!("x{ratio:.0}"),
-        2.0.. => format!("x{ratio:.1}"),
-        0.01.. => format!("x{ratio:.2}"),
-        _ => format!("x{ratio:.4}"),
-    }
-}
-
-pub(super) fn times(count: u64) -> String {
-    if count == 1 { "once".to_owned() } else { format!("{count} times") }
 }
 
 /// Formats a level: events as totals, latencies and throughput as means, other times as the range of the runs.

@@ -1,47 +1,25 @@
 //! Writes a frame as comma-separated values with a header.
 
-use std::io::{self, Write};
+use std::borrow::Cow;
 
 use polars::prelude::*;
-use serde_json::Number;
+use polars_io::prelude::{CsvWriter, SerWriter};
 
 /// Writes the frame, one row a line. A missing value is empty, so empty text is quoted.
 pub fn write(frame: &DataFrame, out: &mut Vec<u8>) -> PolarsResult<()> {
-    let names = frame.columns().iter().map(|column| Ok(AnyValue::String(column.name())));
-    write_line(names, out)?;
-    (0..frame.height()).try_for_each(|row| write_line(frame.columns().iter().map(|column| column.get(row)), out))
-}
-
-fn write_line<'a>(cells: impl Iterator<Item = PolarsResult<AnyValue<'a>>>, out: &mut Vec<u8>) -> PolarsResult<()> {
-    for (at, cell) in cells.enumerate() {
-        if at > 0 {
-            out.push(b',');
-        }
-        write_cell(&cell?, out)?;
-    }
-    out.push(b'\n');
-    Ok(())
-}
-
-fn write_cell(cell: &AnyValue<'_>, out: &mut Vec<u8>) -> io::Result<()> {
-    if let Some(text) = cell.get_str() {
-        // A spreadsheet would run such text as a formula; the apostrophe marks it as text.
-        let guard = if text.trim_start().starts_with(['=', '+', '-', '@']) { "'" } else { "" };
-        return if text.is_empty() || text.contains(['"', ',', '\n', '\r']) {
-            write!(out, "\"{guard}{}\"", text.replace('"', "\"\""))
-        } else {
-            write!(out, "{guard}{text}")
+    let columns = frame.columns().iter().map(|column| {
+        let guarded = match column.str() {
+            Ok(texts) => texts.apply_values(guard_formula).into_column(),
+            Err(_) => column.clone(),
         };
-    }
-    match cell {
-        AnyValue::Null => Ok(()),
-        // Numbers are formatted as in JSON, which has only finite ones.
-        AnyValue::Float64(value) => match Number::from_f64(*value) {
-            Some(number) => write!(out, "{number}"),
-            None => write!(out, "{value}"),
-        },
-        other => write!(out, "{other}"),
-    }
+        guarded.with_name(guard_formula(column.name()).as_ref().into())
+    });
+    CsvWriter::new(out).finish(&mut DataFrame::new(frame.height(), columns.collect())?)
+}
+
+/// Marks text that a spreadsheet would run as a formula with an apostrophe.
+fn guard_formula(text: &str) -> Cow<'_, str> {
+    if text.trim_start().starts_with(['=', '+', '-', '@']) { format!("'{text}").into() } else { text.into() }
 }
 
 #[cfg(test)]

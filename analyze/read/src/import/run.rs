@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
+use run_folder::address;
 use run_folder::manifest::{self, Clock, Cluster, Leaders, Member};
 use run_folder::operation::{ENDPOINT_UNKNOWN, Kind};
 use run_folder::spec::{Backend, ClientPlace, ClusterSpec, Effect, FaultSpec, Mix, Target, WorkloadSpec};
@@ -313,15 +314,10 @@ fn cluster(metadata: &Pairs, unknown: &mut Unknown) -> Cluster {
     if urls.len() != 1 {
         unknown.extend("operations", "endpoint");
     }
-    let address = |url: &str| {
-        let address = url.split_once("://").map_or(url, |(_, address)| address);
-        address.trim_end_matches('/').to_owned()
-    };
-    let host = |url: &str| address(url).rsplit_once(':').map_or_else(|| address(url), |(host, _)| host.to_owned());
-    let hosts: BTreeSet<String> = urls.iter().map(|url| host(url)).collect();
+    let hosts: BTreeSet<String> = urls.iter().filter_map(|url| address::host(url)).collect();
     let are_names = hosts.len() == urls.len() && hosts.iter().all(|host| host.parse::<std::net::IpAddr>().is_err());
     let member = |url: &&str| Member {
-        name: if are_names { host(url) } else { address(url) },
+        name: if are_names { address::host(url).unwrap_or_default() } else { address::without_scheme(url) },
         id: String::new(),
         client_url: (*url).to_owned(),
         peer_url: String::new(),

@@ -56,7 +56,7 @@ pub fn table(detection: &[DetectionRow]) -> TextTable {
     }
     let without = detection.iter().filter(|row| !row.signs_from.is_some_and(|from| from.starts_with("logs"))).count();
     if without > 0 {
-        let runs = if without == 1 { "1 run".to_owned() } else { format!("{without} runs") };
+        let runs = terminal_text::counted(without, "run");
         text.note(&format!(
             "members' logs were not recorded in {runs}, so any symptoms come from metrics and may be one scrape late"
         ));

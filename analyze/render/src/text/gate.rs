@@ -12,7 +12,7 @@ use crate::output::text::{Importance, MISSING, TextTable};
 /// Returns the overall verdict in a sentence, as in `fail: 1 of 5 verdicts; cannot tell: 1`.
 pub(crate) fn overall(rows: &[GateRow]) -> String {
     let count = |wanted: Verdict| rows.iter().filter(|row| row.verdict == wanted).count();
-    let verdicts = if rows.len() == 1 { "1 verdict".to_owned() } else { format!("{} verdicts", rows.len()) };
+    let verdicts = terminal_text::counted(rows.len(), "verdict");
     match (count(Verdict::Fail), count(Verdict::CannotTell)) {
         (0, 0) => format!("pass: {verdicts}, all pass"),
         (0, unclear) => format!("cannot tell: {unclear} of {verdicts}"),

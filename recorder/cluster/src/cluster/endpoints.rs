@@ -216,11 +216,10 @@ impl Cluster {
 /// Returns the address of a peer URL. For a host name, that is where the member listens on that port, else `fallback`'s
 /// host.
 fn peer_address(url: &str, listeners: &[SocketAddr], fallback: SocketAddr) -> SocketAddr {
-    let address = url.rsplit("://").next().unwrap_or_default().trim_end_matches('/');
-    if let Ok(address) = address.parse() {
+    if let Ok(address) = run_folder::address::without_scheme(url).parse() {
         return address;
     }
-    let port = address.rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or(fallback.port());
+    let port = run_folder::address::port(url).unwrap_or(fallback.port());
     let listener = listeners.iter().find(|listener| listener.port() == port && !listener.ip().is_unspecified());
     listener.copied().unwrap_or(SocketAddr::new(fallback.ip(), port))
 }

@@ -64,7 +64,7 @@ impl EndpointMembers {
         let is_asked = |id: &String| rows.iter().any(|row| row.member_id.as_ref() == Some(id));
         let others: Vec<_> = self.names.iter().filter(|(id, _)| !is_asked(id)).map(|(_, name)| name.as_str()).collect();
         let count = self.endpoints.len();
-        let mut about = format!("queried {count} endpoint{}", if count == 1 { "" } else { "s" });
+        let mut about = format!("queried {}", terminal_text::counted(count, "endpoint"));
         if !others.is_empty() && !self.endpoints.iter().any(Endpoint::is_shared) {
             let others = others.join(", ");
             about += &format!("; members not in --endpoints or not responding: {others}");

@@ -109,7 +109,7 @@ impl Launcher {
         environment.extend(variables.map(|(name, value)| (name.into(), value.into())));
         environment.insert("TERM".into(), "dumb".into());
         extend_path(environment.entry("PATH".into()).or_default(), extra_folders(spec));
-        environment.extend(proxy::exemptions(placeholders.hosts()).map(|(name, list)| (name.into(), list.into())));
+        environment.extend(proxy::exemptions(placeholders.urls()).map(|(name, list)| (name.into(), list.into())));
         if let Identity::Switched(user, _) = identity
             && let Ok(Some(user)) = User::from_uid(user.into())
         {

@@ -11,6 +11,7 @@ use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::Cluster;
 use recorder_system::error::{Error, Result};
 use recorder_system::lock;
+use run_folder::address;
 use run_folder::secrets::BRACES;
 use strum::{EnumString, VariantNames};
 
@@ -173,12 +174,12 @@ impl Placeholders {
     }
 
     /// Returns each member's `host:port`.
-    fn addresses(&self) -> impl Iterator<Item = &str> {
-        self.urls.iter().filter_map(|url| Some(url.split_once("://")?.1))
+    fn addresses(&self) -> impl Iterator<Item = String> {
+        self.urls.iter().map(|url| address::without_scheme(url))
     }
 
-    pub(super) fn hosts(&self) -> impl Iterator<Item = &str> {
-        self.addresses().filter_map(recorder_system::proxy::host)
+    pub(super) fn urls(&self) -> &[String] {
+        &self.urls
     }
 
     /// Fills in a text for one copy. Must be called in the clients' network, where it finds free ports.
@@ -204,8 +205,8 @@ impl Placeholders {
         match variable {
             Variable::Endpoints => self.endpoints(),
             Variable::Endpoint => self.urls[member].clone(),
-            Variable::Address => self.addresses().nth(member).unwrap_or_default().to_owned(),
-            Variable::Host => self.hosts().nth(member).unwrap_or_default().to_owned(),
+            Variable::Address => self.addresses().nth(member).unwrap_or_default(),
+            Variable::Host => self.urls.get(member).and_then(|url| address::host(url)).unwrap_or_default(),
             Variable::ClientPort => self.urls[member].rsplit(':').next().unwrap_or_default().to_owned(),
             Variable::Addresses => self.addresses().join(","),
             Variable::Scheme => self.urls[0].split(':').next().unwrap_or_default().to_owned(),
@@ -259,10 +260,9 @@ mod tests {
 
     #[test]
     fn other_braces_stay_as_they_are() {
-        let text = r#"{"a":{"n":{copy}}} ${dir} {{dir}} {} {scheme} {addresses} {endpoint} [{cacert}]"#;
-        let expected = r#"{"a":{"n":3}} ${dir} {dir} {} https a:1,[::1]:2 https://[::1]:2 []"#;
+        let text = r#"{"a":{"n":{copy}}} ${dir} {{dir}} {} {scheme} {addresses} {endpoint} [{cacert}] {host}"#;
+        let expected = r#"{"a":{"n":3}} ${dir} {dir} {} https a:1,[::1]:2 https://[::1]:2 [] ::1"#;
         assert_eq!(placeholders("/d").expand(text, 3).unwrap(), expected);
-        assert!(placeholders("/d").hosts().eq(["a", "::1"]));
     }
 
     #[test]

@@ -347,8 +347,8 @@ pub(super) fn setting(container: &ContainerInspectResponse, flag: &str) -> Optio
 fn tls_host(container: &ContainerInspectResponse) -> Option<String> {
     let advertised =
         setting(container, "advertise-client-urls").or_else(|| setting(container, "listen-client-urls"))?;
-    let (host, _) = advertised.split(',').next()?.strip_prefix("https://")?.trim_end_matches('/').rsplit_once(':')?;
-    Some(host.trim_matches(['[', ']']).to_owned())
+    let url = advertised.split(',').next()?;
+    if url.starts_with("https://") { run_folder::address::host(url) } else { None }
 }
 
 /// Returns the port of the first URL that a member listens on.

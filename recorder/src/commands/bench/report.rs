@@ -192,7 +192,7 @@ impl ClusterFacts {
         let cluster = &manifest.cluster;
         let member = |member: &run_folder::manifest::Member| MemberFacts {
             name: member.name.clone(),
-            endpoint: member.client_url.trim_start_matches("http://").trim_start_matches("https://").to_owned(),
+            endpoint: run_folder::address::without_scheme(&member.client_url),
         };
         Self {
             backend: cluster.backend.clone(),

@@ -42,7 +42,7 @@ impl Setup {
         let mut external_members = Vec::new();
         if spec.cluster.backend == Backend::Endpoints || manifest.imported.is_some() {
             external_members.extend(cluster.members.iter().enumerate().map(|(index, member)| ExternalMember {
-                address: member.client_url.rsplit("://").next().unwrap_or_default().trim_end_matches('/').to_owned(),
+                address: run_folder::address::without_scheme(&member.client_url),
                 id: (!cluster.shared_endpoints.contains(&index)).then(|| member.id.clone()),
             }));
             external_members.sort();

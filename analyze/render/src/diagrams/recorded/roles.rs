@@ -17,10 +17,6 @@ fn words(role: Role) -> (&'static str, &'static str) {
     }
 }
 
-fn times(count: usize) -> String {
-    if count == 1 { "once".to_owned() } else { format!("{count} times") }
-}
-
 impl Recorded {
     pub(super) fn state_machine(&self) -> Drawing {
         let is_taken =
@@ -74,7 +70,8 @@ impl Recorded {
     /// How often and when a member went from one role to another.
     fn transitions_in_words(&self, (member, periods): (&str, &[RolePeriod]), from: Role, to: Role) -> Option<String> {
         let when: Vec<String> = transitions(periods, from, to).map(|period| self.start_in_words(period)).collect();
-        (!when.is_empty()).then(|| format!("{member}, {}: {}", times(when.len()), listed(&when, LISTED)))
+        (!when.is_empty())
+            .then(|| format!("{member}, {}: {}", terminal_text::times(when.len() as u64), listed(&when, LISTED)))
     }
 
     /// When a period began, and what is known of it.

@@ -16,7 +16,6 @@ use crate::docker::CpuLimit;
 
 /// Suffix of complete marks; incomplete ones have another.
 const SUFFIX: &str = ".json";
-const NEW_SUFFIX: &str = ".new";
 
 /// What was done to a container, and its earlier state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,14 +53,13 @@ impl Mark {
     pub(super) fn write(folder: &Path, contents: &MarkContents) -> Result<Self> {
         open_folder(folder)?;
         let name = format!("{}-{:x}", std::process::id(), recorder_system::clock::monotonic_ns());
-        let (new, path) = (folder.join(format!("{name}{NEW_SUFFIX}")), folder.join(format!("{name}{SUFFIX}")));
+        let path = folder.join(format!("{name}{SUFFIX}"));
         let written = || -> std::io::Result<File> {
-            let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
-            file.lock()?;
+            let mut file = tempfile::NamedTempFile::new_in(folder)?;
+            file.as_file().lock()?;
             file.write_all(serde_json::to_string(contents).expect("marks have only string keys").as_bytes())?;
             // Renamed into place, so that it is never visible unlocked.
-            std::fs::rename(&new, &path)?;
-            Ok(file)
+            Ok(file.persist(&path)?)
         };
         let lock = written().map_err(|error| failed(&path, &error))?;
         Ok(Self { path, lock })
