@@ -74,6 +74,7 @@ test-integration: test-live test-alone ## Run the other tests of CI: test-live, 
 	$(MAKE) test-netem GRID=short
 
 # Begins with netem, since CI runs only a few of its cases.
+test-all: export LAGGARD_LONG_SERIES = 1
 test-all: export REPORT_DIR = $(abspath $(TARGET))/reports
 test-all: needs-all build-tests images ## Run all tests but test-arm, also the variants with other faults, backends and versions of etcd
 	rm -rf $(REPORT_DIR) && mkdir $(REPORT_DIR)

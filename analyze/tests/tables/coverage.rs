@@ -17,6 +17,12 @@ const EXPERIMENTS: usize = 400;
 /// The metrics that are looked at, with what the fault does to each.
 const TRUTH: [(&str, f64); 3] = [("ops_per_s", 0.6), ("response_due_p50_ms", 6.0), ("response_due_p99_ms", 4.0)];
 
+/// Returns the first case, and all of them if `LAGGARD_LONG_SERIES` is set, as in CI.
+fn series<T>(cases: [T; 3]) -> impl Iterator<Item = T> {
+    let count = if std::env::var_os("LAGGARD_LONG_SERIES").is_some() { cases.len() } else { 1 };
+    cases.into_iter().take(count)
+}
+
 /// SplitMix64, and Box and Muller's normal numbers.
 struct Random(u64);
 
@@ -103,7 +109,7 @@ fn phase(level: f64, random: &mut Random, effect: impl Fn(usize) -> f64) -> [f64
 #[test]
 fn intervals_of_repeats_contain_the_truth_as_often_as_they_say_and_nothing_is_rarely_called_something() {
     let mut random = Random(1);
-    for repeats in [3, 5, 20] {
+    for repeats in series([3, 5, 20]) {
         let mut of = |effect: fn(usize) -> f64| {
             let mut runs = Vec::new();
             for experiment in 0..EXPERIMENTS {
@@ -127,7 +133,7 @@ fn intervals_of_repeats_contain_the_truth_as_often_as_they_say_and_nothing_is_ra
 #[test]
 fn intervals_against_baselines_contain_the_truth_as_often_as_they_say() {
     let mut random = Random(2);
-    for (repeats, baselines) in [(3, 4), (5, 5), (20, 6)] {
+    for (repeats, baselines) in series([(3, 4), (5, 5), (20, 6)]) {
         let mut of = |effect: fn(usize) -> f64| {
             let mut runs = Vec::new();
             for experiment in 0..EXPERIMENTS {
@@ -152,7 +158,7 @@ fn intervals_against_baselines_contain_the_truth_as_often_as_they_say() {
 #[test]
 fn intervals_over_machines_contain_the_truth_although_machines_differ() {
     let mut random = Random(6);
-    for machines in [3, 5, 20] {
+    for machines in series([3, 5, 20]) {
         let mut runs = Vec::new();
         for experiment in 0..EXPERIMENTS {
             for machine in 0..machines {
@@ -213,7 +219,7 @@ fn the_truth_is_found_from_the_operations_too() {
     let mut random = Random(3);
     let fault = FaultEvent { asked_ns: FROM, applied_ns: Some(FROM), ..FaultEvent::default() };
     let facts = RunInfo { phases: Phases::derive(&[fault], 20, END), ..facts(true) };
-    for (repeats, experiments) in [(3, 400), (5, 150), (20, 40)] {
+    for (repeats, experiments) in series([(3, 400), (5, 150), (20, 40)]) {
         let mut runs = Vec::new();
         for experiment in 0..experiments {
             for run in 0..repeats {
@@ -247,7 +253,7 @@ fn correlated_run(phase_s: i64, random: &mut Random) -> Summary {
 #[test]
 fn intervals_within_a_run_cover_the_truth() {
     let mut random = Random(4);
-    for phase_s in [3, 10, 30] {
+    for phase_s in series([3, 10, 30]) {
         let runs = (0..EXPERIMENTS).map(|run| measured(run, 0, "delay_mid", correlated_run(phase_s, &mut random)));
         let runs = Vec::from_iter(runs);
         for table in [by_run(&runs), by_label(&runs)] {

@@ -125,6 +125,9 @@ fn experiments_of_a_list_are_those_of_its_values() {
                 "{base} --{key}"
             );
             tested += 1;
+            if std::env::var_os("LAGGARD_LONG_SERIES").is_none() {
+                break;
+            }
         }
         assert!(tested > 0, "add two valid values of --{key} to the samples");
     }
