@@ -29,6 +29,31 @@ fn by_label(rows: Vec<Value>) -> BTreeMap<String, Value> {
 }
 
 #[test]
+fn reads_windows_1252_and_drops_logins_of_endpoints() {
+    let place = Workplace::new();
+    let folder = place.path().join("older");
+    fs::create_dir(&folder).unwrap();
+    let rows: String = (0..100_u64).map(|row| format!("{};300\n", 1_700_000_000_000 + 10 * row)).collect();
+    fs::write(folder.join("latency.log"), [b"end_ms;latency (\xb5s)\n", rows.as_bytes()].concat()).unwrap();
+    let metadata = "endpoints=http://root:hunter22@[fd00::1]:2379,root:hunter22@10.0.0.2:2379\nleader=[fd00::1]\n";
+    fs::write(folder.join("metadata.txt"), metadata).unwrap();
+
+    let notes = run(&mut place.analyze("import older")).expect_code(0).stderr;
+    assert!(!notes.contains("not among the endpoints"), "{notes}");
+    let recorded = Recorded::only_one_in(&place.results());
+    assert!(recorded.rows().iter().all(|row| row.end_ns - row.intended_ns == 300_000));
+    for file in [recorded.folder.manifest_json(), recorded.folder.metadata_txt()] {
+        assert!(!fs::read_to_string(file).unwrap().contains("hunter22"));
+    }
+
+    // Earlier versions kept the login.
+    let manifest = fs::read_to_string(recorded.folder.manifest_json()).unwrap();
+    fs::write(recorded.folder.manifest_json(), manifest.replace("http://[", "http://root:hunter22@[")).unwrap();
+    let masked = &recorded.folder.masked_files().unwrap()[&recorded.folder.manifest_json()];
+    assert!(String::from_utf8_lossy(masked).contains("http://root:***@[fd00::1]:2379"));
+}
+
+#[test]
 fn a_folder_of_folders_is_imported_once() {
     let place = Workplace::new();
     let command = format!("import {}", fixtures().display());

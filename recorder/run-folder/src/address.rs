@@ -13,6 +13,15 @@ pub fn without_scheme(url: &str) -> String {
     parse(url).map_or_else(|| url.to_owned(), |authority| authority.to_string())
 }
 
+/// Removes `user:password@`. This needs no valid URL, because people forget to escape passwords.
+pub fn without_login(url: &str) -> String {
+    let Some((login, address)) = url.rsplit_once('@') else { return url.to_owned() };
+    match login.split_once("://") {
+        Some((scheme, _)) => format!("{scheme}://{address}"),
+        None => address.to_owned(),
+    }
+}
+
 /// Returns the host, without the brackets of an IPv6 address.
 pub fn host(url: &str) -> Option<String> {
     Some(parse(url)?.host().trim_matches(['[', ']']).to_owned())

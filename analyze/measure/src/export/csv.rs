@@ -14,7 +14,9 @@ pub fn write(frame: &DataFrame, out: &mut Vec<u8>) -> PolarsResult<()> {
         };
         guarded.with_name(guard_formula(column.name()).as_ref().into())
     });
-    CsvWriter::new(out).finish(&mut DataFrame::new(frame.height(), columns.collect())?)
+    // Readers skip an empty line, and so would lose its row.
+    let missing = if frame.width() == 1 { r#""""# } else { "" };
+    CsvWriter::new(out).with_null_value(missing.into()).finish(&mut DataFrame::new(frame.height(), columns.collect())?)
 }
 
 /// Marks text that a spreadsheet would run as a formula with an apostrophe.
@@ -25,6 +27,13 @@ fn guard_formula(text: &str) -> Cow<'_, str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn missing_value_of_a_single_column_is_no_empty_line() {
+        let mut out = Vec::new();
+        write(&df!("n" => [None, Some(1_i64)]).unwrap(), &mut out).unwrap();
+        assert_eq!(out, b"n\n\"\"\n1\n");
+    }
 
     #[test]
     fn empty_text_is_no_missing_value_and_numbers_keep_every_digit() {

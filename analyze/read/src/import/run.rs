@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
+use itertools::Itertools;
 use run_folder::address;
 use run_folder::manifest::{self, Clock, Cluster, Leaders, Member};
 use run_folder::operation::{ENDPOINT_UNKNOWN, Kind};
@@ -307,7 +308,8 @@ fn cluster(metadata: &Pairs, unknown: &mut Unknown) -> Cluster {
     unknown.extend("cluster", "flags data_file_system earlier_runs adopted");
     let etcd_version = unknown.unless(metadata.get("etcd_version").map(str::to_owned), "cluster.etcd_version");
     let urls = metadata.get("endpoints").unwrap_or_default().split(',').map(str::trim);
-    let urls: Vec<&str> = urls.filter(|url| !url.is_empty()).take(usize::from(ENDPOINT_UNKNOWN)).collect();
+    let urls = urls.filter(|url| !url.is_empty()).take(usize::from(ENDPOINT_UNKNOWN));
+    let urls: Vec<String> = urls.map(address::without_login).collect();
     if urls.is_empty() {
         unknown.extend("cluster", "members");
     }
@@ -316,10 +318,10 @@ fn cluster(metadata: &Pairs, unknown: &mut Unknown) -> Cluster {
     }
     let hosts: BTreeSet<String> = urls.iter().filter_map(|url| address::host(url)).collect();
     let are_names = hosts.len() == urls.len() && hosts.iter().all(|host| host.parse::<std::net::IpAddr>().is_err());
-    let member = |url: &&str| Member {
+    let member = |url: &String| Member {
         name: if are_names { address::host(url).unwrap_or_default() } else { address::without_scheme(url) },
         id: String::new(),
-        client_url: (*url).to_owned(),
+        client_url: url.clone(),
         peer_url: String::new(),
     };
     let members = urls.iter().map(member).collect();
@@ -328,7 +330,9 @@ fn cluster(metadata: &Pairs, unknown: &mut Unknown) -> Cluster {
 
 /// Returns the index of the member that is named as the leader or the target.
 fn member(role: &str, name: &str, cluster: &Cluster, notes: &mut Vec<String>) -> Option<usize> {
-    let found = cluster.members.iter().position(|member| member.name == name);
+    let host = name.trim_matches(['[', ']']);
+    let is_meant = |member: &Member| member.name == name || address::host(&member.client_url).as_deref() == Some(host);
+    let found = cluster.members.iter().positions(is_meant).exactly_one().ok();
     if found.is_none() {
         notes.push(format!("the {role} {name} is not among the endpoints in metadata.txt"));
     }

@@ -135,8 +135,9 @@ pub(super) fn is_among(word: &str, words: &str) -> bool {
 /// Converts `Latency (µs)` and `latencyUs` to `latency_us`.
 pub(super) fn snake_case(text: &str) -> String {
     let mut spaced = String::new();
-    for c in text.replace(['µ', 'μ'], "u").replace("timeStamp", "timestamp").replace("TimeStamp", "timestamp").chars()
-    {
+    // A µ in Windows-1252 was decoded as the replacement character. Without it, the unit would be seconds.
+    let text = text.replace(['µ', 'μ', char::REPLACEMENT_CHARACTER], "u");
+    for c in text.replace("timeStamp", "timestamp").replace("TimeStamp", "timestamp").chars() {
         if c.is_uppercase() && spaced.ends_with(char::is_lowercase) {
             spaced.push(' ');
         }

@@ -34,6 +34,10 @@ impl Manifest {
         let mut secrets = Secrets::default();
         secrets.hide_in_spec(&mut self.spec);
         secrets.mask_flags(&mut self.cluster.flags);
+        for member in self.cluster.members.iter_mut().filter(|member| member.client_url.contains('@')) {
+            member.client_url = secrets.mask(&member.client_url);
+            member.name = secrets.mask_found(&member.name);
+        }
         self.warnings.iter_mut().for_each(|warning| *warning = secrets.mask_found(warning));
         if let Status::Failed { reason, .. } = &mut self.status {
             *reason = secrets.mask_found(reason);
