@@ -211,7 +211,7 @@ def bundle_keys(programs: Programs) -> Iterator[str]:
 
 
 def tune_keys(programs: Programs) -> set[str]:
-    options = ["--json", "--cluster", "sandbox", "--rtt", "1ms", "--budget", "80s", "--survive", "pause for=100ms"]
+    options = ["--json", "--rtt", "1ms", "--budget", "80s", "--survive", "pause for=100ms"]
     report = json.loads(programs.run("recorder", "tune", *options, codes=(0, 4)))
     # The recommendation is one of the rows of `tried`, or null on a busy machine.
     return set(keys("recorder tune ", report | {"recommended": None}))

@@ -517,11 +517,9 @@ mod last {
             recorder(&place, "status --cluster docker").code == Some(0)
         });
 
-        // `recorder up` made it, so its data may be needed.
+        // `recorder up` made it, so it is not the test's to remove.
         recorder(&place, "test --cleanup --cluster docker").expect_code(0);
-        assert_eq!(lines_of("ps --all --filter label=laggard.made-by=recorder --quiet").len(), 0);
-        assert_eq!(lines_of("volume ls --filter label=laggard.made-by=recorder --quiet").len(), 3);
-        recorder(&place, "up --cluster docker").expect_code(0);
+        assert_eq!(running(), 3);
         recorder(&place, "down --cluster docker --volumes").expect_code(0);
         assert_eq!(all_left(), Vec::<String>::new());
     }
