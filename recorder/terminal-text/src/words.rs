@@ -26,8 +26,8 @@ pub fn ratio_in_words(ratio: f64) -> String {
         ..0.3 => 3,
         ..10.0 => 2,
         ..100.0 => 1,
-        ..9999.5 => 0,
-        _ => return ">9999".to_owned(),
+        9999.5.. => return ">9999".to_owned(),
+        _ => 0,
     };
     format!("{ratio:.decimals$}")
 }
@@ -93,6 +93,12 @@ mod tests {
             [0, 1, 999, 1_234_567].map(|count| counted(count, "run")),
             ["0 runs", "1 run", "999 runs", "1,234,567 runs"]
         );
+    }
+
+    #[test]
+    fn undefined_ratio_is_not_called_large() {
+        let ratios = [0.012, 12.34, 145.2, 1e5, f64::NAN].map(ratio_in_words);
+        assert_eq!(ratios, ["0.012", "12.3", "145", ">9999", "NaN"]);
     }
 
     #[test]

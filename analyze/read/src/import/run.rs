@@ -331,8 +331,12 @@ fn cluster(metadata: &Pairs, unknown: &mut Unknown) -> Cluster {
 /// Returns the index of the member that is named as the leader or the target.
 fn member(role: &str, name: &str, cluster: &Cluster, notes: &mut Vec<String>) -> Option<usize> {
     let host = name.trim_matches(['[', ']']);
-    let is_meant = |member: &Member| member.name == name || address::host(&member.client_url).as_deref() == Some(host);
-    let found = cluster.members.iter().positions(is_meant).exactly_one().ok();
+    let found = cluster
+        .members
+        .iter()
+        .positions(|member| member.name == name || address::host(&member.client_url).as_deref() == Some(host))
+        .exactly_one()
+        .ok();
     if found.is_none() {
         notes.push(format!("the {role} {name} is not among the endpoints in metadata.txt"));
     }

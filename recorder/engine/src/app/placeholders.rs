@@ -206,8 +206,8 @@ impl Placeholders {
             Variable::Endpoints => self.endpoints(),
             Variable::Endpoint => self.urls[member].clone(),
             Variable::Address => self.addresses().nth(member).unwrap_or_default(),
-            Variable::Host => self.urls.get(member).and_then(|url| address::host(url)).unwrap_or_default(),
-            Variable::ClientPort => self.urls[member].rsplit(':').next().unwrap_or_default().to_owned(),
+            Variable::Host => address::host(&self.urls[member]).unwrap_or_default(),
+            Variable::ClientPort => address::port(&self.urls[member]).map(|port| port.to_string()).unwrap_or_default(),
             Variable::Addresses => self.addresses().join(","),
             Variable::Scheme => self.urls[0].split(':').next().unwrap_or_default().to_owned(),
             Variable::Cacert => path_or_empty(credentials.cacert.as_deref()),
@@ -260,8 +260,9 @@ mod tests {
 
     #[test]
     fn other_braces_stay_as_they_are() {
-        let text = r#"{"a":{"n":{copy}}} ${dir} {{dir}} {} {scheme} {addresses} {endpoint} [{cacert}] {host}"#;
-        let expected = r#"{"a":{"n":3}} ${dir} {dir} {} https a:1,[::1]:2 https://[::1]:2 [] ::1"#;
+        let text =
+            r#"{"a":{"n":{copy}}} ${dir} {{dir}} {} {scheme} {addresses} {endpoint} [{cacert}] {host} {client-port}"#;
+        let expected = r#"{"a":{"n":3}} ${dir} {dir} {} https a:1,[::1]:2 https://[::1]:2 [] ::1 2"#;
         assert_eq!(placeholders("/d").expand(text, 3).unwrap(), expected);
     }
 
