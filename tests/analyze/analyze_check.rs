@@ -93,6 +93,14 @@ fn what_clusters_answered_holds_whatever_became_of_their_leader() {
 }
 
 #[test]
+fn follower_that_was_cut_off_is_not_blamed() {
+    // A partition of 14 s in which no put failed. The follower has the last and highest sample.
+    let recording = end_to_end::workspace().join("tests/fixtures/cut-off-follower.tar.zst");
+    let checked = Checked::new(&Workplace::new(), &recording, 0);
+    assert!(checked.with("held").contains(&"littles_law"), "{:?}", checked.0);
+}
+
+#[test]
 fn what_a_run_has_nothing_of_is_not_called_untold() {
     let place = Workplace::with_runs(FIXTURE, &["baseline"]);
     let checked = Checked::new(&place, &place.results(), 0);

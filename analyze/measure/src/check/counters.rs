@@ -63,6 +63,10 @@ pub(crate) fn points(samples: &DataFrame) -> PolarsResult<Vec<Point>> {
             took_ns.insert((member, time_ns), (value * 1000.0) as i64);
         }
         let Some(counter) = Counter::ALL.into_iter().find(|counter| counter.metric() == name) else { continue };
+        // No counter of a running member is 0. It stands for a value that was not reported, or not yet.
+        if value == 0.0 {
+            continue;
+        }
         points.push(Point { member, counter, asked_ns: time_ns - PAGE_NS, time_ns, value: value as i64 });
     }
     for point in points.iter_mut().filter(|point| matches!(point.counter, Counter::RaftApplied | Counter::Revision)) {
@@ -160,7 +164,7 @@ const STRETCH_NS_MIN: i64 = 1_000_000_000;
 
 /// Checks Little's law L = lambda W (J. Little, 1961) for writes, in each of `windows` (phase, start, end): L is
 /// counted from rows at random instants, W is computed from the rows, and lambda from the sampled Raft index of the
-/// most advanced member. The check detects missing or duplicate rows, and times in a wrong unit or of a different
+/// members that kept up. The check detects missing or duplicate rows, and times in a wrong unit or of a different
 /// clock, where they exceed the tolerance. It says nothing about single operations.
 pub(super) fn littles_law(
     history: &History,
@@ -168,11 +172,10 @@ pub(super) fn littles_law(
     windows: &[(&str, i64, i64)],
     others: Option<&str>,
 ) -> Finding {
-    let applied: Vec<&Point> = points.iter().filter(|point| point.counter == Counter::RaftApplied).collect();
-    let Some(furthest) = applied.iter().max_by_key(|point| (point.value, point.time_ns)).map(|point| point.member)
-    else {
+    let applied = leading_points(points, Counter::RaftApplied);
+    if applied.is_empty() {
         return Finding::not_checkable(Check::LittlesLaw, "there are no samples of the raft index");
-    };
+    }
     if let Some(others) = others {
         return Finding::not_checkable(
             Check::LittlesLaw,
@@ -181,7 +184,7 @@ pub(super) fn littles_law(
     }
     let (mut on, mut violations, mut details) = (Counted::default(), Violations::default(), Vec::new());
     for &(phase, from_ns, to_ns) in windows {
-        let mut within = applied.iter().filter(|p| p.member == furthest && (from_ns..to_ns).contains(&p.time_ns));
+        let mut within = applied.iter().filter(|point| (from_ns..to_ns).contains(&point.time_ns));
         let (Some(first), Some(last)) = (within.next(), within.next_back()) else { continue };
         if last.time_ns - first.time_ns < STRETCH_NS_MIN {
             continue;
@@ -216,6 +219,26 @@ pub(super) fn littles_law(
     }
 }
 
+/// Returns the samples that show the cluster's progress, ordered by time: those of members that had kept up. A member
+/// had not if any request that was sent before its response returned a higher value.
+fn leading_points(points: &[Point], counter: Counter) -> Vec<&Point> {
+    let of_counter = points.iter().filter(|point| point.counter == counter);
+    let mut by_request: Vec<&Point> = of_counter.clone().collect();
+    by_request.sort_by_key(|point| point.asked_ns);
+    let mut by_request = by_request.into_iter().peekable();
+    let mut highest = 0;
+    let mut leading = Vec::new();
+    for point in of_counter {
+        while let Some(other) = by_request.next_if(|other| other.asked_ns <= point.time_ns) {
+            highest = highest.max(other.value);
+        }
+        if point.value >= highest {
+            leading.push(point);
+        }
+    }
+    leading
+}
+
 /// Returns by how much the two sides may differ; `None` where the phase cannot be judged.
 fn allowed(stretch: &Stretch, failed: u64, rate_per_s: f64) -> Option<f64> {
     let slack = (stretch.unknown + stretch.at_edges + failed + OWN_ENTRIES) as f64 / stretch.begun as f64;
@@ -232,7 +255,8 @@ mod tests {
 
     #[test]
     fn counters_are_dated_by_their_question_and_other_samples_passed_over() {
-        let rows: [(i64, Option<i8>, &str, f64); 6] = [
+        let rows: [(i64, Option<i8>, &str, f64); 7] = [
+            (9_000_000, Some(2), metric::RAFT_APPLIED_INDEX, 0.0),
             (9_000_000, Some(1), metric::RAFT_APPLIED_INDEX, 70.0),
             (9_000_000, Some(1), metric::STATUS_TIME_US, 2_000.0),
             (4_000_000, Some(1), "etcd_server_proposals_committed_total", 69.0),

@@ -570,6 +570,28 @@ fn rows_that_are_missing_break_littles_law() {
 }
 
 #[test]
+fn member_that_was_cut_off_does_not_break_littles_law() {
+    let (rows, mut points) = steady();
+    // It stalls from 2 s to 6 s, has caught up at 7 s, and has the last and highest sample.
+    for point in points.iter_mut().filter(|point| point.member == 1) {
+        let time_ms = point.time_ns / MS;
+        point.value = match time_ms {
+            ..2_000 => point.value,
+            2_000..6_000 => 448,
+            6_000..7_000 => 448 + (time_ms - 6_000),
+            7_000.. => point.value + 3,
+        };
+    }
+    let phases =
+        vec![("before", 0, 2_000 * MS), ("during", 2_000 * MS, 6_000 * MS), ("after", 6_000 * MS, 10_000 * MS)];
+    let subject = Subject { phases, ..sampled(points) };
+    assert_eq!(verdict_in(&findings(&subject, &rows), Check::LittlesLaw), Verdict::Held);
+    let is_lost = |row: &Operation| (2_000 * MS..6_000 * MS).contains(&row.intended_ns) && row.op_id % 3 == 0;
+    let kept: Vec<_> = rows.into_iter().filter(|row| !is_lost(row)).collect();
+    assert_eq!(verdict_in(&findings(&subject, &kept), Check::LittlesLaw), Verdict::Violated);
+}
+
+#[test]
 fn writes_that_a_member_applies_late_do_not_break_littles_law() {
     let (rows, mut points) = steady();
     // A member stands still for five seconds, and then applies 400 writes whose clients have given up.

@@ -64,8 +64,9 @@ pub fn replies(samples: &[Sampled<'_>], members: usize) -> Vec<StatusReply> {
         match name {
             metric::LEADER => answer.leader = whole.and_then(|leader| usize::try_from(leader).ok()),
             metric::RAFT_TERM => answer.term = whole.and_then(|term| u64::try_from(term).ok()),
-            metric::RAFT_INDEX => answer.index = whole,
-            _ => answer.applied = whole,
+            // Recorders before 0.8.0 wrote 0 for an index that the member did not report.
+            metric::RAFT_INDEX => answer.index = whole.filter(|index| *index > 0),
+            _ => answer.applied = whole.filter(|index| *index > 0),
         }
     }
     answers.into_iter().map(|((time_ns, member), answer)| StatusReply { time_ns, member, answer }).collect()
