@@ -9,6 +9,7 @@ mod host;
 mod protocol;
 mod route;
 pub mod serve;
+mod source_echo;
 mod ssh;
 
 use std::path::{Path, PathBuf};

@@ -79,6 +79,22 @@ fn etcd_is_closed_to_other_machines_and_avoids_public_addresses() {
     assert!(error.contains("public address 203.0.113.3") && error.contains("cloud=203.0.113.3"), "{error}");
 }
 
+#[test]
+fn hosts_are_admitted_from_the_addresses_that_they_really_use() {
+    let place = Workplace::new();
+    // Both members are named by a second address. One connects from its first, and the other one through NAT.
+    let script = "
+        for n in 1 2; do ssh node$n \"ip address add 10.99.0.10$n/24 dev eth0\"; done
+        ssh node2 'ip address add 10.99.0.202/24 dev eth0
+            rule=\"-t nat -A POSTROUTING -d 10.99.0.101 -j SNAT --to-source 10.99.0.202\"
+            iptables $rule || iptables-legacy $rule'
+        recorder run second --hosts node1=10.99.0.101,node2=10.99.0.102 --warm-up 0 --rate 10 --duration 1";
+    let Some(finished) = beside_hosts(&place, script) else { return };
+    finished.expect_code(0);
+    let (manifest, _) = recorded(&place, "second");
+    assert!(manifest.warnings.iter().all(|warning| !warning.contains("cannot close")), "{:?}", manifest.warnings);
+}
+
 /// Shell definitions for tests of `--client-at` with a single host, whose home is the folder `node1`.
 const REMOTE: &str = r#"
     ONE='--hosts node1 --client-at node1 --warm-up 0 --rate 50'

@@ -68,7 +68,7 @@ impl Cluster {
         let clients = at(CLIENT_PORT).chain(hosts.iter().map(|host| host.forwarded_address()));
         let access = Access::to_own(flags, clients, at(PEER_PORT))?;
         let with_root = hosts.iter().filter(|host| host.facts.is_root);
-        let firewalls = join_all(with_root.map(|host| host.admit_only(&addresses))).await;
+        let firewalls = join_all(with_root.map(|host| host.admit_only(&hosts))).await;
         let problems = firewalls.into_iter().filter_map(Result::err);
         let setup_notes = problems
             .map(|error| format!("cannot close etcd's ports to other machines: {}", error.one_line()))

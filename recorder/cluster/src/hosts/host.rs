@@ -3,14 +3,15 @@
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};
-use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, try_join_all};
+use itertools::Itertools;
 use recorder_faults::docker::logs;
 use recorder_faults::faults::connections::Connection as TcpConnection;
 use recorder_faults::faults::fault_process::FaultProcess;
@@ -29,6 +30,7 @@ use tracing::debug;
 use super::clock::HostClock;
 use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request, Start};
 use super::route::{self, Route};
+use super::source_echo;
 use super::ssh::{Program, RemoteProcess, Ssh};
 use crate::etcd::action::{ACTION_TIMEOUT, ForcedKill, MemberAction};
 use crate::transport::sockets::RemoteObserver;
@@ -188,14 +190,21 @@ impl Host {
         Ok(host)
     }
 
-    /// Closes the member's ports to all machines but these members' and the clients'.
-    pub(crate) async fn admit_only(&self, members: &[Ipv4Addr]) -> Result<()> {
-        let mut sources = members.to_vec();
-        sources.extend(source_address(self.address()));
-        // Behind NAT, the host sees this address instead.
-        sources.extend(self.route.ssh_client);
-        self.ask(&Request::Admit(Admitted { address: self.address(), ports: vec![CLIENT_PORT, PEER_PORT], sources }))
-            .await
+    /// Closes the member's ports to all machines but these hosts and this machine, which has the clients.
+    pub(crate) async fn admit_only(&self, hosts: &[Arc<Self>]) -> Result<()> {
+        let address = self.address();
+        let for_clients = SocketAddr::from((address, CLIENT_PORT));
+        let for_peers = SocketAddr::from((address, PEER_PORT));
+        self.ask::<()>(&Request::EchoSources(vec![for_clients, for_peers])).await?;
+        let request = Request::FindSource(for_peers);
+        let (of_peers, of_clients) = tokio::join!(
+            try_join_all(hosts.iter().map(|host| host.ask::<Option<Ipv4Addr>>(&request))),
+            tokio::task::spawn_blocking(move || source_echo::find_source(for_clients))
+        );
+        // A machine that cannot connect is reported when the members have started.
+        let found = of_peers?.into_iter().chain(of_clients.ok()).flatten();
+        let sources = hosts.iter().map(|host| host.address()).chain(found).sorted().dedup().collect();
+        self.ask(&Request::Admit(Admitted { address, ports: vec![CLIENT_PORT, PEER_PORT], sources })).await
     }
 
     /// Starts the host's member.
@@ -429,16 +438,6 @@ impl Link {
         self.is_over.store(true, Ordering::Relaxed);
         // It fails when the connection is lost.
         let _ = lock(&self.out).shutdown(std::net::Shutdown::Write);
-    }
-}
-
-/// Returns the address from which this machine would connect to `target`. Nothing is sent.
-fn source_address(target: Ipv4Addr) -> Option<Ipv4Addr> {
-    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-    socket.connect((target, CLIENT_PORT)).ok()?;
-    match socket.local_addr().ok()? {
-        SocketAddr::V4(source) => Some(*source.ip()),
-        SocketAddr::V6(_) => None,
     }
 }
 

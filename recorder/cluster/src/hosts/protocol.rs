@@ -54,6 +54,10 @@ pub struct HostFacts {
 pub(super) enum Request {
     /// The host's clocks, and the state of its member: [`HostState`].
     State,
+    /// Tell whoever connects to these addresses where the connection comes from, until the next request for the member.
+    EchoSources(Vec<SocketAddr>),
+    /// Connect to another host's echo. The answer is the address that it reports, if it can be reached.
+    FindSource(SocketAddr),
     /// Close the member's ports to others, until the connection ends.
     Admit(Admitted),
     /// Start the member. The answer is its process id.

@@ -16,8 +16,6 @@ pub(super) const VARIABLE: &str = "LAGGARD_HOSTS";
 pub(super) struct Route {
     /// Its address for other members and for clients.
     pub(super) address: Ipv4Addr,
-    /// The address from which the clients' machine has logged in there, as the host sees it.
-    pub(super) ssh_client: Option<Ipv4Addr>,
     /// Where a connection from this machine leads to the member over SSH, which no fault slows down.
     pub(super) forwarded: SocketAddr,
     /// Folder for the data of all runs.

@@ -28,6 +28,7 @@ use strum::VariantArray;
 
 use super::host::SILENCE_MAX;
 use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request, Start};
+use super::source_echo::{self, SourceEcho};
 use crate::etcd;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::member_processes::MemberProcesses;
@@ -165,7 +166,12 @@ fn take_in(
             send(number, &Answer::Ok(HostState { monotonic_ns, unix_ns, ended }));
         }
         // It ends when the input does.
-        Request::Admit(_) | Request::Start(_) | Request::Act(_) => drop(tasks.send((number, request))),
+        Request::EchoSources(_) | Request::Admit(_) | Request::Start(_) | Request::Act(_) => {
+            drop(tasks.send((number, request)))
+        }
+        Request::FindSource(address) => {
+            std::thread::spawn(move || send(number, &Answer::Ok(source_echo::find_source(address))));
+        }
         Request::Connect { address, timeout_ms } => {
             std::thread::spawn(move || send(number, &Answer::Ok(connect(address, timeout_ms))));
         }
@@ -205,8 +211,14 @@ fn end_faults(ended: Option<(u32, FaultProcess)>) {
 /// Starts the member and acts on it, one request after the other. Returns the firewall, which must outlive the member.
 fn act(member: &OnceLock<MemberProcesses>, tasks: &Receiver<(u32, Request)>, log: &Path) -> Option<Firewall> {
     let mut firewall = None;
+    let mut echoes = Vec::new();
     while let Ok((number, request)) = tasks.recv() {
+        echoes.clear();
         match request {
+            Request::EchoSources(addresses) => {
+                let started = addresses.into_iter().map(SourceEcho::start).collect::<io::Result<_>>();
+                send(number, &started.map(|started| echoes = started).map_err(|error| Error::run(error.to_string())));
+            }
             Request::Admit(admitted) => send(number, &Firewall::new(&admitted).map(|rules| firewall = Some(rules))),
             Request::Start(start) => {
                 let started = start_member(start, log.to_owned()).map(|started| member.get_or_init(|| started).id(0));

@@ -103,8 +103,6 @@ pub(super) fn sha256(path: &Path) -> io::Result<String> {
 #[derive(Debug)]
 pub(super) struct Prepared {
     pub(super) address: Ipv4Addr,
-    /// The address from which the SSH connection comes.
-    ssh_client: Option<Ipv4Addr>,
     /// Folder for the data of all runs.
     data: PathBuf,
     pub(super) etcd: PathBuf,
@@ -228,15 +226,7 @@ impl Ssh {
             )
         })?;
         let at = |program: &Program| Path::new(&folder).join(&program.sha256);
-        let ssh_client = connection.split(' ').next().and_then(|source| source.parse().ok());
-        Ok(Prepared {
-            address,
-            ssh_client,
-            data: data.into(),
-            etcd: at(etcd),
-            recorder: at(recorder),
-            needs_sudo: user == "sudo",
-        })
+        Ok(Prepared { address, data: data.into(), etcd: at(etcd), recorder: at(recorder), needs_sudo: user == "sudo" })
     }
 
     /// Forwards a port of this machine to the member, and returns how it is reached.
@@ -245,15 +235,8 @@ impl Ssh {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
         let forwarded = listener.map_err(|error| self.failed(error.to_string()))?;
         self.forward("-L", forwarded, format_args!("127.0.0.1:{CLIENT_PORT}"))?;
-        let Prepared { address, ssh_client, data, etcd, .. } = prepared;
-        Ok(Route {
-            address: *address,
-            ssh_client: *ssh_client,
-            forwarded,
-            data: data.clone(),
-            etcd: etcd.clone(),
-            socket: None,
-        })
+        let Prepared { address, data, etcd, .. } = prepared;
+        Ok(Route { address: *address, forwarded, data: data.clone(), etcd: etcd.clone(), socket: None })
     }
 
     /// Refuses to open etcd, which has no login, on a public address that the user did not type.

@@ -53,8 +53,7 @@ impl Forwarding {
         self.client.forward("-R", remote_socket.display(), local_socket.display())?;
 
         let forwarded = SocketAddr::from(([127, 0, 0, 1], port));
-        self.routes
-            .insert(host.to_owned(), Route { forwarded, socket: Some(remote_socket), ssh_client: None, ..route });
+        self.routes.insert(host.to_owned(), Route { forwarded, socket: Some(remote_socket), ..route });
         Ok(())
     }
 
