@@ -13,7 +13,7 @@
 
 x-member: &member
   # The official image.
-  image: ${ETCD_IMAGE:-quay.io/coreos/etcd:v3.7.4}
+  image: ${ETCD_IMAGE:-quay.io/coreos/etcd:v3.7.5}
   # The members differ in their `command`.
   entrypoint:
     - etcd

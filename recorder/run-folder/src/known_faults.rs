@@ -24,7 +24,7 @@ pub struct KnownFault {
     shows_in: fn(&RunSpec) -> bool,
 }
 
-static ALL: [KnownFault; 10] = [
+static ALL: [KnownFault; 11] = [
     KnownFault {
         since: [3, 4, 20],
         fixed: &[[3, 4, 42], [3, 5, 28], [3, 6, 9]],
@@ -41,6 +41,13 @@ static ALL: [KnownFault; 10] = [
         what: "the leader sends raft messages in reverse order, so that a follower that was paused or cut off may never catch up",
         source: "https://github.com/etcd-io/etcd/blob/v3.7.1/server/etcdserver/raft.go",
         shows_in: |spec| spec.faults().any(delays_replication),
+    },
+    KnownFault {
+        since: [3, 5, 0],
+        fixed: &[[3, 5, 37], [3, 6, 18], [3, 7, 5]],
+        what: "the connection to a silent peer does not time out, so that a member that was cut off catches up late",
+        source: "https://github.com/etcd-io/etcd/pull/23079",
+        shows_in: |spec| spec.faults().any(drops_peer_packets),
     },
     KnownFault {
         since: [3, 0, 0],
@@ -112,6 +119,12 @@ fn delays_replication(fault: &FaultSpec) -> bool {
         return fault.effect.restarts();
     }
     has_effect(fault) && !(fault.effect.is_on_packets() && fault.scope == Scope::Clients)
+}
+
+/// Whether a fault can make TCP back off between members, so that their connections stay silent after it.
+fn drops_peer_packets(fault: &FaultSpec) -> bool {
+    matches!(fault.effect, Effect::Partition | Effect::Loss { .. } | Effect::Gemodel { .. } | Effect::Corrupt { .. })
+        && fault.scope != Scope::Clients
 }
 
 fn may_stall_leader(fault: &FaultSpec) -> bool {
@@ -195,6 +208,7 @@ mod tests {
         for (bug, fixed) in [
             ("20418", "3.4.42 3.5.28 3.6.9"),
             ("raft.go", "3.7.3"),
+            ("23079", "3.5.37 3.6.18 3.7.5"),
             ("15247", "3.4.31 3.5.13"),
             ("20616", "3.4.38 3.5.23 3.6.5"),
             ("20221", "3.4.38 3.5.22 3.6.2"),
@@ -212,8 +226,8 @@ mod tests {
             }
         }
         assert_eq!(Vec::from_iter(in_version("3.4.45").map(number)), ["21494"], "never fixed in 3.4");
-        assert_eq!(Vec::from_iter(in_version("v3.7.2-rc.1").map(number)), ["raft.go"]);
-        for version in ["3.6.9", "3.7.3", "3.8.0", "unknown", ""] {
+        assert_eq!(Vec::from_iter(in_version("v3.7.2-rc.1").map(number)), ["raft.go", "23079"]);
+        for version in ["3.6.18", "3.7.5", "3.8.0", "unknown", ""] {
             assert_eq!(in_version(version).count(), 0, "{version}");
         }
     }
@@ -284,7 +298,17 @@ mod tests {
     #[test]
     fn defragmentation_bug_needs_a_lagging_member() {
         assert!(bugs("3.5.19", &run_with(&[task(Maintenance::Defrag)])).is_empty());
-        assert_eq!(bugs("3.5.19", &run_with(&[task(Maintenance::Defrag), Effect::Partition])), ["20653"]);
+        assert_eq!(bugs("3.5.19", &run_with(&[task(Maintenance::Defrag), Effect::Pause])), ["20653"]);
+    }
+
+    #[test]
+    fn peer_timeout_bug_needs_lost_packets_between_members() {
+        assert!(bugs("3.7.4", &run_with(&[Effect::delay(1000)])).is_empty());
+        let mut spec = run_with(&[Effect::Partition]);
+        assert_eq!(bugs("3.7.4", &spec), ["23079"]);
+        assert!(bugs("3.4.23", &spec).is_empty());
+        spec.fault.as_mut().unwrap().scope = Scope::Clients;
+        assert!(bugs("3.7.4", &spec).is_empty());
     }
 
     #[test]
