@@ -108,7 +108,7 @@ fn execute(command: &Command, credentials: &Credentials) -> Result<u8> {
         Command::Down(typed) => up::down(typed),
         Command::Test(typed) => cluster_test::execute(typed, credentials),
         Command::Exec(typed) => up::exec(typed, credentials),
-        Command::Faults(typed) => up::faults::execute(typed),
+        Command::Faults(typed) => up::faults::execute(typed, credentials),
         Command::Supervise { latency_us } => Ok(seccomp::serve::serve(*latency_us)),
         Command::Hold => Ok(fault_process::serve::serve()),
         Command::Keep { uid, gid, command } => Ok(app::keeper::keep(uid.zip(*gid), command)),

@@ -18,6 +18,7 @@ use std::time::Duration;
 use itertools::Itertools;
 use procfs::process::Process;
 use recorder_cluster::discovery::local_process::LocalProcess;
+use recorder_engine::run::PlannedRun;
 use recorder_engine::run::source::ClusterSource;
 use recorder_faults::faults::leftovers;
 use recorder_faults::faults::process::cgroup::Groups;
@@ -25,11 +26,13 @@ use recorder_faults::sandbox;
 use recorder_system::data_dir;
 use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::subprocess::{self, Supervisor};
-use run_folder::spec::Effect;
+use run_folder::spec::{Backend, Effect, RunSpec};
 
 pub(crate) use self::batch::{Batch, EndMessage};
 use self::finished_log::FinishedLog;
 use self::host_guard::HostGuard;
+pub(crate) use self::host_guard::lock_cluster;
+use self::keys::SharedFilling;
 use crate::cli::Places;
 use crate::resolve::requirements;
 use crate::ui::terminal;
@@ -57,6 +60,15 @@ pub(crate) enum Stop {
 }
 
 impl Stop {
+    /// Returns the reason if no batch may follow one with this exit code.
+    fn from_code(code: u8) -> Option<Self> {
+        match code {
+            exit_code::INTERRUPTED => Some(Self::Interrupted),
+            exit_code::ENVIRONMENT => Some(Self::Environment),
+            _ => None,
+        }
+    }
+
     /// Returns the exit code of a command that stops for this reason.
     pub(crate) fn code(self) -> u8 {
         match self {
@@ -71,40 +83,60 @@ impl Stop {
 pub(crate) struct Launcher {
     supervisor: Supervisor,
     places: Places,
+    /// The spec of the last batch, if its keys of `--db-size` are still in the cluster.
+    filled: Option<RunSpec>,
 }
 
 impl Launcher {
     /// Takes over the handling of signals.
     pub(crate) fn new(places: &Places) -> Result<Self> {
-        Ok(Self { supervisor: Supervisor::new()?, places: places.clone() })
-    }
-
-    /// Returns where the batches are recorded.
-    pub(crate) fn places(&self) -> &Places {
-        &self.places
+        Ok(Self { supervisor: Supervisor::new()?, places: places.clone(), filled: None })
     }
 
     /// Records a batch. Its members are looked up again, because they may have restarted since the previous one.
     pub(crate) fn record(&mut self, batch: &Batch) -> Result<Outcome> {
         require_single_thread()?;
+        let Some((PlannedRun { spec, .. }, _)) = batch.runs.first() else {
+            return Ok(Outcome { code: 0, finished: Vec::new() });
+        };
+        if self.filled.as_ref().is_some_and(|filled| filled.cluster.database != spec.cluster.database) {
+            self.remove_filling();
+        }
+        let is_running = spec.cluster.backend == Backend::Endpoints || self.places.has_running_containers();
+        let sharing = SharedFilling {
+            with_earlier: self.filled.is_some(),
+            with_later: is_running && spec.cluster.database.is_some(),
+        };
         let log = FinishedLog::new()?;
-        let code = self.supervisor.run(|| match batch.runs.first() {
-            Some((first, _)) => {
-                fork_recorder(&requirements::check(&first.spec, &self.places)?, batch, &self.places, &log)
-            }
-            None => Ok(0),
-        })?;
+        let code = self
+            .supervisor
+            .run(|| fork_recorder(&requirements::check(spec, &self.places)?, batch, &self.places, sharing, &log))?;
+        self.filled = (sharing.with_later && Stop::from_code(code).is_none()).then(|| spec.clone());
         Ok(Outcome { code, finished: log.into_paths()? })
     }
 
     /// Returns the reason if no batch may follow the one with this outcome.
     pub(crate) fn stop_after(&self, outcome: &Outcome) -> Option<Stop> {
-        match outcome.code {
-            _ if self.supervisor.interrupted() => Some(Stop::Interrupted),
-            exit_code::INTERRUPTED => Some(Stop::Interrupted),
-            exit_code::ENVIRONMENT => Some(Stop::Environment),
-            _ => None,
+        if self.supervisor.interrupted() { Some(Stop::Interrupted) } else { Stop::from_code(outcome.code) }
+    }
+
+    /// Removes the keys that the last batch has left for later ones.
+    fn remove_filling(&mut self) {
+        let Some(spec) = self.filled.take() else { return };
+        let warn = |error: Error| keys::warn_of_remaining(&spec, error.one_line());
+        let remove = || {
+            keys::remove_filling(&spec, &self.places).unwrap_or_else(warn);
+            Ok(0)
+        };
+        if let Err(error) = require_single_thread().and_then(|()| self.supervisor.run(remove)) {
+            warn(error);
         }
+    }
+}
+
+impl Drop for Launcher {
+    fn drop(&mut self) {
+        self.remove_filling();
     }
 }
 
@@ -112,7 +144,7 @@ impl Launcher {
 pub(crate) fn record_last(members: &ClusterSource, batch: &Batch, places: &Places) -> Result<Outcome> {
     require_single_thread()?;
     let log = FinishedLog::new()?;
-    let code = fork_recorder(members, batch, places, &log)?;
+    let code = fork_recorder(members, batch, places, SharedFilling::default(), &log)?;
     Ok(Outcome { code, finished: log.into_paths()? })
 }
 
@@ -139,7 +171,13 @@ fn require_single_thread() -> Result<()> {
 }
 
 /// Forks the recording process, cleans up after it, and returns its exit code.
-fn fork_recorder(members: &ClusterSource, batch: &Batch, places: &Places, log: &FinishedLog) -> Result<u8> {
+fn fork_recorder(
+    members: &ClusterSource,
+    batch: &Batch,
+    places: &Places,
+    sharing: SharedFilling,
+    log: &FinishedLog,
+) -> Result<u8> {
     // An earlier run may have had its data next to the results.
     for folder in [places.data_folder(), data_dir::inside(&places.dir)].iter().dedup() {
         data_dir::remove_stale(folder);
@@ -151,16 +189,14 @@ fn fork_recorder(members: &ClusterSource, batch: &Batch, places: &Places, log: &
         leftovers::release_groups_in(groups);
     }
     let (_lock, _guard) = match members {
-        ClusterSource::Endpoints(running) => {
-            (host_guard::lock_cluster(running.cluster_id)?, guard(&running.processes, batch)?)
-        }
+        ClusterSource::Endpoints(running) => (lock_cluster(running.cluster_id)?, guard(&running.processes, batch)?),
         ClusterSource::Programs(_) | ClusterSource::Containers(_) | ClusterSource::Hosts(..) => (None, None),
     };
     let code = match (members, batch.runs.first()) {
         (ClusterSource::Programs(_), Some((run, _))) => {
-            sandbox::run_for(&run.spec.cluster, || to_exit_code(batch.record(members, places, log)))
+            sandbox::run_for(&run.spec.cluster, || to_exit_code(batch.record(members, places, sharing, log)))
         }
-        _ => subprocess::run_here(|| to_exit_code(batch.record(members, places, log))),
+        _ => subprocess::run_here(|| to_exit_code(batch.record(members, places, sharing, log))),
     };
     // A killed sandbox has not cleaned up; none of its processes uses the data any more.
     data_dir::remove_stale(&places.data_folder());

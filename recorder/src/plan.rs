@@ -42,7 +42,8 @@ pub(crate) use parts::{DB_BYTES_MAX, DB_BYTES_MIN, OPEN_CONCURRENCY, OWN_OPEN_CO
 pub(crate) fn planned_run(command: &str, spec: RunSpec, places: &Places) -> PlannedRun {
     PlannedRun {
         command: command.to_owned(),
-        benchmark_bytes: (command == bench::COMMAND).then(|| bench::bytes_to_write(&spec.workload)),
+        is_benchmark: command == bench::COMMAND,
+        later_bytes: 0,
         spec,
         results: places.dir.clone(),
         data_folder: places.data_folder(),

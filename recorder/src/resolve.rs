@@ -33,6 +33,7 @@ pub(crate) use self::containers::select_containers_behind;
 use self::containers::{ContainerCluster, Search};
 use self::external::ExternalCluster;
 pub(crate) use self::external::survey;
+pub(crate) use self::fit::KEY_PREFIX;
 pub(crate) use self::policy::Purpose;
 use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};

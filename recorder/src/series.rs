@@ -53,11 +53,6 @@ impl RunOutcome {
 }
 
 impl Series {
-    /// Whether the runs use containers that were up before the series.
-    pub(crate) fn has_running_containers(&self) -> bool {
-        self.launcher.places().has_running_containers()
-    }
-
     /// Starts a series whose runs are appended one by one. The manifest is created under the lock, so that its id is
     /// unique. Fails if another series is running in the results folder.
     pub(crate) fn start(places: &Places, manifest: impl FnOnce() -> SweepManifest) -> Result<Self> {

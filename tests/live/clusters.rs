@@ -15,6 +15,7 @@ mod other_users;
 mod outside_leader;
 mod persistent_cluster;
 mod persistent_programs;
+mod quota;
 mod rights;
 mod size;
 mod versions;

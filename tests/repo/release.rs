@@ -35,6 +35,22 @@ fn changelog_begins_with_this_version() {
     assert_eq!(changelog.lines().find_map(|line| line.strip_prefix("## ")), Some(NUMBER));
 }
 
+#[test]
+fn default_image_has_the_tested_etcd() {
+    let read = |file: &str| fs::read_to_string(workspace().join(file)).unwrap();
+    let makefile = read("Makefile");
+    let tested = makefile.lines().find_map(|line| line.strip_prefix("CURRENT_ETCD := ")).unwrap();
+    for file in [
+        "recorder/faults/src/docker/image.rs",
+        "compose/docker-compose-etcd.yml",
+        "compose/docker-compose-etcd-5.yml",
+        "compose/README.md",
+    ] {
+        assert!(read(file).contains(&format!("quay.io/coreos/etcd:v{tested}")), "{file}");
+    }
+    assert_eq!(run_folder::known_faults::in_version(tested).count(), 0);
+}
+
 fn git(dir: &Path, args: &str) -> String {
     let mut git = Command::new("git");
     git.args(["-c", "user.name=test", "-c", "user.email=test@localhost", "-c", "commit.gpgsign=false"]);

@@ -13,10 +13,12 @@ mod member;
 pub mod member_index;
 pub mod network_location;
 mod platform;
-pub mod quota;
+mod quota;
 mod ready;
+pub mod write_budget;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::StatusResponse;
@@ -30,6 +32,7 @@ use tracing::debug;
 pub use self::member::{Member, MemberId, Ports};
 use self::network_location::NetworkLocation;
 pub use self::platform::{Footprint, LogSource, PacketPath, Platform};
+use self::write_budget::WriteBudget;
 use crate::discovery::metrics;
 use crate::etcd::quota::Quota;
 
@@ -47,6 +50,8 @@ pub struct Cluster {
     pub metrics: Vec<metrics::MetricsSource>,
     /// The storage quota; unknown before [`Cluster::read_quota`].
     pub quota: Quota,
+    /// The room that the current run has in the database.
+    pub budget: Arc<WriteBudget>,
     /// Number of voting members that an external cluster lists, which may exceed `members`.
     pub voters: Option<usize>,
     /// Where the clients are.
@@ -94,6 +99,7 @@ impl Cluster {
             member_index: member_index::MemberIndex::new(&members),
             metrics: Vec::new(),
             quota: Quota::unknown(0),
+            budget: Arc::default(),
             setup_notes: Vec::new(),
             voters: None,
             members,

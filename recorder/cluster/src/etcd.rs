@@ -17,8 +17,7 @@ use std::process::{Command, Stdio};
 use itertools::Itertools;
 use recorder_system::error::{Error, Result};
 use recorder_system::etcd_flags::{self, PEER_TLS, TLS, scheme};
-use recorder_system::{CLIENT_PORT, PEER_PORT, host_info, programs};
-use run_folder::known_faults::version_numbers;
+use recorder_system::{CLIENT_PORT, PEER_PORT, etcd_version, host_info, programs};
 use run_folder::spec::is_version;
 
 /// Environment variables that members inherit, in addition to those that the manifest records.
@@ -27,9 +26,6 @@ const ENVIRONMENT_KEPT: [&str; 4] = ["PATH", "HOME", "TMPDIR", "ETCD_UNSUPPORTED
 /// Without it, the releases of etcd 3.4 for ARM exit before they even print their version.
 const ARCHITECTURE_CONSENT: Option<(&str, &str)> =
     if cfg!(target_arch = "aarch64") { Some(("ETCD_UNSUPPORTED_ARCH", "arm64")) } else { None };
-
-/// Earlier versions lack flags that every member gets, such as `--logger`.
-const OLDEST_VERSION: [u32; 3] = [3, 4, 0];
 
 /// Name of a member by index.
 pub fn member_name(index: impl std::fmt::Display) -> String {
@@ -103,21 +99,16 @@ impl Program {
             }
             _ => Ok(program),
         }?;
-        if program.is_too_old() {
-            let [major, minor, _] = OLDEST_VERSION;
-            return Err(Error::environment(format!(
-                "{program} is etcd {}, but {major}.{minor} or later is required",
-                program.version
-            ))
-            .hint(format!("{}, or set --etcd to the path of a newer binary", installed::how_to())));
-        }
+        etcd_version::check(&program, &program.version).map_err(|error| {
+            error.hint(format!("{}, or set --etcd to the path of a newer binary", installed::how_to()))
+        })?;
         Ok(program)
     }
 
     /// Returns the etcd on PATH or, if that is missing or too old, the newest one that is installed.
     fn find_default() -> Result<Self> {
         let on_path = programs::find("etcd").map(|path| Self::at(&path)).transpose()?;
-        let usable = on_path.filter(|program| !program.is_too_old());
+        let usable = on_path.filter(|program| etcd_version::is_supported(&program.version));
         usable.or_else(|| installed::all().first().cloned()).ok_or_else(|| {
             Error::environment("cannot find a supported etcd on PATH").hint(format!(
                 "install it (Debian 12, Ubuntu 24.04 or later: `sudo apt install etcd-server`), {}, or set --etcd or \
@@ -125,10 +116,6 @@ impl Program {
                 installed::how_to()
             ))
         })
-    }
-
-    fn is_too_old(&self) -> bool {
-        version_numbers(&self.version).is_some_and(|version| version < OLDEST_VERSION)
     }
 
     fn asked(asked: &Path) -> Result<Self> {

@@ -5,6 +5,7 @@ mod manifest;
 mod observers;
 mod output;
 mod planned;
+mod room;
 mod scenario;
 pub mod source;
 pub mod start;
@@ -62,12 +63,12 @@ async fn record(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<C
         recording: &recording,
         setting,
         keep_raw: planned.keep_raw,
-        is_in_series: planned.sweep.is_some(),
         has_independent_faults: planned.has_independent_faults,
-        is_benchmark: planned.benchmark_bytes.is_some(),
+        is_benchmark: planned.is_benchmark,
     };
     let before_bytes = watched_db_bytes(planned, &cluster).await;
     let result = execute(planned, &scenario, faults, &mut manifest).await;
+    let result = room::conclude(planned, &cluster, result).await;
     if let (Some(before_bytes), Ok(())) = (before_bytes, &result) {
         let allowed_bytes = cluster.quota.allowed_bytes();
         manifest.space =
@@ -95,7 +96,7 @@ async fn record(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<C
 
 /// Returns the size of the database if further runs of a series may fill it.
 async fn watched_db_bytes(planned: &PlannedRun, cluster: &Cluster) -> Option<u64> {
-    let is_watched = planned.sweep.is_some() && start::is_quota_watched(&planned.spec, cluster);
+    let is_watched = planned.sweep.is_some() && cluster.adopted;
     if is_watched && cluster.quota != Quota::Disabled { cluster.largest_db_bytes().await } else { None }
 }
 

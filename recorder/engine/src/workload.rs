@@ -2,9 +2,9 @@
 //! that keep [`leases`] alive ([`renewed`]), compete for a lock ([`locks`]) and watch the keys ([`watches`]), each with
 //! dedicated [`connections`]. A [`burst`] is load as a fault.
 //!
-//! Before the load, the database may be filled ([`database`]). [`saturation`] detects whether the generator itself was
-//! the limit. After the load, the keys' final values are read ([`final_state`]), and they are removed from external
-//! clusters ([`cleanup`]).
+//! Before the load, the room for its writes is estimated ([`space`]), and the database may be filled ([`database`]).
+//! [`saturation`] detects whether the generator itself was the limit. After the load, the keys' final values are read
+//! ([`final_state`]), and they are removed from external clusters ([`cleanup`]).
 
 mod attempts;
 pub(crate) mod burst;
@@ -13,7 +13,7 @@ pub(crate) mod client;
 mod closed;
 mod connections;
 mod context;
-pub(crate) mod database;
+pub mod database;
 mod failover;
 pub(crate) mod final_state;
 pub mod initial_keys;
@@ -30,6 +30,7 @@ mod requests;
 pub mod route;
 pub(crate) mod saturation;
 mod schedule;
+pub mod space;
 mod watches;
 
 use std::sync::Arc;

@@ -337,6 +337,9 @@ pub const SAMPLE_INTERVAL_MS: u64 = 1_000;
 /// The default time limit for the response to a keepalive ping, which is etcdctl's.
 pub const KEEPALIVE_TIMEOUT_MS: u64 = 6_000;
 
+/// An upper bound on what etcd stores for each revision of a key, in addition to the key and its value.
+pub const KEY_METADATA_BYTES: u64 = 64;
+
 impl WorkloadSpec {
     /// Returns the time between two scrapes of a member's metrics; `None` if sampling is off.
     pub fn sample_interval(&self) -> Option<Duration> {
@@ -346,7 +349,7 @@ impl WorkloadSpec {
 
     /// Returns roughly how much of the database one key takes, with its value and etcd's metadata.
     pub fn stored_key_bytes(&self) -> u64 {
-        u64::from(self.key_bytes) + u64::from(self.value_bytes) + 64
+        u64::from(self.key_bytes) + u64::from(self.value_bytes) + KEY_METADATA_BYTES
     }
 
     /// Whether each client waits only for its own member, so that a slow member's clients send hardly any requests.

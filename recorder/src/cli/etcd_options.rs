@@ -9,7 +9,7 @@ use clap::Args;
 pub struct EtcdOptions {
     /// Path of an etcd binary, or an installed version such as 3.7
     ///
-    /// Use etcd1:3.6 to set it for one member. For new containers, a full version such as 3.7.4 chooses the image.
+    /// Use etcd1:3.6 to set it for one member. For new containers, a full version such as 3.7.5 chooses the image.
     /// [default: $ETCD, or etcd on PATH]
     #[arg(id = "etcd", long = "etcd", value_name = "PROGRAM", help_heading = "Cluster")]
     pub program: Option<PathBuf>,

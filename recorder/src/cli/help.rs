@@ -250,7 +250,7 @@ const CLEAN_UP: &[Page] = &[
         name: "faults",
         examples: &["recorder faults show", "recorder faults clear --cluster docker"],
         common: &["cluster", "all"],
-        hidden: &[CREDENTIALS],
+        hidden: &[],
     },
     Page {
         name: "recover",

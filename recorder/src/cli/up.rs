@@ -112,7 +112,7 @@ pub enum FaultsAction {
         #[arg(long, value_parser = ClusterParser::FOR_RUNNING, default_value = "auto")]
         cluster: ClusterKind,
     },
-    /// Remove the faults that an earlier run left behind
+    /// Remove the faults and keys that a killed recorder left behind
     Clear {
         /// Running cluster to use: auto, sandbox or docker
         ///

@@ -15,11 +15,12 @@ use nix::sys::signal::{SigmaskHow, pthread_sigmask};
 use recorder_cluster::access::credentials::Credentials;
 use recorder_engine::run::PlannedRun;
 use recorder_engine::run::source::ClusterSource;
+use recorder_engine::workload::space;
 use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::signals;
-use run_folder::RunFolder;
 use run_folder::output::FileType;
+use run_folder::{RunFolder, RunSpec};
 use terminal_text::Width;
 
 use self::report::Report;
@@ -67,9 +68,12 @@ pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<
     if let Some(scratch) = &scratch {
         places.dir = scratch.path().to_owned();
     }
-    let planned =
-        |spec| PlannedRun { is_temporary: !typed.record, ..plan::planned_run(plan::bench::COMMAND, spec, &places) };
-    let runs: Vec<_> = specs.into_iter().map(planned).collect();
+    let plan_run = |(index, spec): (usize, &RunSpec)| PlannedRun {
+        is_temporary: !typed.record,
+        later_bytes: specs[index + 1..].iter().map(|later| space::load_bytes(&later.workload)).sum(),
+        ..plan::planned_run(plan::bench::COMMAND, spec.clone(), &places)
+    };
+    let runs: Vec<_> = specs.iter().enumerate().map(plan_run).collect();
     let members = match running {
         Some(members) => {
             requirements::create_folders(&places)?;

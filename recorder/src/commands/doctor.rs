@@ -134,14 +134,14 @@ fn tried<T: Serialize + DeserializeOwned>(what: impl FnOnce() -> Result<T>) -> R
     subprocess::find_out(|| Ok(what().map_err(|error| error.one_line())))
 }
 
-/// Returns the Docker engine's version and the name of the helper image, once a helper has run as it does for a run.
+/// Returns the Docker engine's version, once a helper has run as it does for a run. Leaves nothing in the engine.
 fn engine(results: &Path) -> Result<String> {
     super::block_on(async {
         let engine = Engine::connect().await?;
-        let image = engine.ensure_helper_image(&recorder_path()?).await?;
-        let data = data_dir::default_for(&existing(results));
-        containers::mechanisms(&engine, &data.join(data_dir::unique_name("probe"))).await?;
-        Ok(format!("engine {}, helper image {image}", engine.version()))
+        let folder = data_dir::default_for(&existing(results)).join(data_dir::unique_name("probe"));
+        let probe = async |image: &str| containers::mechanisms(&engine, image, &folder).await;
+        engine.with_temporary_helper_image(&recorder_path()?, probe).await?;
+        Ok(format!("engine {}", engine.version()))
     })
 }
 

@@ -26,9 +26,9 @@ pub(crate) fn record(mut planned: PlannedRun, options: &SharedOptions, repeats: 
 
 /// Records repeats until one fails. They share one measurement of capacity, because repeats must have the same rate.
 fn record_repeats(mut planned: PlannedRun, places: &Places, repeats: u32) -> Result<u8> {
-    apply_load(&mut planned, places)?;
     requirements::check_all([&planned.spec], places)?;
     let mut launcher = Launcher::new(places)?;
+    apply_load(&mut planned, &mut launcher)?;
     let mut finished = 0;
     for repeat in 1..=repeats {
         terminal::line(format_args!("run {repeat} of {repeats}:"));
@@ -46,24 +46,28 @@ fn record_repeats(mut planned: PlannedRun, places: &Places, repeats: u32) -> Res
 
 /// Records a run that has been fitted to its cluster, as the last one of this process.
 pub(super) fn record_fitted(mut planned: PlannedRun, places: &Places) -> Result<Outcome> {
-    apply_load(&mut planned, places)?;
+    if planned.lacks_capacity() {
+        // Checked now, because the measuring run has neither the faults nor the application.
+        requirements::check_all([&planned.spec], places)?;
+        let mut launcher = Launcher::new(places)?;
+        apply_load(&mut planned, &mut launcher)?;
+        return launcher.record(&Batch::single(planned, EndMessage::All));
+    }
     launch::record_last(&requirements::check(&planned.spec, places)?, &Batch::single(planned, EndMessage::All), places)
 }
 
 /// Converts `--load` to a rate.
-fn apply_load(planned: &mut PlannedRun, places: &Places) -> Result<()> {
+fn apply_load(planned: &mut PlannedRun, launcher: &mut Launcher) -> Result<()> {
     if planned.lacks_capacity() {
-        planned.spec = at_load(&planned.spec, &measure_capacity(planned, places)?)?;
+        planned.spec = at_load(&planned.spec, &measure_capacity(planned, launcher)?)?;
     }
     Ok(())
 }
 
 /// Records the run that measures the capacity for `--load`, and returns its folder.
-fn measure_capacity(planned: &PlannedRun, places: &Places) -> Result<RunFolder> {
-    // Checked now, because the measuring run has neither the faults nor the application.
-    requirements::check_all([&planned.spec], places)?;
+fn measure_capacity(planned: &PlannedRun, launcher: &mut Launcher) -> Result<RunFolder> {
     let measuring = PlannedRun { spec: capacity_run(&planned.spec), reproduces: None, ..planned.clone() };
-    let outcome = Launcher::new(places)?.record(&Batch::single(measuring, EndMessage::Totals))?;
+    let outcome = launcher.record(&Batch::single(measuring, EndMessage::Totals))?;
     let error = Error::new("cannot apply --load, because measuring the cluster's capacity did not complete")
         .hint("see the messages above, or use --rate instead of --load");
     match (outcome.code, outcome.finished.first()) {

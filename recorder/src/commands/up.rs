@@ -3,6 +3,7 @@
 
 pub(crate) mod containers;
 pub(crate) mod faults;
+mod leftover_keys;
 pub(crate) mod member;
 pub(crate) mod sandbox;
 

@@ -11,9 +11,9 @@ use recorder_system::runtime;
 use recorder_system::signals::{self, Signals};
 
 use super::finished_log::FinishedLog;
-use super::keys;
+use super::keys::{self, RunKeys, SharedFilling};
 use super::progress::{self, Progress, SweepProgress};
-use super::report;
+use super::{Stop, report};
 use crate::cli::Places;
 use crate::ui::stderr::BackgroundWriter;
 use crate::ui::terminal;
@@ -50,7 +50,14 @@ impl Batch {
     }
 
     /// Records the runs: as pid 1 of a sandbox, or next to members that run elsewhere.
-    pub(super) fn record(&self, members: &ClusterSource, places: &Places, log: &FinishedLog) -> Result<()> {
+    pub(super) fn record(
+        &self,
+        members: &ClusterSource,
+        places: &Places,
+        sharing: SharedFilling,
+        log: &FinishedLog,
+    ) -> Result<()> {
+        let Some((PlannedRun { spec, .. }, _)) = self.runs.first() else { return Ok(()) };
         if let ClusterSource::Endpoints(running) = members
             && let Some(enter_network) = running.enter
         {
@@ -60,11 +67,23 @@ impl Batch {
         runtime()?.block_on(async {
             let signals = signals::install()?;
             let mut kept = None;
-            let result = self.record_each(members, places, &signals, &mut kept, log).await;
+            let removing = signals::unless_interrupted(&signals, async {
+                // Containers are not locked yet, and may have another recorder's keys.
+                if matches!(members, ClusterSource::Endpoints(_)) {
+                    keys::remove_earlier(RunKeys { spec, keeps_filling: sharing.with_earlier }, members, places).await;
+                }
+                Ok(())
+            });
+            let result = match removing.await {
+                Ok(()) => self.record_each(members, places, &signals, &mut kept, log).await,
+                Err(error) => Err(error),
+            };
             if let Some(cluster) = kept {
                 run::start::end_cluster(cluster).await;
             }
-            keys::remove_own(self, members, places, signals, &result).await;
+            let is_last = result.as_ref().is_err_and(|error| Stop::from_code(error.code()).is_some());
+            let keys = RunKeys { spec, keeps_filling: sharing.with_later && !is_last };
+            keys::remove_own(keys, members, places, signals, &result).await;
             result
         })
     }
@@ -88,14 +107,6 @@ impl Batch {
         kept: &mut Option<Cluster>,
         log: &FinishedLog,
     ) -> Result<()> {
-        signals::unless_interrupted(signals, async {
-            // Containers are not locked yet, and may have another recorder's keys.
-            if matches!(members, ClusterSource::Endpoints(_)) {
-                keys::remove_earlier(self, members, places).await;
-            }
-            Ok(())
-        })
-        .await?;
         let options = &cluster_options(places)?;
         for (index, (planned, end_message)) in self.runs.iter().enumerate() {
             let sweep_progress = match end_message {

@@ -14,7 +14,7 @@ use recorder_system::process_stat::ProcessStat;
 use crate::ui::terminal;
 
 /// Locks a cluster of others, whose keys of an earlier run are removed; `None` if its id is unknown.
-pub(super) fn lock_cluster(id: u64) -> Result<Option<UnixListener>> {
+pub(crate) fn lock_cluster(id: u64) -> Result<Option<UnixListener>> {
     if id == 0 {
         return Ok(None);
     }

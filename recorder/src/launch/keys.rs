@@ -1,15 +1,20 @@
-//! Removes the keys of a batch from a cluster that outlives it.
+//! Removes the keys of runs from a cluster that outlives them.
+//!
+//! The keys of `--db-size` stay for the command's next batch. etcd keeps the values of deleted keys, so each further
+//! filling would make the database grow by that size.
 
 use std::time::Duration;
 
 use recorder_cluster::cluster::containers::members::while_locked;
 use recorder_engine::run::source::ClusterSource;
-use recorder_engine::workload::cleanup::{self, Left};
+use recorder_engine::workload::cleanup::{self, KeyRange, Left};
+use recorder_engine::workload::database;
 use recorder_system::error::{ErrorKind, Result};
-use recorder_system::{data_dir, signals};
+use recorder_system::{data_dir, runtime, signals};
+use run_folder::RunSpec;
 
-use super::Batch;
 use crate::cli::Places;
+use crate::resolve::requirements;
 use crate::ui::terminal;
 
 /// Time limit for removing keys after a signal.
@@ -17,9 +22,39 @@ const INTERRUPTED_TIMEOUT: Duration = Duration::from_secs(5);
 /// If removing keys takes longer than this, a message says so.
 const ANNOUNCE_AFTER: Duration = Duration::from_secs(3);
 
+/// The batches of a command with which a batch shares its filled database.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct SharedFilling {
+    pub(super) with_earlier: bool,
+    pub(super) with_later: bool,
+}
+
+/// The keys of the runs with a spec.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct RunKeys<'a> {
+    pub(super) spec: &'a RunSpec,
+    /// Whether the keys of `--db-size` stay.
+    pub(super) keeps_filling: bool,
+}
+
+impl RunKeys<'_> {
+    fn prefix(&self) -> &str {
+        &self.spec.workload.key_prefix
+    }
+
+    fn ranges(&self) -> Vec<KeyRange> {
+        let all = KeyRange::with_prefix(self.prefix());
+        if self.keeps_filling {
+            all.without(KeyRange::with_prefix(&database::key_prefix(self.prefix())))
+        } else {
+            vec![all]
+        }
+    }
+}
+
 /// Removes keys left behind by a killed recorder.
-pub(super) async fn remove_earlier(batch: &Batch, members: &ClusterSource, places: &Places) {
-    match remove_keys(batch, members, places).await {
+pub(super) async fn remove_earlier(keys: RunKeys<'_>, members: &ClusterSource, places: &Places) {
+    match remove_keys(keys, members, places).await {
         // If no member answers, the run reports it.
         Ok(()) | Err(Left::Unserved(_)) => {}
         Err(Left::Unremoved(problem)) => terminal::line(format_args!(
@@ -30,7 +65,7 @@ pub(super) async fn remove_earlier(batch: &Batch, members: &ClusterSource, place
 
 /// Removes the batch's keys, however it ended; after a signal only for a limited time.
 pub(super) async fn remove_own(
-    batch: &Batch,
+    keys: RunKeys<'_>,
     members: &ClusterSource,
     places: &Places,
     signals: signals::Signals,
@@ -41,38 +76,52 @@ pub(super) async fn remove_own(
         tokio::time::sleep(INTERRUPTED_TIMEOUT).await;
     };
     let removed = tokio::select! {
-        removed = remove_keys(batch, members, places) => removed,
+        removed = remove_keys(keys, members, places) => removed,
         () = impatience => Err(Left::Unremoved(format!("timed out after {} s", INTERRUPTED_TIMEOUT.as_secs()))),
     };
     match (recorded, removed) {
         // No member answered, so nothing was written.
         (Err(error), Err(Left::Unserved(_))) if error.kind() == ErrorKind::Environment => {}
         (_, Ok(())) => {}
-        (_, Err(problem)) => {
-            let prefix = key_prefix(batch);
-            terminal::line(format_args!(
-                "warning: keys with the prefix {prefix} may remain in the cluster ({problem}); the next run will remove \
-                 them, or you can run `etcdctl del --prefix {}`",
-                run_folder::shell::quoted(prefix)
-            ));
-        }
+        (_, Err(problem)) => warn_of_remaining(keys.spec, problem),
     }
 }
 
-/// Removes the batch's keys if the cluster outlives it, and logs that if it takes long.
-async fn remove_keys(batch: &Batch, members: &ClusterSource, places: &Places) -> std::result::Result<(), Left> {
-    let prefix = key_prefix(batch);
-    if prefix.is_empty() {
+/// Removes the keys that a batch with this spec has left for later ones.
+pub(super) fn remove_filling(spec: &RunSpec, places: &Places) -> Result<()> {
+    let members = requirements::programs(spec, places)?;
+    runtime()?.block_on(async {
+        let keys = RunKeys { spec, keeps_filling: false };
+        remove_own(keys, &members, places, signals::install()?, &Ok(())).await;
+        Ok(())
+    })
+}
+
+pub(super) fn warn_of_remaining(spec: &RunSpec, problem: impl std::fmt::Display) {
+    let prefix = &spec.workload.key_prefix;
+    terminal::line(format_args!(
+        "warning: keys with the prefix {prefix} may remain in the cluster ({problem}); the next run will remove them, or \
+         you can run `etcdctl del --prefix {}`",
+        run_folder::shell::quoted(prefix)
+    ));
+}
+
+/// Removes the keys if the cluster outlives the runs, and logs that if it takes long.
+async fn remove_keys(keys: RunKeys<'_>, members: &ClusterSource, places: &Places) -> std::result::Result<(), Left> {
+    if keys.prefix().is_empty() {
         return Ok(());
     }
+    let ranges = &keys.ranges();
     let removing = async {
         match members {
-            ClusterSource::Endpoints(running) => cleanup::remove(&running.endpoints, &running.access, prefix).await,
+            ClusterSource::Endpoints(running) => {
+                cleanup::remove(&running.endpoints, &running.access, ranges).await.map(drop)
+            }
             ClusterSource::Containers(selection) if places.has_running_containers() => {
                 let folder = places.data_folder().join(data_dir::unique_name("keys"));
                 // Another recorder that has them locked removes the keys, which are its own.
                 let removed = while_locked(selection, &folder, &places.credentials, async |members, sockets| {
-                    cleanup::remove_at(members, sockets, prefix).await
+                    cleanup::remove_at(members, sockets, ranges).await.map(drop)
                 });
                 removed.await.map_err(|error| Left::Unserved(error.one_line()))?.unwrap_or(Ok(()))
             }
@@ -87,8 +136,4 @@ async fn remove_keys(batch: &Batch, members: &ClusterSource, places: &Places) ->
             removed.await
         }
     }
-}
-
-fn key_prefix(batch: &Batch) -> &str {
-    batch.runs.first().map_or("", |(first, _)| &first.spec.workload.key_prefix)
 }

@@ -127,22 +127,6 @@ pub(crate) fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
     Ok(BenchKind::ALL.map(spec).into())
 }
 
-/// Returns how many bytes this run of a benchmark and those after it write, without warm-ups; 0 if that cannot be
-/// computed in advance.
-pub(crate) fn bytes_to_write(workload: &WorkloadSpec) -> u64 {
-    let expected = match (workload.operations, workload.rate_per_s, workload.duration_ms) {
-        (Some(operations), ..) => operations,
-        (None, Some(rate_per_s), Some(duration_ms)) => (rate_per_s * duration_ms as f64 / 1000.0) as u64,
-        _ => 0,
-    };
-    let kinds = match workload.mix {
-        Mix { put: 1.., .. } => WRITING_KINDS,
-        Mix { txn: 1.., .. } => 1,
-        _ => 0,
-    };
-    expected * kinds * (u64::from(workload.key_bytes) + u64::from(workload.value_bytes))
-}
-
 /// The length of each kind's run.
 #[derive(Debug, Clone, Copy)]
 struct Length {
@@ -272,22 +256,6 @@ mod tests {
         assert_eq!(length("--rate 100 --duration 2"), (Pacing::Constant, None, Some(2_000), 200));
         assert_eq!(length("--rate 400"), (Pacing::Even, Some(1000), Some(2_500), 1000));
         assert_eq!(length("--operations 3000000 --value-size 1"), (Pacing::Closed, Some(3_000_000), None, KEYS_MAX));
-    }
-
-    #[test]
-    fn what_will_be_written_is_known_unless_only_the_time_is() {
-        let bytes =
-            |options| planned(options).expect(options).iter().map(|spec| bytes_to_write(&spec.workload)).collect();
-        let of = |operations: u64| vec![operations * 2 * 288, 0, operations * 288];
-        for (options, operations) in [
-            ("--operations 50000", 50_000),
-            ("--rate 100 --duration 2", 200),
-            ("--rate 400 --operations 800", 800),
-            ("--duration 10s", 0),
-        ] {
-            let bytes: Vec<u64> = bytes(options);
-            assert_eq!(bytes, of(operations), "{options}");
-        }
     }
 
     #[test]

@@ -73,7 +73,7 @@ pub(crate) fn spec_for_containers(options: &EtcdOptions) -> Result<EtcdSpec, Opt
         if !is_version(&program) {
             return Err(OptionError::invalid("--etcd", "containers run the etcd in their image")
                 .value(program)
-                .hint("use a version such as 3.7.4, or --image"));
+                .hint("use a version such as 3.7.5, or --image"));
         }
         etcd.set_program(member, &program);
     }

@@ -6,6 +6,7 @@ use itertools::Itertools;
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::containers;
 use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_faults::docker::sidecar::recorder_path;
 use recorder_faults::docker::{Engine, FoundCluster, PinnedContainers, Selection};
 use recorder_faults::faults::Mechanism;
 use recorder_system::data_dir;
@@ -148,8 +149,10 @@ async fn query_engine(places: &Places, search: Search) -> Result<Option<Containe
         None if search.is_optional => return Ok(None),
         None => {}
     }
+    let image = engine.ensure_helper_image(&recorder_path()?).await?;
+    let folder = places.data_folder().join(data_dir::unique_name("probe"));
     Ok(Some(ContainerCluster {
-        mechanisms: containers::mechanisms(&engine, &places.data_folder().join(data_dir::unique_name("probe"))).await?,
+        mechanisms: containers::mechanisms(&engine, &image, &folder).await?,
         pinned: running.as_ref().map(PinnedContainers::new).unwrap_or_default(),
         setup: running.as_ref().map(ContainerSetup::new),
         is_own: running.as_ref().is_none_or(|cluster| cluster.made_by_us),

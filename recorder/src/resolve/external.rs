@@ -10,7 +10,7 @@ use recorder_cluster::etcd::common_version;
 use recorder_cluster::transport::addresses::{self, Endpoint};
 use recorder_engine::run::source::RunningMembers;
 use recorder_system::error::{Error, Result};
-use recorder_system::runtime;
+use recorder_system::{etcd_version, runtime};
 
 use crate::cli::Places;
 
@@ -24,10 +24,14 @@ pub(super) struct ExternalCluster {
     pub(super) voters: usize,
 }
 
-/// Asks each endpoint for its status, and leaves out learners.
+/// Asks each endpoint for its status, and leaves out learners. Refuses members that are too old.
 pub(crate) fn survey(endpoints: Vec<Endpoint>, credentials: &Credentials) -> Result<(Survey, Access)> {
     let access = addresses::access(&endpoints, credentials)?;
-    Ok((runtime()?.block_on(Survey::new(endpoints, &access)).without_learners(), access))
+    let survey = runtime()?.block_on(Survey::new(endpoints, &access)).without_learners();
+    for (endpoint, response) in &survey.responses {
+        response.iter().try_for_each(|answer| etcd_version::check_member(&endpoint.name, answer.status.version()))?;
+    }
+    Ok((survey, access))
 }
 
 /// Finds the members at `--endpoints`, with the names that they have in their cluster.

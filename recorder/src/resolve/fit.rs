@@ -21,7 +21,7 @@ use crate::ui::terminal;
 
 /// Key prefix of runs that may share a cluster with other clients, and of nothing else, so that the next run removes the
 /// keys of one that was killed.
-const KEY_PREFIX: &str = "laggard/run/";
+pub(crate) const KEY_PREFIX: &str = "laggard/run/";
 
 impl ResolvedCluster {
     /// Adapts the specs to this cluster. All get the same location of the clients, so that they can be compared.

@@ -104,8 +104,8 @@ async fn describe_readers(sockets: &Sockets, address: Address) -> Option<String>
     let (source, before) = MetricsSource::new(sockets, address).locate().await;
     let before = before.ok()?;
     for (method, noun) in [("Watch", "open watch stream"), ("LeaseKeepAlive", "open lease stream")] {
-        let open = count_calls(&before, "grpc_server_started_total", method)
-            - count_calls(&before, "grpc_server_handled_total", method);
+        let open = count_calls(&before, "grpc_server_started_total", "grpc_method", method)
+            - count_calls(&before, "grpc_server_handled_total", "grpc_method", method);
         if open >= 1.0 {
             return Some(format!("{address} has {}", counted(open as u64, noun)));
         }
@@ -113,15 +113,16 @@ async fn describe_readers(sockets: &Sockets, address: Address) -> Option<String>
     tokio::time::sleep(WATCHED).await;
     // A load balancer may lead to another member.
     let after = source.locate().await.1.ok().filter(|after| after.member_id == before.member_id)?;
+    // Every method for keys counts, since a transaction or a stream can read them too.
     let [reads_before, reads_after] =
-        [before, after].map(|page| count_calls(&page, "grpc_server_started_total", "Range"));
+        [before, after].map(|page| count_calls(&page, "grpc_server_started_total", "grpc_service", "etcdserverpb.KV"));
     let reads = reads_after - reads_before;
     (reads > HEALTH_CHECK_READS).then(|| format!("{address} received {reads} reads in {} s", WATCHED.as_secs()))
 }
 
-fn count_calls(page: &MetricsPage, metric: &str, method: &str) -> f64 {
+fn count_calls(page: &MetricsPage, metric: &str, label: &str, value: &str) -> f64 {
     let samples = samples_with_prefix(&page.text, metric);
-    samples.filter(|sample| sample.label("grpc_method") == Some(method)).map(|sample| sample.value).sum()
+    samples.filter(|sample| sample.label(label) == Some(value)).map(|sample| sample.value).sum()
 }
 
 fn describe_connections(member: &MemberContainer) -> Option<String> {

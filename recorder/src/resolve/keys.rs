@@ -1,9 +1,8 @@
 //! Decides whether a run fills its keys before the warm-up, and how many it uses.
 
 use recorder_cluster::etcd::member_name;
-use recorder_cluster::etcd::quota::{DEFAULT_QUOTA_BYTES, usable};
+use recorder_cluster::etcd::quota::{DEFAULT_QUOTA_BYTES, bytes_in_database, usable};
 use recorder_system::error::{Error, Result};
-use recorder_system::host_info;
 use run_folder::RunSpec;
 use run_folder::spec::{ClusterSpec, PendingDefaults};
 use terminal_text::bytes_in_words;
@@ -29,8 +28,7 @@ pub(super) fn fit(spec: &mut RunSpec, defaults: PendingDefaults, is_exclusive: b
     }
     let free_bytes = free_quota_bytes(&spec.cluster);
     let needed_bytes = u64::from(workload.keys) * workload.stored_key_bytes();
-    let database_bytes =
-        u64::from(workload.keys) * bytes_in_pages(workload.stored_key_bytes(), host_info::page_bytes());
+    let database_bytes = u64::from(workload.keys) * bytes_in_database(workload.stored_key_bytes());
     let cause = format!("filling {} keys would write {}", workload.keys, bytes_in_words(needed_bytes));
     let limit = if defaults.keys { DEFAULT_KEYS_BYTES_MAX } else { UNASKED_BYTES_MAX };
     let limit = limit.min(free_bytes / QUOTA_PARTS);
@@ -55,14 +53,6 @@ pub(super) fn fit(spec: &mut RunSpec, defaults: PendingDefaults, is_exclusive: b
     }
 }
 
-/// Returns the space that a key takes in etcd's database, whose pages are as large as the kernel's. Its nodes hold at least
-/// two keys and take whole pages, so values of just over half a page leave them half empty.
-fn bytes_in_pages(key_bytes: u64, page_bytes: u64) -> u64 {
-    let filled_bytes = page_bytes * 9 / 10;
-    let keys_per_node = (filled_bytes / key_bytes).max(2);
-    (keys_per_node * key_bytes).next_multiple_of(page_bytes) / keys_per_node
-}
-
 /// Rounds down to one significant digit.
 fn round_down(count: u64) -> u64 {
     count - count % 10_u64.pow(count.max(1).ilog10())
@@ -80,19 +70,4 @@ fn free_quota_bytes(cluster: &ClusterSpec) -> u64 {
     });
     usable(quotas.min().unwrap_or(OWN_QUOTA_BYTES))
         .saturating_sub(cluster.database.map_or(0, |database| database.bytes))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn predicts_the_database_sizes_that_etcd_reported() {
-        for (value_bytes, measured) in [(1300, 2069), (1900, 2070), (2100, 4118), (5000, 6174), (20_000, 20_681)] {
-            assert!(bytes_in_pages(value_bytes + 80, 4096).abs_diff(measured) < measured / 50, "{value_bytes}");
-        }
-        for (value_bytes, measured) in [(5000, 8339), (8300, 16_531), (20_000, 24_920)] {
-            assert!(bytes_in_pages(value_bytes + 80, 16_384).abs_diff(measured) < measured / 50, "{value_bytes}");
-        }
-    }
 }

@@ -8,6 +8,7 @@ pub mod data_dir;
 
 pub mod error;
 pub mod etcd_flags;
+pub mod etcd_version;
 pub mod file_system;
 pub mod host_info;
 pub mod interference;

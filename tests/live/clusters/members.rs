@@ -1,11 +1,11 @@
 //! Commands on single members of persistent clusters: kill, restart, pause; and the output of `recorder status`.
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
+use end_to_end::external_cluster::raise_no_space;
 use end_to_end::processes::{mentioning, signal, wait_until};
 use end_to_end::user_home::{Home, etcdctl};
 use end_to_end::{Finished, engine, graphviz, mermaid, run};
@@ -217,26 +217,13 @@ fn endpoints_are_asked_and_those_that_refuse_are_named() {
     home.assert_nothing_left();
 }
 
-/// Raises an alarm as a member does that has no room left, by etcd's own interface.
-fn raise_no_space(listener: &str, member_id: &str) {
-    let id = u64::from_str_radix(member_id, 16).expect("an id in hexadecimal");
-    let body = format!(r#"{{"action":"ACTIVATE","memberID":"{id}","alarm":"NOSPACE"}}"#);
-    let mut stream = TcpStream::connect(listener).expect("the listener");
-    let length = body.len();
-    write!(stream, "POST /v3/maintenance/alarm HTTP/1.0\r\nContent-Length: {length}\r\n\r\n{body}")
-        .expect("it is sent");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("an answer");
-    assert!(answer.contains("200 OK"), "{answer}");
-}
-
 #[test]
 fn an_alarm_is_shown_at_the_member_that_raises_it() {
     let home = Home::new();
     let listeners = home.up("");
     assert!(!home.recorder("status").expect_code(0).stdout.contains("alarms"));
     let id = row(&home.status(0), "etcd1")["member_id"].as_str().expect("an id").to_owned();
-    raise_no_space(&listeners[0], &id);
+    raise_no_space(&listeners[0], u64::from_str_radix(&id, 16).expect("an id in hexadecimal"));
     let mut status = Value::Null;
     wait_until("the alarm is everywhere", ELECTION, || {
         status = serde_json::from_str(&home.recorder("status --format json").stdout).unwrap_or_default();

@@ -77,14 +77,16 @@ fn protects_a_small_quota(program: &str, is_in_status: bool) {
         assert!(refused.stderr.contains("its quota of 16.8 MB"), "{}", refused.stderr);
     }
 
-    let fill = format!("{endpoints} --rate 30 --duration 60 --value-size 100000");
+    let fill = format!("{endpoints} --concurrency 1 --duration 60 --value-size 100000");
     let ended = home.recorder(&format!("run filling {fill}")).expect_code(1);
     assert!(ended.stderr.contains(reason), "{}", ended.stderr);
     let recorded = Recorded::labelled(&home.place.results(), "filling");
     assert_eq!(has_warning(&recorded, "the storage quota is unknown"), !is_in_status);
     // Further runs do not add up to the quota.
-    home.recorder(&format!("run second {fill}")).expect_code(if is_in_status { 3 } else { 1 });
-    home.recorder(&format!("run third {fill}")).expect_code(3);
+    for label in ["second", "third", "fourth"] {
+        let ended = home.recorder(&format!("run {label} {fill}"));
+        assert!(ended.error().contains(reason), "{}", ended.stderr);
+    }
     assert_eq!(cluster.etcdctl("alarm list").expect_code(0).stdout, "");
     cluster.etcdctl("put other client").expect_code(0);
 }

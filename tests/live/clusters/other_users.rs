@@ -4,13 +4,16 @@ use std::io::Read;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use end_to_end::external_cluster::Foreign;
+use end_to_end::processes::wait_until;
 use end_to_end::requirements::can_switch_user;
 use end_to_end::user_home::{Home, etcdctl};
 use end_to_end::{NOBODY, Workplace, run, skip};
 
 const SHORT: &str = "--duration 0.2 --warm-up 0";
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn assert_unlimited_load_is_refused(members: &Foreign, commands: &[&str], sign: &str) {
     let place = Workplace::new();
@@ -44,12 +47,15 @@ fn cluster_with_a_watcher_gets_only_the_load_that_the_user_gave() {
 #[test]
 fn cluster_with_writers_or_readers_gets_no_unlimited_load() {
     let members = Foreign::start(1, "");
-    for (request, sign) in [("put key value", "write"), ("get key", "reads")] {
+    let read_in_transaction = r"printf '\nget key\n\n\n' | etcdctl txn";
+    for (request, sign) in
+        [("etcdctl put key value", "write"), ("etcdctl get key", "reads"), (read_in_transaction, "reads")]
+    {
         let is_done = AtomicBool::new(false);
         let result = std::thread::scope(|scope| {
             scope.spawn(|| {
                 while !is_done.load(Ordering::Relaxed) {
-                    members.etcdctl(request);
+                    run(Command::new("sh").args(["-c", request]).env("ETCDCTL_ENDPOINTS", members.typed()));
                 }
             });
             let result =
@@ -68,6 +74,25 @@ fn cleanup_of_a_test_spares_the_cluster_of_up() {
     etcdctl(&listener, "put mine kept").expect_code(0);
     assert!(home.recorder("test --cleanup").expect_code(0).stderr.contains("`recorder down`"));
     assert_eq!(etcdctl(&listener, "get mine --print-value-only").stdout, "kept\n");
+}
+
+#[test]
+fn faults_clear_removes_the_keys_of_a_killed_recorder_and_no_others() {
+    let home = Home::new();
+    let listener = home.up("--nodes 1").remove(0);
+    etcdctl(&listener, "put laggard/mine kept").expect_code(0);
+    let keys = || etcdctl(&listener, "get laggard/ --prefix --keys-only").expect_code(0).stdout;
+    let mut command = home.command(&format!("run x --rate 50 --duration 5m --endpoints {listener}"));
+    let mut recorder = command.stderr(Stdio::null()).spawn().unwrap();
+    wait_until("the run writes", TIMEOUT, || keys().contains("laggard/run/"));
+    let spared = home.recorder("faults clear").expect_code(0);
+    assert!(spared.stderr.contains("another recorder") && keys().contains("laggard/run/"), "{spared:?}");
+
+    recorder.kill().and_then(|()| recorder.wait()).unwrap();
+    wait_until("the keys are removed", TIMEOUT, || {
+        home.recorder("faults clear").expect_code(0).stdout.contains("of a killed recorder")
+    });
+    assert_eq!(keys().trim(), "laggard/mine");
 }
 
 #[test]

@@ -4,6 +4,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use end_to_end::external_cluster::Foreign;
+use end_to_end::proxies::forward_replacing;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
 use end_to_end::{run, skip, workspace};
@@ -60,6 +62,20 @@ fn works(program: &str) {
     ] {
         assert!(row[column].is_number(), "no {column} on etcd {version}: {row}");
     }
+}
+
+/// No supported distribution has such a version, so a current member poses as one.
+#[test]
+fn running_members_older_than_3_4_are_refused() {
+    let (home, members) = (Home::new(), Foreign::start(1, ""));
+    let version = members.status()["version"].as_str().expect("a version").to_owned();
+    let old_version = format!("3.3{}", &version[3..]);
+    let endpoint = forward_replacing(&members.endpoints[0], &version, &old_version);
+    for command in ["run x --duration 1", "sweep --fault none --duration 1", "bench", "test"] {
+        let refused = home.recorder(&format!("{command} --endpoints {endpoint}")).expect_code(3);
+        assert!(refused.error().contains(&format!("etcd {old_version}, but 3.4 or later")), "{}", refused.stderr);
+    }
+    assert_eq!(members.status()["header"]["revision"], 1);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Starts etcd clusters that the recorder does not manage: plain processes on loopback, as users run them.
 
-use std::net::{IpAddr, Ipv4Addr, TcpListener};
+use std::io::{Read, Write};
+use std::net::{IpAddr, Ipv4Addr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -158,6 +159,15 @@ impl Foreign {
         self.endpoints.join(",")
     }
 
+    /// Returns the status of the first member, as etcdctl prints it.
+    ///
+    /// # Panics
+    /// When it does not respond.
+    pub fn status(&self) -> serde_json::Value {
+        let printed = self.etcdctl("endpoint status --write-out json").expect_code(0).stdout;
+        serde_json::from_str::<serde_json::Value>(&printed).expect("etcdctl prints JSON")[0]["Status"].take()
+    }
+
     /// Kills a member.
     ///
     /// # Panics
@@ -174,4 +184,19 @@ impl Drop for Foreign {
             let _ = member.kill().and_then(|()| member.wait());
         }
     }
+}
+
+/// Raises an alarm as a member does that has no room left, by etcd's own interface.
+///
+/// # Panics
+/// When the member refuses.
+pub fn raise_no_space(listener: &str, member_id: u64) {
+    let body = format!(r#"{{"action":"ACTIVATE","memberID":"{member_id}","alarm":"NOSPACE"}}"#);
+    let mut stream = TcpStream::connect(listener).expect("the listener");
+    let length = body.len();
+    write!(stream, "POST /v3/maintenance/alarm HTTP/1.0\r\nContent-Length: {length}\r\n\r\n{body}")
+        .expect("it is sent");
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).expect("an answer");
+    assert!(answer.contains("200 OK"), "{answer}");
 }

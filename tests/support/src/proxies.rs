@@ -71,6 +71,50 @@ pub fn forward(members: &[String], prefix: &'static [u8]) -> String {
     address
 }
 
+/// Forwards connections to a member, and replaces `old` by `new` in what the member sends. Returns its address.
+///
+/// # Panics
+/// When it cannot listen, or the two differ in length.
+pub fn forward_replacing(member: &str, old: &str, new: &str) -> String {
+    assert_eq!(old.len(), new.len(), "the messages state their lengths");
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let address = listener.local_addr().expect("it is bound").to_string();
+    let [member, old, new] = [member, old, new].map(str::to_owned);
+    std::thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let Ok(member) = TcpStream::connect(&member) else { continue };
+            let responses =
+                Replacing { inner: member.try_clone().expect("a socket"), old: old.clone(), new: new.clone() };
+            std::thread::spawn(move || {
+                std::thread::scope(|scope| {
+                    scope.spawn(|| copy(responses, &client));
+                    copy(&client, &member);
+                });
+            });
+        }
+    });
+    address
+}
+
+/// Replaces text within each read, which holds a small response whole.
+struct Replacing {
+    inner: TcpStream,
+    old: String,
+    new: String,
+}
+
+impl Read for Replacing {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.inner.read(buffer)?;
+        for start in 0..length {
+            if buffer[start..length].starts_with(self.old.as_bytes()) {
+                buffer[start..start + self.new.len()].copy_from_slice(self.new.as_bytes());
+            }
+        }
+        Ok(length)
+    }
+}
+
 fn relay(mut client: &TcpStream, member: &TcpStream, prefix: &[u8]) -> io::Result<()> {
     let mut start = vec![0; prefix.len()];
     client.read_exact(&mut start)?;

@@ -428,10 +428,6 @@ impl Platform for Containers {
         members::footprint(&self.cluster, &self.sidecars)
     }
 
-    fn belongs_to_user(&self) -> bool {
-        self.adopted && !self.cluster.made_by_us
-    }
-
     fn etcdctl(&self) -> String {
         format!("docker exec {} etcdctl", self.cluster.members[0].name)
     }

@@ -11,7 +11,7 @@ use recorder_faults::faults::placement::Site;
 use recorder_faults::faults::protocol::ProcessKind;
 use recorder_faults::faults::{self, Mechanism};
 use recorder_system::error::{Error, Result};
-use recorder_system::reporter;
+use recorder_system::{etcd_version, reporter};
 use tracing::debug;
 
 use super::member_index::MemberIndex;
@@ -98,10 +98,6 @@ impl Platform for Endpoints {
         true
     }
 
-    fn may_have_other_users(&self) -> bool {
-        true
-    }
-
     fn knows_peer_addresses(&self) -> bool {
         false
     }
@@ -158,6 +154,9 @@ impl Cluster {
             }
             tokio::time::sleep(LEADER_POLL).await;
         };
+        for (member, answer) in self.members.iter().zip(&answers) {
+            answer.iter().try_for_each(|answer| etcd_version::check_member(&member.name, answer.status.version()))?;
+        }
         let silent: Vec<_> = self
             .members
             .iter()

@@ -119,12 +119,6 @@ impl Cluster {
         }
     }
 
-    /// Returns the size of the largest database among the members that respond.
-    pub async fn largest_db_bytes(&self) -> Option<u64> {
-        let statuses = join_all(self.members.iter().map(|member| member.status(STATUS_TIMEOUT))).await;
-        statuses.iter().flatten().map(db_size).max()
-    }
-
     fn has_responded(&self, index: usize) -> bool {
         self.members[index].id.get() != 0 || self.member_index.is_shared(index)
     }

@@ -99,16 +99,6 @@ pub trait Platform: Debug + Send + Sync {
         false
     }
 
-    /// Whether the cluster must be assumed to have other users, whose writes a full database would stop.
-    fn may_have_other_users(&self) -> bool {
-        false
-    }
-
-    /// Whether the recorder did not create the cluster, and so must leave it fit for use.
-    fn belongs_to_user(&self) -> bool {
-        self.may_have_other_users()
-    }
-
     /// Returns the command that runs etcdctl where it reaches the members' own addresses.
     fn etcdctl(&self) -> String {
         "etcdctl".to_owned()

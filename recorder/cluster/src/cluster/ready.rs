@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use itertools::Itertools;
 use recorder_system::address::Address;
 use recorder_system::error::{Error, Result};
-use recorder_system::reporter;
+use recorder_system::{etcd_version, reporter};
 use tracing::debug;
 
 use super::{Cluster, Member, Ports, STATUS_TIMEOUT};
@@ -42,6 +42,9 @@ impl Cluster {
         loop {
             self.platform.check().await?;
             let statuses = join_all(self.members.iter().map(|member| member.status(status_timeout))).await;
+            for (member, status) in self.members.iter().zip(&statuses) {
+                status.iter().try_for_each(|status| etcd_version::check_member(&member.name, status.version()))?;
+            }
             let leader = |status: &std::result::Result<StatusResponse, String>| {
                 status.as_ref().ok().map(StatusResponse::leader).filter(|leader| *leader != 0)
             };

@@ -15,6 +15,7 @@ use super::identity::{self, Identity};
 use super::query::Answer;
 use crate::etcd::action::Condition;
 use crate::etcd::problem::{self, Problem};
+use crate::transport::client;
 
 /// Status of a cluster and its members at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -140,9 +141,9 @@ impl MemberStatusRow {
             role,
             raft_term: Some(answer.raft_term()),
             leader_id: leader.map(hexadecimal),
-            raft_index: Some(answer.raft_index()),
-            raft_applied_index: Some(answer.raft_applied_index()),
-            db_size_bytes: Some(answer.db_size()),
+            raft_index: client::reported(answer.raft_index()),
+            raft_applied_index: client::reported(answer.raft_applied_index()),
+            db_size_bytes: client::reported(answer.db_size()),
             version: Some(printable(answer.version())),
             problem: (!problems.is_empty()).then(|| Problem { causes: problems, ..Problem::default() }),
             reported,

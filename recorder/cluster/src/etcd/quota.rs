@@ -1,10 +1,11 @@
 //! The storage quota of a cluster, and how much of it a run may use.
 
+use recorder_system::host_info;
 use terminal_text::bytes_in_words;
 
 /// A member's quota where `--quota-backend-bytes` is not set.
 pub const DEFAULT_QUOTA_BYTES: u64 = 2 << 30;
-/// One part in this many of the quota is left free, for the users and for what is written between two checks.
+/// One part in this many of the quota is left free, for the cluster's other clients.
 const LEFT_FREE: u64 = 8;
 /// While the quota is unknown, the database may grow by one part in this many, or by [`UNKNOWN_GROWTH_BYTES`].
 const UNKNOWN_GROWTH: u64 = 16;
@@ -17,6 +18,19 @@ pub(crate) const UNKNOWN_NEXT_STEP: &str =
 /// Returns how much of a quota may be used.
 pub fn usable(quota_bytes: u64) -> u64 {
     quota_bytes - quota_bytes / LEFT_FREE
+}
+
+/// Returns the space in etcd's database for one revision of a key, given its size with the value and the metadata.
+pub fn bytes_in_database(revision_bytes: u64) -> u64 {
+    bytes_in_pages(revision_bytes, host_info::page_bytes())
+}
+
+/// The database's pages are as large as the kernel's. Its nodes hold at least two revisions and take whole pages, so values
+/// of just over half a page leave them half empty.
+fn bytes_in_pages(revision_bytes: u64, page_bytes: u64) -> u64 {
+    let filled_bytes = page_bytes * 9 / 10;
+    let revisions_per_node = (filled_bytes / revision_bytes).max(2);
+    (revisions_per_node * revision_bytes).next_multiple_of(page_bytes) / revisions_per_node
 }
 
 /// The storage quota of a cluster.
@@ -73,6 +87,16 @@ impl Quota {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn predicts_the_database_sizes_that_etcd_reported() {
+        for (value_bytes, measured) in [(1300, 2069), (1900, 2070), (2100, 4118), (5000, 6174), (20_000, 20_681)] {
+            assert!(bytes_in_pages(value_bytes + 80, 4096).abs_diff(measured) < measured / 50, "{value_bytes}");
+        }
+        for (value_bytes, measured) in [(5000, 8339), (8300, 16_531), (20_000, 24_920)] {
+            assert!(bytes_in_pages(value_bytes + 80, 16_384).abs_diff(measured) < measured / 50, "{value_bytes}");
+        }
+    }
 
     #[test]
     fn an_eighth_stays_free() {

@@ -52,6 +52,11 @@ pub fn member_id(status: &StatusResponse) -> u64 {
     status.header().map_or(0, ResponseHeader::member_id)
 }
 
+/// Returns an index, a revision or a size of a status. These are never 0, which is what gRPC gives for a missing field.
+pub fn reported<T: Default + PartialEq>(value: T) -> Option<T> {
+    (value != T::default()).then_some(value)
+}
+
 /// Returns an error's cause in few words.
 pub fn reason(error: &etcd_client::Error) -> String {
     let mut cause: Option<&(dyn std::error::Error + 'static)> = Some(error);

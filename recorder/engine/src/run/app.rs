@@ -9,7 +9,7 @@ use run_folder::Manifest;
 use super::scenario::Scenario;
 use crate::app::{App, KEY_PREFIX, definition};
 use crate::run::PlannedRun;
-use crate::workload::cleanup;
+use crate::workload::cleanup::{self, KeyRange};
 
 impl Scenario<'_> {
     /// Prepares the run's application, if it has one.
@@ -54,19 +54,19 @@ impl Scenario<'_> {
     /// Returns a warning if keys may be left.
     async fn remove_app_keys(&self) -> Option<String> {
         let cluster = self.cluster;
-        let is_shared = cluster.adopted || cluster.platform.may_have_other_users();
         let is_reused = cluster.served_runs > 0 || self.setting.keeps_cluster;
-        if !(is_shared || is_reused) || !self.spec.workload.app.as_deref().is_some_and(definition::uses_prefix) {
+        if !(cluster.adopted || is_reused) || !self.spec.workload.app.as_deref().is_some_and(definition::uses_prefix) {
             return None;
         }
         let members: Vec<_> =
             cluster.members.iter().map(|member| (member.name.clone(), member.client_address)).collect();
         let sockets = cluster.client.sockets().clone();
-        let problem =
-            match cluster.client.run(async move { cleanup::remove_at(&members, &sockets, KEY_PREFIX).await }).await {
-                Ok(removed) => removed.err()?.to_string(),
-                Err(error) => error.one_line(),
-            };
+        let keys = [KeyRange::with_prefix(KEY_PREFIX)];
+        let problem = match cluster.client.run(async move { cleanup::remove_at(&members, &sockets, &keys).await }).await
+        {
+            Ok(removed) => removed.err()?.to_string(),
+            Err(error) => error.one_line(),
+        };
         Some(format!(
             "the application's keys may remain in the cluster ({problem}); run `etcdctl del --prefix {KEY_PREFIX}` to \
              remove them"

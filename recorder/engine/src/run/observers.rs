@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures_util::future::OptionFuture;
 use recorder_cluster::cluster::Cluster;
-use recorder_cluster::cluster::quota::QuotaWatch;
 use recorder_faults::faults::{placement, target};
 use recorder_system::clock::RunClock;
 use recorder_system::error::{Error, Result};
@@ -16,7 +15,6 @@ use tokio::sync::watch;
 
 use super::manifest::Usage;
 use super::scenario::Scenario;
-use super::start::is_quota_watched;
 use super::timeline::probe::Probes;
 use crate::app::App;
 use crate::recording::RowSink;
@@ -87,13 +85,10 @@ impl Observers {
 
     /// Waits for the first event that ends the run early.
     pub(super) async fn first_trouble(&self, scenario: &Scenario<'_>, app: Option<&App>) -> Error {
-        let Scenario { spec, cluster, recording, setting, is_in_series, .. } = *scenario;
+        let Scenario { cluster, recording, setting, .. } = *scenario;
         tokio::select! {
             error = member_failure(cluster) => error,
-            error = quota_exhaustion(cluster), if is_quota_watched(spec, cluster) => {
-                // No further run has room either.
-                if is_in_series { Error::environment(error) } else { error }
-            }
+            error = cluster.run_out_of_room() => error,
             error = reported(recording.failure()) => error,
             Some(error) = OptionFuture::from(app.map(|app| reported(app.failure()))) => error,
             error = reported(self.stall_detector.trouble()) => error,
@@ -108,13 +103,6 @@ pub(super) async fn member_failure(cluster: &Cluster) -> Error {
         if let Err(error) = cluster.platform.check().await {
             return error;
         }
-    }
-}
-
-async fn quota_exhaustion(cluster: &Cluster) -> Error {
-    match QuotaWatch::new(cluster).await {
-        Ok(watch) => watch.run_out().await,
-        Err(error) => error,
     }
 }
 

@@ -30,8 +30,10 @@ pub struct PlannedRun {
     pub requires_congestion_control: bool,
     /// Whether its faults are independent trials, so that one that is not confirmed does not spoil the others.
     pub has_independent_faults: bool,
-    /// The bytes that it will write, if it is one of the runs of `recorder bench`.
-    pub benchmark_bytes: Option<u64>,
+    /// Whether it is one of the runs of `recorder bench`.
+    pub is_benchmark: bool,
+    /// The room in the database for later runs without which this one is useless.
+    pub later_bytes: u64,
 }
 
 impl PlannedRun {

@@ -35,7 +35,6 @@ pub(super) struct Scenario<'a> {
     pub(super) recording: &'a Recording,
     pub(super) setting: &'a Setting<'a>,
     pub(super) keep_raw: bool,
-    pub(super) is_in_series: bool,
     pub(super) has_independent_faults: bool,
     pub(super) is_benchmark: bool,
 }
@@ -103,7 +102,10 @@ impl Scenario<'_> {
         let route = Arc::new(start::route(spec, cluster, reachable_leader.unwrap_or(0)));
         // If a signal interrupts these, dropping the cluster's clients ends their requests.
         let preparing = Workloads::prepare(spec, cluster, route.clone(), recording.sink().clone(), self.is_benchmark);
-        let workload = unless_interrupted(&setting.signals, preparing).await?;
+        let workload = tokio::select! {
+            workload = unless_interrupted(&setting.signals, preparing) => workload?,
+            error = cluster.run_out_of_room() => return Err(error),
+        };
         manifest.warnings.extend_from_slice(workload.notes());
         let revision_before = unless_interrupted(&setting.signals, final_state::revision(spec, cluster)).await?;
         manifest.store = Some(Store { revision_before, ..Store::default() });

@@ -4,7 +4,6 @@ use std::any::Any;
 
 use recorder_cluster::cluster::Cluster;
 use recorder_cluster::cluster::containers::{self, Containers, ImageRequest};
-use recorder_cluster::cluster::quota::QuotaWatch;
 use recorder_cluster::etcd::filled_data::FilledData;
 use recorder_cluster::etcd::{Program, member_name};
 use recorder_faults::faults::{congestion_control, target};
@@ -15,12 +14,10 @@ use recorder_system::signals::{Signals, unless_interrupted};
 use run_folder::RunFolder;
 use run_folder::spec::{Backend, ClientPlace, CongestionControl, RunSpec, Target};
 
-use crate::run::PlannedRun;
-
-use crate::run::LiveRun;
 use crate::run::source::{ClusterOptions, ClusterSource, RunningMembers};
 use crate::run::timeline::Ready;
-use crate::workload::database;
+use crate::run::{LiveRun, PlannedRun, room};
+use crate::workload::database::Filling;
 use crate::workload::operation_generator::OperationGenerator;
 use crate::workload::route::Route;
 
@@ -80,7 +77,14 @@ async fn prepare(
         if cluster.served_runs == 0 {
             inspect(planned, setting.options, &mut cluster).await?;
         }
-        fill_database(planned, setting.members, &mut cluster).await?;
+        let filling = match Filling::new(&planned.spec) {
+            Some(filling) if !filling.is_present(&cluster).await? => Some(filling),
+            _ => None,
+        };
+        room::reserve(planned, &cluster, filling.as_ref()).await?;
+        if let Some(filling) = filling {
+            fill_database(planned, setting.members, &filling, &mut cluster).await?;
+        }
         cluster.establish_conditions().await?;
         if let Some(member) = client_member(&planned.spec, &cluster).await? {
             cluster.place_clients(member)?;
@@ -157,29 +161,10 @@ async fn new_cluster(planned: &PlannedRun, setting: &Setting<'_>, folder: &RunFo
 /// Finds the metrics of a new cluster and, where it matters, its quota.
 async fn inspect(planned: &PlannedRun, options: &ClusterOptions, cluster: &mut Cluster) -> Result<()> {
     let pages = cluster.locate_metrics(options.metrics_endpoints.as_deref()).await?;
-    let workload = &planned.spec.workload;
-    let fills_running_members = workload.filled
-        && planned.benchmark_bytes.is_none()
-        && (cluster.adopted || cluster.platform.may_have_other_users());
-    if is_quota_watched(&planned.spec, cluster) || planned.spec.cluster.database.is_some() || fills_running_members {
+    if cluster.adopted || planned.spec.cluster.database.is_some() {
         cluster.read_quota(&pages, options.quota).await;
     }
-    if fills_running_members {
-        // etcd's pages can be half empty.
-        let bytes = 2 * u64::from(workload.keys) * workload.stored_key_bytes();
-        QuotaWatch::new(cluster).await?.check("--fill-keys, --keys and --value-size", bytes).await?;
-    }
-    if cluster.platform.belongs_to_user() {
-        // Only a benchmark knows how much it will write.
-        let bytes = planned.benchmark_bytes.unwrap_or(0);
-        QuotaWatch::new(cluster).await?.check("--operations, --duration and --value-size", bytes).await?;
-    }
     Ok(())
-}
-
-/// Whether a run has to end before the quota is used up, which would stop the writes of the cluster's other users too.
-pub(super) fn is_quota_watched(spec: &RunSpec, cluster: &Cluster) -> bool {
-    cluster.platform.belongs_to_user() || cluster.adopted && !spec.workload.key_prefix.is_empty()
 }
 
 /// Returns where the run's filled database is kept for others, if it is.
@@ -191,17 +176,20 @@ fn filled_data(planned: &PlannedRun, programs: &[Program]) -> Option<FilledData>
     FilledData::of(planned.filled_databases.as_deref()?, programs, planned.spec.cluster.database?)
 }
 
-/// Fills the database if the run asks for that and it is not yet full, and keeps the data for other runs. Members of a
-/// sandbox are restarted then: a member that has read its database at its start is several times as fast in maintaining it.
-async fn fill_database(planned: &PlannedRun, members: &ClusterSource, cluster: &mut Cluster) -> Result<()> {
-    let was_filled = database::fill(&planned.spec, cluster).await?;
-    match members {
-        ClusterSource::Programs(programs) if was_filled => {
-            cluster.platform.restart_all(filled_data(planned, programs).as_ref()).await?;
-            cluster.wait_until_ready().await
-        }
-        _ => Ok(()),
+/// Fills the database, and keeps the data for other runs. Members of a sandbox are restarted then: a member that has read
+/// its database at its start is several times as fast in maintaining it.
+async fn fill_database(
+    planned: &PlannedRun,
+    members: &ClusterSource,
+    filling: &Filling,
+    cluster: &mut Cluster,
+) -> Result<()> {
+    if let Err(error) = filling.write(cluster).await {
+        return room::conclude(planned, cluster, Err(error)).await;
     }
+    let ClusterSource::Programs(programs) = members else { return Ok(()) };
+    cluster.platform.restart_all(filled_data(planned, programs).as_ref()).await?;
+    cluster.wait_until_ready().await
 }
 
 /// Checks the version of members that the recorder did not start, which is known only once they run.

@@ -1,18 +1,23 @@
 //! Sends a burst of load to one member, for `--do write-burst` and `--do read-burst`. Its requests are the fault, so
 //! they are counted, but not recorded as operations.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::{GetOptions, KvClient};
 use futures_util::future::join_all;
 use recorder_cluster::cluster::Cluster;
 use recorder_cluster::cluster::maintenance::Seen;
+use recorder_cluster::cluster::write_budget::WriteBudget;
 use recorder_cluster::transport::client::{client, reason};
 use recorder_system::error::Result;
 use run_folder::RunSpec;
+use run_folder::operation::Kind;
 use run_folder::spec::BurstKind;
 use terminal_text::bytes_in_words;
 use tokio::time::Instant;
+
+use super::space;
 
 /// A read asks for as many keys as fit in this size.
 const READ_BYTES: u64 = 32 << 20;
@@ -27,6 +32,9 @@ struct Requests {
     kind: BurstKind,
     prefix: String,
     value: Vec<u8>,
+    /// The room for each put in the database.
+    put_bytes: u64,
+    budget: Arc<WriteBudget>,
     keys_max: i64,
     until: Instant,
 }
@@ -55,6 +63,8 @@ pub(crate) async fn send(
         kind,
         prefix: workload.key_prefix.clone(),
         value: vec![b'x'; workload.value_bytes as usize],
+        put_bytes: space::request_bytes(workload, Kind::Put),
+        budget: cluster.budget.clone(),
         keys_max: (READ_BYTES / (value_bytes + u64::from(workload.key_bytes) + KEY_OVERHEAD_BYTES)).max(1) as i64,
         until: Instant::now() + length,
     };
@@ -95,6 +105,7 @@ impl Requests {
     async fn send_one(&self, member: &mut KvClient, number: u16) -> std::result::Result<usize, etcd_client::Error> {
         match self.kind {
             BurstKind::Write => {
+                self.budget.spend(self.put_bytes).await;
                 member.put(format!("{}burst/{number}", self.prefix), self.value.clone(), None).await?;
                 Ok(self.value.len())
             }

@@ -1,5 +1,6 @@
 //! Removes a workload's keys, and no others, from a cluster that outlives the run.
 
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use etcd_client::{DeleteOptions, GetOptions};
@@ -35,18 +36,46 @@ impl std::fmt::Display for Left {
     }
 }
 
-/// Removes every key that begins with `prefix`.
-pub async fn remove(endpoints: &[Endpoint], access: &Access, prefix: &str) -> Result<(), Left> {
+/// A range of keys.
+#[derive(Debug, Clone)]
+pub struct KeyRange(Range<Vec<u8>>);
+
+impl KeyRange {
+    /// Returns the keys that begin with `prefix`, which is text and not empty.
+    pub fn with_prefix(prefix: &str) -> Self {
+        let mut end = prefix.as_bytes().to_vec();
+        *end.last_mut().expect("an empty prefix would stand for the user's keys too") += 1;
+        Self(prefix.into()..end)
+    }
+
+    /// Returns the keys before and after `inner`, which lies within this range.
+    pub fn without(self, inner: Self) -> Vec<Self> {
+        vec![Self(self.0.start..inner.0.start), Self(inner.0.end..self.0.end)]
+    }
+}
+
+/// Removes these keys, and returns their number.
+pub async fn remove(endpoints: &[Endpoint], access: &Access, keys: &[KeyRange]) -> Result<u64, Left> {
     let members: Vec<_> = endpoints.iter().map(|endpoint| (endpoint.name.clone(), endpoint.address)).collect();
-    remove_at(&members, &Sockets::own(access.clone()), prefix).await
+    remove_at(&members, &Sockets::own(access.clone()), keys).await
 }
 
 /// As [`remove`], at the members with these names and addresses.
-pub async fn remove_at(members: &[(String, Address)], sockets: &Sockets, prefix: &str) -> Result<(), Left> {
+pub async fn remove_at(members: &[(String, Address)], sockets: &Sockets, keys: &[KeyRange]) -> Result<u64, Left> {
     let removed = async {
         let serving = serving(members, sockets).await.map_err(Left::Unserved)?;
-        tracing::debug!(prefix, members = serving.len(), "removing the keys");
-        remove_pages(&serving, sockets, prefix).await.map_err(Left::Unremoved)
+        tracing::debug!(members = serving.len(), "removing the keys");
+        let mut clients = Vec::new();
+        for address in serving {
+            let client = transport::client(sockets, address).await;
+            clients.push(client.map_err(|error| Left::Unremoved(error.one_line()))?.kv_client());
+        }
+        let mut clients = Failover::new(clients);
+        let mut count = 0;
+        for range in keys {
+            count += remove_pages(&mut clients, range).await.map_err(Left::Unremoved)?;
+        }
+        Ok(count)
     };
     let removed = tokio::time::timeout(TIMEOUT, removed).await;
     removed.unwrap_or_else(|_| Err(Left::Unremoved(format!("timed out after {} s", TIMEOUT.as_secs()))))
@@ -78,28 +107,25 @@ async fn serving(members: &[(String, Address)], sockets: &Sockets) -> Result<Vec
 }
 
 /// Removes the keys in pages: a member that applies a removal does nothing else, and the cluster has other users.
-async fn remove_pages(addresses: &[Address], sockets: &Sockets, prefix: &str) -> Result<(), String> {
-    let mut members = Vec::new();
-    for address in addresses {
-        let client = transport::client(sockets, *address).await.map_err(|error| error.one_line())?;
-        members.push(client.kv_client());
-    }
-    let mut asked = Failover::new(members);
+async fn remove_pages(members: &mut Failover, KeyRange(keys): &KeyRange) -> Result<u64, String> {
+    let first = keys.start.as_slice();
+    let mut count = 0;
     loop {
-        let options = GetOptions::new().with_prefix().with_limit(PAGE_KEYS).with_keys_only();
-        let page = asked
+        let options = GetOptions::new().with_range(keys.end.clone()).with_limit(PAGE_KEYS).with_keys_only();
+        let page = members
             .ask(|mut member| {
                 let options = options.clone();
-                async move { member.get(prefix, Some(options)).await }
+                async move { member.get(first, Some(options)).await }
             })
             .await?;
-        let Some(last) = page.kvs().last() else { return Ok(()) };
+        let Some(last) = page.kvs().last() else { return Ok(count) };
         let options = DeleteOptions::new().with_range([last.key(), &[0]].concat());
-        asked
+        members
             .ask(|mut member| {
                 let options = options.clone();
-                async move { member.delete(prefix, Some(options)).await }
+                async move { member.delete(first, Some(options)).await }
             })
             .await?;
+        count += page.kvs().len() as u64;
     }
 }

@@ -22,6 +22,7 @@ use tracing::trace;
 use super::operation_generator::OperationContent;
 use super::outcome::{classify, is_too_large, ran_out_of_files};
 use super::requests::{Requests, RunningRequests};
+use super::space;
 
 /// Limit on a response. A key may hold a value of the largest `--value-size` from an earlier run.
 const ANSWER_BYTES: usize = 65 << 20;
@@ -155,6 +156,12 @@ impl RunningRequests {
         if left_ns <= 0 {
             return self.unsent(due, ErrorKind::Deadline);
         }
+        let bytes = space::request_bytes(self.spec(), draw.kind);
+        tokio::select! {
+            biased;
+            () = self.requests.budget.spend(bytes) => {}
+            () = self.context.stopping() => return self.unsent(due, ErrorKind::Interrupted),
+        }
         let row = self.row(due, draw);
         // Pinned here, because `timeout` would copy the whole future.
         let asking = std::pin::pin!(self.ask(client, draw, row));
@@ -200,6 +207,9 @@ impl RunningRequests {
             }
             Err(_) => Operation { outcome: Outcome::Unknown, error: Some(ErrorKind::Deadline), ..row },
         };
+        if row.outcome == Outcome::Failed || row.txn_succeeded == Some(false) {
+            self.requests.budget.refund(bytes);
+        }
         Operation { start_ns: Some(start_ns), end_ns, ..row }
     }
 

@@ -4,14 +4,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use etcd_client::{GetOptions, GetResponse, KvClient, Txn, TxnOp};
-use futures_util::future::join_all;
+use futures_util::FutureExt;
+use futures_util::future::try_join_all;
 use recorder_cluster::cluster::Cluster;
-use recorder_cluster::cluster::quota::QuotaWatch;
+use recorder_cluster::cluster::write_budget::WriteBudget;
+use recorder_cluster::etcd::quota::bytes_in_database;
 use recorder_system::error::{Error, Result};
 use recorder_system::reporter;
 use run_folder::RunSpec;
-use run_folder::spec::DatabaseSpec;
+use run_folder::spec::{DatabaseSpec, KEY_METADATA_BYTES};
 use terminal_text::bytes_in_words;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::client::clients_of;
 use super::failover::Failover;
@@ -25,59 +28,105 @@ pub(super) const BATCH_PUTS_MAX: u64 = 128;
 const FILLERS: u64 = 64;
 /// Share of the asked size, in percent, that a database which was filled before must still hold.
 const HELD_PERCENT: u64 = 90;
+/// Digits of a key's number.
+const KEY_DIGITS: usize = 8;
 
-/// Fills the database, unless an earlier run on this cluster did so and nothing was deleted since. Returns whether it did.
-pub(crate) async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
-    let Some(database) = spec.cluster.database else { return Ok(false) };
-    let puts = database.revisions();
-    let keys = (puts * u64::from(100 - database.history_percent) / 100).max(1);
-    // A transaction must not write a key twice.
-    let batch_puts = (BATCH_BYTES / database.value_bytes).clamp(1, BATCH_PUTS_MAX).min(keys);
-    let prefix = format!("{}fill/", spec.workload.key_prefix);
-    let members = Failover::new(clients_of(cluster, None).await?);
-    let is_large = cluster.used_bytes().await >= database.bytes / 100 * HELD_PERCENT;
-    if is_large && cluster.client.run(count_intact_keys(members.clone(), prefix.clone(), database)).await? == Some(keys)
-    {
-        return Ok(false);
+/// Returns the prefix of the filled keys, given that of all the run's keys.
+pub fn key_prefix(run_prefix: &str) -> String {
+    format!("{run_prefix}fill/")
+}
+
+/// The writes that give a database its size.
+#[derive(Debug, Clone)]
+pub(crate) struct Filling {
+    database: DatabaseSpec,
+    prefix: String,
+    pub(super) keys: u64,
+}
+
+impl Filling {
+    /// Returns `None` for a run without `--db-size`.
+    pub(crate) fn new(spec: &RunSpec) -> Option<Self> {
+        let database = spec.cluster.database?;
+        let keys = (database.revisions() * u64::from(100 - database.history_percent) / 100).max(1);
+        Some(Self { database, prefix: key_prefix(&spec.workload.key_prefix), keys })
     }
-    let mut quota = QuotaWatch::new(cluster).await?;
-    quota.check("--db-size", database.bytes).await?;
-    reporter::status(format_args!("filling the database with {} of data", bytes_in_words(database.bytes)));
-    let next = Arc::new(AtomicU64::new(0));
-    let fillers = (0..FILLERS).map(|_| {
-        let (members, next, prefix) = (members.clone(), next.clone(), prefix.clone());
-        cluster.client.spawn(async move {
-            let mut members = members;
-            let value = vec![b'x'; database.value_bytes as usize];
-            loop {
-                let first = next.fetch_add(batch_puts, Ordering::Relaxed);
-                if first >= puts {
-                    return Ok(());
-                }
-                // Keys are overwritten in turn, so that their earlier values become history.
-                let batch: Vec<_> = (first..puts.min(first + batch_puts))
-                    .map(|number| TxnOp::put(format!("{prefix}{:08}", number % keys), value.clone(), None))
-                    .collect();
-                let txn = Txn::new().and_then(batch);
-                members
-                    .ask(|mut member: KvClient| {
-                        let txn = txn.clone();
-                        async move { member.txn(txn).await }
-                    })
-                    .await?;
-            }
-        })
-    });
-    let filled = async {
-        for filler in join_all(fillers).await {
-            let filled = filler.unwrap_or_else(|error| Err(error.to_string()));
-            filled.map_err(|problem| Error::run(format!("--db-size: cannot fill the database: {problem}")))?;
+
+    pub(super) fn key_bytes(&self) -> u64 {
+        (self.prefix.len() + KEY_DIGITS) as u64
+    }
+
+    /// Returns the room for one of its values.
+    pub(super) fn put_bytes(&self) -> u64 {
+        bytes_in_database(self.key_bytes() + self.database.value_bytes + KEY_METADATA_BYTES)
+    }
+
+    /// Returns the room for all of them.
+    pub(crate) fn total_bytes(&self) -> u64 {
+        self.database.revisions() * self.put_bytes()
+    }
+
+    /// Whether an earlier run has filled this cluster alike, and nothing was deleted since.
+    pub(crate) async fn is_present(&self, cluster: &Cluster) -> Result<bool> {
+        if cluster.used_bytes().await < self.database.bytes / 100 * HELD_PERCENT {
+            return Ok(false);
         }
-        Ok(true)
-    };
-    tokio::select! {
-        filled = filled => filled,
-        full = quota.run_out() => Err(full),
+        let members = Failover::new(clients_of(cluster, None).await?);
+        let intact_keys = cluster.client.run(count_intact_keys(members, self.prefix.clone(), self.database)).await?;
+        Ok(intact_keys == Some(self.keys))
+    }
+
+    /// Fills the database.
+    pub(crate) async fn write(&self, cluster: &Cluster) -> Result<()> {
+        reporter::status(format_args!("filling the database with {} of data", bytes_in_words(self.database.bytes)));
+        let members = Failover::new(clients_of(cluster, None).await?);
+        let next = Arc::new(AtomicU64::new(0));
+        let fillers = (0..FILLERS).map(|_| {
+            let writing = self.clone().write_batches(members.clone(), next.clone(), cluster.budget.clone());
+            let task = AbortOnDropHandle::new(cluster.client.spawn(writing));
+            task.map(|joined| joined.unwrap_or_else(|error| Err(error.to_string())))
+        });
+        tokio::select! {
+            filled = try_join_all(fillers) => {
+                filled.map(drop).map_err(|problem| Error::run(format!("--db-size: cannot fill the database: {problem}")))
+            }
+            error = cluster.run_out_of_room() => Err(error),
+        }
+    }
+
+    /// Writes batches of values until none is left. `next` is the number of the first value that no filler has taken.
+    async fn write_batches(
+        self,
+        mut members: Failover,
+        next: Arc<AtomicU64>,
+        budget: Arc<WriteBudget>,
+    ) -> std::result::Result<(), String> {
+        let puts = self.database.revisions();
+        // A transaction must not write a key twice.
+        let batch_puts = (BATCH_BYTES / self.database.value_bytes).clamp(1, BATCH_PUTS_MAX).min(self.keys);
+        let value = vec![b'x'; self.database.value_bytes as usize];
+        loop {
+            let first = next.fetch_add(batch_puts, Ordering::Relaxed);
+            if first >= puts {
+                return Ok(());
+            }
+            // Keys are overwritten in turn, so that their earlier values become history.
+            let batch: Vec<_> = (first..puts.min(first + batch_puts))
+                .map(|number| format!("{}{:0KEY_DIGITS$}", self.prefix, number % self.keys))
+                .map(|key| TxnOp::put(key, value.clone(), None))
+                .collect();
+            let bytes = batch.len() as u64 * self.put_bytes();
+            let txn = Txn::new().and_then(batch);
+            let sending = members.ask(|mut member: KvClient| {
+                let txn = txn.clone();
+                let budget = budget.clone();
+                async move {
+                    budget.spend(bytes).await;
+                    member.txn(txn).await
+                }
+            });
+            sending.await?;
+        }
     }
 }
 

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use etcd_client::{GetOptions, KeyValue, KvClient, ResponseHeader, Txn, TxnOp};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use run_folder::operation::Kind;
 
 use super::database::{BATCH_BYTES, BATCH_PUTS_MAX};
 use super::failover::Failover;
 use super::operation_generator::OperationGenerator;
 use super::requests::Requests;
+use super::space;
 
 /// Number of keys read by one request.
 pub(super) const PAGE_KEYS: i64 = 2_000;
@@ -130,6 +132,8 @@ async fn send_batch(
     mut member: KvClient,
     keys: &[i32],
 ) -> Result<Option<ResponseHeader>, etcd_client::Error> {
+    let kind = |key: i32| if starts_with_value(workload, key) { Kind::Put } else { Kind::Delete };
+    workload.budget.spend(keys.iter().map(|&key| space::request_bytes(&workload.spec, kind(key))).sum()).await;
     let draws = &workload.draws;
     if let [key] = *keys
         && starts_with_value(workload, key)

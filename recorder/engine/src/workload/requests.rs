@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use futures_util::future::LocalBoxFuture;
 use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::write_budget::WriteBudget;
 use recorder_system::error::Result;
 use run_folder::spec::{Pacing, WorkloadSpec};
 
@@ -24,6 +25,7 @@ pub(super) struct Requests {
     pub(super) clients: Clients,
     pub(super) seen: KnownRevisions,
     pub(super) writes: Arc<Writes>,
+    pub(super) budget: Arc<WriteBudget>,
     route: Arc<Route>,
 }
 
@@ -36,6 +38,7 @@ impl Workload for Arc<Requests> {
             clients: Clients::new(setup.cluster, setup.spec).await?,
             seen: KnownRevisions::new(spec),
             writes: setup.writes.clone(),
+            budget: setup.cluster.budget.clone(),
             route: setup.route.clone(),
         });
         if spec.filled || spec.mix.txn > 0 {

@@ -7,14 +7,14 @@ use run_folder::known_faults::version_numbers;
 use run_folder::spec::is_version;
 // bollard returns tonic's streams; this trait reads them.
 use recorder_system::error::{Error, Result};
-use recorder_system::reporter;
+use recorder_system::{etcd_version, reporter};
 use tonic::codegen::tokio_stream::StreamExt;
 
 use super::calls::Failure;
 use super::{Engine, UpSpec};
 
 /// The public etcd image, used by default.
-pub(crate) const PUBLIC_IMAGE: &str = "quay.io/coreos/etcd:v3.7.4";
+pub(crate) const PUBLIC_IMAGE: &str = "quay.io/coreos/etcd:v3.7.5";
 /// Built by `make images`, for machines without access to the public image's registry.
 pub const OWN_IMAGE: &str = "laggard/etcd:latest";
 
@@ -61,8 +61,9 @@ impl Engine {
             return Err(Error::usage(format!(
                 "cannot choose a Docker image for etcd {version} without a full version number"
             ))
-            .hint("use a version such as 3.7.4, or --image"));
+            .hint("use a version such as 3.7.5, or --image"));
         }
+        etcd_version::check("the requested image", version)?;
         let own = format!("{}:{version}", name_and_tag(OWN_IMAGE).0);
         if self.image_id(&own).await?.is_some() {
             return Ok(own);

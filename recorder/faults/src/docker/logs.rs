@@ -3,7 +3,7 @@
 use bollard::query_parameters::LogsOptionsBuilder;
 use telemetry::log::{Entry, Level};
 // bollard returns tonic's streams; this trait reads them.
-use recorder_system::{etcd_flags, log_tail};
+use recorder_system::{etcd_flags, etcd_version, log_tail};
 use tonic::codegen::tokio_stream::{Stream, StreamExt};
 
 use super::Engine;
@@ -53,7 +53,8 @@ pub fn quoted(text: &str) -> String {
         return String::new();
     }
     if let Some(reason) = etcd_flags::refusal(text) {
-        return format!("; etcd logged: {reason}");
+        let cause = etcd_version::explain_refusal(&reason).map(|cause| format!("; {cause}")).unwrap_or_default();
+        return format!("{cause}; etcd logged: {reason}");
     }
     let cause = exit_cause(&lines).map(|failure| format!("; the cause is {}", failure.title())).unwrap_or_default();
     format!("{cause}; its log ends with:{}", log_tail::quote(&lines))
@@ -82,6 +83,7 @@ mod tests {
             quoted("flag provided but not defined: -x\nUsage:\n  a\n"),
             "; etcd logged: flag provided but not defined: -x"
         );
+        assert!(quoted("flag provided but not defined: -logger\n").contains("3.4 or later is required"));
         assert_eq!(quoted("0\na\nb\n\nc\nd\ne\n"), "; its log ends with:\n  a\n  b\n  c\n  d\n  e");
     }
 }

@@ -10,6 +10,7 @@ use recorder_cluster::discovery::survey::Survey;
 use recorder_cluster::transport::addresses::{self, Endpoint};
 use recorder_system::address::Address;
 use recorder_system::error::{Error, Result};
+use recorder_system::etcd_version;
 use run_folder::DEFAULT_RESULTS_DIR;
 use run_folder::spec::Backend;
 use serde::Serialize;
@@ -166,6 +167,9 @@ impl TestedCluster {
     }
 
     fn running(kind: &ClusterKind, status: ClusterStatus, credentials: &Credentials) -> Result<Self> {
+        for row in &status.members {
+            row.version.iter().try_for_each(|version| etcd_version::check_member(&row.member, version))?;
+        }
         let kind = kind.pinned_to(status.backend);
         let is_ours = kind == ClusterKind::Sandbox || up::containers::are_made_by_recorder(&kind.selection())?;
         let access = up::access(&kind, &status, credentials)?;

@@ -178,9 +178,7 @@ impl<'a> RunningSweep<'a> {
     }
 
     fn can_share_cluster(&self, one: &SweepRun, other: &SweepRun) -> bool {
-        // Keys are removed after each batch. Filling running containers again would make their database grow.
-        let keeps_database = self.series.has_running_containers() && one.spec.cluster.database.is_some();
-        (self.series.manifest.reuse_cluster || keeps_database)
+        self.series.manifest.reuse_cluster
             && (one.role == Role::Capacity) == (other.role == Role::Capacity)
             && one.spec.workload.client_at == other.spec.workload.client_at
             && one.spec.cluster == other.spec.cluster

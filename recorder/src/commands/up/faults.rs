@@ -2,26 +2,35 @@
 //! del` do.
 
 use itertools::Itertools;
+use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::containers::faults::FaultsAt;
 use recorder_faults::docker::FoundCluster;
 use recorder_faults::faults::leftovers::{self, Slowed};
 use recorder_system::error::Result;
+use run_folder::spec::Backend;
 
+use super::leftover_keys;
 use crate::cli::up::{FaultsAction, FaultsCommand};
 use crate::ui::terminal;
 
-/// Lists or clears the faults in the running cluster, and returns the exit code.
-pub(crate) fn execute(typed: &FaultsCommand) -> Result<u8> {
-    let (FaultsAction::Show { cluster } | FaultsAction::Clear { cluster, .. }) = &typed.action;
-    if matches!(typed.action, FaultsAction::Clear { .. }) {
+/// Lists or clears the faults in the running cluster, and returns the exit code. Clearing also removes leftover keys.
+pub(crate) fn execute(args: &FaultsCommand, credentials: &Credentials) -> Result<u8> {
+    let (FaultsAction::Show { cluster } | FaultsAction::Clear { cluster, .. }) = &args.action;
+    let is_clearing = matches!(args.action, FaultsAction::Clear { .. });
+    if is_clearing {
         leftovers::release_groups();
     }
     let found = super::find(
         cluster,
-        || super::sandbox::faults(&typed.action),
-        || super::containers::faults(&cluster.selection(), &typed.action),
+        || Ok(super::sandbox::faults(&args.action)?.map(|()| Backend::Sandbox)),
+        || Ok(super::containers::faults(&cluster.selection(), &args.action)?.map(|()| Backend::Docker)),
     )?;
-    found.map(|()| 0).ok_or_else(super::nothing_up)
+    match found.ok_or_else(super::nothing_up)? {
+        Backend::Sandbox if is_clearing => leftover_keys::remove_from_sandbox()?,
+        Backend::Docker if is_clearing => leftover_keys::remove_from_containers(cluster, credentials)?,
+        _ => {}
+    }
+    Ok(0)
 }
 
 /// Moves each line from the container in which it was found to the member that it slows. Prints a note about the rest.

@@ -210,10 +210,7 @@ fn sweep_stops_below_the_quota_and_its_commands_make_room() {
     // Revision 2 is the first write, which a compaction would have deleted.
     lines_of("exec small etcdctl get any --rev 2");
 
-    let commands: Vec<_> = stopped.lines().filter_map(|line| line.strip_prefix("  docker ")).collect();
-    assert_eq!(commands.len(), 2, "{stopped}");
-    for command in commands {
-        lines_of(command);
-    }
+    let commands: Vec<_> = stopped.lines().filter(|line| line.contains("docker exec small etcdctl")).collect();
+    run(std::process::Command::new("sh").args(["-ec", &commands.join("\n")])).expect_code(0);
     recorder(&place, "sweep --resume").expect_code(0);
 }

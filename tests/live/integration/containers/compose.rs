@@ -227,7 +227,7 @@ fn the_tools_image_has_what_faults_need() {
 }
 
 #[test]
-fn concurrent_recorders_build_one_helper_image_for_their_programs() {
+fn recorders_share_one_helper_image_and_the_doctor_leaves_none() {
     if !answers() {
         return;
     }
@@ -235,20 +235,24 @@ fn concurrent_recorders_build_one_helper_image_for_their_programs() {
     // Other tables of netem stand for another version of any program or library.
     std::fs::write(place.path().join("own.dist"), place.path().as_os_str().as_encoded_bytes()).unwrap();
     let before = lines_of("images --all --quiet");
-    let doctors = [(); 2].map(|()| {
-        let mut doctor = place.recorder_beside_engine("doctor");
-        doctor.env("TC_LIB_DIR", place.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
-    });
-    let doctors = doctors.map(|doctor| Finished::from(doctor.wait_with_output().unwrap()));
-    let images = doctors.each_ref().map(|doctor| {
-        doctor.stdout.split_whitespace().find(|word| word.starts_with("laggard/tools:")).expect(&doctor.stdout)
-    });
-    assert!(doctors.iter().any(|doctor| doctor.stderr.contains("building the helper image")), "{doctors:?}");
+    let start = |command: &str| {
+        let mut recorder = place.recorder_beside_engine(command);
+        recorder.env("TC_LIB_DIR", place.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+    };
+    let finish = |recorder: std::process::Child| Finished::from(recorder.wait_with_output().unwrap());
+    let list_new = || lines_of("images --all --quiet").into_iter().filter(|image| !before.contains(image));
+
+    let doctor = finish(start("doctor"));
+    assert!(doctor.stdout.contains("Docker      yes"), "{doctor:?}");
+    assert_eq!(list_new().count(), 0, "the doctor leaves no image");
+
+    let recorders = ["sweep quick --cluster docker --dry-run"; 2].map(start).map(finish);
+    assert!(recorders.iter().any(|recorder| recorder.stderr.contains("building the helper image")), "{recorders:?}");
+    let images: Vec<_> = list_new().collect();
+    assert_eq!(images.len(), 1, "{recorders:?}");
     let tc = tool(&format!("tc {} -V", images[0]));
     lines_of(&format!("rmi {}", images[0]));
     tc.expect_code(0);
-    assert_eq!(images[0], images[1]);
-    assert!(lines_of("images --all --quiet").iter().all(|image| before.contains(image)));
 }
 
 #[test]

@@ -264,6 +264,22 @@ fn chosen_containers_keep_their_keys_and_their_secrets() {
 }
 
 #[test]
+fn faults_clear_removes_the_keys_of_a_killed_recorder() {
+    let Some(place) = ready() else { return };
+    let _member = LoneMember::start("");
+    lines_of("exec etcd0 etcdctl put mine customer-data");
+    let keys = || lines_of("exec etcd0 etcdctl get 0 --from-key --keys-only").concat();
+    let mut command = place.recorder_beside_engine("run x --rate 50 --duration 5m --cluster docker");
+    let mut killed = command.stderr(std::process::Stdio::null()).spawn().unwrap();
+    end_to_end::processes::wait_until("the run writes", std::time::Duration::from_secs(60), || keys() != "mine");
+    killed.kill().and_then(|()| killed.wait()).unwrap();
+
+    let cleared = run(&mut place.recorder_beside_engine("faults clear --cluster docker")).expect_code(0);
+    assert!(cleared.stdout.contains("of a killed recorder"), "{cleared:?}");
+    assert_eq!(keys(), "mine");
+}
+
+#[test]
 fn older_scripts_workflow_needs_no_option_in_the_folder_of_its_compose_file() {
     let Some(_) = ready() else { return };
     let Some(kind) = kinds().pop() else { return };

@@ -35,7 +35,8 @@ pub(super) async fn start_agents(
     folder: &Path,
     clients: Option<&ClientPlace>,
 ) -> Result<(Vec<Arc<Agent>>, Option<Arc<Agent>>, Vec<Sidecar>)> {
-    let template = probe_spec(engine, &cluster.naming, session, folder).await?;
+    let image = engine.ensure_helper_image(&recorder_path()?).await?;
+    let template = probe_spec(&image, &cluster.naming, session, folder)?;
     let listener = listen(folder)?;
     let mut locations = Vec::new();
     for member in &cluster.members {
@@ -59,13 +60,13 @@ pub(super) async fn start_agents(
     Ok((agents, client, sidecars))
 }
 
-/// Returns the mechanisms that the engine's kernel supports, tested in a container without a network.
-pub async fn mechanisms(engine: &Engine, folder: &Path) -> Result<Vec<Mechanism>> {
+/// Returns the mechanisms that the engine's kernel supports, tested in a container of this helper image, without a network.
+pub async fn mechanisms(engine: &Engine, image: &str, folder: &Path) -> Result<Vec<Mechanism>> {
     let session = this_session();
     let folder = DataDir::create(folder)?;
     let tried = async {
         let listener = listen(folder.path())?;
-        let spec = probe_spec(engine, &Naming::etcd(), &session, folder.path()).await?;
+        let spec = probe_spec(image, &Naming::etcd(), &session, folder.path())?;
         let sidecars = vec![engine.start_sidecar(&spec).await?];
         let agents = expect(engine, listener, &[PROBE.to_owned()], sidecars).await?.0;
         let works = |mechanism: &Mechanism| agents[0].try_mechanism(*mechanism).is_ok();
@@ -128,17 +129,16 @@ async fn expect(
     Ok((agents, sidecars))
 }
 
-/// Returns the container of an agent without a network, and builds its image if necessary.
-async fn probe_spec(engine: &Engine, naming: &Naming, session: &SessionLabel, folder: &Path) -> Result<SidecarSpec> {
-    let executable = recorder_path()?;
+/// Returns the container of an agent without a network.
+fn probe_spec(image: &str, naming: &Naming, session: &SessionLabel, folder: &Path) -> Result<SidecarSpec> {
     Ok(SidecarSpec {
         session: session.clone(),
         cluster: naming.clone(),
         role: Role::Probe,
         network: SidecarNetwork::Alone,
         capabilities: vec![Capability::NetAdmin, Capability::NetRaw],
-        image: engine.ensure_helper_image(&executable).await?,
-        executable,
+        image: image.to_owned(),
+        executable: recorder_path()?,
         socket_dir: Some(folder.to_owned()),
         command: agent_command(PROBE, true),
     })

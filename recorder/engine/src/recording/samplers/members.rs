@@ -194,12 +194,14 @@ fn sample(time_ns: i64, member: usize, metric: &str, value: f64) -> Sample {
     Sample { time_ns, member: i8::try_from(member).ok(), metric: metric.to_owned(), label: None, value }
 }
 
-fn member_values(status: &StatusResponse, duration_ns: i64) -> [(&'static str, f64); 5] {
-    [
+/// Omits the values that the member does not report.
+fn member_values(status: &StatusResponse, duration_ns: i64) -> Vec<(&'static str, f64)> {
+    let values = [
         (metric::RAFT_INDEX, status.raft_index() as f64),
         (metric::RAFT_APPLIED_INDEX, status.raft_applied_index() as f64),
         (metric::REVISION, status.header().map_or(0, ResponseHeader::revision) as f64),
         (metric::DB_SIZE_BYTES, status.db_size() as f64),
-        (metric::STATUS_TIME_US, duration_ns as f64 / 1000.0),
-    ]
+    ];
+    let reported = values.into_iter().filter_map(|(name, value)| Some((name, client::reported(value)?)));
+    reported.chain([(metric::STATUS_TIME_US, duration_ns as f64 / 1000.0)]).collect()
 }
