@@ -26,8 +26,8 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Parser, Subcommand, ValueEnum};
-use recorder_engine::app::definition::SHIPPED;
 use run_folder::DEFAULT_RESULTS_DIR;
+use run_folder::spec::SHIPPED_APPS;
 
 pub use self::credentials::CredentialOptions;
 use bench::BenchCommand;
@@ -130,6 +130,11 @@ pub enum Command {
         /// Allow executing the custom --app commands saved in the run
         #[arg(long)]
         trust_app: bool,
+        /// The application's file, if it is no longer where the run found it
+        ///
+        /// Runs do not store the values of its variables, files and headers.
+        #[arg(long, value_name = "FILE")]
+        app: Option<String>,
         /// Places that the run needs on this machine.
         #[command(flatten)]
         places: Places,
@@ -137,7 +142,7 @@ pub enum Command {
     /// List the built-in applications for --app, or print one as a template
     App {
         /// The application to print; omit it to list all
-        #[arg(value_parser = SHIPPED.map(|(name, _)| name))]
+        #[arg(value_parser = SHIPPED_APPS.map(|(name, _)| name))]
         name: Option<String>,
     },
     /// Rebuild the data files of a run that crashed or was killed

@@ -81,7 +81,9 @@ fn execute(command: &Command, credentials: &Credentials) -> Result<u8> {
         Command::Torture(typed) => random_faults::record(typed),
         Command::Tune(typed) => tune::record(typed),
         Command::Bench(typed) => bench::record(typed, credentials),
-        Command::Reproduce { run, trust_app, places } => reproduce::record(run, *trust_app, places),
+        Command::Reproduce { run, trust_app, app, places } => {
+            reproduce::record(run, *trust_app, app.as_deref(), places)
+        }
         Command::App { name } => commands::app::print(name.as_deref()).map(|()| 0),
         Command::Recover { run } => {
             // The run's recorder was killed, and its fault processes may have been too.

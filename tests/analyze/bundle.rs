@@ -2,7 +2,7 @@
 
 use end_to_end::recorded::{
     FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
-    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, Recorded, SWEEPS,
+    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, RECORDED_VALUES, Recorded, SWEEPS,
 };
 use end_to_end::{Workplace, run};
 use serde_json::Value;
@@ -49,6 +49,26 @@ fn secrets_of_an_older_recording_are_masked_in_reports_and_bundles() {
     assert!(rows.contains("access denied for ***") && !rows.contains("MadeUp"), "{rows}");
     assert_eq!(place.table("app masked.tar.zst"), place.table("app"));
     assert!(std::fs::read_to_string(original.manifest_json()).unwrap().contains("MadeUp"));
+}
+
+#[test]
+fn values_of_an_older_application_are_omitted_from_bundles() {
+    let place = Workplace::with_runs(RECORDED_VALUES, &["served"]);
+    let original = Recorded::only_one_in(&place.results()).folder;
+    let stored = std::fs::read_to_string(original.manifest_json()).unwrap();
+    assert!(
+        ["variable", "option", "redis", "block", "key"].iter().all(|name| stored.contains(&format!("MadeUp-{name}")))
+    );
+    run(&mut place.analyze("bundle --output masked.tar.zst")).expect_code(0);
+
+    let archive = zstd::decode_all(std::fs::File::open(place.path().join("masked.tar.zst")).unwrap()).unwrap();
+    assert!(!String::from_utf8_lossy(&archive).contains("MadeUp"));
+    tar::Archive::new(&archive[..]).unpack(place.path()).unwrap();
+    let copy = Recorded::only_one_in(&place.path().join("laggard-bundle/etcd_bench_results")).folder;
+    let mut rows = String::new();
+    run_folder::reader::each_app_row(&copy, |row| rows += &format!("{row:?}")).unwrap();
+    assert!(rows.contains("cannot use ***") && !rows.contains("MadeUp"), "{rows}");
+    assert_eq!(place.table("app masked.tar.zst"), place.table("app"));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use run_folder::RunFolder;
 const BUNDLE: &str = "docs/pictures/loss.tar.zst";
 const LOG: &str = "tests/fixtures/incidents/k3s-slow-disk/k3s.journal.log";
 /// Every other option that takes a `FILE` counts as an output.
-const INPUT_OPTIONS: [&str; 4] = ["--cacert", "--cert", "--key", "--verify"];
+const INPUT_OPTIONS: [&str; 5] = ["--app", "--cacert", "--cert", "--key", "--verify"];
 
 fn command(place: &Workplace, line: &str) -> Command {
     match line.split_once(' ').expect("a program and arguments") {

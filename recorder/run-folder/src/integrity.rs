@@ -23,6 +23,13 @@ impl Manifest {
         Ok(())
     }
 
+    /// Replaces the checksum of a table, if it has one, with the checksum of this content.
+    pub(crate) fn replace_checksum(&mut self, path: &Path, content: &[u8]) {
+        if let Some(checksum) = path.file_name().and_then(|name| self.crc32.get_mut(name.to_str()?)) {
+            *checksum = to_hex(crc32fast::hash(content));
+        }
+    }
+
     /// Verifies all tables of the folder.
     pub fn verify_tables(&self, folder: &RunFolder) -> Result<()> {
         table_names().try_for_each(|table| self.verify_table(&folder.dir().join(table)))
@@ -50,10 +57,14 @@ fn table_names() -> impl Iterator<Item = &'static str> {
 /// Returns the CRC-32 of a file in hexadecimal, or `None` if there is no such file.
 fn checksum(path: &Path) -> Result<Option<String>> {
     match File::open(path).and_then(crc32) {
-        Ok(checksum) => Ok(Some(format!("{checksum:08x}"))),
+        Ok(checksum) => Ok(Some(to_hex(checksum))),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::io(path, "cannot read the table")(error)),
     }
+}
+
+fn to_hex(checksum: u32) -> String {
+    format!("{checksum:08x}")
 }
 
 fn crc32(file: File) -> io::Result<u32> {

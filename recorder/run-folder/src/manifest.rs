@@ -36,6 +36,9 @@ pub struct Manifest {
     /// Name of the run folder that this run repeats by `recorder reproduce`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reproduces: Option<String>,
+    /// The file that has the values which were omitted from the application, as the user named it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub app_file: Option<String>,
     /// Source of a run that was not recorded but converted from older files by `analyze import`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub imported: Option<Imported>,
@@ -493,6 +496,7 @@ impl Manifest {
             spec,
             sweep: None,
             reproduces: None,
+            app_file: None,
             imported: None,
             status: Status::Running,
             clock: Clock::default(),

@@ -66,7 +66,7 @@ pub fn samples(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Ite
 pub fn app(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Item = Result<RecordBatch>> + use<>> {
     let path = folder.app_parquet();
     let table = open::<AppRow>(folder, &path)?;
-    if folder.secrets()?.found().is_empty() {
+    if folder.secrets()?.is_empty() {
         return Ok(Either::Left(batches(folder, &path, columns, BATCH_ROWS, table)?));
     }
     let mut rows = Vec::new();

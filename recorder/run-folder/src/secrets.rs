@@ -1,14 +1,16 @@
 //! Keeps secrets out of manifests. What is run again gets placeholders such as `{secret.URL_1_PASSWORD}` in their place,
-//! and what is only shown gets `***`.
+//! and what is only shown gets `***`. The values of an application's variables, files and headers are omitted altogether.
 
 mod named;
+mod omitted;
 mod recordings;
 #[cfg(test)]
 mod tests;
 pub mod urls;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter;
 use std::ops::Range;
 use std::sync::LazyLock;
 
@@ -16,6 +18,8 @@ use itertools::Itertools;
 use regex::bytes::{Regex, RegexBuilder};
 
 pub use self::named::is_secret_name;
+use self::omitted::Values;
+pub use self::omitted::{fingerprint, have_same_values};
 use crate::spec::{AppSpec, ProbeSpec};
 
 /// What is shown in place of a secret.
@@ -25,11 +29,15 @@ const IN_URL: &str = "URL";
 const INLINE: &str = "INLINE";
 /// A shorter secret may be part of another word by chance.
 const WORD_BYTES_MAX: usize = 8;
+/// Shorter values are switches and numbers, as in `USE_TOKEN=false`, and are not searched for in other texts.
+pub const VALUE_BYTES_MIN: usize = 6;
 
 /// Matches a shell's `${name}`, an escaped `{{name}}`, and a placeholder. Other braces, as in JSON, are plain text.
 pub static BRACES: LazyLock<Regex> = LazyLock::new(|| pattern(r"\$\{\w+\}|\{\{[a-z][\w.-]*\}\}|\{[a-z][\w.-]*\}"));
 /// What a shell replaces in a script: a variable, an argument, or the output of a command.
 static SHELL_EXPANSION: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\$(?:[({]|[A-Z_][A-Z0-9_]*$|[0-9]$)"));
+/// The name in a placeholder that [`Secrets`] has written.
+static GENERATED_NAME: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?:URL|INLINE)_\d+_PASSWORD"));
 
 fn pattern(text: &str) -> Regex {
     RegexBuilder::new(text).unicode(false).build().expect("the pattern is valid")
@@ -41,20 +49,32 @@ pub struct Secrets {
     /// Values of the user's variables, which are replaced wherever they appear.
     variables: BTreeMap<String, String>,
     found: BTreeMap<String, String>,
+    /// Names that stand for secrets which were taken out earlier.
+    reserved: BTreeSet<String>,
+    /// The values of applications, by their fingerprints.
+    omitted: BTreeMap<String, Values>,
 }
 
 impl Secrets {
     /// Starts with secrets that are already known, by the names of their variables.
     pub fn new(variables: BTreeMap<String, String>) -> Self {
-        Self { variables, found: BTreeMap::new() }
+        Self { variables, ..Self::default() }
     }
 
-    /// Returns the secrets that were recognised by their position in a text.
-    pub fn found(&self) -> &BTreeMap<String, String> {
-        &self.found
+    /// Whether nothing was taken out.
+    pub fn is_empty(&self) -> bool {
+        self.found.is_empty() && self.omitted.is_empty()
     }
 
-    /// Replaces the secrets in a command line, a URL or a file with placeholders.
+    /// Returns the secrets that were recognised by their position in a text, and their longer words.
+    pub fn found(&self) -> impl Iterator<Item = &str> {
+        self.found.values().flat_map(|secret| {
+            let words = secret.split_whitespace().filter(|word| word.len() >= VALUE_BYTES_MIN);
+            iter::once(secret.as_str()).chain(words).dedup()
+        })
+    }
+
+    /// Replaces the secrets in a command line, a URL or a plan with placeholders.
     pub fn hide(&mut self, text: &str) -> String {
         self.hide_part(text, |_| None)
     }
@@ -62,7 +82,8 @@ impl Secrets {
     /// As [`Self::hide`], for a text whose surroundings may show that a part of it is a secret.
     fn hide_part(&mut self, text: &str, find_part: impl Fn(&str) -> Option<Range<usize>>) -> String {
         let mut text = text.to_owned();
-        for (name, secret) in longest_first(&self.variables) {
+        // One secret may be part of another.
+        for (name, secret) in self.variables.iter().sorted_by_key(|(_, secret)| Reverse(secret.len())) {
             text = replace_word(&text, secret, &placeholder(name));
         }
         text = self.replace(&text, find_part(&text), INLINE);
@@ -81,23 +102,33 @@ impl Secrets {
         }
     }
 
-    fn hide_in_variables(&mut self, variables: &mut BTreeMap<String, String>) {
-        for (name, value) in variables {
-            *value = self.hide_part(value, |text| named::find_in_value(name, text));
+    /// Finds the secrets in values that are omitted anyway, because a program may print one without its surroundings.
+    fn find_in_values(&mut self, values: &BTreeMap<String, String>) {
+        for (name, value) in values {
+            self.hide_part(value, |text| named::find_in_value(name, text));
         }
     }
 
-    /// Replaces the secrets in an application's definition with placeholders.
+    /// Keeps the names of an application's placeholders from being given to other secrets.
+    pub fn reserve_names(&mut self, app: &AppSpec) {
+        let json = serde_json::to_vec(app).expect("an application has only string keys");
+        let names = GENERATED_NAME.find_iter(&json).map(|name| String::from_utf8_lossy(name.as_bytes()).into_owned());
+        self.reserved.extend(names);
+    }
+
+    /// Replaces the secrets in an application's commands and requests with placeholders, and omits its values.
     pub fn hide_in_app(&mut self, app: &mut AppSpec) {
-        self.hide_in_variables(&mut app.env);
+        self.reserve_names(app);
+        self.find_in_values(&app.env);
         app.setup.iter_mut().for_each(|command| self.hide_in_command(command));
         app.probes.iter_mut().for_each(|probe| self.hide_in_probe(probe));
         for program in &mut app.programs {
             self.hide_in_command(&mut program.command);
-            self.hide_in_variables(&mut program.env);
-            self.hide_in_variables(&mut program.files);
+            self.find_in_values(&program.env);
+            self.find_in_values(&program.files);
             program.ready.iter_mut().for_each(|probe| self.hide_in_probe(probe));
         }
+        self.omit_values(app);
     }
 
     fn hide_in_command(&mut self, command: &mut [String]) {
@@ -108,7 +139,7 @@ impl Secrets {
         for text in [&mut probe.name, &mut probe.body].into_iter().chain(&mut probe.url) {
             *text = self.hide(text);
         }
-        self.hide_in_variables(&mut probe.headers);
+        self.find_in_values(&probe.headers);
         self.hide_in_command(&mut probe.command);
     }
 
@@ -129,9 +160,20 @@ impl Secrets {
         names.fold(text.to_owned(), |text, name| text.replace(&placeholder(name), MASK))
     }
 
-    /// Replaces the secrets that were found so far with [`MASK`], in a text that may quote them.
+    /// Replaces the secrets that were found so far, and the lines of omitted values, with [`MASK`] in a text that may quote
+    /// them.
     pub fn mask_found(&self, text: &str) -> String {
-        longest_first(&self.found).fold(text.to_owned(), |text, (_, secret)| replace_word(&text, secret, MASK))
+        mask_all(text, self.found().chain(self.omitted_lines()))
+    }
+
+    /// As [`Self::mask_found`], but only for omitted values.
+    pub fn mask_omitted(&self, text: &str) -> String {
+        mask_all(text, self.omitted_lines())
+    }
+
+    fn omitted_lines(&self) -> impl Iterator<Item = &str> {
+        let lines = self.omitted.values().flat_map(Values::texts).flat_map(str::lines);
+        lines.map(str::trim).filter(|line| line.len() >= VALUE_BYTES_MIN)
     }
 
     /// Replaces these parts of a text with placeholders, except where they already have one.
@@ -155,7 +197,7 @@ impl Secrets {
     fn add(&mut self, secret: &str, origin: &str) -> String {
         let name = (1_usize..)
             .map(|number| format!("{origin}_{number}_PASSWORD"))
-            .find(|name| self.get(name).is_none_or(|other| other == secret))
+            .find(|name| !self.reserved.contains(name) && self.get(name).is_none_or(|other| other == secret))
             .expect("there are more numbers than secrets");
         self.found.insert(name.clone(), secret.to_owned());
         name
@@ -176,9 +218,10 @@ fn placeholder(name: &str) -> String {
     format!("{{secret.{name}}}")
 }
 
-/// One secret may be part of another.
-fn longest_first(secrets: &BTreeMap<String, String>) -> impl Iterator<Item = (&String, &String)> {
-    secrets.iter().sorted_by_key(|(_, secret)| Reverse(secret.len()))
+/// Begins with the longest, because one secret may be part of another.
+fn mask_all<'a>(text: &str, secrets: impl Iterator<Item = &'a str>) -> String {
+    let quoted = secrets.filter(|secret| text.contains(secret)).sorted_by_key(|secret| Reverse(secret.len()));
+    quoted.fold(text.to_owned(), |text, secret| replace_word(&text, secret, MASK))
 }
 
 /// Sorts ranges, and joins those that overlap.

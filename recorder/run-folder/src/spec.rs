@@ -18,7 +18,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-pub use self::app::{AppSpec, Copies, Election, ProbeSpec, ProgramSpec, Time};
+pub use self::app::{AppSpec, Copies, Election, ProbeSpec, ProgramSpec, SHIPPED_APPS, Time};
 pub use self::attachment::Attachment;
 pub use self::client_place::ClientPlace;
 pub use self::conditions::{CLIENTS, Conditions, CongestionControl, DiskLatency, RoundTrip, Zone};

@@ -1,13 +1,14 @@
 //! `recorder reproduce`: repeats a run with the spec in its manifest.
 
+mod app;
+
 use std::path::Path;
 
-use recorder_engine::app::definition;
 use recorder_engine::run::PlannedRun;
 use recorder_system::error::{Error, Result};
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
-use run_folder::spec::{AppSpec, Backend, ClientPlace, ClusterSpec, CongestionControl, EtcdSpec, Mechanism};
+use run_folder::spec::{Backend, ClientPlace, ClusterSpec, CongestionControl, EtcdSpec, Mechanism};
 use run_folder::{Manifest, RunFolder, RunSpec, Status, SweepManifest, reader};
 
 use super::run;
@@ -18,13 +19,11 @@ use crate::resolve::{self, Purpose, Request, machine, requirements};
 use crate::ui::terminal;
 
 /// Records the run again and returns the exit code.
-pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
+pub(crate) fn record(run: &Path, trust_app: bool, app_file: Option<&str>, places: &Places) -> Result<u8> {
     let original = RunFolder::open(run)?;
     let manifest = original.manifest()?;
     check_reproducible(&original, &manifest)?;
-    if let Some(app) = &manifest.spec.workload.app {
-        check_app(app, trust_app, &original)?;
-    }
+    app::prepare(&original, &manifest, trust_app, app_file)?;
     let mut spec = spec_to_repeat(&original, &manifest, places)?;
     let places = &Places { cluster: choose_kind(&mut spec, &manifest, places)?, ..places.clone() };
     let was_external = manifest.spec.cluster.backend == Backend::Endpoints;
@@ -150,20 +149,6 @@ fn warn_of_other_version(planned: &PlannedRun, places: &Places, manifest: &Manif
         ));
     }
     Ok(())
-}
-
-/// Refuses to start commands from a manifest, which anyone may have written, unless the user trusts it.
-fn check_app(app: &AppSpec, is_trusted: bool, original: &RunFolder) -> Result<()> {
-    let manifest = original.manifest_json();
-    definition::check(app)
-        .map_err(|error| Error::usage(error).context(format_args!("{}: spec.workload.app", manifest.display())))?;
-    if is_trusted
-        || definition::shipped().any(|shipped| AppSpec { ready_timeout: app.ready_timeout, ..shipped } == *app)
-    {
-        return Ok(());
-    }
-    Err(Error::usage("this run uses a custom application, whose commands would run with your privileges")
-        .hint(format!("review spec.workload.app in {}, then use --trust-app", manifest.display())))
 }
 
 /// Returns the error for a cluster that the recorder did not create: its manifest does not describe how to create it.

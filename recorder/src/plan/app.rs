@@ -44,7 +44,7 @@ pub(super) fn spec(shared: &SharedOptions) -> Result<Option<Box<AppSpec>>, Optio
         app.events.insert(pattern.clone(), pattern.clone());
     }
     definition::check(&app).map_err(|problem| OptionError::invalid("--app", problem))?;
-    secrets::hide_in_definition(&mut app);
+    secrets::hide_in_definition(&mut app, source).map_err(|problem| OptionError::invalid("--app", problem))?;
     Ok(Some(Box::new(app)))
 }
 

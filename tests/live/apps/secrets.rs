@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use end_to_end::external_cluster::Foreign;
-use end_to_end::{Workplace, run};
+use end_to_end::recorded::{RECORDED_VALUES, Recorded};
+use end_to_end::{Workplace, run, workspace};
 use run_folder::{RunFolder, reader};
 
 const PASSWORD: &str = "MadeUp/Word1";
@@ -100,4 +101,63 @@ fn secrets_that_an_application_prints_or_is_given_are_not_recorded() {
             assert!(!text.contains(secret), "{secret} was recorded");
         }
     }
+}
+
+const VALUES: &str = "tests/fixtures/apps/values.toml";
+
+/// Runs the recorder next to the application [`VALUES`]. If that starts, checks that it got all its values.
+fn record_values(place: &Workplace, args: &str, code: i32) -> String {
+    let stderr = run(&mut place.recorder(args)).expect_code(code).stderr;
+    if code == 0 {
+        let witness = std::fs::read_to_string(place.path().join("witness")).unwrap();
+        assert_eq!(witness.matches("MadeUp-").count(), 5, "{args}: {witness}");
+        for name in ["witness", "once"] {
+            std::fs::remove_file(place.path().join(name)).unwrap();
+        }
+    }
+    stderr
+}
+
+#[test]
+fn values_of_an_application_are_not_recorded() {
+    let place = Workplace::new();
+    // Without a secret in its command, so that `reproduce` needs only the file.
+    let app = std::fs::read_to_string(workspace().join(VALUES)).unwrap().replace("MadeUp-option", "{secret}");
+    let write = |name: &str, text: &str| std::fs::write(place.path().join(name), text).unwrap();
+    write("app.toml", &app);
+    write("plan.toml", "[[experiment]]\nlabel = 'served'\nduration = '1s'\nwarm-up = '0s'\napp = 'app.toml'");
+    record_values(&place, "sweep plan.toml --repeat 1", 0);
+    let first = Recorded::only_one_in(&place.results()).folder;
+    record_values(&place, "sweep plan.toml --repeat 2 --resume", 0);
+    let reproduce = format!("reproduce {} --trust-app", first.dir().display());
+    record_values(&place, &reproduce, 0);
+
+    write("app.toml", &app.replace("MadeUp-redis", "MadeUp-other"));
+    assert!(record_values(&place, &reproduce, 3).contains("app.toml: its variables, files or headers have changed"));
+    assert!(record_values(&place, "sweep plan.toml --repeat 3 --resume", 2).contains("files or headers changed"));
+    std::fs::remove_file(place.path().join("app.toml")).unwrap();
+    let refused = record_values(&place, &reproduce, 3);
+    assert!(refused.contains("needs its application's file") && refused.contains("app.toml"), "{refused}");
+    write("moved.toml", &app);
+    record_values(&place, &format!("{reproduce} --app moved.toml"), 0);
+
+    run(&mut place.analyze("bundle --output all.tar.zst")).expect_code(0);
+    let bundle = zstd::Decoder::new(std::fs::File::open(place.path().join("all.tar.zst")).unwrap()).unwrap();
+    tar::Archive::new(bundle).unpack(place.results().join("unpacked")).unwrap();
+    let text = contents(&place.results());
+    assert!(text.contains("cannot use ***") && !text.contains("MadeUp"));
+}
+
+#[test]
+fn older_recording_is_reproduced_with_the_values_that_it_has() {
+    let place = Workplace::with_runs(RECORDED_VALUES, &["served"]);
+    let original = Recorded::only_one_in(&place.results());
+    let mut reproduce = place.recorder(&format!("reproduce {} --trust-app", original.folder.dir().display()));
+    let refused = run(&mut reproduce).expect_code(3).stderr;
+    assert!(refused.contains("not recorded: INLINE_1_PASSWORD, INLINE_3_PASSWORD"), "{refused}");
+    run(reproduce.envs([("INLINE_1_PASSWORD", "|"), ("INLINE_3_PASSWORD", "MadeUp-option")])).expect_code(0);
+    assert_eq!(std::fs::read_to_string(place.path().join("witness")).unwrap().matches("MadeUp-").count(), 5);
+    let repeated = RunFolder::list(&place.results()).unwrap().into_iter().find(|run| *run != original.folder).unwrap();
+    assert!(!contents(repeated.dir()).contains("MadeUp"));
+    assert_eq!(repeated.manifest().unwrap().spec.workload.app, original.manifest.spec.workload.app);
 }

@@ -53,6 +53,8 @@ pub const FORMAT_13: &str = "tests/fixtures/format13.tar.zst";
 pub const FORMAT_14: &str = "tests/fixtures/format14.tar.zst";
 /// A sweep without a fault of values with 256 bytes and 4 KiB, to which 64 KiB were added with `--resume`, in format 15.
 pub const FORMAT_15: &str = "tests/fixtures/format15.tar.zst";
+/// A sweep of version 0.7.0, which recorded the values of its application `tests/fixtures/apps/values.toml`.
+pub const RECORDED_VALUES: &str = "tests/fixtures/values.tar.zst";
 
 impl Workplace {
     /// A new one whose results are the runs with these labels in a bundle of this repository, and its sweeps.

@@ -143,7 +143,7 @@ fn plan(mut parts: Parts) -> Result<(Contents, Vec<Entry>)> {
             Ok((sweep, secrets)) => {
                 let time_s = seconds(sweep.ended_unix_ns.unwrap_or(sweep.started_unix_ns));
                 let path = format!("{DEFAULT_RESULTS_DIR}/sweeps/{id}.json");
-                listed.push(if secrets.found().is_empty() {
+                listed.push(if secrets.is_empty() {
                     file(path, sweep.path(&parts.results), time_s)?
                 } else {
                     text(&path, manifest::to_json(&sweep))

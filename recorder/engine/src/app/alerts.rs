@@ -5,7 +5,7 @@ use recorder_system::error::{Error, Result};
 use run_folder::app::AlertRule;
 use serde::Deserialize;
 
-use super::log::excerpt;
+use super::log::{excerpt, reported_name};
 
 /// What a line says about alerts.
 #[derive(Debug, PartialEq)]
@@ -29,7 +29,7 @@ impl AlertRecord {
         match serde_json::from_slice(line).map_err(|error| error.to_string())? {
             AlertLine::Rule { needs_s, .. } if needs_s < 0.0 => Err(Error::new("needs_s must not be negative")),
             AlertLine::Rule { laggard_rule, needs_s, obstacle } => Ok(Self::Rule(AlertRule {
-                name: excerpt(laggard_rule.as_bytes()),
+                name: reported_name(&laggard_rule),
                 needs_s,
                 obstacle: obstacle.map(|obstacle| excerpt(obstacle.as_bytes())),
             })),
@@ -39,7 +39,7 @@ impl AlertRecord {
                 });
                 let members = names.process_results(|mut names| names.join(" to "))?;
                 let members = Some(members).filter(|members| !members.is_empty());
-                Ok(Self::Firing { name: excerpt(laggard_alert.as_bytes()), members })
+                Ok(Self::Firing { name: reported_name(&laggard_alert), members })
             }
         }
     }

@@ -6,17 +6,10 @@ use std::path::Path;
 
 use itertools::Itertools;
 use recorder_system::error::{Error, Result};
-use run_folder::spec::{AppSpec, Copies, ProbeSpec, ProgramSpec};
+use run_folder::spec::{AppSpec, Copies, ProbeSpec, ProgramSpec, SHIPPED_APPS};
 
 use super::launcher::find_program;
-use super::{log, placeholders};
-
-/// The names and files of the applications that come with the recorder.
-pub const SHIPPED: [(&str, &str); 3] = [
-    ("kubernetes", include_str!("shipped/kubernetes.toml")),
-    ("kubernetes-external", include_str!("shipped/kubernetes-external.toml")),
-    ("patroni", include_str!("shipped/patroni.toml")),
-];
+use super::{log, placeholders, secrets};
 
 const FILE_MIB_MAX: u64 = 1;
 /// Limit on programs, on probes, on events, and on the copies of each.
@@ -25,29 +18,33 @@ const RATE_PER_S: RangeInclusive<f64> = 0.01..=1000.0;
 
 /// Returns the shipped applications.
 pub fn shipped() -> impl Iterator<Item = AppSpec> {
-    SHIPPED.iter().map(|(name, text)| parse(name, text).expect("shipped applications are valid"))
+    SHIPPED_APPS.iter().map(|(name, text)| parse(name, text).expect("shipped applications are valid"))
 }
 
 /// Reads the value of `--app`: a shipped application, a file, or a command. Returns whether it is a command.
 pub fn load(source: &str) -> Result<(AppSpec, bool), Error> {
-    if let Some((name, text)) = SHIPPED.iter().find(|(name, _)| *name == source) {
+    if let Some((name, text)) = SHIPPED_APPS.iter().find(|(name, _)| *name == source) {
         return Ok((parse(name, text)?, false));
     }
     let path = Path::new(source);
     // A command may end in the name of its configuration file.
     if source.ends_with(".toml") && (path.exists() || !source.contains(' ')) {
-        let spec = run_folder::input::read_text(path, FILE_MIB_MAX)
-            .map_err(|error| Error::new(error.to_string()))
-            .and_then(|text| parse(&plain_name(source.trim_end_matches(".toml")), &text))
-            .map_err(|error| {
-                error.context(source).hint("run `recorder app patroni` to see an example application file")
-            })?;
+        let spec = read_file(source)
+            .map_err(|error| error.hint("run `recorder app patroni` to see an example application file"))?;
         return Ok((spec, false));
     }
     let command = split_command(source)?;
     let name = plain_name(&command[0]);
     let program = ProgramSpec { name: name.clone(), command, ..ProgramSpec::default() };
     Ok((AppSpec { name, programs: vec![program], ..AppSpec::default() }, true))
+}
+
+/// Reads an application's file.
+pub fn read_file(path: &str) -> Result<AppSpec> {
+    run_folder::input::read_text(Path::new(path), FILE_MIB_MAX)
+        .map_err(|error| Error::new(error.to_string()))
+        .and_then(|text| parse(&plain_name(path.trim_end_matches(".toml")), &text))
+        .map_err(|error| error.context(path))
 }
 
 /// Parses the value of `--probe` or `--ready`: a URL, or a command.
@@ -248,14 +245,15 @@ fn program_texts(spec: &AppSpec) -> impl Iterator<Item = &String> {
 
 /// Whether an application is told to keep its keys below `{prefix}`.
 pub(crate) fn uses_prefix(spec: &AppSpec) -> bool {
-    program_texts(spec).any(|text| placeholders::has_prefix(text))
+    secrets::restore_values(spec).is_ok_and(|spec| program_texts(&spec).any(|text| placeholders::has_prefix(text)))
 }
 
 /// Checks that the placeholders of an application have values, in this environment and with this many members.
 pub fn check_placeholders(spec: &AppSpec, members: usize) -> Result<()> {
+    let spec = &secrets::restore_values(spec)?;
     let requests = probes(spec).flat_map(|probe| probe.url.iter().chain([&probe.body]).chain(probe.headers.values()));
     let texts: Vec<_> = program_texts(spec).chain(requests).collect();
-    super::secrets::check_hidden(texts.iter().flat_map(|text| placeholders::secret_names(text)))?;
+    secrets::check_hidden(texts.iter().flat_map(|text| placeholders::secret_names(text)))?;
     texts.iter().try_for_each(|text| placeholders::check_values(text, members))
 }
 
@@ -269,7 +267,7 @@ pub fn check_installed(spec: &AppSpec) -> Result<()> {
         return Ok(());
     }
     let hint = if spec.install.is_empty() {
-        let shipped = SHIPPED.map(|(name, _)| name).join(", ");
+        let shipped = SHIPPED_APPS.map(|(name, _)| name).join(", ");
         format!("use a program on PATH, the path to an executable, a .toml file, or one of {shipped}")
     } else {
         spec.install.clone()
@@ -321,8 +319,8 @@ mod tests {
         }
 
         #[test]
-        fn damaged_files_never_panic(file in 0..SHIPPED.len(), start in 0..3000_usize, length in 0..40_usize, junk in "\\PC{0,5}") {
-            let text = SHIPPED[file].1;
+        fn damaged_files_never_panic(file in 0..SHIPPED_APPS.len(), start in 0..3000_usize, length in 0..40_usize, junk in "\\PC{0,5}") {
+            let text = SHIPPED_APPS[file].1;
             let start = start % text.len();
             let damaged = format!("{}{junk}{}", &text[..start], &text[(start + length).min(text.len())..]);
             if let Ok(spec) = parse("mine", &damaged) {

@@ -45,15 +45,23 @@ pub(super) fn compile(pattern: &str) -> Result<Regex> {
     })
 }
 
-/// Returns a program's text for a row: without secrets and control characters, and shortened.
+/// Returns a program's text for a row: without secrets, omitted values and control characters, and shortened.
 pub(super) fn excerpt(text: &[u8]) -> String {
     printable(&secrets::mask(text, Ending::Complete)).chars().take(TEXT_CHARS_MAX).collect()
 }
 
-/// Returns masked text as one line of a message.
+/// As [`excerpt`], for a name that a program reports. It may come from a variable, and must stay distinct from others.
+pub(super) fn reported_name(name: &str) -> String {
+    to_line(&secrets::mask_text(name), TEXT_CHARS_MAX)
+}
+
+/// Returns masked text as one line of a message, without omitted values.
 pub(super) fn printable(text: &[u8]) -> String {
-    let text = String::from_utf8_lossy(text);
-    text.trim().chars().take(LINE_CHARS_MAX).map(|c| if c.is_control() { ' ' } else { c }).collect()
+    to_line(&secrets::mask_omitted(&String::from_utf8_lossy(text)), LINE_CHARS_MAX)
+}
+
+fn to_line(text: &str, chars_max: usize) -> String {
+    text.trim().chars().take(chars_max).map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
 /// What is searched for in the log of a program.
@@ -104,7 +112,7 @@ impl ReportedOperation {
             return Err("duration_s must be between 0 and 86400 seconds".into());
         }
         let error = operation.error.filter(|error| !error.is_empty()).map(|error| excerpt(error.as_bytes()));
-        Ok(Self { name: excerpt(operation.name.as_bytes()), error, ..operation })
+        Ok(Self { name: reported_name(&operation.name), error, ..operation })
     }
 
     pub(super) fn start_unix_ns(&self) -> i64 {

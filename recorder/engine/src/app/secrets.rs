@@ -10,13 +10,13 @@ use recorder_cluster::access::credentials::Credentials;
 use recorder_system::error::{Error, Result};
 use recorder_system::lock;
 use regex::bytes::{Regex, RegexBuilder};
-use run_folder::secrets::{Secrets, is_generated_name, is_secret_name, merge, urls};
+use run_folder::secrets::{
+    Secrets, VALUE_BYTES_MIN, fingerprint, have_same_values, is_generated_name, is_secret_name, merge, urls,
+};
 use run_folder::spec::AppSpec;
 
 use super::definition;
 
-/// Shorter values of variables are switches, as in `USE_TOKEN=false`.
-const BYTES_MIN: usize = 6;
 const ETCD_PASSWORD: &str = "ETCDCTL_PASSWORD";
 
 /// The value of `{secret}`. It is not drawn from the run's seed, which is public.
@@ -34,7 +34,7 @@ pub fn register_credentials(credentials: &Credentials) {
 static NAMED: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let secrets = variables.filter(|(name, value)| value.len() >= BYTES_MIN && is_secret_name(name));
+    let secrets = variables.filter(|(name, value)| value.len() >= VALUE_BYTES_MIN && is_secret_name(name));
     let password =
         ETCD_CREDENTIALS.get().cloned().unwrap_or_default().password.filter(|password| !password.0.is_empty());
     secrets.chain(password.map(|password| (ETCD_PASSWORD.to_owned(), password.0))).collect()
@@ -42,6 +42,9 @@ static NAMED: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
 
 /// What was taken out of definitions. Each run is recorded by a fork of the process that planned it, and so inherits it.
 static HIDDEN: LazyLock<Mutex<Secrets>> = LazyLock::new(|| Mutex::new(Secrets::new(NAMED.clone())));
+
+/// The files that have the omitted values, by their fingerprints.
+static FILES: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
 /// How a program's text ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,8 +66,8 @@ static MASK: LazyLock<Mask> = LazyLock::new(|| {
     // The application has our rights, so it cannot print a key that we cannot read.
     let key = options.key.and_then(|path| run_folder::input::read_text(&path, 1).ok());
     let hidden = lock(&HIDDEN);
-    let found = hidden.found().values().filter(|secret| secret.len() >= BYTES_MIN);
-    Mask::new(NAMED.values().chain(found).chain([&*GENERATED]).chain(&basic_auth).chain(&key))
+    let found: Vec<_> = hidden.found().filter(|secret| secret.len() >= VALUE_BYTES_MIN).map(str::to_owned).collect();
+    Mask::new(NAMED.values().chain(&found).chain([&*GENERATED]).chain(&basic_auth).chain(&key))
 });
 
 struct Mask {
@@ -124,6 +127,11 @@ pub(super) fn mask_text(text: &str) -> String {
     String::from_utf8_lossy(&mask(text.as_bytes(), Ending::Complete)).into_owned()
 }
 
+/// Replaces the values that were omitted from definitions with `***`. Logs keep them, because they are not bundled.
+pub(super) fn mask_omitted(text: &str) -> String {
+    lock(&HIDDEN).mask_omitted(text)
+}
+
 /// Returns the value of `{secret.NAME}`.
 pub(super) fn lookup(name: &str) -> Result<String> {
     if is_generated_name(name) {
@@ -132,7 +140,7 @@ pub(super) fn lookup(name: &str) -> Result<String> {
     }
     NAMED.get(name).cloned().ok_or_else(|| {
         Error::new(format!("no usable value for the placeholder {{secret.{name}}}"))
-            .hint(format!("set the environment variable {name} to a value of at least {BYTES_MIN} characters"))
+            .hint(format!("set the environment variable {name} to a value of at least {VALUE_BYTES_MIN} characters"))
             .hint("the variable's name must mark it as a secret, for example by ending in PASSWORD or TOKEN")
     })
 }
@@ -150,12 +158,47 @@ fn not_recorded(names: &str) -> Error {
         .hint("set each as an environment variable, as it was written; manifest.json shows where it is used")
 }
 
-/// Replaces the secrets in a definition with `{secret.NAME}`, because the manifest has the definition.
-pub fn hide_in_definition(app: &mut AppSpec) {
+/// Gives a definition the form that a manifest may have. `source` is the value of `--app`.
+pub fn hide_in_definition(app: &mut AppSpec, source: &str) -> Result<()> {
     if definition::shipped().any(|shipped| shipped == *app) {
-        return;
+        return Ok(());
     }
+    let original = app.clone();
     lock(&HIDDEN).hide_in_app(app);
+    if !have_same_values(&restore_values(app)?, &original) {
+        return Err(Error::new(format!("two applications named {:?} differ only in their secrets", app.name))
+            .hint(format!("give {source} another `name`")));
+    }
+    remember_file(app, Some(source));
+    Ok(())
+}
+
+/// Takes the values that were omitted from a recorded application from `original`, which was read from `file`. Returns
+/// whether it has the same values.
+pub fn supply_values(recorded: &AppSpec, original: AppSpec, file: Option<&str>) -> bool {
+    let mut app = AppSpec { name: recorded.name.clone(), ..original };
+    let mut hidden = lock(&HIDDEN);
+    hidden.reserve_names(recorded);
+    hidden.hide_in_app(&mut app);
+    remember_file(&app, file);
+    fingerprint(&app) == fingerprint(recorded)
+}
+
+fn remember_file(app: &AppSpec, file: Option<&str>) {
+    lock(&FILES).extend(fingerprint(app).zip(file.map(str::to_owned)));
+}
+
+/// Returns the file that has the values which were omitted from an application.
+pub(crate) fn file_with_values(app: &AppSpec) -> Option<String> {
+    lock(&FILES).get(&fingerprint(app)?).cloned()
+}
+
+/// Returns an application with the values that were omitted from it.
+pub fn restore_values(app: &AppSpec) -> Result<AppSpec> {
+    lock(&HIDDEN).restore_values(app).ok_or_else(|| {
+        Error::environment(format!("the variables, files and headers of the application {} are not known", app.name))
+            .hint("pass its unchanged file to --app")
+    })
 }
 
 /// Replaces the secrets in a text that the user wrote with `{secret.NAME}`.

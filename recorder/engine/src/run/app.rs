@@ -7,7 +7,7 @@ use recorder_system::signals::unless_interrupted;
 use run_folder::Manifest;
 
 use super::scenario::Scenario;
-use crate::app::{App, KEY_PREFIX, definition};
+use crate::app::{App, KEY_PREFIX, definition, secrets};
 use crate::run::PlannedRun;
 use crate::workload::cleanup::{self, KeyRange};
 
@@ -15,6 +15,7 @@ impl Scenario<'_> {
     /// Prepares the run's application, if it has one.
     pub(super) async fn prepare_app(&self, planned: &PlannedRun) -> Result<Option<App>> {
         let Some(spec) = &self.spec.workload.app else { return Ok(None) };
+        let spec = &secrets::restore_values(spec)?;
         let files = planned.data_folder.join(data_dir::unique_name("app"));
         App::new(spec, self.cluster, self.folder, &files, self.recording.sink()).await.map(Some)
     }

@@ -10,6 +10,7 @@ use run_folder::known_faults;
 use run_folder::manifest::{self, Generator, Manifest, Member};
 use run_folder::spec::{Attachment, CongestionControl};
 
+use crate::app::secrets;
 use crate::recording::Recording;
 use crate::run::PlannedRun;
 use crate::run::timeline::Injected;
@@ -22,6 +23,7 @@ pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
     Manifest {
         sweep: planned.sweep.clone(),
         reproduces: planned.reproduces.clone(),
+        app_file: planned.spec.workload.app.as_deref().and_then(secrets::file_with_values),
         host: host_info::facts(),
         ..Manifest::new(planned.command.clone(), planned.spec.clone())
     }

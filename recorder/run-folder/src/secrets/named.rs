@@ -3,28 +3,28 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
+use heck::ToSnakeCase;
 use regex::bytes::Regex;
 
 use super::pattern;
 
-/// Endings of names, in lower case and with underscores.
-const SUFFIXES: [&str; 15] = [
+/// Endings of names, in lower case and without separators.
+const SUFFIXES: [&str; 12] = [
     "password",
     "passwd",
     "passphrase",
-    "_pass",
-    "_pw",
-    "_pwd",
-    "_creds",
     "requirepass",
     "secret",
     "token",
     "apikey",
-    "_api_key",
-    "_access_key",
-    "_secret_key",
-    "_secret_key_base",
+    "accesskey",
+    "secretkey",
+    "secretkeybase",
+    "authorization",
+    "cookie",
 ];
+/// These count only as whole words, which `bypass` is not.
+const LAST_WORDS: [&str; 4] = ["pass", "pw", "pwd", "creds"];
 const SWITCHES: [&str; 6] = ["true", "false", "yes", "no", "on", "off"];
 
 /// What is between a name and its value. Quotes may be escaped, because plans have commands within strings.
@@ -34,9 +34,17 @@ static NEXT_ARGUMENT: LazyLock<Regex> = LazyLock::new(|| pattern(r#"^(?:\\?["'],
 static VALUE: LazyLock<Regex> = LazyLock::new(|| {
     pattern(r#"^(?:\\"(.*?)\\"|"((?:\\.|[^"\\\n])*)|'([^'\n]*)|((?i:(?:bearer|basic) +)?(?:\\[^"\n]|[^\s"'\\])+))"#)
 });
+/// A value without quotes that may have several words. An apostrophe ends it only where it seems to close a string.
+static PHRASE: LazyLock<Regex> = LazyLock::new(|| pattern(r#"^(?:\\[^"\n]|[^\s"'\\])(?:\\[^"\n]|'\w|[^\n"'\\])*"#));
+/// What follows a phrase in a list of settings on one line.
+static NEXT_SETTING: LazyLock<Regex> = LazyLock::new(|| pattern(r",\s+[\w.-]+\s*[:=]|\s+[}\]]|\s+$"));
+/// The option by which a shell is given a script, and the quote that opens it.
+static SCRIPT_OPTION: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(?:^|[\s"'])-[a-z]*c[\s"',\\]*$"#));
 static SCHEME: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?i)^(?:bearer|basic) +"));
 /// A placeholder, or the start of a nested setting.
-static STRUCTURE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^(?:\{[a-z][\w.-]*\}|[{\[]$)"));
+static STRUCTURE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^(?:\{[a-z][\w.-]*\}|[{\[](?:\s|$))"));
+/// Version 0.7 hid only the first word of a phrase.
+static PARTLY_HIDDEN: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\{secret\.INLINE_\d+_PASSWORD\} "));
 
 /// What the value of a name holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,15 +58,16 @@ fn classify(name: &str) -> Option<Content> {
     if name == "-u" {
         return Some(Content::Login);
     }
-    let is_working_directory = name == "PWD";
-    let name = format!("_{}", name.to_ascii_lowercase().replace(['-', '.'], "_"));
-    // etcd's cluster token only names the cluster.
-    if is_working_directory || name.ends_with("_initial_cluster_token") {
+    let words = name.to_snake_case();
+    let last_word = words.rsplit('_').next()?;
+    let joined = words.replace('_', "");
+    // PWD is the working directory, and etcd's cluster token only names the cluster.
+    if name == "PWD" || joined.ends_with("initialclustertoken") {
         None
-    } else if name.ends_with("_authorization") || SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
+    } else if LAST_WORDS.contains(&last_word) || SUFFIXES.iter().any(|suffix| joined.ends_with(suffix)) {
         Some(Content::Secret)
     } else {
-        name.ends_with("_user").then_some(Content::Login)
+        (last_word == "user").then_some(Content::Login)
     }
 }
 
@@ -84,8 +93,8 @@ pub(super) fn find_in_value(name: &str, value: &str) -> Option<Range<usize>> {
     // etcd's --auth-token chooses a kind of token.
     let is_token_kind = secret == "simple" || secret.starts_with("jwt,");
     let is_switch = SWITCHES.contains(&secret.to_ascii_lowercase().as_str());
-    let is_literal = !secret.trim().is_empty() && !STRUCTURE.is_match(secret.as_bytes());
-    (is_literal && !is_token_kind && !is_switch).then_some(start..value.len())
+    let is_structure = STRUCTURE.is_match(secret.as_bytes()) && !PARTLY_HIDDEN.is_match(secret.as_bytes());
+    (!secret.trim().is_empty() && !is_structure && !is_token_kind && !is_switch).then_some(start..value.len())
 }
 
 /// Returns the secret in one argument of a command, which may be the value of the previous one.
@@ -93,8 +102,11 @@ pub(super) fn find_in_argument(previous: &str, argument: &str) -> Option<Range<u
     if previous.starts_with('-') && is_name(previous) && !argument.starts_with("--") && classify(previous).is_some() {
         return find_in_value(previous, argument);
     }
-    // Without dashes, it may be a script that begins with an assignment.
-    let (name, value) = argument.split_once('=').filter(|(name, _)| name.starts_with('-') && is_name(name))?;
+    let (name, value) = argument.split_once('=').filter(|(name, _)| is_name(name))?;
+    // A script may begin with an assignment.
+    if !name.starts_with('-') && SCRIPT_OPTION.is_match(previous.as_bytes()) {
+        return None;
+    }
     Some(shift(find_in_value(name, value)?, name.len() + 1))
 }
 
@@ -109,13 +121,13 @@ pub(super) fn find(text: &str) -> impl Iterator<Item = Range<usize>> {
         if before.ends_with('/') || before.ends_with(['@', '?', '&']) {
             return None;
         }
-        let value = shift(locate_value(name, &text[end..])?, end);
+        let value = shift(locate_value(before, name, &text[end..])?, end);
         Some(shift(find_in_value(name, &text[value.clone()])?, value.start))
     })
 }
 
 /// Returns the position of a name's value in the text after the name, without quotes.
-fn locate_value(name: &str, rest: &str) -> Option<Range<usize>> {
+fn locate_value(before: &str, name: &str, rest: &str) -> Option<Range<usize>> {
     if let Some(content) = rest.strip_prefix('>') {
         // An element of XML.
         return Some(1..1 + content.find(&format!("</{name}>"))?);
@@ -128,8 +140,23 @@ fn locate_value(name: &str, rest: &str) -> Option<Range<usize>> {
     if start == 0 || rest[start..].starts_with("--") {
         return None;
     }
+    if may_be_phrase(before, name, &rest[..start])
+        && let Some(phrase) = PHRASE.find(&rest.as_bytes()[start..])
+    {
+        let length = NEXT_SETTING.find(phrase.as_bytes()).map_or(phrase.len(), |next| next.start());
+        return Some(start..start + length);
+    }
     let value = VALUE.captures(&rest.as_bytes()[start..])?.iter().skip(1).flatten().next()?;
     Some(shift(value.range(), start))
+}
+
+/// Whether spaces belong to a value: in a header or a setting, and in an argument that is quoted as a whole.
+fn may_be_phrase(before: &str, name: &str, separator: &str) -> bool {
+    if !is_secret_name(name) || !separator.contains(['=', ':']) {
+        return false;
+    }
+    let is_setting = separator.ends_with([' ', '\t']) || (before.is_empty() && separator == ":");
+    is_setting || (before.ends_with(['"', '\'']) && !SCRIPT_OPTION.is_match(before.as_bytes()))
 }
 
 fn shift(range: Range<usize>, offset: usize) -> Range<usize> {

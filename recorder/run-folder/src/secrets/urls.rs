@@ -5,10 +5,12 @@ use std::sync::LazyLock;
 
 use regex::bytes::Regex;
 
-use super::pattern;
+use super::{is_secret_name, pattern};
 
 /// `://user:`, also with slashes that JSON has escaped. Some services have an `@` in their user names.
 static USER: LazyLock<Regex> = LazyLock::new(|| pattern(r#":\\*/\\*/[^\s/:?\["]*:"#));
+/// In HTTP, a user without a password is a token.
+static TOKEN_AS_USER: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(?i)https?:\\*/\\*/([^\s/:?#@"\[\\]+):?@"#));
 /// What follows an authority: a path, the end of the URL, or a parameter after a port or a host. A bare `?` or `#` does
 /// not count, because users forget to escape them in passwords.
 static AUTHORITY_END: LazyLock<Regex> = LazyLock::new(|| pattern(r#"[\s/"]|(?:^\d+|@[\w.:,\[\]-]+)[?;][\w.-]+="#));
@@ -18,9 +20,7 @@ static PORT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\d{0,5}\W*$"));
 static IN_DSN: LazyLock<Regex> = LazyLock::new(|| pattern(r#"\w:([^\s"]+)@(?:tcp[46]?|unix)\("#));
 
 /// The separator and the name of a parameter. Some JSON encoders escape `&` and `=`.
-static PARAMETER: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(r"(?i)(?:[?&;]|\\u0026)(?:[\w.-]*(?:passw(?:or)?d|secret|token|api_?key)|pwd)(?:=|\\+u003d)")
-});
+static PARAMETER: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?i)(?:[?&;]|\\u0026)([\w.-]+)(?:=|\\+u003d)"));
 /// The end of a value in a query. An apostrophe ends it only where it seems to close a string.
 static QUERY_VALUE_END: LazyLock<Regex> = LazyLock::new(|| pattern(r#"[\s&]|\\+u0026|\\*"|'+(?:[\s,:;)\]}]|$)"#));
 /// The same for JDBC's and ODBC's properties, which are separated by semicolons.
@@ -35,13 +35,21 @@ pub fn find(text: &[u8], may_continue: bool) -> impl Iterator<Item = Range<usize
         let start = user.end();
         start..start + user_password_length(&text[start..], may_continue)
     });
-    let in_parameters = PARAMETER.find_iter(text).map(|name| {
+    let parameters = PARAMETER.captures_iter(text).filter(|parameter| is_secret_parameter(&parameter[1]));
+    let in_parameters = parameters.map(|parameter| {
+        let name = parameter.get_match();
         let start = name.end();
         let is_property = text[name.start()] == b';' && !text[..name.start()].ends_with(b"&amp");
         start..start + parameter_length(&text[start..], is_property)
     });
-    let in_dsns = IN_DSN.captures_iter(text).filter_map(|dsn| Some(dsn.get(1)?.range()));
-    after_users.chain(in_parameters).chain(in_dsns).filter(|password| !password.is_empty())
+    let logins = IN_DSN.captures_iter(text).chain(TOKEN_AS_USER.captures_iter(text));
+    let in_logins = logins.filter_map(|login| Some(login.get(1)?.range()));
+    after_users.chain(in_parameters).chain(in_logins).filter(|password| !password.is_empty())
+}
+
+/// As a parameter, `PWD` is a password too.
+fn is_secret_parameter(name: &[u8]) -> bool {
+    name == b"PWD" || is_secret_name(&String::from_utf8_lossy(name))
 }
 
 /// Returns the length of the password at the start of `text`, which follows `://user:`; 0 if that is a port.

@@ -8,6 +8,13 @@ use serde::{Deserialize, Serialize};
 use super::ms_as_typed;
 use crate::units::{Quantity, Unit};
 
+/// The names and files of the applications that come with the recorder.
+pub const SHIPPED_APPS: [(&str, &str); 3] = [
+    ("kubernetes", include_str!("shipped/kubernetes.toml")),
+    ("kubernetes-external", include_str!("shipped/kubernetes-external.toml")),
+    ("patroni", include_str!("shipped/patroni.toml")),
+];
+
 /// Programs that use the cluster, and how their health is measured. Texts may contain placeholders.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]

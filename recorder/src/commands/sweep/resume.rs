@@ -7,6 +7,7 @@ use itertools::Itertools;
 use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::file_system;
 use run_folder::manifest::Role;
+use run_folder::secrets::fingerprint;
 use run_folder::spec::{Backend, RunSpec};
 use run_folder::sweep::SweepRun;
 use run_folder::{RunFolder, SweepManifest};
@@ -232,6 +233,12 @@ fn differences(removed: &[&SweepRun], added: &[&Planned]) -> Vec<String> {
 }
 
 fn changed_fields(old: &RunSpec, new: &RunSpec) -> String {
+    // One fingerprint stands for all values, so it cannot show which has changed.
+    if let [Some(was), Some(is)] = [old, new].map(|spec| spec.workload.app.as_deref().and_then(fingerprint))
+        && was != is
+    {
+        return "the application's name, variables, files or headers changed".to_owned();
+    }
     let [old, new] = [old, new].map(|spec| flatten_json(&json!(spec.as_planned())));
     let changed = old.keys().merge(new.keys()).dedup().filter(|field| old.get(*field) != new.get(*field));
     let mut changes = changed.map(|field| {

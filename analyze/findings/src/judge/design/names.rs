@@ -160,6 +160,7 @@ fn list_settings(Condition { setup, faults }: &Condition) -> Settings {
         json!(faults.first()),
         json!({ "loopback": setup.cluster.loopback }),
         json!(setup.cluster),
+        json!({ "app values": setup.workload.app.as_deref().and_then(run_folder::secrets::fingerprint) }),
         json!(setup.workload),
         json!({ "member": member.map(|member| &member.id), "tcp": setup.congestion_control }),
     ];
