@@ -347,6 +347,21 @@ def test_bundle_of_a_used_folder_has_each_run_once(cached, rows):
     assert rows("list", "study.tar.zst") == rows("list", "sweep")
 
 
+@pytest.mark.parametrize("mishap", ["failed", "unfinished"])
+def test_bundle_knows_its_incomplete_runs(builder, run, tmp_path, mishap):
+    folder, bundle = tmp_path / "results", tmp_path / "all.tar.zst"
+    _, bad = builder.add(folder, "slow", builder.pick("delay5_mid", 2))
+    MISHAPS[mishap][1](bad)
+    assert run("bundle --no-report", folder, str(bundle)).code == 0
+    tables = []
+    for path in [folder, bundle]:
+        with pytest.warns(match=bad.name):
+            gate = laggard.open(path).gate("during.p50 <= 50ms")
+        assert gate.verdict == "cannot tell"
+        tables.append(gate.to_pandas())
+    pd.testing.assert_frame_equal(*tables)
+
+
 def test_files_stay_in_the_results_folder(analyzer, builder, tmp_path):
     [run] = builder.add(tmp_path, "slow", builder.pick("delay5_mid"))
     for cwd, path in [(tmp_path, run.name), (run, ".")]:

@@ -11,7 +11,7 @@
 //! | `README.txt` | what this is and how to open it |
 //! | `environment.json` | hosts, clusters and versions of the recordings, put together from their manifests |
 //! | `report.html` | the report, where there is one |
-//! | `etcd_bench_results/` | run folders and `sweeps/`, as in any results folder |
+//! | `etcd_bench_results/` | run folders and `sweeps/`, as in any results folder; failed runs too, and the manifests of unfinished ones |
 //!
 //! The same recordings make the same bytes: entries are in the order of `bundle.json`, owners are 0, and times are
 //! those of the recordings. No content is used before the whole bundle is verified, and no content is trusted: see
@@ -27,7 +27,7 @@ mod write;
 
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 pub use contents::Reason;
 pub use read::verify;
@@ -48,6 +48,11 @@ const BUFFER_BYTES: usize = 1 << 18;
 
 /// The first bytes of every zstd frame.
 const MAGIC: [u8; 4] = [0x28, 0xB5, 0x2F, 0xFD];
+
+/// Returns the path of a run within a bundle.
+pub fn path_of_run(name: &str) -> PathBuf {
+    Path::new(TOP).join(run_folder::DEFAULT_RESULTS_DIR).join(name)
+}
 
 /// Returns the length and the SHA-256 of a file.
 pub(crate) fn checksum(path: &Path) -> io::Result<(u64, String)> {

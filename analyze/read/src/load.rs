@@ -198,6 +198,10 @@ fn open_one<T>(entry: &Entry, terms: Terms, make: impl Fn(&Entry, Manifest) -> R
 
 /// Returns the next step for a run that is being recorded, or whose recorder was killed.
 fn unfinished(folder: &RunFolder) -> String {
+    // As in a bundle.
+    if !folder.operations_journal().exists() && !folder.operations_parquet().exists() {
+        return "unfinished; only its manifest is here".to_owned();
+    }
     let dir = run_folder::shell::quoted(&folder.dir().to_string_lossy());
     format!("unfinished; if it is no longer being recorded, run `recorder recover {dir}`")
 }

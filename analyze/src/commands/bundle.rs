@@ -5,12 +5,11 @@ use std::path::PathBuf;
 
 use analyze_measure::model::select;
 use analyze_read::bundle::{self, Parts, Reason};
-use analyze_read::load::{self, CapacityRuns, Catalog, Run, Selection, Terms};
+use analyze_read::load::{self, CapacityRuns, Catalog, Entry, MissingRun, Run, Selection, Terms};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::output::{self, Destination};
 use analyze_render::report;
 use clap::Args;
-use run_folder::message::one_line;
 use run_folder::output::FileType;
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, Status};
@@ -20,9 +19,10 @@ use super::RunArgs;
 
 pub(super) const HELP: &str = "\
 A bundle is a single file that contains runs, their sweep's plan, machine and version details, a report, and a SHA-256 \
-checksum of each file. The runs needed for comparison (baselines, null fault runs, originals of reruns) are \
-included, so the bundle yields the same numbers. Unfinished runs are skipped and listed, as are failed runs unless you \
-use --include-failed. A damaged run is an error. The same runs always produce an identical file.
+checksum of each file. The runs needed for comparison (baselines, null fault runs, originals of reruns) are included, \
+so the bundle yields the same numbers. It has failed runs and the manifests of unfinished ones too, so a gate treats \
+it like the folder; --include-failed also uses failed runs in its report. A damaged run is an error. The same runs \
+always produce an identical file.
 
 You can use a bundle in place of a results folder (`analyze delta --dir FILE`), and refer to a run in it as FILE:RUN. \
 It is verified and unpacked to a temporary folder in $TMPDIR, which is deleted when the command exits. To unpack it \
@@ -30,11 +30,11 @@ yourself, run `zstd -d < FILE | tar x`, then `sha256sum -c SHA256SUMS` in laggar
 `recorder reproduce` on one of its runs.
 
 A bundle reveals the machine's kernel, CPU model, cores, memory and load; etcd's version, flags (including the data \
-directory) and member addresses; the container image and engine; the plan and the sweep's options; and the iptables and tc commands. For an \
-application, it has the definition with its commands and variables, and the rows with their error texts, but not the \
-logs. Passwords and tokens are masked. It has no etcd values, and of the environment only a few settings such as GOMAXPROCS. Host and user names \
-appear only where a plan, an option or a path has them. The checksums detect corruption but do not prove who wrote the bundle, \
-so publish the printed SHA-256 as well.";
+directory) and member addresses; the container image and engine; the plan and the sweep's options; and the iptables \
+and tc commands. For an application, it has the commands, and the rows with their error texts, but not the logs or the \
+values of variables, files and headers. Passwords and tokens are masked. It has no etcd values, and of the environment \
+only a few settings such as GOMAXPROCS. Host and user names appear only where a plan, an option or a path has them. \
+The checksums detect corruption but do not prove who wrote the bundle, so publish the printed SHA-256 as well.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Bundle {
@@ -117,52 +117,80 @@ impl Bundle {
         }
         let matches = load::find(&selection)?;
         matches.report_folders(messages);
-        let found = Vec::from_iter(matches.entries.iter().map(|entry| entry.folder.clone()));
+        // Commands on the bundle give their own warnings, without paths of this machine.
+        let mut unreported = Messages::default();
+        let missing = matches.find_missing(&mut unreported)?;
         let matches = matches.in_whole_folder()?;
         let catalog = &matches.catalog;
         let results = catalog.dir.clone();
         let selection = &Selection { dir: results.clone(), names: BTreeSet::new(), ..selection };
         let include_failed = selection.include_failed;
         let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: true, of_kind: None };
-        // The bundle has its own notes on runs that are left out, without paths of this machine.
-        let mut of_opening = Messages::default();
-        let opened = load::open(&matches.entries, terms, &mut of_opening);
-        messages.errors.append(&mut of_opening.errors);
+        let mut opened = load::open(&matches.entries, terms, &mut unreported);
+        messages.errors.append(&mut unreported.errors);
         if opened.is_empty() {
-            messages.warnings.append(&mut of_opening.warnings);
-            let found = counted(found.len(), "run");
+            messages.warnings.append(&mut unreported.warnings);
             return Err(Error::nothing(format!(
-                "nothing to bundle: {found} matched, but none is complete\n\
+                "nothing to bundle: {} matched, but none is complete\n\
                  hint: use {} to see the status of each run",
+                counted(matches.entries.len(), "run"),
                 selection.suggest("list")
             )));
         }
-        // A gate on the bundle would pass without it.
+        // A gate on the bundle would pass without them.
         if !messages.errors.is_empty() {
             return Err(Error::nothing(
                 "no bundle was written, because a run cannot be read\n\
                  hint: restore that run, or move it into the subfolder excluded/",
             ));
         }
-        let is_out = |folder: &&RunFolder| !opened.iter().any(|run| run.folder.name() == folder.name());
-        let mut left_out: Vec<String> =
-            found.iter().filter(is_out).map(|folder| format!("{}: {}", folder.name(), reason(folder))).collect();
+        if missing.iter().any(|run| run.is_selected && run.is_skipped && !run.is_excluded) {
+            return Err(Error::nothing(
+                "no bundle was written, because it would not show that runs were left out\n\
+                 hint: follow the warnings above, or select a sweep with --sweep",
+            ));
+        }
+
+        let mut names: BTreeSet<_> = matches.entries.iter().map(|entry| entry.folder.name()).collect();
+        names.extend(missing.iter().filter(|run| run.is_selected).filter_map(|run| run.name.clone()));
+        let mut runs: Vec<_> = opened.iter().map(|run| (run.folder.clone(), Reason::Selected)).collect();
+        let incomplete =
+            catalog.entries.iter().filter(|entry| is_incomplete(entry) && names.contains(&entry.folder.name()));
+        runs.extend(incomplete.map(|entry| (entry.folder.clone(), Reason::Selected)));
+        let mut left_out = describe_superseded(&matches.entries, &runs);
         left_out.extend(matches.describe_excluded());
-        let companions = matches.open_references(&opened, messages)?;
-        let report = if self.no_report { None } else { page(selection, &opened, messages)? };
+        let report = if self.no_report { None } else { page(selection, &runs, messages)? };
         if report.is_none() {
             let why = if self.no_report { "--no-report was used" } else { "none of the runs can be used in a report" };
             left_out.push(format!("report.html: {why}"));
         }
-        let mut runs: Vec<_> = opened.iter().map(|run| (run.folder.clone(), Reason::Selected)).collect();
+        // Readers of the bundle may use --include-failed.
+        if !include_failed {
+            opened.extend(load::describe(&matches)?.into_iter().filter(|run| run.factors.is_failed));
+        }
+        let references = matches.open_references(&opened, messages)?.into_iter().map(|run| run.folder);
         let originals = opened.iter().filter_map(|run| original(run, catalog));
-        for folder in companions.into_iter().map(|run| run.folder).chain(originals) {
+        let baselines = missing.iter().filter_map(|run| incomplete_baseline(run, &opened, catalog));
+        for folder in references.chain(originals).chain(baselines) {
             if !runs.iter().any(|(there, _)| there.name() == folder.name()) {
                 runs.push((folder, Reason::Compared));
             }
         }
-        Ok(Parts { results, runs, left_out, report })
+        let sweeps = missing.into_iter().filter(|run| run.is_selected).filter_map(|run| run.sweep).collect();
+        Ok(Parts { results, runs, sweeps, left_out, report })
     }
+}
+
+/// Whether a run failed or is unfinished.
+fn is_incomplete(entry: &Entry) -> bool {
+    entry.manifest.as_ref().is_some_and(|manifest| manifest.status != Status::Finished)
+}
+
+/// Returns the folder of a failed or unfinished run that these runs would be compared with.
+fn incomplete_baseline(missing: &MissingRun, runs: &[Run], catalog: &Catalog) -> Option<RunFolder> {
+    let folder = catalog.get(missing.name.as_ref()?)?;
+    let is_baseline = !missing.is_skipped && runs.iter().any(|run| missing.may_be_baseline_of(&run.factors));
+    is_baseline.then(|| folder.clone())
 }
 
 /// Returns the run that this one reproduces, if it is complete and in the same folder: the two are compared with each
@@ -172,21 +200,25 @@ fn original(run: &Run, catalog: &Catalog) -> Option<RunFolder> {
     select::one(original, false).ok().map(|run| run.folder)
 }
 
-/// Returns why a run is not in the bundle.
-fn reason(folder: &RunFolder) -> String {
-    match folder.manifest().map(|manifest| manifest.status) {
-        Ok(Status::Running) => "unfinished".to_owned(),
-        Ok(Status::Failed { reason, .. }) => format!("failed: {}", one_line(&reason)),
-        Ok(Status::Finished) | Err(_) => "it cannot be read".to_owned(),
-    }
+/// Names the selected runs that are not bundled, because another recording counts instead.
+fn describe_superseded(selected: &[Entry], bundled: &[(RunFolder, Reason)]) -> Vec<String> {
+    let names: BTreeSet<_> = bundled.iter().map(|(folder, _)| folder.name()).collect();
+    let superseded = selected.iter().filter(|entry| !names.contains(&entry.folder.name()));
+    superseded.map(|entry| format!("{}: its part of the sweep was recorded twice", entry.folder.name())).collect()
 }
 
 /// Returns the report on the selected runs; `None` when none is an experiment, as after a capacity measurement alone.
-fn page(selection: &Selection, runs: &[Run], messages: &mut Messages) -> Result<Option<Vec<u8>>> {
-    let names = runs.iter().map(|run| run.folder.name()).collect();
+fn page(selection: &Selection, runs: &[(RunFolder, Reason)], messages: &mut Messages) -> Result<Option<Vec<u8>>> {
+    let names = runs.iter().map(|(folder, _)| folder.name()).collect();
     let mut matches = load::find(&Selection { names, sweep: None, ..selection.clone() })?;
     // They are not in the bundle, and their warnings have paths of this machine.
     matches.catalog.skipped.clear();
+    // The same holds for the rows of unfinished runs.
+    for entry in &mut matches.entries {
+        if let Some(manifest) = entry.manifest.as_ref().filter(|manifest| manifest.status == Status::Running) {
+            entry.folder = RunFolder::from_manifest(&bundle::path_of_run(&entry.folder.name()), manifest);
+        }
+    }
     // Runs that the report leaves out are listed in it.
     let mut of_page = Messages::default();
     let page = super::report::read(matches, selection, &mut of_page).and_then(|content| report::html(&content));

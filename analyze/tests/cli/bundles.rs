@@ -1,5 +1,7 @@
 //! Bundles: writing them, using them like folders, and refusing invalid ones.
 
+mod incomplete;
+
 use std::fs;
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -289,14 +291,13 @@ fn what_does_not_belong_is_left_out_and_named() {
     let (_, err) = place.bundle(&[], "all.tar.zst");
     let left_out: Vec<&str> = err.lines().filter(|line| line.starts_with("note: left out ")).collect();
     assert_snapshot!("left_out", left_out.join("\n"));
-    assert!(err.contains(&failed.name()) && err.contains(&running.name()), "{err}");
-    let (_, err) = place.bundle(&["--include-failed"], "more.tar.zst");
-    assert!(!err.contains("a member died") && err.contains("unfinished"), "{err}");
-    let (_, listed, _) = place.run(&["list", "--dir", "more.tar.zst"]);
-    assert!(listed.contains("loss5_mid") && !listed.contains("loss9_mid"), "{listed}");
-    let json = String::from_utf8(entries(&place.path("more.tar.zst")).remove(0).1).expect("text");
+    let (_, listed, _) = place.run(&["list", "--dir", "all.tar.zst"]);
+    assert!(listed.contains(&failed.name()) && listed.contains(&running.name()), "{listed}");
+    let texts = entries(&place.path("all.tar.zst")).into_iter().take(5).map(|(_, text)| String::from_utf8(text));
+    let texts = texts.collect::<Result<String, _>>().expect("text");
+    assert!(texts.contains(&format!("{}  (failed)", failed.name())) && texts.contains("only its manifest is here"));
     let here = place.dir.path().to_str().expect("text");
-    assert!(!json.contains(here), "paths of this machine have no place in a bundle: {json}");
+    assert!(!texts.contains(here), "paths of this machine have no place in a bundle");
 }
 
 #[test]

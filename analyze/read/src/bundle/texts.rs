@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, SecondsFormat};
-use run_folder::{Manifest, RunFolder};
+use run_folder::{Manifest, RunFolder, Status};
 use serde_json::{Value, json};
 
 use super::Reason;
 
 /// Returns `README.txt`, for readers who do not know Laggard.
-pub(super) fn readme(runs: &[(RunFolder, Reason)]) -> Vec<u8> {
+pub(super) fn readme(runs: &[(RunFolder, Reason)], manifests: &[Manifest]) -> Vec<u8> {
     let mut text = String::from(
         "This is a Laggard bundle: recordings of experiments with slow etcd members.
 
@@ -45,12 +45,17 @@ Any program that supports Apache Parquet can read the tables.
 Runs:
 ",
     );
-    for (run, reason) in runs {
+    for ((run, reason), manifest) in runs.iter().zip(manifests) {
+        let status = match manifest.status {
+            Status::Finished => "",
+            Status::Failed { .. } => "  (failed)",
+            Status::Running => "  (unfinished; only its manifest)",
+        };
         let reason = match reason {
             Reason::Selected => "",
             Reason::Compared => "  (included for comparison)",
         };
-        text += &format!("  {}{reason}\n", run.name());
+        text += &format!("  {}{status}{reason}\n", run.name());
     }
     text.into_bytes()
 }

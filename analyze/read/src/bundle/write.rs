@@ -5,8 +5,9 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
+use run_folder::folder::MANIFEST;
 use run_folder::output::OutputFile;
-use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, SweepManifest, manifest, output};
+use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, Status, SweepManifest, manifest, output};
 use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
 
@@ -23,8 +24,10 @@ const NS_PER_S: i64 = 1_000_000_000;
 pub struct Parts {
     /// The results folder of the runs.
     pub results: PathBuf,
-    /// The runs, all of them complete.
+    /// The runs, in any state.
     pub runs: Vec<(RunFolder, Reason)>,
+    /// Sweeps whose plans are needed even if none of their runs is there.
+    pub sweeps: BTreeSet<String>,
     /// Files and runs that are left out, each with the reason; must not contain paths of this machine.
     pub left_out: Vec<String>,
     /// The report, as HTML.
@@ -132,26 +135,28 @@ fn plan(mut parts: Parts) -> Result<(Contents, Vec<Entry>)> {
     parts.runs.sort_by_key(|(folder, _)| folder.name());
     parts.runs.dedup_by_key(|(folder, _)| folder.name());
     let manifests = parts.runs.iter().map(|(run, _)| run.manifest()).collect::<run_folder::Result<Vec<_>>>()?;
-    let mut listed = vec![text(README, texts::readme(&parts.runs)), text(ENVIRONMENT, texts::environment(&manifests))];
+    let mut listed =
+        vec![text(README, texts::readme(&parts.runs, &manifests)), text(ENVIRONMENT, texts::environment(&manifests))];
     listed.extend(parts.report.map(|report| text(REPORT, report)));
     for ((folder, _), manifest) in parts.runs.iter().zip(&manifests) {
         files_of(folder, manifest, &mut listed, &mut parts.left_out)?;
     }
-    let sweeps: BTreeSet<&str> = manifests.iter().filter_map(|run| Some(run.sweep.as_ref()?.sweep.as_str())).collect();
-    for id in sweeps {
-        match SweepManifest::read_with_secrets(&parts.results, id) {
-            Ok((sweep, secrets)) => {
-                let time_s = seconds(sweep.ended_unix_ns.unwrap_or(sweep.started_unix_ns));
-                let path = format!("{DEFAULT_RESULTS_DIR}/sweeps/{id}.json");
-                listed.push(if secrets.is_empty() {
-                    file(path, sweep.path(&parts.results), time_s)?
-                } else {
-                    text(&path, manifest::to_json(&sweep))
-                });
-            }
-            // The runs are complete without the sweep's manifest, since each contains its own definition.
-            Err(_) => parts.left_out.push(format!("sweeps/{id}.json: the sweep manifest is missing or unreadable")),
+    parts.sweeps.extend(manifests.iter().filter_map(|run| Some(run.sweep.as_ref()?.sweep.clone())));
+    let planned = SweepManifest::ids(&parts.results)?;
+    for id in &parts.sweeps {
+        // The runs are complete without the sweep's manifest, since each contains its own definition.
+        if !planned.contains(id) {
+            parts.left_out.push(format!("sweeps/{id}.json: file not found"));
+            continue;
         }
+        let (sweep, secrets) = SweepManifest::read_with_secrets(&parts.results, id)?;
+        let time_s = seconds(sweep.ended_unix_ns.unwrap_or(sweep.started_unix_ns));
+        let path = format!("{DEFAULT_RESULTS_DIR}/sweeps/{id}.json");
+        listed.push(if secrets.is_empty() {
+            file(path, sweep.path(&parts.results), time_s)?
+        } else {
+            text(&path, manifest::to_json(&sweep))
+        });
     }
     let runs = parts.runs.iter().map(|(folder, reason)| BundledRun { run: folder.name(), reason: *reason }).collect();
     let (files, entries): (Vec<_>, Vec<_>) = listed.into_iter().unzip();
@@ -176,6 +181,12 @@ fn files_of(
     let clock = &manifest.clock;
     let time_s = seconds(clock.ended_unix_ns.max(clock.origin_unix_ns));
     let run = folder.name();
+    // Its files may still change, and no command reads its rows.
+    if manifest.status == Status::Running {
+        listed.push(text(&format!("{DEFAULT_RESULTS_DIR}/{run}/{MANIFEST}"), manifest::to_json(manifest)));
+        left_out.push(format!("the rows of {run}: the run is unfinished"));
+        return Ok(());
+    }
     let problem = "cannot list the run folder";
     let mut there = BTreeSet::new();
     for entry in fs::read_dir(folder.dir()).map_err(run_folder::Error::io(folder.dir(), problem))? {

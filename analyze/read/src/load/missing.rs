@@ -31,6 +31,8 @@ pub struct MissingRun {
     pub is_selected: bool,
     /// Whether the user excluded it. Only gates still count it as missing.
     pub is_excluded: bool,
+    /// Whether it is in a folder that is not read, such as a subfolder.
+    pub is_skipped: bool,
     /// Why it is missing, as in `the run is unfinished`.
     pub reason: String,
     /// Its first fault, if it has one and that is known.
@@ -49,6 +51,7 @@ impl MissingRun {
             role: Role::Experiment,
             is_selected: true,
             is_excluded: false,
+            is_skipped: false,
             reason,
             fault: None,
             factors: None,
@@ -209,9 +212,13 @@ impl<'a> Inventory<'a> {
             let reason = describe_skipped([folder])[0].to_string();
             let is_excluded = folder.reason == SkipReason::Excluded;
             match &folder.entry {
-                None => inventory.add(MissingRun { is_excluded, ..MissingRun::new(None, reason) }),
+                None => inventory.add(MissingRun { is_excluded, is_skipped: true, ..MissingRun::new(None, reason) }),
                 Some(entry) if matches.is_expected(entry) && inventory.register(entry) => {
-                    inventory.add(MissingRun { is_excluded, ..MissingRun::from_entry(entry, reason) });
+                    inventory.add(MissingRun {
+                        is_excluded,
+                        is_skipped: true,
+                        ..MissingRun::from_entry(entry, reason)
+                    });
                 }
                 Some(_) => {}
             }
