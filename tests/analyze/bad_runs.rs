@@ -328,7 +328,7 @@ fn assert_time_grows_with_runs(count: usize) {
         assert_code(command, &finished, &[0, 4]);
         cpu_s
     };
-    let commands = ["list", "summary --format csv", "delta --format csv", "gate --rule p99<=1s --format csv"];
+    let commands = ["list", "summary --format csv", "delta --format csv", "gate --rule p50<=1s --format csv"];
     many(&place, "20300101", count);
     let few: Vec<f64> = commands.iter().map(|command| took(command)).collect();
     many(&place, "20300102", 9 * count);

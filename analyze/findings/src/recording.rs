@@ -28,13 +28,14 @@ use crate::observe::cluster::ClusterHistory;
 use crate::observe::distortion::{Distortion, phase_ns};
 use crate::observe::failures::Failures;
 use crate::observe::groups::{GroupCollector, RunGroups};
+use crate::observe::log_gaps::LogGaps;
 use crate::observe::members::Member;
 use crate::observe::outage::Writes;
 use crate::observe::recovery::{self, OtherRecoveries, Recovery, Rule, Timeline};
 use crate::observe::resources::Resources;
 use crate::observe::stretches::StretchCollector;
 use crate::observe::summary::Summarizer;
-use crate::observe::{Observations, PhaseLevels, Quantity, log_gaps, watches, why_unsampled};
+use crate::observe::{Observations, PhaseLevels, Quantity, watches, why_unsampled};
 
 /// A run to read.
 #[derive(Debug, Clone, Copy)]
@@ -196,7 +197,7 @@ impl Recording {
             before: None,
             whole: Observations::default(),
             distortion: Distortion {
-                gaps_ns: log_gaps::read(folder, manifest, faults, &phases)?,
+                log_gaps: LogGaps::read(folder, manifest, faults, &phases)?,
                 ..Distortion::new(manifest, &phases)
             },
             undisturbed: BTreeMap::new(),

@@ -25,6 +25,7 @@ pub use catalog::{Catalog, EXCLUDED, Entry, is_run_folder};
 use findings::cluster::ClusterHistory;
 use findings::design::{ExperimentName, name_experiments};
 pub use findings::design::{Factors, reading_order};
+use findings::log_gaps::LogGaps;
 use findings::recording::{Recording, RecordingOptions, RunSource};
 use findings::recovery::{OtherRecoveries, Rule};
 use findings::resources::Resources;
@@ -289,12 +290,10 @@ impl Run {
         frames::whole(frames::frames(self.folder.faults_parquet(), &|| Ok(iter::once(Ok(batch.clone()))))?)
     }
 
-    /// Returns the unusual times without a request in an imported log.
-    pub fn log_gaps(&self, phases: &Phases) -> Result<Vec<std::ops::Range<i64>>> {
+    /// Returns the times in which an imported log lacks requests.
+    pub fn log_gaps(&self, phases: &Phases) -> Result<LogGaps> {
         let Listed { manifest, faults, .. } = &self.listed;
-        undamaged(&self.folder.operations_parquet(), || {
-            Ok(findings::log_gaps::read(&self.folder, manifest, faults, phases)?)
-        })
+        undamaged(&self.folder.operations_parquet(), || Ok(LogGaps::read(&self.folder, manifest, faults, phases)?))
     }
 
     /// Returns what in the setup limited the run.

@@ -74,7 +74,8 @@ The verdict is `pass` (exit code 0) if the limit is met and `fail` (4) if it is 
   - a run is missing, failed, was cut short, is in a subfolder or was not imported
   - the rule is about a phase, and an imported log's times may be starts instead of ends
   - the limit is met, but is relative to a time that other programs disturbed
-  - the limit is met, but an imported log has an unusual gap that is longer
+  - the limit is met, but an imported log has a longer gap, or lacks most requests of the fault
+  - the limit is met, but a percentile has too few requests: p99 needs 100, p99_9 1000
   - the value is only a lower bound that does not settle the rule
   - the limit and the p99 fall in the same bucket of etcd's histogram
   - a latency depends on unacknowledged requests, which rank as the slowest

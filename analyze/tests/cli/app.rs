@@ -296,6 +296,35 @@ fn gates_judge_every_metric() {
 }
 
 #[test]
+fn applications_with_other_values_are_no_repeats() {
+    let results = tempfile::tempdir().expect("a folder");
+    for mode in ["fast", "safe", "fast"] {
+        let spec = AppSpec { env: [("MODE".to_owned(), mode.to_owned())].into(), ..shop() };
+        add_app(&plant(results.path(), "slow", &puts(), true, same), spec, &healthy());
+    }
+    let (_, out, _) = analyze_in(results.path(), &["app"]);
+    let mut repeats: Vec<_> = out.lines().filter(|line| line.starts_with("slow (app values ")).collect();
+    repeats.sort_by_key(|line| line.contains("2 runs"));
+    assert!(matches!(repeats[..], [one, two] if one.contains("1 run") && two.contains("2 runs")), "{out}");
+}
+
+#[test]
+fn percentile_of_few_requests_cannot_pass() {
+    let mut rows = healthy();
+    rows.retain(|row| row.intended_ns != 15 * S);
+    let results = repeats(&shop(), &[rows]);
+    for (rule, expected) in [
+        ("during.app.p99 <= 1s", "cannot tell"),
+        ("after.app.p99 <= 2 * during", "cannot tell"),
+        ("during.app.p99 <= 1ms", "fail"),
+        ("during.app.p50 <= 1s", "pass"),
+        ("app.p99 <= 1s", "pass"),
+    ] {
+        assert_eq!(gate(results.path(), rule), json!([expected, 4.0]), "{rule}");
+    }
+}
+
+#[test]
 fn runs_without_an_application_are_not_measured() {
     let results = tempfile::tempdir().expect("a folder");
     plant(results.path(), "slow", &puts(), true, same);

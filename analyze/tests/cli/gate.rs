@@ -359,7 +359,7 @@ fn rules_up_to_the_limits_are_accepted_and_more_are_refused() {
     plant(dir.path(), "baseline", &[put(0, MS), put(29 * S, MS)], false, same);
     let file = dir.path().join("rules.toml");
     let path = file.to_str().expect("a path");
-    let rule = "[[rule]]\nrule = \"p99 <= 5ms\"\n";
+    let rule = "[[rule]]\nrule = \"max <= 5ms\"\n";
     let mut largest = rule.repeat(1000);
     largest += &"#".repeat((1 << 20) - largest.len());
 

@@ -9,7 +9,8 @@ use run_folder::Manifest;
 use run_folder::operation::Timing;
 use run_folder::phases::{Phase, Phases};
 
-use crate::observe::{Quantity, log_gaps};
+use crate::observe::Quantity;
+use crate::observe::log_gaps::LogGaps;
 
 /// Load is sampled once a second, so it can reach this far into a sample that stays below the threshold.
 const GUARD_NS: i64 = 250_000_000;
@@ -21,8 +22,8 @@ pub struct Distortion {
     pub disturbed_ns: Vec<Range<i64>>,
     /// Whether the load generator was saturated, at an unknown time.
     pub is_saturated: bool,
-    /// The result of [`log_gaps::read`].
-    pub gaps_ns: Vec<Range<i64>>,
+    /// When an imported log lacks requests.
+    pub log_gaps: LogGaps,
     /// The time of the fault, or all of a run without one.
     pub fault_ns: Range<i64>,
     /// The end of the workload.
@@ -41,7 +42,7 @@ impl Distortion {
         Self {
             disturbed_ns,
             is_saturated: manifest.is_client_saturated() && !is_explained,
-            gaps_ns: Vec::new(),
+            log_gaps: LogGaps::default(),
             fault_ns: phases.window().map_or(0..end_ns, |window| window.from_ns..window.to_ns),
             end_ns,
         }
@@ -101,7 +102,7 @@ impl Distortion {
     pub(crate) fn may_hide(&self, quantity: Quantity) -> bool {
         let is_affected =
             quantity.quantile().is_some() || matches!(quantity.measure(), Quantity::Slowest | Quantity::Failed);
-        is_affected && log_gaps::longest_ns(&self.gaps_ns, &self.time_ns(quantity)).is_some()
+        is_affected && self.log_gaps.overlaps(&self.time_ns(quantity))
     }
 
     /// Returns the time in which a quantity is measured.

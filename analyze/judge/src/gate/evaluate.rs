@@ -239,6 +239,12 @@ fn no_baseline(run: &RunAnalysis) -> String {
     )
 }
 
+/// Explains why a percentile that is only the slowest request cannot pass a rule.
+fn too_few_requests(count: u64, phase: Phase) -> String {
+    let when = if phase == Phase::All { String::new() } else { format!(" {} the fault", phase.as_str()) };
+    format!("too few requests for this percentile (only {count}{when}); record more, or use a lower percentile")
+}
+
 /// Explains why there is no run to apply a rule to.
 fn no_run(rule: &Rule, analysis: &Analysis) -> String {
     const LABELS: usize = 5;

@@ -381,7 +381,7 @@ impl RawRows<'_> {
                     roles: samples::roles(&leadership.role_periods, info),
                 });
             }
-            Need::LogGaps => results.log_gaps_ns = run.log_gaps(&info.phases)?.into(),
+            Need::LogGaps => results.log_gaps = run.log_gaps(&info.phases)?.into(),
             Need::Undisturbed => results.undisturbed = undisturbed::phases(operations, &run.listed, info)?.into(),
             Need::OtherClients => results.other_clients = run.other_clients()?.into(),
             Need::Rates => results.rates = throughput::by_phase(operations, info)?.into(),

@@ -1,7 +1,5 @@
 //! What the model keeps of one run.
 
-use std::ops::Range;
-
 use analyze_read::load::{Factors, Listed, RunInfo};
 use findings::SetupLimit;
 use findings::app::AppSummary;
@@ -9,6 +7,7 @@ use findings::cluster::leader_periods::{Change, reelections_ns};
 use findings::cluster::status_replies::Unsampled;
 use findings::design::{Elections, ExperimentName, RatioTo, RunFacts, RunId};
 use findings::distortion::{Distortion, phase_ns};
+use findings::log_gaps::LogGaps;
 use findings::recording::Recording;
 use polars::prelude::DataFrame;
 use run_folder::AppRow;
@@ -110,7 +109,7 @@ pub struct Results {
     /// Latency in bins that are cut at the faults.
     pub latency_line: Requested<Vec<LatencyRow>>,
     /// See [`findings::log_gaps`].
-    pub log_gaps_ns: Requested<Vec<Range<i64>>>,
+    pub log_gaps: Requested<LogGaps>,
     /// What the plot of members shows.
     pub members: Requested<MemberSeries>,
     /// What became of leases, the lock and watches.

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::json;
 use super::model::{Case, Cause, FAULT_NS, Load, Setup};
-use crate::planted::{MS, S, analyze_in, plant_steady_leader};
+use crate::planted::{MS, S, analyze_in, plant, plant_steady_leader, put};
 
 const CASES: u64 = 24;
 const RULES: [&str; 4] = [
@@ -105,7 +105,8 @@ fn undisturbed_repeats_and_seconds_keep_the_answer() {
             with_load(case, load).write(results.path(), &format!("{name}_{suffix}"));
         }
     }
-    let rules = ["during.p99 <= 3 * before", "during.p99 <= 50ms", "recovery <= 2s"];
+    // The undisturbed seconds have too few requests for a p99.
+    let rules = ["during.p95 <= 3 * before", "during.p99 <= 50ms", "recovery <= 2s"];
     let gates = gate(results.path(), &rules);
     for (label, expected) in [
         ("second_harmless", ["pass", "pass", "pass"]),
@@ -204,6 +205,10 @@ fn import_fast_requests(case: Case, until_ns: i64, results: &Path, label: &str) 
             writeln!(log, "{},{},get", row.intended_ns as f64 / 1e6, latency_ns as f64 / 1e6).unwrap();
         }
     }
+    import(&log, results, label);
+}
+
+fn import(log: &str, results: &Path, label: &str) {
     let logs = tempfile::tempdir().unwrap();
     let path = logs.path().join(format!("{label}.csv"));
     std::fs::write(&path, log).unwrap();
@@ -240,5 +245,75 @@ fn log_without_an_outage_does_not_reassure() {
         assert_eq!(slowest, Some(if *is_whole { "unchanged" } else { "cannot tell" }), "{label}");
         let headline = headline(&verdicts, label);
         assert_eq!(headline.contains("No harm was found"), *is_whole, "{headline}");
+    }
+}
+
+/// Returns the log of clients that each pause between two requests. Of the fault's requests, it has this share.
+fn closed_loop_log(clients: i64, pause_ms: i64, fault_latency_ms: i64, share: f64, random: &mut Random) -> String {
+    let mut rows = Vec::new();
+    for client in 0..clients {
+        let mut start_ns = (client + random.random_range(0..500)) * MS;
+        while start_ns < FAULT_NS.end + 3 * S {
+            let is_during = FAULT_NS.contains(&start_ns);
+            let latency_ms = if is_during { fault_latency_ms } else { 4 };
+            if !is_during || random.random_bool(share) {
+                rows.push((start_ns / MS, latency_ms));
+            }
+            start_ns += (latency_ms + pause_ms) * MS;
+        }
+    }
+    rows.sort_unstable();
+    let lines: Vec<_> = rows.iter().map(|(start_ms, latency_ms)| format!("{start_ms},{latency_ms},get\n")).collect();
+    format!("start_ms,latency_ms,op\n{}", lines.concat())
+}
+
+#[test]
+fn log_that_lost_most_rows_does_not_reassure() {
+    let results = tempfile::tempdir().unwrap();
+    let mut cases = Vec::new();
+    for seed in 0..12 {
+        let random = &mut Random::seed_from_u64(seed);
+        let clients = random.random_range(1..=6);
+        let pause_ms = *[0, 1, 4].choose(random).unwrap();
+        let is_whole = seed % 2 == 0;
+        // A slow cluster alone leaves a tenth of the requests.
+        let latency_ms = if is_whole { *[4, 50].choose(random).unwrap() } else { 4 };
+        let share = if is_whole { 1.0 } else { *[0.01, 0.2, 0.4].choose(random).unwrap() };
+        let label = format!("log_x{seed}x");
+        import(&closed_loop_log(clients, pause_ms, latency_ms, share, random), results.path(), &label);
+        cases.push((label, is_whole));
+    }
+    let rules = ["during.p99 < 1h", "during.p50 < 1h", "p99 < 1h", "during.max < 1s", "before.p99 < 1s"];
+    let gates = gate(results.path(), &rules);
+    let findings = json(results.path(), &["verdict", "--findings"]);
+    for (label, is_whole) in &cases {
+        let during = if *is_whole { "pass" } else { "cannot tell" };
+        assert_eq!(rules.map(|rule| verdict(&gates, label, rule)), [during, during, during, during, "pass"], "{label}");
+        let reason = cell(&findings, [("subject", label), ("quantity", "response_p50")], "reason");
+        assert_eq!(reason == Some("the log has a gap"), !is_whole, "{label}: {reason:?}");
+    }
+}
+
+#[test]
+fn gate_needs_as_many_requests_as_the_verdict() {
+    let results = tempfile::tempdir().unwrap();
+    let cases = [[100, 100], [100, 99], [99, 100], [100, 3]];
+    for [before, during] in cases {
+        let phases = [(0, before), (10 * S, during), (20 * S, 100)];
+        let due_ns =
+            phases.into_iter().flat_map(|(from_ns, count)| (0..count).map(move |at| from_ns + at * 10 * S / count));
+        let puts: Vec<_> = due_ns.map(|due_ns| put(due_ns + 20 * MS, 2 * MS)).collect();
+        plant(results.path(), &format!("x{before}x{during}x"), &puts, true, |_| {});
+    }
+    let rules = ["during.p99 <= 3 * before", "during.p99 < 1s", "during.p99 < 1ms", "during.p50 < 1s"];
+    let gates = gate(results.path(), &rules);
+    let findings = json(results.path(), &["verdict", "--findings"]);
+    for [before, during] in cases {
+        let label = &format!("x{before}x{during}x");
+        let reason = cell(&findings, [("subject", label), ("quantity", "response_p99")], "reason");
+        let has_p99 = answer(&findings, label, "response_p99").is_some() && reason != Some("too few operations");
+        assert_eq!(has_p99, before.min(during) == 100, "{label}: {reason:?}");
+        let [relative, absolute] = [has_p99, during == 100].map(|passes| if passes { "pass" } else { "cannot tell" });
+        assert_eq!(rules.map(|rule| verdict(&gates, label, rule)), [relative, absolute, "fail", "pass"], "{label}");
     }
 }

@@ -5,8 +5,8 @@ use analyze_measure::per_run::seconds;
 use findings::app::{Alert, AlertOutcome};
 use run_folder::phases::Phase;
 
-use super::Reading;
 use super::health::Bounds;
+use super::{Reading, too_few_requests};
 use crate::gate::rule::{AppMetric, near};
 
 pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Reading<Bounds> {
@@ -15,6 +15,7 @@ pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Rea
     let requests = &totals.requests;
     let no_election = "not measured: the application defines no leader election";
     let no_requests = "not measured: the application had no requests";
+    let mut doubt = None;
     let (value, why_open) = match metric {
         AppMetric::Exits => (totals.exits as f64, None),
         AppMetric::Restarts => (totals.restarts as f64, None),
@@ -52,10 +53,13 @@ pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Rea
             let quantile = if metric == AppMetric::P50 { 0.5 } else { 0.99 };
             let why = format!("{} of {} requests did not succeed", requests.count - requests.ok(), requests.count);
             let percentile = requests.response_times().percentile(quantile).ok_or_else(|| why.clone())?;
+            if !percentile.is_supported {
+                doubt = Some(too_few_requests(requests.count, phase));
+            }
             (percentile.value, percentile.is_lower_bound.then_some(why))
         }
     };
-    Ok(why_open.map_or(Bounds::exact(value), |why| Bounds::at_least(value, why)))
+    Ok(why_open.map_or(Bounds::exact(value), |why| Bounds::at_least(value, why)).with_doubt(doubt))
 }
 
 /// Counts how often the alert with this name, or any alert, started firing.

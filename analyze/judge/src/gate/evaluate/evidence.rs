@@ -4,7 +4,6 @@ use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::number;
 use findings::distortion::phase_ns;
-use findings::log_gaps;
 use findings::recording::ReferenceTime;
 use run_folder::phases::Phase;
 
@@ -89,17 +88,25 @@ fn explain_failure(rule: &Rule, group: &[&RunAnalysis], row: GateRow) -> GateRow
 
 /// A request that the log lacks may have taken as long as its gap, or may have failed.
 fn describe_log_gap(rule: &Rule, group: &[&RunAnalysis], row: &GateRow) -> Option<String> {
-    let limit_ms = match rule.condition.quantity.source {
-        Source::Summary(Metric::Latency(..)) => row.limit?,
-        Source::Summary(metric) if !is_higher_better(metric) => 0.0,
-        _ => return None,
+    let Source::Summary(metric) = rule.condition.quantity.source else { return None };
+    let limit_ns = match metric {
+        Metric::Latency(..) => row.limit? * 1e6,
+        _ if is_higher_better(metric) => return None,
+        _ => 0.0,
     };
-    let gaps_ns = group.iter().filter_map(|run| {
+    let mut pause_ns = None;
+    let mut sparse_ns = None;
+    for run in group {
         let time_ns = phase_ns(&run.info.phases, rule.condition.quantity.phase);
-        log_gaps::longest_ns(&run.results.log_gaps_ns, &time_ns)
-    });
-    let gap_ms = gaps_ns.max()? as f64 / 1e6;
-    (gap_ms > limit_ms).then(|| {
-        format!("the log has no request for {:.1} s, so it may lack requests that hung or failed", gap_ms / 1e3)
-    })
+        pause_ns = pause_ns.max(run.results.log_gaps.longest_pause_ns(&time_ns));
+        sparse_ns = sparse_ns.max(run.results.log_gaps.sparse_ns(&time_ns));
+    }
+    if let Some(pause_ns) = pause_ns.filter(|&pause_ns| pause_ns as f64 > limit_ns) {
+        let pause_s = pause_ns as f64 / 1e9;
+        return Some(format!("the log has no request for {pause_s:.1} s, so it may lack requests that hung or failed"));
+    }
+    // A percentile of the remaining rows says nothing about all requests, whatever the limit.
+    let is_percentile = metric.quantile().is_some_and(|quantile| quantile < 1.0);
+    let may_break_limit = sparse_ns? as f64 > limit_ns || is_percentile;
+    may_break_limit.then(|| "the log lacks most requests of the fault, and those may have hung or failed".to_owned())
 }

@@ -29,15 +29,21 @@ pub(crate) struct Bounds {
     origin: Option<String>,
     /// The missing data that leaves the range without an upper bound.
     why_open: Option<String>,
+    /// Why a rule must not pass, even if the range keeps the limit.
+    doubt: Option<String>,
 }
 
 impl Bounds {
     pub(super) fn exact(value: f64) -> Self {
-        Self { low: value, high: value, origin: None, why_open: None }
+        Self { low: value, high: value, origin: None, why_open: None, doubt: None }
     }
 
     pub(super) fn at_least(low: f64, why: String) -> Self {
-        Self { low, high: f64::INFINITY, origin: Some(why.clone()), why_open: Some(why) }
+        Self { low, high: f64::INFINITY, origin: Some(why.clone()), why_open: Some(why), doubt: None }
+    }
+
+    pub(super) fn with_doubt(self, doubt: Option<String>) -> Self {
+        Self { doubt, ..self }
     }
 
     /// Returns the bounds of the larger of two values.
@@ -149,7 +155,7 @@ fn slowest_member(run: &RunAnalysis, histograms: &[DiskHistogram], calls: &str, 
                 Bounds::at_least(low, format!("the metrics of {member} have gaps{when}"))
             }
             Some(((low, high), _)) => {
-                Bounds { low, high, origin: Some(format!("{member} was the slowest{when}")), why_open: None }
+                Bounds { high, origin: Some(format!("{member} was the slowest{when}")), ..Bounds::exact(low) }
             }
         }
     });
@@ -171,6 +177,12 @@ struct Comparison {
     value: Bounds,
     limit: Bounds,
     verdict: Verdict,
+}
+
+impl Comparison {
+    fn doubt(&self) -> Option<String> {
+        self.value.doubt.clone().or_else(|| self.limit.doubt.clone())
+    }
 }
 
 fn compare(
@@ -209,9 +221,13 @@ fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis, time: 
     if baselines.is_empty() {
         return Err(no_baseline(run));
     }
-    let (values, doubt) = read_each(&baselines, |baseline| measure(baseline, metric, Phase::All))?;
+    let (values, unmeasured) = read_each(&baselines, |baseline| measure(baseline, metric, Phase::All))?;
     let (low, high) = mean_of_ranges(values.iter().map(|bounds| (bounds.low, bounds.high)));
-    doubt.map_or(Ok(Bounds { low, high, origin: None, why_open: None }), |why| Err(format!("baselines: {why}")))
+    if let Some(why) = unmeasured {
+        return Err(format!("baselines: {why}"));
+    }
+    let doubt = values.into_iter().find_map(|bounds| bounds.doubt).map(|doubt| format!("baselines: {doubt}"));
+    Ok(Bounds { high, doubt, ..Bounds::exact(low) })
 }
 
 /// Completes `row` with the worst run of `group`.
@@ -225,6 +241,7 @@ pub(super) fn judge(
 ) -> Reading<GateRow> {
     let op = rule.condition.op;
     let (comparisons, unjudged) = read_each(group, |run| Ok((run, compare(rule, metric, run, analysis, time)?)))?;
+    let unjudged = unjudged.or_else(|| comparisons.iter().find_map(|(_, comparison)| comparison.doubt()));
     let (run, Comparison { value, limit, verdict }) = comparisons
         .into_iter()
         .max_by(|(_, a), (_, b)| {

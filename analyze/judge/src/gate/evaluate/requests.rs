@@ -11,7 +11,7 @@ use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
 use super::clients::{Clients, is_higher_better};
-use super::{GateRow, Pooled, Reading, no_baseline, read_each};
+use super::{GateRow, Pooled, Reading, no_baseline, read_each, too_few_requests};
 use crate::gate::rule::{Limit, Quantity, Reference, Rule};
 
 const HIDDEN_STALL: &str = "stalled clients sent too few requests to show in this percentile; \
@@ -111,6 +111,13 @@ fn pool(
         && group.iter().zip(&rows).any(|(run, row)| clients.may_hide_stall(run, row, quantile, limit.0))
     {
         doubt = Some(HIDDEN_STALL.to_owned());
+    }
+    // One member's clients are judged only to find harm that the total hides, which their slowest request shows too.
+    if doubt.is_none() && matches!(clients, Clients::All) {
+        doubt = rows
+            .iter()
+            .chain(references.iter().flatten())
+            .find_map(|row| (!row.estimate(metric)?.is_supported).then(|| too_few_requests(row.count, row.phase)));
     }
     let has_fixed_rate = metric == Metric::Throughput && group[0].is_open_loop();
     let rate_factor = if has_fixed_rate { rate_factor(&rows) } else { None };
