@@ -17,6 +17,8 @@ fn analyzer_reports_a_full_disk_and_ignores_a_closed_pipe() {
         assert!(problem.contains("/dev/full") && problem.contains("No space left on device"), "{problem}");
         assert!(hint.contains(option), "{option}: {hint}");
     }
-    run(&mut place.analyze("gate --rule error_rate<=100% --markdown /dev/full --junit gate.xml")).expect_code(1);
+    let gate =
+        run(&mut place.analyze("gate --rule error_rate<=100% --markdown /dev/full --junit gate.xml")).expect_code(1);
+    assert!(gate.stdout.contains("pass") && !gate.stdout.contains("could not be read"), "{}", gate.stdout);
     assert!(place.path().join("gate.xml").exists(), "one failed report must not prevent the other");
 }

@@ -108,7 +108,7 @@ impl Messages {
         warnings.into_iter().for_each(|warning| self.warn(warning));
     }
 
-    /// Returns the lines that go into the result itself: the warnings, after one about any errors.
+    /// Returns the lines that go into the result itself: the warnings, after one about any unreadable runs.
     pub fn warning_lines(&self, render: impl Fn(&Message) -> String) -> Vec<String> {
         self.result_warnings().map(|warning| format!("warning: {}", render(&warning))).collect()
     }
@@ -119,7 +119,8 @@ impl Messages {
     }
 
     fn result_warnings(&self) -> impl Iterator<Item = Message> {
-        let unreadable = (!self.errors.is_empty()).then(|| "some runs could not be read, and are left out".into());
+        let has_unreadable = self.errors.iter().any(|error| !matches!(error, Error::Output { .. }));
+        let unreadable = has_unreadable.then(|| "some runs could not be read, and are left out".into());
         unreadable.into_iter().chain(self.warnings.iter().cloned())
     }
 
