@@ -6,6 +6,8 @@ import os
 import resource
 import shlex
 import subprocess
+from collections.abc import Callable
+from pathlib import Path
 
 import duckdb
 import pyarrow
@@ -33,7 +35,44 @@ EVERYDAY = [
     "SELECT a.run, b.kind FROM factors a, faults b WHERE a.run = b.run",
     "SELECT phase, QUANTILE_DISC(LENGTH(phase) / 4, 0.25) FROM summary GROUP BY phase",
     "SELECT 1 + 1, 'two''''s', 1 - -2, - -3",
+    "SELECT QUANTILE_DISC(op_id, 0.07), PERCENTILE_DISC(0.28) WITHIN GROUP (ORDER BY op_id DESC) FROM operations WHERE op_id < 100 GROUP BY run",
+    "SELECT DISTINCT QUANTILE_DISC(op_id, 0.07) OVER (PARTITION BY run) FROM operations WHERE op_id < 100",
+    "SELECT op_id % 3 * 2, SUM(op_id + 1), COUNT(DISTINCT op_id * 2) FROM operations GROUP BY 1",
+    "SELECT DISTINCT second - 1 FROM throughput EXCEPT SELECT second FROM throughput",
+    "SELECT COUNT(b.ok) FROM throughput a LEFT JOIN throughput b ON a.second + 1 = b.second",
+    "SELECT COUNT(*) FROM throughput a CROSS JOIN throughput b WHERE a.second * 2 = b.second * 3",
+    "SELECT SUM(ok) OVER (PARTITION BY second % 2 ORDER BY -second) FROM throughput",
 ]
+# Each would wrap around in polars. In DuckDB, `{wide}` casts to 128 bits.
+LARGE = "9000000000000000000"
+WIDENED = [
+    "SELECT SQRT(AVG(end_ns{wide} * end_ns * 100)) FROM operations GROUP BY run, phase",
+    "SELECT MAX(end_ns{wide} * end_ns * 100 % 1000003), MAX(POW(end_ns, 3)), POW(2, 64), POW(2, -1) FROM operations",
+    f"SELECT MAX((op_id{{wide}} + {LARGE} + {LARGE}) // 4), MIN((-op_id{{wide}} - {LARGE} - {LARGE}) / 4) FROM operations",
+    "SELECT ABS(CAST(-128 AS TINYINT){wide}), -CAST(-128 AS TINYINT){wide}, CAST(-128 AS TINYINT){wide} // -1, 2147483647{wide} + 1",
+    "SELECT ABS(CAST(-9223372036854775807 - 1 AS BIGINT){wide}) // 2",
+    "SELECT MIN(CAST(op_id AS UBIGINT){wide} - CAST(5 AS UBIGINT)), MAX(CAST(op_id AS INT){wide} * CAST(2000000000 AS INT)) FROM operations",
+    f"SELECT SUM({LARGE} - op_id) OVER (PARTITION BY run) / 2, SUM({LARGE} - op_id) OVER (ORDER BY op_id) / 2 FROM operations",
+    f"SELECT COUNT(*) FROM operations WHERE op_id{{wide}} * {LARGE} < 0",
+    f"SELECT MAX(CASE WHEN op_id < 2 THEN op_id{{wide}} * {LARGE} END) FROM operations",
+    f"SELECT COUNT(*) FROM operations a JOIN operations b ON a.run = b.run AND a.op_id = b.op_id AND a.op_id{{wide}} * {LARGE} < b.op_id",
+    f"SELECT COUNT(*) FROM faults WHERE 0 IN (SELECT op_id FROM operations WHERE op_id{{wide}} * {LARGE} < 1) AND target >= 0",
+]
+TOO_LARGE = [
+    f"SELECT {LARGE} + {LARGE}",
+    f"SELECT {LARGE} * {LARGE} * {LARGE} / 2",
+    f"SELECT op_id * {LARGE} // 1 FROM operations",
+    "SELECT 1e30 // 1",
+    f"SELECT SUM({LARGE} - op_id) FROM operations",
+    f"SELECT SUM({LARGE} - op_id) FROM operations GROUP BY run",
+    f"SELECT SUM({LARGE} - op_id) OVER (ORDER BY op_id) FROM operations",
+    f"SELECT ARRAY_SUM([{LARGE}, {LARGE}])",
+    "SELECT COUNT(*) FROM faults a JOIN faults b ON (a.target + 1) * 4294967296 * 4294967296 = b.target * 0",
+    "SELECT CAST(end_ns AS INT) FROM operations",
+    f"SELECT CAST(op_id * {LARGE} AS BIGINT) FROM operations",
+    "SELECT ROUND(1.55, 4294967296)",
+]
+type RunQuery = Callable[[str], pyarrow.Table | str]
 REFUSED = {
     "SELECT COUNT(*) FROM factors a LEFT JOIN faults b ON a.run = b.run AND a.members < b.target": "only with =",
     "SELECT run, ARG_MAX(op_id, end_ns) FROM operations GROUP BY run": "arg_max",
@@ -92,6 +131,27 @@ def test_everyday_forms_work(query, database, sql):
     result = query(sql)
     assert not isinstance(result, str), result
     assert difference(result, database.execute(sql).fetchall()) is None
+
+
+@pytest.mark.parametrize("sql", WIDENED)
+def test_integers_are_widened(query: RunQuery, database: duckdb.DuckDBPyConnection, sql: str) -> None:
+    result = query(sql.format(wide=""))
+    assert not isinstance(result, str), result
+    assert difference(result, database.execute(sql.format(wide="::HUGEINT")).fetchall()) is None
+
+
+@pytest.mark.parametrize("sql", TOO_LARGE)
+def test_integers_that_do_not_fit_are_refused(query: RunQuery, sql: str) -> None:
+    result = query(sql)
+    assert isinstance(result, str), result
+    assert any(cause in result for cause in ("64 bits", "digits", "conversion from")), result
+
+
+@pytest.mark.parametrize("text", ["LPAD(run, 999999)", "LPAD('a', 999999)"])
+def test_text_beyond_memory_is_refused(analyzer: Path, generated: Callable[[int, int], Path], text: str) -> None:
+    command = [str(analyzer), "query", f"SELECT {text} AS long, op_id FROM operations", "--format", "csv", "--dir", str(generated(1, 30_000))]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (8 << 30, 8 << 30)))
+    assert (done.returncode, "the memory limit" in done.stderr) == (2, True), done.stderr
 
 
 def test_columns_keep_their_names_unless_they_collide(query):

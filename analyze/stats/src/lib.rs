@@ -15,11 +15,14 @@ pub mod sorted;
 /// The quantiles that tables report, with their names in column names.
 pub const QUANTILES: [(&str, f64); 5] = [("p50", 0.50), ("p90", 0.90), ("p95", 0.95), ("p99", 0.99), ("p99_9", 0.999)];
 
+/// Multiplies a quantile before its rank is rounded up. Rounding errors can lift a whole product, such as 0.68 × 300, just
+/// above itself.
+pub const RANK_ROUNDING: f64 = 1.0 - 4.0 * f64::EPSILON;
+
 /// Index of quantile `q` (0 to 1) in `count` sorted values; `None` when there are none.
 pub fn nearest_rank(count: usize, q: f64) -> Option<usize> {
     let last = count.checked_sub(1)?;
-    // Rounding can lift a whole product, such as 0.68 × 300, just above itself.
-    let rank = (count as f64 * q * (1.0 - 4.0 * f64::EPSILON)).ceil();
+    let rank = (count as f64 * q * RANK_ROUNDING).ceil();
     Some(((rank - 1.0).max(0.0) as usize).min(last))
 }
 

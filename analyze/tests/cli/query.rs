@@ -75,8 +75,56 @@ fn integers_do_not_wrap_around() {
         ("SELECT SUM(CASE WHEN outcome = 'ok' THEN 10000000 ELSE 0 END) FROM operations", 18_000_000_000),
         ("SELECT MAX(endpoint * 100) FROM operations", 200),
         ("SELECT MIN(failed - ok) FROM summary", -900),
+        ("SELECT MAX(end_ns * end_ns // end_ns - end_ns) FROM operations", 0),
+        ("SELECT 5000000000 * 5000000000 // 1000000000", 25_000_000_000),
     ] {
         assert_eq!(column(results.path(), sql), json!([expected]), "{sql}");
+    }
+}
+
+#[test]
+fn conditions_do_not_wrap_around() {
+    let results = two_repeats();
+    let squared = table(results.path(), &["summary", "--where", "end_ns * end_ns > 15000000000 * 15000000000"]);
+    assert!(!squared.is_empty());
+    assert_eq!(squared, table(results.path(), &["summary", "--where", "end_ns > 15000000000"]));
+}
+
+#[test]
+fn times_keep_their_fraction() {
+    let results = two_repeats();
+    let time = "CAST(43201000250000 AS TIME)";
+    for value in [time.to_owned(), format!("CAST({time} AS TEXT)"), format!("CONCAT({time}, '')")] {
+        assert_eq!(column(results.path(), &format!("SELECT {value}")), json!(["12:00:01.000250"]), "{value}");
+    }
+}
+
+/// Returns a query whose `WITH` tables each have this definition, in which `previous` is the table before.
+fn chain_tables(count: usize, definition: &str) -> String {
+    let tables = (1..=count).map(|n| format!(", t{n} AS ({})", definition.replace("previous", &format!("t{}", n - 1))));
+    format!("WITH t0 AS (SELECT run FROM runs){} SELECT COUNT(run) FROM t{count}", tables.collect::<String>())
+}
+
+#[test]
+fn queries_that_would_explode_are_refused() {
+    let results = two_repeats();
+    let twice = "SELECT run FROM previous UNION ALL SELECT run FROM previous";
+    assert_eq!(column(results.path(), &chain_tables(5, twice)), json!([64]));
+    let filtered = "SELECT run FROM previous WHERE run <> ''";
+    assert_eq!(column(results.path(), &chain_tables(55, filtered).replace("FROM runs", "FROM faults")), json!([2]));
+    let nest = |call: &str, rest: &str| format!("SELECT {}r.run{} FROM runs r", call.repeat(40), rest.repeat(40));
+    for (sql, limit) in [
+        (chain_tables(30, twice), "more than 200 times"),
+        (chain_tables(150, filtered), "more than 120 consecutive steps"),
+        (nest("NULLIF(", ", 'a')"), "more than 20000 operations"),
+        ("SELECT LPAD('a', 2000000000, 'x')".to_owned(), "longer than 1 MB"),
+        ("SELECT RPAD(run, end_ns) FROM operations".to_owned(), "longer than 1 MB"),
+        (nest("REPLACE(", ", '_', '________')"), "longer than 1 MB"),
+        (chain_tables(40, "SELECT run || run AS run FROM previous"), "longer than 1 MB"),
+        (chain_tables(40, "SELECT CONCAT(run, run) AS run FROM previous"), "longer than 1 MB"),
+    ] {
+        let error = refusal(results.path(), &["query", &sql], 2);
+        assert!(error.lines().next().unwrap().contains(limit), "{sql}: {error}");
     }
 }
 

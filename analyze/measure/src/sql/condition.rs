@@ -8,11 +8,11 @@ use analyze_read::load::Run;
 use polars::prelude::*;
 use sqlparser::ast::{self, VisitorMut};
 
+use super::correct::correct;
 use super::plan::is_row_wise;
 use super::recorded::Recorded;
 use super::rewrite::rewrite_expression;
 use super::walk::{flow, walk};
-use super::widen::correct;
 use super::{factors, syntax};
 
 /// A valid condition on the columns of the tables `operations` and `factors`.
@@ -113,7 +113,7 @@ impl FromStr for Condition {
         }
         let predicate = walk(&mut tree, &mut ConditionRewriter)
             .and_then(|()| polars::sql::sql_expr(tree.to_string()))
-            .map(|predicate| correct(predicate, &schema))
+            .and_then(|predicate| correct(predicate, &schema))
             .map_err(|error| syntax::first_paragraph(&error))?;
         if !is_row_wise(&predicate, &schema) {
             return Err(

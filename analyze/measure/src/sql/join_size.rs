@@ -123,7 +123,7 @@ fn key_name(side: usize, index: usize) -> String {
 }
 
 /// Returns the least of the machine's memory and the limits of the container and the process.
-fn memory_bytes() -> u64 {
+pub(super) fn memory_bytes() -> u64 {
     let system =
         System::new_with_specifics(RefreshKind::nothing().with_memory(MemoryRefreshKind::nothing().with_ram()));
     let machine = Some(system.total_memory()).filter(|bytes| *bytes > 0);

@@ -7,11 +7,13 @@ use polars::prelude::*;
 use polars_plan::dsl::{DslPlan, FileScanDsl};
 
 use super::join_size;
-use super::plan::{inputs, is_row_wise, schema};
+use super::plan::{depth, inputs, is_row_wise, schema};
 use super::scan::{TableScan, lazy_frame, projected_schema};
 use super::text_keys::group_by_text;
 
 const RUN: &str = "run";
+/// Limit on the consecutive steps that are computed run by run. Those threads have 2 MB of stack, and a step takes 27 kB.
+const STEPS_MAX: usize = 40;
 
 /// Moves row-wise filters into the scans below them, so that the rejected rows are never held together.
 pub(super) fn filter_while_reading(plan: &mut DslPlan) -> PolarsResult<()> {
@@ -28,7 +30,9 @@ pub(super) fn filter_while_reading(plan: &mut DslPlan) -> PolarsResult<()> {
 
 /// Replaces the largest parts of a plan that are separable by run with a scan that computes them run by run.
 pub(super) fn split(plan: &mut DslPlan) -> PolarsResult<()> {
-    if let Some(Separable { scan, .. }) = separable(plan)? {
+    if depth(plan) <= STEPS_MAX
+        && let Some(Separable { scan, .. }) = separable(plan)?
+    {
         let schema = schema(plan)?;
         *plan = lazy_frame(PerRunScan { plan: with_fast_groups(plan.clone())?, scan }, schema)?.logical_plan;
         return Ok(());

@@ -14,6 +14,11 @@ pub(super) fn uncache(plan: &mut DslPlan) {
     inputs(plan).into_iter().for_each(uncache);
 }
 
+/// Returns the length of the longest chain of steps.
+pub(super) fn depth(plan: &mut DslPlan) -> usize {
+    1 + inputs(plan).into_iter().map(depth).max().unwrap_or(0)
+}
+
 /// Returns the inputs of a step. Other kinds of steps stay as they are, which costs memory but is correct.
 pub(super) fn inputs(plan: &mut DslPlan) -> Vec<&mut DslPlan> {
     match plan {

@@ -14,7 +14,7 @@ use super::recorded::{INTENDED_TIME, Recorded};
 use super::run_columns::RunColumns;
 use super::scan::{RunSet, TableScan};
 use super::syntax::{self, Names};
-use super::{join_size, per_run, plan, rewrite, widen};
+use super::{correct, join_size, per_run, rewrite, text_size};
 use crate::per_run::with_signed_integers;
 use crate::renamed;
 
@@ -119,8 +119,7 @@ impl Query {
 
     fn plan(&self, tables: &[(&str, LazyFrame)]) -> PolarsResult<DslPlan> {
         let mut steps = rewrite::plan(*self.tree.clone(), tables)?.logical_plan;
-        plan::uncache(&mut steps);
-        widen::widen(&mut steps)?;
+        correct::correct_plan(&mut steps)?;
         per_run::filter_while_reading(&mut steps)?;
         per_run::split(&mut steps)?;
         Ok(steps)
@@ -134,6 +133,7 @@ impl Query {
             }
         }
         frame.rechunk_mut();
+        text_size::check_result(&frame)?;
         Ok(frame)
     }
 
@@ -194,6 +194,9 @@ fn with_plain_types(frame: &DataFrame) -> Result<DataFrame> {
         let dtype = match column.dtype() {
             dtype @ (DataType::Boolean | DataType::UInt64) => dtype.clone(),
             dtype if dtype.is_integer() => DataType::Int64,
+            DataType::Time => {
+                return Ok(column.as_materialized_series().time()?.to_string(correct::TIME_FORMAT).into_column());
+            }
             dtype if dtype.is_float() || dtype.is_decimal() => DataType::Float64,
             dtype if dtype.is_nested() => {
                 let name = column.name();

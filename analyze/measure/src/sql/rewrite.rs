@@ -2,17 +2,25 @@
 
 use std::ops::ControlFlow;
 
-use polars::prelude::{Arc, LazyFrame, PolarsError, PolarsResult, SchemaRef, polars_ensure};
+use polars::prelude::{Arc, LazyFrame, PolarsError, PolarsResult, SchemaRef, polars_bail, polars_ensure, polars_err};
 use polars::sql::SQLContext;
 use sqlparser::ast::{
     self, BinaryOperator, Distinct, Expr, Ident, OrderByKind, Select, SelectItem, SetExpr, TableFactor, VisitorMut,
 };
 
-use super::plan::uncache;
+use super::plan::{depth, uncache};
 use super::syntax::SQL_BYTES_MAX;
 use super::tree::{column_name, expression, function_call, replace, select_statement};
 use super::walk::{flow, walk};
 use super::{grouping, joins, window};
+
+/// Limit on the mentions of tables, where each mention of a `WITH` table also counts those in its definition. polars copies
+/// the definition each time.
+const TABLE_USES_MAX: usize = 200;
+/// Limit on the steps of a plan that depend on each other, which keeps the recursion of polars within the stack.
+const STEPS_MAX: usize = 120;
+/// Limit on the operations of an expression. polars copies the arguments of functions such as `NULLIF`.
+const OPERATIONS_MAX: usize = 20_000;
 
 /// Returns the plan of a query over `tables`.
 pub(super) fn plan(mut query: ast::Query, tables: &[(&str, LazyFrame)]) -> PolarsResult<LazyFrame> {
@@ -20,17 +28,28 @@ pub(super) fn plan(mut query: ast::Query, tables: &[(&str, LazyFrame)]) -> Polar
     for (name, table) in tables {
         context.register(name, table.clone());
     }
-    let mut rewriter = Rewriter { context, scopes: Vec::new(), defined: 0, has_union: false };
+    let mut rewriter = Rewriter { context, scopes: Vec::new(), defined: 0, table_uses: 0, has_union: false };
     rewriter.plan(&mut query)
 }
 
 struct Rewriter {
     context: SQLContext,
-    /// For each enclosing query, the tables of its `WITH` and the unique names under which they are registered.
-    scopes: Vec<Vec<(String, String)>>,
+    /// For each enclosing query, the tables of its `WITH`.
+    scopes: Vec<Vec<WithTable>>,
     /// Counts the tables that were given unique names.
     defined: usize,
+    /// See [`TABLE_USES_MAX`].
+    table_uses: usize,
     has_union: bool,
+}
+
+/// A table that `WITH` defines.
+struct WithTable {
+    name: String,
+    /// The name under which it is registered.
+    unique_name: String,
+    /// The uses of tables in its definition.
+    table_uses: usize,
 }
 
 impl VisitorMut for Rewriter {
@@ -54,12 +73,20 @@ impl VisitorMut for Rewriter {
     }
 
     fn pre_visit_table_factor(&mut self, table: &mut TableFactor) -> ControlFlow<PolarsError> {
+        self.table_uses += 1;
         if let TableFactor::Table { name, alias, .. } = table
             && let Some(written) = name.0[0].as_ident().cloned()
-            && let Some((_, unique)) = self.scopes.iter().flatten().rfind(|(defined, _)| *defined == written.value)
+            && let Some(defined) = self.scopes.iter().flatten().rfind(|defined| defined.name == written.value)
         {
-            *name = Ident::new(unique).into();
+            self.table_uses += defined.table_uses;
+            *name = Ident::new(&defined.unique_name).into();
             alias.get_or_insert(ast::TableAlias { explicit: true, name: written, columns: Vec::new(), at: None });
+        }
+        if self.table_uses > TABLE_USES_MAX {
+            return ControlFlow::Break(polars_err!(
+                SQLInterface: "the query uses tables more than {TABLE_USES_MAX} times, counting those in a WITH table for each \
+                    of its uses\nhint: use each WITH table less often"
+            ));
         }
         ControlFlow::Continue(())
     }
@@ -75,18 +102,22 @@ impl Rewriter {
         self.execute(&query.to_string())
     }
 
-    /// Uses a copy of the context, because a failed statement leaves its aliases behind.
+    /// Returns the uncached plan of a statement. Uses a copy of the context, because a failed statement leaves its aliases behind.
     fn execute(&self, sql: &str) -> PolarsResult<LazyFrame> {
-        self.context.clone().execute(sql)
+        let mut steps = self.context.clone().execute(sql)?.logical_plan;
+        uncache(&mut steps);
+        polars_ensure!(
+            depth(&mut steps) <= STEPS_MAX,
+            SQLInterface: "the query has more than {STEPS_MAX} consecutive steps\nhint: chain fewer subqueries and WITH tables"
+        );
+        Ok(steps.into())
     }
 
     /// Registers a table under a unique name, and returns that.
     fn register(&mut self, table: LazyFrame) -> String {
-        let mut steps = table.logical_plan;
-        uncache(&mut steps);
         self.defined += 1;
         let name = format!("__table{}", self.defined);
-        self.context.register(&name, steps.into());
+        self.context.register(&name, table);
         name
     }
 
@@ -94,14 +125,16 @@ impl Rewriter {
     fn register_with(&mut self, with: ast::With) -> PolarsResult<()> {
         polars_ensure!(!with.recursive, SQLInterface: "WITH RECURSIVE is not supported");
         for mut table in with.cte_tables {
+            let outer_uses = std::mem::take(&mut self.table_uses);
             let mut frame = self.plan(&mut table.query)?;
+            let table_uses = std::mem::replace(&mut self.table_uses, outer_uses);
             let names: Vec<&str> = table.alias.columns.iter().map(|column| column.name.value.as_str()).collect();
             if !names.is_empty() {
-                let schema = frame.collect_schema()?;
+                let schema = frame.clone().collect_schema()?;
                 frame = frame.rename(schema.iter_names().take(names.len()), names, true);
             }
-            let unique = self.register(frame);
-            self.scopes.last_mut().expect("a query is open").push((table.alias.name.value, unique));
+            let defined = WithTable { name: table.alias.name.value, unique_name: self.register(frame), table_uses };
+            self.scopes.last_mut().expect("a query is open").push(defined);
         }
         Ok(())
     }
@@ -236,8 +269,34 @@ impl Aliases {
     }
 }
 
-/// Rewrites one operator or function that polars lacks, or defines in another way than SQL does.
+/// Rewrites an expression whose parts are rewritten already, and refuses one that is too large.
 pub(super) fn rewrite_expression(expr: &mut Expr) -> PolarsResult<()> {
+    rewrite_operation(expr)?;
+    check_size(expr)
+}
+
+/// Counts the operations that polars makes of an expression. Its parts have passed, so that takes little time.
+fn check_size(expr: &Expr) -> PolarsResult<()> {
+    let mut standalone = expr.clone();
+    replace(&mut standalone, |part| {
+        let needs_tables = match part {
+            Expr::Function(call) => call.over.is_some(),
+            Expr::CompoundIdentifier(_) | Expr::Subquery(_) | Expr::InSubquery { .. } | Expr::Exists { .. } => true,
+            _ => false,
+        };
+        Ok(needs_tables.then(|| Expr::Identifier(Ident::new("__value"))))
+    })?;
+    // An invalid expression is reported later, with its tables.
+    let operations = polars::sql::sql_expr(standalone.to_string()).map_or(0, |planned| planned.into_iter().count());
+    polars_ensure!(
+        operations <= OPERATIONS_MAX,
+        SQLInterface: "an expression expands to more than {OPERATIONS_MAX} operations\nhint: compute its inner parts in a subquery"
+    );
+    Ok(())
+}
+
+/// Rewrites one operator or function that polars lacks, or defines in another way than SQL does.
+fn rewrite_operation(expr: &mut Expr) -> PolarsResult<()> {
     let call = function_call(expr);
     let call = call.as_ref().map(|(name, args)| (name.as_str(), &args[..]));
     let sql = match (&*expr, call) {
@@ -249,6 +308,12 @@ pub(super) fn rewrite_expression(expr: &mut Expr) -> PolarsResult<()> {
         // Printed without parentheses, `- -1` would start a comment.
         (Expr::UnaryOp { op, expr }, _) if matches!(**expr, Expr::UnaryOp { .. }) => format!("{op}({expr})"),
         (_, Some(("mod", [left, right]))) => remainder(left, right),
+        // polars would take only the lowest 32 bits.
+        (_, Some(("round" | "trunc" | "truncate", [_, digits])))
+            if digits.to_string().parse::<u64>().is_ok_and(|digits| digits > u32::MAX.into()) =>
+        {
+            polars_bail!(SQLSyntax: "{expr} has too many digits")
+        }
         (Expr::Function(function), Some((name @ ("percentile_cont" | "percentile_disc"), [fraction]))) => {
             let [key] = &function.within_group[..] else { return Ok(()) };
             let sign = if key.options.asc == Some(false) { "-" } else { "" };

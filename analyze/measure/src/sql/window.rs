@@ -6,9 +6,10 @@ use polars_plan::dsl::udf::UserDefinedFunction;
 use polars_sql::function_registry::{FunctionOptions, FunctionRegistry};
 use sqlparser::ast::{self, NamedWindowExpr, WindowFrameBound, WindowFrameUnits, WindowType};
 
+use super::correct::correct;
 use super::grouping::move_filter;
+use super::integers::to_int64;
 use super::tree::{expression, function_call, replace};
-use super::widen::is_narrow_integer;
 
 /// The functions that stand for the windows of a query.
 #[derive(Default)]
@@ -168,7 +169,8 @@ impl Window {
         let mut columns = Vec::new();
         for (index, input) in inputs.iter().enumerate() {
             let input = if input.len() == height { input.clone() } else { input.new_from_index(0, height) };
-            let input = if is_narrow_integer(input.dtype()) { input.cast(&DataType::Int64)? } else { input };
+            let needs_cast = input.dtype().is_integer() && *input.dtype() != DataType::UInt64;
+            let input = if needs_cast { to_int64(&input)? } else { input };
             columns.push(input.take_materialized_series().with_name(format!("input{index}").into()).into());
         }
         let mut rows = DataFrame::new(height, columns)?.lazy();
@@ -177,6 +179,7 @@ impl Window {
         }
         for (step, is_by_ties) in self.steps.iter().cloned() {
             let keys = [&self.partition[..], if is_by_ties { &self.order } else { &[] }].concat();
+            let step = correct(step, rows.collect_schema()?.as_ref())?;
             rows = rows.with_column(if keys.is_empty() { step } else { step.over(keys)? }.alias(RESULT));
         }
         Ok(rows.sort([POSITION], SortMultipleOptions::default()))
