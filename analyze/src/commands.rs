@@ -32,7 +32,7 @@ mod samples;
 mod severity;
 mod verdict;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 pub use analyze_judge::gate::rule::Rule as GateRule;
@@ -286,33 +286,11 @@ struct TableOutput {
     output: Option<PathBuf>,
 }
 
-/// Points out a file whose name promises another format than the `default` one that it gets.
-fn check_file_name(output: Option<&Path>, default: &str, advice: &str, messages: &mut Messages) {
-    let problem = output.and_then(|path| cli_help::misleading_file_name(path, default));
-    messages.note_all(problem.map(|problem| format!("{problem}; {advice}")));
-}
-
 impl TableOutput {
     fn open(&self, files: &mut CommandFiles) -> Result<TableWriter> {
-        let output = self.output.as_deref();
-        let format = self.shortcuts.resolve(self.format, output);
-        if format.is_none() {
-            check_table_name(output)?;
-        }
-        TableWriter::open(format.unwrap_or(Format::Table), output, files)
+        let (destination, format) = files.destination(self.output.as_deref(), self.shortcuts.resolve(self.format))?;
+        Ok(TableWriter { format, destination })
     }
-}
-
-/// Refuses a file whose name promises a format that tables do not have.
-fn check_table_name(output: Option<&Path>) -> Result<()> {
-    let Some(path) = output.filter(|path| cli_help::misleading_file_name(path, "text").is_some()) else {
-        return Ok(());
-    };
-    Err(Error::usage(format!(
-        "--output {}: tables cannot be written in that format\n\
-         hint: use a name that ends in .csv, .json, .parquet, .md or .txt, or choose a --format",
-        path.display()
-    )))
 }
 
 /// The opened destination of a table.
@@ -322,10 +300,6 @@ struct TableWriter {
 }
 
 impl TableWriter {
-    fn open(format: Format, output: Option<&Path>, files: &mut CommandFiles) -> Result<Self> {
-        Ok(Self { format, destination: files.destination(output, format.file_type())? })
-    }
-
     /// Writes a table. Text has the warnings below it. They also stay in `messages`, for standard error, unless the
     /// reader would then see them twice.
     fn write(&self, mut answer: Answer, messages: &mut Messages) -> Result<()> {

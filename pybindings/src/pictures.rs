@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use analyze::commands;
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::Messages;
-use analyze_render::output::image::ImageFile;
+use analyze_render::output::image;
 use analyze_render::plots::{Rename, Scene};
 use pyo3::prelude::*;
-use run_folder::output::{FileType, OpenError, OutputFile};
+use run_folder::output::{FileType, OpenError, OutputFile, OutputTypes, Refusal};
 use run_folder::units::Quantity;
 
 use crate::arguments::{choice, grouping, invalid, parse};
-use crate::errors::{Failure, message_text, named, raised, warning_texts};
+use crate::errors::{Failure, message_text, named, warning_texts};
 use crate::selection::Selection;
 use crate::tables::Answer;
 use crate::work::apart;
@@ -164,12 +164,11 @@ pub(crate) fn report(
 /// Saves a plot in the format that the path's suffix names, and returns any warnings.
 #[pyfunction]
 pub(crate) fn write_image(py: Python<'_>, path: PathBuf, svg: String) -> PyResult<Vec<String>> {
-    let image = ImageFile::new(&path).map_err(|error| raised(py, error.into()))?;
-    let file = open_output(py, &path, image.file_type())?;
-    let (content, warnings) = apart(py, move || {
+    let file = open_output(py, &path, FileType::IMAGES)?;
+    let (file, content, warnings) = apart(py, move || {
         let mut messages = Messages::default();
-        let content = image.encode(&svg, &mut messages)?;
-        Ok::<_, Failure>((content, warning_texts(&messages)))
+        let content = image::encode(&svg, &file, &mut messages)?;
+        Ok::<_, Failure>((file, content, warning_texts(&messages)))
     })?;
     py.detach(|| file.write(&content))?;
     Ok(warnings)
@@ -178,19 +177,22 @@ pub(crate) fn write_image(py: Python<'_>, path: PathBuf, svg: String) -> PyResul
 /// Raises the error that [`write_file`] would raise, so that no report is made in vain.
 #[pyfunction]
 pub(crate) fn check_file(py: Python<'_>, path: PathBuf) -> PyResult<()> {
-    open_output(py, &path, FileType::Html).map(drop)
+    open_output(py, &path, &[FileType::Html]).map(drop)
 }
 
 /// Saves a report in the same way as `analyze`.
 #[pyfunction]
 pub(crate) fn write_file(py: Python<'_>, path: PathBuf, text: &str) -> PyResult<()> {
-    let file = open_output(py, &path, FileType::Html)?;
+    let file = open_output(py, &path, &[FileType::Html])?;
     Ok(py.detach(|| file.write(text.as_bytes()))?)
 }
 
-fn open_output(py: Python<'_>, path: &Path, file_type: FileType) -> PyResult<OutputFile> {
+fn open_output(py: Python<'_>, path: &Path, types: &[FileType]) -> PyResult<OutputFile> {
     // The inputs are recordings and bundles, which no picture or page may replace anyway.
-    OutputFile::open(path, file_type, &[]).map_err(|error| match error {
+    OutputFile::open(path, &OutputTypes::by_name(types), &[]).map_err(|error| match error {
+        OpenError::Refused(refusal @ Refusal::Name { .. }) => {
+            named(py, "ArgumentError", format!("{} {refusal}\nhint: {}", path.display(), refusal.hint()))
+        }
         OpenError::Refused(refusal) => {
             named(py, "OutputError", format!("writing {} {refusal}\nhint: {}", path.display(), refusal.hint()))
         }

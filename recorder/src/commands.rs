@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 
 use recorder_system::error::{Error, Result};
 use recorder_system::{data_dir, runtime};
-use run_folder::output::{FileType, OpenError, OutputFile};
+use run_folder::output::{OpenError, OutputFile, OutputTypes};
 
 /// Runs a task on the current thread.
 fn block_on<T>(task: impl Future<Output = Result<T>>) -> Result<T> {
@@ -35,9 +35,9 @@ fn temporary_folder(folder: &Path, purpose: &str) -> PathBuf {
 }
 
 /// Opens the file that `option` names.
-fn open_output(option: &str, path: &Path, file_type: FileType) -> Result<OutputFile> {
+fn open_output(option: &str, path: &Path, types: &OutputTypes) -> Result<OutputFile> {
     // The only inputs of these commands are keys and certificates, which no output has the type of.
-    OutputFile::open(path, file_type, &[]).map_err(|error| match error {
+    OutputFile::open(path, types, &[]).map_err(|error| match error {
         OpenError::Refused(refusal) => {
             Error::usage(format!("{option} {} {refusal}", path.display())).hint(refusal.hint())
         }

@@ -1,4 +1,4 @@
-//! No output option of either program replaces a recording, an input, or a file of another type.
+//! Each output of either program is what its name says, and replaces no recording, input, or file of another type.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -85,7 +85,9 @@ fn every_output_option_refuses_before_the_work() {
     let (place, folder) = place_with_files();
     fs::rename(folder.dir(), place.path().join("run")).unwrap();
     fs::remove_dir_all(place.results()).unwrap();
-    symlink("run/summary.txt", place.path().join("link")).unwrap();
+    for (target, link) in [("run/summary.txt", "link"), ("etcd.log", "to-log"), ("rules.toml", "to-rules")] {
+        symlink(target, place.path().join(link)).unwrap();
+    }
     let before = read_files(place.path());
     let options = [find_output_options(&place, "analyze"), find_output_options(&place, "recorder")].concat();
     for known in [("analyze summary", "--output"), ("analyze gate", "--junit"), ("recorder bench", "--hdr")] {
@@ -94,12 +96,17 @@ fn every_output_option_refuses_before_the_work() {
     let cases = [
         ("run/operations.parquet", 2, "would change a recording"),
         ("link", 2, "would change a recording"),
-        ("etcd.log", 2, "would "),
-        ("rules.toml", 2, "would replace a file of another type"),
+        ("to-log", 2, "would "),
+        ("to-rules", 2, "would replace a file of another type"),
         ("missing/file", 1, "cannot write"),
     ];
     for (name, option) in &options {
-        for (path, code, cause) in cases {
+        // These options state the format, and so accept an unknown extension.
+        let is_format = ["--hdr", "--html", "--junit", "--markdown"].contains(&option.as_str());
+        let misleading = if is_format { ["new.png", "new.parquet.gz"] } else { ["new.feather", "new.csv.xz"] };
+        for (path, code, cause) in
+            cases.into_iter().chain(misleading.map(|path| (path, 2, "does not end in an extension")))
+        {
             let line = format!("{name} {} {option} {path}", required_args(name));
             let finished = run(&mut command(&place, &line));
             let error = finished.error();
@@ -127,12 +134,16 @@ fn inputs_and_other_outputs_are_kept() {
         "bundle study.tar.zst --force --output ./study.tar.zst",
         "bundle missing --output study.tar.zst",
         "summary run --output study.tar.zst",
+        "summary run --format csv --output table.parquet",
+        "summary run --output table.tsv.gz",
+        "summary run --output json",
+        "bundle run --output study.tar.gz",
         "throughput run --output run/throughput.csv",
         "plot run --with-data --output run/throughput.svg",
         "plot run --with-data --output plot.csv",
         "gate run rules.toml --junit rules.toml",
         "gate run rules.txt --markdown hard.txt",
-        "compare run run --format csv --output both.svg --plot both.svg",
+        "compare run run --format csv --output both --plot both",
         "diagnose --html etcd.log incident",
         "diagnose incident --output incident/etcd.json",
         "diagnose etcd.log --output page --html run/../page",
@@ -154,6 +165,66 @@ fn refused_report_does_not_leave_an_earlier_pass_in_the_other() {
     run(&mut place.analyze("gate --rule p99<1h --pattern loss5_mid --markdown gate.md"));
     run(&mut place.analyze("gate --rule p99<1h --markdown gate.md --junit etcd.log")).expect_code(2);
     assert!(fs::read_to_string(place.path().join("gate.md")).unwrap().starts_with("### Gate: error"));
+}
+
+#[test]
+fn compressed_outputs_equal_plain_ones_and_replace_only_their_like() {
+    let (place, _) = place_with_files();
+    let path = |name: &str| place.path().join(name);
+    let cases = [
+        ("summary", "a.csv"),
+        ("summary", "a.json"),
+        ("summary", "a.parquet"),
+        ("summary", "a.md"),
+        ("summary", "a"),
+        ("summary --format csv", "a.dat"),
+        ("plot --kind cdf", "a.svg"),
+        ("diagram --type state-machine", "a.dot"),
+    ];
+    for (args, name) in cases {
+        let write = |name: &str| run(&mut place.analyze(&format!("{args} --output {name}")));
+        write(name).expect_code(0);
+        let plain = fs::read(path(name)).unwrap();
+        let [gzip_name, zstd_name] = ["gz", "zst"].map(|extension| format!("{name}.{extension}"));
+        for compressed in [&gzip_name, &zstd_name] {
+            fs::write(path(compressed), &plain).unwrap();
+            write(compressed).expect_code(2);
+            fs::write(path(compressed), "").unwrap();
+            write(compressed).expect_code(0);
+            write(compressed).expect_code(0);
+        }
+        let gunzipped = Command::new("gzip").arg("-dc").arg(path(&gzip_name)).output().unwrap();
+        assert!(gunzipped.status.success() && gunzipped.stdout == plain, "{gzip_name}");
+        assert!(zstd::decode_all(File::open(path(&zstd_name)).unwrap()).unwrap() == plain, "{zstd_name}");
+    }
+    fs::copy(path("study.tar.zst"), path("study.zst")).unwrap();
+    fs::copy(path("a.json.gz"), path("b.csv.gz")).unwrap();
+    for name in ["study.zst", "b.csv.gz"] {
+        let refused = run(&mut place.analyze(&format!("summary --output {name}"))).expect_code(2);
+        assert!(refused.error().contains("would replace a file of another type"), "{}", refused.error());
+    }
+}
+
+#[test]
+fn text_tables_have_all_rows_in_files_and_pipes() {
+    let (place, _) = place_with_files();
+    let query = |sql: &str, options: &str| run(place.analyze(&format!("query {options} --dir study.tar.zst")).arg(sql));
+    let sql = "SELECT 'row' AS marker FROM operations";
+    let count_rows = |text: &str| text.lines().filter(|line| line.trim_matches(['|', ' ']) == "row").count();
+    let rows = count_rows(&query(sql, "--format csv").expect_code(0).stdout);
+    assert!(rows > 30_000, "{rows}");
+    for options in ["--format table", "--format markdown", "--output /dev/stdout"] {
+        assert_eq!(count_rows(&query(sql, options).expect_code(0).stdout), rows, "{options}");
+    }
+    for name in ["rows.txt", "rows.md"] {
+        query(sql, &format!("--output {name}")).expect_code(0);
+        assert_eq!(count_rows(&fs::read_to_string(place.path().join(name)).unwrap()), rows, "{name}");
+    }
+
+    let columns: Vec<String> = (0..700).map(|number| format!("op_id AS c{number}")).collect();
+    let refused = query(&format!("SELECT {} FROM operations", columns.join(",")), "--output wide.txt").expect_code(2);
+    assert!(refused.error().contains("too many for a text table"), "{}", refused.error());
+    assert!(!place.path().join("wide.txt").exists());
 }
 
 #[test]

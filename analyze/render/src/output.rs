@@ -15,7 +15,10 @@ use analyze_measure::export::{csv, json, parquet};
 use analyze_read::{Error, Result};
 use clap::ValueEnum;
 use polars::prelude::*;
-use run_folder::output::{self, FileType, OpenError, OutputFile};
+use run_folder::output::{self, FileType, OpenError, OutputFile, OutputFormat, OutputTypes};
+
+/// Limit on the values of a text table or Markdown page, each of which takes about 60 bytes of memory.
+const TEXT_VALUES_MAX: usize = 20_000_000;
 
 /// The format of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -37,14 +40,16 @@ impl Format {
     pub fn is_text(self) -> bool {
         matches!(self, Self::Table | Self::Markdown)
     }
+}
 
-    /// Returns the type of a file in this format.
-    pub fn file_type(self) -> FileType {
+impl OutputFormat for Format {
+    fn file_types(self) -> &'static [FileType] {
         match self {
-            Self::Table | Self::Markdown => FileType::Text,
-            Self::Json => FileType::Json,
-            Self::Csv => FileType::Csv,
-            Self::Parquet => FileType::Parquet,
+            Self::Table => &[FileType::Text],
+            Self::Json => &[FileType::Json],
+            Self::Csv => &[FileType::Csv],
+            Self::Parquet => &[FileType::Parquet],
+            Self::Markdown => &[FileType::Markdown],
         }
     }
 }
@@ -62,8 +67,8 @@ impl CommandFiles {
     }
 
     /// Opens the file that `option` names.
-    pub fn open(&mut self, option: &str, path: &Path, file_type: FileType) -> Result<OutputFile> {
-        let file = OutputFile::open(path, file_type, &self.in_use).map_err(|error| match error {
+    pub fn open(&mut self, option: &str, path: &Path, types: &OutputTypes) -> Result<OutputFile> {
+        let file = OutputFile::open(path, types, &self.in_use).map_err(|error| match error {
             OpenError::Refused(refusal) => {
                 Error::usage(format!("{option} {} {refusal}\nhint: {}", path.display(), refusal.hint()))
             }
@@ -73,12 +78,16 @@ impl CommandFiles {
         Ok(file)
     }
 
-    /// Opens the file of `--output` if there is one, else standard output.
-    pub fn destination(&mut self, output: Option<&Path>, file_type: FileType) -> Result<Destination> {
-        match output {
-            Some(path) => self.open("--output", path, file_type).map(Destination::File),
-            None => Ok(Destination::Stdout),
-        }
+    /// Opens the file of `--output` if there is one, else standard output. Without a `format`, the file's name decides it.
+    pub fn destination<F: OutputFormat>(
+        &mut self,
+        output: Option<&Path>,
+        format: Option<F>,
+    ) -> Result<(Destination, F)> {
+        let types = OutputTypes::from_format(format);
+        let file = output.map(|path| self.open("--output", path, &types)).transpose()?;
+        let format = F::resolve(format, file.as_ref());
+        Ok((file.map_or(Destination::Stdout, Destination::File), format))
     }
 }
 
@@ -97,6 +106,10 @@ impl Destination {
         if *self == Self::Stdout { text::Width::for_stdout() } else { text::Width::FILE }
     }
 
+    fn is_terminal(&self) -> bool {
+        *self == Self::Stdout && io::stdout().is_terminal()
+    }
+
     /// Whether standard error goes to the same terminal, pipe or file.
     pub fn is_shared_with_stderr(&self) -> bool {
         let is_terminal = io::stdout().is_terminal() && io::stderr().is_terminal();
@@ -105,12 +118,21 @@ impl Destination {
     }
 }
 
-/// Writes a table. `text` is the same table for [`Format::Table`] and [`Format::Markdown`].
+/// Writes a table. `text` is the same table for [`Format::Table`] and [`Format::Markdown`]. Only a terminal may get a part
+/// of the rows.
 ///
 /// # Errors
-/// [`Error::Output`] when it cannot be written, [`Error::Usage`] for Parquet onto a terminal.
-pub fn write(frame: &DataFrame, text: &text::TextTable, format: Format, to: &Destination) -> Result<()> {
-    if format == Format::Parquet && *to == Destination::Stdout && io::stdout().is_terminal() {
+/// [`Error::Output`] when it cannot be written, [`Error::Usage`] for Parquet onto a terminal, and for too much text.
+pub fn write(frame: &DataFrame, text: &mut text::TextTable, format: Format, to: &Destination) -> Result<()> {
+    if format.is_text() && text.omitted_rows > 0 {
+        if format == Format::Table && to.is_terminal() {
+            let shown = text.rows.len();
+            text.hint(&format!("showing the first {shown} of {} rows; use --output FILE for all", frame.height()));
+        } else {
+            add_omitted_rows(frame, text)?;
+        }
+    }
+    if format == Format::Parquet && to.is_terminal() {
         return Err(Error::usage("cannot write binary Parquet data to a terminal\nhint: use --output FILE"));
     }
     let mut bytes = Vec::new();
@@ -122,6 +144,21 @@ pub fn write(frame: &DataFrame, text: &text::TextTable, format: Format, to: &Des
         Format::Parquet => parquet::write(frame, &mut bytes).map_err(Error::output("standard output"))?,
     }
     write_bytes(&bytes, to)
+}
+
+/// Completes a table that [`text::preview`] has made of `frame`.
+fn add_omitted_rows(frame: &DataFrame, table: &mut text::TextTable) -> Result<()> {
+    let (rows, columns) = frame.shape();
+    if rows * columns > TEXT_VALUES_MAX {
+        return Err(Error::usage(format!(
+            "{rows} rows of {columns} columns are too many for a text table (at most {} million values)\n\
+             hint: use --format csv or --format parquet, or select fewer rows or columns",
+            TEXT_VALUES_MAX / 1_000_000
+        )));
+    }
+    table.rows = text::preview(frame, rows)?.rows;
+    table.omitted_rows = 0;
+    Ok(())
 }
 
 /// Writes bytes to the destination.

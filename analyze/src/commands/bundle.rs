@@ -10,7 +10,7 @@ use analyze_read::{Error, Messages, Result};
 use analyze_render::output::{self, Destination};
 use analyze_render::report;
 use clap::Args;
-use run_folder::output::FileType;
+use run_folder::output::{FileType, OutputTypes};
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, Status};
 use terminal_text::counted;
@@ -78,7 +78,7 @@ impl Bundle {
             );
         }
         if let Some(to) = &self.output {
-            let file = self.runs.files().open("--output", to, FileType::Bundle)?;
+            let file = self.runs.files().open("--output", to, &OutputTypes::by_name(&[FileType::Bundle]))?;
             if !self.force {
                 bundle::check_is_new(&file)?;
             }

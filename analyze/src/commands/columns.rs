@@ -46,23 +46,28 @@ enum ColumnsFormat {
     Markdown,
 }
 
+impl From<ColumnsFormat> for Format {
+    fn from(format: ColumnsFormat) -> Self {
+        match format {
+            ColumnsFormat::Table => Self::Table,
+            ColumnsFormat::Json => Self::Json,
+            ColumnsFormat::Csv => Self::Csv,
+            ColumnsFormat::Parquet => Self::Parquet,
+            ColumnsFormat::Markdown => Self::Markdown,
+        }
+    }
+}
+
 impl Columns {
     pub(super) fn write(&self) -> Result<()> {
         let table = self.table.as_deref();
-        let output = self.output.as_deref();
-        let format = match self.shortcuts.resolve(self.format, output).unwrap_or(ColumnsFormat::Table) {
-            ColumnsFormat::Markdown => Format::Markdown,
-            ColumnsFormat::Table => Format::Table,
-            ColumnsFormat::Json => Format::Json,
-            ColumnsFormat::Csv => Format::Csv,
-            ColumnsFormat::Parquet => Format::Parquet,
-        };
-        let to = CommandFiles::default().destination(output, format.file_type())?;
+        let format = self.shortcuts.resolve(self.format).map(Format::from);
+        let (to, format) = CommandFiles::default().destination(self.output.as_deref(), format)?;
         if format == Format::Markdown {
             return output::write_bytes(columns::markdown(&find_tables(table)?).as_bytes(), &to);
         }
-        let Answer { frame, text, .. } = describe_columns(table)?;
-        output::write(&frame, &text, format, &to)
+        let Answer { frame, mut text, .. } = describe_columns(table)?;
+        output::write(&frame, &mut text, format, &to)
     }
 }
 

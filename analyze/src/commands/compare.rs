@@ -13,14 +13,14 @@ use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::table_row::{Cells, TableRow, without_wide_columns};
 use analyze_read::load::Catalog;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
-use analyze_render::output::CommandFiles;
-use analyze_render::output::image::ImageFile;
+use analyze_render::output::{CommandFiles, image};
 use analyze_render::{output, plots, text};
 use clap::Args;
 use findings::text::load;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
 use run_folder::operation::Kind;
+use run_folder::output::{FileType, OutputTypes};
 pub use side::NamedSelection;
 use side::Resolved;
 
@@ -127,7 +127,7 @@ impl CompareArgs {
         let mut files = CommandFiles::new(sides.chain([self.dir.as_path()]));
         let writer = self.output.open(&mut files)?;
         if let Some(path) = &self.options.plot {
-            files.open("--plot", path, ImageFile::new(path)?.file_type())?;
+            files.open("--plot", path, &OutputTypes::by_name(FileType::IMAGES))?;
         }
         writer.write(self.answer(messages)?, messages)
     }
@@ -276,9 +276,8 @@ fn write_plot(conclusion: &Conclusion, pairing: &Pairing<'_>, path: &Path, messa
     });
     let figure = plots::Figure { warnings: messages.plot_warnings(), ..plots::Figure::new("") };
     let svg = plots::compare::draw_svg(conclusion, &text::compare::overall(conclusion), (a, b), &figure)?.svg;
-    let image = ImageFile::new(path)?;
-    let file = CommandFiles::default().open("--plot", path, image.file_type())?;
-    output::write_file(&image.encode(&svg, messages)?, "--plot", &file)
+    let file = CommandFiles::default().open("--plot", path, &OutputTypes::by_name(FileType::IMAGES))?;
+    output::write_file(&image::encode(&svg, &file, messages)?, "--plot", &file)
 }
 
 /// Returns why two sets cannot be compared, with the experiments of each.

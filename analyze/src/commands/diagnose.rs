@@ -4,14 +4,13 @@ use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use analyze_read::{Error, Messages, Result, import, interruption, load};
-use analyze_render::output::image::ImageFile;
 use analyze_render::output::text::Width;
-use analyze_render::output::{self, CommandFiles};
+use analyze_render::output::{self, CommandFiles, image};
 use analyze_render::{plots, report, text};
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use diagnosis::Diagnosis;
-use run_folder::output::FileType;
+use run_folder::output::{FileType, OutputFormat, OutputTypes};
 use run_folder::shell::quoted;
 
 pub(super) const HELP: &str = "\
@@ -32,6 +31,15 @@ enum DiagnosisFormat {
     Text,
     /// An array with one object per finding; the input summary goes to standard error
     Json,
+}
+
+impl OutputFormat for DiagnosisFormat {
+    fn file_types(self) -> &'static [FileType] {
+        match self {
+            Self::Text => &[FileType::Text],
+            Self::Json => &[FileType::Json],
+        }
+    }
 }
 
 #[derive(Debug, Args)]
@@ -109,31 +117,22 @@ fn hint_for_recordings(path: &Path) -> Option<String> {
 
 impl Diagnose {
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let output = self.output.as_deref();
-        let format = self.shortcuts.resolve(self.format, output);
-        let file_type = if format == Some(DiagnosisFormat::Json) { FileType::Json } else { FileType::Text };
         let mut files = self.files();
-        let destination = files.destination(output, file_type)?;
-        let mut timeline = None;
-        if let Some(path) = &self.svg {
-            let image = ImageFile::new(path)?;
-            timeline = Some((files.open("--svg", path, image.file_type())?, image));
-        }
-        let page = self.html.as_deref().map(|path| files.open("--html", path, FileType::Html)).transpose()?;
+        let (destination, format) = files.destination(self.output.as_deref(), self.shortcuts.resolve(self.format))?;
+        let images = OutputTypes::by_name(FileType::IMAGES);
+        let timeline = self.svg.as_deref().map(|path| files.open("--svg", path, &images)).transpose()?;
+        let html = OutputTypes::given(FileType::Html);
+        let page = self.html.as_deref().map(|path| files.open("--html", path, &html)).transpose()?;
         if self.reads_stdin() && io::stdin().is_terminal() {
             let _ = writeln!(io::stderr(), "Paste the log, then press Ctrl-D.");
         }
         let rendered = diagnose_for_width(&self.paths, destination.width())?;
-        if let Some((file, image)) = &timeline {
-            output::write_file(&image.encode(&rendered.svg, messages)?, "--svg", file)?;
+        if let Some(file) = &timeline {
+            output::write_file(&image::encode(&rendered.svg, file, messages)?, "--svg", file)?;
         }
         if let Some(file) = &page {
             output::write_file(rendered.html.as_bytes(), "--html", file)?;
         }
-        let format = format.unwrap_or_else(|| {
-            super::check_file_name(output, "text", "use --json, --html or --svg", messages);
-            DiagnosisFormat::Text
-        });
         let findings = match format {
             DiagnosisFormat::Text => rendered.text,
             DiagnosisFormat::Json => {

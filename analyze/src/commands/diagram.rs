@@ -8,14 +8,13 @@ use analyze_read::load::Run;
 use analyze_read::{Error, Messages, Result};
 use analyze_render::diagrams::recorded::{self, Recorded};
 use analyze_render::diagrams::{Drawing, Form, Subject, ascii, graphviz, mermaid, textbook};
-use analyze_render::output::image::ImageFile;
-use analyze_render::output::{self, CommandFiles};
+use analyze_render::output::{self, CommandFiles, Destination, image};
 use analyze_render::plots;
 use analyze_render::text::workload;
 use clap::builder::{EnumValueParser, TypedValueParser as _};
 use clap::{Args, ValueEnum};
 use findings::cluster::replication;
-use run_folder::output::FileType;
+use run_folder::output::{FileType, OutputFormat};
 
 pub(super) const HELP: &str = "\
 Without --run, the diagram shows textbook Raft. With --run, it shows the leader and log position that each member \
@@ -31,7 +30,7 @@ pub(crate) struct Diagram {
     subject: Subject,
     /// Output format: mermaid, graphviz, ascii or svg
     ///
-    /// Default: svg if --output ends in .svg, .png or .pdf, graphviz for .dot or .gv, otherwise mermaid.
+    /// Default: the format that the extension of --output names, or else mermaid.
     #[arg(long, value_enum)]
     format: Option<Language>,
     /// Draw this run instead of textbook Raft
@@ -88,16 +87,23 @@ enum Language {
     Svg,
 }
 
+impl OutputFormat for Language {
+    fn file_types(self) -> &'static [FileType] {
+        match self {
+            Self::Mermaid => &[FileType::Mermaid],
+            Self::Graphviz => &[FileType::Graphviz],
+            Self::Ascii => &[FileType::Text],
+            Self::Svg => FileType::IMAGES,
+        }
+    }
+}
+
 /// Limit of mermaid's `maxTextSize`, which cannot be raised on GitHub.
 const MERMAID_CHARS_MAX: usize = 50_000;
 
 /// Draws the diagram.
 pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
-    let picture = asked.output.as_ref().filter(|file| ImageFile::has_image_suffix(file));
-    let language = asked
-        .format
-        .or_else(|| cli_help::format_from_extension(asked.output.as_ref()?))
-        .unwrap_or(if picture.is_some() { Language::Svg } else { Language::Mermaid });
+    let (destination, language) = CommandFiles::new([&asked.dir]).destination(asked.output.as_deref(), asked.format)?;
     if language == Language::Svg && asked.subject != Subject::Timeline {
         return Err(Error::usage(format!(
             "SVG output is only available for --type timeline, not {}\n\
@@ -105,20 +111,6 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
             asked.subject.as_str()
         )));
     }
-    if let Some(file) = picture.filter(|_| language != Language::Svg) {
-        return Err(Error::usage(format!(
-            "--output {} is an image file, but --format selects a text format\n\
-             hint: omit --format, or use another file extension",
-            file.display()
-        )));
-    }
-    let image = picture.map(|path| ImageFile::new(path)).transpose()?;
-    let file_type = match &image {
-        Some(image) => image.file_type(),
-        None if language == Language::Svg => FileType::Svg,
-        None => FileType::Text,
-    };
-    let destination = CommandFiles::new([&asked.dir]).destination(asked.output.as_deref(), file_type)?;
     let drawing = match &asked.run {
         None => textbook::drawing(asked.subject),
         Some(run) => {
@@ -134,9 +126,9 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
              graphviz"
         ));
     }
-    let bytes = match image {
-        Some(image) => image.encode(&text, messages)?,
-        None => text.into_bytes(),
+    let bytes = match &destination {
+        Destination::File(file) if language == Language::Svg => image::encode(&text, file, messages)?,
+        _ => text.into_bytes(),
     };
     output::write_bytes(&bytes, &destination)
 }

@@ -18,7 +18,7 @@ use analyze_render::text;
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use run_folder::message::one_line;
-use run_folder::output::FileType;
+use run_folder::output::{FileType, OutputFormat, OutputTypes};
 
 use super::{Answer, CANNOT_TELL, FAILED, Query, RunArgs, TableWriter};
 
@@ -141,14 +141,15 @@ enum GateFormat {
     Junit,
 }
 
-impl GateFormat {
-    fn file_type(self) -> FileType {
+impl OutputFormat for GateFormat {
+    fn file_types(self) -> &'static [FileType] {
         match self {
-            Self::Table | Self::Markdown => FileType::Text,
-            Self::Json => FileType::Json,
-            Self::Csv => FileType::Csv,
-            Self::Parquet => FileType::Parquet,
-            Self::Junit => FileType::Junit,
+            Self::Table => &[FileType::Text],
+            Self::Json => &[FileType::Json],
+            Self::Csv => &[FileType::Csv],
+            Self::Parquet => &[FileType::Parquet],
+            Self::Markdown => &[FileType::Markdown],
+            Self::Junit => &[FileType::Junit],
         }
     }
 }
@@ -176,15 +177,13 @@ impl GateArgs {
     /// Checks the runs and writes the verdicts.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let mut files = self.runs.files();
-        let format = self.shortcuts.resolve(self.format, self.output.as_deref());
-        let mut destination =
-            files.destination(self.output.as_deref(), format.unwrap_or(GateFormat::Table).file_type());
+        let mut destination = files.destination(self.output.as_deref(), self.shortcuts.resolve(self.format));
         let mut reports = Vec::new();
         for (option, path, format) in
             [("--markdown", &self.markdown, GateFormat::Markdown), ("--junit", &self.junit, GateFormat::Junit)]
         {
             let Some(path) = path else { continue };
-            match files.open(option, path, format.file_type()) {
+            match files.open(option, path, &OutputTypes::from_format(Some(format))) {
                 Ok(file) => reports.push((option, file, format)),
                 Err(error) => destination = destination.and(Err(error)),
             }
@@ -201,19 +200,15 @@ impl GateArgs {
             let report = format_report(format, judged.as_ref().map(|(rows, ..)| rows.as_slice()), warnings)?;
             messages.errors.extend(output::write_file(report.as_bytes(), option, &file).err());
         }
-        let (rows, selection, destination) = judged?;
+        let (rows, selection, (destination, format)) = judged?;
         let format = match format {
-            Some(format @ (GateFormat::Markdown | GateFormat::Junit)) => {
+            GateFormat::Markdown | GateFormat::Junit => {
                 return output::write_bytes(format_report(format, Ok(&rows), warnings)?.as_bytes(), &destination);
             }
-            Some(GateFormat::Table) => Format::Table,
-            Some(GateFormat::Json) => Format::Json,
-            Some(GateFormat::Csv) => Format::Csv,
-            Some(GateFormat::Parquet) => Format::Parquet,
-            None => {
-                super::check_table_name(self.output.as_deref())?;
-                Format::Table
-            }
+            GateFormat::Table => Format::Table,
+            GateFormat::Json => Format::Json,
+            GateFormat::Csv => Format::Csv,
+            GateFormat::Parquet => Format::Parquet,
         };
         let mut answer = Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows));
         if !format.is_text() {

@@ -23,7 +23,7 @@ use analyze_measure::model::select::all;
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::load::{Listed, Run, Selection, SweepChoice};
 use analyze_read::{Error, Messages, Result};
-use analyze_render::output::image::ImageFile;
+use analyze_render::output::image;
 use analyze_render::output::text::TextTable;
 use analyze_render::output::{self, CommandFiles, Destination, Format};
 use analyze_render::plots::{Figure, LimitLines, Picture, Wording, YLimits};
@@ -36,9 +36,9 @@ pub use kinds::PlotKind;
 pub(super) use kinds::latency_bin_ns;
 pub use options::{PlotOptions, parse_time_ns, parse_y_limit};
 use polars::prelude::*;
-use run_folder::output::{FileType, OutputFile};
+use run_folder::output::{FileType, OutputFile, OutputFormat, OutputTypes};
 
-use super::{Answer, RunArgs, TableWriter, check_file_name};
+use super::{Answer, RunArgs, TableWriter};
 
 #[derive(Debug, Args)]
 pub(crate) struct Plot {
@@ -77,6 +77,26 @@ enum PlotFormat {
     Parquet,
     /// The plotted data as Markdown
     Markdown,
+}
+
+impl PlotFormat {
+    /// Returns the format of the plotted data; `None` for the plot itself.
+    fn table_format(self) -> Option<Format> {
+        match self {
+            Self::Svg => None,
+            Self::Table => Some(Format::Table),
+            Self::Json => Some(Format::Json),
+            Self::Csv => Some(Format::Csv),
+            Self::Parquet => Some(Format::Parquet),
+            Self::Markdown => Some(Format::Markdown),
+        }
+    }
+}
+
+impl OutputFormat for PlotFormat {
+    fn file_types(self) -> &'static [FileType] {
+        self.table_format().map_or(FileType::IMAGES, Format::file_types)
+    }
 }
 
 /// A picture and its tables.
@@ -164,34 +184,23 @@ impl Data {
 impl Plot {
     /// Draws the plot and writes the output.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let data_file = self.output.as_deref().filter(|_| !self.with_data);
-        let format = match self.shortcuts.resolve(self.format, data_file).unwrap_or(PlotFormat::Svg) {
-            PlotFormat::Svg => None,
-            PlotFormat::Table => Some(Format::Table),
-            PlotFormat::Json => Some(Format::Json),
-            PlotFormat::Csv => Some(Format::Csv),
-            PlotFormat::Parquet => Some(Format::Parquet),
-            PlotFormat::Markdown => Some(Format::Markdown),
-        };
+        let mut files = self.runs.files();
+        let (destination, format) = files.destination(self.output.as_deref(), self.shortcuts.resolve(self.format))?;
+        let format = format.table_format();
         if self.with_data && format.is_some() {
             return Err(Error::usage(
-                "--with-data only works with --format svg\nhint: remove --format to get the plot and CSV files",
+                "--with-data only works with a picture\nhint: remove --format, and end --output in .svg, .png or .pdf",
             ));
         }
-        let mut files = self.runs.files();
-        let table = format.map(|format| TableWriter::open(format, self.output.as_deref(), &mut files)).transpose()?;
-        if let (Some(path), None) = (&self.output, format) {
+        if let Some(path) = self.output.as_deref().filter(|_| self.with_data) {
             // Fails before the runs are read. The names of further tables are known only afterwards.
-            PictureFiles::open(path, self.with_data.then_some(None), &mut files)?;
-            if !ImageFile::has_image_suffix(path) {
-                check_file_name(Some(path), "SVG", "use a name that ends in .svg, .png or .pdf", messages);
-            }
+            open_data_file(path, None, &mut files)?;
         }
         let selection = self.runs.selection(messages)?;
         let options = PlotOptions { is_data_only: format.is_some(), ..*self.options.clone() };
         let drawn = draw(&selection, &options, messages)?;
-        match table {
-            Some(writer) => Self::write_table(drawn, &selection, &writer, messages),
+        match format {
+            Some(format) => Self::write_table(drawn, &selection, &TableWriter { format, destination }, messages),
             None => self.write_pictures(drawn, &selection, messages),
         }
     }
@@ -231,11 +240,15 @@ impl Plot {
                 None => files::claim_default_path(selection, &self.options, &mut drawn)?,
             };
             let tables = if self.with_data { drawn.tables.as_slice() } else { &[] };
-            let names = tables.iter().enumerate().map(|(index, data)| (index > 0).then_some(data.name));
-            let files = PictureFiles::open(&path, names, &mut self.runs.files())?;
-            write_file(&files.image.encode(&drawn.picture.svg, messages)?, &files.picture)?;
+            let mut files = self.runs.files();
+            let picture = files.open("--output", &path, &OutputTypes::from_format(Some(PlotFormat::Svg)))?;
+            let mut data_files = Vec::new();
+            for (index, data) in tables.iter().enumerate() {
+                data_files.push(open_data_file(&path, (index > 0).then_some(data.name), &mut files)?);
+            }
+            write_file(&image::encode(&drawn.picture.svg, &picture, messages)?, &picture)?;
             let Some(run_columns) = &run_columns else { continue };
-            for (data, file) in drawn.tables.into_iter().zip(files.tables) {
+            for (data, file) in drawn.tables.into_iter().zip(data_files) {
                 let writer = TableWriter { format: Format::Csv, destination: Destination::File(file.clone()) };
                 writer.write(data.to_answer(TextTable::default(), run_columns)?, messages)?;
                 print_path(file.path())?;
@@ -245,28 +258,9 @@ impl Plot {
     }
 }
 
-/// The opened files of a picture and its tables.
-struct PictureFiles {
-    image: ImageFile,
-    picture: OutputFile,
-    tables: Vec<OutputFile>,
-}
-
-impl PictureFiles {
-    /// `table_names` has `None` for the main table.
-    fn open<'a>(
-        path: &Path,
-        table_names: impl IntoIterator<Item = Option<&'a str>>,
-        files: &mut CommandFiles,
-    ) -> Result<Self> {
-        let image = ImageFile::new(path)?;
-        let picture = files.open("--output", path, image.file_type())?;
-        let mut tables = Vec::new();
-        for name in table_names {
-            tables.push(files.open("--output", &files::data_path(path, name), FileType::Csv)?);
-        }
-        Ok(Self { image, picture, tables })
-    }
+/// Opens the file of a table next to its picture. The main table has no `name`.
+fn open_data_file(picture: &Path, name: Option<&str>, files: &mut CommandFiles) -> Result<OutputFile> {
+    files.open("--output", &files::data_path(picture, name), &OutputTypes::given(FileType::Csv))
 }
 
 /// Writes a file and prints its path.

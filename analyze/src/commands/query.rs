@@ -7,7 +7,6 @@ use analyze_read::load::{CapacityRuns, Run, Selection};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::output;
-use analyze_render::output::text::Column;
 use clap::Args;
 use polars::prelude::DataFrame;
 
@@ -30,8 +29,8 @@ Query syntax:
   analyze query \"SELECT run, member_name, QUANTILE_DISC(response_due_ms, 0.99) AS p99_ms
                  FROM operations WHERE phase = 'during' GROUP BY run, member_name ORDER BY run, member_name\"";
 
-/// More rows than this are not for a terminal, and would take gigabytes as text.
-const TEXT_ROWS_MAX: usize = 10_000;
+/// Limit on the rows that a terminal gets.
+const TERMINAL_ROWS_MAX: usize = 10_000;
 
 /// The options of `analyze query`.
 #[derive(Debug, Args)]
@@ -77,15 +76,7 @@ impl Query for Sql {
 impl Answer {
     /// Shows every column of a frame under its own name.
     pub fn from_frame(frame: DataFrame) -> Result<Self> {
-        let columns: Vec<Column> = frame.get_column_names().into_iter().map(|name| Column::new(name, name)).collect();
-        let mut text = output::text::from_frame(&frame.head(Some(TEXT_ROWS_MAX)), &columns, None)?;
-        if frame.height() > TEXT_ROWS_MAX {
-            text.omitted_rows = frame.height() - TEXT_ROWS_MAX;
-            text.hint(&format!(
-                "showing the first {TEXT_ROWS_MAX} of {} rows; use --format csv for all of them",
-                frame.height()
-            ));
-        }
+        let text = output::text::preview(&frame, TERMINAL_ROWS_MAX)?;
         Ok(Self::new(frame, text))
     }
 }

@@ -19,10 +19,10 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use run_folder::SweepManifest;
 use run_folder::message::one_line;
-use run_folder::output::FileType;
+use run_folder::output::{FileType, OutputTypes};
 
+use super::RunArgs;
 use super::plot::{self, PlotOptions};
-use super::{RunArgs, check_file_name};
 
 /// Text below the options in `--help`.
 pub(super) const HELP: &str = "\
@@ -55,16 +55,16 @@ impl Report {
     /// Writes the page and prints its path.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let mut files = self.runs.files();
-        let chosen = self.output.as_deref().map(|path| files.open("--output", path, FileType::Html)).transpose()?;
+        let types = OutputTypes::by_name(&[FileType::Html]);
+        let chosen = self.output.as_deref().map(|path| files.open("--output", path, &types)).transpose()?;
         let selection = self.runs.selection(messages)?;
         let page = page(&selection, self.title.as_deref(), self.note.as_deref(), messages)?;
-        check_file_name(self.output.as_deref(), "HTML", "a browser can print it as PDF", messages);
         let file = match chosen {
             Some(file) => file,
             None => {
                 let subject = plot::file_name(&selection);
                 let path = plot::path_beside(&selection.dir, "reports", subject, |name| format!("{name}.html"))?;
-                files.open("--output", &path, FileType::Html)?
+                files.open("--output", &path, &types)?
             }
         };
         plot::write_file(page.as_bytes(), &file)

@@ -256,8 +256,8 @@ fn shares_are_nines_or_even_and_end_where_answers_do() {
     let (code, _, err) = analyze_in(results.path(), &["plot", "--with-data", "--format", "csv"]);
     assert_eq!(code, 2);
     assert_snapshot!(err, @"
-    error: --with-data only works with --format svg
-    hint: remove --format to get the plot and CSV files
+    error: --with-data only works with a picture
+    hint: remove --format, and end --output in .svg, .png or .pdf
     ");
 }
 

@@ -46,7 +46,7 @@ class Plot:
         """Writes the plot to a ``.svg``, ``.png`` or ``.pdf`` file and returns its path.
 
         Raises:
-            ArgumentError: The suffix names another image format.
+            ArgumentError: The path has another extension.
             OutputError: The file cannot be written, belongs to a recording, or exists with another type of content.
         """
         return _write(_core.write_image, path, self.svg)

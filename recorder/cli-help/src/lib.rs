@@ -14,7 +14,7 @@ use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, Command, Parser};
 
-pub use format::{FormatShortcuts, format_from_extension, misleading_file_name};
+pub use format::FormatShortcuts;
 pub use redact::redact;
 pub use suggest::suggest;
 

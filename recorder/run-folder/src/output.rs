@@ -1,15 +1,20 @@
 //! Writes results to standard output, and to files that are replaced atomically.
 //!
-//! Both programs and the Python module open every output as an [`OutputFile`], which protects the user's other files.
+//! Both programs and the Python module open every output as an [`OutputFile`], which makes the content match the
+//! name, and protects the user's other files.
 
+mod compression;
 mod file_type;
+mod naming;
 
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use compression::Compression;
 pub use file_type::FileType;
+pub use naming::{OutputFormat, OutputTypes};
 use tempfile::NamedTempFile;
 
 use crate::folder::is_recording_file;
@@ -22,7 +27,7 @@ const JOB_SUMMARY: &str = "GITHUB_STEP_SUMMARY";
 /// Why an output cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// Writing it would destroy data.
+    /// Writing it would destroy data, or its name would mislead.
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// It is not writable.
@@ -30,26 +35,33 @@ pub enum OpenError {
     Io(#[from] io::Error),
 }
 
-/// What an output would destroy. The message follows the output's path.
+/// Why an output is refused. The message follows the output's path.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// Another file of the same command.
+    /// It is another file of the same command.
     #[error("would overwrite an input or another output")]
     InUse,
-    /// A file of a run, or a sweep's manifest.
+    /// It is a file of a run, or a sweep's manifest.
     #[error("would change a recording")]
     Recording,
-    /// A file that is not of the output's type.
+    /// Its extension is unknown, or stands for a type that the output cannot have.
+    #[error("does not end in an extension that fits this output")]
+    Name {
+        /// Lists the accepted extensions.
+        hint: String,
+    },
+    /// It exists, and is not of the output's type.
     #[error("would replace a file of another type with {0}")]
     OtherType(FileType),
 }
 
 impl Refusal {
     /// Returns the next step for the user.
-    pub fn hint(&self) -> &'static str {
+    pub fn hint(&self) -> &str {
         match self {
             Self::InUse => "choose a different file name",
             Self::Recording => "choose a path outside the recording",
+            Self::Name { hint } => hint,
             Self::OtherType(_) => "choose a different file name, or delete the file first",
         }
     }
@@ -59,29 +71,42 @@ impl Refusal {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OutputFile {
     path: PathBuf,
+    file_type: FileType,
+    compression: Option<Compression>,
 }
 
 impl OutputFile {
-    /// Checks that `path` is writable, and is not a file of a recording, an existing file of another type, or one of the
-    /// command's inputs and other outputs, which are `in_use`. Call it before the work. It leaves no file behind.
-    pub fn open(path: &Path, file_type: FileType, in_use: &[PathBuf]) -> Result<Self, OpenError> {
+    /// Checks that `path` is writable and named like one of `types`, and is not a file of a recording, an existing file of
+    /// another type, or one of the command's inputs and other outputs, which are `in_use`. Call it before the work. It
+    /// leaves no file behind.
+    pub fn open(path: &Path, types: &OutputTypes, in_use: &[PathBuf]) -> Result<Self, OpenError> {
         let target = end_of_links(path);
         if target.is_dir() {
             return Err(io::Error::from(io::ErrorKind::IsADirectory).into());
         }
-        if is_replaceable(&target) {
-            // A run's file may itself be a link, as with git-annex.
-            if follow_links(path).any(|step| is_recording_file(&resolve_folder(&step))) {
-                return Err(Refusal::Recording.into());
-            }
-            let is_appended_to =
-                std::env::var_os(JOB_SUMMARY).is_some_and(|summary| is_same(summary.as_ref(), &target));
-            if !is_appended_to {
-                check_replaceable(&target, file_type, in_use)?;
-            }
+        let is_regular = is_replaceable(&target);
+        // A run's file may itself be a link, as with git-annex.
+        if is_regular && follow_links(path).any(|step| is_recording_file(&resolve_folder(&step))) {
+            return Err(Refusal::Recording.into());
+        }
+        let is_job_summary = std::env::var_os(JOB_SUMMARY).is_some_and(|summary| is_same(summary.as_ref(), &target));
+        let is_replaced = is_regular && !is_job_summary;
+        if is_replaced && in_use.iter().any(|other| is_same(other, &target)) {
+            return Err(Refusal::InUse.into());
+        }
+        let (file_type, compression) = types.select(path)?;
+        if is_replaced && target.exists() && !file_type.matches(&target, compression)? {
+            return Err(Refusal::OtherType(file_type).into());
+        }
+        if is_regular {
             check_writable(&target)?;
         }
-        Ok(Self { path: path.to_owned() })
+        Ok(Self { path: path.to_owned(), file_type, compression })
+    }
+
+    /// The type that its content must have.
+    pub fn file_type(&self) -> FileType {
+        self.file_type
     }
 
     /// The path as the user gave it.
@@ -91,20 +116,12 @@ impl OutputFile {
 
     /// Writes the file atomically: after an error the old content is still there. Links are followed. Pipes, devices and
     /// open streams (`/dev/stdout`) are written to directly. The summary of a GitHub job is appended to, because several
-    /// steps write it.
+    /// steps write it. The content is compressed if the name says so.
     pub fn write(&self, bytes: &[u8]) -> io::Result<()> {
+        let compressed = self.compression.map(|compression| compression.compress(bytes)).transpose()?;
+        let bytes = compressed.as_deref().unwrap_or(bytes);
         write_at(&end_of_links(&self.path), bytes, std::env::var_os(JOB_SUMMARY).as_deref())
     }
-}
-
-fn check_replaceable(target: &Path, file_type: FileType, in_use: &[PathBuf]) -> Result<(), OpenError> {
-    if in_use.iter().any(|other| is_same(other, target)) {
-        return Err(Refusal::InUse.into());
-    }
-    if target.exists() && !file_type.matches(target)? {
-        return Err(Refusal::OtherType(file_type).into());
-    }
-    Ok(())
 }
 
 fn check_writable(target: &Path) -> io::Result<()> {
@@ -239,7 +256,7 @@ mod tests {
     use super::*;
 
     fn check(path: &Path) -> Result<OutputFile, OpenError> {
-        OutputFile::open(path, FileType::Text, &[])
+        OutputFile::open(path, &OutputTypes::given(FileType::Text), &[])
     }
 
     fn write(path: &Path, bytes: &[u8]) -> Result<(), OpenError> {
@@ -247,7 +264,7 @@ mod tests {
     }
 
     fn refusal(path: &Path, in_use: &[PathBuf]) -> Option<Refusal> {
-        match OutputFile::open(path, FileType::Text, in_use) {
+        match OutputFile::open(path, &OutputTypes::given(FileType::Text), in_use) {
             Ok(_) => None,
             Err(OpenError::Refused(refusal)) => Some(refusal),
             Err(error) => panic!("{}: {error}", path.display()),
@@ -285,11 +302,13 @@ mod tests {
             "older/metadata.txt",
             "sweeps/20270115_080000_loss.json",
         ];
-        let unrelated = ["run/notes.txt", "site/manifest.json", "site/summary.txt", "site/app/notes.txt", "stored"];
+        let unrelated = ["run/notes.txt", "site/summary.txt", "site/app/notes.txt", "stored"];
         for name in recorded.iter().chain(&unrelated) {
             fs::create_dir_all(path(name).parent().unwrap()).unwrap();
             fs::write(path(name), "text").unwrap();
         }
+        fs::write(path("site/manifest.json"), "{}").unwrap();
+        OutputFile::open(&path("site/manifest.json"), &OutputTypes::given(FileType::Json), &[]).unwrap();
         symlink("run", path("folder_link")).unwrap();
         symlink("../stored", path("run/throughput.csv")).unwrap();
         symlink("run/throughput.csv", path("file_link")).unwrap();

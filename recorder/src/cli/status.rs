@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
+use run_folder::output::{FileType, OutputFile, OutputFormat, OutputTypes};
 
 use super::ClusterKind;
 use super::ClusterParser;
@@ -50,18 +51,14 @@ pub struct StatusCommand {
 }
 
 impl StatusCommand {
-    /// Returns the chosen format.
-    pub fn format(&self) -> StatusFormat {
-        self.shortcuts.resolve(self.format, self.output.as_deref()).unwrap_or(StatusFormat::Table)
+    /// Returns the types that the file of `--output` can have.
+    pub fn output_types(&self) -> OutputTypes {
+        OutputTypes::from_format(self.shortcuts.resolve(self.format))
     }
 
-    /// Says so if the name of `--output` promises a format, but the file gets the default one.
-    pub fn describe_misleading_output(&self) -> Option<String> {
-        let output = self.output.as_deref()?;
-        if self.shortcuts.resolve(self.format, Some(output)).is_some() {
-            return None;
-        }
-        cli_help::misleading_file_name(output, "a text table")
+    /// Returns the format, given the opened file of `--output`.
+    pub fn format(&self, file: Option<&OutputFile>) -> StatusFormat {
+        StatusFormat::resolve(self.shortcuts.resolve(self.format), file)
     }
 }
 
@@ -78,4 +75,15 @@ pub enum StatusFormat {
     Mermaid,
     /// A Graphviz (dot) graph
     Graphviz,
+}
+
+impl OutputFormat for StatusFormat {
+    fn file_types(self) -> &'static [FileType] {
+        match self {
+            Self::Table | Self::Ascii => &[FileType::Text],
+            Self::Json => &[FileType::Json],
+            Self::Mermaid => &[FileType::Mermaid],
+            Self::Graphviz => &[FileType::Graphviz],
+        }
+    }
 }

@@ -19,7 +19,7 @@ use recorder_engine::workload::space;
 use recorder_system::data_dir;
 use recorder_system::error::{Error, Result};
 use recorder_system::signals;
-use run_folder::output::FileType;
+use run_folder::output::{FileType, OutputTypes};
 use run_folder::{RunFolder, RunSpec};
 use terminal_text::Width;
 
@@ -38,8 +38,8 @@ use crate::ui::terminal;
 pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<u8> {
     let mut specs = plan::bench::bench(typed)?;
     // Checked before the runs, so that no results are lost.
-    let hdr_file =
-        typed.hdr.as_deref().map(|path| super::open_output("--hdr", path, FileType::HistogramLog)).transpose()?;
+    let hdr_types = OutputTypes::given(FileType::HistogramLog);
+    let hdr_file = typed.hdr.as_deref().map(|path| super::open_output("--hdr", path, &hdr_types)).transpose()?;
     // Checked first, because the search for an engine may create the folder.
     let was_there = typed.dir.exists();
     let mut places = Places {

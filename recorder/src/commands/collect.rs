@@ -11,7 +11,7 @@ use recorder_system::error::{OptionError, Result};
 use recorder_system::signals::{self, unless_interrupted};
 use run_folder::shell::quoted;
 
-use run_folder::output::FileType;
+use run_folder::output::{FileType, OutputTypes};
 
 use crate::cli::collect::CollectCommand;
 use crate::ui::terminal;
@@ -56,5 +56,6 @@ fn create_folder(folder: &Path) -> Result<bool> {
 }
 
 fn write_json(path: &Path, bytes: &[u8]) -> Result<()> {
-    super::write_output("--output", &super::open_output("--output", path, FileType::Json)?, bytes)
+    let file = super::open_output("--output", path, &OutputTypes::given(FileType::Json))?;
+    super::write_output("--output", &file, bytes)
 }

@@ -15,7 +15,7 @@ use recorder_cluster::discovery::member_status::ClusterStatus;
 use recorder_cluster::transport::addresses;
 use recorder_system::error::{Error, Result, exit_code};
 use recorder_system::units;
-use run_folder::output::{FileType, OutputFile};
+use run_folder::output::OutputFile;
 use run_folder::spec::Backend;
 use terminal_text::Width;
 
@@ -30,11 +30,8 @@ const INTERVAL_MS_MIN: u64 = 100;
 
 /// Shows the members' status, and returns the exit code.
 pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u8> {
-    if let Some(problem) = typed.describe_misleading_output() {
-        terminal::line(format_args!("note: {problem}; for a picture, use --format graphviz and convert it with `dot`"));
-    }
-    let file_type = if typed.format() == StatusFormat::Json { FileType::Json } else { FileType::Text };
-    let file = typed.output.as_deref().map(|path| super::open_output("--output", path, file_type)).transpose()?;
+    let types = typed.output_types();
+    let file = typed.output.as_deref().map(|path| super::open_output("--output", path, &types)).transpose()?;
     let mut source = match &typed.endpoints {
         Some(endpoints) => Source::Endpoints(EndpointMembers::new(addresses::parse(endpoints)?, credentials)?),
         None => Source::Running(typed.cluster.clone(), credentials.clone()),
@@ -48,7 +45,7 @@ pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u
         return Err(Error::usage(format!("--watch interval {interval} is too short"))
             .hint(format!("use {INTERVAL_MS_MIN}ms or more")));
     }
-    if typed.output.is_none() && matches!(typed.format(), StatusFormat::Mermaid | StatusFormat::Graphviz) {
+    if typed.output.is_none() && matches!(typed.format(None), StatusFormat::Mermaid | StatusFormat::Graphviz) {
         return Err(
             Error::usage("--watch needs an output file for the mermaid and graphviz formats").hint("use --output FILE")
         );
@@ -62,7 +59,7 @@ pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u
 
 /// Writes a status, with the problems on standard error; returns the exit code.
 fn print(status: &ClusterStatus, typed: &StatusCommand, file: Option<&OutputFile>) -> Result<u8> {
-    if typed.format() == StatusFormat::Table {
+    if typed.format(file) == StatusFormat::Table {
         terminal::line(&status.about);
         // The table has no row for a leader that was not queried.
         if let Some(leader) = &status.leader
@@ -72,7 +69,7 @@ fn print(status: &ClusterStatus, typed: &StatusCommand, file: Option<&OutputFile
         }
     }
     let width = if typed.output.is_some() { Width::FILE } else { Width::for_stdout() };
-    write(&text(status, typed.format(), width).join("\n"), file)?;
+    write(&text(status, typed.format(file), width).join("\n"), file)?;
     for alarm in &status.other_alarms {
         terminal::line(format_args!("alarm {alarm}"));
     }

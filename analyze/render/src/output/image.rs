@@ -1,11 +1,11 @@
 //! Turns a plot into the image format that a file's name asks for.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use analyze_read::{Error, Messages, Result};
 use resvg::tiny_skia::{Color, Pixmap, Transform};
 use resvg::usvg::{Options, Tree};
-use run_folder::output::FileType;
+use run_folder::output::{FileType, OutputFile};
 use svg2pdf::{ConversionOptions, PageOptions};
 
 use super::fonts;
@@ -19,96 +19,42 @@ const INCHES_PER_METRE: f32 = 1000.0 / 25.4;
 const MEGAPIXELS_MAX: f32 = 100.0;
 /// As defined by SVG.
 const PIXELS_PER_INCH: f32 = 96.0;
-/// Suffixes that name another image format. Any other name, such as `/dev/stdout`, gets SVG.
-const UNSUPPORTED: [&str; 15] =
-    ["avif", "bmp", "emf", "eps", "gif", "heic", "ico", "jpeg", "jpg", "ps", "svgz", "tif", "tiff", "webp", "wmf"];
 
-/// A file that a plot can be saved to.
-#[derive(Debug, Clone)]
-pub struct ImageFile {
-    path: PathBuf,
-    format: ImageFormat,
-}
-
-#[derive(Debug, Clone, Copy)]
-enum ImageFormat {
-    Svg,
-    Png,
-    Pdf,
-}
-
-impl ImageFile {
-    /// Chooses the format by the suffix.
-    pub fn new(path: &Path) -> Result<Self> {
-        let suffix = lowercase_suffix(path);
-        let format = match suffix.as_str() {
-            "png" => ImageFormat::Png,
-            "pdf" => ImageFormat::Pdf,
-            other if UNSUPPORTED.contains(&other) => {
-                return Err(Error::usage(format!(
-                    "{}: cannot save a plot as .{suffix}\nhint: use a name that ends in .svg, .png or .pdf",
-                    path.display()
-                )));
-            }
-            _ => ImageFormat::Svg,
-        };
-        Ok(Self { path: path.to_owned(), format })
-    }
-
-    /// Returns the type of the file's content.
-    pub fn file_type(&self) -> FileType {
-        match self.format {
-            ImageFormat::Svg => FileType::Svg,
-            ImageFormat::Png => FileType::Png,
-            ImageFormat::Pdf => FileType::Pdf,
+/// Returns the content of a file that was opened for [`FileType::IMAGES`], and warns of characters that it cannot show.
+pub fn encode(svg: &str, file: &OutputFile, messages: &mut Messages) -> Result<Vec<u8>> {
+    match file.file_type() {
+        FileType::Pdf => to_pdf(&parse(svg, file.path(), messages)?),
+        FileType::Png => {
+            let raster = Raster::new(svg)?;
+            check_size(&raster, file.path())?;
+            raster.encode(&parse(svg, file.path(), messages)?)
         }
-    }
-
-    /// Whether the suffix names an image format, supported or not.
-    pub fn has_image_suffix(path: &Path) -> bool {
-        ["svg", "png", "pdf"].iter().chain(&UNSUPPORTED).any(|suffix| *suffix == lowercase_suffix(path))
-    }
-
-    /// Returns the file's content for a plot, and warns of characters that it cannot show.
-    pub fn encode(&self, svg: &str, messages: &mut Messages) -> Result<Vec<u8>> {
-        match self.format {
-            ImageFormat::Svg => Ok(svg.as_bytes().to_vec()),
-            ImageFormat::Pdf => to_pdf(&self.parse(svg, messages)?),
-            ImageFormat::Png => {
-                let raster = Raster::new(svg)?;
-                self.check_size(&raster)?;
-                raster.encode(&self.parse(svg, messages)?)
-            }
-        }
-    }
-
-    fn check_size(&self, &Raster { width, height, .. }: &Raster) -> Result<()> {
-        if width as f32 * height as f32 <= 1e6 * MEGAPIXELS_MAX {
-            return Ok(());
-        }
-        Err(Error::usage(format!(
-            "{}: the PNG would have {width} x {height} pixels (at most {MEGAPIXELS_MAX} million)\n\
-             hint: use a name that ends in .svg or .pdf",
-            self.path.display()
-        )))
-    }
-
-    fn parse(&self, svg: &str, messages: &mut Messages) -> Result<Tree> {
-        let tree = Tree::from_str(svg, &fonts::options()).map_err(failed)?;
-        let missing = fonts::missing_glyphs(tree.root());
-        if !missing.is_empty() {
-            messages.warn(format!(
-                "{}: missing glyphs for {:?} appear as boxes; install a font that has them, or save the plot as .svg",
-                self.path.display(),
-                missing.iter().collect::<String>()
-            ));
-        }
-        Ok(tree)
+        _ => Ok(svg.as_bytes().to_vec()),
     }
 }
 
-fn lowercase_suffix(path: &Path) -> String {
-    path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase()
+fn check_size(&Raster { width, height, .. }: &Raster, path: &Path) -> Result<()> {
+    if width as f32 * height as f32 <= 1e6 * MEGAPIXELS_MAX {
+        return Ok(());
+    }
+    Err(Error::usage(format!(
+        "{}: the PNG would have {width} x {height} pixels (at most {MEGAPIXELS_MAX} million)\n\
+         hint: use a name that ends in .svg or .pdf",
+        path.display()
+    )))
+}
+
+fn parse(svg: &str, path: &Path, messages: &mut Messages) -> Result<Tree> {
+    let tree = Tree::from_str(svg, &fonts::options()).map_err(failed)?;
+    let missing = fonts::missing_glyphs(tree.root());
+    if !missing.is_empty() {
+        messages.warn(format!(
+            "{}: missing glyphs for {:?} appear as boxes; install a font that has them, or save the plot as .svg",
+            path.display(),
+            missing.iter().collect::<String>()
+        ));
+    }
+    Ok(tree)
 }
 
 /// The pixels of a PNG.

@@ -20,9 +20,6 @@ pub(super) fn page(text: &TextTable) -> String {
         } else {
             blocks.extend(part.groups().flat_map(list));
         }
-        if part.omitted_rows > 0 {
-            blocks.push(format!("{} more rows are left out; CSV has all of them.\n", part.omitted_rows));
-        }
         blocks.extend(paragraphs(&part.legends).chain(paragraphs(&part.notes)));
     }
     blocks.join("\n")

@@ -64,6 +64,16 @@ pub fn from_frame(frame: &DataFrame, columns: &[Column], group: Option<&str>) ->
     Ok(TextTable { columns: columns.collect(), rows, ..TextTable::default() })
 }
 
+/// Creates a table of every column under its own name, and formats only the first rows.
+///
+/// # Errors
+/// [`PolarsError`] never in practice.
+pub fn preview(frame: &DataFrame, rows_max: usize) -> PolarsResult<TextTable> {
+    let columns: Vec<Column> = frame.get_column_names().into_iter().map(|name| Column::new(name, name)).collect();
+    let table = from_frame(&frame.head(Some(rows_max)), &columns, None)?;
+    Ok(TextTable { omitted_rows: frame.height().saturating_sub(rows_max), ..table })
+}
+
 /// Creates a table of every column, with a line for each run if the frame has that column.
 ///
 /// # Errors

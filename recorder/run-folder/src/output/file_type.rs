@@ -1,12 +1,15 @@
-//! Decides whether an existing file has the same type as an output.
+//! The types of outputs: their extensions, and whether an existing file has one.
 //!
-//! The content decides wherever it can, because users may give an output any name.
+//! For an existing file, the content decides wherever it can, because `--format` allows unknown extensions.
 
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
 use serde::de::IgnoredAny;
+use strum::IntoEnumIterator;
+
+use super::compression::Compression;
 
 /// How much of a file is examined.
 const HEAD_BYTES: u64 = 4096;
@@ -22,11 +25,17 @@ const FOREIGN_LINES: [&str; 4] = ["#!", "-----BEGIN ", "# HELP ", "# TYPE "];
 const LOG_PREFIX_BYTES: usize = 48;
 
 /// The type of an output's content.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::Display, strum::EnumIter)]
 pub enum FileType {
-    /// Text tables, prose, Markdown, and the source of diagrams.
+    /// Text tables and prose.
     #[strum(to_string = "text")]
     Text,
+    /// A Markdown page.
+    Markdown,
+    /// The source of a Mermaid diagram.
+    Mermaid,
+    /// The source of a Graphviz diagram.
+    Graphviz,
     /// CSV with a header row.
     #[strum(to_string = "CSV")]
     Csv,
@@ -59,10 +68,51 @@ pub enum FileType {
 }
 
 impl FileType {
-    /// Whether a regular file has this type. An empty file, as from `mktemp`, has every type.
-    pub(super) fn matches(self, path: &Path) -> io::Result<bool> {
+    /// The types that a picture can have.
+    pub const IMAGES: &[Self] = &[Self::Svg, Self::Png, Self::Pdf];
+
+    /// Returns its extensions, the usual one first.
+    pub(super) fn extensions(self) -> &'static [&'static str] {
+        match self {
+            Self::Text => &["txt", "text", "log"],
+            Self::Markdown => &["md", "markdown"],
+            Self::Mermaid => &["mmd", "mermaid"],
+            Self::Graphviz => &["dot", "gv"],
+            Self::Csv => &["csv"],
+            Self::Json => &["json"],
+            Self::Parquet => &["parquet", "pq"],
+            Self::Svg => &["svg"],
+            Self::Png => &["png"],
+            Self::Pdf => &["pdf"],
+            Self::Html => &["html", "htm"],
+            Self::Junit => &["xml"],
+            Self::HistogramLog => &["hlog"],
+            Self::Bundle => &["tar"],
+        }
+    }
+
+    pub(super) fn from_extension(extension: &str) -> Option<Self> {
+        Self::iter().find(|file_type| file_type.extensions().contains(&extension))
+    }
+
+    pub(super) fn is_binary(self) -> bool {
+        matches!(self, Self::Parquet | Self::Png | Self::Pdf | Self::Bundle)
+    }
+
+    /// Whether a regular file has this type and compression. An empty file, as from `mktemp`, has every type.
+    pub(super) fn matches(self, path: &Path, compression: Option<Compression>) -> io::Result<bool> {
+        let file = File::open(path)?;
         let mut head = Vec::new();
-        File::open(path)?.take(HEAD_BYTES).read_to_end(&mut head)?;
+        let mut path = path.to_owned();
+        match compression {
+            Some(compression) if file.metadata()?.len() > 0 => {
+                if compression.decoder(file)?.take(HEAD_BYTES).read_to_end(&mut head).is_err() {
+                    return Ok(false);
+                }
+                path.set_extension("");
+            }
+            _ => drop(file.take(HEAD_BYTES).read_to_end(&mut head)?),
+        }
         let extension = path.extension().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_configuration = name.starts_with('.') || FOREIGN_NAMES.contains(&&*name);
@@ -72,6 +122,7 @@ impl FileType {
     fn matches_head(self, head: &[u8], extension: &str) -> bool {
         let detected = detect(head);
         match (self, detected) {
+            (Self::Markdown | Self::Mermaid | Self::Graphviz, _) => Self::Text.matches_head(head, extension),
             (Self::Text | Self::Csv | Self::Json, _) if FOREIGN_EXTENSIONS.contains(&extension) => false,
             // The header of a query's result can have a single column, or spaces.
             (Self::Csv, Some(Self::Text)) => extension == "csv" || !first_line(head).contains(&b' '),
@@ -178,7 +229,7 @@ mod tests {
         for (name, is_text) in [("notes", true), (".env", false), ("test.env", false), ("Dockerfile", false)] {
             let path = folder.path().join(name);
             std::fs::write(&path, "A=1\n").unwrap();
-            assert_eq!(Text.matches(&path).unwrap(), is_text, "{name}");
+            assert_eq!(Text.matches(&path, None).unwrap(), is_text, "{name}");
         }
     }
 

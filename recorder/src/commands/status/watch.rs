@@ -34,7 +34,7 @@ pub(super) async fn watch(
 ) -> Result<u8> {
     let mut signals = signals::install()?;
     let mut observer = Observer::default();
-    let is_drawn = matches!(typed.format(), StatusFormat::Table | StatusFormat::Ascii);
+    let is_drawn = matches!(typed.format(file), StatusFormat::Table | StatusFormat::Ascii);
     let is_in_place = is_drawn && typed.output.is_none() && io::stdout().is_terminal();
     let mut screen = is_in_place.then(Screen::default);
     let mut updates = tokio::time::interval(interval);
@@ -55,7 +55,7 @@ pub(super) async fn watch(
         };
         let changes = observer.compare(&status, Instant::now());
         let is_open = match &mut screen {
-            Some(screen) => screen.redraw(&status, changes, &observer, typed.format(), interval),
+            Some(screen) => screen.redraw(&status, changes, &observer, typed.format(file), interval),
             None => print(typed, file, &status, &changes, is_first)?,
         };
         if !is_open {
@@ -85,11 +85,11 @@ fn print(
 ) -> Result<bool> {
     let lines = changes.iter().map(|change| format!("{}  {}", change.time, change.text));
     if file.is_some() {
-        super::write(&super::text(status, typed.format(), Width::FILE).join("\n"), file)?;
+        super::write(&super::text(status, typed.format(file), Width::FILE).join("\n"), file)?;
         lines.for_each(terminal::line);
         return Ok(true);
     }
-    if typed.format() == StatusFormat::Json {
+    if typed.format(file) == StatusFormat::Json {
         #[derive(serde::Serialize)]
         struct StatusWithChanges<'s> {
             #[serde(flatten)]
@@ -99,7 +99,7 @@ fn print(
         let json = serde_json::to_string(&StatusWithChanges { status, changes });
         return terminal::data_if_open(json.expect("a status has only string keys"));
     }
-    let first = if is_first { super::text(status, typed.format(), Width::FILE) } else { Vec::new() };
+    let first = if is_first { super::text(status, typed.format(file), Width::FILE) } else { Vec::new() };
     let lines: Vec<_> = first.into_iter().chain(lines).collect();
     if lines.is_empty() { Ok(true) } else { terminal::data_if_open(lines.join("\n")) }
 }
