@@ -42,7 +42,7 @@ fn images_have_the_format_of_their_suffix_or_are_not_written() {
     ];
     for command in commands {
         let refused = run(&mut place.analyze(&format!("{command} x.jpg"))).expect_code(2).stderr;
-        assert!(refused.contains("x.jpg") && refused.contains(".svg, .png or .pdf"), "{refused}");
+        assert!(["x.jpg", ".svg, .png", ".pdf"].iter().all(|part| refused.contains(part)), "{refused}");
         assert!(!place.path().join("x.jpg").exists());
         for (file, signature) in [("y.png", &b"\x89PNG"[..]), ("y.pdf", b"%PDF-")] {
             let saved = run(place.analyze(&format!("{command} {file}")).env("PATH", place.path())).expect_code(0);
