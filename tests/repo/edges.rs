@@ -167,14 +167,14 @@ fn analyzer_modules_use_only_those_below_them() {
 
 #[test]
 fn diagnosis_modules_use_only_those_below_them() {
-    check_module_order("analyze/diagnosis/src");
+    check_module_order("analyze/common/diagnosis/src");
 }
 
 #[test]
 fn stages_of_findings_use_only_earlier_ones() {
-    check_module_order("analyze/findings/src");
+    check_module_order("analyze/common/findings/src");
     // The names that the root exports would hide which stage they come from.
-    for source in sources(&workspace().join("analyze/findings/src")) {
+    for source in sources(&workspace().join("analyze/common/findings/src")) {
         let used = root_items_used(&std::fs::read_to_string(&source).unwrap(), 9);
         let stages = ["observe", "judge", "claims", "text"];
         assert!(used.iter().all(|item| stages.contains(&item.as_str())), "{} uses {used:?}", source.display());

@@ -80,7 +80,7 @@ fn new_commit_recompiles_the_program_but_not_its_library() {
     fs::create_dir_all(package.join("src")).unwrap();
     let manifest = format!(
         "[workspace]\n[package]\nname = 'probe'\nedition = '2024'\n[dependencies]\nbuild-commit.path = {:?}\n",
-        workspace().join("recorder/build-commit")
+        workspace().join("analyze/common/build-commit")
     );
     let main = r#"fn main() { print!("{}", build_commit::commit!().unwrap_or("unknown")); }"#;
     fs::write(package.join("Cargo.toml"), manifest).unwrap();

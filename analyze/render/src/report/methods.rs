@@ -5,33 +5,37 @@ use analyze_measure::per_run::causes::RATIO_LEAST;
 use maud::{Markup, html};
 use run_folder::phases::GUARD_NS;
 
-const PHASES: &str = include_str!("../../../../recorder/run-folder/src/phases.rs");
-const QUANTILES: &str = include_str!("../../../stats/src/lib.rs");
-const INTERVALS: &str = include_str!("../../../stats/src/intervals.rs");
+const PHASES: &str = include_str!("../../../common/run-folder/src/phases.rs");
+const QUANTILES: &str = include_str!("../../../common/stats/src/lib.rs");
+const INTERVALS: &str = include_str!("../../../common/stats/src/intervals.rs");
 
 /// Titles in the order in which numbers are made, each with a source file and the declarations whose documentation is
 /// shown; without any it is the file's own.
 const METHODS: &[(&str, &str, &[&str])] = &[
-    ("Findings: changed, unchanged, or cannot tell", include_str!("../../../findings/src/judge/rules.rs"), &[]),
+    ("Findings: changed, unchanged, or cannot tell", include_str!("../../../common/findings/src/judge/rules.rs"), &[]),
     ("Phases", PHASES, &[]),
     ("When a fault starts and ends", PHASES, &["pub fn derive("]),
     ("Percentiles", QUANTILES, &[]),
     (
         "Percentiles when some operations got no response",
-        include_str!("../../../findings/src/observe/estimate.rs"),
+        include_str!("../../../common/findings/src/observe/estimate.rs"),
         &[],
     ),
     (
         "Fault effects, confidence intervals and normal variation",
-        include_str!("../../../findings/src/recording/effects.rs"),
+        include_str!("../../../common/findings/src/recording/effects.rs"),
         &[],
     ),
     ("Confidence intervals between runs: Student's t", INTERVALS, &["pub fn student("]),
     ("Confidence intervals for comparisons with baselines: Welch's t", INTERVALS, &["pub fn from_spreads("]),
-    ("Confidence intervals within one run: the block bootstrap", include_str!("../../../stats/src/bootstrap.rs"), &[]),
+    (
+        "Confidence intervals within one run: the block bootstrap",
+        include_str!("../../../common/stats/src/bootstrap.rs"),
+        &[],
+    ),
     (
         "Confidence intervals within one run: throughput and latency",
-        include_str!("../../../stats/src/bootstrap/phase.rs"),
+        include_str!("../../../common/stats/src/bootstrap/phase.rs"),
         &[],
     ),
     ("Confidence intervals within one run: differences and ratios", INTERVALS, &["pub fn less("]),
@@ -45,8 +49,8 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("Detection", include_str!("../../../measure/src/per_run/detection.rs"), &[]),
     ("Member metrics", include_str!("../../../measure/src/per_run/causes.rs"), &[]),
     ("Consistency checks", include_str!("../../../measure/src/check.rs"), &[]),
-    ("Leader changes", include_str!("../../../../recorder/run-folder/src/leaders.rs"), &["pub fn changes("]),
-    ("Which runs are compared", include_str!("../../../findings/src/judge/design.rs"), &[]),
+    ("Leader changes", include_str!("../../../common/run-folder/src/leaders.rs"), &["pub fn changes("]),
+    ("Which runs are compared", include_str!("../../../common/findings/src/judge/design.rs"), &[]),
 ];
 
 /// Every method with its documentation.
