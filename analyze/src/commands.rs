@@ -35,7 +35,6 @@ mod verdict;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-pub use analyze_judge::gate::rule::Rule as GateRule;
 use analyze_measure::model::{Analysis, Needs};
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::renamed;
@@ -45,6 +44,7 @@ use analyze_read::load::Selection;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::columns::{DocumentedTable, other_tables};
 use analyze_render::output::{self, CommandFiles, Destination, Format};
+pub use analyze_tables::gate::rule::Rule as GateRule;
 pub use answer::Answer;
 pub use app::{App, AppBy};
 pub use bin_width::BinWidth;
@@ -327,7 +327,7 @@ impl TableWriter {
 /// Loads what the ratios of the selected runs are computed from, and warns of runs that have none.
 fn load_ratios(selection: &Selection, needs: &Needs, messages: &mut Messages) -> Result<Analysis> {
     let analysis = Analysis::load(selection, needs, messages)?;
-    messages.warn_all(analyze_judge::effects::delta::warnings(&analysis));
+    messages.warn_all(analyze_tables::effects::delta::warnings(&analysis));
     Ok(analysis)
 }
 

@@ -1,5 +1,5 @@
 //! The program `analyze`, whose commands Python calls too. A command takes runs through four stages: [`analyze_read`],
-//! [`analyze_measure`], [`analyze_judge`] and [`analyze_render`].
+//! [`analyze_measure`], [`analyze_tables`] and [`analyze_render`].
 //!
 //! Its modules, each of which uses only those below it:
 //!

@@ -2,13 +2,13 @@
 
 use std::sync::LazyLock;
 
-use analyze_judge::effects::delta;
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::summary::Summary;
 use analyze_measure::per_run::time_bins::Bins;
 use analyze_measure::per_run::{latency, throughput};
 use analyze_read::load::{Factors, Listed, RunInfo};
+use analyze_tables::effects::delta;
 use findings::bootstrap::Bootstrap;
 use findings::design::Condition;
 use findings::recording::Recording;

@@ -160,7 +160,7 @@ fn recorder_libraries_neither_parse_options_nor_print() {
 
 #[test]
 fn analyzer_modules_use_only_those_below_them() {
-    for folder in ["src", "render/src", "judge/src", "measure/src", "read/src"] {
+    for folder in ["src", "render/src", "tables/src", "measure/src", "read/src"] {
         check_module_order(&format!("analyze/{folder}"));
     }
 }

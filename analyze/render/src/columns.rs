@@ -5,12 +5,12 @@
 
 mod files;
 
-use analyze_judge::conclusions::compare::CompareRow;
-use analyze_judge::conclusions::trends::{SettingRow, StrengthRow};
-use analyze_judge::effects::{app, levels};
 use analyze_measure::per_run::timeouts;
 use analyze_measure::table_row::{Cells, Documented, TableRow, table_row};
 use analyze_measure::{grouped, sql};
+use analyze_tables::conclusions::compare::CompareRow;
+use analyze_tables::conclusions::trends::{SettingRow, StrengthRow};
+use analyze_tables::effects::{app, levels};
 use polars::prelude::*;
 
 use crate::output::markdown;

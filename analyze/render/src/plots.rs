@@ -45,7 +45,6 @@ mod y_limits;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use analyze_judge::effects::curves::{Strength, find_strengths};
 use analyze_measure::model::{Analysis, Results, RunAnalysis};
 use analyze_measure::per_run::interrupted::InterruptedRequests;
 use analyze_measure::per_run::latency::LatencyRow;
@@ -54,6 +53,7 @@ use analyze_measure::per_run::{runs, seconds};
 use analyze_measure::sql::factors::Setting;
 use analyze_read::load::Factors;
 use analyze_read::numbers::{counted, grouped};
+use analyze_tables::effects::curves::{Strength, find_strengths};
 pub use figure::{Figure, Picture, Width};
 use findings::design::{ExperimentName, RatioTo};
 use findings::text::fault::{self, describe_faults};

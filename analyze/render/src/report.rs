@@ -21,11 +21,11 @@ mod writer;
 
 use std::collections::HashMap;
 
-use analyze_judge::conclusions::verdict::Verdict;
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::Result;
 use analyze_read::load::Selection;
+use analyze_tables::conclusions::verdict::Verdict;
 use findings::design::group;
 use maud::Markup;
 pub use page::html;

@@ -1,12 +1,12 @@
 //! The table that a command makes, as a frame and as text.
 
-use analyze_judge::conclusions::finding_rows::FindingRow;
 use analyze_measure::sql::factors::Factor;
 use analyze_measure::sql::run_columns::{CategoryOrders, RunColumns};
 use analyze_measure::table_row::{Documented, TableRow, without_wide_columns};
 use analyze_read::{Messages, Result};
 use analyze_render::output::text::TextTable;
 use analyze_render::{output, text};
+use analyze_tables::conclusions::finding_rows::FindingRow;
 use polars::prelude::DataFrame;
 
 /// The table that a command makes.

@@ -1,6 +1,5 @@
 //! `analyze app`: shows what the applications of runs did.
 
-use analyze_judge::effects::{app, repeats};
 use analyze_measure::model::select::{OpenRuns, select};
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
 use analyze_measure::table_row::Cells;
@@ -9,6 +8,7 @@ use analyze_read::numbers::counted;
 use analyze_read::{Error, Message, Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
+use analyze_tables::effects::{app, repeats};
 use clap::{Args, ValueEnum};
 
 use super::{Answer, Query};

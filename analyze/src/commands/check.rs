@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use analyze_judge::conclusions;
-use analyze_judge::conclusions::check::CheckRow;
 use analyze_measure::check::{Verdict, check_run};
 use analyze_measure::model::select::{map, open_with};
 use analyze_measure::table_row::{Cells, TableRow};
@@ -11,6 +9,8 @@ use analyze_read::load::{self, CapacityRuns, Selection, Terms};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
+use analyze_tables::conclusions;
+use analyze_tables::conclusions::check::CheckRow;
 use clap::Args;
 use run_folder::known_faults;
 

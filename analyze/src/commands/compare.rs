@@ -4,8 +4,6 @@ mod side;
 
 use std::path::{Path, PathBuf};
 
-use analyze_judge::conclusions::compare::pairing::Pairing;
-use analyze_judge::conclusions::compare::{CompareRow, Conclusion, USUAL, differences};
 use analyze_measure::model::select::one;
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::per_run::metric::Metric;
@@ -15,6 +13,8 @@ use analyze_read::load::Catalog;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::output::{CommandFiles, image};
 use analyze_render::{output, plots, text};
+use analyze_tables::conclusions::compare::pairing::Pairing;
+use analyze_tables::conclusions::compare::{CompareRow, Conclusion, USUAL, differences};
 use clap::Args;
 use findings::text::load;
 use polars::prelude::DataFrame;

@@ -1,6 +1,5 @@
 //! `analyze delta`: shows the effects of faults.
 
-use analyze_judge::effects::{delta, severity};
 use analyze_measure::grouped::Grouping;
 use analyze_measure::model::Pooling;
 use analyze_measure::per_run::metric::Metric;
@@ -8,6 +7,7 @@ use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
+use analyze_tables::effects::{delta, severity};
 use clap::Args;
 
 use super::{Answer, Query, grouped};

@@ -1,7 +1,5 @@
 //! `analyze etcd`: compares etcd's versions and flags under the same fault.
 
-use analyze_judge::conclusions::etcd::{self, EtcdRow};
-use analyze_judge::conclusions::finding_rows;
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
@@ -9,6 +7,8 @@ use analyze_read::load::imported::{Input, MissingInputs};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
+use analyze_tables::conclusions::etcd::{self, EtcdRow};
+use analyze_tables::conclusions::finding_rows;
 use clap::Args;
 
 use super::recovery::RecoveryOptions;

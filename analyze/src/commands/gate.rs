@@ -3,9 +3,6 @@
 use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 
-use analyze_judge::gate::evaluate::{self, GateRow, Verdict};
-use analyze_judge::gate::file;
-use analyze_judge::gate::rule::{Limit, RULES_MAX, Rule, Unit};
 use analyze_measure::model::Analysis;
 use analyze_measure::model::select::select;
 use analyze_measure::sql::run_columns::RunColumns;
@@ -15,6 +12,9 @@ use analyze_read::{Error, Message, Messages, OptionName, Result, bundle};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::output::{self, Format};
 use analyze_render::text;
+use analyze_tables::gate::evaluate::{self, GateRow, Verdict};
+use analyze_tables::gate::file;
+use analyze_tables::gate::rule::{Limit, RULES_MAX, Rule, Unit};
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use run_folder::message::one_line;

@@ -71,7 +71,7 @@ pub(super) fn load_effects(
         }
     };
     let analysis = Analysis::from_runs(&runs, &needs, messages)?;
-    messages.warn_all(analyze_judge::effects::delta::warnings(&analysis));
+    messages.warn_all(analyze_tables::effects::delta::warnings(&analysis));
     Ok((analysis, runs.runs))
 }
 

@@ -1,6 +1,5 @@
 //! `analyze placement`: shows the effect of a slow member by the location of the fault and of the clients.
 
-use analyze_judge::effects::placement::{self, PlacementRow};
 use analyze_measure::model::{Analysis, Needs, RunAnalysis};
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::{Cells, TableRow};
@@ -9,6 +8,7 @@ use analyze_read::load::imported::{Input, MissingInputs};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
+use analyze_tables::effects::placement::{self, PlacementRow};
 use clap::Args;
 use findings::text::load::FIXED_RATE_NOTE;
 

@@ -1,7 +1,5 @@
 //! `analyze recovery`: shows how runs recovered after their faults.
 
-use analyze_judge::effects::recovery::{RecoveryRow, rows};
-use analyze_judge::effects::repeats;
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
 use analyze_measure::per_run::KindDetail;
 use analyze_measure::per_run::recovery::{self, Rule};
@@ -11,6 +9,8 @@ use analyze_read::load::imported::{Input, warn_missing};
 use analyze_read::{Error, Messages, OptionName, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
+use analyze_tables::effects::recovery::{RecoveryRow, rows};
+use analyze_tables::effects::repeats;
 use clap::{Args, ValueEnum};
 
 use super::{Answer, Query, options};

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 
-use analyze_judge::effects::delta;
 use analyze_measure::model::select::{OpenRuns, map, open};
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::per_run::KindDetail;
@@ -15,6 +14,7 @@ use analyze_read::{Messages, Result};
 use analyze_render::plots::Picture;
 use analyze_render::report::detail::{self, Detail};
 use analyze_render::report::{self, Part, Tables};
+use analyze_tables::effects::delta;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use run_folder::SweepManifest;

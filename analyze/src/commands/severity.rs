@@ -1,7 +1,5 @@
 //! `analyze severity`: shows the loss of performance at each value of a fault, and the value from which it is too high.
 
-use analyze_judge::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
-use analyze_judge::effects::severity::{self, SeverityRow, USUAL};
 use analyze_measure::model::{Analysis, Needs};
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
@@ -9,6 +7,8 @@ use analyze_read::load::imported::{Input, MissingInputs};
 use analyze_read::{Error, Messages, OptionName, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
+use analyze_tables::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
+use analyze_tables::effects::severity::{self, SeverityRow, USUAL};
 use clap::Args;
 
 use super::{Answer, Query, find_metrics, options};

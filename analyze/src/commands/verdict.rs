@@ -1,16 +1,16 @@
 //! `analyze verdict`: states the findings of a run, a label or a sweep.
 
-use analyze_judge::conclusions::finding_rows::{self, FindingRow};
-use analyze_judge::conclusions::overview::{self, OverviewRow};
-use analyze_judge::conclusions::summary;
-use analyze_judge::conclusions::verdict::{self, Verdict as VerdictRow};
-use analyze_judge::effects::repeats;
 use analyze_measure::model::{Analysis, Needs, Pooling};
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
+use analyze_tables::conclusions::finding_rows::{self, FindingRow};
+use analyze_tables::conclusions::overview::{self, OverviewRow};
+use analyze_tables::conclusions::summary;
+use analyze_tables::conclusions::verdict::{self, Verdict as VerdictRow};
+use analyze_tables::effects::repeats;
 use clap::{Args, ValueEnum};
 use run_folder::manifest::Role;
 

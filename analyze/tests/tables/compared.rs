@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use analyze_judge::conclusions::compare::Conclusion;
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::RunInfo;
 use analyze_render::text::compare::overall;
+use analyze_tables::conclusions::compare::Conclusion;
 use findings::agreement::EffectComparison;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;

@@ -1,9 +1,9 @@
 //! Effects of faults in runs with known rows, for which every ratio is known.
 
-use analyze_judge::effects::delta;
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::text;
+use analyze_tables::effects::delta;
 use polars::prelude::*;
 use run_folder::phases::Phases;
 

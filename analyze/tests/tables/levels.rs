@@ -1,8 +1,8 @@
 //! Latencies by phase, pooled over repeats.
 
-use analyze_judge::effects::levels::{LevelRow, by_label, by_run};
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::summary::Summary;
+use analyze_tables::effects::levels::{LevelRow, by_label, by_run};
 use findings::Estimate;
 use run_folder::phases::Phase;
 

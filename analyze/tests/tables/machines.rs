@@ -1,8 +1,8 @@
 //! A sweep in parts, by two machines of which one is twice as slow: no table compares runs of different machines.
 
-use analyze_judge::effects::{delta, placement, severity};
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::metric::Metric;
+use analyze_tables::effects::{delta, placement, severity};
 use findings::IntervalKind;
 use run_folder::leaders::LeaderChange;
 

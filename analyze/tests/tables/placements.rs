@@ -1,10 +1,10 @@
 //! Runs with known rows and clients at different locations, for which every factor is known.
 
-use analyze_judge::effects::placement::{self, PlacementRow};
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::text;
+use analyze_tables::effects::placement::{self, PlacementRow};
 use polars::prelude::*;
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::{Attachment, Direction, Effect, FaultSpec, Peer, Scope, Shape, Target};

@@ -1,12 +1,12 @@
 //! Tests with made-up runs for which the time of recovery is known.
 
-use analyze_judge::effects::recovery::{self as table, RecoveryRow};
 use analyze_measure::model::Pooling;
 use analyze_measure::per_run::recovery::{self, *};
 use analyze_measure::per_run::summary::Summary;
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::RunInfo;
 use analyze_render::text;
+use analyze_tables::effects::recovery::{self as table, RecoveryRow};
 use findings::cluster::leader_periods::Leadership;
 use polars::prelude::*;
 use run_folder::FaultEvent;

@@ -1,11 +1,11 @@
 //! Comparison of two sets of runs with known rows.
 
-use analyze_judge::conclusions::compare::Conclusion;
-use analyze_judge::conclusions::compare::pairing::{MatchBy, Pairing};
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::text::compare::overall;
+use analyze_tables::conclusions::compare::Conclusion;
+use analyze_tables::conclusions::compare::pairing::{MatchBy, Pairing};
 use findings::IntervalKind;
 use findings::agreement::{Agreement, EffectComparison};
 

@@ -1,12 +1,12 @@
 //! Sweeps with a known danger zone, for which every loss is known.
 
-use analyze_judge::effects::delta;
-use analyze_judge::effects::severity::crossings::{self, CrossingRow, Side};
-use analyze_judge::effects::severity::{self, SeverityRow};
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::{plots, text};
+use analyze_tables::effects::delta;
+use analyze_tables::effects::severity::crossings::{self, CrossingRow, Side};
+use analyze_tables::effects::severity::{self, SeverityRow};
 use findings::IntervalKind;
 use run_folder::spec::Target;
 

@@ -1,9 +1,9 @@
 //! Draws the comparison of two runs or two sets of runs: the effects of B relative to those of A, with the margin, and
 //! for a single label also the distributions of both.
 
-use analyze_judge::conclusions::compare::Conclusion;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
+use analyze_tables::conclusions::compare::Conclusion;
 use findings::IntervalKind;
 use findings::agreement::{Agreement, EffectComparison};
 use plotters::style::RGBColor;

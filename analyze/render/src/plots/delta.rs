@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use analyze_judge::effects::delta::DeltaRow;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
+use analyze_tables::effects::delta::DeltaRow;
 use findings::design::RatioTo;
 use findings::{Answer, Finding, IntervalKind};
 use plotters::style::RGBColor;

@@ -1,9 +1,9 @@
 //! Orders, names and styles lines. Levels of a fault or setting go from light to dark, and baselines are wide and grey.
 
-use analyze_judge::effects::curves::strength_name;
-use analyze_judge::effects::severity::is_falling;
 use analyze_measure::sql::factors::Setting;
 use analyze_read::Result;
+use analyze_tables::effects::curves::strength_name;
+use analyze_tables::effects::severity::is_falling;
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 

@@ -1,8 +1,8 @@
 //! Draws quantiles of response time before, during and after a fault side by side, with a panel for each label and a
 //! common scale.
 
-use analyze_judge::effects::levels::{LabelLevels, LevelRow, QUANTILES};
 use analyze_read::Result;
+use analyze_tables::effects::levels::{LabelLevels, LevelRow, QUANTILES};
 use findings::design::ExperimentName;
 
 use super::axis::{Tick, extent, log_ms, milliseconds};

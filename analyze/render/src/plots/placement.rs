@@ -4,10 +4,10 @@
 mod cells;
 mod colour;
 
-use analyze_judge::effects::placement::PlacementRow;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
 use analyze_read::numbers::ratio_in_words;
+use analyze_tables::effects::placement::PlacementRow;
 use findings::IntervalKind;
 
 use self::cells::{Grid, METRICS, Row, Spot, factor, grids, interval, log10};
@@ -37,7 +37,7 @@ const TRAFFIC: Font = Font::new(11.5, GREY);
 const RATIO: f64 = 13.5;
 const INTERVAL: f64 = 11.0;
 
-/// Draws [`analyze_judge::effects::placement::rows`] as SVG, of experiments and all operations.
+/// Draws [`analyze_tables::effects::placement::rows`] as SVG, of experiments and all operations.
 pub fn draw_svg(placements: &[PlacementRow], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let grids = grids(placements);

@@ -6,11 +6,11 @@ mod curves;
 mod panel;
 mod strengths;
 
-use analyze_judge::effects::delta::DeltaRow;
-use analyze_judge::effects::severity::SeverityRow;
-use analyze_judge::effects::severity::crossings::CrossingRow;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
+use analyze_tables::effects::delta::DeltaRow;
+use analyze_tables::effects::severity::SeverityRow;
+use analyze_tables::effects::severity::crossings::CrossingRow;
 use curves::{Line, Plotted, panels};
 use panel::{NAMES, NOISE_ALPHA, STRIP, Y_LABELS};
 use run_folder::units::Unit;
@@ -29,8 +29,8 @@ const WIDTH: f64 = 1080.0;
 const CAPTION: &str = "Geometric means with 95 % confidence intervals. Danger zone: fault strengths between the \
                        two performance loss thresholds. Arrows: out of range.";
 
-/// Draws [`analyze_judge::effects::severity::rows`] and [`analyze_judge::effects::severity::crossings::rows`] as SVG; the ratios of
-/// single runs, from [`analyze_judge::effects::delta::rows`], stand behind as faint dots. Of several kinds of operation only
+/// Draws [`analyze_tables::effects::severity::rows`] and [`analyze_tables::effects::severity::crossings::rows`] as SVG; the ratios of
+/// single runs, from [`analyze_tables::effects::delta::rows`], stand behind as faint dots. Of several kinds of operation only
 /// their total is drawn.
 ///
 /// # Errors

@@ -2,9 +2,9 @@
 
 mod panel;
 
-use analyze_judge::conclusions::trends::{Point, STRENGTH_METRICS, Trend};
-use analyze_judge::effects::levels::interval_over_repeats;
 use analyze_read::Result;
+use analyze_tables::conclusions::trends::{Point, STRENGTH_METRICS, Trend};
+use analyze_tables::effects::levels::interval_over_repeats;
 use findings::text::numbers;
 use findings::{Level, OUTAGE_MS_MIN, Quantity};
 use run_folder::phases::Phase;

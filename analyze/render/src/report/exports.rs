@@ -1,13 +1,13 @@
 //! The CSV files that a page contains. Each equals what its command writes for the same runs.
 
-use analyze_judge::conclusions::{check, etcd, overview};
-use analyze_judge::effects::{app, delta, recovery, repeats};
 use analyze_measure::export::csv;
 use analyze_measure::model::Pooling;
 use analyze_measure::per_run::detection::DetectionRow;
 use analyze_measure::per_run::runs;
 use analyze_measure::table_row::{Documented, TableRow, without_wide_columns};
 use analyze_read::Result;
+use analyze_tables::conclusions::{check, etcd, overview};
+use analyze_tables::effects::{app, delta, recovery, repeats};
 use polars::prelude::DataFrame;
 
 use super::Part;

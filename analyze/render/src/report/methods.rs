@@ -39,10 +39,10 @@ const METHODS: &[(&str, &str, &[&str])] = &[
         &[],
     ),
     ("Confidence intervals within one run: differences and ratios", INTERVALS, &["pub fn less("]),
-    ("Severity", include_str!("../../../judge/src/effects/severity.rs"), &[]),
+    ("Severity", include_str!("../../../tables/src/effects/severity.rs"), &[]),
     (
         "Performance loss thresholds (the danger zone)",
-        include_str!("../../../judge/src/effects/severity/crossings.rs"),
+        include_str!("../../../tables/src/effects/severity/crossings.rs"),
         &[],
     ),
     ("Recovery and availability", include_str!("../../../measure/src/per_run/recovery.rs"), &[]),

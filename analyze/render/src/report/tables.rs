@@ -1,11 +1,11 @@
 //! Computes the tables over all runs of a part once, because several sections show the same numbers.
 
-use analyze_judge::conclusions::etcd::{self, Experiment};
-use analyze_judge::conclusions::verdict::{self, Verdict};
-use analyze_judge::effects::delta::{self, DeltaRow};
-use analyze_judge::effects::severity::crossings::{self, CrossingRow};
-use analyze_judge::effects::severity::{self, SeverityRow};
 use analyze_measure::model::{Analysis, Pooling};
+use analyze_tables::conclusions::etcd::{self, Experiment};
+use analyze_tables::conclusions::verdict::{self, Verdict};
+use analyze_tables::effects::delta::{self, DeltaRow};
+use analyze_tables::effects::severity::crossings::{self, CrossingRow};
+use analyze_tables::effects::severity::{self, SeverityRow};
 use run_folder::manifest::Role;
 
 /// The tables over all runs of a part.

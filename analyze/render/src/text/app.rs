@@ -1,7 +1,7 @@
 //! Prints the table of applications.
 
-use analyze_judge::effects::app::AppSummaryRow;
 use analyze_read::numbers::counted;
+use analyze_tables::effects::app::AppSummaryRow;
 
 use crate::output::text::{Importance, MISSING, TextTable};
 

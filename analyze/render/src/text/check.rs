@@ -1,8 +1,8 @@
 //! Prints the results of checks.
 
-use analyze_judge::conclusions::check::CheckRow;
 use analyze_measure::check::Verdict;
 use analyze_read::numbers::counted;
+use analyze_tables::conclusions::check::CheckRow;
 use polars::prelude::PlIndexMap;
 
 use crate::output::text::{MISSING, TextTable};

@@ -1,9 +1,9 @@
 //! Describes how the effects of two sides compare.
 
-use analyze_judge::conclusions::compare::Conclusion;
-use analyze_judge::conclusions::compare::pairing::MatchBy;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::{counted, ratio_in_words};
+use analyze_tables::conclusions::compare::Conclusion;
+use analyze_tables::conclusions::compare::pairing::MatchBy;
 use findings::IntervalKind;
 use findings::agreement::{Agreement, EffectComparison};
 

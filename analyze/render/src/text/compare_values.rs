@@ -1,7 +1,7 @@
 //! Prints the values of two sides next to each other, with the change between them.
 
-use analyze_judge::conclusions::compare::{Conclusion, LabelFindings};
 use analyze_read::numbers::counted;
+use analyze_tables::conclusions::compare::{Conclusion, LabelFindings};
 use findings::text::numbers::{self, factor};
 use findings::{Finding, Level, Quantity};
 

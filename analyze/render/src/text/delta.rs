@@ -1,7 +1,7 @@
 //! Prints the effects: for each quantity, its values and their ratio side by side.
 
-use analyze_judge::effects::delta::{DeltaRow, Effect};
 use analyze_measure::per_run::metric::Metric;
+use analyze_tables::effects::delta::{DeltaRow, Effect};
 use findings::design::RatioTo;
 use findings::text::load::FIXED_RATE_NOTE;
 use findings::text::numbers::{self, factor, shares_by_run};

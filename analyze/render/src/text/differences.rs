@@ -1,6 +1,6 @@
 //! Prints the differences between manifests.
 
-use analyze_judge::conclusions::compare::differences::Difference;
+use analyze_tables::conclusions::compare::differences::Difference;
 
 use crate::output::text::{MISSING, TextTable};
 

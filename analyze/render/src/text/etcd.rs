@@ -1,7 +1,7 @@
 //! Prints the comparison of etcd's versions and flags.
 
-use analyze_judge::conclusions::etcd::{EtcdRow, Experiment};
-use analyze_judge::conclusions::variants;
+use analyze_tables::conclusions::etcd::{EtcdRow, Experiment};
+use analyze_tables::conclusions::variants;
 use polars::prelude::PlIndexSet;
 
 use super::delta::percent;

@@ -1,6 +1,6 @@
 //! Prints findings.
 
-use analyze_judge::conclusions::finding_rows::FindingRow;
+use analyze_tables::conclusions::finding_rows::FindingRow;
 
 use crate::output::text::TextTable;
 

@@ -1,8 +1,8 @@
 //! Prints verdicts as a table, as Markdown for the summary of a CI job, and as JUnit XML.
 
-use analyze_judge::gate::evaluate::{GateRow, Verdict};
-use analyze_judge::gate::rule::{Of, Reference, Unit};
 use analyze_read::numbers::number;
+use analyze_tables::gate::evaluate::{GateRow, Verdict};
+use analyze_tables::gate::rule::{Of, Reference, Unit};
 use findings::IntervalKind;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 

@@ -5,7 +5,7 @@ use polars::prelude::*;
 use crate::output;
 use crate::output::text::{Column as Shown, TextTable};
 
-/// Returns the printed table of a frame of [`analyze_judge::effects::levels::LevelRow`]s.
+/// Returns the printed table of a frame of [`analyze_tables::effects::levels::LevelRow`]s.
 pub fn table(levels: &DataFrame) -> PolarsResult<TextTable> {
     let mut table = output::text::from_frame(levels, &Shown::all(&levels.drop("run_names")?, "label"), Some("label"))?;
     table

@@ -1,8 +1,8 @@
 //! Prints placements: a table, and a sentence for each comparison of slow and healthy members.
 
-use analyze_judge::effects::placement::PlacementRow;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::ratio_in_words;
+use analyze_tables::effects::placement::PlacementRow;
 use findings::design::RatioTo;
 use findings::{Finding, IntervalKind};
 use run_folder::manifest::Role;

@@ -1,9 +1,9 @@
 //! Prints the tables of severity and crossings.
 
-use analyze_judge::effects::severity::crossings::{CrossingRow, Side};
-use analyze_judge::effects::severity::{CurveName, SeverityRow, is_falling};
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::ratio_in_words;
+use analyze_tables::effects::severity::crossings::{CrossingRow, Side};
+use analyze_tables::effects::severity::{CurveName, SeverityRow, is_falling};
 use findings::IntervalKind;
 use findings::text::load::FIXED_RATE_NOTE;
 use polars::prelude::PlIndexSet;
@@ -91,7 +91,7 @@ fn within_run_mark(interval: Option<IntervalKind>) -> &'static str {
     if interval == Some(IntervalKind::WithinRun) { "w" } else { " " }
 }
 
-/// Returns the printed table of [`analyze_judge::effects::severity::crossings::rows`].
+/// Returns the printed table of [`analyze_tables::effects::severity::crossings::rows`].
 pub fn crossings(crossings: &[CrossingRow]) -> TextTable {
     let has_sweeps = has_several_sweeps(crossings.iter().map(|row| &row.curve));
     let group = |row: &CrossingRow| curve_title(&row.curve, has_sweeps);

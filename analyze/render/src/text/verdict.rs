@@ -1,6 +1,6 @@
 //! Prints verdicts.
 
-use analyze_judge::conclusions::verdict::Verdict;
+use analyze_tables::conclusions::verdict::Verdict;
 use findings::text::notes;
 use findings::text::summary::Summary;
 

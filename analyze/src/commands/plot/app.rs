@@ -1,7 +1,5 @@
 //! The plots of applications, and the tables that they draw.
 
-use analyze_judge::effects::app::severity::{self, AppSeverityRow};
-use analyze_judge::effects::{app, repeats};
 use analyze_measure::model::select::{all, map};
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
 use analyze_measure::sql::recorded::Recorded;
@@ -10,6 +8,8 @@ use analyze_read::load::{Kinds, Selection};
 use analyze_read::{Error, Messages, OptionName, Result};
 use analyze_render::plots::{Figure, PlottedRun};
 use analyze_render::{plots, text};
+use analyze_tables::effects::app::severity::{self, AppSeverityRow};
+use analyze_tables::effects::{app, repeats};
 
 use super::context::{References, annotate};
 use super::kinds::check_picture_count;

@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use analyze_judge::effects::levels::{self, LevelRow};
-use analyze_judge::effects::{recovery, reference_cdfs, repeats};
 use analyze_measure::grouped::Grouping;
 use analyze_measure::model::select::{all, map, select};
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
@@ -25,6 +23,8 @@ use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::cdf::Scale;
 use analyze_render::plots::{self, Figure, PlottedRun};
 use analyze_render::text;
+use analyze_tables::effects::levels::{self, LevelRow};
+use analyze_tables::effects::{recovery, reference_cdfs, repeats};
 use clap::ValueEnum;
 use polars::prelude::*;
 

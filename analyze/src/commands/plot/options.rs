@@ -1,12 +1,12 @@
 //! The options that choose a plot, on the command line and in Python.
 
-use analyze_judge::conclusions::trends::STRENGTH_METRICS;
 use analyze_measure::grouped::Grouping;
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::time_bins::TimeRange;
 use analyze_read::{Error, Message, OptionName, Result};
 use analyze_render::plots::cdf::Scale;
 use analyze_render::plots::{AxisScale, Limit, Rename, Width, shared};
+use analyze_tables::conclusions::trends::STRENGTH_METRICS;
 use clap::Args;
 use run_folder::units::{self, Quantity, Unit};
 

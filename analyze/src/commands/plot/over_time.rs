@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use analyze_judge::conclusions::overview;
 use analyze_measure::model::select::all;
 use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis, ids};
 use analyze_measure::per_run::latency::LatencyRow;
@@ -17,6 +16,7 @@ use analyze_render::plots;
 use analyze_render::plots::over_time::Series;
 use analyze_render::plots::{Figure, PlottedRun};
 use analyze_render::text::workload::describe_clients;
+use analyze_tables::conclusions::overview;
 use findings::text::enumerate;
 use findings::{Level, Quantity};
 use polars::prelude::{Column, DataFrame, PolarsResult};

@@ -2,11 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use analyze_judge::effects::delta::DeltaRow;
-use analyze_judge::effects::placement::{self, Placement, PlacementRow};
-use analyze_judge::effects::severity::SeverityRow;
-use analyze_judge::effects::severity::crossings::{self, CrossingRow};
-use analyze_judge::effects::{delta, severity};
 use analyze_measure::model::{Analysis, Needs, Pooling};
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::TableRow;
@@ -14,6 +9,11 @@ use analyze_read::load::Selection;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::{self, Figure};
 use analyze_render::text;
+use analyze_tables::effects::delta::DeltaRow;
+use analyze_tables::effects::placement::{self, Placement, PlacementRow};
+use analyze_tables::effects::severity::SeverityRow;
+use analyze_tables::effects::severity::crossings::{self, CrossingRow};
+use analyze_tables::effects::{delta, severity};
 
 use super::context::{References, annotate};
 use super::{Data, Drawn, PlotOptions, groups};

@@ -1,8 +1,5 @@
 //! The plots of performance against what a sweep varied: `overview` and `settings`.
 
-use analyze_judge::conclusions::overview;
-use analyze_judge::conclusions::trends::{self, STRENGTH_METRICS, SettingRow, StrengthRow, StrengthRunRow};
-use analyze_judge::effects::severity::describe_skipped;
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::Selection;
@@ -10,6 +7,9 @@ use analyze_read::load::imported::{Input, MissingInputs, warn_missing};
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::grouped::LINES_MAX;
 use analyze_render::plots::{self, Figure};
+use analyze_tables::conclusions::overview;
+use analyze_tables::conclusions::trends::{self, STRENGTH_METRICS, SettingRow, StrengthRow, StrengthRunRow};
+use analyze_tables::effects::severity::describe_skipped;
 
 use super::context::{References, annotate};
 use super::{Data, Drawn, PlotOptions};

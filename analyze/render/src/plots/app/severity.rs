@@ -1,9 +1,9 @@
 //! Draws an application's outcome over the value of a fault, with a column of panels for each fault and target.
 
-use analyze_judge::effects::app::severity::AppSeverityRow;
-use analyze_judge::effects::severity::is_falling;
 use analyze_read::Result;
 use analyze_read::numbers::counted;
+use analyze_tables::effects::app::severity::AppSeverityRow;
+use analyze_tables::effects::severity::is_falling;
 use run_folder::spec::SeverityScale;
 use run_folder::units::Unit;
 

@@ -1,9 +1,9 @@
 //! Arranges the table of placements in grids: a grid for each fault, a row for each target and traffic, a column for
 //! each location of the clients.
 
-use analyze_judge::effects::placement::PlacementRow;
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::ratio_in_words;
+use analyze_tables::effects::placement::PlacementRow;
 use findings::IntervalKind;
 use findings::design::RatioTo;
 use run_folder::manifest::Role;

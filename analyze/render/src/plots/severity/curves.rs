@@ -1,9 +1,9 @@
 //! Arranges the tables of severity in panels of curves.
 
-use analyze_judge::effects::curves::strength_unit;
-use analyze_judge::effects::delta::DeltaRow;
-use analyze_judge::effects::severity::crossings::CrossingRow;
-use analyze_judge::effects::severity::{CurveName, SeverityRow};
+use analyze_tables::effects::curves::strength_unit;
+use analyze_tables::effects::delta::DeltaRow;
+use analyze_tables::effects::severity::crossings::CrossingRow;
+use analyze_tables::effects::severity::{CurveName, SeverityRow};
 use findings::design::RatioTo;
 
 use crate::plots::canvas::SERIES;

@@ -1,9 +1,9 @@
 //! Draws one panel of a severity plot.
 
-use analyze_judge::effects::severity::USUAL;
-use analyze_judge::effects::severity::crossings::{CrossingRow, Side};
 use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
+use analyze_tables::effects::severity::USUAL;
+use analyze_tables::effects::severity::crossings::{CrossingRow, Side};
 
 use super::curves::{Line, Plotted, describe_point};
 use super::strengths::StrengthAxis;

@@ -1,8 +1,8 @@
 //! The x axis of a severity plot, on which faults get more severe to the right.
 
-use analyze_judge::effects::curves::strength_label;
-use analyze_judge::effects::severity::is_falling;
 use analyze_read::Result;
+use analyze_tables::effects::curves::strength_label;
+use analyze_tables::effects::severity::is_falling;
 
 use super::curves::Plotted;
 use crate::plots::Figure;

@@ -2,10 +2,10 @@
 
 mod scene;
 
-use analyze_judge::conclusions::trends::{Point, Trend};
-use analyze_judge::effects::levels::interval_over_repeats;
-use analyze_judge::effects::severity::is_falling;
 use analyze_read::{Error, OptionName, Result};
+use analyze_tables::conclusions::trends::{Point, Trend};
+use analyze_tables::effects::levels::interval_over_repeats;
+use analyze_tables::effects::severity::is_falling;
 use findings::text::numbers;
 use findings::{Level, Quantity, Unit};
 use plotters::style::RGBColor;

@@ -1,8 +1,8 @@
 //! The section about the applications of a part's runs.
 
-use analyze_judge::effects::app;
 use analyze_measure::model::Pooling;
 use analyze_read::Result;
+use analyze_tables::effects::app;
 use maud::{Markup, html};
 
 use crate::plots::PlottedRun;

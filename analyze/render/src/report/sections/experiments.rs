@@ -1,10 +1,10 @@
 //! The section that lists the experiments. Each unfolds to its findings, plots, repeats and evidence.
 
-use analyze_judge::conclusions::verdict::Verdict;
-use analyze_judge::effects::reference_cdfs;
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_read::numbers::counted;
 use analyze_read::{Result, load};
+use analyze_tables::conclusions::verdict::Verdict;
+use analyze_tables::effects::reference_cdfs;
 use findings::Quantity;
 use findings::text::numbers;
 use maud::{Markup, html};

@@ -1,15 +1,15 @@
 //! Sections with the tables and plots of a part: from what the faults changed to what members did.
 
-use analyze_judge::conclusions::check::{self, CheckRow};
-use analyze_judge::conclusions::{overview, summary};
-use analyze_judge::effects::severity::{USUAL, crossings};
-use analyze_judge::effects::{levels, recovery};
 use analyze_measure::check::Verdict;
 use analyze_measure::model::Pooling;
 use analyze_measure::per_run::detection::DetectionRow;
 use analyze_measure::per_run::recovery::Rule;
 use analyze_read::Result;
 use analyze_read::numbers::counted;
+use analyze_tables::conclusions::check::{self, CheckRow};
+use analyze_tables::conclusions::{overview, summary};
+use analyze_tables::effects::severity::{USUAL, crossings};
+use analyze_tables::effects::{levels, recovery};
 use maud::{Markup, html};
 
 use crate::output::text::TextTable;

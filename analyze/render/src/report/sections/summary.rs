@@ -2,11 +2,11 @@
 
 mod figure;
 
-use analyze_judge::conclusions::summary;
 use analyze_measure::per_run::seconds;
 use analyze_read::Result;
 use analyze_read::load::warnings;
 use analyze_read::numbers::{counted, grouped};
+use analyze_tables::conclusions::summary;
 use findings::text::summary::Summary;
 use maud::{Markup, html};
 use run_folder::manifest::Role;

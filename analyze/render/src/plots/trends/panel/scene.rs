@@ -1,8 +1,8 @@
 //! Describes the panel of a trend in real units, for a [`Scene`](crate::plots::Scene).
 
-use analyze_judge::conclusions::trends::Point;
-use analyze_judge::effects::levels::interval_over_repeats;
-use analyze_judge::effects::severity::is_falling;
+use analyze_tables::conclusions::trends::Point;
+use analyze_tables::effects::levels::interval_over_repeats;
+use analyze_tables::effects::severity::is_falling;
 use plotters::style::RGBColor;
 
 use super::{NOT_MEASURED, TrendPanel, level, mark_radius, measure, reference_pen};

@@ -1,8 +1,8 @@
 //! Chooses and draws the figure that opens a part.
 
-use analyze_judge::conclusions::verdict::Verdict;
-use analyze_judge::conclusions::{overview, trends, variants};
 use analyze_read::Result;
+use analyze_tables::conclusions::verdict::Verdict;
+use analyze_tables::conclusions::{overview, trends, variants};
 use findings::design::{CURVES_MAX, FEW_EXPERIMENTS, is_clearest_by_strength};
 use findings::{Finding, Quantity};
 use run_folder::phases::Phase;
