@@ -176,7 +176,7 @@ fn stages_of_findings_use_only_earlier_ones() {
     // The names that the root exports would hide which stage they come from.
     for source in sources(&workspace().join("analyze/common/findings/src")) {
         let used = root_items_used(&std::fs::read_to_string(&source).unwrap(), 9);
-        let stages = ["observe", "judge", "claims", "text"];
+        let stages = ["observe", "compare", "claims", "text"];
         assert!(used.iter().all(|item| stages.contains(&item.as_str())), "{} uses {used:?}", source.display());
     }
 }

@@ -6,7 +6,7 @@
 //! | claim | condition |
 //! |---|---|
 //! | no harm was found | [`is_all_clear`] |
-//! | unchanged, also with several faults | `judge::rules` and `judge::stretches` |
+//! | unchanged, also with several faults | `compare::rules` and `compare::stretches` |
 //! | an action ended the harm | [`action::ActionEffect::find`] |
 //! | kept the rate; lost throughput | `observe::rate` |
 //! | fell behind | `observe::flow` |
@@ -18,7 +18,7 @@
 //! | busy CPUs explain a gain; there is no baseline | [`caveats`] |
 //! | the setup limited a run | [`SetupLimit::find`] |
 //! | harm begins at a level | [`onset::Extent`] |
-//! | worst | `judge::Harm` |
+//! | worst | `compare::Harm` |
 
 pub(crate) mod action;
 mod all_clear;

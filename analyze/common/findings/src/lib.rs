@@ -5,17 +5,17 @@
 //! - `recording` takes run folders through all stages, for both programs.
 //! - `text` words statements and findings. It decides nothing, and no other code writes sentences about findings.
 //! - `claims` chooses what to say. An interpretation is made only if its condition holds.
-//! - `judge` compares repeats with their reference, which gives a [`Finding`] for each [`Quantity`].
+//! - `compare` compares repeats with their reference, which gives a [`Finding`] for each [`Quantity`].
 //! - `observe` reduces the rows of one run to [`Observations`].
 
 mod claims;
-mod judge;
+mod compare;
 mod observe;
 pub mod recording;
 pub mod text;
 
 pub use claims::{Basis, Evidence, LateResponses, RunContext, SetupLimit, is_all_clear};
-pub use judge::{
+pub use compare::{
     AbsentRun, Against, Answer, Assessment, Certainty, Contrast, Doubt, Finding, Harm, IntervalKind, JudgedExperiment,
     Level, NOISE_FLOOR_MIN, REPEATS_MAX, Reference, Scale, Split, agreement, assess, compare, design, mark_incomplete,
     overview, pool_baselines, variants,

@@ -20,8 +20,8 @@ pub use study::Study;
 pub use sweep::{RunVerdict, Sweep};
 
 use crate::claims::{RunContext, SetupLimit};
-use crate::judge::design::{Elections, Factors, RunFacts};
-use crate::judge::overview::RunLevels;
+use crate::compare::design::{Elections, Factors, RunFacts};
+use crate::compare::overview::RunLevels;
 use crate::observe::app::AppSummary;
 use crate::observe::bootstrap::Bootstrap;
 use crate::observe::cluster::ClusterHistory;

@@ -12,7 +12,11 @@ const INTERVALS: &str = include_str!("../../../common/stats/src/intervals.rs");
 /// Titles in the order in which numbers are made, each with a source file and the declarations whose documentation is
 /// shown; without any it is the file's own.
 const METHODS: &[(&str, &str, &[&str])] = &[
-    ("Findings: changed, unchanged, or cannot tell", include_str!("../../../common/findings/src/judge/rules.rs"), &[]),
+    (
+        "Findings: changed, unchanged, or cannot tell",
+        include_str!("../../../common/findings/src/compare/rules.rs"),
+        &[],
+    ),
     ("Phases", PHASES, &[]),
     ("When a fault starts and ends", PHASES, &["pub fn derive("]),
     ("Percentiles", QUANTILES, &[]),
@@ -50,7 +54,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("Member metrics", include_str!("../../../measure/src/per_run/causes.rs"), &[]),
     ("Consistency checks", include_str!("../../../measure/src/check.rs"), &[]),
     ("Leader changes", include_str!("../../../common/run-folder/src/leaders.rs"), &["pub fn changes("]),
-    ("Which runs are compared", include_str!("../../../common/findings/src/judge/design.rs"), &[]),
+    ("Which runs are compared", include_str!("../../../common/findings/src/compare/design.rs"), &[]),
 ];
 
 /// Every method with its documentation.

@@ -3,7 +3,7 @@
 use run_folder::spec::Effect;
 
 use super::all_clear::{is_compared, points_to_harm};
-use crate::judge::{Finding, StretchFindings};
+use crate::compare::{Finding, StretchFindings};
 use crate::observe::Quantity;
 use crate::observe::stretches::FaultState;
 

@@ -1,7 +1,7 @@
 //! The condition for saying that no harm was found.
 
 use super::reference::FailingReference;
-use crate::judge::{Assessment, Finding, Level};
+use crate::compare::{Assessment, Finding, Level};
 use crate::observe::{MARGIN, Quantity};
 
 /// Whether requests were compared with a healthy time without the fault, and nothing points to harm, in any stretch.
@@ -49,7 +49,7 @@ pub(super) fn points_to_harm(finding: &Finding) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::{Reference, assess};
+    use crate::compare::{Reference, assess};
     use crate::observe::{Observation, Observations, PhaseLevels};
 
     fn closed_loop(ops_per_s: f64) -> [Observations; 1] {

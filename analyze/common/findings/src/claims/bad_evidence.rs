@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::all_clear::points_to_harm;
-use crate::judge::{Answer, Assessment, Doubt, Finding};
+use crate::compare::{Answer, Assessment, Doubt, Finding};
 use crate::observe::Quantity;
 use crate::observe::distortion::Distortion;
 

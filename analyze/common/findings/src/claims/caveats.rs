@@ -5,7 +5,7 @@ use run_folder::{FaultEvent, Manifest};
 
 use super::measurement::Measurement;
 use super::{Basis, Evidence, RunContext};
-use crate::judge::{Answer, Doubt, Finding};
+use crate::compare::{Answer, Doubt, Finding};
 use crate::observe::{HeldBack, NoOps, Quantity};
 
 /// From this share of the CPUs on, members and clients wait for each other's CPU time. Fault mechanisms and the kernel's

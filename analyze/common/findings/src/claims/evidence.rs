@@ -2,8 +2,8 @@
 
 use run_folder::{FaultEvent, Manifest};
 
-use crate::judge::Assessment;
-use crate::judge::variants::Variants;
+use crate::compare::Assessment;
+use crate::compare::variants::Variants;
 use crate::observe::resources::Resources;
 use crate::observe::{HeldBack, NoOps};
 

@@ -1,8 +1,8 @@
 //! Chooses what a headline says about the groups of requests that were hurt, and about the others.
 
 use super::all_clear::{is_compared, points_to_harm};
-use crate::judge::split::{GroupFindings, Split};
-use crate::judge::{Finding, Level};
+use crate::compare::split::{GroupFindings, Split};
+use crate::compare::{Finding, Level};
 use crate::observe::Quantity;
 
 /// How both sides of a split fared.

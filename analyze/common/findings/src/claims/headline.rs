@@ -14,8 +14,8 @@ use super::shortfall::Shortfall;
 use super::survival::Survival;
 use super::variants::{self, Comparison};
 use super::{Basis, Evidence, RunContext, all_clear};
-use crate::judge::design::group;
-use crate::judge::{Answer, Doubt, Finding, Harm, StretchFindings};
+use crate::compare::design::group;
+use crate::compare::{Answer, Doubt, Finding, Harm, StretchFindings};
 use crate::observe::stretches::StretchTime;
 use crate::observe::{MARGIN, Quantity};
 

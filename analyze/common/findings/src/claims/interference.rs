@@ -6,7 +6,7 @@ use run_folder::spec::{Direction, Effect, FaultSpec};
 
 use super::relevance::{distinct, distinct_harms, is_late};
 use super::{Evidence, RunContext};
-use crate::judge::{Assessment, Certainty, Doubt, Finding};
+use crate::compare::{Assessment, Certainty, Doubt, Finding};
 use crate::observe::distortion::Distortion;
 use crate::observe::quantity::Scale;
 use crate::observe::{MARGIN, Quantity, Unit};

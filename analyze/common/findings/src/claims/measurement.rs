@@ -1,7 +1,7 @@
 //! Chooses the numbers that every headline has, in the same order.
 
 use super::all_clear::points_to_harm;
-use crate::judge::{Answer, Assessment, Doubt, Finding, StretchFindings};
+use crate::compare::{Answer, Assessment, Doubt, Finding, StretchFindings};
 use crate::observe::stretches::StretchTime;
 use crate::observe::{MARGIN, Quantity};
 

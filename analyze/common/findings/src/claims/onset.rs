@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use super::all_clear::points_to_harm;
 use super::reference::FailingReference;
 use super::relevance::{distinct_harms, harm_kind, undecided};
-use crate::judge::design::group;
-use crate::judge::series::{Series, Step};
-use crate::judge::variants::random_kind;
-use crate::judge::{Finding, Level};
+use crate::compare::design::group;
+use crate::compare::series::{Series, Step};
+use crate::compare::variants::random_kind;
+use crate::compare::{Finding, Level};
 use crate::observe::Quantity;
 
 /// A kind of harm whose beginning is named. The most serious is last.

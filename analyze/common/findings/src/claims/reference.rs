@@ -1,6 +1,6 @@
 //! Decides whether the cluster already failed without the fault, so that nothing can be concluded about the fault.
 
-use crate::judge::{Finding, Level};
+use crate::compare::{Finding, Level};
 use crate::observe::{Observation, Observations, Quantity, Rate};
 
 /// How a reference missed its rate or had failures. At least one part is present.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::judge::{Answer, Finding, Level};
+use crate::compare::{Answer, Finding, Level};
 use crate::observe::{Period, Quantity};
 
 /// Whether a finding gets a line. Those about rare events get one only if there is something to report.

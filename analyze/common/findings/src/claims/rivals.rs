@@ -1,9 +1,9 @@
 //! Compares the steps of a summary that have the same fault on another target, or under another setting.
 
-use crate::judge::Finding;
-use crate::judge::design::group;
-use crate::judge::series::{AbsentRun, Series, Step, have_same_faults, strength_order};
-use crate::judge::variants::Variant;
+use crate::compare::Finding;
+use crate::compare::design::group;
+use crate::compare::series::{AbsentRun, Series, Step, have_same_faults, strength_order};
+use crate::compare::variants::Variant;
 use crate::observe::{MARGIN, Quantity};
 
 /// Among more values of a setting, each is compared only with the first and the last.

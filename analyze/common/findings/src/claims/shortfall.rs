@@ -1,6 +1,6 @@
 //! Chooses what is said about responses that fell short of the requests.
 
-use crate::judge::Finding;
+use crate::compare::Finding;
 use crate::observe::Quantity;
 
 /// A smaller share of requests that outlasted the fault is not mentioned.

@@ -1,7 +1,7 @@
 //! Collects what was measured of an application that survived a fault.
 
 use crate::claims::relevance::distinct_harms;
-use crate::judge::{Finding, Level};
+use crate::compare::{Finding, Level};
 use crate::observe::Quantity;
 
 /// An application that neither exited, nor failed over, nor failed more requests than usual.

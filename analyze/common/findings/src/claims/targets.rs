@@ -5,10 +5,10 @@ use run_folder::phases::Phase;
 use run_folder::spec::{Attachment, Pacing, Target};
 use stats::intervals::Bounded;
 
-use crate::judge::design::{Condition, group};
-use crate::judge::overview::Experiment;
-use crate::judge::variants::Variant;
-use crate::judge::{Against, Answer, Contrast, Scale};
+use crate::compare::design::{Condition, group};
+use crate::compare::overview::Experiment;
+use crate::compare::variants::Variant;
+use crate::compare::{Against, Answer, Contrast, Scale};
 use crate::observe::{MARGIN, Observation, Observations, Quantity};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

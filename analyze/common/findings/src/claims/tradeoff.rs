@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::relevance::distinct;
 use super::rivals::Pair;
-use crate::judge::{Finding, Level};
+use crate::compare::{Finding, Level};
 use crate::observe::Quantity;
 
 /// Their times say the same more clearly.

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::relevance::undecided;
-use crate::judge::variants::Variants;
-use crate::judge::{Answer, Finding};
+use crate::compare::variants::Variants;
+use crate::compare::{Answer, Finding};
 use crate::observe::Quantity;
 
 /// The most variants that are called worse, and the most quantities for each.

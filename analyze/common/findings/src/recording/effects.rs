@@ -20,9 +20,9 @@ use run_folder::phases::Phase;
 use super::study::References;
 use super::{ReferenceTime, Study};
 use crate::claims::Basis;
-use crate::judge::agreement::Effect;
-use crate::judge::design::{Pooling, RatioTo, RunId};
-use crate::judge::{Answer, Certainty, Doubt, Finding, measure};
+use crate::compare::agreement::Effect;
+use crate::compare::design::{Pooling, RatioTo, RunId};
+use crate::compare::{Answer, Certainty, Doubt, Finding, measure};
 use crate::observe::{MARGIN, Quantity};
 
 /// The findings about the requests of repeats, from which tables select.

@@ -3,7 +3,7 @@
 use run_folder::{Manifest, Result, RunFolder, Status, reader};
 
 use super::{Recording, RunVerdict, Sweep};
-use crate::judge::design::{Factors, describe_unused_baseline};
+use crate::compare::design::{Factors, describe_unused_baseline};
 
 /// Judges a finished run against what `analyze verdict` would compare it with. Returns `None` if that means reading more
 /// than `operations_max` operations.

@@ -8,7 +8,7 @@ use run_folder::spec::Pacing;
 use run_folder::{Manifest, Result, RunFolder, reader};
 
 use crate::claims::reference::FailingReference;
-use crate::judge::overview::RunLevels;
+use crate::compare::overview::RunLevels;
 use crate::observe::bootstrap::PhaseIntervals;
 use crate::observe::resources::Resources;
 use crate::observe::summary::{PhaseSummary, Summarizer};

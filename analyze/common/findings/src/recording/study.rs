@@ -8,10 +8,10 @@ use run_folder::phases::Phase;
 
 use super::{Recording, ReferenceTime};
 use crate::claims::{Basis, Evidence, RunContext, bad_evidence, interference, is_all_clear};
-use crate::judge::design::{Design, Elections, PhaseValues, Pooling, RatioTo, RunId};
-use crate::judge::overview::Experiment;
-use crate::judge::variants::Variant;
-use crate::judge::{Assessment, Doubt, JudgedExperiment, Reference, Split, mark_incomplete, pool_baselines};
+use crate::compare::design::{Design, Elections, PhaseValues, Pooling, RatioTo, RunId};
+use crate::compare::overview::Experiment;
+use crate::compare::variants::Variant;
+use crate::compare::{Assessment, Doubt, JudgedExperiment, Reference, Split, mark_incomplete, pool_baselines};
 use crate::observe::groups::RunGroups;
 use crate::observe::{Observations, Quantity};
 use crate::text::fault::{describe_faults, task_ms};

@@ -4,10 +4,10 @@ use run_folder::Manifest;
 
 use super::{Recording, Study};
 use crate::claims::{Basis, Evidence};
-use crate::judge::design::{
+use crate::compare::design::{
     Design, ExperimentName, Factors, Pooling, RunFacts, assign_sections, is_clearest_by_strength, name_experiments,
 };
-use crate::judge::{AbsentRun, Finding};
+use crate::compare::{AbsentRun, Finding};
 use crate::text::summary::Summary;
 use crate::text::{self, Headline, interference};
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::enumerate;
 use super::numbers::{self, counted};
 use super::phrases::in_runs;
-use crate::judge::{Finding, Level};
+use crate::compare::{Finding, Level};
 use crate::observe::Unit;
 use crate::observe::app::AlertOutcome;
 

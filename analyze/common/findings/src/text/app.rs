@@ -4,7 +4,7 @@ use super::numbers::{self, counted, times};
 use super::phrases::in_runs;
 use super::{enumerate, join};
 use crate::claims::survival::Survival;
-use crate::judge::{Finding, Level};
+use crate::compare::{Finding, Level};
 use crate::observe::{Period, Quantity, Unit};
 
 /// The most programs or events that a clause names.

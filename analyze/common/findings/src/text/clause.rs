@@ -3,7 +3,7 @@
 use super::numbers::{self, counted, times};
 use super::phrases::{in_runs, main_reason, quantity_name, recorded, since_restart, stale_reads, watchers, when};
 use super::{Subject, app, enumerate};
-use crate::judge::{Finding, Level};
+use crate::compare::{Finding, Level};
 use crate::observe::outage::OutageContext;
 use crate::observe::{Quantity, Unit};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::numbers::counted;
 use super::phrases::quantity_name;
 use super::{enumerate, join};
-use crate::judge::{Answer, Doubt, Finding};
+use crate::compare::{Answer, Doubt, Finding};
 use crate::observe::Quantity;
 
 /// Larger estimates rest on a difference close to zero, so they are no advice. The column `more_repeats` has them.

@@ -13,7 +13,7 @@ use crate::claims::headline::{STATEMENTS_MAX, Statement, statements};
 use crate::claims::measurement::Measurement;
 use crate::claims::shortfall::Shortfall;
 use crate::claims::{Basis, Evidence};
-use crate::judge::Finding;
+use crate::compare::Finding;
 use crate::observe::Unit;
 
 /// What is said about an experiment, besides the lines of its findings.

@@ -7,7 +7,7 @@ use super::numbers::{self, factor};
 use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads, watchers, when};
 use super::{app, enumerate, join, stretches};
 use crate::claims::relevance::{is_listed, is_redundant};
-use crate::judge::{Answer, Certainty, Doubt, Finding, Level};
+use crate::compare::{Answer, Certainty, Doubt, Finding, Level};
 
 use crate::observe::quantity::Scale;
 use crate::observe::{Quantity, Rate, Unit};

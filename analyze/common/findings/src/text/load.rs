@@ -6,7 +6,7 @@ use run_folder::spec::{Conditions, Pacing, WorkloadSpec};
 
 use super::enumerate;
 use super::numbers::counted;
-use crate::judge::design::group;
+use crate::compare::design::group;
 
 /// What a reader must know about a closed loop with pinned clients.
 pub const PINNED_NOTE: &str = "pinned clients of a slow member send few requests, so percentiles and total throughput can \

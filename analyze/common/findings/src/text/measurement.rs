@@ -5,8 +5,8 @@ use super::phrases::{in_some_runs, main_reason};
 use super::{Subject, join_clauses, numbers};
 use crate::claims::Basis;
 use crate::claims::measurement::Measurement;
-use crate::judge::design::with_details;
-use crate::judge::{Answer, Doubt, Finding, Level};
+use crate::compare::design::with_details;
+use crate::compare::{Answer, Doubt, Finding, Level};
 use crate::observe::{Quantity, Unit};
 
 /// How a measurement is worded.

@@ -4,7 +4,7 @@ use std::fmt;
 
 pub use terminal_text::{counted, factor, times};
 
-use crate::judge::Level;
+use crate::compare::Level;
 
 use crate::observe::{Quantity, Rate, Unit};
 

@@ -9,10 +9,10 @@ use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 use terminal_text::{Importance, MISSING, TextTable};
 
-use crate::judge::Harm;
-use crate::judge::design::{group_curves, reading_order};
-use crate::judge::overview::Experiment;
-use crate::judge::series::strength_order;
+use crate::compare::Harm;
+use crate::compare::design::{group_curves, reading_order};
+use crate::compare::overview::Experiment;
+use crate::compare::series::strength_order;
 use crate::observe::{Quantity, Unit};
 use crate::text::{load, numbers};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Subject;
 use super::numbers::{self, counted};
 use crate::claims::shortfall::LateResponses;
-use crate::judge::{Finding, Level};
+use crate::compare::{Finding, Level};
 use crate::observe::failures::Reasons;
 use crate::observe::{Period, Quantity, Unit};
 

@@ -1,7 +1,7 @@
 //! Says in a word or two why an answer is not the one that its interval suggests.
 
 use super::phrases::in_some_runs;
-use crate::judge::{Answer, Certainty, Doubt, Finding, Level};
+use crate::compare::{Answer, Certainty, Doubt, Finding, Level};
 use crate::observe::MARGIN;
 use crate::observe::flow::KEPT_SHARE_MIN;
 

@@ -3,8 +3,8 @@
 use run_folder::phases::Phase;
 
 use super::numbers;
-use crate::judge::Level;
-use crate::judge::overview::RunLevels;
+use crate::compare::Level;
+use crate::compare::overview::RunLevels;
 use crate::observe::Quantity;
 
 /// Returns a run's values before and during its fault, as in `median 3.2 -> 104 ms, p99 13 -> 122 ms, 0 failed`.

@@ -5,7 +5,7 @@ use run_folder::units::bytes_as_typed;
 
 use super::numbers::counted;
 use super::{enumerate, operation_noun};
-use crate::judge::design::Setting;
+use crate::compare::design::Setting;
 
 /// The most values of a setting that a phrase names.
 const VALUES_MAX: usize = 3;

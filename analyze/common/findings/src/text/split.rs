@@ -6,7 +6,7 @@ use run_folder::operation::Kind;
 
 use super::{enumerate, numbers, operation_noun};
 use crate::claims::groups::{GroupLatency, GroupOutcome, WhoWasHurt};
-use crate::judge::split::{GroupFindings, Split};
+use crate::compare::split::{GroupFindings, Split};
 use crate::observe::Unit;
 
 /// The most members that are named.

@@ -10,7 +10,7 @@ use super::phrases::quantity_name;
 use super::{enumerate, numbers};
 use crate::claims::action::{ActionEffect, ActionOutcome};
 use crate::claims::measurement::Measurement;
-use crate::judge::StretchFindings;
+use crate::compare::StretchFindings;
 use crate::observe::Quantity;
 use crate::observe::stretches::{FaultState, StretchTime};
 

@@ -14,7 +14,7 @@ use terminal_text::TextTable;
 use super::capitalized;
 use crate::claims::onset::{Conclusion, SeriesClaims};
 use crate::claims::rivals::{self, Rivalry};
-use crate::judge::series::{AbsentRun, JudgedExperiment, Series};
+use crate::compare::series::{AbsentRun, JudgedExperiment, Series};
 
 /// The limits of the answer above a table.
 const SENTENCES_MAX: usize = 2;

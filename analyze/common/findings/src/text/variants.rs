@@ -5,8 +5,8 @@ use super::numbers::{self, factor};
 use super::phrases::quantity_name;
 use super::{enumerate, join_clauses};
 use crate::claims::variants::{Comparison, WorseVariant, comparisons, margin_of_real_difference};
-use crate::judge::variants::Variants;
-use crate::judge::{Answer, Doubt, Finding};
+use crate::compare::variants::Variants;
+use crate::compare::{Answer, Doubt, Finding};
 use crate::observe::Quantity;
 
 /// Returns the headline of a comparison of two or more variants. `pairs` has each pair in both orders.
@@ -89,7 +89,7 @@ mod tests {
 
     fn headline(caught_up: [RecoveryTime; 3]) -> String {
         let healthy = [6.0, 6.1, 5.2].map(|s| observe(Exactly(s)));
-        let findings = crate::judge::compare(&caught_up.map(observe), &healthy, 1, crate::observe::MARGIN);
+        let findings = crate::compare::compare(&caught_up.map(observe), &healthy, 1, crate::observe::MARGIN);
         variants_headline(&[Variants { name: "3.7.2".to_owned(), other: "3.7.4".to_owned(), findings }])
     }
 

@@ -11,7 +11,7 @@ use run_folder::synthetic::{Shape, write_run};
 use run_folder::{FaultEvent, Manifest};
 
 use super::*;
-use crate::judge::{Reference, assess};
+use crate::compare::{Reference, assess};
 use crate::observe::groups::{GroupCollector, RunGroups};
 use crate::observe::{Observation, Observations};
 

@@ -4,8 +4,8 @@ use terminal_text::MISSING;
 
 use super::Table;
 use crate::claims::targets::{self, Cell, LeaderCost, Row, SlowMember};
-use crate::judge::design::{group, with_details};
-use crate::judge::overview::Experiment;
+use crate::compare::design::{group, with_details};
+use crate::compare::overview::Experiment;
 use crate::observe::{MARGIN, Unit};
 use crate::text::{enumerate, load, numbers};
 

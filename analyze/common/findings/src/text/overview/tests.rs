@@ -6,9 +6,9 @@ use run_folder::synthetic::{Shape, write_run};
 use stats::sorted::{Sorted, Values};
 
 use super::*;
-use crate::judge::design::Factors;
-use crate::judge::overview::RunLevels;
-use crate::judge::{Reference, assess};
+use crate::compare::design::Factors;
+use crate::compare::overview::RunLevels;
+use crate::compare::{Reference, assess};
 use crate::observe::resources::Resources;
 use crate::observe::{Observations, PhaseLevels, ResponseTimes};
 

@@ -3,9 +3,9 @@
 use run_folder::sweep::Options;
 
 use crate::claims::onset::SeriesClaims;
-use crate::judge::design::{effect_order, group};
-use crate::judge::series::Series;
-use crate::judge::variants::random_kind;
+use crate::compare::design::{effect_order, group};
+use crate::compare::series::Series;
+use crate::compare::variants::random_kind;
 
 /// The repeats that are advised.
 const CHECK_REPEATS: u32 = 5;

@@ -3,9 +3,9 @@
 use super::{SENTENCES_MAX, WORDS_MAX, count_words, harms, sentences};
 use crate::claims::rivals::Rivalry;
 use crate::claims::tradeoff::Tradeoff;
-use crate::judge::design::{Choice, Setting, group};
-use crate::judge::series::{Series, Step};
-use crate::judge::{Answer, Doubt, Finding};
+use crate::compare::design::{Choice, Setting, group};
+use crate::compare::series::{Series, Step};
+use crate::compare::{Answer, Doubt, Finding};
 use crate::observe::{MARGIN, Quantity, Unit};
 use crate::text::doubts::reason_clause;
 use crate::text::phrases::quantity_name;

@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use run_folder::manifest::Role;
 
 use crate::claims::relevance::{distinct_harms, harm_kind};
-use crate::judge::Finding;
-use crate::judge::design::reading_order;
-use crate::judge::series::{AbsentRun, JudgedExperiment, Series};
+use crate::compare::Finding;
+use crate::compare::design::reading_order;
+use crate::compare::series::{AbsentRun, JudgedExperiment, Series};
 use crate::text::clause::clause;
 use crate::text::numbers::counted;
 use crate::text::{Subject, enumerate, fault, harmed_controls, settings};

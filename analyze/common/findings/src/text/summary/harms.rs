@@ -6,8 +6,8 @@ use terminal_text::MISSING;
 
 use crate::claims::onset::other_harms;
 use crate::claims::shortfall::LateResponses;
-use crate::judge::Level;
-use crate::judge::series::{JudgedExperiment, Series};
+use crate::compare::Level;
+use crate::compare::series::{JudgedExperiment, Series};
 use crate::observe::{MARGIN, Quantity, Unit};
 use crate::text::numbers;
 

@@ -5,7 +5,7 @@ use terminal_text::TextTable;
 
 use super::harms;
 use super::table::{DISTURBED, KEPT, LASTED, LATE, SLOW_MEMBER};
-use crate::judge::series::Series;
+use crate::compare::series::Series;
 use crate::observe::Quantity;
 use crate::text::{capitalized, load, numbers};
 

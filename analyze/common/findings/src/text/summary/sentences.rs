@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 
 use super::table::step_name;
 use crate::claims::onset::{Conclusion, Extent, Onset, SeriesClaims, Symptom};
-use crate::judge::design::group;
-use crate::judge::series::{Series, scale};
-use crate::judge::{Finding, Level};
+use crate::compare::design::group;
+use crate::compare::series::{Series, scale};
+use crate::compare::{Finding, Level};
 use crate::observe::{Quantity, Rate, Unit};
 use crate::text::clause::{clause, starts_with_name};
 use crate::text::doubts::not_ruled_out;

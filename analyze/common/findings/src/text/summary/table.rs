@@ -5,9 +5,9 @@ use run_folder::spec::{Pacing, Target};
 use terminal_text::{Importance, MISSING, TextTable};
 
 use super::harms;
-use crate::judge::Level;
-use crate::judge::design::Setting;
-use crate::judge::series::{JudgedExperiment, Series, scale};
+use crate::compare::Level;
+use crate::compare::design::Setting;
+use crate::compare::series::{JudgedExperiment, Series, scale};
 use crate::observe::{MARGIN, Quantity, Unit};
 use crate::text::numbers::{self, counted};
 use crate::text::settings;

@@ -2,8 +2,8 @@
 
 use run_folder::spec::FaultSpec;
 
-use crate::judge::design::{Setting, describe_differences, group, with_details};
-use crate::judge::series::{JudgedExperiment, Series};
+use crate::compare::design::{Setting, describe_differences, group, with_details};
+use crate::compare::series::{JudgedExperiment, Series};
 use crate::text::numbers::counted;
 use crate::text::{capitalized, clients_in_words, fault, load, settings};
 

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 use stats::intervals::{Bounded, Tested};
 
-use crate::judge::{Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
+use crate::compare::{Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
 use crate::observe::flow::KEPT_SHARE_MIN;
 use crate::observe::quantity::{OUTAGE_MS_MIN, Scale};
 use crate::observe::{MARGIN, Observation, Observations, Quantity, Rate, Unit};

@@ -1,7 +1,7 @@
 //! Keeps failures that were there before a fault from counting as its harm.
 
-use crate::judge::split::GroupFindings;
-use crate::judge::{Answer, Doubt, Finding, Level};
+use crate::compare::split::GroupFindings;
+use crate::compare::{Answer, Doubt, Finding, Level};
 use crate::observe::Quantity;
 use crate::observe::flow::KEPT_SHARE_MIN;
 

@@ -5,8 +5,8 @@ use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use run_folder::spec::WorkloadSpec;
 
-use crate::judge::Level;
-use crate::judge::design::Factors;
+use crate::compare::Level;
+use crate::compare::design::Factors;
 use crate::observe::groups::SlowMember;
 use crate::observe::resources::Resources;
 use crate::observe::{Observation, Observations, PhaseLevels, Quantity};

@@ -2,9 +2,9 @@
 
 use run_folder::spec::{Effect, FaultKind, FaultSpec};
 
-use crate::judge::rules::{changed, mark_chance, mark_incomplete};
-use crate::judge::stretches;
-use crate::judge::{Answer, Certainty, Doubt, Finding, Level, compare};
+use crate::compare::rules::{changed, mark_chance, mark_incomplete};
+use crate::compare::stretches;
+use crate::compare::{Answer, Certainty, Doubt, Finding, Level, compare};
 use crate::observe::{Observations, Quantity, Unit};
 
 /// Members wait for a random time before an election, which moved the medians of like runs sevenfold.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use run_folder::operation::Kind;
 
-use crate::judge::{Answer, Doubt, Finding, Level, Reference, assess};
+use crate::compare::{Answer, Doubt, Finding, Level, Reference, assess};
 use crate::observe::groups::{Group, RunGroups};
 use crate::observe::members::{Member, describe_role, shared_name, shared_role};
 use crate::observe::quantity::Scale;
@@ -299,7 +299,7 @@ fn name_member(members: &[&Member], has_fixed_roles: bool) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::{Reference, assess};
+    use crate::compare::{Reference, assess};
     use crate::observe::{Observation, Observations};
 
     #[test]

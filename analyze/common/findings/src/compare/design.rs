@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 
-use crate::judge::NOISE_FLOOR_MIN;
+use crate::compare::NOISE_FLOOR_MIN;
 
 pub use curves::{CURVES_MAX, FEW_EXPERIMENTS, assign_sections, group_curves, is_clearest_by_strength};
 pub(crate) use factors::family;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use stats::intervals::{Bounded, mean};
 
-use crate::judge::{Against, Contrast, IntervalKind, Split, contrast};
+use crate::compare::{Against, Contrast, IntervalKind, Split, contrast};
 use crate::observe::quantity::Scale;
 use crate::observe::{Observation, Periods, Quantity, Rate, Unit};
 
