@@ -110,7 +110,7 @@ fn member_is_away_until_it_serves_again() {
     let away_ms = (kill.clear_confirmed_ns.unwrap() - kill.applied_ns.unwrap()) as f64 / 1e6;
     assert_close(number(&finding(&place, "member_away"), "value"), away_ms);
     let by_recorder = judge_run(&recorded.folder, u64::MAX).unwrap().unwrap().findings;
-    assert!(by_recorder.iter().any(|finding| finding.quantity == findings::Quantity::MemberAway && finding.is_harm()));
+    assert!(by_recorder.iter().any(|finding| finding.quantity == findings::Quantity::MEMBER_AWAY && finding.is_harm()));
 }
 
 #[test]

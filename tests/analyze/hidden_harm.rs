@@ -10,8 +10,8 @@ use std::fs;
 
 use end_to_end::recorded::{FORMAT_13, Recorded};
 use end_to_end::{Workplace, run};
-use findings::Quantity;
 use findings::recording::judge_run;
+use findings::{Quantity, Subject};
 
 fn open(label: &str) -> Workplace {
     Workplace::with_runs("tests/fixtures/hidden-harm.tar.zst", &[label])
@@ -62,7 +62,11 @@ fn late_events_at_one_member_are_harm() {
     let headline = headline(&place);
     assert!(headline.contains("The median watch event reached the watchers on etcd1 after 10"), "{headline}");
     let at_end_of_run = judge_run(&Recorded::only_one_in(&place.results()).folder, u64::MAX).unwrap().unwrap().findings;
-    assert!(at_end_of_run.iter().any(|finding| finding.quantity == Quantity::WatchMedian && finding.is_harm()));
+    assert!(
+        at_end_of_run
+            .iter()
+            .any(|finding| finding.quantity == Quantity::MEDIAN.with_subject(Subject::Watches) && finding.is_harm())
+    );
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn a_leader_does_not_lead_before_its_election() {
 fn the_end_of_a_run_has_the_outage_of_the_verdict() {
     let place = Workplace::with_runs(OVERLOAD, &["switch"]);
     let findings = judge_run(&Recorded::only_one_in(&place.results()).folder, u64::MAX).unwrap().unwrap().findings;
-    let outage = findings.iter().find(|finding| finding.quantity == Quantity::LongestGap && finding.is_harm());
+    let outage = findings.iter().find(|finding| finding.quantity == Quantity::LONGEST_GAP && finding.is_harm());
     let outage_s = outage.unwrap().level.as_ref().unwrap().value / 1e3;
     assert!((outage_s - place.table("recovery")[0]["longest_gap_s"].as_f64().unwrap()).abs() < 1e-6);
 }

@@ -88,7 +88,7 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
         return Ok(());
     };
     let has_fault = manifest.spec.fault.is_some();
-    let has_latency = has_fault && findings.iter().any(|finding| finding.quantity == Quantity::Median);
+    let has_latency = has_fault && findings.iter().any(|finding| finding.quantity == Quantity::MEDIAN);
     if has_latency || findings.iter().any(|finding| finding.is_harm() || finding.split.is_some()) {
         terminal::line(&headline.text);
     }

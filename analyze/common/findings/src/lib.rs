@@ -21,7 +21,7 @@ pub use compare::{
     overview, pool_baselines, variants,
 };
 pub use observe::{
-    Estimate, HeldBack, MARGIN, NoOpCounter, NoOps, OUTAGE_MS_MIN, Observation, Observations, Period, Periods,
-    PhaseLevels, Quantity, Rate, ResponseTimes, StaleReads, Unit, app, bootstrap, cluster, distortion, flow, log_gaps,
-    members, outage, recovery, resources, summary, why_unmeasured, why_unsampled,
+    Estimate, HeldBack, MARGIN, Measure, Moment, Moments, NoOpCounter, NoOps, OUTAGE_MS_MIN, Observation, Observations,
+    Period, PhaseLevels, Quantity, Rate, ResponseTimes, StaleReads, Subject, Unit, app, bootstrap, cluster, distortion,
+    flow, log_gaps, members, outage, recovery, resources, summary, why_unmeasured, why_unsampled,
 };

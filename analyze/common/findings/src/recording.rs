@@ -208,7 +208,7 @@ impl Recording {
         run.observe_requests(AppSummary::read(folder, manifest, phases)?.as_ref());
         stretches.finish().observe(&failures, &mut run.during);
         run.events.set_other_clients(&other_clients, manifest);
-        run.events.set_periods(&failures);
+        run.events.set_moments(&failures);
         cluster.observe(manifest, &phases, &mut run.events);
         if has_fault && let Some(rule) = options.recovery {
             let gaps_ns = writes.gaps_ns(&compared);
@@ -275,7 +275,7 @@ impl Recording {
         } else {
             self.during = observe_phase(Phase::During).unwrap_or_default();
             // Without a fault, no part of the run excuses failures in another.
-            for quantity in [Quantity::Failed, Quantity::Slowest, Quantity::AchievedRate] {
+            for quantity in [Quantity::FAILED, Quantity::SLOWEST, Quantity::ACHIEVED_RATE] {
                 self.before.iter_mut().for_each(|before| before.remove(quantity));
             }
         }
@@ -304,13 +304,13 @@ impl Recording {
             Some(_) => OtherRecoveries::default(),
         };
         let clients = Recovery::with_other_clients(requests.ok().as_ref(), others);
-        let quantities = [Quantity::Recovery, Quantity::ClientsNotRecovered];
+        let quantities = [Quantity::RECOVERY, Quantity::CLIENTS_NOT_RECOVERED];
         recovery::observe_longest(&mut self.events, quantities, &clients, recorded_s, why_not);
 
         let names: Vec<_> = manifest.cluster.members.iter().map(|member| member.name.clone()).collect();
         let member = recovery::caught_up(&cluster.leadership, phases, &names, rule);
         let why_not = why_unsampled(manifest, "the members were not sampled for long enough after the fault");
-        let quantities = [Quantity::CatchUp, Quantity::MemberNotRecovered];
+        let quantities = [Quantity::CATCH_UP, Quantity::MEMBER_NOT_RECOVERED];
         recovery::observe_longest(&mut self.events, quantities, member.as_slice(), recorded_s, why_not);
         Ok(())
     }
@@ -331,7 +331,7 @@ impl Recording {
     /// Observes the run under its fault, or as a whole if it has none.
     fn observe_as_variant(&self) -> Observations {
         let mut observations = self.observe(!self.manifest.may_have_fault());
-        let whole = self.levels.get(&Phase::All).filter(|_| observations.get(Quantity::Throughput).is_some());
+        let whole = self.levels.get(&Phase::All).filter(|_| observations.get(Quantity::THROUGHPUT).is_some());
         self.resources.observe(&mut observations, whole.and_then(|whole| whole.ops_per_s));
         observations.distortion.clone_from(&self.distortion);
         observations
@@ -347,9 +347,9 @@ impl Recording {
         let mut levels = RunLevels::new(&self.manifest, |phase| self.levels.get(&phase).cloned(), self.resources);
         levels.has_disturbed_throughput = [Phase::Before, Phase::During]
             .into_iter()
-            .any(|phase| self.distortion.may_worsen_in(Quantity::Throughput, &phase_ns(&self.phases, phase)));
+            .any(|phase| self.distortion.may_worsen_in(Quantity::THROUGHPUT, &phase_ns(&self.phases, phase)));
         levels.is_disturbed = self.distortion.is_disturbed();
-        levels.longest_gap = self.events.get(Quantity::LongestGap).cloned();
+        levels.longest_gap = self.events.get(Quantity::LONGEST_GAP).cloned();
         levels.slow_member = self.groups.slow_member();
         levels
     }
@@ -358,9 +358,9 @@ impl Recording {
     fn value(&self, phase: Phase, quantity: Quantity) -> Option<f64> {
         let levels = self.levels.get(&phase)?;
         match quantity {
-            Quantity::Throughput | Quantity::AchievedRate => levels.ops_per_s,
-            Quantity::Mean => levels.times.mean?.exact_value(),
-            Quantity::Median | Quantity::P90 | Quantity::P95 | Quantity::P99 | Quantity::P99_9 => {
+            Quantity::THROUGHPUT | Quantity::ACHIEVED_RATE => levels.ops_per_s,
+            Quantity::MEAN => levels.times.mean?.exact_value(),
+            Quantity::MEDIAN | Quantity::P90 | Quantity::P95 | Quantity::P99 | Quantity::P99_9 => {
                 levels.times.percentile(quantity.quantile()?)?.exact_value()
             }
             _ => None,

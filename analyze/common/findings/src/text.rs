@@ -37,9 +37,9 @@ use run_folder::in_words::join;
 use run_folder::operation::Kind;
 use run_folder::spec::{Attachment, Effect, Maintenance, Target};
 
-/// What findings are about.
+/// What the sentences about a run call its requests, its fault and its members.
 #[derive(Debug, Clone, Copy)]
-pub struct Subject<'a> {
+pub struct Vocabulary<'a> {
     /// The kind of operation, or `all`.
     pub kind: &'a str,
     /// The result of [`fault::describe_faults`]; empty without a fault.
@@ -50,8 +50,8 @@ pub struct Subject<'a> {
     pub responder: &'static str,
 }
 
-impl<'a> Subject<'a> {
-    /// Creates the subject of a run's findings.
+impl<'a> Vocabulary<'a> {
+    /// Chooses the words for a run.
     pub fn new(kind: &'a str, fault: &'a str, spec: &RunSpec) -> Self {
         let responder = match (&spec.workload.attachment, spec.fault.as_ref().map(|fault| &fault.target)) {
             (Attachment::RoundRobin | Attachment::Balanced | Attachment::Pinned, _) => "the cluster",

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::resources::Resources;
 use findings::summary::Summarizer;
-use findings::text::{Headline, Subject, describe, variants_headline};
+use findings::text::{Headline, Vocabulary, describe, variants_headline};
 use findings::variants::{Variant, Variants};
 use findings::{
     Answer, Assessment, Basis, Certainty, Doubt, Evidence, Finding, MARGIN, Observation, Observations, PhaseLevels,
@@ -34,7 +34,7 @@ const MEDIAN_MS: f64 = 3.0;
 const SIGMA: f64 = 0.3;
 /// Share of the operations that a tail effect slows down.
 const TAIL_SHARE: f64 = 0.05;
-const SUBJECT: Subject = Subject { kind: "put", fault: "a slow member", noun: "fault", responder: "the cluster" };
+const SUBJECT: Vocabulary = Vocabulary { kind: "put", fault: "a slow member", noun: "fault", responder: "the cluster" };
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Effect {
@@ -73,10 +73,10 @@ impl Effect {
     fn changes(self) -> &'static [Quantity] {
         match self {
             Self::None | Self::MissingSamples => &[],
-            Self::Median(_) => &[Quantity::Median, Quantity::P99],
+            Self::Median(_) => &[Quantity::MEDIAN, Quantity::P99],
             Self::Tail => &[Quantity::P99],
-            Self::Failures => &[Quantity::Failed],
-            Self::LostLeases => &[Quantity::LeasesLost],
+            Self::Failures => &[Quantity::FAILED],
+            Self::LostLeases => &[Quantity::LEASES_LOST],
         }
     }
 }
@@ -143,7 +143,7 @@ fn simulate(effect: Effect, is_noisy: bool, random: &mut Random) -> Run {
         &OtherClients { leases: Some(Leases { lost, count: 12 }), ..OtherClients::default() },
         &MANIFEST,
     );
-    for quantity in [Quantity::LeaderChanges, Quantity::Fsync] {
+    for quantity in [Quantity::LEADER_CHANGES, Quantity::FSYNC] {
         during.try_set(quantity, (effect != Effect::MissingSamples).then(|| Observation::new(0.0)), "no samples");
     }
     Run { before, during, median_ms }
@@ -240,10 +240,10 @@ fn a_true_change_is_never_called_unchanged() {
 fn the_headline_names_the_harm() {
     for experiment in EXPERIMENTS.iter() {
         let (quantity, words) = match experiment.effect {
-            Effect::Median(6.0) => (Quantity::Median, "the median put took"),
+            Effect::Median(6.0) => (Quantity::MEDIAN, "the median put took"),
             Effect::Tail => (Quantity::P99, "the slowest 1 % took"),
-            Effect::Failures => (Quantity::Failed, "of puts were not acknowledged"),
-            Effect::LostLeases => (Quantity::LeasesLost, "leases were lost"),
+            Effect::Failures => (Quantity::FAILED, "of puts were not acknowledged"),
+            Effect::LostLeases => (Quantity::LEASES_LOST, "leases were lost"),
             _ => continue,
         };
         assert!(experiment.headline().to_lowercase().contains(words), "{}", experiment.name());
@@ -256,7 +256,7 @@ fn the_headline_names_the_harm() {
 fn a_small_change_is_found_or_left_open_with_the_repeats_that_it_needs() {
     let small = || EXPERIMENTS.iter().filter(|experiment| experiment.effect == Effect::Median(1.5));
     for experiment in small() {
-        let answer = experiment.finding(Quantity::Median).answer;
+        let answer = experiment.finding(Quantity::MEDIAN).answer;
         assert!(
             matches!(answer, Answer::Worse(_) | Answer::CannotTell { more_repeats: Some(_), .. }),
             "{}",
@@ -270,7 +270,7 @@ fn a_small_change_is_found_or_left_open_with_the_repeats_that_it_needs() {
     }
     let found = small()
         .filter(|experiment| experiment.runs.len() >= 3)
-        .map(|experiment| experiment.finding(Quantity::Median).is_harm());
+        .map(|experiment| experiment.finding(Quantity::MEDIAN).is_harm());
     assert!(share(found) >= 0.8);
 }
 
@@ -280,14 +280,14 @@ fn harmless_faults_rarely_raise_an_alarm_and_are_often_shown_harmless() {
     assert!(alarms <= 0.05, "{alarms}");
     let medians = harmless()
         .filter(|experiment| experiment.runs.len() >= 3)
-        .map(|experiment| experiment.finding(Quantity::Median));
+        .map(|experiment| experiment.finding(Quantity::MEDIAN));
     let unchanged = share(medians.map(|finding| matches!(finding.answer, Answer::Unchanged { margin: MARGIN, .. })));
     assert!(unchanged >= 0.8, "{unchanged}");
 }
 
 fn missing_samples_are_unknown_and_not_none() {
     for experiment in EXPERIMENTS.iter() {
-        for quantity in [Quantity::LeaderChanges, Quantity::Fsync] {
+        for quantity in [Quantity::LEADER_CHANGES, Quantity::FSYNC] {
             let expected = if experiment.effect == Effect::MissingSamples {
                 Answer::CannotTell { doubt: Doubt::NotMeasured, more_repeats: None }
             } else {
@@ -298,7 +298,7 @@ fn missing_samples_are_unknown_and_not_none() {
     }
     let runs = [pool(Effect::None, false)[0].clone(), pool(Effect::MissingSamples, false)[0].clone()];
     let findings = assess(&runs, Reference::Independent(&[]), |_| None);
-    let elections = findings.iter().find(|finding| finding.quantity == Quantity::LeaderChanges).unwrap();
+    let elections = findings.iter().find(|finding| finding.quantity == Quantity::LEADER_CHANGES).unwrap();
     assert_eq!(elections.answer.certainty(), None, "one run of two did not measure it");
 }
 
@@ -307,18 +307,18 @@ fn intervals_cover_at_their_stated_rate() {
         |interval: Option<(f64, f64)>, truth: f64| interval.is_some_and(|(low, high)| (low..=high).contains(&truth));
     let repeated = || EXPERIMENTS.iter().filter(|experiment| experiment.runs.len() > 1);
     let times = share(repeated().map(|experiment| {
-        let level = experiment.finding(Quantity::Median).level.as_ref().unwrap();
+        let level = experiment.finding(Quantity::MEDIAN).level.as_ref().unwrap();
         covers(level.interval, MEDIAN_MS * experiment.effect.median_factor())
     }));
     let ratios = share(repeated().map(|experiment| {
-        covers(experiment.finding(Quantity::Median).ratio.unwrap().interval, experiment.effect.median_factor())
+        covers(experiment.finding(Quantity::MEDIAN).ratio.unwrap().interval, experiment.effect.median_factor())
     }));
     let runs = || EXPERIMENTS.iter().filter(|experiment| !experiment.is_noisy).flat_map(|experiment| &experiment.runs);
-    let within = share(runs().map(|run| covers(run.during.get(Quantity::Median).unwrap().interval, run.median_ms)));
+    let within = share(runs().map(|run| covers(run.during.get(Quantity::MEDIAN).unwrap().interval, run.median_ms)));
     // The 99th percentile of a normal distribution lies 2.326 standard deviations above its median.
     let untouched = quiet_runs_except(Effect::Tail)
         // Where it falls among failed requests, it has no interval.
-        .filter(|run| run.during.get(Quantity::Failed).unwrap().value == 0.0)
+        .filter(|run| run.during.get(Quantity::FAILED).unwrap().value == 0.0)
         .map(|run| covers(run.during.get(Quantity::P99).unwrap().interval, run.median_ms * (2.326 * SIGMA).exp()));
     let tail = share(untouched);
     for (name, coverage) in [("times", times), ("ratios", ratios), ("within a run", within), ("p99 within a run", tail)]
@@ -338,12 +338,12 @@ fn an_interval_is_no_wider_than_the_spread_of_its_runs_requires() {
     const T: [f64; 4] = [12.706, 4.303, 3.182, 2.776];
     for experiment in EXPERIMENTS.iter().filter(|experiment| experiment.runs.len() > 1) {
         let logs: Vec<f64> =
-            experiment.runs.iter().map(|run| run.during.get(Quantity::Median).unwrap().value.ln()).collect();
+            experiment.runs.iter().map(|run| run.during.get(Quantity::MEDIAN).unwrap().value.ln()).collect();
         let count = logs.len() as f64;
         let mean = logs.iter().sum::<f64>() / count;
         let variance = logs.iter().map(|log| (log - mean).powi(2)).sum::<f64>() / (count - 1.0);
         let required = 2.0 * T[logs.len() - 2] * (variance / count).sqrt();
-        let (low, high) = experiment.finding(Quantity::Median).level.as_ref().unwrap().interval.unwrap();
+        let (low, high) = experiment.finding(Quantity::MEDIAN).level.as_ref().unwrap().interval.unwrap();
         assert!((high / low).ln() <= 1.01 * required, "{}", experiment.name());
     }
 }
@@ -391,7 +391,7 @@ fn three_repeats_name_the_worse_variant_and_the_reason() {
 fn two_runs_with_a_large_effect_each_are_reported_with_their_range() {
     let phase = |median_ms: f64| {
         let mut observations = Observations::default();
-        observations.set(Quantity::Median, Observation { count: 1000, ..Observation::new(median_ms) });
+        observations.set(Quantity::MEDIAN, Observation { count: 1000, ..Observation::new(median_ms) });
         observations
     };
     let findings = assess(&[phase(75.0), phase(192.0)], Reference::Paired(&[phase(4.0), phase(4.0)]), |_| None);
@@ -404,18 +404,18 @@ fn harm_is_ranked_from_wrong_answers_to_the_median() {
     let experiment =
         EXPERIMENTS.iter().find(|experiment| experiment.effect == Effect::Median(6.0) && !experiment.is_noisy).unwrap();
     let mut during = experiment.runs[0].during.clone();
-    during.set(Quantity::Failed, Observation::share(5, 1000).unwrap());
-    during.set(Quantity::LeasesLost, Observation::share(1, 12).unwrap());
+    during.set(Quantity::FAILED, Observation::share(5, 1000).unwrap());
+    during.set(Quantity::LEASES_LOST, Observation::share(1, 12).unwrap());
     during.set(
-        Quantity::MemberNotRecovered,
+        Quantity::MEMBER_NOT_RECOVERED,
         Observation { member: Some("etcd2".to_owned()), recorded_ms: Some(30e3), ..Observation::new(1.0) },
     );
-    during.set(Quantity::WrongAnswers, Observation::new(2.0));
+    during.set(Quantity::WRONG_ANSWERS, Observation::new(2.0));
     let findings = assess(&[during], Reference::Paired(&[experiment.runs[0].before.clone()]), |_| None);
     let harms: Vec<Quantity> =
         findings.iter().filter(|finding| finding.is_harm()).map(|finding| finding.quantity).collect();
-    assert_eq!(harms[..3], [Quantity::WrongAnswers, Quantity::MemberNotRecovered, Quantity::LeasesLost]);
-    assert_eq!(harms[harms.len() - 2..], [Quantity::P99, Quantity::Median]);
+    assert_eq!(harms[..3], [Quantity::WRONG_ANSWERS, Quantity::MEMBER_NOT_RECOVERED, Quantity::LEASES_LOST]);
+    assert_eq!(harms[harms.len() - 2..], [Quantity::P99, Quantity::MEDIAN]);
     let headline = fault_headline(&findings);
     let incidents = "With a slow member, etcd gave 2 wrong answers, and etcd2 did not catch up within the 30 s recorded afterwards.";
     assert!(headline.starts_with(&format!("{incidents} During the fault, 5 of the 1,000 puts")), "{headline}");
@@ -431,21 +431,22 @@ fn a_closed_loop_that_stalls_is_harm_although_no_request_was_due() {
     let findings = assess(&[phase(0)], Reference::Paired(&[phase(3000)]), |_| None);
     assert!(fault_headline(&findings).starts_with("With a slow member, throughput was 0/s instead of 1500/s"));
     let findings = assess(&[phase(0), phase(20)], Reference::Paired(&[phase(3000), phase(3000)]), |_| None);
-    assert_eq!((findings[0].quantity, findings[0].is_harm()), (Quantity::Throughput, true));
+    assert_eq!((findings[0].quantity, findings[0].is_harm()), (Quantity::THROUGHPUT, true));
 }
 
 #[test]
 fn a_closed_loop_that_waits_for_one_member_is_explained_and_not_called_faster() {
     let [before, during] = [[1500.0, 10.0, 10.0], [140.0, 2.0, 300.0]].map(|values| {
         let mut observations = Observations::default();
-        for (quantity, value) in [Quantity::Throughput, Quantity::Median, Quantity::GroupMedian].into_iter().zip(values)
+        for (quantity, value) in
+            [Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::GROUP_MEDIAN].into_iter().zip(values)
         {
             observations.set(quantity, Observation { count: 1000, ..Observation::new(value) });
         }
         observations
     });
     let findings = assess(&[during], Reference::Paired(&[before]), |_| None);
-    let median = findings.iter().find(|finding| finding.quantity == Quantity::Median).unwrap();
+    let median = findings.iter().find(|finding| finding.quantity == Quantity::MEDIAN).unwrap();
     assert!(matches!(median.answer, Answer::CannotTell { doubt: Doubt::LowerLoad, .. }), "{median:?}");
     let headline = fault_headline(&findings);
     assert!(headline.contains("every client waits for the slow requests; to keep the load fixed"), "{headline}");
@@ -455,7 +456,7 @@ fn a_closed_loop_that_waits_for_one_member_is_explained_and_not_called_faster() 
 fn many_more_failures_are_harm_although_requests_failed_before() {
     let phase = |failed: u64| {
         let mut observations = Observations::default();
-        observations.set(Quantity::Failed, Observation::share(failed, 1000).unwrap());
+        observations.set(Quantity::FAILED, Observation::share(failed, 1000).unwrap());
         [observations]
     };
     assert!(assess(&phase(500), Reference::Paired(&phase(300)), |_| None)[0].is_harm());
@@ -468,7 +469,7 @@ fn many_more_failures_are_harm_although_requests_failed_before() {
 fn a_stall_in_a_baseline_does_not_hide_a_large_effect() {
     let [before, during] = [4.0, 200.0].map(|ms| {
         let mut observations = Observations::default();
-        observations.set(Quantity::Median, Observation { count: 1000, ..Observation::new(2.0) });
+        observations.set(Quantity::MEDIAN, Observation { count: 1000, ..Observation::new(2.0) });
         observations.set(Quantity::P99, Observation { count: 1000, ..Observation::new(ms) });
         vec![observations; 3]
     });
@@ -480,7 +481,7 @@ fn a_stall_in_a_baseline_does_not_hide_a_large_effect() {
 
 #[test]
 fn only_a_failed_recovery_is_described_as_one() {
-    for quantity in [Quantity::ClientsNotRecovered, Quantity::MemberNotRecovered] {
+    for quantity in [Quantity::CLIENTS_NOT_RECOVERED, Quantity::MEMBER_NOT_RECOVERED] {
         for (failures, expected) in [(0.0, "none"), (1.0, "not within the 5.0 s recorded after the fault")] {
             let mut during = Observations::default();
             during.set(quantity, Observation { recorded_ms: Some(5e3), ..Observation::new(failures) });
@@ -495,7 +496,7 @@ fn saturated_variant_can_win_but_not_lose() {
     for (repeats, saturated_ms, is_worse) in [(1, 0.0, true), (1, 30.0, false), (3, 30.0, false), (1, 3.0, true)] {
         let [slow, fast] = [30.0, 3.0].map(|ms| {
             let mut observations = Observations::default();
-            observations.set(Quantity::Median, Observation { count: 1000, ..Observation::new(ms) });
+            observations.set(Quantity::MEDIAN, Observation { count: 1000, ..Observation::new(ms) });
             observations.distortion.is_saturated = ms == saturated_ms;
             Variant { runs: vec![observations; repeats], ..Variant::default() }
         });
@@ -525,13 +526,13 @@ fn a_short_stall_is_suspect_only_where_no_percentile_shows_harm() {
     for (median_ms, is_suspect) in [(2.0, true), (50.0, false)] {
         let [before, during] = [[2.0, 10.0], [median_ms, 400.0]].map(|values| {
             let mut observations = Observations::default();
-            for (quantity, value) in [Quantity::Median, Quantity::Slowest].into_iter().zip(values) {
+            for (quantity, value) in [Quantity::MEDIAN, Quantity::SLOWEST].into_iter().zip(values) {
                 observations.set(quantity, Observation { count: 1000, ..Observation::new(value) });
             }
             [observations]
         });
         let findings = assess(&during, Reference::Paired(&before), |_| None);
-        let slowest = findings.iter().find(|finding| finding.quantity == Quantity::Slowest).unwrap();
+        let slowest = findings.iter().find(|finding| finding.quantity == Quantity::SLOWEST).unwrap();
         assert_eq!(slowest.is_suspect(), is_suspect, "{slowest:?}");
     }
 }

@@ -18,10 +18,10 @@ pub(super) fn observe(run: &mut RunAnalysis) {
     };
     let mut events = recording.events.clone();
     let why_not = why_unmeasured(&run.listed.manifest, "not every guarantee could be checked (see `analyze check`)");
-    events.try_set(Quantity::WrongAnswers, wrong_answers(checks), why_not);
+    events.try_set(Quantity::WRONG_ANSWERS, wrong_answers(checks), why_not);
     if let Some(stale) = checks.iter().find_map(|check| check.stale_reads.clone()) {
         let age = Observation { is_raised: stale.oldest_ms >= STALE_MS_MIN, ..Observation::new(stale.oldest_ms) };
-        events.set(Quantity::StaleReads, Observation { stale_reads: Some(stale), ..age });
+        events.set(Quantity::STALE_READS, Observation { stale_reads: Some(stale), ..age });
     }
     add_samples(&mut events, run);
     run.results.recording.events = events;
@@ -43,11 +43,11 @@ fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
         run.gaps.lacks_scrapes || interval.is_none_or(|interval| interval.as_nanos() > BETWEEN_MAX_NS as u128);
 
     for (quantity, metric) in [
-        (Quantity::Fsync, "wal_fsync_p99_ms"),
-        (Quantity::Commit, "backend_commit_p99_ms"),
-        (Quantity::Lag, "raft_behind_max_ms"),
-        (Quantity::OtherLinks, "probe_connect_p50_ms"),
-        (Quantity::Steal, "host_steal_cores"),
+        (Quantity::FSYNC, "wal_fsync_p99_ms"),
+        (Quantity::COMMIT, "backend_commit_p99_ms"),
+        (Quantity::LAG, "raft_behind_max_ms"),
+        (Quantity::OTHER_LINKS, "probe_connect_p50_ms"),
+        (Quantity::STEAL, "host_steal_cores"),
     ] {
         let mut rows: Vec<&CausesRow> =
             causes.iter().filter(|row| row.metric == metric && row.judged.is_some()).collect();
@@ -55,12 +55,12 @@ fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
             _ if run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()) => {
                 Some("the samples of the members have gaps")
             }
-            Quantity::Steal => None,
-            Quantity::Fsync | Quantity::Commit if lacks_scrapes => Some("some member's metrics do not cover that time"),
+            Quantity::STEAL => None,
+            Quantity::FSYNC | Quantity::COMMIT if lacks_scrapes => Some("some member's metrics do not cover that time"),
             _ if rows.len() < run.info.members.len() => Some("some member lacks a value, or one to compare it with"),
             _ => None,
         };
-        rows.retain(|row| quantity != Quantity::OtherLinks || row.is_faulted == Some(false));
+        rows.retain(|row| quantity != Quantity::OTHER_LINKS || row.is_faulted == Some(false));
         let samples = rows.into_iter().filter_map(|row| sampled(row, quantity, causes));
         let worst = samples.max_by(|a, b| a.is_raised.cmp(&b.is_raised).then(a.value.total_cmp(&b.value)));
         // A member that reported nothing may be the one that stalled.
@@ -71,7 +71,7 @@ fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
 
 fn sampled(row: &CausesRow, quantity: Quantity, causes: &[CausesRow]) -> Option<Observation> {
     // The lag of a paused member shows only when it continues.
-    let after = row.after.filter(|_| quantity == Quantity::Lag);
+    let after = row.after.filter(|_| quantity == Quantity::LAG);
     Some(Observation {
         is_raised: row.judged == Some(Judgement::Raised),
         is_lower_bound: causes::is_lower_bound(row, causes),

@@ -88,14 +88,14 @@ impl Metric {
     pub const P99: Self = Self::Latency(Time::ResponseDue, Statistic::P99);
     /// The metrics that findings have, each with its quantity.
     const QUANTITIES: [(Self, Quantity); 8] = [
-        (Self::Throughput, Quantity::Throughput),
-        (Self::P50, Quantity::Median),
+        (Self::Throughput, Quantity::THROUGHPUT),
+        (Self::P50, Quantity::MEDIAN),
         (Self::P90, Quantity::P90),
         (Self::Latency(Time::ResponseDue, Statistic::P95), Quantity::P95),
         (Self::P99, Quantity::P99),
         (Self::Latency(Time::ResponseDue, Statistic::P99_9), Quantity::P99_9),
-        (Self::Latency(Time::ResponseDue, Statistic::Mean), Quantity::Mean),
-        (Self::NotOkShare, Quantity::Failed),
+        (Self::Latency(Time::ResponseDue, Statistic::Mean), Quantity::MEAN),
+        (Self::NotOkShare, Quantity::FAILED),
     ];
 
     /// Returns the metrics that have a [`Self::quantity`].
@@ -113,7 +113,7 @@ impl Metric {
 
     /// The inverse of [`Self::quantity`].
     pub fn from_quantity(quantity: Quantity) -> Option<Self> {
-        let quantity = if quantity == Quantity::AchievedRate { Quantity::Throughput } else { quantity };
+        let quantity = if quantity == Quantity::ACHIEVED_RATE { Quantity::THROUGHPUT } else { quantity };
         Some(Self::QUANTITIES.into_iter().find(|(_, known)| *known == quantity)?.0)
     }
 

@@ -21,7 +21,7 @@ use super::{Figure, Picture, counted, counted_repeats, distinct};
 
 /// What is drawn against a setting without a fault.
 const BY_SETTING: [Quantity; 6] =
-    [Quantity::Throughput, Quantity::Median, Quantity::P99, Quantity::Cpu, Quantity::PeakMemory, Quantity::Failed];
+    [Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::P99, Quantity::CPU, Quantity::PEAK_MEMORY, Quantity::FAILED];
 
 const REFERENCE: Pen = Pen { width: 2.0, ..Pen::BASELINE };
 /// Room above a panel for its title, and below it for the labels of its ticks.
@@ -54,14 +54,14 @@ pub fn draw_by_setting(trend: &Trend, chosen: &[Quantity], figure: &Figure) -> R
     let fault = trend.points[0].experiment.factors.fault.as_ref();
     // CPU and memory are known only for a whole run, not for the time of a fault.
     let mut usual = if fault.is_some() { default_quantities(trends) } else { BY_SETTING.to_vec() };
-    if points(trends).filter_map(|point| level(point, Quantity::LongestGap)).any(|gap| gap.range().1 > OUTAGE_MS_MIN) {
-        usual.push(Quantity::LongestGap);
+    if points(trends).filter_map(|point| level(point, Quantity::LONGEST_GAP)).any(|gap| gap.range().1 > OUTAGE_MS_MIN) {
+        usual.push(Quantity::LONGEST_GAP);
     }
     let quantities = if chosen.is_empty() { &usual } else { chosen };
     let notes = join_notes([
         Some("Geometric means over repeats."),
         quantities
-            .contains(&Quantity::Cpu)
+            .contains(&Quantity::CPU)
             .then_some("CPU use is the sum over all members, and peak memory the largest member's."),
     ]);
     let grid = Grid::new(trends, quantities, figure)?;
@@ -85,13 +85,13 @@ pub fn draw_by_strength(trends: &[Trend], quantities: &[Quantity], figure: &Figu
     let has_fixed_rate = workloads.iter().any(|workload| workload.pacing != Pacing::Closed);
     let mean = match quantities {
         _ if repeats.iter().all(|&count| count == 1) => "each point is ",
-        [Quantity::Failed] => "each point pools ",
-        [.., Quantity::Failed] => "geometric mean (failures: pooled) of ",
+        [Quantity::FAILED] => "each point pools ",
+        [.., Quantity::FAILED] => "geometric mean (failures: pooled) of ",
         _ => "geometric mean of ",
     };
     let notes = join_notes([
         Some(&format!("During the fault; {mean}{}.", counted_repeats(&repeats))),
-        (has_fixed_rate && quantities.contains(&Quantity::Throughput))
+        (has_fixed_rate && quantities.contains(&Quantity::THROUGHPUT))
             .then_some("At a fixed rate, throughput does not show capacity."),
     ]);
     let load = &figure.workload;
@@ -101,9 +101,9 @@ pub fn draw_by_strength(trends: &[Trend], quantities: &[Quantity], figure: &Figu
 
 /// Returns what is drawn against a strength by default. An empty panel of failures would only take room.
 pub fn default_quantities(trends: &[Trend]) -> Vec<Quantity> {
-    let has_failures = points(trends).filter_map(|point| level(point, Quantity::Failed)).any(|share| share.value > 0.0);
+    let has_failures = points(trends).filter_map(|point| level(point, Quantity::FAILED)).any(|share| share.value > 0.0);
     let all = STRENGTH_METRICS.into_iter().map(|(_, quantity)| quantity);
-    all.filter(|&quantity| quantity != Quantity::Failed || has_failures).collect()
+    all.filter(|&quantity| quantity != Quantity::FAILED || has_failures).collect()
 }
 
 fn x_title(trend: &Trend, has_log_x: bool) -> String {

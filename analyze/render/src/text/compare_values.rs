@@ -19,7 +19,7 @@ pub fn table(conclusion: &Conclusion) -> TextTable {
         TextTable::for_rows(&rows)
     };
     let text = text
-        .text("", |(_, finding)| finding.quantity.title().to_owned())
+        .text("", |(_, finding)| finding.quantity.title())
         .right(a, |(_, finding)| value(finding.quantity, finding.reference.as_ref()))
         .right(b, |(_, finding)| value(finding.quantity, finding.level.as_ref()))
         .right("change", |(_, finding)| change(finding))

@@ -64,7 +64,7 @@ impl Line<'_> {
 pub fn table(rows: &[DeltaRow], is_wide: bool) -> TextTable {
     let lines = lines(rows);
     let has_sweeps = has_several(rows.iter().map(|row| &row.repeats.sweep));
-    let mut text = TextTable::for_groups(&lines, |line| line.effect.during.quantity.title().to_owned())
+    let mut text = TextTable::for_groups(&lines, |line| line.effect.during.quantity.title())
         .text("label", |line| name(line.row, has_sweeps));
     let keys = rows.first().map(|row| row.group.keys.get_column_names()).unwrap_or_default();
     let keys: Vec<&str> = keys.into_iter().map(PlSmallStr::as_str).collect();

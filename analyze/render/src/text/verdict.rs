@@ -15,7 +15,7 @@ pub fn table(verdicts: &[Verdict]) -> TextTable {
             lines.push((verdict.title(), "variation", verdict.headline.as_str()));
         }
         let heading = format!("{}\n{}", verdict.title(), verdict.headline);
-        lines.extend(verdict.lines.iter().map(|(title, text)| (heading.clone(), *title, text.as_str())));
+        lines.extend(verdict.lines.iter().map(|(title, text)| (heading.clone(), title.as_str(), text.as_str())));
     }
     let mut text = TextTable::for_groups(&lines, |(heading, ..)| heading.clone())
         .text("", |(_, title, _)| format!("  {title}"))

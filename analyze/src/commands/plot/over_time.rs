@@ -154,7 +154,7 @@ pub(in crate::commands) fn read_series(
     let levels: Vec<_> = overview::experiments(analysis)
         .into_iter()
         .map(|(experiment, first)| {
-            let quantities = [Quantity::P99, Quantity::Failed, Quantity::AchievedRate];
+            let quantities = [Quantity::P99, Quantity::FAILED, Quantity::ACHIEVED_RATE];
             (first, quantities.map(|quantity| experiment.level(Phase::During, quantity).map(Arc::new)))
         })
         .collect();

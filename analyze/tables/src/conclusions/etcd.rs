@@ -149,7 +149,7 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
     let recovery = runs[0].factors.fault.is_some().then(|| RecoveryRow::new(runs, Pooling::AcrossSweeps));
     let [longest_gap_s, throughput_recovery_s, member_caught_up_s] =
         recovery.map_or([None; 3], |row| [row.longest_gap_s, row.throughput_recovery_s, row.member_caught_up_s]);
-    let [median, tail] = [Quantity::Median, Quantity::P99].map(|quantity| variant.level(quantity));
+    let [median, tail] = [Quantity::MEDIAN, Quantity::P99].map(|quantity| variant.level(quantity));
     let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + run.results.recording.other_clients);
     let factors = &runs[0].factors;
     EtcdRow {
@@ -163,13 +163,13 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
         leases_lost: others.leases.map(|leases| leases.lost),
         lock_lost: others.lock.map(|lock| lock.lost),
         watch_late_s: others.watches.map(|watches| watches.late_ns as f64 / 1e9),
-        during_ops_per_s: value(variant, Quantity::Throughput),
-        during_not_ok_share: value(variant, Quantity::Failed),
-        during_response_due_p50_ms: value(variant, Quantity::Median),
+        during_ops_per_s: value(variant, Quantity::THROUGHPUT),
+        during_not_ok_share: value(variant, Quantity::FAILED),
+        during_response_due_p50_ms: value(variant, Quantity::MEDIAN),
         during_response_due_p99_ms: value(variant, Quantity::P99),
         during_response_due_bound_from: first_bound([(Metric::P50, median.as_ref()), (Metric::P99, tail.as_ref())]),
-        cpu_cores: value(variant, Quantity::Cpu),
-        memory_peak_mib: value(variant, Quantity::PeakMemory),
+        cpu_cores: value(variant, Quantity::CPU),
+        memory_peak_mib: value(variant, Quantity::PEAK_MEMORY),
         longest_gap_s,
         throughput_recovery_s,
         member_caught_up_s,

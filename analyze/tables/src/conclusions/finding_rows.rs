@@ -15,7 +15,7 @@ table_row! {
             "id of the sweep that the runs belong to; null if not part of a sweep, and in `analyze compare`";
         rank: u64, "number",
             "position among the findings for the same run, label or variant, starting at 1 for the most harmful";
-        quantity: &'static str, "text", "the measured quantity, such as leases_lost or response_p99";
+        quantity: String, "text", "the measured quantity, such as leases_lost or response_p99";
         answer: &'static str, "text",
             "how the measured quantity changed: \"worse\", \"better\", \"unchanged\" or \"cannot tell\"; for \
              throughput at a fixed rate also \"kept up\" or \"fell short\"";
@@ -80,7 +80,7 @@ fn row(subject: &str, sweep: Option<&str>, rank: u64, finding: &Finding) -> Find
         against: None,
         sweep: sweep.map(str::to_owned),
         rank,
-        quantity: finding.quantity.as_str(),
+        quantity: finding.quantity.name(),
         answer: finding.answer.as_str(),
         certainty: finding.answer.certainty().map(|certainty| certainty.as_str()),
         reason,

@@ -110,24 +110,24 @@ impl SummaryColumns {
         let find = |quantity| judged.finding(quantity);
         let level = |quantity| find(quantity)?.level.as_ref();
         let kept = |quantity| find(quantity).filter(|_| experiment.has_fault()).and_then(Finding::known_ratio);
-        let (kept_low, kept_high) = kept(Quantity::Throughput).and_then(|kept| kept.interval).unzip();
+        let (kept_low, kept_high) = kept(Quantity::THROUGHPUT).and_then(|kept| kept.interval).unzip();
         let longest_s = |quantity| level(quantity).map(|ms| ms.range().1 / 1e3);
         Self {
-            kept: kept(Quantity::Throughput).map(|kept| kept.value),
+            kept: kept(Quantity::THROUGHPUT).map(|kept| kept.value),
             kept_low,
             kept_high,
-            worst_member_kept: kept(Quantity::PinnedThroughput).map(|kept| kept.value),
-            longest_gap_s: longest_s(Quantity::LongestGap),
-            longest_recovery_s: longest_s(Quantity::Recovery),
-            has_recovered: level(Quantity::Recovery).map(|time| !time.is_lower_bound()),
-            worst_median_ms: level(Quantity::GroupMedian).map(|median| median.value),
+            worst_member_kept: kept(Quantity::PINNED_THROUGHPUT).map(|kept| kept.value),
+            longest_gap_s: longest_s(Quantity::LONGEST_GAP),
+            longest_recovery_s: longest_s(Quantity::RECOVERY),
+            has_recovered: level(Quantity::RECOVERY).map(|time| !time.is_lower_bound()),
+            worst_median_ms: level(Quantity::GROUP_MEDIAN).map(|median| median.value),
             answered_late_share: LateResponses::find(judged.findings.iter()).map(|late| late.share),
-            leases_lost_share: level(Quantity::LeasesLost).map(|lost| lost.value),
-            reelections: level(Quantity::Reelections).map(|elections| elections.events()),
+            leases_lost_share: level(Quantity::LEASES_LOST).map(|lost| lost.value),
+            reelections: level(Quantity::REELECTIONS).map(|elections| elections.events()),
             task_ms: judged.task_ms,
-            cpu_cores: value(experiment, Phase::During, Quantity::Cpu),
-            cpu_us_per_request: value(experiment, Phase::During, Quantity::CpuPerRequest),
-            memory_peak_mib: value(experiment, Phase::During, Quantity::PeakMemory),
+            cpu_cores: value(experiment, Phase::During, Quantity::CPU),
+            cpu_us_per_request: value(experiment, Phase::During, Quantity::CPU_PER_REQUEST),
+            memory_peak_mib: value(experiment, Phase::During, Quantity::PEAK_MEMORY),
             load: load::describe(&experiment.manifest.spec.workload),
         }
     }
@@ -142,11 +142,11 @@ pub(super) fn first_bound_in(experiment: &Experiment, phase: Phase) -> Option<&'
 impl PhaseColumns {
     fn new(experiment: &Experiment, phase: Phase) -> Self {
         Self {
-            ops_per_s: value(experiment, phase, Quantity::Throughput),
-            p50_ms: value(experiment, phase, Quantity::Median),
+            ops_per_s: value(experiment, phase, Quantity::THROUGHPUT),
+            p50_ms: value(experiment, phase, Quantity::MEDIAN),
             p99_ms: value(experiment, phase, Quantity::P99),
             bound_from: first_bound_in(experiment, phase),
-            not_ok_share: value(experiment, phase, Quantity::Failed),
+            not_ok_share: value(experiment, phase, Quantity::FAILED),
         }
     }
 }

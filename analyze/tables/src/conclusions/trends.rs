@@ -20,10 +20,10 @@ use crate::effects::levels::interval_over_repeats;
 
 /// What can be drawn against the strength of a fault.
 pub const STRENGTH_METRICS: [(Metric, Quantity); 4] = [
-    (Metric::Throughput, Quantity::Throughput),
-    (Metric::P50, Quantity::Median),
+    (Metric::Throughput, Quantity::THROUGHPUT),
+    (Metric::P50, Quantity::MEDIAN),
     (Metric::P99, Quantity::P99),
-    (Metric::NotOkShare, Quantity::Failed),
+    (Metric::NotOkShare, Quantity::FAILED),
 ];
 
 /// Experiments with one x axis.
@@ -185,10 +185,15 @@ impl SettingRow {
     /// Returns a row for each point.
     pub fn from_trend(trend: &Trend) -> Vec<Self> {
         let rows = trend.points.iter().map(|Point { curve, value, name, experiment, .. }| {
-            use Quantity::{Cpu, Failed, Median, P99, PeakMemory, Throughput};
-            let [ops_per_s, not_ok_share, response_due_p50_ms, response_due_p99_ms, cpu_cores, memory_peak_mib] =
-                [Throughput, Failed, Median, P99, Cpu, PeakMemory]
-                    .map(|quantity| Some(experiment.level(Phase::During, quantity)?.value));
+            let [ops_per_s, not_ok_share, response_due_p50_ms, response_due_p99_ms, cpu_cores, memory_peak_mib] = [
+                Quantity::THROUGHPUT,
+                Quantity::FAILED,
+                Quantity::MEDIAN,
+                Quantity::P99,
+                Quantity::CPU,
+                Quantity::PEAK_MEMORY,
+            ]
+            .map(|quantity| Some(experiment.level(Phase::During, quantity)?.value));
             Self {
                 label: name.label.clone(),
                 experiment: name.into(),
@@ -202,7 +207,7 @@ impl SettingRow {
                 response_due_p50_ms,
                 response_due_p99_ms,
                 response_due_bound_from: first_bound_in(experiment, Phase::During),
-                longest_gap_s: experiment.level(Phase::During, Quantity::LongestGap).map(|ms| ms.range().1 / 1e3),
+                longest_gap_s: experiment.level(Phase::During, Quantity::LONGEST_GAP).map(|ms| ms.range().1 / 1e3),
                 cpu_cores,
                 memory_peak_mib,
             }

@@ -22,7 +22,7 @@ table_row! {
         run: Option<String>, "text", "run folder name; with --by run only";
         repeats: Repeats;
         harm: &'static str, "text", "whether harm was found: yes, no or cannot tell";
-        worst: Option<&'static str>, "text", "the quantity with the worst harm, as in the table findings; null without harm";
+        worst: Option<String>, "text", "the quantity with the worst harm, as in the table findings; null without harm";
         headline: String, "text", "the fault, what the clients got, and what else matters most, in at most five sentences";
         sentence: String, "text",
             "all listed findings on one line, the most harmful first; the table findings has their numbers";
@@ -35,7 +35,7 @@ table_row! {
         /// Its place in the order of harm.
         rank: Harm,
         /// Title and description of each listed finding, and of the circumstances.
-        lines: Vec<(&'static str, String)>,
+        lines: Vec<(String, String)>,
         /// For an experiment without a fault: the label that its latency and throughput are compared with.
         against: Option<String>,
     }

@@ -38,7 +38,7 @@ pub struct LabelLevels<'a> {
 
 /// The names of the compared quantiles.
 pub const QUANTILES: [&str; 4] = ["p50", "p90", "p99", "p99_9"];
-const QUANTITIES: [Quantity; QUANTILES.len()] = [Quantity::Median, Quantity::P90, Quantity::P99, Quantity::P99_9];
+const QUANTITIES: [Quantity; QUANTILES.len()] = [Quantity::MEDIAN, Quantity::P90, Quantity::P99, Quantity::P99_9];
 
 /// Returns the levels of each selected run.
 pub fn by_run(analysis: &Analysis) -> Vec<LevelRow> {

@@ -43,7 +43,7 @@ impl<'a> ActionEffect<'a> {
         if faults.is_empty() || faults != after.time.in_force() || !before.findings.iter().any(Finding::is_harm) {
             return None;
         }
-        let outcome = if after.get(Quantity::Median).is_none_or(|median| median.level.is_none()) {
+        let outcome = if after.get(Quantity::MEDIAN).is_none_or(|median| median.level.is_none()) {
             ActionOutcome::Untested
         } else if after.findings.iter().any(Finding::is_harm) {
             ActionOutcome::Remained
@@ -53,10 +53,10 @@ impl<'a> ActionEffect<'a> {
             ActionOutcome::Unknown
         };
         let changes = [
-            Quantity::Throughput,
-            Quantity::PinnedThroughput,
-            Quantity::Failed,
-            Quantity::Median,
+            Quantity::THROUGHPUT,
+            Quantity::PINNED_THROUGHPUT,
+            Quantity::FAILED,
+            Quantity::MEDIAN,
             Quantity::P99,
             Quantity::P90,
         ]

@@ -21,25 +21,26 @@ pub(super) fn holds(findings: &[&Finding], assessment: &Assessment) -> bool {
 }
 
 fn may_hide_failures(finding: &Finding) -> bool {
-    finding.quantity == Quantity::Failed && finding.level.as_ref().is_some_and(Level::is_lower_bound)
+    finding.quantity == Quantity::FAILED && finding.level.as_ref().is_some_and(Level::is_lower_bound)
 }
 
 /// Whether requests were compared with a reference, and both are good evidence.
 pub(super) fn is_compared<'a>(findings: impl IntoIterator<Item = &'a Finding> + Clone) -> bool {
-    findings.clone().into_iter().any(|finding| finding.quantity == Quantity::Median && finding.ratio.is_some())
+    findings.clone().into_iter().any(|finding| finding.quantity == Quantity::MEDIAN && finding.ratio.is_some())
         && !findings.into_iter().any(Finding::has_bad_evidence)
 }
 
 /// Whether a finding stands against an all-clear.
 pub(super) fn points_to_harm(finding: &Finding) -> bool {
-    let has_failures = matches!(finding.quantity, Quantity::Failed | Quantity::FailedAfter) && finding.severity() > 0.0;
+    let has_failures =
+        [Quantity::FAILED, Quantity::FAILED.after()].contains(&finding.quantity) && finding.severity() > 0.0;
     // Without an interval, nothing shows that this is chance. Healthy tails differ more, and are suspect from x2 on.
     let is_unexplained =
-        matches!(finding.quantity, Quantity::Median | Quantity::Throughput | Quantity::PinnedThroughput)
+        matches!(finding.quantity, Quantity::MEDIAN | Quantity::THROUGHPUT | Quantity::PINNED_THROUGHPUT)
             && finding.ratio.is_some_and(|ratio| ratio.interval.is_none())
             && finding.severity() > MARGIN;
     // Stalls cost throughput, and also widen the interval of a single run.
-    let is_single_loss = finding.quantity == Quantity::Throughput
+    let is_single_loss = finding.quantity == Quantity::THROUGHPUT
         && finding.runs == 1
         && finding.ratio.is_some()
         && finding.severity() > MARGIN;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::all_clear::points_to_harm;
 use crate::compare::{Answer, Assessment, Doubt, Finding};
-use crate::observe::Quantity;
 use crate::observe::distortion::Distortion;
+use crate::observe::{Measure, Quantity};
 
 /// A disturbed reference looks slower than it was, so only harm stands against it. The other answers come from
 /// `undisturbed`, which compares the same runs with the undisturbed repeats and seconds of the reference.
@@ -21,7 +21,7 @@ pub(crate) fn correct_for_reference(assessment: &mut Assessment, undisturbed: &A
 
 fn correct(findings: &mut [Finding], undisturbed: &[Finding], doubt: Doubt) {
     let find = |quantity| undisturbed.iter().find(|found| found.quantity == quantity && found.reference.is_some());
-    let has_undisturbed_reference = find(Quantity::Median).is_some();
+    let has_undisturbed_reference = find(Quantity::MEDIAN).is_some();
     for finding in findings.iter_mut().filter(|finding| !matches!(finding.answer, Answer::Worse(_))) {
         if is_robust_to_stalls(finding.quantity) {
             if !has_undisturbed_reference && matches!(finding.answer, Answer::Unchanged { .. }) {
@@ -43,19 +43,19 @@ fn correct(findings: &mut [Finding], undisturbed: &[Finding], doubt: Doubt) {
 
 /// Whether a quantity is measured against the usual level of the reference, which a few slow seconds do not change.
 fn is_robust_to_stalls(quantity: Quantity) -> bool {
-    use Quantity::{ClientsNotRecovered, Commit, Fsync, OtherLinks, Recovery};
-    matches!(quantity.measure(), Recovery | ClientsNotRecovered | Fsync | Commit | OtherLinks)
+    use Measure::{ClientsNotRecovered, Commit, Fsync, OtherLinks, Recovery};
+    matches!(quantity.measure, Recovery | ClientsNotRecovered | Fsync | Commit | OtherLinks)
 }
 
 /// Whether a faster reference could have given a worse answer.
 fn depends_on_reference(finding: &Finding) -> bool {
     let (Some(level), Some(reference)) = (&finding.level, &finding.reference) else { return false };
     match finding.quantity {
-        Quantity::AchievedRate => level.lost_rate().is_some(),
+        Quantity::ACHIEVED_RATE => level.lost_rate().is_some(),
         quantity if quantity.is_failed_share() => {
             reference.events() > 0 && (level.events() > 0 || finding.answer.is_change())
         }
-        quantity if quantity.measure() == Quantity::Slowest => finding.answer.doubt().is_some(),
+        quantity if quantity.measure == Measure::Slowest => finding.answer.doubt().is_some(),
         quantity => quantity.is_ratio(),
     }
 }

@@ -55,7 +55,7 @@ pub(super) fn find<'a>(evidence: &'a Evidence<'_>, measurement: &Measurement<'_>
 }
 
 fn median(findings: &[Finding]) -> Option<&Finding> {
-    findings.iter().find(|finding| finding.quantity == Quantity::Median)
+    findings.iter().find(|finding| finding.quantity == Quantity::MEDIAN)
 }
 
 /// Whether a fault lasts from the start of its run, and no run can stand for the time without it.

@@ -52,7 +52,7 @@ impl<'a> WhoWasHurt<'a> {
 
 fn hurt_outcomes(split: &Split) -> Vec<GroupOutcome<'_>> {
     let mut outcomes: Vec<_> = failures(&split.hurt).into_iter().collect();
-    if split.measure != Quantity::Failed {
+    if split.measure != Quantity::FAILED {
         // Next to the failures of a whole side, the latency of a part of it would confuse.
         let latency = worst_latency(&split.hurt, split.measure)
             .filter(|worst| outcomes.is_empty() || worst.is_upper_limit || !worst.is_worst_of_several);
@@ -67,7 +67,7 @@ fn hurt_outcomes(split: &Split) -> Vec<GroupOutcome<'_>> {
 /// The other groups may have suffered too.
 fn other_outcomes(split: &Split) -> Vec<GroupOutcome<'_>> {
     let groups = &split.others;
-    let measure = if split.measure == Quantity::Failed { Quantity::Median } else { split.measure };
+    let measure = if split.measure == Quantity::FAILED { Quantity::MEDIAN } else { split.measure };
     let is_clear =
         groups.iter().all(|group| is_compared(&group.findings) && !group.findings.iter().any(points_to_harm));
     if split.has_reference && is_clear {
@@ -128,15 +128,15 @@ fn is_exact(finding: &Finding) -> bool {
 }
 
 fn failures(groups: &[GroupFindings]) -> Option<GroupOutcome<'static>> {
-    let failed: u64 = groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::events).sum();
-    let references = groups.iter().filter_map(|group| group.get(Quantity::Failed)?.reference.as_ref());
+    let failed: u64 = groups.iter().filter_map(|group| group.level(Quantity::FAILED)).map(Level::events).sum();
+    let references = groups.iter().filter_map(|group| group.get(Quantity::FAILED)?.reference.as_ref());
     let usual = references.clone().map(Level::events).sum::<u64>() as f64
         / references.map(Level::count).sum::<u64>().max(1) as f64;
     (failed > 0).then(|| GroupOutcome::Failed { share: failed as f64 / count(groups) as f64, usual })
 }
 
 fn count(groups: &[GroupFindings]) -> u64 {
-    groups.iter().filter_map(|group| group.level(Quantity::Failed)).map(Level::count).sum()
+    groups.iter().filter_map(|group| group.level(Quantity::FAILED)).map(Level::count).sum()
 }
 
 #[cfg(test)]

@@ -87,10 +87,10 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     statements.extend(pinned_clients(evidence));
     statements.extend((!doubtful.is_empty()).then_some(Statement::Doubt(doubtful)));
     statements.extend(WhoWasHurt::find(&findings).map(Statement::WhoWasHurt));
-    statements.extend(remarks(&findings, &[Quantity::Alerts]));
+    statements.extend(remarks(&findings, &[Quantity::ALERTS]));
     statements.extend(action.map(Statement::Action));
-    statements.extend(find(&harms, Quantity::GapDuring).map(Statement::Outage));
-    statements.extend(find(&harms, Quantity::LongestGap).map(Statement::Outage));
+    statements.extend(find(&harms, Quantity::GAP_DURING).map(Statement::Outage));
+    statements.extend(find(&harms, Quantity::LONGEST_GAP).map(Statement::Outage));
     // It follows the harm that it may explain.
     let mut disturbance = Disturbance::find(evidence);
     statements.extend(disturbance.take_if(|found| found.is_about_requests()).map(Statement::Disturbance));
@@ -111,10 +111,10 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     statements.extend(before_fault(&findings));
     statements.extend(all_clear);
     statements.extend(variants::comparisons(evidence.variants).into_iter().map(Statement::Comparison));
-    statements.extend(remarks(&findings, &[Quantity::StaleReads, Quantity::Snapshots]));
-    let has_slow_group = find(&harms, Quantity::GroupMedian).is_some();
-    let is_pinned = find(&findings, Quantity::PinnedThroughput).is_some();
-    if has_slow_group && !is_pinned && find(&findings, Quantity::Throughput).is_some_and(Finding::is_harm) {
+    statements.extend(remarks(&findings, &[Quantity::STALE_READS, Quantity::SNAPSHOTS]));
+    let has_slow_group = find(&harms, Quantity::GROUP_MEDIAN).is_some();
+    let is_pinned = find(&findings, Quantity::PINNED_THROUGHPUT).is_some();
+    if has_slow_group && !is_pinned && find(&findings, Quantity::THROUGHPUT).is_some_and(Finding::is_harm) {
         statements.push(Statement::ClosedLoopWaits);
     }
     statements
@@ -129,8 +129,8 @@ fn leader_stayed<'a>(evidence: &Evidence<'_>, findings: &[&'a Finding], harms: &
     let was_leader_hit = !evidence.runs.is_empty() && evidence.runs.iter().all(hits_leader);
     let has_harm = harms.iter().any(|harm| harm.quantity.is_about_requests());
     // A re-election has its own statement.
-    let has_election = find(harms, Quantity::Reelections).is_some();
-    let changes = find(findings, Quantity::LeaderChanges)?;
+    let has_election = find(harms, Quantity::REELECTIONS).is_some();
+    let changes = find(findings, Quantity::LEADER_CHANGES)?;
     let has_stayed = matches!(changes.answer, Answer::Unchanged { .. });
     (was_leader_hit && has_harm && has_stayed && !has_election).then_some(changes)
 }
@@ -142,7 +142,7 @@ fn hits_leader(run: &RunContext<'_>) -> bool {
 
 /// Whether the slowest member's clients got less than half of an even share of the throughput.
 fn is_far_behind(pinned: &Finding, findings: &[&Finding], members: usize) -> bool {
-    let total = find(findings, Quantity::Throughput).and_then(|total| total.level.as_ref());
+    let total = find(findings, Quantity::THROUGHPUT).and_then(|total| total.level.as_ref());
     pinned.level.as_ref().zip(total).is_none_or(|(own, total)| 2.0 * own.value * (members as f64) < total.value)
 }
 
@@ -150,8 +150,8 @@ fn pinned_clients<'a>(evidence: &'a Evidence<'_>) -> Option<Statement<'a>> {
     let assessment = evidence.assessment;
     let stretch = StretchFindings::worst_pinned(&assessment.stretches).map(|(stretch, _)| stretch);
     let findings = &stretch.map_or(&assessment.findings, |stretch| &stretch.findings).iter().collect::<Vec<_>>();
-    let pinned = find(findings, Quantity::PinnedThroughput)?;
-    let is_like_total = find(findings, Quantity::Throughput)
+    let pinned = find(findings, Quantity::PINNED_THROUGHPUT)?;
+    let is_like_total = find(findings, Quantity::THROUGHPUT)
         .is_some_and(|total| total.is_harm() && pinned.severity() <= MARGIN * total.severity());
     let members = evidence.runs.first().map_or(1, |run| run.manifest.cluster.members.len());
     // Even in a healthy cluster, some member is the slowest.
@@ -176,17 +176,20 @@ fn incidents<'a>(findings: &[&'a Finding], harms: &[&'a Finding]) -> (Vec<Statem
 
 /// Returns the harms that no other statement has. Elections come early, because they often explain the rest.
 fn further_harms<'a>(incidents: Vec<&'a Finding>, harms: &[&'a Finding]) -> Vec<Statement<'a>> {
-    use Quantity::{
-        AchievedRate, FellBehind, GapDuring, GroupMedian, LeaderChanges, LongestGap, PinnedThroughput, Reelections,
-    };
+    const STATED: [Quantity; 6] = [
+        Quantity::GROUP_MEDIAN,
+        Quantity::PINNED_THROUGHPUT,
+        Quantity::LONGEST_GAP,
+        Quantity::GAP_DURING,
+        Quantity::ACHIEVED_RATE,
+        Quantity::FELL_BEHIND,
+    ];
     let mut others = harms.to_vec();
     others.retain(|harm| {
         let quantity = harm.quantity;
-        !quantity.is_incident()
-            && !Measurement::covers(quantity)
-            && !matches!(quantity, GroupMedian | PinnedThroughput | LongestGap | GapDuring | AchievedRate | FellBehind)
+        !quantity.is_incident() && !Measurement::covers(quantity) && !STATED.contains(&quantity)
     });
-    others.sort_by_key(|harm| !matches!(harm.quantity, LeaderChanges | Reelections));
+    others.sort_by_key(|harm| !matches!(harm.quantity, Quantity::LEADER_CHANGES | Quantity::REELECTIONS));
     [incidents, others].concat().chunks(HARMS_MAX).map(|harms| Statement::Findings(harms.to_vec())).collect()
 }
 
@@ -204,7 +207,7 @@ fn suspect<'a>(findings: &[&'a Finding], harms: &[&Finding]) -> Option<&'a Findi
     let suspect = findings.iter().find(|finding| {
         finding.is_suspect()
             && !Measurement::covers(finding.quantity)
-            && finding.quantity != Quantity::PinnedThroughput
+            && finding.quantity != Quantity::PINNED_THROUGHPUT
             && (finding.quantity.is_incident() || finding.answer.doubt() != Some(Doubt::Disturbed))
             && !is_implied(finding, harms)
             && !is_part_of_recovery(finding, findings)
@@ -219,8 +222,8 @@ fn all_clear<'a>(evidence: &Evidence<'_>, findings: &[&Finding]) -> Option<State
         return None;
     }
     let compared =
-        own.iter().copied().filter(|finding| finding.ratio.is_some() || finding.quantity == Quantity::Failed);
-    let margin = match find(&own, Quantity::Median)?.answer {
+        own.iter().copied().filter(|finding| finding.ratio.is_some() || finding.quantity == Quantity::FAILED);
+    let margin = match find(&own, Quantity::MEDIAN)?.answer {
         Answer::Unchanged { margin, .. } => Some(margin),
         _ => None,
     };
@@ -230,13 +233,13 @@ fn all_clear<'a>(evidence: &Evidence<'_>, findings: &[&Finding]) -> Option<State
 /// Returns what is no harm of a fault, but must not be missed.
 fn remarks<'a>(findings: &[&'a Finding], quantities: &[Quantity]) -> Option<Statement<'a>> {
     let mut remarks: Vec<_> = quantities.iter().filter_map(|&quantity| find(findings, quantity)).collect();
-    remarks.retain(|remark| remark.quantity == Quantity::Alerts || matches!(remark.answer, Answer::Worse(_)));
+    remarks.retain(|remark| remark.quantity == Quantity::ALERTS || matches!(remark.answer, Answer::Worse(_)));
     (!remarks.is_empty()).then_some(Statement::Findings(remarks))
 }
 
 /// The measurement has the earlier failures of the recorder's requests.
 fn before_fault<'a>(findings: &[&Finding]) -> Option<Statement<'a>> {
-    let others = findings.iter().filter(|finding| finding.quantity != Quantity::Failed);
+    let others = findings.iter().filter(|finding| finding.quantity != Quantity::FAILED);
     let mut earlier: Vec<_> = others.filter_map(|finding| finding.before_fault()).collect();
     earlier.sort_by_key(|finding| finding.quantity);
     earlier.truncate(HARMS_MAX);

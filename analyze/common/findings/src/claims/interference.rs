@@ -8,8 +8,8 @@ use super::relevance::{distinct, distinct_harms, is_late};
 use super::{Evidence, RunContext};
 use crate::compare::{Assessment, Certainty, Doubt, Finding};
 use crate::observe::distortion::Distortion;
-use crate::observe::quantity::Scale;
-use crate::observe::{MARGIN, Quantity, Unit};
+use crate::observe::entry::Scale;
+use crate::observe::{MARGIN, Measure, Quantity, Unit};
 
 /// A request meets a delay up to this often: when it is forwarded, replicated, committed and answered.
 const DELAYS_MAX: f64 = 4.0;
@@ -62,7 +62,7 @@ impl Disturbance {
             return (is_withdrawn && harms.is_empty()).then_some(Self::SlowBefore);
         }
         // Slow baselines can only hide a slowdown, and one of most requests was found all the same.
-        let is_slower = findings.iter().any(|finding| finding.is_harm() && finding.quantity == Quantity::Median);
+        let is_slower = findings.iter().any(|finding| finding.is_harm() && finding.quantity == Quantity::MEDIAN);
         (!is_slower && (is_withdrawn || !harms.is_empty())).then_some(Self::SlowBaselines)
     }
 
@@ -94,7 +94,8 @@ pub(crate) fn withdraw_explained_harms(assessment: &mut Assessment, runs: &[RunC
 }
 
 fn is_event(quantity: Quantity) -> bool {
-    quantity.measure().is_incident() || matches!(quantity, Quantity::LeaderChanges | Quantity::Reelections)
+    Quantity::new(quantity.measure).is_incident()
+        || matches!(quantity, Quantity::LEADER_CHANGES | Quantity::REELECTIONS)
 }
 
 fn is_disturbed(run: &Manifest) -> bool {
@@ -105,7 +106,7 @@ fn may_explain(harm: &Finding, runs: &[RunContext<'_>], findings: &[&Finding]) -
     let distortions: Vec<_> = runs.iter().map(find_distortion).collect();
     let spared: Vec<usize> = (0..runs.len()).filter(|&index| !can_have_met(harm, &distortions[index])).collect();
     // No load excuses a wrong answer.
-    if harm.quantity == Quantity::WrongAnswers
+    if harm.quantity == Quantity::WRONG_ANSWERS
         || spared.len() == runs.len()
         || !spared.into_iter().all(|index| lacks_effect(harm, index, runs.len()))
     {
@@ -124,10 +125,10 @@ fn can_have_met(harm: &Finding, distortion: &Distortion) -> bool {
     let is_during = harm.quantity.is_about_requests() && !is_late(harm);
     let end_ns = if is_during { distortion.fault_ns.end } else { distortion.end_ns };
     let harmed_share = match harm.quantity {
-        Quantity::Median => 0.5,
-        Quantity::Failed => harm.severity(),
+        Quantity::MEDIAN => 0.5,
+        Quantity::FAILED => harm.severity(),
         // At most, the clients got nothing done meanwhile.
-        Quantity::Throughput | Quantity::AchievedRate => (1.0 - 1.0 / harm.severity()).max(0.0),
+        Quantity::THROUGHPUT | Quantity::ACHIEVED_RATE => (1.0 - 1.0 / harm.severity()).max(0.0),
         _ => 0.0,
     };
     2.0 * distortion.disturbed_share(&(distortion.fault_ns.start..end_ns)) > harmed_share
@@ -140,9 +141,9 @@ fn lacks_effect(harm: &Finding, index: usize, count: usize) -> bool {
     match (harm.quantity.scale(), &harm.reference) {
         (Scale::Ratio { .. }, Some(reference)) => {
             let usual = if reference.runs() == count { reference.observations[index].value } else { reference.value };
-            match harm.quantity.measure() {
-                Quantity::Throughput => value * MARGIN >= usual,
-                Quantity::Median => value <= usual * MARGIN,
+            match harm.quantity.measure {
+                _ if harm.quantity.is_lower_worse() => value * MARGIN >= usual,
+                Measure::Median if harm.quantity.is_about_requests() => value <= usual * MARGIN,
                 _ => value <= usual * TAIL_MARGIN,
             }
         }
@@ -166,10 +167,12 @@ fn may_be_due_to_fault(harm: &Finding, run: &RunContext<'_>, findings: &[&Findin
         };
     }
     let most_ms = DELAYS_MAX * delay_ms;
-    match harm.quantity.measure() {
+    match harm.quantity.measure {
         // A closed loop is as slow as its requests.
-        Quantity::Throughput => findings.iter().any(|latency| latency.may_be_harm() && adds_at_most(latency, most_ms)),
-        Quantity::Failed => most_ms >= run.manifest.spec.workload.deadline_ms as f64,
+        _ if harm.quantity.is_lower_worse() => {
+            findings.iter().any(|latency| latency.may_be_harm() && adds_at_most(latency, most_ms))
+        }
+        Measure::Failed => most_ms >= run.manifest.spec.workload.deadline_ms as f64,
         _ => most_ms >= ELECTION_TIMEOUT_MS || adds_at_most(harm, most_ms),
     }
 }

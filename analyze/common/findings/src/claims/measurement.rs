@@ -3,10 +3,10 @@
 use super::all_clear::points_to_harm;
 use crate::compare::{Answer, Assessment, Doubt, Finding, StretchFindings};
 use crate::observe::stretches::StretchTime;
-use crate::observe::{MARGIN, Quantity};
+use crate::observe::{MARGIN, Period, Quantity};
 
 /// A closed loop begins with its throughput. An open loop has none, and so begins with its failures.
-const ORDER: [Quantity; 5] = [Quantity::Throughput, Quantity::Failed, Quantity::Median, Quantity::P99, Quantity::P90];
+const ORDER: [Quantity; 5] = [Quantity::THROUGHPUT, Quantity::FAILED, Quantity::MEDIAN, Quantity::P99, Quantity::P90];
 
 /// What the clients got.
 #[derive(Debug, Clone)]
@@ -34,26 +34,26 @@ impl<'a> Measurement<'a> {
 
     fn from_findings(all: &'a [Finding]) -> Self {
         let get = |quantity| all.iter().find(|finding| finding.quantity == quantity && finding.level.is_some());
-        let median = get(Quantity::Median).and_then(|median| median.level.as_ref());
-        let is_closed_loop = get(Quantity::Throughput).is_some();
+        let median = get(Quantity::MEDIAN).and_then(|median| median.level.as_ref());
+        let is_closed_loop = get(Quantity::THROUGHPUT).is_some();
         let findings = ORDER.into_iter().filter_map(get).filter(|finding| match finding.quantity {
-            Quantity::Throughput => true,
-            Quantity::Failed => !is_closed_loop || finding.severity() > 0.0,
+            Quantity::THROUGHPUT => true,
+            Quantity::FAILED => !is_closed_loop || finding.severity() > 0.0,
             // Requests that failed immediately have no latency.
             _ if finding.level.as_ref().is_some_and(|level| level.has_failed_early()) => false,
-            Quantity::Median => true,
+            Quantity::MEDIAN => true,
             _ => median.is_some_and(|median| !median.is_lower_bound() && median.count() > 1),
         });
         Self {
             findings: findings.collect(),
             stretch: None,
-            lacks_requests: median.is_none() && get(Quantity::Failed).is_none(),
-            has_later_failures: get(Quantity::FailedAfter).is_some_and(|failed| failed.severity() > 0.0),
+            lacks_requests: median.is_none() && get(Quantity::FAILED).is_none(),
+            has_later_failures: get(Quantity::FAILED.after()).is_some_and(|failed| failed.severity() > 0.0),
         }
     }
 
     pub(crate) fn has_failures(&self) -> bool {
-        self.findings.iter().any(|finding| finding.quantity == Quantity::Failed && finding.severity() > 0.0)
+        self.findings.iter().any(|finding| finding.quantity == Quantity::FAILED && finding.severity() > 0.0)
     }
 
     pub(super) fn shows_harm(&self) -> bool {
@@ -73,12 +73,12 @@ impl<'a> Measurement<'a> {
     pub(crate) fn may_be_chance(&self, finding: &Finding) -> bool {
         use Doubt::{RunsVary, TooFewOperations, TooFewRuns, WithinNoise};
         let is_exact = finding.level.as_ref().is_some_and(|level| !level.is_lower_bound());
-        let suggests_change = finding.quantity == Quantity::Throughput || finding.severity().ln().abs() > MARGIN.ln();
+        let suggests_change = finding.quantity == Quantity::THROUGHPUT || finding.severity().ln().abs() > MARGIN.ln();
         let is_open = matches!(
             finding.answer,
             Answer::CannotTell { doubt: RunsVary | TooFewOperations | TooFewRuns | WithinNoise, .. }
         );
-        let median = self.findings.iter().find(|median| median.quantity == Quantity::Median && median.is_harm());
+        let median = self.findings.iter().find(|median| median.quantity == Quantity::MEDIAN && median.is_harm());
         let is_overtaken = matches!(finding.quantity, Quantity::P99 | Quantity::P90)
             && median
                 .and_then(|median| median.level.as_ref())
@@ -89,6 +89,6 @@ impl<'a> Measurement<'a> {
 
     /// Whether a measurement already stands for a quantity.
     pub(super) fn covers(quantity: Quantity) -> bool {
-        ORDER.contains(&quantity) || quantity.is_of_stretch()
+        ORDER.contains(&quantity) || quantity.period == Period::Stretch
     }
 }

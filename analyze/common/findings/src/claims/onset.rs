@@ -9,7 +9,7 @@ use crate::compare::design::group;
 use crate::compare::series::{Series, Step};
 use crate::compare::variants::random_kind;
 use crate::compare::{Finding, Level};
-use crate::observe::Quantity;
+use crate::observe::{Measure, Period, Quantity, Subject};
 
 /// A kind of harm whose beginning is named. The most serious is last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,18 +36,16 @@ impl Symptom {
 
     fn from_finding(finding: &Finding) -> Option<Self> {
         let quantity = finding.quantity;
-        match quantity.measure() {
+        match quantity.measure {
             _ if quantity.is_app() => None,
-            Quantity::Failed if quantity == Quantity::FailedAfter => Some(Self::LateFailures),
-            Quantity::Failed => Some(Self::Failures),
-            _ if matches!(quantity, Quantity::PinnedThroughput | Quantity::StretchPinnedThroughput) => {
-                Some(Self::MemberThroughput)
-            }
-            Quantity::Throughput | Quantity::FellBehind => Some(Self::Throughput),
-            Quantity::LeaderChanges => Some(Self::LeaderChange),
+            Measure::Failed if quantity.period == Period::After => Some(Self::LateFailures),
+            Measure::Failed => Some(Self::Failures),
+            Measure::Throughput if quantity.subject == Subject::PinnedClients => Some(Self::MemberThroughput),
+            Measure::Throughput | Measure::AchievedRate | Measure::FellBehind => Some(Self::Throughput),
+            Measure::LeaderChanges => Some(Self::LeaderChange),
             // Requests that failed immediately did not wait.
             _ if finding.level.as_ref().is_some_and(Level::has_failed_early) => None,
-            _ if quantity.quantile().is_some() && quantity == quantity.during() => Some(Self::Latency),
+            _ if quantity.quantile().is_some() && !quantity.is_measured_again() => Some(Self::Latency),
             _ => None,
         }
     }
@@ -60,7 +58,7 @@ impl Symptom {
     fn find_harm<'a>(self, step: &Step<'a>) -> Option<&'a Finding> {
         let harms = self.findings(step).filter(|finding| finding.is_harm());
         let is_shown = |harm: &Finding| {
-            matches!(harm.quantity, Quantity::Median | Quantity::P99 | Quantity::Throughput | Quantity::AchievedRate)
+            matches!(harm.quantity, Quantity::MEDIAN | Quantity::P99 | Quantity::THROUGHPUT | Quantity::ACHIEVED_RATE)
         };
         harms.max_by(|a, b| is_shown(a).cmp(&is_shown(b)).then(a.severity().total_cmp(&b.severity())))
     }
@@ -71,12 +69,12 @@ impl Symptom {
 pub(crate) fn other_harms<'a>(step: &Step<'a>) -> Vec<&'a Finding> {
     let is_other = |harm: &&Finding| match harm.quantity {
         quantity if quantity.is_incident() => true,
-        Quantity::Slowest => Symptom::Latency.find_harm(step).is_none(),
-        Quantity::MedianAfter => {
-            !step.findings().any(|other| other.quantity == Quantity::ClientsNotRecovered && other.is_harm())
+        Quantity::SLOWEST => Symptom::Latency.find_harm(step).is_none(),
+        quantity if quantity == Quantity::MEDIAN.after() => {
+            !step.findings().any(|other| other.quantity == Quantity::CLIENTS_NOT_RECOVERED && other.is_harm())
         }
         quantity => {
-            Symptom::from_finding(harm).is_none() && (quantity.quantile().is_none() || quantity != quantity.during())
+            Symptom::from_finding(harm).is_none() && (quantity.quantile().is_none() || quantity.is_measured_again())
         }
     };
     let kinds = step.parts.iter().flat_map(|part| {

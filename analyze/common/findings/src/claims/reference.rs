@@ -19,8 +19,8 @@ impl FailingReference {
         for finding in findings.into_iter().filter(|finding| !finding.compares_variants) {
             let references = finding.reference.iter().flat_map(|reference| &reference.observations);
             match finding.quantity {
-                Quantity::AchievedRate => rates.extend(references.filter_map(|reference| reference.rate)),
-                Quantity::Failed => failures.extend(references.cloned()),
+                Quantity::ACHIEVED_RATE => rates.extend(references.filter_map(|reference| reference.rate)),
+                Quantity::FAILED => failures.extend(references.cloned()),
                 _ => {}
             }
         }
@@ -29,14 +29,14 @@ impl FailingReference {
 
     /// Examines a single time without a fault.
     pub(crate) fn from_observations(reference: &Observations) -> Option<Self> {
-        let rate = reference.get(Quantity::AchievedRate).and_then(|achieved| achieved.rate);
-        Self::new(rate.into_iter().collect(), reference.get(Quantity::Failed).cloned().into_iter().collect())
+        let rate = reference.get(Quantity::ACHIEVED_RATE).and_then(|achieved| achieved.rate);
+        Self::new(rate.into_iter().collect(), reference.get(Quantity::FAILED).cloned().into_iter().collect())
     }
 
     fn new(mut rates: Vec<Rate>, failed_shares: Vec<Observation>) -> Option<Self> {
         rates.retain(|rate| rate.is_lost);
         let rate = Rate::pool(&rates);
-        let failures = Level::new(Quantity::Failed, failed_shares).filter(|failures| failures.events() > 0);
+        let failures = Level::new(Quantity::FAILED, failed_shares).filter(|failures| failures.events() > 0);
         (rate.is_some() || failures.is_some()).then_some(Self { rate, failures })
     }
 }

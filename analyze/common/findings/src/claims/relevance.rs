@@ -3,47 +3,12 @@
 use std::collections::BTreeSet;
 
 use crate::compare::{Answer, Finding, Level};
-use crate::observe::{Period, Quantity};
+use crate::observe::{Measure, Moment, Period, Quantity, Subject};
 
 /// Whether a finding gets a line. Those about rare events get one only if there is something to report.
 pub(crate) fn is_listed(finding: &Finding) -> bool {
-    use Quantity::*;
-    let is_routine = matches!(
-        finding.quantity,
-        WrongAnswers
-            | AppOverlap
-            | AppExits
-            | AppInactive
-            | AppFailovers
-            | AppEvents
-            | AppFailed
-            | AppP99
-            | AppP90
-            | AppThroughput
-            | AppRecovery
-            | AppMedian
-            | LockLost
-            | LeasesLost
-            | Failed
-            | P99
-            | P90
-            | Median
-            | Throughput
-            | GroupMedian
-            | PinnedThroughput
-            | MemberAway
-            | WatchLate
-            | WatchDelay
-            | Cpu
-            | CpuPerRequest
-            | PeakMemory
-            | Alerts
-            | StaleReads
-            | LeaderChanges
-            | Recovery
-            | Fsync
-    );
-    let is_better = matches!(finding.answer, Answer::Better(_)) && finding.quantity.measure() != Median;
+    let is_routine = finding.quantity.is_routine();
+    let is_better = matches!(finding.answer, Answer::Better(_)) && finding.quantity.measure != Measure::Median;
     is_routine || is_better || finding.is_suspect() || matches!(finding.answer, Answer::Worse(_) | Answer::FellShort)
 }
 
@@ -51,12 +16,12 @@ pub(crate) fn is_listed(finding: &Finding) -> bool {
 pub(crate) fn is_redundant(finding: &Finding, findings: &[Finding]) -> bool {
     let worse = findings.iter().take_while(|other| other.is_harm() && other.quantity != finding.quantity);
     let alike: Vec<_> = worse.filter(|other| other.quantity.is_app() == finding.quantity.is_app()).collect();
-    match finding.quantity.measure() {
+    match finding.quantity.measure {
         _ if finding.compares_variants => false,
         // Each stretch has a line.
-        _ if finding.quantity.is_of_stretch() => true,
-        Quantity::FellBehind => !alike.is_empty(),
-        Quantity::Slowest => is_implied(finding, &alike),
+        _ if finding.quantity.period == Period::Stretch => true,
+        Measure::FellBehind => !alike.is_empty(),
+        Measure::Slowest => is_implied(finding, &alike),
         _ => finding.level.as_ref().is_some_and(Level::has_failed_early),
     }
 }
@@ -79,40 +44,38 @@ pub(super) fn distinct<'a>(findings: &[&'a Finding], is_harm: impl Fn(&Finding) 
 
 /// Returns one quantity for all those whose harm a summary counts as one kind.
 pub(crate) fn harm_kind(quantity: Quantity) -> Quantity {
-    use Quantity::*;
-    match quantity {
-        GapDuring => LongestGap,
-        AppGapDuring => AppLongestGap,
-        MedianAfter | SlowestAfter => Recovery,
-        AppMedianAfter | AppSlowestAfter => AppRecovery,
-        AppP90 | AppMedian | AppSlowest => AppP99,
-        WatchDelay | WatchMedian | WatchP99 | WatchP90 => WatchLate,
-        other => other,
-    }
+    let measure = match quantity.measure {
+        _ if quantity.subject == Subject::Watches && !quantity.is_incident() => Measure::WatchLate,
+        Measure::LongestGap => Measure::LongestGap,
+        Measure::Median | Measure::Slowest if quantity.period == Period::After => Measure::Recovery,
+        Measure::P90 | Measure::Median | Measure::Slowest if quantity.is_app() => Measure::P99,
+        _ => return quantity,
+    };
+    Quantity::new(measure).with_subject(quantity.subject)
 }
 
 /// Whether a finding says nothing new, such as the timeout of failed requests, or the slowest of many slow ones.
 pub(crate) fn is_implied(finding: &Finding, harms: &[&Finding]) -> bool {
     let Some(level) = &finding.level else { return false };
     let repetitions = [
-        (Quantity::MemberNotRecovered, Quantity::CatchUp),
-        (Quantity::ClientsNotRecovered, Quantity::Recovery),
-        (Quantity::WatchLate, Quantity::WatchDelay),
+        (Quantity::MEMBER_NOT_RECOVERED, Quantity::CATCH_UP),
+        (Quantity::CLIENTS_NOT_RECOVERED, Quantity::RECOVERY),
+        (Quantity::WATCH_LATE, Quantity::WATCH_DELAY),
     ];
     // It gets a separate sentence.
-    if matches!(finding.quantity, Quantity::AchievedRate | Quantity::FellBehind) {
+    if matches!(finding.quantity, Quantity::ACHIEVED_RATE | Quantity::FELL_BEHIND) {
         return !harms.is_empty();
     }
     if harms.iter().any(|harm| {
         repetitions.contains(&(harm.quantity, finding.quantity))
             || (finding.quantity.is_watch_percentile()
-                && matches!(harm.quantity, Quantity::WatchLate | Quantity::WatchMedian))
+                && [Quantity::WATCH_LATE, Quantity::MEDIAN.with_subject(Subject::Watches)].contains(&harm.quantity))
             || harm.split.as_ref().is_some_and(|split| split.covers(finding.quantity))
     }) {
         return true;
     }
     let mut others = harms.iter().filter(|harm| harm.quantity.is_about_requests() && is_late(harm) == is_late(finding));
-    let is_slowest = finding.quantity.measure() == Quantity::Slowest;
+    let is_slowest = finding.quantity.measure == Measure::Slowest;
     others.any(|harm| {
         if harm.quantity.is_failed_share() {
             (is_slowest || finding.quantity.quantile().is_some()) && level.is_lower_bound()
@@ -127,19 +90,16 @@ pub(crate) fn is_implied(finding: &Finding, harms: &[&Finding]) -> bool {
 /// Whether a latency after the fault is explained by a slow recovery, and so would wrongly look lasting.
 pub(crate) fn is_part_of_recovery(finding: &Finding, findings: &[&Finding]) -> bool {
     let quantity = finding.quantity;
-    let mut recoveries =
-        findings.iter().filter(|other| other.is_harm() && other.quantity.measure() == Quantity::Recovery);
-    quantity != quantity.during()
-        && quantity.measure() == Quantity::Median
+    let mut recoveries = findings.iter().filter(|other| other.is_harm() && other.quantity.measure == Measure::Recovery);
+    quantity.is_measured_again()
+        && quantity.measure == Measure::Median
         && recoveries.any(|recovery| recovery.level.as_ref().is_some_and(|level| !level.is_lower_bound()))
 }
 
 /// Whether a harm began only when the fault had ended.
 pub(crate) fn is_late(finding: &Finding) -> bool {
-    use Quantity::{CatchUp, ClientsNotRecovered, MemberNotRecovered, Recovery};
-    finding.quantity != finding.quantity.during()
-        || matches!(finding.quantity.measure(), CatchUp | ClientsNotRecovered | MemberNotRecovered | Recovery)
-        || finding.level.as_ref().map(Level::periods).is_some_and(|periods| periods.first() > Some(&Period::During))
+    finding.quantity.period == Period::After
+        || finding.level.as_ref().map(Level::moments).is_some_and(|moments| moments.first() > Some(&Moment::During))
 }
 
 /// Returns the listed quantities of which the runs do not tell whether they changed.

@@ -115,7 +115,7 @@ fn to_variant(step: &Step<'_>, absent: &[AbsentRun]) -> Variant {
     let factors = step.factors();
     let mut runs: Vec<_> = step.parts.iter().flat_map(|part| part.observations.clone()).collect();
     // The recorder does not look for these, and a summary names them as incidents.
-    runs.iter_mut().for_each(|run| run.remove(Quantity::WrongAnswers));
+    runs.iter_mut().for_each(|run| run.remove(Quantity::WRONG_ANSWERS));
     Variant {
         name: factors.label.clone(),
         runs,

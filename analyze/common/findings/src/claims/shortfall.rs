@@ -19,8 +19,8 @@ impl<'a> Shortfall<'a> {
         let find = |quantity| findings.iter().copied().find(|finding| finding.quantity == quantity);
         // Without any response, it is an outage.
         let has_responses =
-            find(Quantity::AchievedRate).and_then(|rate| rate.level.as_ref()).is_none_or(|level| level.value > 0.0);
-        let [lost_throughput, fell_behind] = [Quantity::AchievedRate, Quantity::FellBehind]
+            find(Quantity::ACHIEVED_RATE).and_then(|rate| rate.level.as_ref()).is_none_or(|level| level.value > 0.0);
+        let [lost_throughput, fell_behind] = [Quantity::ACHIEVED_RATE, Quantity::FELL_BEHIND]
             .map(|quantity| find(quantity).filter(|finding| finding.is_harm() && has_responses));
         let late_responses = LateResponses::find(findings.iter().copied());
         (lost_throughput.or(fell_behind).is_some() || late_responses.is_some()).then_some(Self {
@@ -43,7 +43,7 @@ pub struct LateResponses {
 impl LateResponses {
     /// Returns `None` unless some run had many.
     pub fn find<'a>(findings: impl Iterator<Item = &'a Finding>) -> Option<Self> {
-        let failures = findings.filter(|finding| finding.quantity == Quantity::Failed);
+        let failures = findings.filter(|finding| finding.quantity == Quantity::FAILED);
         let rates: Vec<_> = failures.flat_map(|finding| &finding.level).flat_map(|level| level.rates()).collect();
         let shares: Vec<_> =
             rates.iter().map(|rate| rate.after_fault_share).filter(|share| *share >= AFTER_FAULT_SHARE_MIN).collect();

@@ -2,7 +2,7 @@
 
 use crate::claims::relevance::distinct_harms;
 use crate::compare::{Finding, Level};
-use crate::observe::Quantity;
+use crate::observe::{Measure, Quantity};
 
 /// An application that neither exited, nor failed over, nor failed more requests than usual.
 #[derive(Debug, Default)]
@@ -23,21 +23,29 @@ impl<'a> Survival<'a> {
     /// Returns `None` if there is no application, or if it did not survive.
     pub(super) fn from_findings(findings: &[&'a Finding]) -> Option<Self> {
         let has_failed = distinct_harms(findings).iter().any(|harm| {
-            (Quantity::AppOverlap..=Quantity::AppGapDuring).contains(&harm.quantity)
-                && harm.quantity != Quantity::AppEvents
+            let is_failure = matches!(
+                harm.quantity.measure,
+                Measure::AppOverlap
+                    | Measure::AppExits
+                    | Measure::AppInactive
+                    | Measure::AppFailovers
+                    | Measure::Failed
+                    | Measure::LongestGap
+            );
+            harm.quantity.is_app() && is_failure
         });
         if has_failed || !findings.iter().any(|finding| finding.quantity.is_app()) {
             return None;
         }
         let mut survival = Self::default();
         for finding in findings {
-            survival.lacks_events |= finding.quantity == Quantity::AppEvents && finding.level.is_none();
+            survival.lacks_events |= finding.quantity == Quantity::APP_EVENTS && finding.level.is_none();
             let Some(level) = &finding.level else { continue };
             match finding.quantity {
-                Quantity::AppExits => survival.watched_exits = true,
-                Quantity::AppFailovers => survival.watched_failovers = true,
-                Quantity::AppInactive if began_inactive(level) => survival.began_inactive = Some(level),
-                Quantity::AppFailed | Quantity::AppFailedAfter => {
+                Quantity::APP_EXITS => survival.watched_exits = true,
+                Quantity::APP_FAILOVERS => survival.watched_failovers = true,
+                Quantity::APP_INACTIVE if began_inactive(level) => survival.began_inactive = Some(level),
+                quantity if quantity.is_app() && quantity.is_failed_share() => {
                     survival.requests += level.count();
                     survival.failed += level.events();
                     survival.has_unknown |= level.is_lower_bound();

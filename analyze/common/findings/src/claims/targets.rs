@@ -63,10 +63,10 @@ impl<'a> Cell<'a> {
         let mut shares = Variant { faults: experiment.factors.condition.faults.clone(), ..Variant::default() };
         let mut values = Vec::new();
         for run in &experiment.runs {
-            let [during, before] = [Phase::During, Phase::Before].map(|phase| run.observe(phase, Quantity::Throughput));
+            let [during, before] = [Phase::During, Phase::Before].map(|phase| run.observe(phase, Quantity::THROUGHPUT));
             let share = during?.value / before.filter(|before| before.value > 0.0)?.value;
             let mut observations = Observations::default();
-            observations.set(Quantity::Throughput, Observation::new(share));
+            observations.set(Quantity::THROUGHPUT, Observation::new(share));
             // A disturbance raises the share if it came before the fault, and lowers it otherwise.
             if !run.has_disturbed_throughput {
                 shares.runs.push(observations);

@@ -6,9 +6,10 @@ use super::relevance::distinct;
 use super::rivals::Pair;
 use crate::compare::{Finding, Level};
 use crate::observe::Quantity;
+use crate::observe::entry::Rank;
 
 /// Their times say the same more clearly.
-const UNNAMED: [Quantity; 3] = [Quantity::ClientsNotRecovered, Quantity::MemberNotRecovered, Quantity::FellBehind];
+const UNNAMED: [Quantity; 3] = [Quantity::CLIENTS_NOT_RECOVERED, Quantity::MEMBER_NOT_RECOVERED, Quantity::FELL_BEHIND];
 
 /// The differences between the worst value of a setting and the farthest one that is better.
 #[derive(Debug)]
@@ -86,9 +87,9 @@ fn choose_steps(differences: &[([usize; 2], &Finding)]) -> Option<[usize; 2]> {
 fn main_differences<'a>(findings: &[&'a Finding]) -> Vec<&'a Finding> {
     let mut differences = distinct(findings, |_| true);
     // Failures and outages imply a lower throughput at a fixed rate, but a slow median does not say by how much.
-    let rate = findings.iter().find(|finding| finding.quantity == Quantity::AchievedRate);
-    if differences.iter().all(|finding| finding.quantity > Quantity::AchievedRate || rank(finding.quantity) > 0) {
-        differences.retain(|finding| finding.quantity != Quantity::AchievedRate);
+    let rate = findings.iter().find(|finding| finding.quantity == Quantity::ACHIEVED_RATE);
+    if differences.iter().all(|finding| finding.quantity > Quantity::ACHIEVED_RATE || rank(finding.quantity) > 0) {
+        differences.retain(|finding| finding.quantity != Quantity::ACHIEVED_RATE);
         differences.extend(rate);
     }
     if differences.iter().any(|finding| finding.is_harm() && !finding.quantity.is_resource()) {
@@ -101,10 +102,10 @@ fn main_differences<'a>(findings: &[&'a Finding]) -> Vec<&'a Finding> {
 /// Orders quantities by what people change settings for.
 fn rank(quantity: Quantity) -> u8 {
     match quantity {
-        _ if quantity <= Quantity::GapDuring => 0,
-        Quantity::LeaderChanges | Quantity::Reelections => 1,
-        Quantity::Throughput | Quantity::AchievedRate => 2,
-        Quantity::Median => 3,
+        _ if quantity.is_incident() || quantity.rank() == Rank::Failures => 0,
+        Quantity::LEADER_CHANGES | Quantity::REELECTIONS => 1,
+        Quantity::THROUGHPUT | Quantity::ACHIEVED_RATE => 2,
+        Quantity::MEDIAN => 3,
         _ => 4,
     }
 }

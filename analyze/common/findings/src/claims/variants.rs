@@ -55,7 +55,7 @@ pub(crate) fn comparisons(pairs: &[Variants]) -> Vec<Comparison<'_>> {
     comparisons.extend(suspect.map(|&(pair, finding)| Comparison::Suspect(pair, finding)));
     // Too few repeats cannot show that elections differ, but their counts are always stated.
     let elections =
-        ranked.iter().find(|(_, finding)| finding.quantity == Quantity::LeaderChanges && finding.is_suspect());
+        ranked.iter().find(|(_, finding)| finding.quantity == Quantity::LEADER_CHANGES && finding.is_suspect());
     comparisons.extend(
         elections.filter(|&found| Some(found) != suspect).map(|&(pair, finding)| Comparison::Suspect(pair, finding)),
     );
@@ -78,7 +78,7 @@ impl<'a> WorseVariant<'a> {
                 && other.findings.iter().any(|finding| finding.is_harm() && finding.quantity == quantity)
         });
         let harms = pair.findings.iter().filter(|finding| finding.is_harm()).enumerate();
-        let named = harms.filter(|(rank, harm)| *rank < NAMED_MAX || harm.quantity == Quantity::LeaderChanges);
+        let named = harms.filter(|(rank, harm)| *rank < NAMED_MAX || harm.quantity == Quantity::LEADER_CHANGES);
         Self {
             pair,
             harms: named.map(|(_, harm)| harm).collect(),

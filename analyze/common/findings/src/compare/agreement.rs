@@ -185,7 +185,7 @@ impl EffectComparison {
 
     /// A delay adds the same time on any machine, so its ratio mostly shows how fast the cluster is without it.
     fn judge_added_time(&mut self, sides: [&Effect; 2]) {
-        if sides[0].finding.quantity == Quantity::Throughput {
+        if sides[0].finding.quantity == Quantity::THROUGHPUT {
             if let [Some(a), Some(b)] = sides.map(Effect::added_cycle_s)
                 && self.agreement == Agreement::Differ
                 && self.are_similar(a, b)

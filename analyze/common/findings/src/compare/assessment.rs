@@ -47,7 +47,7 @@ impl Assessment {
 
     /// Relates leader changes to all of an experiment's repeats, because those with one are judged apart from the others.
     pub fn among_repeats(mut self, repeats: usize) -> Self {
-        let changes = self.findings.iter_mut().find(|finding| finding.quantity == Quantity::LeaderChanges);
+        let changes = self.findings.iter_mut().find(|finding| finding.quantity == Quantity::LEADER_CHANGES);
         if let Some(level) = changes.and_then(|changes| changes.level.as_mut()) {
             level.repeats = repeats;
         }

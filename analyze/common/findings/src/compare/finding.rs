@@ -6,8 +6,8 @@ use std::sync::Arc;
 use stats::intervals::{Bounded, mean};
 
 use crate::compare::{Against, Contrast, IntervalKind, Split, contrast};
-use crate::observe::quantity::Scale;
-use crate::observe::{Observation, Periods, Quantity, Rate, Unit};
+use crate::observe::entry::Scale;
+use crate::observe::{Moments, Observation, Quantity, Rate, Unit};
 
 /// What the runs show about one quantity.
 #[derive(Debug, Clone, PartialEq)]
@@ -314,9 +314,9 @@ impl Level {
     }
 
     /// Returns when it happened in the runs that had a considerable part of it.
-    pub fn periods(&self) -> Periods {
+    pub fn moments(&self) -> Moments {
         let affected = self.observations.iter().filter(|run| run.value >= self.range().1 / 10.0);
-        affected.flat_map(|run| run.periods.iter().copied()).collect()
+        affected.flat_map(|run| run.moments.iter().copied()).collect()
     }
 
     /// Returns the programs, events or members that the runs name, each once.
@@ -447,10 +447,10 @@ impl Finding {
     /// Returns a number that orders findings about one quantity: higher is worse.
     pub fn severity(&self) -> f64 {
         match (self.ratio, &self.level) {
-            (Some(ratio), _) if self.quantity.measure() == Quantity::Throughput => 1.0 / ratio.value,
+            (Some(ratio), _) if self.quantity.is_lower_worse() => 1.0 / ratio.value,
             (Some(ratio), _) => ratio.value,
             // Any throughput is better than a reference of none.
-            (None, _) if self.quantity.measure() == Quantity::Throughput => 0.0,
+            (None, _) if self.quantity.is_lower_worse() => 0.0,
             (None, level) => level.as_ref().map_or(0.0, |level| level.value),
         }
     }

@@ -21,8 +21,8 @@ impl Harm {
     pub fn new(findings: &[Finding]) -> Self {
         let incidents = findings.iter().filter(|finding| finding.is_harm() && finding.quantity.is_incident());
         let level = |quantity| findings.iter().find(|finding| finding.quantity == quantity)?.level.as_ref();
-        let failures = [Quantity::Failed, Quantity::FailedAfter].into_iter().filter_map(level);
-        let runs = level(Quantity::Median).into_iter().flat_map(|level| &level.observations);
+        let failures = [Quantity::FAILED, Quantity::FAILED.after()].into_iter().filter_map(level);
+        let runs = level(Quantity::MEDIAN).into_iter().flat_map(|level| &level.observations);
         let means_ms: Vec<f64> = runs.filter_map(|run| run.mean_ms).collect();
         Self {
             incident: incidents.min_by_key(|finding| finding.quantity).map(|worst| (worst.quantity, worst.severity())),

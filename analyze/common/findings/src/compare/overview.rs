@@ -58,12 +58,12 @@ impl RunLevels {
     pub fn observe(&self, phase: Phase, quantity: Quantity) -> Option<Observation> {
         let observations = self.phase(phase)?;
         match quantity {
-            Quantity::Cpu => self.resources.cpu_cores.map(Observation::new),
-            Quantity::CpuPerRequest => {
-                self.resources.cpu_us_per_request(observations.get(Quantity::Throughput)?.value).map(Observation::new)
+            Quantity::CPU => self.resources.cpu_cores.map(Observation::new),
+            Quantity::CPU_PER_REQUEST => {
+                self.resources.cpu_us_per_request(observations.get(Quantity::THROUGHPUT)?.value).map(Observation::new)
             }
-            Quantity::LongestGap => self.longest_gap.clone().filter(|_| phase == Phase::During),
-            Quantity::PeakMemory => self.resources.memory_peak_mib.map(Observation::new),
+            Quantity::LONGEST_GAP => self.longest_gap.clone().filter(|_| phase == Phase::During),
+            Quantity::PEAK_MEMORY => self.resources.memory_peak_mib.map(Observation::new),
             _ => observations.get(quantity).cloned(),
         }
     }

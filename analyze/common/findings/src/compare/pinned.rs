@@ -34,14 +34,14 @@ fn assess_member(
             Reference::Independent(&others.iter().map(|other| observe_usual(other, &first.member)).collect::<Vec<_>>())
         }
     };
-    Some(rules::assess_quantity(Quantity::PinnedThroughput, &observe(&rates), reference, noise))
+    Some(rules::assess_quantity(Quantity::PINNED_THROUGHPUT, &observe(&rates), reference, noise))
 }
 
 /// Compares the slowest member's clients of two variants, whose roles need not match. The arguments are as for
 /// [`rules::compare_quantity`].
 pub(super) fn compare(runs: &[Observations], other: &[Observations], alpha: f64, margin: f64) -> Option<Finding> {
     let [own, other] = [runs, other].map(|side| side.iter().map(slowest).collect::<Vec<_>>());
-    rules::compare_quantity(Quantity::PinnedThroughput, &observe(&own), &observe(&other), alpha, margin)
+    rules::compare_quantity(Quantity::PINNED_THROUGHPUT, &observe(&own), &observe(&other), alpha, margin)
 }
 
 fn slowest(run: &Observations) -> Option<&PinnedThroughput> {
@@ -71,7 +71,7 @@ fn observe_usual(reference: &Observations, member: &Member) -> Observations {
 fn observe_throughput(ops_per_s: Option<f64>, member: Option<String>) -> Observations {
     let mut observations = Observations::default();
     if let Some(ops_per_s) = ops_per_s {
-        observations.set(Quantity::PinnedThroughput, Observation { member, ..Observation::new(ops_per_s) });
+        observations.set(Quantity::PINNED_THROUGHPUT, Observation { member, ..Observation::new(ops_per_s) });
     }
     observations
 }

@@ -20,9 +20,10 @@ use std::collections::BTreeSet;
 use stats::intervals::{Bounded, Tested};
 
 use crate::compare::{Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
+use crate::observe::OUTAGE_MS_MIN;
+use crate::observe::entry::Scale;
 use crate::observe::flow::KEPT_SHARE_MIN;
-use crate::observe::quantity::{OUTAGE_MS_MIN, Scale};
-use crate::observe::{MARGIN, Observation, Observations, Quantity, Rate, Unit};
+use crate::observe::{MARGIN, Measure, Observation, Observations, Period, Quantity, Rate, Subject, Unit};
 
 /// The smallest noise floor: an open loop keeps its rate within a tenth of a percent, and a difference of one percent
 /// does not matter.
@@ -78,7 +79,7 @@ pub fn assess(
 ) -> Vec<Finding> {
     let findings =
         quantities(runs, &[]).into_iter().map(|quantity| assess_quantity(quantity, runs, reference, noise(quantity)));
-    let mut findings: Vec<_> = findings.chain(pinned::assess(runs, reference, noise(Quantity::Throughput))).collect();
+    let mut findings: Vec<_> = findings.chain(pinned::assess(runs, reference, noise(Quantity::THROUGHPUT))).collect();
     doubt_gains_at_lower_load(&mut findings);
     // A short stall is worth a mention only where no percentile shows harm.
     let slower = Vec::from_iter(
@@ -86,10 +87,10 @@ pub fn assess(
             .iter()
             .filter(|finding| finding.is_harm() && finding.ratio.is_some())
             .map(|finding| finding.quantity)
-            .filter(|quantity| *quantity != Quantity::AchievedRate),
+            .filter(|quantity| *quantity != Quantity::ACHIEVED_RATE),
     );
     ranked(findings.into_iter().map(|finding| match finding.quantity {
-        Quantity::Slowest | Quantity::AppSlowest
+        Quantity { measure: Measure::Slowest, period: Period::During, .. }
             if slower.iter().any(|other| other.is_app() == finding.quantity.is_app()) =>
         {
             finding.with_sign_of_harm(false)
@@ -104,17 +105,17 @@ pub(super) fn assess_quantity(
     reference: Reference<'_>,
     noise: Option<f64>,
 ) -> Finding {
-    let sides = Sides::new(quantity, runs, quantity.during(), reference);
+    let sides = Sides::new(quantity, runs, quantity.in_reference(), reference);
     let rule = RatioRule { margin: MARGIN, alpha: ALPHA, noise };
     let finding = match quantity.scale() {
-        Scale::Ratio { large } if quantity == Quantity::AchievedRate => {
+        Scale::Ratio { large } if quantity == Quantity::ACHIEVED_RATE => {
             Finding { answer: sides.judge_rate(), has_sign_of_harm: false, ..sides.judge_ratio(large, rule) }
         }
         Scale::Ratio { large } => sides.judge_ratio(large, rule),
         Scale::Difference { margin } if quantity.is_failed_share() => sides.judge_failures(margin),
-        Scale::Difference { margin } if quantity.measure() == Quantity::Slowest => sides.judge_slowest(margin),
+        Scale::Difference { margin } if quantity.measure == Measure::Slowest => sides.judge_slowest(margin),
         // The time for which the member was meant to be down is no harm.
-        Scale::Difference { margin } if quantity == Quantity::MemberAway => {
+        Scale::Difference { margin } if quantity == Quantity::MEMBER_AWAY => {
             sides.judge_observed(|run| run.since_restart_ms > Some(margin), margin)
         }
         Scale::Difference { margin } => sides.judge_observed(|run| run.value > margin, margin),
@@ -137,7 +138,9 @@ pub(crate) fn measure(
 
 /// Withdraws better latencies of a closed loop whose throughput fell.
 fn doubt_gains_at_lower_load(findings: &mut [Finding]) {
-    for throughput in [Quantity::Throughput, Quantity::PinnedThroughput, Quantity::AppThroughput] {
+    for throughput in
+        [Quantity::THROUGHPUT, Quantity::PINNED_THROUGHPUT, Quantity::THROUGHPUT.with_subject(Subject::Application)]
+    {
         let has_fallen = findings
             .iter()
             .any(|found| found.quantity == throughput && found.ratio.is_some() && found.severity() > MARGIN);
@@ -171,7 +174,7 @@ pub(super) fn compare_quantity(
     let sides = Sides::new(quantity, runs, quantity, Reference::Independent(other));
     match quantity.scale() {
         _ if sides.runs == 0 || !other.iter().any(|run| run.applies(quantity)) => None,
-        _ if quantity == Quantity::AchievedRate && !sides.can_differ_in_rate() => None,
+        _ if quantity == Quantity::ACHIEVED_RATE && !sides.can_differ_in_rate() => None,
         Scale::Ratio { large } => Some(sides.judge_ratio(large, RatioRule { margin, alpha, noise: None })),
         Scale::Difference { margin } => Some(sides.judge_difference(margin, alpha)),
         Scale::Sampled => None,
@@ -207,13 +210,11 @@ pub(crate) fn ranked(findings: impl Iterator<Item = Finding>) -> Vec<Finding> {
 /// The outage during the fault is among them only if it is not the longest anyway.
 fn quantities(runs: &[Observations], others: &[Observations]) -> BTreeSet<Quantity> {
     let mut quantities: BTreeSet<Quantity> = runs.iter().chain(others).flat_map(Observations::quantities).collect();
-    for (p99, p90) in [(Quantity::P99, Quantity::P90), (Quantity::AppP99, Quantity::AppP90)] {
+    for subject in [Subject::Requests, Subject::Application] {
+        let [p99, p90, during, longest] = [Quantity::P99, Quantity::P90, Quantity::GAP_DURING, Quantity::LONGEST_GAP]
+            .map(|quantity| quantity.with_subject(subject));
         let mut tails = runs.iter().chain(others).filter_map(|run| run.get(p99));
         quantities.remove(if tails.all(|run| stats::is_supported(run.count as usize, 0.99)) { &p90 } else { &p99 });
-    }
-    for (during, longest) in
-        [(Quantity::GapDuring, Quantity::LongestGap), (Quantity::AppGapDuring, Quantity::AppLongestGap)]
-    {
         let mut gaps = runs.iter().chain(others).filter_map(|run| run.get(during).zip(run.get(longest)));
         if !gaps.any(|(during, longest)| during.value > OUTAGE_MS_MIN && during.value < longest.value) {
             quantities.remove(&during);
@@ -270,7 +271,7 @@ impl Sides {
         let reference = Level::new(quantity, references).map(|level| Level { repeats: others.len(), ..level });
         let reasons = runs.iter().map(|run| run.why_unmeasured(quantity));
         let why_unmeasured = reasons.chain(others.iter().map(|run| run.why_unmeasured(compared))).flatten().next();
-        let is_closed_loop = runs.iter().any(|run| run.applies(Quantity::Throughput));
+        let is_closed_loop = runs.iter().any(|run| run.applies(Quantity::THROUGHPUT));
         Self { quantity, level, reference, is_paired, is_closed_loop, runs: applicable, is_complete, why_unmeasured }
     }
 
@@ -309,7 +310,7 @@ impl Sides {
     }
 
     fn judge_ratio(self, large: [f64; 3], mut rule: RatioRule) -> Finding {
-        let is_after = self.quantity != self.quantity.during();
+        let is_after = self.quantity.is_measured_again();
         if is_after {
             rule.margin = rule.margin.max(MARGIN_AFTER);
         }
@@ -340,7 +341,7 @@ impl Sides {
         let is_within_margin = interval.is_some_and(|(low, high)| low >= -margin && high <= margin);
         let stands_out = contrast.as_ref().is_some_and(|pooled| pooled.exceeds_measured_variation(self.is_closed_loop));
 
-        let is_worse = (ratio > 1.0) != (self.quantity.measure() == Quantity::Throughput);
+        let is_worse = (ratio > 1.0) != (self.quantity.is_lower_worse());
         let is_shifted = !is_after && self.is_shifted(level, reference);
         let answer = if let Some(doubt) = self.bias(level, reference, ratio, is_within_margin) {
             Answer::cannot_tell(doubt)
@@ -403,7 +404,7 @@ impl Sides {
             if (margin..limit).contains(&most) {
                 return self.finding(Answer::cannot_tell(Doubt::WithinNoise));
             }
-            let floor = if self.quantity == self.quantity.during() { STALL_MS_MIN } else { STALL_AFTER_MS_MIN };
+            let floor = if !self.quantity.is_measured_again() { STALL_MS_MIN } else { STALL_AFTER_MS_MIN };
             if most <= margin && least > limit.max(floor) {
                 return self.finding(Answer::cannot_tell(Doubt::ShortStall)).with_sign_of_harm(true);
             }
@@ -415,11 +416,13 @@ impl Sides {
     fn judge_standstill(&self, level: &Level, reference: &Level) -> Answer {
         let (least, most) = level.range();
         let (reference_least, reference_most) = reference.range();
-        match self.quantity.measure() {
-            Quantity::Throughput if reference_least > 0.0 && (most == 0.0 || self.is_paired) => {
+        match self.quantity.measure {
+            Measure::Throughput | Measure::AchievedRate if reference_least > 0.0 && (most == 0.0 || self.is_paired) => {
                 Answer::Worse(Certainty::Observed)
             }
-            Quantity::Throughput if reference_most == 0.0 && least > 0.0 => Answer::Better(Certainty::Observed),
+            Measure::Throughput | Measure::AchievedRate if reference_most == 0.0 && least > 0.0 => {
+                Answer::Better(Certainty::Observed)
+            }
             _ => Answer::cannot_tell(Doubt::TooFewOperations),
         }
     }

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use run_folder::operation::Kind;
 
 use crate::compare::{Answer, Doubt, Finding, Level, Reference, assess};
+use crate::observe::entry::Scale;
 use crate::observe::groups::{Group, RunGroups};
 use crate::observe::members::{Member, describe_role, shared_name, shared_role};
-use crate::observe::quantity::Scale;
 use crate::observe::{Observations, Quantity};
 
 /// A group with fewer requests in a run is never singled out for its latency.
@@ -52,16 +52,16 @@ impl GroupFindings {
     }
 
     pub(crate) fn has_failed(&self) -> bool {
-        self.get(Quantity::Failed).is_some_and(Finding::is_harm)
+        self.get(Quantity::FAILED).is_some_and(Finding::is_harm)
     }
 
     /// Whether its median says nothing, because most requests failed.
     fn has_mostly_failed(&self) -> bool {
-        self.has_failed() && self.level(Quantity::Failed).is_some_and(|level| level.value > 0.5)
+        self.has_failed() && self.level(Quantity::FAILED).is_some_and(|level| level.value > 0.5)
     }
 
     fn is_hurt(&self, measure: Quantity) -> bool {
-        if measure == Quantity::Failed {
+        if measure == Quantity::FAILED {
             self.has_failed()
         } else {
             self.is_slowed(measure) || self.has_mostly_failed()
@@ -71,7 +71,7 @@ impl GroupFindings {
     /// Returns a number above 0 that orders groups. Ratios would not do: the same delay multiplies a fast kind of request
     /// more than a slow one.
     fn burden(&self, measure: Quantity, usual_ms: f64) -> f64 {
-        if measure == Quantity::Failed {
+        if measure == Quantity::FAILED {
             return FAILED_SHARE_FLOOR + self.level(measure).map_or(0.0, |level| level.value);
         }
         if self.has_mostly_failed() && !self.is_slowed(measure) {
@@ -112,7 +112,7 @@ impl Split {
         }
         matchings.iter().find_map(|orders| {
             let groups = judge_groups(runs, orders, source, noise);
-            [Quantity::Median, Quantity::Failed, Quantity::P99]
+            [Quantity::MEDIAN, Quantity::FAILED, Quantity::P99]
                 .into_iter()
                 .find_map(|measure| Self::cut(&groups, measure, !matches!(source, ReferenceSource::FastestMember)))
         })
@@ -132,8 +132,8 @@ impl Split {
         let last_hurt = steps.iter().rposition(|step| *step >= large(measure)).unwrap_or(steepest);
         let mut hurt = Vec::from_iter(groups.into_iter().map(|(_, group)| group.clone()));
         let others = hurt.split_off(last_hurt + 1);
-        let is_about_failures = measure == Quantity::Failed || !hurt.iter().any(|group| group.is_slowed(measure));
-        let measure = if is_about_failures { Quantity::Failed } else { measure };
+        let is_about_failures = measure == Quantity::FAILED || !hurt.iter().any(|group| group.is_slowed(measure));
+        let measure = if is_about_failures { Quantity::FAILED } else { measure };
         // One stall can raise the tail of one member.
         (has_reference || measure != Quantity::P99).then_some(Self { measure, hurt, others, has_reference })
     }
@@ -150,15 +150,17 @@ impl Split {
 
     /// Returns the worst group whose median shows harm.
     pub(crate) fn slowest_group(&self) -> Option<&GroupFindings> {
-        self.hurt.iter().find(|group| self.measure == Quantity::Median && group.is_slowed(Quantity::Median))
+        self.hurt.iter().find(|group| self.measure == Quantity::MEDIAN && group.is_slowed(Quantity::MEDIAN))
     }
 
     /// Whether its description replaces the description of a quantity of all requests.
     pub(crate) fn covers(&self, quantity: Quantity) -> bool {
-        use Quantity::{GroupMedian, Median, P90, P99, Slowest};
         match self.measure {
-            Median => matches!(quantity, GroupMedian | P99 | P90 | Median | Slowest),
-            P99 => quantity == Slowest,
+            Quantity::MEDIAN => matches!(
+                quantity,
+                Quantity::GROUP_MEDIAN | Quantity::P99 | Quantity::P90 | Quantity::MEDIAN | Quantity::SLOWEST
+            ),
+            Quantity::P99 => quantity == Quantity::SLOWEST,
             _ => false,
         }
     }
@@ -170,12 +172,12 @@ impl Split {
         let has_failures = split.measure != Quantity::P99 && split.hurt.iter().any(GroupFindings::has_failed);
         for finding in findings.iter_mut().filter(|finding| finding.is_harm()) {
             let is_tail = matches!(finding.quantity, Quantity::P99 | Quantity::P90);
-            if (has_failures && finding.quantity == Quantity::Failed) || (split.measure == Quantity::P99 && is_tail) {
+            if (has_failures && finding.quantity == Quantity::FAILED) || (split.measure == Quantity::P99 && is_tail) {
                 finding.split = Some(split.clone());
             }
         }
-        if let Some(median) = split.slowest_group().and_then(|group| group.get(Quantity::Median)) {
-            let mut median = Finding { quantity: Quantity::GroupMedian, split: Some(split.clone()), ..median.clone() };
+        if let Some(median) = split.slowest_group().and_then(|group| group.get(Quantity::MEDIAN)) {
+            let mut median = Finding { quantity: Quantity::GROUP_MEDIAN, split: Some(split.clone()), ..median.clone() };
             if !split.has_reference {
                 median =
                     Finding { answer: Answer::cannot_tell(Doubt::NoReference), reference: None, ratio: None, ..median };
@@ -190,7 +192,7 @@ impl Split {
 fn large(measure: Quantity) -> f64 {
     match measure.scale() {
         Scale::Ratio { large } => large[0],
-        _ => large(Quantity::Median),
+        _ => large(Quantity::MEDIAN),
     }
 }
 
@@ -305,7 +307,7 @@ mod tests {
     #[test]
     fn only_a_split_in_the_tail_needs_a_reference() {
         for (measure, has_reference, is_split) in
-            [(Quantity::P99, true, true), (Quantity::P99, false, false), (Quantity::Median, false, true)]
+            [(Quantity::P99, true, true), (Quantity::P99, false, false), (Quantity::MEDIAN, false, true)]
         {
             let groups = [200.0, 4.0].map(|ms| {
                 let [before, during] = [4.0, ms].map(|ms| {

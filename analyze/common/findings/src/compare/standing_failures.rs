@@ -10,11 +10,12 @@ use crate::observe::flow::KEPT_SHARE_MIN;
 pub(crate) fn withdraw_harm(findings: &mut [Finding], groups: &[GroupFindings]) {
     for finding in findings.iter_mut().filter(|finding| finding.is_harm()) {
         let is_among_failures = finding.level.as_ref().is_some_and(Level::is_lower_bound);
-        let failures = match finding.quantity {
-            Quantity::Failed | Quantity::FailedAfter => finding.quantity,
-            Quantity::Median | Quantity::P90 | Quantity::P99 if is_among_failures => Quantity::Failed,
-            Quantity::MedianAfter if is_among_failures => Quantity::FailedAfter,
-            Quantity::FellBehind if was_as_far_behind(finding) => Quantity::Failed,
+        let failures = match finding.quantity.in_reference() {
+            Quantity::FAILED => finding.quantity,
+            Quantity::MEDIAN | Quantity::P90 | Quantity::P99 if is_among_failures => {
+                Quantity::FAILED.with_period(finding.quantity.period)
+            }
+            Quantity::FELL_BEHIND if was_as_far_behind(finding) => Quantity::FAILED,
             _ => continue,
         };
         let mut shares =

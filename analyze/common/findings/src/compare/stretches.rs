@@ -4,7 +4,17 @@ use super::design::group;
 use super::rules::{self, ranked};
 use super::{Answer, Doubt, Finding, Harm, Reference};
 use crate::observe::stretches::{Stretch, StretchTime};
-use crate::observe::{Observations, Quantity};
+use crate::observe::{Observations, Period, Quantity};
+
+/// The quantities in which one stretch can hide harm from the whole time.
+const STRETCH_QUANTITIES: [Quantity; 6] = [
+    Quantity::FAILED,
+    Quantity::PINNED_THROUGHPUT,
+    Quantity::P99,
+    Quantity::P90,
+    Quantity::MEDIAN,
+    Quantity::THROUGHPUT,
+];
 
 /// A stretch says nothing if it is shorter than this, and has fewer requests, none of which failed.
 const LENGTH_NS_MIN: i64 = 1_000_000_000;
@@ -30,7 +40,7 @@ impl StretchFindings {
     /// Returns the stretch in which one member's pinned clients may have been harmed the most, with that finding. They send
     /// few requests then, so it need not be the [`Self::worst`].
     pub(crate) fn worst_pinned(stretches: &[Self]) -> Option<(&Self, &Finding)> {
-        let pinned = stretches.iter().filter_map(|stretch| Some((stretch, stretch.get(Quantity::PinnedThroughput)?)));
+        let pinned = stretches.iter().filter_map(|stretch| Some((stretch, stretch.get(Quantity::PINNED_THROUGHPUT)?)));
         pinned.filter(|(_, finding)| finding.may_be_harm()).min_by(|(_, a), (_, b)| a.reading_order(b))
     }
 
@@ -61,7 +71,7 @@ fn repeats(runs: &[Observations]) -> Vec<Repeats<'_>> {
 }
 
 fn is_telling(stretch: &Stretch) -> bool {
-    let failed = stretch.observations.get(Quantity::Failed);
+    let failed = stretch.observations.get(Quantity::FAILED);
     stretch.time.length_ns >= LENGTH_NS_MIN
         || failed.is_some_and(|failed| failed.count >= REQUESTS_MIN || failed.value > 0.0)
 }
@@ -104,7 +114,7 @@ pub(super) fn compare(
 /// Corrects the findings about the whole time. A quantity is *unchanged* only if it is so in every stretch, and the worst
 /// stretch adds the harm that the whole hides.
 pub(super) fn apply(mut findings: Vec<Finding>, stretches: &[StretchFindings]) -> Vec<Finding> {
-    for finding in findings.iter_mut().filter(|finding| finding.quantity.for_stretch().is_some()) {
+    for finding in findings.iter_mut().filter(|finding| STRETCH_QUANTITIES.contains(&finding.quantity)) {
         let holds_in_each = stretches.iter().all(|stretch| stretch.get(finding.quantity).is_some_and(is_unchanged));
         // If nothing failed at all, nothing failed in any stretch.
         if is_unchanged(finding) && !holds_in_each && finding.severity() > 0.0 {
@@ -114,10 +124,12 @@ pub(super) fn apply(mut findings: Vec<Finding>, stretches: &[StretchFindings]) -
     let totals = StretchFindings::worst(stretches)
         .into_iter()
         .flat_map(|worst| worst.findings.iter().map(move |part| (worst, part)))
-        .filter(|(_, part)| part.quantity != Quantity::PinnedThroughput);
+        .filter(|(_, part)| part.quantity != Quantity::PINNED_THROUGHPUT);
     let hidden: Vec<_> = totals
         .chain(StretchFindings::worst_pinned(stretches))
-        .filter(|(_, part)| part.may_be_harm() && !is_shown(part, &findings))
+        .filter(|(_, part)| {
+            STRETCH_QUANTITIES.contains(&part.quantity) && part.may_be_harm() && !is_shown(part, &findings)
+        })
         .filter_map(|(stretch, part)| relabel(part, &stretch.time))
         .collect();
     findings.extend(hidden);
@@ -135,7 +147,7 @@ fn is_shown(part: &Finding, findings: &[Finding]) -> bool {
 }
 
 fn relabel(part: &Finding, time: &StretchTime) -> Option<Finding> {
-    let mut finding = Finding { quantity: part.quantity.for_stretch()?, ..part.clone() };
+    let mut finding = Finding { quantity: part.quantity.with_period(Period::Stretch), ..part.clone() };
     for run in &mut finding.level.as_mut()?.observations {
         run.span_ns = Some(time.span_ns.clone());
     }

@@ -141,7 +141,7 @@ impl Variant {
     }
 
     fn has_election(&self) -> bool {
-        self.level(Quantity::LeaderChanges).is_some_and(|changes| changes.events() > 0)
+        self.level(Quantity::LEADER_CHANGES).is_some_and(|changes| changes.events() > 0)
     }
 }
 
@@ -149,7 +149,7 @@ impl Variant {
 fn state_plain_difference(finding: &mut Finding) {
     let (Some(level), Some(reference)) = (&finding.level, &finding.reference) else { return };
     let least_difference = match finding.quantity {
-        Quantity::LongestGap | Quantity::GapDuring => PLAIN_GAP_MS,
+        Quantity::LONGEST_GAP | Quantity::GAP_DURING => PLAIN_GAP_MS,
         quantity if quantity.unit() == Unit::Share => PLAIN_SHARE,
         _ => return,
     };
@@ -169,7 +169,7 @@ fn state_plain_difference(finding: &mut Finding) {
 /// of the two is certain, the other is too.
 fn share_certainty(findings: &mut [Finding]) {
     let find = |quantity| findings.iter().position(|finding| finding.quantity == quantity);
-    let (Some(failed), Some(rate)) = (find(Quantity::Failed), find(Quantity::AchievedRate)) else { return };
+    let (Some(failed), Some(rate)) = (find(Quantity::FAILED), find(Quantity::ACHIEVED_RATE)) else { return };
     let (Some(own), Some(other)) = (&findings[failed].level, &findings[failed].reference) else { return };
     let Some(ratio) = findings[rate].ratio else { return };
     let explained = ((1.0 - own.value) / (1.0 - other.value)).ln() / ratio.value.ln();
@@ -185,7 +185,7 @@ fn share_certainty(findings: &mut [Finding]) {
 }
 
 fn is_disturbed(run: &Observations) -> bool {
-    run.distortion.may_worsen(Quantity::Slowest)
+    run.distortion.may_worsen(Quantity::SLOWEST)
 }
 
 /// Returns the factor by which single runs with these faults may differ by chance, if either drops packets at random.

@@ -3,7 +3,7 @@
 use super::split::{GroupFindings, ReferenceSource, judge_by_role};
 use super::{Finding, Level};
 use crate::observe::groups::RunGroups;
-use crate::observe::{Observation, Observations, Quantity};
+use crate::observe::{Observation, Observations, Quantity, Subject};
 
 /// Lower medians and tails count as equal. The first watcher to learn of a write is not late at all, so their ratios
 /// mean nothing.
@@ -19,7 +19,7 @@ pub(crate) fn assess(runs: &[&RunGroups], baselines: &[&RunGroups]) -> Vec<Findi
         Some(source) => source,
     };
     let members = judge_by_role(&runs, source);
-    let worst = [Quantity::Median, Quantity::P99].into_iter().filter_map(|measure| {
+    let worst = [Quantity::MEDIAN, Quantity::P99].into_iter().filter_map(|measure| {
         members.iter().filter_map(|member| judge(member, measure, source)).min_by(Finding::reading_order)
     });
     worst.collect()
@@ -36,14 +36,9 @@ fn judge(member: &GroupFindings, measure: Quantity, source: ReferenceSource<'_>)
     let references = raise_to_floor(measured.quantity, measured.reference.as_ref()?);
     let judged = super::assess(&raise_to_floor(measured.quantity, &level), source.reference(&references), |_| None);
     let judged = judged.into_iter().find(|finding| finding.may_be_harm())?;
-    let quantity = match measured.quantity {
-        Quantity::Median => Quantity::WatchMedian,
-        Quantity::P99 => Quantity::WatchP99,
-        _ => Quantity::WatchP90,
-    };
     level.observations.iter_mut().for_each(|run| run.member.clone_from(&member.member));
     Some(Finding {
-        quantity,
+        quantity: measured.quantity.with_subject(Subject::Watches),
         level: Some(level),
         reference: measured.reference.clone(),
         ratio: None,
@@ -53,7 +48,7 @@ fn judge(member: &GroupFindings, measure: Quantity, source: ReferenceSource<'_>)
 }
 
 fn raise_to_floor(quantity: Quantity, level: &Level) -> Vec<Observations> {
-    let floor_ms = if quantity == Quantity::Median { MEDIAN_FLOOR_MS } else { TAIL_FLOOR_MS };
+    let floor_ms = if quantity == Quantity::MEDIAN { MEDIAN_FLOOR_MS } else { TAIL_FLOOR_MS };
     let runs = level.observations.iter().map(|run| {
         let raised = Observation { value: run.value.max(floor_ms), bulk_ms: None, ..run.clone() };
         let mut observations = Observations::default();

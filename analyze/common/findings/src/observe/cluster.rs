@@ -19,7 +19,7 @@ pub use sampled::{SAMPLE_COLUMNS, Sampled};
 use self::leader_periods::{Coverage, Leadership, Replacement, reelections_ns};
 use self::status_replies::StatusReply;
 use crate::observe::resources::Resources;
-use crate::observe::{Observation, Observations, Period, Quantity, absence, why_unsampled};
+use crate::observe::{Moment, Observation, Observations, Quantity, absence, why_unsampled};
 
 /// The first sample of a member that replaced another may follow a request that timed out.
 const REPLACEMENT_LAG_NS: i64 = 1_000_000_000;
@@ -85,15 +85,15 @@ impl ClusterHistory {
         self.observe_leaders(manifest, phases, observations);
         if !self.alarms.is_empty() {
             let count = Observation::count_events(phases, self.alarms.values().copied());
-            observations.set(Quantity::Alarms, Observation { names: self.alarms.keys().cloned().collect(), ..count });
+            observations.set(Quantity::ALARMS, Observation { names: self.alarms.keys().cloned().collect(), ..count });
         }
         if let Some(absence) = &self.longest_absence {
-            observations.set(Quantity::MemberAway, absence.clone());
+            observations.set(Quantity::MEMBER_AWAY, absence.clone());
         }
         if !self.snapshot_receivers.is_empty() {
             let names = self.snapshot_receivers.clone();
             let count = Observation::new(names.len() as f64);
-            observations.set(Quantity::Snapshots, Observation { names, is_raised: true, ..count });
+            observations.set(Quantity::SNAPSHOTS, Observation { names, is_raised: true, ..count });
         }
     }
 
@@ -106,8 +106,8 @@ impl ClusterHistory {
         let is_undecided = self.has_open_election(phases.end_ns());
         let changes_ns: Vec<_> = self.leader_changes.iter().map(|change| change.time_ns).collect();
         for (quantity, times_ns) in [
-            (Quantity::LeaderChanges, changes_ns),
-            (Quantity::Reelections, reelections_ns(&self.leadership.changes).collect()),
+            (Quantity::LEADER_CHANGES, changes_ns),
+            (Quantity::REELECTIONS, reelections_ns(&self.leadership.changes).collect()),
         ] {
             let since = Observation::count_events(phases, times_ns.iter().copied().filter(|&ns| ns >= start_ns));
             let earlier = Observation::new(times_ns.len() as f64 - since.value);
@@ -123,9 +123,9 @@ impl ClusterHistory {
         for (from_ns, to_ns) in self.leadership.leaderless_ns().filter(|&(_, to_ns)| to_ns > start_ns) {
             let span_ns = from_ns.max(start_ns)..to_ns;
             leaderless.value += (span_ns.end - span_ns.start) as f64 / 1e6;
-            leaderless.periods.extend(Period::spanning(phases, &span_ns));
+            leaderless.moments.extend(Moment::spanning(phases, &span_ns));
         }
-        observations.try_set(Quantity::Leaderless, is_measured.then_some(leaderless), why_not);
+        observations.try_set(Quantity::LEADERLESS, is_measured.then_some(leaderless), why_not);
     }
 }
 

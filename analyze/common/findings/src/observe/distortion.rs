@@ -9,8 +9,8 @@ use run_folder::Manifest;
 use run_folder::operation::Timing;
 use run_folder::phases::{Phase, Phases};
 
-use crate::observe::Quantity;
 use crate::observe::log_gaps::LogGaps;
+use crate::observe::{Measure, Period, Quantity};
 
 /// Load is sampled once a second, so it can reach this far into a sample that stays below the threshold.
 const GUARD_NS: i64 = 250_000_000;
@@ -88,11 +88,11 @@ impl Distortion {
 
     /// The same for another time than the quantity's.
     pub(crate) fn may_worsen_in(&self, quantity: Quantity, time_ns: &Range<i64>) -> bool {
-        let tolerated_share = match quantity.measure() {
-            Quantity::WrongAnswers => return false,
+        let tolerated_share = match quantity.measure {
+            Measure::WrongAnswers => return false,
             _ if quantity.is_resource() => return false,
-            Quantity::Median => 0.25,
-            Quantity::Throughput => 0.1,
+            Measure::Median if quantity.is_about_requests() => 0.25,
+            Measure::Throughput | Measure::AchievedRate => 0.1,
             _ => 0.0,
         };
         self.disturbed_share(time_ns) > tolerated_share
@@ -101,15 +101,15 @@ impl Distortion {
     /// Whether slow or failed requests that a quantity would show may be missing from the log.
     pub(crate) fn may_hide(&self, quantity: Quantity) -> bool {
         let is_affected =
-            quantity.quantile().is_some() || matches!(quantity.measure(), Quantity::Slowest | Quantity::Failed);
+            quantity.quantile().is_some() || matches!(quantity.measure, Measure::Slowest | Measure::Failed);
         is_affected && self.log_gaps.overlaps(&self.time_ns(quantity))
     }
 
     /// Returns the time in which a quantity is measured.
     fn time_ns(&self, quantity: Quantity) -> Range<i64> {
-        if quantity != quantity.during() {
+        if quantity.is_measured_again() {
             self.fault_ns.end..self.end_ns
-        } else if quantity.is_about_requests() && quantity.measure() != Quantity::LongestGap {
+        } else if quantity.is_about_requests() && quantity.period != Period::SinceFault {
             self.fault_ns.clone()
         } else {
             self.fault_ns.start..self.end_ns

@@ -10,9 +10,9 @@ use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::phases::{Phase, Phases};
 use run_folder::{Manifest, Result, RunFolder, reader};
 
-use crate::observe::quantity::Scale;
+use crate::observe::entry::Scale;
 use crate::observe::revisions::RevisionCounter;
-use crate::observe::{Period, Periods, Quantity, Unit};
+use crate::observe::{Moment, Moments, Quantity, Unit};
 
 /// The number of failed requests by their reason.
 pub(crate) type Reasons = BTreeMap<String, u64>;
@@ -21,7 +21,7 @@ pub(crate) type Reasons = BTreeMap<String, u64>;
 #[derive(Debug, Clone, Default)]
 pub struct Failures {
     errors: BTreeMap<(Phase, &'static str), u64>,
-    pub(crate) periods: BTreeMap<Quantity, Periods>,
+    pub(crate) moments: BTreeMap<Quantity, Moments>,
     /// Writes that may or may not have been applied.
     unknown_writes: BTreeMap<Phase, u64>,
     /// How many of these, in the whole run, etcd's revisions leave in doubt; `None` if they cannot tell.
@@ -65,19 +65,19 @@ impl Failures {
                     *failures.unknown_writes.entry(phase).or_default() += u64::from(is_selected(kind));
                 }
                 let (quantity, span_ns) = match (kind, error) {
-                    (Kind::Lease, Some(ErrorKind::LeaseLost)) => (Quantity::LeasesLost, span_ns.end..span_ns.end),
+                    (Kind::Lease, Some(ErrorKind::LeaseLost)) => (Quantity::LEASES_LOST, span_ns.end..span_ns.end),
                     _ if span_ns.end < 0 => continue,
-                    (Kind::Lock, Some(ErrorKind::LockLost)) => (Quantity::LockLost, span_ns.end..span_ns.end),
-                    (Kind::Lock, _) => (Quantity::LockFree, span_ns),
-                    (Kind::Watch, None) => (Quantity::WatchLate, span_ns),
-                    (Kind::Watch, Some(_)) => (Quantity::WatchMissed, span_ns.start..span_ns.start),
+                    (Kind::Lock, Some(ErrorKind::LockLost)) => (Quantity::LOCK_LOST, span_ns.end..span_ns.end),
+                    (Kind::Lock, _) => (Quantity::LOCK_FREE, span_ns),
+                    (Kind::Watch, None) => (Quantity::WATCH_LATE, span_ns),
+                    (Kind::Watch, Some(_)) => (Quantity::WATCH_MISSED, span_ns.start..span_ns.start),
                     _ => continue,
                 };
                 let length_ms = span_ns.end.saturating_sub(span_ns.start) as f64 / 1e6;
                 if quantity.unit() != Unit::Ms
                     || matches!(quantity.scale(), Scale::Difference { margin } if length_ms > margin)
                 {
-                    failures.periods.entry(quantity).or_default().extend(Period::spanning(phases, &span_ns));
+                    failures.moments.entry(quantity).or_default().extend(Moment::spanning(phases, &span_ns));
                 }
             }
         }

@@ -32,7 +32,7 @@ impl Group {
     pub(crate) fn during(&self) -> Option<Observations> {
         self.phase(Phase::During)?;
         let mut observations = Observations::from_fault(|phase| self.phase(phase), false);
-        for quantity in [Quantity::Slowest, Quantity::SlowestAfter, Quantity::MedianAfter] {
+        for quantity in [Quantity::SLOWEST, Quantity::SLOWEST.after(), Quantity::MEDIAN.after()] {
             observations.remove(quantity);
         }
         Some(observations)
@@ -57,7 +57,7 @@ pub(crate) struct SlowMember {
 
 /// The factors are those of a large effect in a single run.
 fn fared_worse(own: &Observations, other: &Observations) -> bool {
-    [(Quantity::Median, 2.5), (Quantity::P99, 6.0), (Quantity::Failed, 2.5)].into_iter().any(|(quantity, factor)| {
+    [(Quantity::MEDIAN, 2.5), (Quantity::P99, 6.0), (Quantity::FAILED, 2.5)].into_iter().any(|(quantity, factor)| {
         own.get(quantity).zip(other.get(quantity)).is_some_and(|(own, other)| own.value > factor * other.value)
     })
 }

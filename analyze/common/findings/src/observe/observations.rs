@@ -14,7 +14,7 @@ use crate::observe::failures::{Failures, Reasons};
 use crate::observe::outage::OutageContext;
 use crate::observe::pinned::PinnedThroughput;
 use crate::observe::stretches::Stretch;
-use crate::observe::{Estimate, Period, Periods, Quantity, Rate};
+use crate::observe::{Estimate, Moment, Moments, Quantity, Rate, Subject};
 
 /// A member is named if its watchers were this many times as late as all others: a large effect on a tail.
 const LATE_RATIO: i64 = 6;
@@ -58,7 +58,7 @@ pub struct Observation {
     /// Time from the fault's start to the first of the counted incidents; without a fault, from time 0.
     pub onset_ms: Option<f64>,
     /// When it happened, for quantities that do not belong to one phase.
-    pub periods: Periods,
+    pub moments: Moments,
     /// Why requests failed.
     pub reasons: Reasons,
     /// For a median: the 10th and the 90th percentile, if there are enough requests.
@@ -115,8 +115,8 @@ impl Observation {
 
     /// Counts the events that samples showed at these times.
     pub fn count_events(phases: &Phases, times_ns: impl Iterator<Item = i64>) -> Self {
-        let periods: Vec<_> = times_ns.map(|time_ns| Period::from_sample(phases, time_ns)).collect();
-        Self { value: periods.len() as f64, periods: periods.into_iter().collect(), ..Self::default() }
+        let moments: Vec<_> = times_ns.map(|time_ns| Moment::from_sample(phases, time_ns)).collect();
+        Self { value: moments.len() as f64, moments: moments.into_iter().collect(), ..Self::default() }
     }
 
     /// Adds the same quantity before the fault.
@@ -154,30 +154,30 @@ impl Observations {
     /// Adds what became of leases, the lock and watches.
     pub fn set_other_clients(&mut self, others: &OtherClients, manifest: &Manifest) {
         if let Some(leases) = others.leases {
-            self.try_set(Quantity::LeasesLost, Observation::share(leases.lost, leases.count), "no lease was granted");
+            self.try_set(Quantity::LEASES_LOST, Observation::share(leases.lost, leases.count), "no lease was granted");
         }
         if let Some(lock) = others.lock {
-            self.set(Quantity::LockLost, Observation::new(lock.lost as f64));
-            self.set(Quantity::LockFree, Observation::new(lock.free_ns as f64 / 1e6));
+            self.set(Quantity::LOCK_LOST, Observation::new(lock.lost as f64));
+            self.set(Quantity::LOCK_FREE, Observation::new(lock.free_ns as f64 / 1e6));
         }
         if let Some(watches) = others.watches {
-            self.set(Quantity::WatchMissed, Observation::new(watches.missed as f64));
+            self.set(Quantity::WATCH_MISSED, Observation::new(watches.missed as f64));
             let only = watches.worst_member.filter(|(_, others_ns)| watches.late_ns / LATE_RATIO > *others_ns);
             let late = Observation {
                 is_lower_bound: watches.missed > 0,
                 member: only.map(|(member, _)| manifest.member_name(member.into()).to_owned()),
                 ..Observation::new(watches.late_ns as f64 / 1e6)
             };
-            self.set(Quantity::WatchDelay, Observation { value: watches.delay_ns as f64 / 1e6, ..late.clone() });
-            self.set(Quantity::WatchLate, late);
+            self.set(Quantity::WATCH_DELAY, Observation { value: watches.delay_ns as f64 / 1e6, ..late.clone() });
+            self.set(Quantity::WATCH_LATE, late);
         }
     }
 
     /// Adds when leases, the lock and watches were harmed.
-    pub fn set_periods(&mut self, failures: &Failures) {
-        for (quantity, periods) in &failures.periods {
+    pub fn set_moments(&mut self, failures: &Failures) {
+        for (quantity, moments) in &failures.moments {
             if let Some(Ok(observation)) = self.values.get_mut(quantity) {
-                observation.periods.clone_from(periods);
+                observation.moments.clone_from(moments);
             }
         }
     }
@@ -189,14 +189,18 @@ impl Observations {
 
     /// Adds observations of requests as the application's.
     pub(crate) fn extend_for_app(&mut self, requests: Self) {
-        self.values
-            .extend(requests.values.into_iter().filter_map(|(quantity, value)| Some((quantity.for_app()?, value))));
+        // An application has no fixed rate that it could fall behind.
+        let values = requests
+            .values
+            .into_iter()
+            .filter(|(quantity, _)| !matches!(*quantity, Quantity::ACHIEVED_RATE | Quantity::FELL_BEHIND));
+        self.values.extend(values.map(|(quantity, value)| (quantity.with_subject(Subject::Application), value)));
     }
 
     /// Withdraws what the files of an imported or a recovered run did not record.
     pub fn without_unmeasured(mut self, manifest: &Manifest) -> Self {
         if let Status::Failed { recovered: true, .. } = manifest.status
-            && let Some(Ok(failed)) = self.values.get_mut(&Quantity::Failed)
+            && let Some(Ok(failed)) = self.values.get_mut(&Quantity::FAILED)
         {
             // The requests that were still waiting are missing, and these are the ones that a fault hurts.
             failed.is_lower_bound = true;
@@ -206,11 +210,11 @@ impl Observations {
         let knows_throughput =
             manifest.knows(if starts_midway { "operations.end_ns" } else { "clock.workload_end_ns" });
         for (quantity, is_measured) in [
-            (Quantity::Failed, manifest.has_all_failures()),
-            (Quantity::FailedAfter, manifest.has_all_failures()),
-            (Quantity::Throughput, knows_throughput),
-            (Quantity::AchievedRate, knows_throughput),
-            (Quantity::Recovery, manifest.knows("operations.end_ns")),
+            (Quantity::FAILED, manifest.has_all_failures()),
+            (Quantity::FAILED.after(), manifest.has_all_failures()),
+            (Quantity::THROUGHPUT, knows_throughput),
+            (Quantity::ACHIEVED_RATE, knows_throughput),
+            (Quantity::RECOVERY, manifest.knows("operations.end_ns")),
         ] {
             if !is_measured && let Some(observed) = self.get(quantity).cloned() {
                 let has_failures = quantity.is_failed_share() && observed.value > 0.0;

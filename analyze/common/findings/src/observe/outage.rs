@@ -7,9 +7,9 @@ use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::Phases;
 use stats::sorted::bucket_sort;
 
-use crate::observe::period::SAMPLE_LAG_NS;
+use crate::observe::moment::SAMPLE_LAG_NS;
 
-use crate::observe::{Observation, Observations, Period, Quantity};
+use crate::observe::{Moment, Observation, Observations, Quantity};
 
 /// A time without a write means something only if this many writes were due in it.
 const WRITES_MIN: f64 = 10.0;
@@ -78,9 +78,9 @@ impl Waits {
 }
 
 /// Whether a time without a success began while the fault was in force. Its first fifth is ignored, as in
-/// [`Period::spanning`].
+/// [`Moment::spanning`].
 pub(super) fn began_during_fault(phases: &Phases, gap_ns: &Range<i64>) -> bool {
-    Period::at(phases, gap_ns.start + (gap_ns.end - gap_ns.start) / 5) <= Period::During
+    Moment::at(phases, gap_ns.start + (gap_ns.end - gap_ns.start) / 5) <= Moment::During
 }
 
 /// Collects the writes of a run.
@@ -127,9 +127,9 @@ impl Writes {
         observations: &mut Observations,
     ) {
         let writes_per_s = self.due as f64 * 1e9 / phases.end_ns() as f64;
-        for quantity in [Quantity::GapDuring, Quantity::LongestGap] {
+        for quantity in [Quantity::GAP_DURING, Quantity::LONGEST_GAP] {
             let spans_ns =
-                gaps_ns.iter().filter(|gap| quantity == Quantity::LongestGap || began_during_fault(phases, gap));
+                gaps_ns.iter().filter(|gap| quantity == Quantity::LONGEST_GAP || began_during_fault(phases, gap));
             let Some(longest_ns) = spans_ns.max_by_key(|gap| gap.end - gap.start) else { continue };
             let outage = self.describe(longest_ns.clone(), phases, elections_ns);
             if (outage.value / 1e3).max(1.0) * writes_per_s >= WRITES_MIN {
@@ -149,7 +149,7 @@ impl Writes {
         };
         Observation {
             is_lower_bound: is_open && length_ms >= 1e3,
-            periods: Period::spanning(phases, &span_ns),
+            moments: Moment::spanning(phases, &span_ns),
             span_ns: Some(span_ns),
             outage,
             ..Observation::new(length_ms)

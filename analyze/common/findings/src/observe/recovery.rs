@@ -161,15 +161,15 @@ mod tests {
     fn observe(times: &[RecoveryTime]) -> Observations {
         let named: Vec<_> = times.iter().map(|&time| NamedRecovery { name: Some("etcd1".to_owned()), time }).collect();
         let mut observations = Observations::default();
-        observe_longest(&mut observations, [Quantity::CatchUp, Quantity::MemberNotRecovered], &named, 30.0, "");
+        observe_longest(&mut observations, [Quantity::CATCH_UP, Quantity::MEMBER_NOT_RECOVERED], &named, 30.0, "");
         observations
     }
 
     #[test]
     fn a_recovery_that_was_not_recorded_for_long_enough_is_unknown() {
         let observations = observe(&[Exactly(0.0), Longer(3.0)]);
-        assert_eq!(observations.get(Quantity::MemberNotRecovered), None);
-        let duration = observations.get(Quantity::CatchUp).unwrap();
+        assert_eq!(observations.get(Quantity::MEMBER_NOT_RECOVERED), None);
+        let duration = observations.get(Quantity::CATCH_UP).unwrap();
         assert!(duration.is_lower_bound && duration.value == 3000.0);
     }
 }

@@ -103,7 +103,7 @@ impl Observations {
     pub fn from_phase(levels: &PhaseLevels, is_closed_loop: bool) -> Self {
         let mut observations = Self::default();
         observations.set_failures(levels);
-        for quantity in [Quantity::P99, Quantity::P90, Quantity::Median] {
+        for quantity in [Quantity::P99, Quantity::P90, Quantity::MEDIAN] {
             let response = quantity.quantile().and_then(|quantile| levels.response(quantile));
             observations.try_set(quantity, response, levels.why_no_latency());
         }
@@ -111,7 +111,7 @@ impl Observations {
             let throughput = levels
                 .ops_per_s
                 .map(|value| Observation { interval: levels.ops_per_s_interval, ..Observation::new(value) });
-            observations.try_set(Quantity::Throughput, throughput, "that time was too short");
+            observations.try_set(Quantity::THROUGHPUT, throughput, "that time was too short");
             observations.pinned.clone_from(&levels.pinned);
         } else {
             observations.set_rate(levels);
@@ -126,7 +126,7 @@ impl Observations {
             let response = quantity.quantile().and_then(|quantile| levels.response(quantile));
             observations.try_set(quantity, response, levels.why_no_latency());
         }
-        observations.try_set(Quantity::Mean, levels.times.mean.map(Observation::from), levels.why_no_latency());
+        observations.try_set(Quantity::MEAN, levels.times.mean.map(Observation::from), levels.why_no_latency());
         observations
     }
 
@@ -136,13 +136,13 @@ impl Observations {
         let during = during.unwrap_or_default();
         let mut observations = Self::from_phase(&during, is_closed_loop);
         let earlier = before.as_ref().and_then(failed);
-        observations.try_set(Quantity::Failed, failed(&during).map(|during| during.with_earlier(earlier)), NO_REQUEST);
+        observations.try_set(Quantity::FAILED, failed(&during).map(|during| during.with_earlier(earlier)), NO_REQUEST);
         // The removal of a fault can stall a request that was due just then.
-        observations.try_set(Quantity::Slowest, slowest(edge.iter().chain([&during])), NO_REQUEST);
+        observations.try_set(Quantity::SLOWEST, slowest(edge.iter().chain([&during])), NO_REQUEST);
         if let Some(after) = &after {
-            observations.try_set(Quantity::FailedAfter, failed(after), NO_REQUEST);
-            observations.try_set(Quantity::SlowestAfter, slowest([after]), NO_REQUEST);
-            observations.try_set(Quantity::MedianAfter, after.response(0.5), after.why_no_latency());
+            observations.try_set(Quantity::FAILED.after(), failed(after), NO_REQUEST);
+            observations.try_set(Quantity::SLOWEST.after(), slowest([after]), NO_REQUEST);
+            observations.try_set(Quantity::MEDIAN.after(), after.response(0.5), after.why_no_latency());
         }
         observations
     }
@@ -151,18 +151,18 @@ impl Observations {
     pub fn set_rate(&mut self, levels: &PhaseLevels) {
         if let Some(rate) = levels.rate {
             let throughput = Observation { interval: levels.ops_per_s_interval, ..Observation::new(rate.ops_per_s) };
-            self.set(Quantity::AchievedRate, Observation { rate: Some(rate), ..throughput });
+            self.set(Quantity::ACHIEVED_RATE, Observation { rate: Some(rate), ..throughput });
         }
         let is_behind = levels.backlog == Some(Backlog::Growing);
         // Requests that time out hide whether their waits would have grown.
         let is_lower_bound = levels.backlog == Some(Backlog::Steady);
         let observation = Observation { rate: levels.rate, is_lower_bound, ..Observation::new(f64::from(is_behind)) };
-        self.try_set(Quantity::FellBehind, (levels.due > 0).then_some(observation), NO_REQUEST);
+        self.try_set(Quantity::FELL_BEHIND, (levels.due > 0).then_some(observation), NO_REQUEST);
     }
 
     /// Sets the failed share and the slowest request.
     pub fn set_failures(&mut self, levels: &PhaseLevels) {
-        self.try_set(Quantity::Failed, failed(levels), NO_REQUEST);
-        self.try_set(Quantity::Slowest, slowest([levels]), NO_REQUEST);
+        self.try_set(Quantity::FAILED, failed(levels), NO_REQUEST);
+        self.try_set(Quantity::SLOWEST, slowest([levels]), NO_REQUEST);
     }
 }

@@ -29,11 +29,11 @@ impl Resources {
     /// the time for each request counts.
     pub fn observe(&self, observations: &mut Observations, ops_per_s: Option<f64>) {
         let cpu = match ops_per_s {
-            Some(ops_per_s) => (Quantity::CpuPerRequest, self.cpu_us_per_request(ops_per_s)),
-            None => (Quantity::Cpu, self.cpu_cores),
+            Some(ops_per_s) => (Quantity::CPU_PER_REQUEST, self.cpu_us_per_request(ops_per_s)),
+            None => (Quantity::CPU, self.cpu_cores),
         };
         let quantities =
-            [(Quantity::PeakMemory, self.memory_peak_mib)].into_iter().chain(self.is_cpu_comparable.then_some(cpu));
+            [(Quantity::PEAK_MEMORY, self.memory_peak_mib)].into_iter().chain(self.is_cpu_comparable.then_some(cpu));
         for (quantity, value) in quantities {
             if let Some(value) = value {
                 observations.set(quantity, Observation::new(value));

@@ -79,8 +79,8 @@ impl RunStretches {
             let applied = failures.applied_among(*unknown_writes);
             let levels = PhaseLevels { reasons: reasons.clone(), applied, ..levels.clone() };
             let mut own = Observations::from_phase(&levels, self.is_closed_loop);
-            own.remove(Quantity::FellBehind);
-            own.remove(Quantity::Slowest);
+            own.remove(Quantity::FELL_BEHIND);
+            own.remove(Quantity::SLOWEST);
             observations.stretches.push(Stretch { time: time.clone(), observations: own });
         }
     }

@@ -75,7 +75,7 @@ impl<'a> Effects<'a> {
     }
 
     fn find(&self, quantity: Quantity) -> Option<&Finding> {
-        let at_fixed_rate = if quantity == Quantity::Throughput { Quantity::AchievedRate } else { quantity };
+        let at_fixed_rate = if quantity == Quantity::THROUGHPUT { Quantity::ACHIEVED_RATE } else { quantity };
         self.findings.iter().find(|finding| [quantity, at_fixed_rate].contains(&finding.quantity))
     }
 }

@@ -13,7 +13,7 @@ use crate::observe::bootstrap::PhaseIntervals;
 use crate::observe::resources::Resources;
 use crate::observe::summary::{PhaseSummary, Summarizer};
 use crate::observe::{Estimate, Observations, PhaseLevels};
-use crate::text::{Subject, reference, run_line};
+use crate::text::{Vocabulary, reference, run_line};
 
 /// The operations of a run's mix, by phase.
 #[derive(Debug)]
@@ -116,8 +116,8 @@ impl RunLine {
         let healthy_phase = if manifest.spec.fault.is_some() { Phase::Before } else { Phase::All };
         let overload = phase_levels(healthy_phase).and_then(|healthy| {
             let failing = FailingReference::from_observations(&Observations::from_phase(&healthy, is_closed_loop))?;
-            let subject = Subject::new(summary.kind, "", &manifest.spec);
-            let description = reference::clause(&failing, subject.noun, subject.operation());
+            let vocabulary = Vocabulary::new(summary.kind, "", &manifest.spec);
+            let description = reference::clause(&failing, vocabulary.noun, vocabulary.operation());
             Some(Overload { description, ops_per_s: healthy.ops_per_s? })
         });
         Ok(Self { effect: run_line::describe(&levels, is_closed_loop), overload })

@@ -15,7 +15,7 @@ use crate::compare::{Assessment, Doubt, JudgedExperiment, Reference, Split, mark
 use crate::observe::groups::RunGroups;
 use crate::observe::{Observations, Quantity};
 use crate::text::fault::{describe_faults, task_ms};
-use crate::text::{Headline, Subject};
+use crate::text::{Headline, Vocabulary};
 
 /// Recordings, and the design that relates them. `repeats` are always one of the design's groups.
 #[derive(Debug)]
@@ -148,7 +148,7 @@ impl<'a> Study<'a> {
         let mut faults = self.map(repeats, |run| describe_faults(&run.manifest, &run.faults));
         faults.dedup();
         let fault = if faults.len() == 1 { faults.remove(0) } else { describe_faults(manifest, &[]) };
-        Headline::new(evidence, Subject::new(kind, &fault, &manifest.spec))
+        Headline::new(evidence, Vocabulary::new(kind, &fault, &manifest.spec))
     }
 
     /// Returns the levels of repeats.

@@ -5,7 +5,7 @@ use super::phrases::in_runs;
 use super::{enumerate, join};
 use crate::claims::survival::Survival;
 use crate::compare::{Finding, Level};
-use crate::observe::{Period, Quantity, Unit};
+use crate::observe::{Moment, Quantity, Unit};
 
 /// The most programs or events that a clause names.
 const NAMES_MAX: usize = 2;
@@ -13,8 +13,8 @@ const NAMES_MAX: usize = 2;
 /// Returns a clause about exits, failovers or events: who, how often, how soon, and in how many runs.
 pub(super) fn incidents(finding: &Finding, level: &Level, noun: &str) -> String {
     let what = match finding.quantity {
-        Quantity::AppExits => format!("{} exited", enumerate(&level.names(), NAMES_MAX)),
-        Quantity::AppFailovers => format!("the {} failed over", role(level)),
+        Quantity::APP_EXITS => format!("{} exited", enumerate(&level.names(), NAMES_MAX)),
+        Quantity::APP_FAILOVERS => format!("the {} failed over", role(level)),
         _ => {
             let quoted: Vec<String> = level.names().iter().map(|name| format!("\"{name}\"")).collect();
             format!("the application logged {}", enumerate(&quoted, NAMES_MAX))
@@ -39,7 +39,7 @@ fn onset(level: &Level, noun: &str) -> Option<String> {
     let onsets_ms = level.observations.iter().filter_map(|run| run.onset_ms);
     let first_ms = onsets_ms.clone().reduce(f64::min)?;
     let last_ms = onsets_ms.fold(first_ms, f64::max);
-    let late = if level.periods().first() > Some(&Period::During) {
+    let late = if level.moments().first() > Some(&Moment::During) {
         format!(" (the {noun} had ended)")
     } else {
         String::new()

@@ -1,17 +1,17 @@
 //! Renders one finding as a clause: what happened, when, and why.
 
 use super::numbers::{self, counted, times};
-use super::phrases::{in_runs, main_reason, quantity_name, recorded, since_restart, stale_reads, watchers, when};
-use super::{Subject, app, enumerate};
+use super::phrases::{in_runs, main_reason, recorded, since_restart, stale_reads, watchers, when};
+use super::{Vocabulary, app, enumerate};
 use crate::compare::{Finding, Level};
 use crate::observe::outage::OutageContext;
-use crate::observe::{Quantity, Unit};
+use crate::observe::{Measure, Period, Quantity, Subject, Unit};
 
 /// Fewer requests are given as a number, not as a share.
 pub(super) const FEW: u64 = 10;
 
 /// Returns what happened; `None` for what was not measured, or is no harm.
-pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> {
+pub(super) fn clause(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<String> {
     let level = finding.level.as_ref()?;
     let quantity = finding.quantity;
     let size = numbers::level(quantity, level);
@@ -20,81 +20,99 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
     let member = level.member().unwrap_or("a member");
     let clients = level.member().unwrap_or("clients");
     let longest = longest(finding, level);
-    let when = when(level, subject.noun);
-    Some(match quantity {
-        Quantity::PinnedThroughput => {
+    let when = when(level, vocabulary.noun);
+    // No wildcard, so that a new measure does not compile without its wording.
+    Some(match quantity.measure {
+        Measure::Throughput if quantity == Quantity::PINNED_THROUGHPUT => {
             let member = level.observations[0].member.as_deref()?;
             format!("the clients of {member} fared worst, with a throughput of {}", change(finding, level))
         }
-        Quantity::AchievedRate => {
+        Measure::AchievedRate => {
             let (rate, affected) = level.lost_rate()?;
-            format!("only {rate} {}s a second were answered{}", subject.operation(), in_runs(affected, finding))
+            format!("only {rate} {}s a second were answered{}", vocabulary.operation(), in_runs(affected, finding))
         }
-        Quantity::FellBehind => format!("{} fell behind{runs}", subject.responder),
-        _ if quantity.is_about_requests() => about_requests(finding, level, subject),
-        Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
-        Quantity::AppOverlap => {
+        Measure::FellBehind => format!("{} fell behind{runs}", vocabulary.responder),
+        Measure::Median if quantity.subject == Subject::Watches => {
+            format!("the median watch event reached {} after {}", watchers(level), change(finding, level))
+        }
+        Measure::P99 | Measure::P90 if quantity.subject == Subject::Watches => {
+            let percent = if quantity.measure == Measure::P99 { 1 } else { 10 };
+            format!("the slowest {percent} % of events reached {} after {}", watchers(level), change(finding, level))
+        }
+        Measure::Failed
+        | Measure::LongestGap
+        | Measure::P99
+        | Measure::P90
+        | Measure::Median
+        | Measure::Throughput
+        | Measure::Slowest => about_requests(finding, level, vocabulary),
+        Measure::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
+        Measure::AppOverlap => {
             format!(
                 "more than one copy of the application claimed to be the {} for {longest}{when} (the earlier copy had not \
                  reported stepping down)",
                 app::role(level)
             )
         }
-        Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents => {
-            app::incidents(finding, level, subject.noun)
+        Measure::AppExits | Measure::AppFailovers | Measure::AppEvents => {
+            app::incidents(finding, level, vocabulary.noun)
         }
-        Quantity::AppInactive => format!("no {} was active for {longest}{when}", app::role(level)),
-        Quantity::AppRecovery => format!("the application needed {longest} to recover afterwards"),
-        Quantity::Alarms => format!("etcd reported the alarm {}{when}{runs}", enumerate(&level.names(), 2)),
-        Quantity::MemberNotRecovered => {
+        Measure::AppInactive => format!("no {} was active for {longest}{when}", app::role(level)),
+        Measure::Recovery if quantity.is_app() => format!("the application needed {longest} to recover afterwards"),
+        Measure::Alarms => format!("etcd reported the alarm {}{when}{runs}", enumerate(&level.names(), 2)),
+        Measure::MemberNotRecovered => {
             format!("{member} did not catch up within the {} recorded afterwards{runs}", recorded(level))
         }
-        Quantity::LockLost => format!("the lock was lost {}{when}{runs}", how_often(level)),
-        Quantity::LeasesLost => format!("{size} leases {} lost{when}", if events == 1 { "was" } else { "were" }),
-        Quantity::WatchMissed => format!("watchers missed {}{when}{runs}", counted(events, "event")),
-        Quantity::ClientsNotRecovered => {
+        Measure::LockLost => format!("the lock was lost {}{when}{runs}", how_often(level)),
+        Measure::LeasesLost => format!("{size} leases {} lost{when}", if events == 1 { "was" } else { "were" }),
+        Measure::WatchMissed => format!("watchers missed {}{when}{runs}", counted(events, "event")),
+        Measure::ClientsNotRecovered => {
             format!("{clients} did not recover within the {} recorded afterwards{runs}", recorded(level))
         }
-        Quantity::LockFree => format!("the lock had no holder for {longest}{when}"),
-        Quantity::WatchLate => {
+        Measure::LockFree => format!("the lock had no holder for {longest}{when}"),
+        Measure::WatchLate => {
             format!(
                 "writes reached {} up to {} late{when}",
                 watchers(level),
                 numbers::value(quantity.unit(), level.range().1)
             )
         }
-        Quantity::WatchMedian => {
-            format!("the median watch event reached {} after {}", watchers(level), change(finding, level))
-        }
-        Quantity::WatchP99 | Quantity::WatchP90 => {
-            let percent = if quantity == Quantity::WatchP99 { 1 } else { 10 };
-            format!("the slowest {percent} % of events reached {} after {}", watchers(level), change(finding, level))
-        }
-        Quantity::WatchDelay => format!(
+        Measure::WatchDelay => format!(
             "writes reached watchers up to {} after they were sent",
             numbers::value(quantity.unit(), level.range().1)
         ),
-        Quantity::MemberAway => format!("{member} was out of service for {longest}{}", since_restart(level)),
-        Quantity::Alerts => super::alerts::clause(finding, level),
-        Quantity::StaleReads => stale_reads(level)?,
-        Quantity::Snapshots => format!("the leader sent a snapshot to {}{runs}", enumerate(&level.names(), 3)),
-        Quantity::LeaderChanges => format!("the leader changed {}{when}{runs}", how_often(level)),
-        Quantity::Reelections => format!(
+        Measure::MemberAway => format!("{member} was out of service for {longest}{}", since_restart(level)),
+        Measure::Alerts => super::alerts::clause(finding, level),
+        Measure::StaleReads => stale_reads(level)?,
+        Measure::Snapshots => format!("the leader sent a snapshot to {}{runs}", enumerate(&level.names(), 3)),
+        Measure::LeaderChanges => format!("the leader changed {}{when}{runs}", how_often(level)),
+        Measure::Reelections => format!(
             "the leader had to be re-elected{}{when}{runs}",
             if events > 1 { format!(" {}", how_often(level)) } else { String::new() }
         ),
-        Quantity::Leaderless => {
+        Measure::Leaderless => {
             format!("no leader was reported by a majority of members for a total of {longest}{when}")
         }
-        Quantity::CatchUp => format!("{member} needed {longest} to catch up afterwards"),
-        Quantity::Recovery => format!("{clients} needed {longest} to recover afterwards"),
-        _ => return None,
+        Measure::CatchUp => format!("{member} needed {longest} to catch up afterwards"),
+        Measure::Recovery => format!("{clients} needed {longest} to recover afterwards"),
+        // These are never judged, or are no harm that a sentence could report.
+        Measure::P99_9
+        | Measure::P95
+        | Measure::Mean
+        | Measure::Cpu
+        | Measure::CpuPerRequest
+        | Measure::PeakMemory
+        | Measure::Fsync
+        | Measure::Commit
+        | Measure::Lag
+        | Measure::OtherLinks
+        | Measure::Steal => return None,
     })
 }
 
 /// As [`clause`], and for a time without a write, with what else happened in it.
-pub(super) fn clause_in_context(finding: &Finding, subject: Subject<'_>) -> Option<String> {
-    let mut text = clause(finding, subject)?;
+pub(super) fn clause_in_context(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<String> {
+    let mut text = clause(finding, vocabulary)?;
     let runs = finding.level.iter().flat_map(|level| &level.observations);
     let Some(longest) = runs.max_by(|a, b| a.value.total_cmp(&b.value)) else { return Some(text) };
     let OutageContext { waiting_ms, leader_ms } = longest.outage;
@@ -114,50 +132,58 @@ pub(super) fn clause_in_context(finding: &Finding, subject: Subject<'_>) -> Opti
 
 /// Whether the clause of a finding begins with a name such as `etcd1`, which keeps its case at the start of a sentence.
 pub(super) fn starts_with_name(finding: &Finding) -> bool {
-    match finding.quantity {
-        Quantity::WrongAnswers | Quantity::Alarms | Quantity::AppExits => true,
-        Quantity::MemberNotRecovered | Quantity::MemberAway | Quantity::CatchUp => {
+    match finding.quantity.measure {
+        Measure::WrongAnswers | Measure::Alarms | Measure::AppExits => true,
+        Measure::MemberNotRecovered | Measure::MemberAway | Measure::CatchUp => {
             finding.level.as_ref().and_then(Level::member).is_some()
         }
         _ => false,
     }
 }
 
-fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> String {
+fn about_requests(finding: &Finding, level: &Level, vocabulary: Vocabulary<'_>) -> String {
     let quantity = finding.quantity;
     let is_app = quantity.is_app();
-    let request = if is_app { "application request" } else { subject.operation() };
-    let when =
-        if quantity == quantity.during() { when(level, subject.noun) } else { format!(" after the {}", subject.noun) };
+    let request = if is_app { "application request" } else { vocabulary.operation() };
+    let when = if !quantity.is_measured_again() {
+        when(level, vocabulary.noun)
+    } else {
+        format!(" after the {}", vocabulary.noun)
+    };
     let share = numbers::level(quantity, level);
     let why = main_reason(level).map_or(String::new(), |reason| format!(" ({reason})"));
     let longest = longest(finding, level);
     let change = change(finding, level);
-    match quantity.measure() {
-        Quantity::Failed if is_app => {
+    match quantity.measure {
+        Measure::Failed if is_app => {
             format!("{share} of the application's requests failed or were too slow{when}{why}")
         }
-        Quantity::Failed => format!("{}{when}{why}", unacknowledged(level, request)),
-        Quantity::LongestGap if is_app => format!("no {request} succeeded for {longest}{when}"),
-        Quantity::LongestGap => format!("no write was acknowledged for {longest}{when}"),
-        Quantity::GapDuring if is_app => format!("no {request} succeeded for {longest} during the {}", subject.noun),
-        Quantity::GapDuring => format!("no write was acknowledged for {longest} during the {}", subject.noun),
+        Measure::Failed => format!("{}{when}{why}", unacknowledged(level, request)),
+        Measure::LongestGap => {
+            let when =
+                if quantity.period == Period::During { format!(" during the {}", vocabulary.noun) } else { when };
+            if is_app {
+                format!("no {request} succeeded for {longest}{when}")
+            } else {
+                format!("no write was acknowledged for {longest}{when}")
+            }
+        }
         measure if level.has_failed_early() => {
             format!(
                 "too many {request}s failed{when} to give their {}",
-                quantity_name(measure).trim_start_matches("the ")
+                Quantity::new(measure).noun().trim_start_matches("the ")
             )
         }
-        Quantity::P90 | Quantity::Median if level.count() == 1 => format!("the only {request}{when} took {change}"),
-        Quantity::P90 if level.count() < FEW => format!("the slowest of {} {request}s took {change}", level.count()),
-        Quantity::Median if level.count() < FEW => {
+        Measure::P90 | Measure::Median if level.count() == 1 => format!("the only {request}{when} took {change}"),
+        Measure::P90 if level.count() < FEW => format!("the slowest of {} {request}s took {change}", level.count()),
+        Measure::Median if level.count() < FEW => {
             format!("the median {request}{when} (of only {}) took {change}", level.count())
         }
-        Quantity::P99 => format!("the slowest 1 % of {request}s took {change}"),
-        Quantity::P90 => format!("the slowest 10 % of {request}s took {change}"),
-        Quantity::Throughput => format!("the application's throughput was {change}"),
-        Quantity::Slowest => {
-            let sent = if quantity == quantity.during() { "" } else { " sent" };
+        Measure::P99 => format!("the slowest 1 % of {request}s took {change}"),
+        Measure::P90 => format!("the slowest 10 % of {request}s took {change}"),
+        Measure::Throughput => format!("the application's throughput was {change}"),
+        Measure::Slowest => {
+            let sent = if !quantity.is_measured_again() { "" } else { " sent" };
             let usual = finding.reference.as_ref().map(|usual| numbers::value(quantity.unit(), usual.range().1));
             format!(
                 "the slowest {request}{sent}{when} took {longest}{}",
@@ -175,7 +201,7 @@ pub(super) fn unacknowledged(level: &Level, request: &str) -> String {
             format!("{failed} of the {} got no acknowledgement", counted(level.count(), request))
         }
         failed if failed == level.count() => format!("no {request} was acknowledged"),
-        _ => format!("{} of {request}s were not acknowledged", numbers::level(Quantity::Failed, level)),
+        _ => format!("{} of {request}s were not acknowledged", numbers::level(Quantity::FAILED, level)),
     }
 }
 
@@ -203,9 +229,9 @@ fn longest(finding: &Finding, level: &Level) -> String {
 /// Describes a latency or throughput and its reference.
 fn change(finding: &Finding, level: &Level) -> String {
     let value = numbers::value(finding.quantity.unit(), level.value);
-    let mut text = match finding.quantity.measure() {
+    let mut text = match finding.quantity.measure {
         _ if level.is_lower_bound() => format!("at least {value}"),
-        Quantity::P99 | Quantity::P90 | Quantity::WatchP99 | Quantity::WatchP90 if level.count() >= FEW => {
+        Measure::P99 | Measure::P90 if level.count() >= FEW => {
             format!("{value} or more")
         }
         _ => value,

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::numbers::counted;
-use super::phrases::quantity_name;
 use super::{enumerate, join};
 use crate::compare::{Answer, Doubt, Finding};
-use crate::observe::Quantity;
+use crate::observe::{Measure, Quantity};
 
 /// Larger estimates rest on a difference close to zero, so they are no advice. The column `more_repeats` has them.
 const ADVISED_REPEATS_MAX: u32 = 20;
@@ -79,7 +78,7 @@ pub(super) fn uncertain_because(finding: &Finding) -> String {
 
 /// Qualifies measured numbers that may be harm. The first gives the reason.
 pub(super) fn doubtful_change(findings: &[&Finding]) -> String {
-    let names: Vec<_> = findings.iter().map(|finding| quantity_name(finding.quantity)).collect();
+    let names: Vec<_> = findings.iter().map(|finding| finding.quantity.noun()).collect();
     let change = format!("the change in {}", enumerate(&names, names.len()));
     match findings[0].answer {
         Answer::CannotTell { doubt: doubt @ Doubt::SmallShift, .. } => doubt.as_str().to_owned(),
@@ -99,7 +98,7 @@ pub(super) fn doubtful_change(findings: &[&Finding]) -> String {
 fn specific_reason(finding: &Finding) -> Option<&'static str> {
     let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return None };
     match (doubt, more_repeats) {
-        (Doubt::LowerBound, _) if matches!(finding.quantity.measure(), Quantity::Recovery | Quantity::CatchUp) => {
+        (Doubt::LowerBound, _) if matches!(finding.quantity.measure, Measure::Recovery | Measure::CatchUp) => {
             Some("the recording ended too soon after the fault")
         }
         (Doubt::RunsVary | Doubt::TooFewRuns, None) => Some("the difference is borderline"),
@@ -122,7 +121,7 @@ pub(super) fn reason_clause(doubt: Doubt) -> &'static str {
 
 /// Returns the clause that qualifies an absence of harm. `noun` is `change` or `difference`.
 pub(super) fn not_ruled_out(noun: &str, quantities: &BTreeSet<Quantity>) -> String {
-    let names: Vec<_> = quantities.iter().copied().map(quantity_name).collect();
+    let names: Vec<_> = quantities.iter().copied().map(Quantity::noun).collect();
     format!("there is not enough data to rule out a {noun} in {}", join(&names, 3, "or"))
 }
 

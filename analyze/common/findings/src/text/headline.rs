@@ -6,7 +6,7 @@ use super::measurement::MeasurementWording;
 use super::numbers::{self, counted};
 use super::phrases::{in_runs, late_responses};
 use super::{
-    Subject, app, capitalized, fault, interference, join_clauses, load, reference, split, stretches, variants,
+    Vocabulary, app, capitalized, fault, interference, join_clauses, load, reference, split, stretches, variants,
 };
 use crate::claims::caveats::Caveat;
 use crate::claims::headline::{STATEMENTS_MAX, Statement, statements};
@@ -22,13 +22,13 @@ pub struct Headline {
     /// At most five sentences.
     pub text: String,
     /// The title and the text of each stretch, and of the statements for which the sentences have no room.
-    pub lines: Vec<(&'static str, String)>,
+    pub lines: Vec<(String, String)>,
 }
 
 impl Headline {
     /// Words the evidence.
-    pub fn new(evidence: &Evidence<'_>, subject: Subject<'_>) -> Self {
-        let narrator = Narrator { evidence, subject };
+    pub fn new(evidence: &Evidence<'_>, vocabulary: Vocabulary<'_>) -> Self {
+        let narrator = Narrator { evidence, vocabulary };
         let statements = statements(evidence);
         let (first, rest) = statements.split_at(statements.len().min(STATEMENTS_MAX));
         let opening = first.iter().position(|statement| !matches!(statement, Statement::FailingReference(_)));
@@ -36,6 +36,7 @@ impl Headline {
             first.iter().enumerate().map(|(index, statement)| narrator.sentences(statement, Some(index) == opening));
         let mut lines = stretches::lines(&evidence.assessment.stretches, narrator.measurement_wording());
         lines.extend(rest.iter().filter_map(|statement| Some((line_title(statement)?, narrator.clause(statement)))));
+        let lines = lines.into_iter().map(|(title, text)| (title.to_owned(), text)).collect();
         Self { text: sentences.collect::<Vec<_>>().join(" "), lines }
     }
 }
@@ -59,7 +60,7 @@ fn line_title(statement: &Statement<'_>) -> Option<&'static str> {
 
 struct Narrator<'a> {
     evidence: &'a Evidence<'a>,
-    subject: Subject<'a>,
+    vocabulary: Vocabulary<'a>,
 }
 
 impl Narrator<'_> {
@@ -77,7 +78,7 @@ impl Narrator<'_> {
             _ if is_first => format!("{}, {clause}.", self.setting()),
             Statement::Measurement { .. } if self.has_app() => format!("At etcd itself, {clause}."),
             Statement::Measurement { measurement, .. } if self.has_fault() && measurement.stretch.is_none() => {
-                format!("During the {}, {clause}.", self.subject.noun)
+                format!("During the {}, {clause}.", self.vocabulary.noun)
             }
             Statement::Findings(findings) if starts_with_name(findings[0]) => format!("{clause}."),
             Statement::Suspect(finding) if starts_with_name(finding) => format!("{clause}."),
@@ -88,7 +89,7 @@ impl Narrator<'_> {
 
     fn setting(&self) -> String {
         let setting = match self.evidence.basis {
-            Basis::Fault => format!("With {}", self.subject.fault),
+            Basis::Fault => format!("With {}", self.vocabulary.fault),
             Basis::Thirds | Basis::Whole(None) => "Without an injected fault".to_owned(),
             Basis::Whole(Some(experiment)) => format!("In the experiment {experiment}, which had no fault"),
             Basis::Untimed => "Over the whole run".to_owned(),
@@ -122,7 +123,7 @@ impl Narrator<'_> {
 
     fn measurement_wording(&self) -> MeasurementWording<'_> {
         MeasurementWording {
-            subject: self.subject,
+            vocabulary: self.vocabulary,
             basis: self.evidence.basis,
             has_references: true,
             marks_doubts: false,
@@ -131,10 +132,10 @@ impl Narrator<'_> {
 
     /// Returns the sentence of a statement, without its capital and full stop.
     fn clause(&self, statement: &Statement<'_>) -> String {
-        let noun = self.subject.noun;
+        let noun = self.vocabulary.noun;
         match statement {
             Statement::FailingReference(failing) => {
-                reference::with_consequence(failing, noun, self.subject.operation())
+                reference::with_consequence(failing, noun, self.vocabulary.operation())
             }
             Statement::Findings(findings) => self.findings(findings.iter().copied()),
             Statement::AppSurvived(survival) => app::survival(survival),
@@ -156,7 +157,7 @@ impl Narrator<'_> {
             }
             Statement::WhoWasHurt(groups) => split::clause(groups),
             Statement::Action(effect) => stretches::action(effect),
-            Statement::Outage(finding) => clause_in_context(finding, self.subject).unwrap_or_default(),
+            Statement::Outage(finding) => clause_in_context(finding, self.vocabulary).unwrap_or_default(),
             Statement::Disturbance(disturbance) => interference::clause(disturbance, self.evidence),
             Statement::Shortfall(shortfall) => self.shortfall(shortfall),
             Statement::OtherStretch(measurement) => {
@@ -188,15 +189,15 @@ impl Narrator<'_> {
     }
 
     fn findings<'f>(&self, findings: impl IntoIterator<Item = &'f Finding>) -> String {
-        let clauses: Vec<_> = findings.into_iter().filter_map(|finding| clause(finding, self.subject)).collect();
+        let clauses: Vec<_> = findings.into_iter().filter_map(|finding| clause(finding, self.vocabulary)).collect();
         join_clauses(&clauses)
     }
 
     fn shortfall(&self, shortfall: &Shortfall<'_>) -> String {
-        let responder = self.subject.responder;
+        let responder = self.vocabulary.responder;
         let lost = shortfall.lost_throughput.and_then(|finding| {
             let (rate, runs) = finding.level.as_ref()?.lost_rate()?;
-            Some(format!("answered only {rate} {}s a second{}", self.subject.operation(), in_runs(runs, finding)))
+            Some(format!("answered only {rate} {}s a second{}", self.vocabulary.operation(), in_runs(runs, finding)))
         });
         let lost_runs = shortfall.lost_throughput.and_then(|finding| Some(finding.level.as_ref()?.lost_rate()?.1));
         let behind = shortfall.fell_behind.and_then(|finding| {
@@ -204,14 +205,14 @@ impl Narrator<'_> {
             Some(format!("fell behind{}", if Some(runs) == lost_runs { String::new() } else { in_runs(runs, finding) }))
         });
         let rate = lost.into_iter().chain(behind).reduce(|lost, behind| format!("{lost}, and {behind}"));
-        let late = shortfall.late_responses.map(|late| late_responses(late, self.subject));
+        let late = shortfall.late_responses.map(|late| late_responses(late, self.vocabulary));
         rate.map(|rate| format!("{responder} {rate}")).into_iter().chain(late).collect::<Vec<_>>().join("; ")
     }
 
     fn caveat(&self, caveat: &Caveat<'_>) -> String {
         match caveat {
             Caveat::Untimed => {
-                format!("the effect of {} cannot be judged without its start and end", self.subject.fault)
+                format!("the effect of {} cannot be judged without its start and end", self.vocabulary.fault)
             }
             Caveat::NoBaseline(None) => "there is no baseline to compare that with".to_owned(),
             Caveat::NoBaseline(Some(difference)) => {

@@ -5,10 +5,10 @@ use run_folder::interference::{Episode, Interference, Resource};
 
 use super::enumerate;
 use super::numbers::counted;
-use super::phrases::quantity_name;
 use crate::claims::Evidence;
 use crate::claims::caveats::minutes_to_distant_baselines;
 use crate::claims::interference::Disturbance;
+use crate::observe::Quantity;
 
 /// The most quantities that are named.
 const QUANTITIES_MAX: usize = 3;
@@ -72,13 +72,13 @@ pub(super) fn clause(disturbance: &Disturbance, evidence: &Evidence<'_>) -> Stri
     let load = describe_runs(&evidence.manifests(), "run").unwrap_or_default();
     match disturbance {
         Disturbance::PossibleCause(quantities) => {
-            let names: Vec<_> = quantities.iter().copied().map(quantity_name).collect();
+            let names: Vec<_> = quantities.iter().copied().map(Quantity::noun).collect();
             let noun =
                 if quantities.iter().all(|quantity| quantity.is_about_requests()) { "change in" } else { "result for" };
             format!("{load}, so the {noun} {} may come from them", enumerate(&names, QUANTITIES_MAX))
         }
         Disturbance::Settled(quantities) => {
-            let names: Vec<_> = quantities.iter().copied().map(quantity_name).collect();
+            let names: Vec<_> = quantities.iter().copied().map(Quantity::noun).collect();
             let load = describe_runs(&evidence.baselines, "baseline run").unwrap_or(load);
             let names = enumerate(&names, QUANTITIES_MAX);
             format!("{load}, so only the undisturbed time without the fault counts for the change in {names}")

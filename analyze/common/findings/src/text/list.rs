@@ -9,15 +9,15 @@ use super::{app, enumerate, join, stretches};
 use crate::claims::relevance::{is_listed, is_redundant};
 use crate::compare::{Answer, Certainty, Doubt, Finding, Level};
 
-use crate::observe::quantity::Scale;
-use crate::observe::{Quantity, Rate, Unit};
+use crate::observe::entry::Scale;
+use crate::observe::{Measure, Period, Quantity, Rate, Subject, Unit};
 
 /// Shorter recoveries are immediate.
 const IMMEDIATE_MS: f64 = 50.0;
 
 /// Returns the title and the description of each listed finding. If several are uncertain for lack of repeats or because
 /// of noise, a single line says why.
-pub fn lines(findings: &[Finding]) -> Vec<(&'static str, String)> {
+pub fn lines(findings: &[Finding]) -> Vec<(String, String)> {
     let listed = findings.iter().filter(|finding| is_listed(finding) && !is_redundant(finding, findings));
     let open = Vec::from_iter(listed.clone().filter(|finding| shared_doubt(finding).is_some()));
     let mut lines = Vec::from_iter(listed.map(|finding| {
@@ -27,8 +27,10 @@ pub fn lines(findings: &[Finding]) -> Vec<(&'static str, String)> {
     if let [first, _, ..] = open[..] {
         let titles = Vec::from_iter(open.iter().map(|finding| finding.quantity.title()));
         let verb = if first.compares_variants { "differs" } else { "changed" };
-        lines
-            .push(("cannot tell", format!("whether {} {verb} ({})", join(&titles, titles.len(), "or"), doubts(&open))));
+        lines.push((
+            "cannot tell".to_owned(),
+            format!("whether {} {verb} ({})", join(&titles, titles.len(), "or"), doubts(&open)),
+        ));
     }
     lines
 }
@@ -39,13 +41,13 @@ pub fn list(findings: &[Finding]) -> Vec<String> {
 }
 
 /// Indents titled lines, and aligns their texts.
-pub fn titled(lines: &[(&str, String)]) -> TextTable {
+pub fn titled(lines: &[(String, String)]) -> TextTable {
     TextTable::for_rows(lines).text("", |(title, _)| format!("  {title}")).prose("", |(_, text)| text.clone()).table()
 }
 
 fn shown_reference(finding: &Finding) -> Option<&Level> {
     let is_counted = finding.answer.certainty() == Some(Certainty::Observed);
-    if finding.quantity == Quantity::AchievedRate && !finding.compares_variants {
+    if finding.quantity == Quantity::ACHIEVED_RATE && !finding.compares_variants {
         return None;
     }
     finding.reference.as_ref().filter(|reference| !is_counted || reference.value > 0.0)
@@ -63,18 +65,18 @@ fn sizes(finding: &Finding) -> String {
         }
         None => observed(finding, level),
     };
-    if quantity == Quantity::GroupMedian
+    if quantity == Quantity::GROUP_MEDIAN
         && let Some(split) = &finding.split
         && let Some(group) = split.slowest_group()
     {
         text = format!("median of {}: {text}", split.name(std::slice::from_ref(group)));
     }
-    if matches!(quantity, Quantity::PinnedThroughput | Quantity::StretchPinnedThroughput)
+    if quantity.subject == Subject::PinnedClients
         && let Some(member) = &level.observations[0].member
     {
         text = format!("worst at {member}: {text}");
     }
-    if quantity.is_of_stretch()
+    if quantity.period == Period::Stretch
         && let Some(span_ns) = &level.observations[0].span_ns
     {
         text += &format!(", from {}", stretches::span(span_ns));
@@ -117,7 +119,7 @@ pub fn describe(finding: &Finding) -> String {
     let quantity = finding.quantity;
     let reference = shown_reference(finding);
     match finding.answer {
-        _ if finding.level.is_none() || is_plain_count(finding) || quantity == Quantity::Alerts => text,
+        _ if finding.level.is_none() || is_plain_count(finding) || quantity == Quantity::ALERTS => text,
         Answer::CannotTell { doubt: Doubt::NoReference, .. } if quantity.is_ratio() => text,
         answer if answer.certainty() == Some(Certainty::UndisturbedPart) => {
             format!("{text}: {}, if the disturbed time is left out", answer.as_str())
@@ -149,8 +151,8 @@ fn observed(finding: &Finding, level: &Level) -> String {
     let quantity = finding.quantity;
     let size = numbers::level(quantity, level);
     let highest = numbers::value(quantity.unit(), level.range().1);
-    match quantity {
-        Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered if level.events() > 0 => {
+    match quantity.measure {
+        Measure::MemberNotRecovered | Measure::ClientsNotRecovered if level.events() > 0 => {
             let member = level.member().map_or(String::new(), |member| format!("{member}, "));
             format!(
                 "{member}not within the {} recorded after the fault{}",
@@ -158,7 +160,7 @@ fn observed(finding: &Finding, level: &Level) -> String {
                 in_runs(level.events() as usize, finding)
             )
         }
-        Quantity::AchievedRate => {
+        Measure::AchievedRate => {
             let all = Rate::pool(&level.rates()).map_or(size, |rate| format!("{rate} requests a second"));
             match level.lost_rate() {
                 Some((rate, runs)) if runs < level.runs() => format!("{all} ({rate}{})", in_runs(runs, finding)),
@@ -166,31 +168,31 @@ fn observed(finding: &Finding, level: &Level) -> String {
                 _ => all,
             }
         }
-        Quantity::FellBehind if level.events() > 0 => {
+        Measure::FellBehind if level.events() > 0 => {
             format!("waits grew{}", in_runs(level.events() as usize, finding))
         }
-        Quantity::FellBehind if level.is_lower_bound() => {
+        Measure::FellBehind if level.is_lower_bound() => {
             "many requests were waiting, but no growing wait was seen".to_owned()
         }
-        Quantity::FellBehind => "no backlog was found".to_owned(),
-        Quantity::Alarms => level.names().join(", "),
-        Quantity::AppRecovery | Quantity::Recovery if level.range().1 < IMMEDIATE_MS && !level.is_lower_bound() => {
+        Measure::FellBehind => "no backlog was found".to_owned(),
+        Measure::Alarms => level.names().join(", "),
+        Measure::Recovery if level.range().1 < IMMEDIATE_MS && !level.is_lower_bound() => {
             "immediately after the fault".to_owned()
         }
-        Quantity::Recovery if level.member().is_some() => {
+        Measure::Recovery if level.member().is_some() => {
             format!("{size} after the fault, for {}", level.member().unwrap_or_default())
         }
-        Quantity::AppRecovery | Quantity::Recovery | Quantity::CatchUp => format!("{size} after the fault"),
-        Quantity::WatchLate => format!("up to {highest} (a delay that watchers share with the writer is not counted)"),
-        Quantity::WatchDelay => format!("up to {highest} after the write was sent"),
-        Quantity::MemberAway => format!("{size}{}", since_restart(level)),
-        Quantity::Alerts => super::alerts::describe(finding, level),
-        Quantity::StaleReads => stale_reads(level).unwrap_or_else(|| "none".to_owned()),
-        Quantity::Snapshots => format!("sent to {}", enumerate(&level.names(), 3)),
-        Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents if level.events() > 0 => {
+        Measure::Recovery | Measure::CatchUp => format!("{size} after the fault"),
+        Measure::WatchLate => format!("up to {highest} (a delay that watchers share with the writer is not counted)"),
+        Measure::WatchDelay => format!("up to {highest} after the write was sent"),
+        Measure::MemberAway => format!("{size}{}", since_restart(level)),
+        Measure::Alerts => super::alerts::describe(finding, level),
+        Measure::StaleReads => stale_reads(level).unwrap_or_else(|| "none".to_owned()),
+        Measure::Snapshots => format!("sent to {}", enumerate(&level.names(), 3)),
+        Measure::AppExits | Measure::AppFailovers | Measure::AppEvents if level.events() > 0 => {
             app::incidents(finding, level, "fault")
         }
-        Quantity::AppOverlap | Quantity::AppInactive if level.value == 0.0 && !level.is_lower_bound() => {
+        Measure::AppOverlap | Measure::AppInactive if level.value == 0.0 && !level.is_lower_bound() => {
             "never".to_owned()
         }
         _ if quantity.is_failed_share() && level.events() > 0 => {

@@ -2,7 +2,7 @@
 
 use super::clause::{FEW, unacknowledged};
 use super::phrases::{in_some_runs, main_reason};
-use super::{Subject, join_clauses, numbers};
+use super::{Vocabulary, join_clauses, numbers};
 use crate::claims::Basis;
 use crate::claims::measurement::Measurement;
 use crate::compare::design::with_details;
@@ -12,7 +12,7 @@ use crate::observe::{Quantity, Unit};
 /// How a measurement is worded.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct MeasurementWording<'a> {
-    pub(super) subject: Subject<'a>,
+    pub(super) vocabulary: Vocabulary<'a>,
     pub(super) basis: Basis<'a>,
     /// Whether each number is followed by its reference.
     pub(super) has_references: bool,
@@ -31,9 +31,9 @@ impl MeasurementWording<'_> {
         let mut clauses = self.clauses(measurement);
         let mut findings = measurement.findings.iter();
         let last_of_first = if measurement.has_failures() {
-            findings.position(|finding| finding.quantity == Quantity::Failed)
+            findings.position(|finding| finding.quantity == Quantity::FAILED)
         } else {
-            findings.position(|finding| finding.quantity != Quantity::Failed)
+            findings.position(|finding| finding.quantity != Quantity::FAILED)
         };
         let rest = clauses.split_off(last_of_first.map_or(clauses.len(), |index| index + 1));
         (join_clauses(&clauses) + &self.scope(measurement), (!rest.is_empty()).then(|| join_clauses(&rest)))
@@ -45,7 +45,7 @@ impl MeasurementWording<'_> {
         let mut is_first_ratio = true;
         for finding in &measurement.findings {
             let Some(level) = &finding.level else { continue };
-            if finding.quantity == Quantity::Failed {
+            if finding.quantity == Quantity::FAILED {
                 clauses.push(self.failures(finding, level, measurement));
             } else {
                 let change = if measurement.has_failures() { None } else { throughput_change(finding) };
@@ -70,11 +70,11 @@ impl MeasurementWording<'_> {
     }
 
     fn failures(self, finding: &Finding, level: &Level, measurement: &Measurement<'_>) -> String {
-        let request = self.subject.operation();
+        let request = self.vocabulary.operation();
         let mut text = match level.events() {
             0 if level.is_lower_bound() => format!("no {request} is known to have failed"),
             0 if measurement.has_later_failures => {
-                format!("no {request} failed while the {} lasted", self.subject.noun)
+                format!("no {request} failed while the {} lasted", self.vocabulary.noun)
             }
             0 => format!("no {request} failed"),
             // A share would hide how little happens in a short stretch.
@@ -89,7 +89,8 @@ impl MeasurementWording<'_> {
             text = with_details(&text, &runs.into_iter().chain(main_reason(level)).collect::<Vec<_>>());
         }
         if let Some(usual) = finding.reference.as_ref().filter(|usual| self.has_references && usual.events() > 0) {
-            text += &format!(" against {} without the {}", numbers::level(Quantity::Failed, usual), self.subject.noun);
+            text +=
+                &format!(" against {} without the {}", numbers::level(Quantity::FAILED, usual), self.vocabulary.noun);
         }
         match level.observations.iter().map(|run| run.applied).sum() {
             0 => text,
@@ -101,13 +102,13 @@ impl MeasurementWording<'_> {
 
     /// Describes a throughput or a percentile. The `remark` follows a change.
     fn speed(self, finding: &Finding, level: &Level, is_first: bool, remark: Option<String>) -> String {
-        let request = self.subject.operation();
+        let request = self.vocabulary.operation();
         let count = level.count();
         let (what, or_more) = match finding.quantity {
-            Quantity::Throughput => ("throughput was".to_owned(), ""),
-            Quantity::Median if count == 1 => (format!("the only {request} took"), ""),
-            Quantity::Median if count < FEW => (format!("the median of only {count} {request}s was"), ""),
-            Quantity::Median => (format!("the median {request} took"), ""),
+            Quantity::THROUGHPUT => ("throughput was".to_owned(), ""),
+            Quantity::MEDIAN if count == 1 => (format!("the only {request} took"), ""),
+            Quantity::MEDIAN if count < FEW => (format!("the median of only {count} {request}s was"), ""),
+            Quantity::MEDIAN => (format!("the median {request} took"), ""),
             _ if count < FEW => ("the slowest took".to_owned(), ""),
             tail if self.gives_ranges() && level.runs() > 1 => (format!("the {} was", tail.title()), ""),
             Quantity::P99 => ("the slowest 1 % took".to_owned(), " or more"),
@@ -132,7 +133,7 @@ impl MeasurementWording<'_> {
         } else if self.basis == Basis::Thirds {
             text += &format!(" against {usual}");
         } else if usual == numbers::level(finding.quantity, level) {
-            return format!("{text} (as without the {})", self.subject.noun);
+            return format!("{text} (as without the {})", self.vocabulary.noun);
         } else {
             text += &format!(" instead of {usual}");
         }
@@ -149,7 +150,7 @@ impl MeasurementWording<'_> {
 
 /// Returns the change of a throughput, as in `26 % less`.
 fn throughput_change(finding: &Finding) -> Option<String> {
-    let ratio = finding.ratio.filter(|ratio| finding.quantity == Quantity::Throughput && ratio.value > 0.0)?.value;
+    let ratio = finding.ratio.filter(|ratio| finding.quantity == Quantity::THROUGHPUT && ratio.value > 0.0)?.value;
     let direction = if ratio < 1.0 { "less" } else { "more" };
     Some(format!("{} {direction}", numbers::value(Unit::Share, (ratio - 1.0).abs())))
 }

@@ -34,25 +34,25 @@ const WITH_FAULT: [Column; 12] = [
     column("p99", "before", Phase::Before, Quantity::P99),
     column("p99", "during", Phase::During, Quantity::P99),
     column("p99", "after", Phase::After, Quantity::P99),
-    column("median", "before", Phase::Before, Quantity::Median),
-    column("median", "during", Phase::During, Quantity::Median),
-    column("median", "after", Phase::After, Quantity::Median),
-    column("failed", "before", Phase::Before, Quantity::Failed),
-    column("failed", "during", Phase::During, Quantity::Failed),
-    column("failed", "after", Phase::After, Quantity::Failed),
-    column("ops/s", "before", Phase::Before, Quantity::Throughput),
-    column("ops/s", "during", Phase::During, Quantity::Throughput),
-    column("ops/s", "after", Phase::After, Quantity::Throughput),
+    column("median", "before", Phase::Before, Quantity::MEDIAN),
+    column("median", "during", Phase::During, Quantity::MEDIAN),
+    column("median", "after", Phase::After, Quantity::MEDIAN),
+    column("failed", "before", Phase::Before, Quantity::FAILED),
+    column("failed", "during", Phase::During, Quantity::FAILED),
+    column("failed", "after", Phase::After, Quantity::FAILED),
+    column("ops/s", "before", Phase::Before, Quantity::THROUGHPUT),
+    column("ops/s", "during", Phase::During, Quantity::THROUGHPUT),
+    column("ops/s", "after", Phase::After, Quantity::THROUGHPUT),
 ];
 
 const WITHOUT_FAULT: [Column; 7] = [
-    column("requests", "per s", Phase::During, Quantity::Throughput),
-    column("requests", "failed", Phase::During, Quantity::Failed),
-    column("median", "ms", Phase::During, Quantity::Median),
+    column("requests", "per s", Phase::During, Quantity::THROUGHPUT),
+    column("requests", "failed", Phase::During, Quantity::FAILED),
+    column("median", "ms", Phase::During, Quantity::MEDIAN),
     column("p99", "ms", Phase::During, Quantity::P99),
-    column("CPU", "cores", Phase::During, Quantity::Cpu),
-    column("CPU", "us/request", Phase::During, Quantity::CpuPerRequest),
-    column("memory", "MiB", Phase::During, Quantity::PeakMemory),
+    column("CPU", "cores", Phase::During, Quantity::CPU),
+    column("CPU", "us/request", Phase::During, Quantity::CPU_PER_REQUEST),
+    column("memory", "MiB", Phase::During, Quantity::PEAK_MEMORY),
 ];
 
 /// A table as text. The first column has names, all others numbers.
@@ -137,10 +137,10 @@ pub fn tables(experiments: &[(Experiment, Harm)]) -> Vec<Table> {
     if !ranked.is_empty() {
         // Requests rarely fail before a fault, and the table is wide enough without that column.
         let mut failed_before =
-            ranked.iter().filter_map(|experiment| experiment.level(Phase::Before, Quantity::Failed));
+            ranked.iter().filter_map(|experiment| experiment.level(Phase::Before, Quantity::FAILED));
         let mut columns = Vec::from(WITH_FAULT);
         if failed_before.all(|level| level.value == 0.0) {
-            columns.retain(|column| column.phase != Phase::Before || column.quantity != Quantity::Failed);
+            columns.retain(|column| column.phase != Phase::Before || column.quantity != Quantity::FAILED);
         }
         tables.push(Table::new(
             "Response time in milliseconds, failures and throughput; the worst series first",
@@ -215,7 +215,7 @@ fn notes(experiments: &[&Experiment]) -> Vec<String> {
         );
     }
     notes.extend(experiments.iter().filter_map(|experiment| {
-        let range = numbers::shares_by_run(experiment.level(Phase::During, Quantity::Failed)?.range())?;
+        let range = numbers::shares_by_run(experiment.level(Phase::During, Quantity::FAILED)?.range())?;
         Some(format!("failed in {}: {range}", experiment.name()))
     }));
     notes

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Subject;
+use super::Vocabulary;
 use super::numbers::{self, counted};
 use crate::claims::shortfall::LateResponses;
 use crate::compare::{Finding, Level};
 use crate::observe::failures::Reasons;
-use crate::observe::{Period, Quantity, Unit};
+use crate::observe::{Moment, Unit};
 
 pub(super) fn watchers(level: &Level) -> String {
     level.member().map_or("watchers".to_owned(), |member| format!("the watchers on {member}"))
@@ -39,13 +39,13 @@ pub(super) fn stale_reads(level: &Level) -> Option<String> {
 
 /// Says when something happened, unless that was only during the fault.
 pub(super) fn when(level: &Level, noun: &str) -> String {
-    let periods = level.periods();
-    match periods.first().zip(periods.last()) {
-        None | Some((Period::During, Period::During)) => String::new(),
-        Some((_, Period::Before)) => format!(" before the {noun}"),
-        Some((Period::Before, _)) => format!(" (beginning before the {noun})"),
-        Some((Period::During, _)) => format!(" during and after the {noun}"),
-        Some((_, Period::Removal)) => format!(" when the {noun} ended"),
+    let moments = level.moments();
+    match moments.first().zip(moments.last()) {
+        None | Some((Moment::During, Moment::During)) => String::new(),
+        Some((_, Moment::Before)) => format!(" before the {noun}"),
+        Some((Moment::Before, _)) => format!(" (beginning before the {noun})"),
+        Some((Moment::During, _)) => format!(" during and after the {noun}"),
+        Some((_, Moment::Removal)) => format!(" when the {noun} ended"),
         Some(_) => format!(" after the {noun}"),
     }
 }
@@ -77,57 +77,12 @@ pub(super) fn in_some_runs(affected: usize, runs: usize) -> String {
     if affected < runs { format!(" in {affected} of {runs} runs") } else { String::new() }
 }
 
-pub(super) fn late_responses(late: LateResponses, subject: Subject<'_>) -> String {
-    let noun = subject.noun;
+pub(super) fn late_responses(late: LateResponses, vocabulary: Vocabulary<'_>) -> String {
+    let noun = vocabulary.noun;
     format!(
         "{} of the {}s{} were answered only after the {noun} ended, so a longer {noun} may be worse",
         numbers::value(Unit::Share, late.share),
-        subject.operation(),
+        vocabulary.operation(),
         in_some_runs(late.affected_runs, late.runs)
     )
-}
-
-/// Names a quantity in a sentence. The title of its line is often no noun.
-pub(super) fn quantity_name(quantity: Quantity) -> String {
-    let name = match quantity {
-        Quantity::StretchPinnedThroughput => {
-            return format!("{} in one stretch", quantity_name(Quantity::PinnedThroughput));
-        }
-        _ if quantity.is_of_stretch() => return format!("{} in one stretch", quantity_name(quantity.measure())),
-        Quantity::AppOverlap => "time with several active copies",
-        Quantity::AppExits => "the application's exits",
-        Quantity::AppInactive => "time without an active copy",
-        Quantity::AppFailovers => "the application's failovers",
-        Quantity::AppEvents => "the application's events",
-        _ if quantity.is_app() => {
-            let own = quantity_name(quantity.for_recorder());
-            return format!("the application's {}", own.trim_start_matches("the "));
-        }
-        Quantity::Median => "median latency",
-        Quantity::P90 => "p90 latency",
-        Quantity::P99 => "p99 latency",
-        Quantity::GroupMedian => "the median of the slowest group",
-        Quantity::PinnedThroughput => "the throughput of the slowest member's clients",
-        Quantity::Slowest => "the longest wait",
-        Quantity::FailedAfter => "failed requests after the fault",
-        Quantity::MedianAfter => "median latency after the fault",
-        Quantity::SlowestAfter => "the longest wait after the fault",
-        Quantity::GapDuring => "time without a write during the fault",
-        Quantity::FellBehind => "runs that fell behind",
-        Quantity::MemberAway => "time that a member was away",
-        Quantity::MemberNotRecovered => "runs where a member did not recover",
-        Quantity::ClientsNotRecovered => "runs where clients did not recover",
-        Quantity::LockLost => "losses of the lock",
-        Quantity::LockFree => "time without a holder of the lock",
-        Quantity::LeasesLost => "lost leases",
-        Quantity::Leaderless => "time without a leader",
-        Quantity::CatchUp => "time to catch up",
-        Quantity::Recovery => "recovery time",
-        Quantity::WatchLate => "the lateness of watches",
-        Quantity::WatchDelay => "the delay of watches",
-        Quantity::WatchMedian => "the median lateness of watches",
-        Quantity::WatchP99 | Quantity::WatchP90 => "the lateness of the slowest watch events",
-        _ => quantity.title(),
-    };
-    name.to_owned()
 }

@@ -11,21 +11,21 @@ use crate::observe::Quantity;
 pub(crate) fn describe(levels: &RunLevels, is_closed_loop: bool) -> String {
     let mut clauses = Vec::new();
     if is_closed_loop {
-        clauses.extend(change(levels, Quantity::Throughput));
+        clauses.extend(change(levels, Quantity::THROUGHPUT));
     }
-    for quantity in [Quantity::Median, Quantity::P99] {
+    for quantity in [Quantity::MEDIAN, Quantity::P99] {
         clauses.extend(change(levels, quantity).map(|change| format!("{} {change}", quantity.title())));
     }
     let [before, during, after] =
-        [Phase::Before, Phase::During, Phase::After].map(|phase| level(levels, phase, Quantity::Failed));
+        [Phase::Before, Phase::During, Phase::After].map(|phase| level(levels, phase, Quantity::FAILED));
     clauses.push(match during {
-        Some(failed) if failed.events() > 0 => format!("{} failed", numbers::cell(Quantity::Failed, &failed)),
+        Some(failed) if failed.events() > 0 => format!("{} failed", numbers::cell(Quantity::FAILED, &failed)),
         Some(_) => "0 failed".to_owned(),
         None => "no request in that time".to_owned(),
     });
     for (failed, when) in [(before, "before"), (after, "afterwards")] {
         let failed = failed.filter(|failed| failed.events() > 0);
-        clauses.extend(failed.map(|failed| format!("{} {when}", numbers::cell(Quantity::Failed, &failed))));
+        clauses.extend(failed.map(|failed| format!("{} {when}", numbers::cell(Quantity::FAILED, &failed))));
     }
     clauses.join(", ")
 }

@@ -6,7 +6,6 @@ use run_folder::spec::{Effect, Maintenance};
 
 use super::measurement::MeasurementWording;
 use super::numbers::counted;
-use super::phrases::quantity_name;
 use super::{enumerate, numbers};
 use crate::claims::action::{ActionEffect, ActionOutcome};
 use crate::claims::measurement::Measurement;
@@ -118,10 +117,10 @@ pub(super) fn action(effect: &ActionEffect<'_>) -> String {
     let change = telling.and_then(|[before, after]| {
         let quantity = before.quantity;
         let [before, after] = [before.level.as_ref()?, after.level.as_ref()?].map(|level| match quantity {
-            Quantity::Failed => numbers::value(quantity.unit(), level.value),
+            Quantity::FAILED => numbers::value(quantity.unit(), level.value),
             _ => numbers::level(quantity, level),
         });
-        Some(format!(": {} went from {before} before it to {after} after it", quantity_name(quantity)))
+        Some(format!(": {} went from {before} before it to {after} after it", quantity.noun()))
     });
     let task = noun(effect.task);
     let outcome = match effect.outcome {

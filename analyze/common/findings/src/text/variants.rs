@@ -2,7 +2,6 @@
 
 use super::doubts::{not_ruled_out, uncertain_because};
 use super::numbers::{self, factor};
-use super::phrases::quantity_name;
 use super::{enumerate, join_clauses};
 use crate::claims::variants::{Comparison, WorseVariant, comparisons, margin_of_real_difference};
 use crate::compare::variants::Variants;
@@ -33,7 +32,7 @@ pub(super) fn sentence(comparison: &Comparison<'_>) -> String {
                 format!(", but {}", not_ruled_out("difference", undecided))
             };
             let mut findings = pairs.iter().flat_map(|pair| &pair.findings);
-            let covers_answers = findings.any(|finding| finding.quantity == Quantity::WrongAnswers);
+            let covers_answers = findings.any(|finding| finding.quantity == Quantity::WRONG_ANSWERS);
             let scope = if covers_answers { "" } else { " in speed or availability" };
             format!("{}{scope} {verb} between {}{limit}.", no_difference(pairs), enumerate(&names, 4))
         }
@@ -70,7 +69,7 @@ fn difference(finding: &Finding) -> String {
             _ => size,
         }
     });
-    format!("{}: {}", quantity_name(finding.quantity), sizes.collect::<Vec<_>>().join(" against "))
+    format!("{}: {}", finding.quantity.noun(), sizes.collect::<Vec<_>>().join(" against "))
 }
 
 #[cfg(test)]
@@ -83,7 +82,7 @@ mod tests {
     fn observe(time: RecoveryTime) -> Observations {
         let named = [NamedRecovery { name: Some("etcd1".to_owned()), time }];
         let mut observations = Observations::default();
-        observe_longest(&mut observations, [Quantity::CatchUp, Quantity::MemberNotRecovered], &named, 30.0, "");
+        observe_longest(&mut observations, [Quantity::CATCH_UP, Quantity::MEMBER_NOT_RECOVERED], &named, 30.0, "");
         observations
     }
 

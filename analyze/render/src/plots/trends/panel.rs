@@ -61,7 +61,7 @@ impl YScale {
             [None, None] => extent(levels.iter().map(|level| level.value)).unwrap_or_default(),
             [min, max] => (min.unwrap_or(0.0), max.unwrap_or(high)),
         };
-        let is_wide = quantity == Quantity::Throughput && from > 0.0 && to > LINEAR_THROUGHPUT_SPAN_MAX * from;
+        let is_wide = quantity == Quantity::THROUGHPUT && from > 0.0 && to > LINEAR_THROUGHPUT_SPAN_MAX * from;
         let is_logarithmic =
             figure.y_scale.map_or(quantity.unit() == Unit::Ms || is_wide, |scale| scale == AxisScale::Log);
         let mut scale = Self { quantity, is_logarithmic, range: (0.0, 1.0), relative_extent: [0.0, 1.0] };

@@ -105,10 +105,10 @@ fn repeats(part: &Part, runs: &[&RunAnalysis]) -> TextTable {
     let rows: Vec<_> = runs.iter().map(|&run| (run, study.experiment(&[run.id], String::new()))).collect();
     let mut table = TextTable::for_rows(&rows).text("run", |(run, _)| run.name().to_owned());
     for (heading, quantity) in [
-        ("median", Quantity::Median),
+        ("median", Quantity::MEDIAN),
         ("p99", Quantity::P99),
-        ("failed", Quantity::Failed),
-        ("throughput", Quantity::Throughput),
+        ("failed", Quantity::FAILED),
+        ("throughput", Quantity::THROUGHPUT),
     ] {
         table = table.right(heading, |(_, levels)| {
             or_missing(levels.level(Phase::During, quantity).map(|level| numbers::cell(quantity, &level)).as_deref())

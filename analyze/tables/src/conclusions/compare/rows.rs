@@ -10,13 +10,13 @@ use super::{Conclusion, LabelFindings};
 
 /// What every comparison shows, in this order.
 const ROUTINE: [Quantity; 7] = [
-    Quantity::Median,
+    Quantity::MEDIAN,
     Quantity::P90,
     Quantity::P99,
-    Quantity::Throughput,
-    Quantity::AchievedRate,
-    Quantity::PinnedThroughput,
-    Quantity::Failed,
+    Quantity::THROUGHPUT,
+    Quantity::ACHIEVED_RATE,
+    Quantity::PINNED_THROUGHPUT,
+    Quantity::FAILED,
 ];
 
 table_row! {
@@ -26,7 +26,7 @@ table_row! {
         experiment_b: String, "text", "the experiment in B that it is compared with";
         runs_a: u64, "count", "its number of runs in A";
         runs_b: u64, "count", "the same in B";
-        metric: &'static str, "text", "a column of delta, such as response_due_p99_ms, or else a quantity of findings";
+        metric: String, "text", "a column of delta, such as response_due_p99_ms, or else a quantity of findings";
         unit: &'static str, "text", "unit of the values";
         value_a: Option<f64>, "number", "the metric in A during any fault, over all repeats and kinds of operation";
         value_b: Option<f64>, "number", "the same in B";
@@ -104,7 +104,7 @@ impl CompareRow {
             experiment_b: label.names[1].clone(),
             runs_a: label.runs[0] as u64,
             runs_b: label.runs[1] as u64,
-            metric: metric.map_or(quantity.as_str(), Metric::column),
+            metric: metric.map_or_else(|| quantity.name(), |metric| metric.column().to_owned()),
             unit: quantity.unit().as_str(),
             value_a: level_a.map(|level| level.value),
             value_b: level_b.map(|level| level.value),

@@ -40,11 +40,12 @@ impl Verdict {
         let mut listed = findings.clone();
         listed.retain(|finding| !is_sweep_baseline(first) || finding.is_harm());
         let mut lines = [text::lines(&listed), headline.lines].concat();
-        lines.extend(against.clone().map(|name| ("other variant", name)));
-        lines.extend(circumstances(group, basis));
-        lines.extend(evidence.no_ops.describe().map(|counts| ("no-op requests", counts)));
-        lines.extend(gaps.map(|gaps| ("incomplete", gaps)));
-        let worst = worst_harm(&findings).map(|finding| finding.quantity.as_str());
+        let mut remarks: Vec<_> = against.clone().map(|name| ("other variant", name)).into_iter().collect();
+        remarks.extend(circumstances(group, basis));
+        remarks.extend(evidence.no_ops.describe().map(|counts| ("no-op requests", counts)));
+        remarks.extend(gaps.map(|gaps| ("incomplete", gaps)));
+        lines.extend(remarks.into_iter().map(|(title, text)| (title.to_owned(), text)));
+        let worst = worst_harm(&findings).map(|finding| finding.quantity.name());
         let listed: Vec<_> = lines.iter().map(|(title, text)| format!("{title}: {text}")).collect();
         Self {
             run: single_run(group, pooling),

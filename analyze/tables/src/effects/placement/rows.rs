@@ -94,7 +94,7 @@ impl PlacementRow {
                 sides.map(|sides| EffectComparison::new(sides.each_ref(), MARGIN)),
             )
         });
-        let throughput = effects.during(Quantity::Throughput);
+        let throughput = effects.during(Quantity::THROUGHPUT);
         let fault = &placement.fault;
         let is_on_packets = fault.effect.is_on_packets();
         let mut label: Vec<String> = runs.iter().map(|run| run.factors.label.clone()).collect();

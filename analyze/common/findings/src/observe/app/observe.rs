@@ -7,7 +7,7 @@ use run_folder::phases::{Phase, Window};
 use super::{AlertOutcome, AppSummary, IncidentKind};
 use crate::observe::outage::began_during_fault;
 use crate::observe::recovery::{HOLD_S, LatencyRecovery, NEVER_NS, Responses};
-use crate::observe::{Observation, Observations, Period, PhaseLevels, Quantity};
+use crate::observe::{Moment, Observation, Observations, Period, PhaseLevels, Quantity, Subject};
 
 /// Fewer requests in a row have no meaningful median, and their absence is no outage.
 const REQUESTS_MIN: i64 = 5;
@@ -19,21 +19,21 @@ impl AppSummary {
         let since: &[Phase] =
             if self.phases.window().is_some() { &[Phase::During, Phase::After] } else { &[Phase::All] };
         if !self.alert_rules.is_empty() {
-            observations.set(Quantity::Alerts, self.observe_alerts());
+            observations.set(Quantity::ALERTS, self.observe_alerts());
         }
         if self.is_only_a_monitor() {
             return;
         }
-        observations.set(Quantity::AppExits, self.observe_incidents(since, IncidentKind::Exit));
+        observations.set(Quantity::APP_EXITS, self.observe_incidents(since, IncidentKind::Exit));
         if !self.spec.events.is_empty() {
             let events = self.measures_events.then(|| self.observe_incidents(since, IncidentKind::Event));
-            observations.try_set(Quantity::AppEvents, events, "a program of the application printed nothing");
+            observations.try_set(Quantity::APP_EVENTS, events, "a program of the application printed nothing");
         }
         let totals = self.since_fault();
         if let Some((inactive_ns, overlap_ns)) = totals.inactive_ns.zip(totals.overlap_ns) {
-            observations.set(Quantity::AppFailovers, self.observe_incidents(since, IncidentKind::Failover));
-            observations.set(Quantity::AppInactive, self.observe_episodes(&self.inactive, inactive_ns));
-            observations.set(Quantity::AppOverlap, self.observe_episodes(&self.overlaps, overlap_ns));
+            observations.set(Quantity::APP_FAILOVERS, self.observe_incidents(since, IncidentKind::Failover));
+            observations.set(Quantity::APP_INACTIVE, self.observe_episodes(&self.inactive, inactive_ns));
+            observations.set(Quantity::APP_OVERLAP, self.observe_episodes(&self.overlaps, overlap_ns));
         }
         let Some(window) = self.phases.window().filter(|_| !self.requests.is_empty()) else {
             return self.observe_requests(Phase::All, observations);
@@ -43,13 +43,22 @@ impl AppSummary {
         if earlier >= REQUESTS_MIN {
             let bin_ns = (REQUESTS_MIN * window.from_ns / earlier).max(BIN_NS_MIN);
             let gap = self.longest_gap(window, bin_ns, |_| true);
-            observations.try_set(Quantity::AppLongestGap, gap, "its requests are too rare to show one");
+            observations.try_set(
+                Quantity::LONGEST_GAP.with_subject(Subject::Application),
+                gap,
+                "its requests are too rare to show one",
+            );
             if let Some(gap) = self.longest_gap(window, bin_ns, |gap| began_during_fault(&self.phases, gap)) {
-                observations.set(Quantity::AppGapDuring, gap);
+                observations
+                    .set(Quantity::LONGEST_GAP.with_subject(Subject::Application).with_period(Period::During), gap);
             }
             if window.to_ns < self.phases.end_ns() {
                 let why_not = "too little time after the fault, or too few successful requests before it";
-                observations.try_set(Quantity::AppRecovery, self.recovery(window, bin_ns), why_not);
+                observations.try_set(
+                    Quantity::RECOVERY.with_subject(Subject::Application),
+                    self.recovery(window, bin_ns),
+                    why_not,
+                );
             }
         }
     }
@@ -102,7 +111,7 @@ impl AppSummary {
             gaps.filter(|gap| gap.end > window.from_ns && is_wanted(gap)).max_by_key(|gap| gap.end - gap.start)?;
         (gap.end - gap.start > bin_ns.max(2 * usual_ns) || gap.end - gap.start < 2 * BIN_NS_MIN).then(|| Observation {
             is_lower_bound: gap.end == end_ns,
-            periods: Period::spanning(&self.phases, &gap),
+            moments: Moment::spanning(&self.phases, &gap),
             ..Observation::new((gap.end - gap.start) as f64 / 1e6)
         })
     }
@@ -155,7 +164,7 @@ impl AppSummary {
         let first = self.incidents_in(phases, kind).next().filter(|first| first.time_ns >= start_ns);
         let observation = Observation {
             onset_ms: first.map(|first| (first.time_ns - start_ns) as f64 / 1e6),
-            periods: first.iter().map(|first| Period::at(&self.phases, first.time_ns)).collect(),
+            moments: first.iter().map(|first| Moment::at(&self.phases, first.time_ns)).collect(),
             ..self.count(phases, kind)
         };
         observation.with_earlier(Some(self.count(&[Phase::Before], kind)))
@@ -184,12 +193,12 @@ impl AppSummary {
         };
         let earlier =
             Observation { value: self.length_ns(episodes, &[Phase::Before]).0 as f64 / 1e6, ..shared.clone() };
-        let later = episodes.iter().filter(|episode| Period::at(&self.phases, episode.start) != Period::Before);
+        let later = episodes.iter().filter(|episode| Moment::at(&self.phases, episode.start) != Moment::Before);
         Observation {
             value: total_ns as f64 / 1e6,
             is_lower_bound: shared.is_lower_bound
                 || episodes.last().is_some_and(|last| last.end == self.phases.end_ns()),
-            periods: later.flat_map(|episode| Period::spanning(&self.phases, episode)).collect(),
+            moments: later.flat_map(|episode| Moment::spanning(&self.phases, episode)).collect(),
             ..shared.with_earlier(Some(earlier))
         }
     }

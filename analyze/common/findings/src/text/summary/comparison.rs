@@ -8,12 +8,11 @@ use crate::compare::series::{Series, Step};
 use crate::compare::{Answer, Doubt, Finding};
 use crate::observe::{MARGIN, Quantity, Unit};
 use crate::text::doubts::reason_clause;
-use crate::text::phrases::quantity_name;
 use crate::text::{capitalized, enumerate, numbers, settings};
 
 /// The most gains, and the most costs, that a sentence names.
 const CHANGES_MAX: usize = 2;
-const SPEEDS: [Quantity; 4] = [Quantity::Throughput, Quantity::Median, Quantity::P90, Quantity::P99];
+const SPEEDS: [Quantity; 4] = [Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::P90, Quantity::P99];
 
 /// Returns a sentence for each dimension, those with a certain difference first, in as much detail as fits. If there is
 /// room, another one says what the fault did to the better variant.
@@ -104,7 +103,7 @@ impl Comparison<'_> {
     fn describe_shared_failures(&self) -> Option<String> {
         let tradeoff = self.tradeoff.as_ref()?;
         let have_failures = tradeoff.steps.iter().all(|&step| {
-            let failed = self.series.steps[step].parts[0].finding(Quantity::Failed);
+            let failed = self.series.steps[step].parts[0].finding(Quantity::FAILED);
             failed.and_then(|finding| finding.level.as_ref()).is_some_and(|level| level.value > 0.0)
         });
         have_failures.then(|| "Requests failed with both".to_owned())
@@ -135,9 +134,9 @@ impl Comparison<'_> {
             .into_iter()
             .filter_map(|quantity| Some((quantity, find_spread(self.rivalry, quantity).filter(|by| *by <= MARGIN)?)))
             .collect();
-        let has_median = close.iter().any(|(quantity, _)| *quantity == Quantity::Median);
+        let has_median = close.iter().any(|(quantity, _)| *quantity == Quantity::MEDIAN);
         if flaw.is_none() && has_median {
-            let names: Vec<_> = close.iter().map(|(quantity, _)| quantity_name(*quantity)).collect();
+            let names: Vec<_> = close.iter().map(|(quantity, _)| quantity.noun()).collect();
             let percent = (100.0 * close.iter().map(|(_, spread)| spread - 1.0).fold(0.0, f64::max)).ceil();
             let names = capitalized(&enumerate(&names, names.len()));
             return format!("{names} differed by at most {percent} % between {variants}");
@@ -165,7 +164,7 @@ impl Comparison<'_> {
         let [high, low] =
             [finding.level.as_ref()?, finding.reference.as_ref()?].map(|level| harms::amount(quantity, level));
         let [first, second] = steps.map(|step| settings::list(&self.series.steps[step].choices.concat()));
-        Some(format!("{} was {high} with {first}, and {low} with {second}", capitalized(&quantity_name(quantity))))
+        Some(format!("{} was {high} with {first}, and {low} with {second}", capitalized(&quantity.noun())))
     }
 }
 
@@ -179,8 +178,8 @@ fn find_spread(rivalry: &Rivalry, quantity: Quantity) -> Option<f64> {
 /// A total hides the clients that are pinned to the slow member.
 fn describe_pinning(step: &Step<'_>) -> Option<String> {
     let part = step.parts[0];
-    let pinned = part.finding(Quantity::PinnedThroughput).filter(|finding| finding.is_harm())?.ratio?.value;
-    let total = part.finding(Quantity::Throughput)?.ratio?.value;
+    let pinned = part.finding(Quantity::PINNED_THROUGHPUT).filter(|finding| finding.is_harm())?.ratio?.value;
+    let total = part.finding(Quantity::THROUGHPUT)?.ratio?.value;
     let kept = numbers::value(Unit::Share, pinned);
     (MARGIN * pinned < total)
         .then(|| format!("; but when pinned, the slowest member's clients kept only {kept} of their rate"))
@@ -198,7 +197,7 @@ fn describe_changes(findings: &[&Finding], is_gain: bool, changes_max: usize) ->
         let verb = format!("{modal}{} ", if to.value > from.value { "raised" } else { "lowered" });
         let [from, to] = [from, to].map(|level| harms::amount(finding.quantity, level).replace('>', "at least"));
         let shown_verb = if verb == last_verb { "" } else { &verb };
-        clauses.push(format!("{shown_verb}{} from {from} to {to}", quantity_name(finding.quantity)));
+        clauses.push(format!("{shown_verb}{} from {from} to {to}", finding.quantity.noun()));
         last_verb = verb;
     }
     (!clauses.is_empty()).then(|| clauses.join(" and "))

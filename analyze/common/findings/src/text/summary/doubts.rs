@@ -10,7 +10,7 @@ use crate::compare::design::reading_order;
 use crate::compare::series::{AbsentRun, JudgedExperiment, Series};
 use crate::text::clause::clause;
 use crate::text::numbers::counted;
-use crate::text::{Subject, enumerate, fault, harmed_controls, settings};
+use crate::text::{Vocabulary, enumerate, fault, harmed_controls, settings};
 
 /// The most labels that a sentence names.
 const NAMED_MAX: usize = 4;
@@ -61,7 +61,7 @@ fn describe_incidents(experiments: &[JudgedExperiment<'_>], series: &[Series<'_>
         }
         incidents.sort_by_key(|(judged, incident)| (harm_kind(incident.quantity), Reverse(judged.harm())));
         sentences.extend(incidents.iter().find_map(|(judged, incident)| {
-            let clause = clause(incident, Subject::new(judged.kind, "", &judged.experiment.manifest.spec))?;
+            let clause = clause(incident, Vocabulary::new(judged.kind, "", &judged.experiment.manifest.spec))?;
             let alike = incidents.iter().filter(|(_, other)| other.quantity == incident.quantity);
             let others = distinct(alike.map(|(other, _)| other.experiment.label.as_str())).len() - 1;
             let remark = match others {

@@ -8,11 +8,12 @@ use crate::claims::onset::other_harms;
 use crate::claims::shortfall::LateResponses;
 use crate::compare::Level;
 use crate::compare::series::{JudgedExperiment, Series};
-use crate::observe::{MARGIN, Quantity, Unit};
+use crate::observe::{MARGIN, Period, Quantity, Unit};
 use crate::text::numbers;
 
 /// Failures and latencies that the totals of the fault's time do not show.
-const HIDDEN_IN_TOTALS: [Quantity; 3] = [Quantity::FailedAfter, Quantity::GroupMedian, Quantity::StretchFailed];
+const HIDDEN_IN_TOTALS: [Quantity; 3] =
+    [Quantity::FAILED.after(), Quantity::GROUP_MEDIAN, Quantity::FAILED.with_period(Period::Stretch)];
 
 /// Returns the quantities that get a column, the most serious first.
 pub(super) fn columns(series: &Series<'_>) -> BTreeSet<Quantity> {
@@ -21,7 +22,7 @@ pub(super) fn columns(series: &Series<'_>) -> BTreeSet<Quantity> {
     let harms = series.steps.iter().flat_map(other_harms).chain(hidden);
     let mut columns: BTreeSet<_> = harms.map(|harm| column_of(harm.quantity)).collect();
     if shows_slow_member(series) && series.parts().all(is_slow_member_worst) {
-        columns.remove(&Quantity::GroupMedian);
+        columns.remove(&Quantity::GROUP_MEDIAN);
     }
     columns
 }
@@ -32,32 +33,33 @@ pub(super) fn shows_slow_member(series: &Series<'_>) -> bool {
 }
 
 fn is_slow_member_worst(part: &JudgedExperiment<'_>) -> bool {
-    let Some(worst) = part.finding(Quantity::GroupMedian).and_then(|finding| finding.level.as_ref()) else {
+    let Some(worst) = part.finding(Quantity::GROUP_MEDIAN).and_then(|finding| finding.level.as_ref()) else {
         return true;
     };
-    part.experiment.slow_member_level(Quantity::Median).is_some_and(|median| MARGIN * median.value >= worst.value)
+    part.experiment.slow_member_level(Quantity::MEDIAN).is_some_and(|median| MARGIN * median.value >= worst.value)
 }
 
 /// A recovery that did not end is a lower bound of its time.
 fn column_of(quantity: Quantity) -> Quantity {
     match quantity {
-        Quantity::ClientsNotRecovered => Quantity::Recovery,
-        Quantity::MemberNotRecovered => Quantity::CatchUp,
+        Quantity::CLIENTS_NOT_RECOVERED => Quantity::RECOVERY,
+        Quantity::MEMBER_NOT_RECOVERED => Quantity::CATCH_UP,
         other => other,
     }
 }
 
-pub(super) fn heading(column: Quantity) -> &'static str {
-    match column {
-        Quantity::LongestGap => "no writes",
-        Quantity::FailedAfter => "failed later",
-        Quantity::SlowestAfter => "slowest later",
-        Quantity::GroupMedian => "worst median",
-        Quantity::Recovery => "recovery",
-        Quantity::CatchUp => "catch-up",
-        Quantity::Leaderless => "no leader",
-        other => other.title(),
-    }
+pub(super) fn heading(column: Quantity) -> String {
+    let heading = match column {
+        Quantity::LONGEST_GAP => "no writes",
+        _ if column == Quantity::FAILED.after() => "failed later",
+        _ if column == Quantity::SLOWEST.after() => "slowest later",
+        Quantity::GROUP_MEDIAN => "worst median",
+        Quantity::RECOVERY => "recovery",
+        Quantity::CATCH_UP => "catch-up",
+        Quantity::LEADERLESS => "no leader",
+        other => return other.title(),
+    };
+    heading.to_owned()
 }
 
 /// Without a sign of harm, the cell is empty unless `shows_all`.
@@ -67,7 +69,7 @@ pub(super) fn cell(part: &JudgedExperiment<'_>, column: Quantity, shows_all: boo
     let has_harm = part.findings.iter().any(|finding| column_of(finding.quantity) == column && finding.may_be_harm());
     if !(has_harm || shows_all || level.is_lower_bound()) {
         String::new()
-    } else if column == Quantity::Alarms {
+    } else if column == Quantity::ALARMS {
         level.names().join(", ")
     } else {
         amount(column, level)

@@ -32,7 +32,7 @@ pub(super) fn describe(all: &[Series<'_>], tables: &[&TextTable]) -> Option<Stri
         (cells.any(|cell| cell.contains("> ")), ">: at least"),
         (has_worst_runs, "durations: of the worst run"),
         (
-            has_column(harms::heading(Quantity::GroupMedian)),
+            has_column(&harms::heading(Quantity::GROUP_MEDIAN)),
             "worst median: of the member or kind of request that was hurt most",
         ),
         (

@@ -11,11 +11,11 @@ use crate::observe::{Quantity, Rate, Unit};
 use crate::text::clause::{clause, starts_with_name};
 use crate::text::doubts::not_ruled_out;
 use crate::text::phrases::in_some_runs;
-use crate::text::{Subject, capitalized, enumerate, numbers, reference};
+use crate::text::{Vocabulary, capitalized, enumerate, numbers, reference};
 
 /// Says where harm begins, and where the most serious later one does. The table has the rest.
 pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> Vec<String> {
-    let wording = Wording { series, subject: subject(series) };
+    let wording = Wording { series, vocabulary: vocabulary(series) };
     let mut together = group(&claims.onsets, |a, b| a.extent == b.extent);
     let later = usize::from(claims.earlier_harm.is_none()).min(together.len());
     together[later..].sort_by_key(|onsets| Reverse(onsets.iter().map(|onset| onset.symptom).max()));
@@ -25,7 +25,7 @@ pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> Vec<St
     sentences.extend(claims.suspicions.iter().map(|onset| capitalized(&wording.suspicion(onset))));
     sentences.extend(claims.later_harm.and_then(|(step, harm)| wording.other_harm(step, harm)));
     sentences.extend(claims.conclusion.iter().map(|conclusion| capitalized(&describe_conclusion(conclusion))));
-    sentences.extend(claims.has_no_failures.then(|| format!("No {} failed", wording.subject.operation())));
+    sentences.extend(claims.has_no_failures.then(|| format!("No {} failed", wording.vocabulary.operation())));
     sentences
 }
 
@@ -41,23 +41,23 @@ pub(super) fn describe_variant(series: &Series<'_>, name: &str) -> Option<String
         };
         return Some(format!("With {name}, {conclusion}"));
     }
-    let wording = Wording { series, subject: subject(series) };
+    let wording = Wording { series, vocabulary: vocabulary(series) };
     Some(format!("Even with {name}, {}", wording.onsets(&claims.onsets.iter().collect::<Vec<_>>())))
 }
 
 /// Says that the harm cannot be blamed on the fault, if that is so.
 pub(super) fn doubt_reference(series: &Series<'_>, claims: &SeriesClaims<'_>) -> Option<String> {
-    let subject = subject(series);
+    let vocabulary = vocabulary(series);
     Some(capitalized(&reference::with_consequence(
         claims.failing_reference.as_ref()?,
-        subject.noun,
-        subject.operation(),
+        vocabulary.noun,
+        vocabulary.operation(),
     )))
 }
 
-fn subject<'a>(series: &Series<'a>) -> Subject<'a> {
+fn vocabulary<'a>(series: &Series<'a>) -> Vocabulary<'a> {
     let first = series.first();
-    Subject::new(first.kind, "", &first.experiment.manifest.spec)
+    Vocabulary::new(first.kind, "", &first.experiment.manifest.spec)
 }
 
 fn describe_conclusion(conclusion: &Conclusion) -> String {
@@ -73,7 +73,7 @@ fn describe_conclusion(conclusion: &Conclusion) -> String {
 
 struct Wording<'a> {
     series: &'a Series<'a>,
-    subject: Subject<'a>,
+    vocabulary: Vocabulary<'a>,
 }
 
 impl Wording<'_> {
@@ -131,15 +131,15 @@ impl Wording<'_> {
     fn symptom(&self, onset: &Onset<'_>, has_value: bool, has_failures: bool) -> String {
         let harm = onset.harms[0];
         let exact = harm.level.as_ref().filter(|level| !level.is_lower_bound());
-        let is_total = matches!(harm.quantity, Quantity::Median | Quantity::P90 | Quantity::P99);
-        let request = self.subject.operation();
+        let is_total = matches!(harm.quantity, Quantity::MEDIAN | Quantity::P90 | Quantity::P99);
+        let request = self.vocabulary.operation();
         let harmed = &onset.extent.harmed;
         match (onset.symptom, exact) {
             (Symptom::Latency, Some(level)) if has_value && is_total => {
                 format!("the {} rose to {}", harm.quantity.title(), numbers::value(Unit::Ms, level.value))
             }
             (Symptom::Latency, _) => "latency rose".to_owned(),
-            (Symptom::Throughput, _) if has_value && harm.quantity == Quantity::Throughput => match harm.ratio {
+            (Symptom::Throughput, _) if has_value && harm.quantity == Quantity::THROUGHPUT => match harm.ratio {
                 Some(kept) => format!("throughput fell by {:.0} %", (100.0 * (1.0 - kept.value)).floor()),
                 None => "throughput fell".to_owned(),
             },
@@ -153,27 +153,27 @@ impl Wording<'_> {
                 }
                 None => "the slowest member's clients lost throughput".to_owned(),
             },
-            (Symptom::Failures, _) => format!("{request}s failed{}", self.repeats(harmed, Quantity::Failed)),
+            (Symptom::Failures, _) => format!("{request}s failed{}", self.repeats(harmed, Quantity::FAILED)),
             (Symptom::LateFailures, _) => format!(
                 "{} failed after the {}{}",
                 if has_failures { "others".to_owned() } else { format!("{request}s") },
-                self.subject.noun,
-                self.repeats(harmed, Quantity::FailedAfter)
+                self.vocabulary.noun,
+                self.repeats(harmed, Quantity::FAILED.after())
             ),
             (Symptom::LeaderChange, _) => {
-                format!("the leader changed{}", self.repeats(harmed, Quantity::LeaderChanges))
+                format!("the leader changed{}", self.repeats(harmed, Quantity::LEADER_CHANGES))
             }
         }
     }
 
     /// Says how much of a fixed rate was answered; `None` unless some of it was lost.
     fn lost_rate(&self, step: usize) -> Option<String> {
-        let rates = self.levels(step, Quantity::AchievedRate).flat_map(Level::rates);
+        let rates = self.levels(step, Quantity::ACHIEVED_RATE).flat_map(Level::rates);
         let lost: Vec<_> = rates.filter(|rate| rate.is_lost).collect();
         let rate = Rate::pool(&lost)?;
         let only = if rate.ops_per_s > 0.0 { "only " } else { "" };
         let runs = in_some_runs(lost.len(), self.series.steps[step].runs());
-        Some(format!("{only}{rate} {}s a second were answered{runs}", self.subject.operation()))
+        Some(format!("{only}{rate} {}s a second were answered{runs}", self.vocabulary.operation()))
     }
 
     fn levels(&self, step: usize, quantity: Quantity) -> impl Iterator<Item = &Level> {
@@ -192,13 +192,13 @@ impl Wording<'_> {
     }
 
     fn other_harm(&self, step: usize, harm: &Finding) -> Option<String> {
-        let text = self.place(&[step], &clause(harm, self.subject)?);
+        let text = self.place(&[step], &clause(harm, self.vocabulary)?);
         Some(if self.series.steps.len() == 1 && starts_with_name(harm) { text } else { capitalized(&text) })
     }
 
     fn suspicion(&self, onset: &Onset<'_>) -> String {
-        let Subject { noun, .. } = self.subject;
-        let request = self.subject.operation();
+        let Vocabulary { noun, .. } = self.vocabulary;
+        let request = self.vocabulary.operation();
         let suspect = &onset.extent.suspect;
         let what = match onset.symptom {
             Symptom::Latency => "latency may have risen".to_owned(),
@@ -206,11 +206,11 @@ impl Wording<'_> {
             Symptom::MemberThroughput => "one member's clients may have lost throughput".to_owned(),
             Symptom::Failures => format!(
                 "some {request}s failed{}, perhaps not because of the {noun}",
-                self.repeats(suspect, Quantity::Failed)
+                self.repeats(suspect, Quantity::FAILED)
             ),
             Symptom::LateFailures => format!(
                 "some {request}s failed after the {noun}{}, perhaps not because of it",
-                self.repeats(suspect, Quantity::FailedAfter)
+                self.repeats(suspect, Quantity::FAILED.after())
             ),
             Symptom::LeaderChange => "the leader may have changed".to_owned(),
         };

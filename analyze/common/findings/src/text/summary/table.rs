@@ -25,13 +25,13 @@ pub(super) const LATE: &str = "late";
 pub(super) const DISTURBED: &str = "disturbed";
 const LEADER_CHANGES: &str = "leader changes";
 const MAIN: [(&str, Quantity); 4] = [
-    ("median", Quantity::Median),
+    ("median", Quantity::MEDIAN),
     ("p99", Quantity::P99),
-    ("failed", Quantity::Failed),
-    (THROUGHPUT, Quantity::Throughput),
+    ("failed", Quantity::FAILED),
+    (THROUGHPUT, Quantity::THROUGHPUT),
 ];
 const RESOURCES: [(&str, Quantity); 3] =
-    [("CPU", Quantity::Cpu), ("CPU/request", Quantity::CpuPerRequest), ("memory", Quantity::PeakMemory)];
+    [("CPU", Quantity::CPU), ("CPU/request", Quantity::CPU_PER_REQUEST), ("memory", Quantity::PEAK_MEMORY)];
 
 enum Row<'a> {
     /// The references of all steps.
@@ -86,12 +86,12 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
         table = table.right(DISTURBED, |row| disturbed_cell(series, row));
     }
     if series.parts().any(is_closed_loop) && first.experiment.has_fault() {
-        table = table.right(KEPT, recorded(|part| kept_share(part, Quantity::Throughput)));
+        table = table.right(KEPT, recorded(|part| kept_share(part, Quantity::THROUGHPUT)));
     }
     if series.parts().any(is_pinned) && first.experiment.has_fault() {
         // Clients that are not pinned all fare alike.
         let quantity = |part: &JudgedExperiment<'_>| {
-            if is_pinned(part) { Quantity::PinnedThroughput } else { Quantity::Throughput }
+            if is_pinned(part) { Quantity::PINNED_THROUGHPUT } else { Quantity::THROUGHPUT }
         };
         table = table.right(SLOWEST_CLIENTS, recorded(|part| kept_share(part, quantity(part))));
     }
@@ -106,7 +106,7 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
     }
     for column in harms::columns(series) {
         // Settings are compared with each other, so the harmless value is of interest too.
-        table = table.right(harms::heading(column), recorded(|part| harms::cell(part, column, series.has_variants())));
+        table = table.right(&harms::heading(column), recorded(|part| harms::cell(part, column, series.has_variants())));
     }
     if series.parts().any(|part| harms::late_share(part).is_some()) {
         table = table.right(LATE, recorded(|part| harms::late_share(part).unwrap_or_default()));
@@ -188,7 +188,7 @@ fn shows_leader_changes(series: &Series<'_>) -> bool {
 }
 
 fn has_kept_leader(part: &JudgedExperiment<'_>) -> bool {
-    let level = part.finding(Quantity::LeaderChanges).and_then(|finding| finding.level.as_ref());
+    let level = part.finding(Quantity::LEADER_CHANGES).and_then(|finding| finding.level.as_ref());
     !part.experiment.has_leader_change
         && level
             .is_some_and(|level| level.events() == 0 && level.runs() == part.manifests.len() && !level.is_lower_bound())
@@ -219,7 +219,7 @@ fn is_pinned(part: &JudgedExperiment<'_>) -> bool {
 
 fn rows<'a>(series: &Series<'a>) -> Vec<Row<'a>> {
     let mut rows = Vec::new();
-    if !references(series, Quantity::Median).is_empty() {
+    if !references(series, Quantity::MEDIAN).is_empty() {
         rows.push(Row::Reference);
     }
     for (index, step) in series.steps.iter().enumerate() {

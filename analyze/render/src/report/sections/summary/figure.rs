@@ -121,7 +121,7 @@ fn draw_rows(part: &Part, mut rows: Vec<Row<'_>>, figure: &Figure, width: f64) -
 /// Returns a number that is higher the worse the plotted level is.
 fn size(finding: &Finding) -> f64 {
     let value = finding.level.as_ref().map_or(0.0, |level| level.value);
-    if matches!(finding.quantity, Quantity::Throughput | Quantity::AppThroughput) { -value } else { value }
+    if finding.quantity.is_lower_worse() { -value } else { value }
 }
 
 fn measured(findings: &[Finding], quantity: Quantity) -> Option<&Finding> {

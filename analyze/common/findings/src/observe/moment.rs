@@ -10,9 +10,9 @@ const REMOVAL_NS: i64 = 2_000_000_000;
 /// The samples of a majority show an event up to this late.
 pub(super) const SAMPLE_LAG_NS: i64 = 200_000_000;
 
-/// A part of a run. All of a run without a fault is [`Period::During`].
+/// A part of a run. All of a run without a fault is [`Moment::During`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Period {
+pub enum Moment {
     /// Before the fault.
     Before,
     /// While it was in force.
@@ -23,11 +23,11 @@ pub enum Period {
     After,
 }
 
-/// The periods in which something happened.
-pub type Periods = BTreeSet<Period>;
+/// The moments in which something happened.
+pub type Moments = BTreeSet<Moment>;
 
-impl Period {
-    /// Returns the period of a time.
+impl Moment {
+    /// Returns the moment of a time.
     pub fn at(phases: &Phases, time_ns: i64) -> Self {
         match phases.window() {
             Some(window) if time_ns < window.from_ns => Self::Before,
@@ -38,22 +38,22 @@ impl Period {
         }
     }
 
-    /// Returns the period of an event that samples showed at a time.
+    /// Returns the moment of an event that samples showed at a time.
     pub(super) fn from_sample(phases: &Phases, time_ns: i64) -> Self {
         match Self::at(phases, time_ns) {
             Self::Removal => Self::at(phases, time_ns - SAMPLE_LAG_NS).max(Self::During),
-            period => period,
+            moment => moment,
         }
     }
 
-    /// Returns the periods of an outage. Its first and last fifth are ignored, because its ends are inexact.
-    pub fn spanning(phases: &Phases, span_ns: &Range<i64>) -> Periods {
+    /// Returns the moments of an outage. Its first and last fifth are ignored, because its ends are inexact.
+    pub fn spanning(phases: &Phases, span_ns: &Range<i64>) -> Moments {
         let fifth_ns = (span_ns.end - span_ns.start) / 5;
         let first = Self::at(phases, span_ns.start + fifth_ns);
         let last = Self::at(phases, span_ns.end - fifth_ns);
         [Self::Before, Self::During, Self::Removal, Self::After]
             .into_iter()
-            .filter(|period| (first..=last).contains(period))
+            .filter(|moment| (first..=last).contains(moment))
             .collect()
     }
 }

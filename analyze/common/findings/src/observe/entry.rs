@@ -1,0 +1,139 @@
+//! What the catalogue declares about each measure.
+
+use super::quantity::{Period, Subject};
+
+/// The declaration of a measure.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Entry {
+    pub(super) name: Name,
+    /// Its name next to that of another subject or period, as in `app p99`.
+    pub(super) short: Name,
+    /// Its name in a sentence. A title is often no noun.
+    pub(super) noun: &'static str,
+    /// Whose it is, unless a quantity names another subject.
+    pub(super) subject: Subject,
+    /// When it is measured, unless a quantity names another period.
+    pub(super) period: Period,
+    pub(super) unit: Unit,
+    /// How it is compared, and so how repeats are pooled: see [`crate::Level`].
+    pub(super) scale: Scale,
+    pub(super) worse: Direction,
+    pub(super) rank: Rank,
+    /// The quantile of response times that it is. This decides how many requests it needs.
+    pub(super) quantile: Option<f64>,
+    /// Whether a verdict lists it even if there is nothing to report.
+    pub(super) is_routine: bool,
+}
+
+impl Entry {
+    /// Declares a measure of the cluster from the fault's start on, of which more is worse.
+    pub(super) const fn new(column: &'static str, title: &'static str, unit: Unit, scale: Scale, rank: Rank) -> Self {
+        let name = Name { column, title };
+        Self {
+            name,
+            short: name,
+            noun: title,
+            subject: Subject::Cluster,
+            period: Period::SinceFault,
+            unit,
+            scale,
+            worse: Direction::Higher,
+            rank,
+            quantile: None,
+            is_routine: false,
+        }
+    }
+}
+
+/// A name in tables, and in text.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Name {
+    pub(super) column: &'static str,
+    pub(super) title: &'static str,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Direction {
+    Higher,
+    Lower,
+}
+
+/// How serious harm in a quantity is, the most serious first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rank {
+    /// etcd broke its guarantees.
+    Correctness,
+    /// Anything that the application suffered.
+    Application,
+    /// Something was lost, or stayed broken.
+    Incident,
+    /// Requests failed, or none succeeded for a time.
+    Failures,
+    /// Some of the clients were slow.
+    Group,
+    /// Latency and throughput.
+    Speed,
+    /// Harm that only one stretch of several faults shows.
+    Stretch,
+    /// Single requests or members stalled.
+    Stall,
+    /// Requests were still slow after the fault.
+    Aftermath,
+    /// Locks and watches were late.
+    OtherClients,
+    /// Percentiles of watch events, which their longest lateness usually implies.
+    WatchEvents,
+    /// Elections.
+    Leadership,
+    /// Times to recover.
+    Recovery,
+    /// What the members use, rather than what clients get.
+    Resources,
+    /// Signs of a cause.
+    Evidence,
+}
+
+/// The unit of a quantity's values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unit {
+    /// Events in a run.
+    Count,
+    /// From 0 to 1.
+    Share,
+    /// Milliseconds.
+    Ms,
+    /// Operations per second.
+    PerS,
+    /// CPU cores.
+    Cores,
+    /// Microseconds.
+    Us,
+    /// Mebibytes.
+    Mib,
+}
+
+impl Unit {
+    /// Returns the name in tables.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Count => "count",
+            Self::Share => "share",
+            Self::Ms => "ms",
+            Self::PerS => "ops/s",
+            Self::Cores => "cores",
+            Self::Us => "us",
+            Self::Mib => "MiB",
+        }
+    }
+}
+
+/// How two values of a quantity are compared.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Scale {
+    /// By their ratio. `large` are the ratios that count as large in each of 1, 2, and 3 or more runs.
+    Ratio { large: [f64; 3] },
+    /// By their difference, which does not matter below the margin.
+    Difference { margin: f64 },
+    /// By the rule of `analyze causes`, which the caller has applied.
+    Sampled,
+}
