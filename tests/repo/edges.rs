@@ -52,6 +52,17 @@ fn findings_can_be_shared_by_both_programs() {
 }
 
 #[test]
+fn folders_of_the_programs_share_only_the_common_crates() {
+    let folder = |path: &str| format!("({}/", workspace().join(path).display());
+    for package in tree(&["--package", "recorder"], "normal,build", "{p}") {
+        assert!(!package.contains(&folder("analyze")) || package.contains(&folder("analyze/common")), "{package}");
+    }
+    let of_analyzer = tree(&["--package", "analyze"], "normal,build", "{p}");
+    assert!(of_analyzer.iter().any(|package| package.contains(&folder("analyze/common"))), "{of_analyzer:?}");
+    assert!(of_analyzer.iter().all(|package| !package.contains(&folder("recorder"))), "{of_analyzer:?}");
+}
+
+#[test]
 fn a_diagnosis_contacts_nothing() {
     let dependencies = dependencies("diagnosis");
     for name in ["recorder", "analyze", "polars", "tokio", "hyper"] {
