@@ -160,20 +160,28 @@ impl Secrets {
         names.fold(text.to_owned(), |text, name| text.replace(&placeholder(name), MASK))
     }
 
-    /// Replaces the secrets that were found so far, and the lines of omitted values, with [`MASK`] in a text that may quote
+    /// Replaces the secrets that were found so far, and the parts of omitted values, with [`MASK`] in a text that may quote
     /// them.
     pub fn mask_found(&self, text: &str) -> String {
-        mask_all(text, self.found().chain(self.omitted_lines()))
+        mask_all(text, self.found().chain(self.omitted_parts()))
     }
 
     /// As [`Self::mask_found`], but only for omitted values.
     pub fn mask_omitted(&self, text: &str) -> String {
-        mask_all(text, self.omitted_lines())
+        mask_all(text, self.omitted_parts())
     }
 
-    fn omitted_lines(&self) -> impl Iterator<Item = &str> {
+    /// Returns what a program may quote from omitted values: a line, the value of its setting, or a word that is no prose.
+    fn omitted_parts(&self) -> impl Iterator<Item = &str> {
         let lines = self.omitted.values().flat_map(Values::texts).flat_map(str::lines);
-        lines.map(str::trim).filter(|line| line.len() >= VALUE_BYTES_MIN)
+        let parts = lines.flat_map(|line| {
+            let setting =
+                line.split_once(['=', ':']).map(|(_, value)| value.trim().trim_matches(['"', '\'', ',', ';']));
+            let words = line.split(|character: char| character.is_whitespace() || "\"',;<>".contains(character));
+            let codes = words.filter(|word| word.contains(|character: char| character.is_ascii_digit()));
+            iter::once(line.trim()).chain(setting).chain(codes)
+        });
+        parts.filter(|part| part.len() >= VALUE_BYTES_MIN)
     }
 
     /// Replaces these parts of a text with placeholders, except where they already have one.

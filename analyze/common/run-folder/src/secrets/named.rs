@@ -50,6 +50,8 @@ static PARTLY_HIDDEN: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\{secret\.IN
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Content {
     Secret,
+    /// A secret, or the path of a file that has it.
+    SecretOrPath,
     /// `USER:PASSWORD`, or only a user.
     Login,
 }
@@ -66,6 +68,8 @@ fn classify(name: &str) -> Option<Content> {
         None
     } else if LAST_WORDS.contains(&last_word) || SUFFIXES.iter().any(|suffix| joined.ends_with(suffix)) {
         Some(Content::Secret)
+    } else if name.ends_with("_KEY") || joined.ends_with("privatekey") || last_word == "credentials" {
+        Some(Content::SecretOrPath)
     } else {
         (last_word == "user").then_some(Content::Login)
     }
@@ -79,7 +83,8 @@ pub fn is_secret_name(name: &str) -> bool {
 /// Returns the secret part of the value of an option or a variable.
 pub(super) fn find_in_value(name: &str, value: &str) -> Option<Range<usize>> {
     let start = match classify(name)? {
-        Content::Secret => SCHEME.find(value.as_bytes()).map_or(0, |scheme| scheme.end()),
+        Content::SecretOrPath if ["/", "./", "../", "~/"].iter().any(|start| value.starts_with(start)) => return None,
+        Content::Secret | Content::SecretOrPath => SCHEME.find(value.as_bytes()).map_or(0, |scheme| scheme.end()),
         Content::Login => {
             let (user, _) = value.split_once(':')?;
             // As in `docker run --user 1000:1000`.

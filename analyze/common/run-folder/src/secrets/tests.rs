@@ -122,6 +122,20 @@ fn masks_quoted_values_and_their_recognised_secrets() {
 }
 
 #[test]
+fn masks_values_that_are_quoted_from_a_file() {
+    let mut secrets = Secrets::default();
+    secrets.hide_in_app(&mut app("[[program]]\nfiles.a = \"licence: 'made up'\\nunlock with MadeUp2 please\""));
+    assert_eq!(secrets.mask_found("bad licence made up; unlock: MadeUp2"), "bad licence ***; unlock: ***");
+}
+
+#[test]
+fn key_is_a_secret_unless_it_is_a_path() {
+    let masked =
+        Secrets::default().mask("SIGNING_KEY=MadeUp1 PEER_KEY=/a.key ./a --credentials MadeUp2 --private-key=MadeUp3");
+    assert_eq!(masked, "SIGNING_KEY=*** PEER_KEY=/a.key ./a --credentials *** --private-key=***");
+}
+
+#[test]
 fn hides_what_an_earlier_version_left_under_new_names() {
     let command = "'./server', '--token={secret.INLINE_1_PASSWORD}', '--dbPass=one', 'Passphrase: {secret.INLINE_2_PASSWORD} two'";
     let app = hidden(app(&format!("[[program]]\ncommand = [{command}]")));
