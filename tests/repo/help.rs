@@ -65,7 +65,7 @@ fn both_levels_show_valid_examples() {
 
 #[test]
 fn options_are_hidden_but_accepted_where_they_do_not_apply() {
-    for (command, is_shown) in [("status", true), ("down", false), ("faults show", false)] {
+    for (command, is_shown) in [("status", true), ("down", false), ("faults clear", true)] {
         let text = help(&format!("recorder {command} --cacert ca.pem"), "--help");
         assert_eq!(text.split_whitespace().any(|word| word == "--cacert"), is_shown, "{text}");
     }

@@ -122,6 +122,9 @@ pub enum FaultsAction {
         /// Also remove qdiscs added by other programs, such as tc
         #[arg(long)]
         all: bool,
+        /// Remove only the keys, from the external cluster at these addresses
+        #[arg(long, value_name = "HOST:PORT,...", conflicts_with_all = ["cluster", "all"])]
+        endpoints: Option<String>,
     },
 }
 

@@ -20,6 +20,9 @@ pub(crate) fn execute(args: &FaultsCommand, credentials: &Credentials) -> Result
     if is_clearing {
         leftovers::release_groups();
     }
+    if let FaultsAction::Clear { endpoints: Some(endpoints), .. } = &args.action {
+        return leftover_keys::remove_from_endpoints(endpoints, credentials).map(|()| 0);
+    }
     let found = super::find(
         cluster,
         || Ok(super::sandbox::faults(&args.action)?.map(|()| Backend::Sandbox)),

@@ -3,6 +3,7 @@
 use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::cluster::containers::members::while_locked;
 use recorder_cluster::discovery::query;
+use recorder_cluster::transport::addresses;
 use recorder_cluster::transport::sockets::Sockets;
 use recorder_engine::app;
 use recorder_engine::workload::cleanup::{self, KeyRange};
@@ -48,6 +49,17 @@ pub(super) fn remove_from_containers(kind: &ClusterKind, credentials: &Credentia
         let removed = while_locked(&selection, &folder, &credentials, remove).await?;
         removed.unwrap_or_else(|| Err(Error::run("another recorder is using this cluster")))
     }))
+}
+
+/// Removes them from an external cluster. A failure is an error here, because there is nothing else to clear.
+pub(super) fn remove_from_endpoints(typed: &str, credentials: &Credentials) -> Result<()> {
+    let endpoints = addresses::parse(typed)?;
+    let sockets = Sockets::own(addresses::access(&endpoints, credentials)?);
+    let members: Vec<_> = endpoints.iter().map(|endpoint| (endpoint.name.clone(), endpoint.address)).collect();
+    match block_on(remove(&members, &sockets))? {
+        0 => terminal::data(format_args!("no keys to remove")),
+        count => report(Ok(count)),
+    }
 }
 
 async fn remove(members: &[(String, Address)], sockets: &Sockets) -> Result<u64> {
