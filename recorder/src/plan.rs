@@ -43,6 +43,7 @@ pub(crate) fn planned_run(command: &str, spec: RunSpec, places: &Places) -> Plan
     PlannedRun {
         command: command.to_owned(),
         is_benchmark: command == bench::COMMAND,
+        follows_repeats: false,
         later_bytes: 0,
         spec,
         results: places.dir.clone(),

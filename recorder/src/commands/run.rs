@@ -39,6 +39,7 @@ fn record_repeats(mut planned: PlannedRun, places: &Places, repeats: u32) -> Res
             terminal::line(format_args!("stopped with {finished} of {repeats} runs finished"));
             return Ok(code);
         }
+        planned.follows_repeats = true;
         planned.spec.seed = planned.spec.seed.wrapping_add(1);
     }
     Ok(0)

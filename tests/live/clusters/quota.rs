@@ -77,6 +77,7 @@ fn load_that_cannot_fit_is_refused_before_it_writes() {
     let (place, members) = (Workplace::new(), start(1, 64 * MIB));
     for (load, option) in [
         ("--value-size 1MB --rate 200", "--rate"),
+        ("--value-size 1MB --pacing even --operations 200 --duration 1m", "--operations"),
         // The values alone would fit, but not their pages.
         ("--value-size 2100 --operations 20000", "--operations"),
         ("--db-size 40MB --db-value-size 2.1kB --rate 1", "--db-size"),
@@ -86,6 +87,18 @@ fn load_that_cannot_fit_is_refused_before_it_writes() {
         assert!(refused.error().contains(option) && refused.error().contains("quota"), "{}", refused.stderr);
     }
     assert_eq!(revision(&members), 1);
+}
+
+#[test]
+fn repeat_without_room_stays_as_a_failed_run() {
+    let (place, members) = (Workplace::new(), start(1, 32 * MIB));
+    let options = "--value-size 100kB --rate 50 --duration 2 --warm-up 0 --repeat 5";
+    let stopped = record(&place, &members, &format!("run x {options}")).expect_code(3);
+    assert!(stopped.stderr.contains("stopped with 2 of 5 runs finished"), "{}", stopped.stderr);
+    assert_eq!(RunFolder::list(&place.results()).unwrap().len(), 3);
+    let gate = run(place.analyze("gate --rule").arg("error_rate <= 50%"));
+    assert!(gate.code != Some(0) && format!("{gate:?}").contains("failed"), "{gate:?}");
+    assert_writable_and_clean(&members);
 }
 
 #[test]
@@ -136,4 +149,17 @@ fn repeats_share_a_filling_that_is_removed_at_the_end() {
         assert!((10_000_000..15_000_000).contains(&bytes), "{command}: {bytes}");
         assert_writable_and_clean(&members);
     }
+}
+
+#[test]
+fn faults_clear_removes_the_keys_of_a_killed_recorder() {
+    let (place, members) = (Workplace::new(), start(1, 64 * MIB));
+    let mut command = place.recorder(&format!("run x --rate 20 --duration 5m --endpoints {}", members.typed()));
+    let mut killed = command.stderr(Stdio::null()).spawn().unwrap();
+    wait_until("the run writes", Duration::from_secs(30), || revision(&members) > 1);
+    killed.kill().and_then(|()| killed.wait()).unwrap();
+    wait_until("the keys are removed", Duration::from_secs(30), || {
+        record(&place, &members, "faults clear").stdout.contains("of a killed recorder")
+    });
+    assert_writable_and_clean(&members);
 }

@@ -39,10 +39,15 @@ impl Cluster {
         }
         if db_bytes.saturating_add(bytes) > self.quota.allowed_bytes() {
             let needed = bytes_in_words(bytes);
+            let hint = if matches!(self.quota, Quota::Known(_)) && bytes > self.quota.allowed_bytes() {
+                "write less; this would not fit into an empty database either".to_owned()
+            } else {
+                format!("write less, or {}", self.next_step())
+            };
             return Err(Error::usage(format!(
                 "{options}: the writes need {needed} in the database, which already has {size}; {reason}"
             ))
-            .hint(format!("write less, or {}", self.next_step())));
+            .hint(hint));
         }
         Ok(())
     }

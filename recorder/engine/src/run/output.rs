@@ -39,8 +39,8 @@ fn begin(planned: &PlannedRun, folder: &RunFolder) -> Result<(Recording, Manifes
     Ok((recording, manifest))
 }
 
-/// Ends a run whose cluster did not start, and returns the error to report. The folder is removed, unless a sweep reads
-/// the run's failure from it.
+/// Ends a run whose cluster did not start, and returns the error to report. The folder is removed, unless the run's
+/// failure would otherwise be missing among the runs of its sweep or its repeats.
 pub(super) fn abandon(
     planned: &PlannedRun,
     folder: &RunFolder,
@@ -48,7 +48,12 @@ pub(super) fn abandon(
     manifest: Manifest,
     error: Error,
 ) -> Error {
-    if error.kind() == ErrorKind::Run && planned.sweep.is_some() {
+    let is_evidence = match error.kind() {
+        ErrorKind::Interrupted => false,
+        // A sweep's plan lists the runs that were never started.
+        kind => planned.follows_repeats || (kind == ErrorKind::Run && planned.sweep.is_some()),
+    };
+    if is_evidence {
         return close(planned, folder, manifest, recording.finish(), Err(error)).expect_err("the run has failed");
     }
     drop(recording);

@@ -32,6 +32,8 @@ pub struct PlannedRun {
     pub has_independent_faults: bool,
     /// Whether it is one of the runs of `recorder bench`.
     pub is_benchmark: bool,
+    /// Whether earlier repeats of it were recorded, which must not pass for all of them.
+    pub follows_repeats: bool,
     /// The room in the database for later runs without which this one is useless.
     pub later_bytes: u64,
 }

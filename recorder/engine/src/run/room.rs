@@ -32,7 +32,7 @@ pub(super) async fn reserve(planned: &PlannedRun, cluster: &Cluster, filling: Op
     } else if workload.operations.is_some() {
         "--operations and --value-size"
     } else if workload.rate_per_s.is_some() {
-        "--rate, --duration and --value-size"
+        "--rate, --duration, --warm-up and --value-size"
     } else {
         "--keys and --value-size"
     };
@@ -58,5 +58,5 @@ pub(super) async fn conclude(planned: &PlannedRun, cluster: &Cluster, result: Re
 
 /// Makes an error end the run's series too, since no further run has room either.
 fn stop_series(planned: &PlannedRun, error: Error) -> Error {
-    if planned.sweep.is_some() { Error::environment(error) } else { error }
+    if planned.sweep.is_some() || planned.follows_repeats { Error::environment(error) } else { error }
 }

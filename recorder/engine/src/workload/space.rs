@@ -3,7 +3,7 @@
 use recorder_cluster::etcd::quota::bytes_in_database;
 use run_folder::RunSpec;
 use run_folder::operation::Kind;
-use run_folder::spec::{BurstKind, Effect, KEY_METADATA_BYTES, Maintenance, Mix, WorkloadSpec};
+use run_folder::spec::{BurstKind, Effect, KEY_METADATA_BYTES, Maintenance, Mix, Pacing, WorkloadSpec};
 
 use super::database::Filling;
 
@@ -42,7 +42,11 @@ fn total_weight(&Mix { put, get, get_serializable, txn, delete, list }: &Mix) ->
 /// Returns `None` for a closed loop that runs for a time. A closed loop's warm-up is not counted for the same reason.
 fn count_requests(workload: &WorkloadSpec) -> Option<f64> {
     let operations = workload.operations.map(|operations| operations as f64);
-    let Some(rate_per_s) = workload.rate_per_s else {
+    let even_rate_per_s = operations
+        .zip(workload.duration_ms)
+        .filter(|_| workload.pacing == Pacing::Even)
+        .map(|(operations, ms)| operations * 1000.0 / ms as f64);
+    let Some(rate_per_s) = workload.rate_per_s.or(even_rate_per_s) else {
         return operations.filter(|_| workload.duration_ms.is_none());
     };
     let due_within = |ms: u64| rate_per_s * ms as f64 / 1000.0;
