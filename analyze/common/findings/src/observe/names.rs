@@ -99,7 +99,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns each measure of each subject in each period.
+    /// Returns each measure of each subject in each period that it can have.
     fn all_quantities() -> BTreeSet<Quantity> {
         let mut quantities = BTreeSet::new();
         for &measure in Measure::VARIANTS {
@@ -107,6 +107,8 @@ mod tests {
                 quantities.extend(Period::VARIANTS.iter().map(|&period| Quantity { measure, subject, period }));
             }
         }
+        // Only the requests of the whole fault have a rate to achieve.
+        quantities.retain(|&quantity| quantity.measure != Measure::AchievedRate || quantity == Quantity::ACHIEVED_RATE);
         quantities
     }
 
