@@ -37,7 +37,6 @@ use std::sync::LazyLock;
 
 use analyze_measure::model::{Analysis, Needs};
 use analyze_measure::per_run::metric::Metric;
-use analyze_measure::renamed;
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::bundle::Session;
 use analyze_read::load::Selection;
@@ -337,9 +336,8 @@ fn find_metrics<T: Copy + ToString>(names: &[String], known: &[T]) -> Result<Vec
         let column = Metric::from_short_name(name).map_or(name.as_str(), |metric| metric.column());
         known.iter().copied().find(|metric| metric.to_string() == column).ok_or_else(|| {
             let names: Vec<_> = known.iter().map(T::to_string).collect();
-            let names: Vec<_> = names.iter().map(String::as_str).collect();
-            let hint = renamed::hint(name, &names).unwrap_or_else(|| format!("use one of {}", names.join(", ")));
-            Error::invalid_value(OptionName::Metric, name, format!("unknown metric\nhint: {hint}"))
+            let problem = format!("unknown metric\nhint: use one of {}", names.join(", "));
+            Error::invalid_value(OptionName::Metric, name, problem)
         })
     });
     found.collect()

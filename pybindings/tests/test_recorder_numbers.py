@@ -91,4 +91,4 @@ def test_find_counts_responses_when_they_arrive(record):
 def test_resume_refuses_a_sweep_whose_version_had_other_defaults(record, tmp_path):
     unpack(FIXTURES / "overload.tar.zst", tmp_path / "bundle").rename(tmp_path / "results")
     output, _ = record("sweep --resume --force --dry-run", code=2)
-    assert "Laggard 0.1.0 began sweep" in output and "finish this one with Laggard 0.6" in output
+    assert "Laggard 0.1.0 began sweep" in output and "finish this one with that version" in output

@@ -213,26 +213,10 @@ def test_what_cannot_be_asked(runs: laggard.Runs) -> None:
         runs.filter(label="baseline").placement()
 
 
-@pytest.mark.parametrize(
-    ("sql", "hint"),
-    [
-        ("SELECT response_p99_ms FROM summary", "use response_due_p99_ms"),
-        ("SELECT failed + unknown FROM summary", "use failed_unknown"),
-        ("SELECT ops_per_s_significant FROM delta", "ends in _answer"),
-        ("SELECT * FROM delta WHERE compared = 'after/before'", "end in _after"),
-        ("SELECT ops_lost FROM recovery", "use ops_shortfall"),
-        ("SELECT target FROM runs", "use target_members"),
-    ],
-)
-def test_removed_column_names_its_replacement(runs: laggard.Runs, sql: str, hint: str) -> None:
-    with pytest.raises(errors.ArgumentError, match=f"\nhint: .*{hint}"):
-        runs.filter(label="loss5_mid").query(sql)
-
-
-def test_removed_metric_names_its_replacement(runs: laggard.Runs) -> None:
+def test_unknown_metric_lists_the_known_ones(runs: laggard.Runs) -> None:
     few = runs.filter(label="loss*_mid")
     for method in [few.severity, partial(few[:3].compare, few[3:]), partial(few.plot, "latency"), partial(few.plot, "overview")]:
-        with pytest.raises(errors.ArgumentError, match="\nhint: use response_due_p99_ms, which covers all requests"):
+        with pytest.raises(errors.ArgumentError, match="\nhint: use one of .*response_due_p99_ms"):
             method(metric="response_p99_ms")
 
 

@@ -2,7 +2,7 @@
 
 use end_to_end::namespace::without_namespaces;
 use end_to_end::recorded::{FORMAT_12, FORMAT_14};
-use end_to_end::resumable::{RESUME, pending, study};
+use end_to_end::resumable::{RESUME, make_resumable, pending, study};
 use end_to_end::{Finished, Workplace, run, skip};
 
 fn dry_run(place: &Workplace, plan: &str, options: &str) -> Finished {
@@ -69,6 +69,12 @@ fn keys_that_do_not_fit_are_reduced_or_left_empty() {
 #[test]
 fn resumed_sweep_keeps_its_kind_of_sandbox() {
     let relayed = Workplace::with_runs(FORMAT_14, &["baseline", "delay50_mid", "null_mid", "unusedlink_mid"]);
+    let mut sweep = make_resumable(&relayed);
+    let definition = sweep.definition.as_mut().unwrap();
+    let changes = definition.changes.iter().map(|(option, values)| format!("--{option} {}", values.join(",")));
+    let printing = format!("sweep quick --print-plan {}", changes.collect::<Vec<_>>().join(" "));
+    definition.resolved_plan = Some(run(&mut relayed.recorder(&printing)).expect_code(0).stdout);
+    sweep.write(&relayed.results()).unwrap();
     let resumed = run(&mut relayed.recorder("sweep quick --resume --repeat 2 --dry-run")).expect_code(0);
     assert!(resumed.stderr.contains("leaves out 2 experiments"), "{resumed:?}");
 
@@ -106,23 +112,9 @@ fn sweep_of_an_earlier_version_resumes_without_its_plan_file_unless_it_is_too_ol
     let planned = run(&mut place.recorder(command)).expect_code(0);
     assert!(planned.stdout.contains("\n5 runs to record"), "{planned:?}");
 
-    let too_old = Workplace::with_runs(FORMAT_12, &["baseline"]);
-    let refused = run(&mut too_old.recorder(command)).expect_code(2);
-    assert!(refused.error().contains("Laggard 0.1.0 began sweep"), "{refused:?}");
-}
-
-#[test]
-fn sweep_of_settings_keeps_the_clients_that_an_earlier_version_gave_it() {
-    let place = Workplace::with_runs("tests/fixtures/settings.tar.zst", &["pause_mid_election-timeout1s"]);
-    let typed = "--fault pause --target leader --for 2s --etcd-flag election-timeout=1s,2.5s --rate 50 --duration 10";
-    for name in ["20270104_181445_slow-follower-short", typed] {
-        let table = run(&mut place.recorder(&format!("sweep {name} --resume --dry-run"))).expect_code(0).stdout;
-        assert!(table.contains("\n3 runs to record") && table.matches("round-robin").count() == 6, "{table}");
+    for fixture in [FORMAT_12, FORMAT_14] {
+        let too_old = Workplace::with_runs(fixture, &["baseline"]);
+        let refused = run(&mut too_old.recorder(command)).expect_code(2);
+        assert!(refused.error().contains("had other defaults"), "{refused:?}");
     }
-    for (more, runs) in [("--repeat 4", 5), ("--etcd-flag election-timeout=4s", 6)] {
-        let table = run(&mut place.recorder(&format!("sweep {typed} {more} --resume --dry-run"))).expect_code(0).stdout;
-        assert!(table.contains(&format!("\n{runs} runs to record")), "{table}");
-    }
-    let plan = run(&mut place.recorder(&format!("sweep {typed} --resume --print-plan"))).expect_code(0).stdout;
-    assert!(plan.contains("attach = \"round-robin\"") && !plan.contains("attach = \"target\""), "{plan}");
 }

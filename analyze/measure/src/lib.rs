@@ -8,7 +8,6 @@
 //! - [`grouped`]: reads and pools the operations for `--by` and `--where`, or for neither
 //! - [`sql`]: SQL queries and conditions, and the tables that they see
 //! - [`per_run`]: computes tables from the frames of a run
-//! - [`renamed`]: what replaces the columns of earlier versions
 //! - [`table_row`](mod@table_row): declares the rows of tables, with their documented columns
 
 pub mod check;
@@ -16,6 +15,5 @@ pub mod export;
 pub mod grouped;
 pub mod model;
 pub mod per_run;
-pub mod renamed;
 pub mod sql;
 pub mod table_row;

@@ -65,16 +65,10 @@ fn exports_keep_their_budgets() {
 }
 
 #[test]
-fn removed_names_fail_with_their_replacement() {
+fn unknown_names_are_refused_with_a_next_step() {
     let results = crate::results();
     let commands = [
-        &["query", "SELECT failed + unknown FROM summary"][..],
-        &["query", "SELECT response_p50_ms FROM summary"],
-        &["query", "SELECT service_p99_ms FROM delta"],
-        &["query", "SELECT ops_per_s_significant FROM delta"],
-        &["query", "SELECT * FROM delta WHERE compared = 'after/before'"],
-        &["query", "SELECT role FROM overview"],
-        &["query", "SELECT recovery_s FROM verdict"],
+        &["query", "SELECT response_p50_ms FROM summary"][..],
         &["severity", "--metric", "response_p99_ms"],
         &["summary", "--output", "table.tex"],
     ];

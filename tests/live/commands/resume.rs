@@ -41,7 +41,7 @@ fn renamed_and_copied_runs_are_finished_and_damaged_ones_are_recorded_again() {
     // The installed etcd may have another version than the recording's.
     let resumed = run(place.recorder(RESUME).arg("--force")).expect_code(0);
     assert_eq!(resumed.stderr.matches("cannot be read").count(), 2, "{resumed:?}");
-    assert!(resumed.stderr.contains("note: Laggard 0.4.0 began this sweep"), "{resumed:?}");
+    assert!(resumed.stderr.contains("note: Laggard 0.7.0 began this sweep"), "{resumed:?}");
     assert!(copied.dir().exists() && !overwritten.dir().exists());
     let sweep = SweepManifest::list(&results).unwrap().remove(0);
     assert_eq!(sweep.superseded_attempts(&results).unwrap().len(), 2, "damaged runs are kept");

@@ -16,12 +16,21 @@ pub const RESUME: &str = "sweep plan.toml --cluster sandbox --resume";
 /// When that fails.
 pub fn study(edit: impl Fn(&str) -> String) -> Workplace {
     let place = Workplace::with_runs(FORMAT_12, &["baseline", "delay10ms", "delay20ms"]);
-    let sweep = SweepManifest::list(&place.results()).unwrap().remove(0);
-    // It already has the defaults of 0.4.0, whose sweeps are the oldest that can be resumed.
-    let path = sweep.path(&place.results());
-    fs::write(&path, fs::read_to_string(&path).unwrap().replace("\"0.1.0\"", "\"0.4.0\"")).unwrap();
+    let sweep = make_resumable(&place);
     fs::write(place.path().join("plan.toml"), edit(&sweep.plan)).unwrap();
     place
+}
+
+/// Gives a sweep of an earlier format the resolved plan that 0.7.0 would have stored. No option may have changed its plan.
+///
+/// # Panics
+/// When that fails.
+pub fn make_resumable(place: &Workplace) -> SweepManifest {
+    let mut sweep = SweepManifest::list(&place.results()).unwrap().remove(0);
+    sweep.definition.as_mut().unwrap().resolved_plan = Some(sweep.plan.clone());
+    "0.7.0".clone_into(&mut sweep.tool_version);
+    sweep.write(&place.results()).unwrap();
+    sweep
 }
 
 /// Returns the labels of the runs that would be recorded.

@@ -16,7 +16,6 @@ use super::scan::{RunSet, TableScan};
 use super::syntax::{self, Names};
 use super::{correct, join_size, per_run, rewrite, text_size};
 use crate::per_run::with_signed_integers;
-use crate::renamed;
 
 /// A query with valid syntax.
 #[derive(Debug, Clone)]
@@ -31,12 +30,6 @@ impl FromStr for Query {
 
     fn from_str(sql: &str) -> Result<Self, String> {
         let (tree, names) = syntax::parse(sql, |parser| parser.parse_query())?;
-        let is_about_tables = names.uses_column("compared") || names.uses_column("fault_kind");
-        if is_about_tables
-            && let Some((value, replacement)) = renamed::VALUES.iter().find(|(value, _)| sql.contains(value))
-        {
-            return Err(format!("no row has the value {value}\nhint: use {replacement}"));
-        }
         Ok(Self { sql: sql.to_owned(), tree, names })
     }
 }

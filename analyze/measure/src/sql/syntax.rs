@@ -132,9 +132,6 @@ impl Names {
             .columns
             .iter()
             .find(|column| !known.contains(&column.value.as_str()) && self.spelling(&column.value).is_none())?;
-        if let Some(hint) = crate::renamed::hint(&unknown.value, known) {
-            return Some(unknown_name(sql, "column", unknown, &[], &hint));
-        }
         let advice = format!("put strings in single quotes; run `analyze columns` to list the columns of {tables}");
         Some(unknown_name(sql, "column", unknown, known, &advice))
     }

@@ -8,10 +8,9 @@ use recorder_system::error::{Error, OptionError, Result};
 use run_folder::SweepManifest;
 use run_folder::sweep::{Definition, Options, PlanOrigin};
 
-use super::default_plan;
 use super::source::name_from_path;
 use crate::cli::{CredentialOptions, RunOptions, SweepCommand, name_of};
-use crate::plan::changes::{Changes, split_flag};
+use crate::plan::changes::split_flag;
 
 /// Options, and the stored ones that they void if they are given another value.
 const REPLACED: [(&[&str], &[&str]); 4] = [
@@ -67,12 +66,17 @@ fn check_resumable(sweep: &SweepManifest) -> Result<()> {
         Error::new(format!("sweep {} is recorded in parts", sweep.id))
             .hint("run the command of each unfinished part again")
     } else if sweep.is_too_old_to_resume() {
-        Error::new(format!("Laggard {} began sweep {}, and had other defaults", sweep.tool_version, sweep.id))
-            .hint("replace --resume with --force to start a new sweep, or finish this one with Laggard 0.6")
+        too_old_error(sweep, "replace --resume with --force to start a new sweep")
     } else {
         return Ok(());
     };
     Err(OptionError::invalid("--resume", error).into())
+}
+
+/// Returns the error for a sweep that only an earlier version can continue.
+pub(super) fn too_old_error(sweep: &SweepManifest, alternative: &str) -> Error {
+    Error::new(format!("Laggard {} began sweep {}, and had other defaults", sweep.tool_version, sweep.id))
+        .hint(format!("{alternative}, or finish this one with that version"))
 }
 
 /// Returns the sweep whose command is the closest to the typed one. Of several, it takes the unfinished one.
@@ -153,21 +157,6 @@ fn no_single_sweep(sweeps: &[SweepManifest], name: Option<&str>, results: &Path)
             .hint(format!("add the id of one to the command:\n  {}", choices.join("\n  ")))
     };
     OptionError::invalid("--resume", error).into()
-}
-
-/// Adds what versions before 0.7 implied if these options changed the default plan, so that such a sweep can continue.
-pub(super) fn spell_out_defaults(definition: &mut Definition, stored: &Options) {
-    let mut settings = stored.clone();
-    settings.remove(&["fault", "value", "target", "rate", "concurrency"]);
-    if !Changes::parse(&settings).is_ok_and(|settings| settings.varied_keys().next().is_some()) {
-        if stored.contains("fault") {
-            definition.origin = PlanOrigin::Preset(name_of(&default_plan::PRESET));
-        }
-    } else if stored.get("fault") != ["none"] {
-        for (key, value) in [("attach", "round-robin"), ("fault", "loss,delay")] {
-            definition.changes.0.entry(key.to_owned()).or_insert_with(|| vec![value.to_owned()]);
-        }
-    }
 }
 
 /// Returns the stored options of a sweep, with those that were typed in their place.

@@ -63,10 +63,9 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
     CredentialOptions::store(&args.places.credentials, &mut options);
     let mut args = with_options(args, &options)?;
     let (origin, text) = read_text(&args)?;
-    let mut written = parse(&origin, &text, &args.places)?;
+    let written = parse(&origin, &text, &args.places)?;
     let (changes, options) = options.0.into_iter().partition(|(name, texts)| is_change(name, texts, &written));
-    let mut definition =
-        Definition { origin, changes: Options(changes), options: Options(options), resolved_plan: None };
+    let definition = Definition { origin, changes: Options(changes), options: Options(options), resolved_plan: None };
     if definition.changes.contains("etcd") {
         args.places.etcd.program = None;
     }
@@ -75,12 +74,8 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
         Some(part) => parts::find_begun(&args.places.dir, &definition, &text, part)?,
         None => args.earlier.clone(),
     };
-    if let Some(stored) = begun.as_ref().map(earlier::definition)
-        && stored.resolved_plan.is_none()
-        && definition.origin == PlanOrigin::Default
-    {
-        earlier::spell_out_defaults(&mut definition, &stored.changes);
-        written.is_default = definition.origin == PlanOrigin::Default;
+    if let Some(sweep) = begun.as_ref().filter(|sweep| sweep.is_too_old_to_resume()) {
+        return Err(Error::usage(earlier::too_old_error(sweep, "use another --dir to start a new sweep")));
     }
     // Unless the command changes a sweep, it continues as it was resolved, whatever the options mean in this version.
     let unchanged = begun.as_ref().filter(|sweep| sweep.plan == text || args.part.is_some()).map(earlier::definition);

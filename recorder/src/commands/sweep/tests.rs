@@ -211,17 +211,6 @@ fn another_question_does_not_extend_a_sweep_unless_that_is_named() {
 }
 
 #[test]
-fn default_sweep_of_an_earlier_version_keeps_its_controls_and_whole_run_faults() {
-    let mut study = Study::new();
-    let mut sweep = study.record("slow-follower-short --fault delay --value 20ms --target leader", 1);
-    let definition = sweep.definition.as_mut().unwrap();
-    definition.origin = PlanOrigin::Default;
-    definition.resolved_plan = None;
-    sweep.write(study.results()).unwrap();
-    assert_eq!(study.plan("--resume --repeat 2").unwrap().runs.len(), 2 * sweep.runs.len());
-}
-
-#[test]
 fn value_that_is_added_to_a_sweep_without_a_fault_is_an_extension() {
     let mut study = Study::new();
     study.record("--fault none --nodes 3,5", 100);

@@ -147,8 +147,8 @@ impl SweepManifest {
         self.plan == other.plan && own == others
     }
 
-    /// Whether a version before 0.4 began it, which had other defaults and did not store its options.
+    /// Whether it lacks its resolved plan, as before format 15. Its options may mean something else now.
     pub fn is_too_old_to_resume(&self) -> bool {
-        ["0.1.", "0.2.", "0.3."].iter().any(|version| self.tool_version.starts_with(version))
+        self.definition.as_ref().is_some_and(|definition| definition.resolved_plan.is_none())
     }
 }
