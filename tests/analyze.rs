@@ -28,6 +28,7 @@ mod one_screen;
 mod overload;
 mod planted_log;
 mod plots;
+mod quantities;
 mod recovery;
 mod relay;
 mod settings;

@@ -19,7 +19,7 @@ use run_folder::output::{FileType, OutputFormat};
 pub(super) const HELP: &str = "\
 Without --run, the diagram shows textbook Raft. With --run, it shows the leader and log position that each member \
 reported during that run, sampled ten times a second by default. A member counts as the leader while a majority \
-reports it as the leader. Raft messages and votes are not recorded.
+reports it as the leader, unless it was killed. Raft messages and votes are not recorded.
 
 Paste Mermaid output into a ```mermaid block in Markdown. Render Graphviz output with `dot -Tsvg`.";
 

@@ -157,12 +157,12 @@ impl Recorded {
         self.leadership.is_measured(from_ns, change.new.map_or(i64::MAX, |new| new.from_ns))
     }
 
-    /// How long there was no leader, as a majority saw it, and no acknowledged write.
+    /// How long there was no leader, and no acknowledged write.
     fn leaderless(&self, change: &Change) -> String {
         let leaderless = match change.leaderless_ns {
             Some((from_ns, to_ns)) if to_ns - from_ns >= SAMPLING_NS => {
                 format!(
-                    "No leader had a majority from {} to {} ({}).",
+                    "The cluster had no leader from {} to {} ({}).",
                     time(from_ns),
                     time(to_ns),
                     length(to_ns - from_ns)

@@ -1,5 +1,6 @@
 //! Reads what a run's samples show of its cluster: leaders, alarms, absences, snapshots and resources.
 
+mod deaths;
 pub mod leader_periods;
 mod outside_leaders;
 pub mod replication;
@@ -16,6 +17,7 @@ use run_folder::spec::{Backend, Effect, Maintenance};
 use run_folder::{FaultEvent, Manifest, Result, RunFolder, reader};
 pub use sampled::{SAMPLE_COLUMNS, Sampled};
 
+use self::deaths::Deaths;
 use self::leader_periods::{Coverage, Leadership, Replacement, reelections_ns};
 use self::status_replies::StatusReply;
 use crate::observe::resources::Resources;
@@ -56,7 +58,8 @@ impl ClusterHistory {
         }
         let mut leader_changes = find_leader_changes(manifest, &replies, coverage);
         replies.retain(|reply| reply.time_ns < end_ns);
-        let leadership = Leadership::new(replies, members, coverage, &find_replacements(faults));
+        let deaths = Deaths::new(faults, &replies);
+        let leadership = Leadership::new(replies, members, coverage, &find_replacements(faults), &deaths);
         // An election that was under way at the end belongs to the run.
         let in_time = leader_changes.partition_point(|change| change.time_ns < end_ns);
         leader_changes.truncate(in_time + usize::from(leadership.ends_without_leader()));

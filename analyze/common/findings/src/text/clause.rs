@@ -91,7 +91,7 @@ pub(super) fn clause(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<St
             if events > 1 { format!(" {}", how_often(level)) } else { String::new() }
         ),
         Measure::Leaderless => {
-            format!("no leader was reported by a majority of members for a total of {longest}{when}")
+            format!("the cluster had no leader for a total of {longest}{when}")
         }
         Measure::CatchUp => format!("{member} needed {longest} to catch up afterwards"),
         Measure::Recovery => format!("{clients} needed {longest} to recover afterwards"),

@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use super::deaths::Deaths;
 use super::reported_leaders::{ReportedLeader, RolePeriod, role_periods};
 use super::status_replies::{StatusReply, Unsampled};
 
@@ -19,8 +20,8 @@ pub struct LeaderPeriod {
     pub from_ns: i64,
     /// The last such sample.
     pub last_ns: i64,
-    /// The first sample with which no majority reported it any more, or in which the term was higher; the last sample
-    /// of the run where the period lasted to the end.
+    /// Its kill, or the first sample with which no majority reported it any more or in which the term was higher; the
+    /// last sample of the run where the period lasted to the end.
     pub to_ns: i64,
 }
 
@@ -44,8 +45,8 @@ pub struct Change {
     pub old: Option<LeaderPeriod>,
     /// The period after.
     pub new: Option<LeaderPeriod>,
-    /// The time without a leader: from the first sample in which no majority reported one to the first in which a
-    /// majority did again, or to the last sample. `None` when no sample shows it because it was shorter than the
+    /// The time without a leader: from the end of the old period to the first sample in which a majority reported a
+    /// live leader again, or to the last sample. `None` when no sample shows it because it was shorter than the
     /// interval between two samples.
     pub leaderless_ns: Option<(i64, i64)>,
     /// When the new leader first reported that it leads.
@@ -128,18 +129,20 @@ impl Leadership {
     /// first term that appears in it, not the one reported at its beginning. A higher term with the same leader starts a
     /// new period.
     pub fn of(replies: Vec<StatusReply>, members: usize) -> Self {
-        Self::new(replies, members, Coverage::default(), &[])
+        Self::new(replies, members, Coverage::default(), &[], &Deaths::default())
     }
 
-    /// As [`Self::of`], for members that may be a subset of their cluster.
+    /// As [`Self::of`], for members that may be a subset of their cluster, or be replaced or killed.
     pub(crate) fn new(
         replies: Vec<StatusReply>,
         members: usize,
         coverage: Coverage,
         replacements: &[Replacement],
+        deaths: &Deaths,
     ) -> Self {
-        let role_periods = role_periods(&replies, members);
-        let History { leader_periods, gaps, unknown_ns } = history(&replies, members, coverage, replacements);
+        let reports = deaths.silence(&replies);
+        let role_periods = role_periods(&reports, members);
+        let History { leader_periods, gaps, unknown_ns } = history(&reports, members, coverage, replacements, deaths);
         let changes = changes(&leader_periods, &gaps, &role_periods);
         let recorded_ns = replies.first().zip(replies.last()).map(|(first, last)| (first.time_ns, last.time_ns));
         Self {
@@ -207,7 +210,13 @@ struct History {
     unknown_ns: Vec<(i64, i64)>,
 }
 
-fn history(replies: &[StatusReply], members: usize, coverage: Coverage, replacements: &[Replacement]) -> History {
+fn history(
+    replies: &[StatusReply],
+    members: usize,
+    coverage: Coverage,
+    replacements: &[Replacement],
+    deaths: &Deaths,
+) -> History {
     let mut unknown_ns: Vec<(i64, i64)> = Vec::new();
     let mut seen: Vec<Option<&StatusReply>> = vec![None; members];
     let mut leader_periods: Vec<LeaderPeriod> = Vec::new();
@@ -225,6 +234,7 @@ fn history(replies: &[StatusReply], members: usize, coverage: Coverage, replacem
             let voters = (0..members).filter(|member| member != replaced).map(|member| seen[member]);
             majority(&Vec::from_iter(voters), coverage.unsampled, current)
         });
+        let leader = leader.filter(|&leader| !deaths.is_dead(leader, time_ns));
         // Old heartbeats can make others follow a member that no longer leads. One denial may just predate its election.
         refuted = leader.filter(|&leader| {
             let mut later = replies[index + 1..].iter().filter(|reply| reply.member == leader);
@@ -441,6 +451,34 @@ mod tests {
     }
 
     #[test]
+    fn killed_member_does_not_lead_until_it_is_elected_again() {
+        let replies = leadership(&[
+            (0, [(0, 2), (0, 2), (0, 2)]),
+            (2000, [(0, 2), (0, 2), (0, 2)]),
+            (2100, [(-2, 0), (0, 2), (0, 2)]),
+            (2300, [(-2, 0), (0, 2), (0, 2)]),
+            (2400, [(-1, 2), (0, 2), (0, 2)]),
+            (2500, [(-1, 2), (0, 2), (0, 2)]),
+            (3000, [(0, 3), (0, 3), (0, 3)]),
+            (4000, [(0, 3), (0, 3), (0, 3)]),
+        ])
+        .replies;
+        let find_periods = |target| {
+            let kill = run_folder::FaultEvent {
+                kind: "kill".to_owned(),
+                target,
+                applied_ns: Some(2050 * MS),
+                cleared_ns: Some(2200 * MS),
+                ..Default::default()
+            };
+            let deaths = Deaths::new(&[kill], &replies);
+            periods(&Leadership::new(replies.clone(), 3, Coverage::default(), &[], &deaths))
+        };
+        assert_eq!(find_periods(0), [(0, Some(2), 0, 2050), (0, Some(3), 3000, 4000)]);
+        assert_eq!(find_periods(-1), [(0, Some(2), 0, 3000), (0, Some(3), 3000, 4000)], "nobody is known to be dead");
+    }
+
+    #[test]
     fn a_cut_off_leader_that_believes_in_itself_does_not_count() {
         let found = leadership(&[
             (0, [(0, 2), (0, 2), (0, 2)]),
@@ -497,12 +535,18 @@ mod tests {
     fn a_silent_minority_leaves_the_leadership_unknown() {
         let rows = [(0, [(1, 2)]), (2000, [(-2, 0)]), (3000, [(1, 2)]), (4000, [(-1, 2)]), (4500, [(2, 3)])];
         let coverage = Coverage { unsampled: 2, is_no_leader_ambiguous: false };
-        let found = Leadership::new(leadership(&rows).replies, 1, coverage, &[]);
+        let found = Leadership::new(leadership(&rows).replies, 1, coverage, &[], &Deaths::default());
         assert_eq!(found.unknown_ns, [(2000 * MS, 3000 * MS)]);
         assert_eq!(found.changes.iter().map(leaderless_ms).collect::<Vec<_>>(), [Some((4000, 4500))]);
         assert!(!found.is_measured(0, 5000 * MS) && found.is_measured(3000 * MS, 5000 * MS));
 
-        let older = Leadership::new(found.replies, 1, Coverage { is_no_leader_ambiguous: true, ..coverage }, &[]);
+        let older = Leadership::new(
+            found.replies,
+            1,
+            Coverage { is_no_leader_ambiguous: true, ..coverage },
+            &[],
+            &Deaths::default(),
+        );
         assert_eq!(older.unknown_ns, [(2000 * MS, 3000 * MS), (4000 * MS, 4500 * MS)]);
         assert_eq!(older.changes.iter().map(leaderless_ms).collect::<Vec<_>>(), [None]);
     }
@@ -511,7 +555,13 @@ mod tests {
     fn one_follower_shows_the_leader_when_two_of_three_members_are_sampled() {
         let replies =
             leadership(&[(0, [(2, 2), (2, 2)]), (2000, [(-2, 0), (2, 2)]), (3000, [(-2, 0), (2, 2)])]).replies;
-        let found = Leadership::new(replies, 2, Coverage { unsampled: 1, is_no_leader_ambiguous: false }, &[]);
+        let found = Leadership::new(
+            replies,
+            2,
+            Coverage { unsampled: 1, is_no_leader_ambiguous: false },
+            &[],
+            &Deaths::default(),
+        );
         assert_eq!(periods(&found), [(2, Some(2), 0, 3000)]);
         assert!(found.changes.is_empty() && found.unknown_ns.is_empty());
     }

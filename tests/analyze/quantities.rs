@@ -1,0 +1,29 @@
+//! Quantities of real recordings, compared with their definitions applied to the rows.
+
+use end_to_end::recorded::Recorded;
+use end_to_end::{Workplace, run};
+use run_folder::operation::Outcome;
+
+/// The leader of five members is killed for 5 s, which is also the deadline. Clients use all members, at a fixed rate.
+const FAILOVER: &str = "tests/fixtures/failover.tar.zst";
+
+#[test]
+fn killed_leader_does_not_lead() {
+    let place = Workplace::with_runs(FAILOVER, &["failover"]);
+    let recorded = Recorded::only_one_in(&place.results());
+    let killed_ns = recorded.faults[0].applied_ns.unwrap();
+    let rows = recorded.rows();
+    let later_writes = rows.iter().filter(|row| row.outcome == Outcome::Ok && row.intended_ns > killed_ns);
+    let election_ms = (later_writes.map(|row| row.end_ns).min().unwrap() - killed_ns) as f64 / 1e6;
+
+    let leaderless_ms = place.finding("", "leaderless").as_f64().unwrap();
+    assert!((leaderless_ms - election_ms).abs() < 100.0, "{leaderless_ms} ms, first write after {election_ms} ms");
+    run(&mut place.analyze("gate --rule leaderless_s<0.2")).expect_code(4);
+    let observed_s = place.table("gate --rule leaderless_s<2")[0]["observed"].as_f64().unwrap();
+    assert!((observed_s * 1e3 - leaderless_ms).abs() < 1e-6, "{observed_s}");
+
+    let timeline = run(place.analyze("diagram --type timeline --format ascii --run").arg(recorded.folder.dir()));
+    let timeline = timeline.expect_code(0).stdout;
+    assert!(timeline.contains(&format!("to {:.2} s.", killed_ns as f64 / 1e9)), "{timeline}");
+    assert!(timeline.contains(&format!("(no leader for {observed_s:.2} s)")), "{timeline}");
+}
