@@ -94,7 +94,7 @@ def read_verdicts(analyze: Path, results: Path) -> dict[str, Verdict]:
 
 def check_leadership(run: Run, verdict: Verdict) -> Iterator[str]:
     writes = run.requests[run.requests.ok & run.requests.kind.isin(WRITES)]
-    gaps = pd.Series(sorted([0, *writes.ended, max(run.end, run.requests.ended.max())])).diff()
+    gaps = pd.Series(sorted([0, *writes.ended[writes.ended < run.end], run.end])).diff()
     # A status request times out after a second, so samples can show an outage that much longer.
     possible = (gaps[gaps > 0.15] + 1).sum()
     if verdict.is_worse("leaderless") and verdict.value("leaderless") / 1e3 > possible:

@@ -14,6 +14,7 @@ mod pictures;
 mod placements;
 mod planted;
 mod plot_rules;
+mod quantities;
 mod query;
 mod repeats;
 mod report;

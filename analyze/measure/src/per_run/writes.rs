@@ -33,7 +33,7 @@ pub struct Written {
 pub struct Writes {
     /// The writes in each part of the run, without the warm-up and the edges, ordered by time.
     pub by_phase: Vec<Written>,
-    /// The times of the acknowledgements, in nanoseconds after the run's time 0, ascending.
+    /// The times of the acknowledgements before the load ended, in nanoseconds after the run's time 0, ascending.
     acknowledged_ns: Vec<i64>,
 }
 
@@ -48,7 +48,9 @@ impl Writes {
             *due += 1;
             if operation.is_ok() {
                 service_ns.push(operation.service_ns());
-                acknowledged_ns.push(operation.end_ns);
+                if operation.end_ns < facts.phases.end_ns() {
+                    acknowledged_ns.push(operation.end_ns);
+                }
             }
         }
         acknowledged_ns.sort_unstable();

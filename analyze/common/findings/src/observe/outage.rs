@@ -15,17 +15,21 @@ use crate::observe::{Moment, Observation, Observations, Quantity};
 const WRITES_MIN: f64 = 10.0;
 /// Clients that all wait for less are merely busy.
 const WAIT_NS_MIN: i64 = 250_000_000;
+const CUT_OFF_NS_MIN: i64 = 1_000_000_000;
 
-/// Returns the times between consecutive acknowledgements that overlap `[from_ns, to_ns]`. The first begins at the last
-/// acknowledgement before `from_ns`, the last ends at `end_ns`, after which no answer was awaited.
-pub fn gaps(acknowledged_ns: &[i64], from_ns: i64, to_ns: i64, end_ns: i64) -> Vec<(i64, i64)> {
+/// Returns the times between consecutive acknowledgements from `from_ns` on. The first begins at the last acknowledgement
+/// before that. The last ends with the load at `end_ns`, because nothing was sent afterwards.
+pub fn gaps(acknowledged_ns: &[i64], from_ns: i64, end_ns: i64) -> Vec<Range<i64>> {
     let first = acknowledged_ns.partition_point(|&at_ns| at_ns < from_ns);
-    let last = acknowledged_ns.partition_point(|&at_ns| at_ns <= to_ns);
-    let since_ns = first.checked_sub(1).map_or(from_ns, |before| acknowledged_ns[before]);
-    let until_ns = acknowledged_ns.get(last).copied().unwrap_or(end_ns.max(to_ns));
-    let inside = acknowledged_ns[first..last.max(first)].iter().copied();
-    let ends = inside.chain([until_ns]);
-    ends.scan(since_ns, |since_ns, at_ns| Some((std::mem::replace(since_ns, at_ns), at_ns))).collect()
+    let mut start_ns = first.checked_sub(1).map_or(from_ns, |before| acknowledged_ns[before]);
+    let during_load = acknowledged_ns[first..].iter().copied().take_while(|&at_ns| at_ns < end_ns);
+    during_load.chain([end_ns]).map(|at_ns| std::mem::replace(&mut start_ns, at_ns)..at_ns).collect()
+}
+
+/// Whether one of [`gaps`] is an outage that the end of the load cut off, so that its length is a lower bound. Every run
+/// ends with a short gap.
+pub fn is_cut_off(gap_ns: &Range<i64>, end_ns: i64) -> bool {
+    gap_ns.end == end_ns && gap_ns.end - gap_ns.start >= CUT_OFF_NS_MIN
 }
 
 /// What else happened in a time without a write.
@@ -88,19 +92,17 @@ pub(super) fn began_during_fault(phases: &Phases, gap_ns: &Range<i64>) -> bool {
 pub(crate) struct Writes {
     due: u64,
     acknowledged_ns: Vec<i64>,
-    last_end_ns: i64,
     waits: Waits,
 }
 
 impl Writes {
     pub(crate) fn new(manifest: &Manifest) -> Self {
-        Self { due: 0, acknowledged_ns: Vec::new(), last_end_ns: 0, waits: Waits::new(manifest) }
+        Self { due: 0, acknowledged_ns: Vec::new(), waits: Waits::new(manifest) }
     }
 
     /// Adds a request of any kind.
     pub(crate) fn add(&mut self, kind: Kind, request: Timing) {
         self.waits.add(request);
-        self.last_end_ns = self.last_end_ns.max(request.end_ns);
         if kind.is_write() {
             self.due += u64::from(request.intended_ns >= 0);
             self.acknowledged_ns.extend(request.is_ok().then_some(request.end_ns));
@@ -114,8 +116,7 @@ impl Writes {
             return Vec::new();
         }
         bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
-        let gaps_ns = gaps(&self.acknowledged_ns, window.from_ns, phases.end_ns(), self.last_end_ns);
-        gaps_ns.into_iter().map(|(from_ns, to_ns)| from_ns..to_ns).collect()
+        gaps(&self.acknowledged_ns, window.from_ns, phases.end_ns())
     }
 
     /// Adds the longest of these, unless writes were too rare. `elections_ns` are the times at which elections ended.
@@ -139,7 +140,6 @@ impl Writes {
     }
 
     fn describe(&self, span_ns: Range<i64>, phases: &Phases, elections_ns: &[i64]) -> Observation {
-        let is_open = self.acknowledged_ns.last().is_none_or(|&last_ns| span_ns.end > last_ns);
         let length_ms = (span_ns.end - span_ns.start) as f64 / 1e6;
         let sampled_ns = span_ns.start..span_ns.end + SAMPLE_LAG_NS;
         let elected_ns = elections_ns.iter().filter(|time_ns| sampled_ns.contains(time_ns)).max();
@@ -148,7 +148,7 @@ impl Writes {
             leader_ms: elected_ns.map(|time_ns| ((time_ns - span_ns.start) as f64 / 1e6).min(length_ms)),
         };
         Observation {
-            is_lower_bound: is_open && length_ms >= 1e3,
+            is_lower_bound: is_cut_off(&span_ns, phases.end_ns()),
             moments: Moment::spanning(phases, &span_ns),
             span_ns: Some(span_ns),
             outage,

@@ -2,6 +2,7 @@
 
 use analyze_read::load::RunInfo;
 use findings::members::Member;
+use findings::outage;
 use findings::recovery::series::{self, Area, Level};
 use findings::recovery::{NamedRecovery, OtherRecoveries, Recovery, Timeline, caught_up};
 use polars::prelude::*;
@@ -175,14 +176,10 @@ impl RunRecovery {
             return;
         }
         let written_ns: Vec<i64> = taken.written_ns.iter().map(|&(_, end_ns)| end_ns).collect();
-        let awaited_ns = taken.ended_ns.last().map_or(end_ns, |&last_ns| last_ns.max(end_ns));
-        let gaps = findings::outage::gaps(&written_ns, window.from_ns, end_ns, awaited_ns);
-        let Some(&(since_ns, until_ns)) = gaps.iter().max_by_key(|(since_ns, until_ns)| until_ns - since_ns) else {
-            return;
-        };
-
-        let is_open = |until_ns: i64| written_ns.last().is_none_or(|&last_ns| until_ns > last_ns);
-        self.longest_gap = Some(RecoveryTime::new(seconds(until_ns - since_ns), is_open(until_ns)));
+        let gaps = outage::gaps(&written_ns, window.from_ns, end_ns);
+        let Some(longest) = gaps.iter().max_by_key(|gap| gap.end - gap.start) else { return };
+        self.longest_gap =
+            Some(RecoveryTime::new(seconds(longest.end - longest.start), outage::is_cut_off(longest, end_ns)));
         let mean_per_s = written_ns.len() as f64 / seconds(end_ns);
         // Without any acknowledged write, the whole time counts as a gap.
         let bin_ns = match level {
@@ -190,10 +187,10 @@ impl RunRecovery {
             Some(level) => level.bin_ns,
             None => series::bin_ns(mean_per_s),
         };
-        let long = gaps.iter().filter(|(since_ns, until_ns)| until_ns - since_ns > bin_ns);
-        let is_ongoing = long.clone().any(|&(_, until_ns)| is_open(until_ns));
-        let inside = long.map(|&(since_ns, until_ns)| until_ns.min(end_ns) - since_ns.max(window.from_ns));
-        self.unavailable = Some(RecoveryTime::new(seconds(inside.map(|ns| ns.max(0)).sum()), is_ongoing));
+        let long = gaps.iter().filter(|gap| gap.end - gap.start > bin_ns);
+        let is_ongoing = long.clone().any(|gap| gap.end == end_ns);
+        let inside = long.map(|gap| gap.end - gap.start.max(window.from_ns));
+        self.unavailable = Some(RecoveryTime::new(seconds(inside.sum()), is_ongoing));
     }
 }
 

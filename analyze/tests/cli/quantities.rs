@@ -1,0 +1,44 @@
+//! Quantities of planted runs, whose values are known by construction. Runs last 30 s, with a fault from 10 s to 20 s.
+
+use std::path::Path;
+
+use run_folder::Operation;
+use run_folder::operation::Outcome;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::grouping::{cells, table};
+use crate::planted::{MS, S, lost, plant, put};
+use crate::same;
+
+/// Returns a run with 100 requests a second, which `request` makes from the times at which they are due.
+fn plant_requests(request: impl Fn(i64) -> Operation) -> TempDir {
+    let results = tempfile::tempdir().unwrap();
+    let requests: Vec<_> = (0..3000).map(|index| Operation { revision: None, ..request(index * 10 * MS) }).collect();
+    plant(results.path(), "slow", &requests, true, same);
+    results
+}
+
+fn finding(results: &Path, quantity: &str, columns: &[&str]) -> Value {
+    cells(&table(results, &["verdict", "--findings"]), json!({"quantity": quantity}), columns)[0].clone()
+}
+
+#[test]
+fn waiting_for_a_last_request_is_no_outage() {
+    for last in [lost(28 * S, Outcome::Unknown), put(28 * S, 4 * S)] {
+        let results = plant_requests(|due_ns| if due_ns == last.intended_ns { last } else { put(due_ns, 2 * MS) });
+        assert_eq!(finding(results.path(), "longest_gap", &["value", "at_least"]), json!([20.0, false]));
+        let recovery = table(results.path(), &["recovery", "--wide"]);
+        assert_eq!(cells(&recovery, json!({}), &["longest_gap_s", "unavailable_s"]), json!([[0.02, 0.0]]));
+    }
+}
+
+#[test]
+fn outage_ends_with_the_load() {
+    let results =
+        plant_requests(|due_ns| if due_ns > 27 * S { lost(due_ns, Outcome::Unknown) } else { put(due_ns, 0) });
+    assert_eq!(finding(results.path(), "longest_gap", &["value", "at_least"]), json!([3000.0, true]));
+    let recovery = &table(results.path(), &["recovery"])[0];
+    assert_eq!(recovery["longest_gap_s"], 3.0);
+    assert!(recovery["lower_bounds"].to_string().contains("longest_gap_s"), "{recovery}");
+}
