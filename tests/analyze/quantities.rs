@@ -27,3 +27,13 @@ fn killed_leader_does_not_lead() {
     assert!(timeline.contains(&format!("to {:.2} s.", killed_ns as f64 / 1e9)), "{timeline}");
     assert!(timeline.contains(&format!("(no leader for {observed_s:.2} s)")), "{timeline}");
 }
+
+#[test]
+fn failover_is_no_backlog() {
+    let place = Workplace::with_runs(FAILOVER, &["failover"]);
+    assert!(Recorded::only_one_in(&place.results()).median_ms(7.0, 8.0) < 20.0, "the live members kept up");
+    let findings = place.table("verdict --findings");
+    assert_eq!(findings.iter().find(|row| row["quantity"] == "fell_behind").unwrap()["answer"], "unchanged");
+    let verdict = run(&mut place.analyze("verdict")).expect_code(0).stdout;
+    assert!(!verdict.contains("backlog") && !verdict.contains("behind"), "{verdict}");
+}

@@ -4,18 +4,21 @@ use std::path::Path;
 
 use run_folder::Operation;
 use run_folder::operation::Outcome;
+use run_folder::spec::Pacing;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::grouping::{cells, table};
 use crate::planted::{MS, S, lost, plant, put};
-use crate::same;
 
 /// Returns a run with 100 requests a second, which `request` makes from the times at which they are due.
 fn plant_requests(request: impl Fn(i64) -> Operation) -> TempDir {
     let results = tempfile::tempdir().unwrap();
     let requests: Vec<_> = (0..3000).map(|index| Operation { revision: None, ..request(index * 10 * MS) }).collect();
-    plant(results.path(), "slow", &requests, true, same);
+    plant(results.path(), "slow", &requests, true, |manifest| {
+        manifest.spec.workload.pacing = Pacing::Constant;
+        manifest.spec.workload.rate_per_s = Some(100.0);
+    });
     results
 }
 
@@ -41,4 +44,19 @@ fn outage_ends_with_the_load() {
     let recovery = &table(results.path(), &["recovery"])[0];
     assert_eq!(recovery["longest_gap_s"], 3.0);
     assert!(recovery["lower_bounds"].to_string().contains("longest_gap_s"), "{recovery}");
+}
+
+#[test]
+fn backlog_grows_only_while_requests_get_stuck() {
+    let fell_behind = |until_ns| {
+        let results = plant_requests(|due_ns| {
+            if (10 * S..until_ns).contains(&due_ns) && due_ns % (20 * MS) == 0 {
+                Operation { end_ns: 21 * S, ..lost(due_ns, Outcome::Unknown) }
+            } else {
+                put(due_ns, 12 * MS)
+            }
+        });
+        finding(results.path(), "fell_behind", &["value"])
+    };
+    assert_eq!([20 * S, 18 * S].map(fell_behind), [json!([1.0]), json!([0.0])]);
 }

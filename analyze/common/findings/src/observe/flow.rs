@@ -11,23 +11,30 @@ pub(super) const BACKLOG_MIN: f64 = 10.0;
 pub(super) const BACKLOG_S_MIN: f64 = 0.1;
 /// Waits grow if they gain this many seconds in a second. They gain 0.11 where responses begin to fall short.
 const GROWTH_MIN: f64 = 0.05;
-/// They also grow if a request is still waiting after this share of its phase.
-const OLDEST_SHARE_MIN: f64 = 0.9;
+/// They also grow if requests got stuck both in this first share of the phase and in this last one.
+const OUTER_SHARE: f64 = 0.1;
+/// A request that ends sooner was not stuck. If it failed, it was refused, as by a dead member.
+const PROMPT_NS: i64 = 100_000_000;
 
 /// Requests that became due in some time, and acknowledgements that arrived in it.
 #[derive(Debug, Clone, Copy, Default)]
 struct Balance {
     due: u64,
+    refused: u64,
     acknowledged: u64,
 }
 
 impl Balance {
     fn is_short(self) -> bool {
-        (self.acknowledged as f64) < KEPT_SHARE_MIN * self.due as f64
+        (self.acknowledged as f64) < KEPT_SHARE_MIN * (self.due - self.refused) as f64
     }
 
     fn plus(self, other: Self) -> Self {
-        Self { due: self.due + other.due, acknowledged: self.acknowledged + other.acknowledged }
+        Self {
+            due: self.due + other.due,
+            refused: self.refused + other.refused,
+            acknowledged: self.acknowledged + other.acknowledged,
+        }
     }
 }
 
@@ -77,8 +84,9 @@ pub struct Flow {
     in_flight: u64,
     in_flight_at_end: u64,
 
-    /// When the oldest request in flight at the end of the phase was due.
+    /// When the oldest and the newest of the requests that were stuck at the end of the phase were due.
     oldest_due_ns: Option<i64>,
+    newest_due_ns: Option<i64>,
     /// The requests that were acknowledged within the phase.
     trend: Trend,
 }
@@ -123,10 +131,16 @@ impl Flow {
         let is_short = self.whole().is_short()
             && (phase != Phase::During || self.halves[1].is_short())
             && self.in_flight(phase)? as f64 >= BACKLOG_MIN.max(BACKLOG_S_MIN * due_per_s);
-        let end_ns = phases.end_of(phase)?;
-        let oldest_wait_s = self.oldest_due_ns.map_or(0.0, |due_ns| (end_ns - due_ns) as f64 / 1e9);
-        let is_growing = self.trend.is_rising() || oldest_wait_s >= OLDEST_SHARE_MIN * phases.length_s(phase)?;
+        let is_growing =
+            self.trend.is_rising() || self.got_stuck_throughout(phases.start_of(phase)?, phases.end_of(phase)?);
         is_short.then_some(if is_growing { Backlog::Growing } else { Backlog::Steady })
+    }
+
+    /// False if requests were only lost for a time, as in an election, and later ones were answered.
+    fn got_stuck_throughout(&self, start_ns: i64, end_ns: i64) -> bool {
+        let outer_ns = (OUTER_SHARE * (end_ns - start_ns) as f64) as i64;
+        self.oldest_due_ns.is_some_and(|due_ns| due_ns <= start_ns + outer_ns)
+            && self.newest_due_ns.is_some_and(|due_ns| due_ns >= end_ns - outer_ns - PROMPT_NS)
     }
 
     /// Adds another phase.
@@ -136,6 +150,7 @@ impl Flow {
         self.in_flight_at_end += other.in_flight_at_end;
 
         self.oldest_due_ns = self.oldest_due_ns.into_iter().chain(other.oldest_due_ns).min();
+        self.newest_due_ns = self.newest_due_ns.max(other.newest_due_ns);
         self.trend.merge(other.trend);
     }
 }
@@ -151,7 +166,9 @@ impl FlowCounter {
         let is_ok = outcome == Outcome::Ok;
         let phase = phases.of(intended_ns);
         let Flow { halves, trend, .. } = &mut self.0[phase as usize];
-        halves[half_at(phases, intended_ns)].due += 1;
+        let balance = &mut halves[half_at(phases, intended_ns)];
+        balance.due += 1;
+        balance.refused += u64::from(!is_ok && end_ns.saturating_sub(intended_ns) < PROMPT_NS);
         if phases.end_of(phase).is_some_and(|phase_end_ns| end_ns < phase_end_ns) {
             halves[half_at(phases, end_ns)].acknowledged += u64::from(is_ok);
             if is_ok {
@@ -169,7 +186,10 @@ impl FlowCounter {
         flow.in_flight_at_end += u64::from(end_ns > phases.end_ns());
         if phases.is_outlasted(intended_ns, end_ns) {
             flow.in_flight += 1;
-            flow.oldest_due_ns = Some(flow.oldest_due_ns.map_or(intended_ns, |oldest_ns| oldest_ns.min(intended_ns)));
+            if end_ns.saturating_sub(intended_ns) >= PROMPT_NS {
+                flow.newest_due_ns = flow.newest_due_ns.max(Some(intended_ns));
+                flow.oldest_due_ns = Some(flow.oldest_due_ns.unwrap_or(intended_ns).min(intended_ns));
+            }
         }
         if is_ok && let Some(phase) = phases.response_phase(end_ns) {
             self.0[phase as usize].halves[half_at(phases, end_ns)].acknowledged += 1;
