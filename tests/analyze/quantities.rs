@@ -37,3 +37,30 @@ fn failover_is_no_backlog() {
     let verdict = run(&mut place.analyze("verdict")).expect_code(0).stdout;
     assert!(!verdict.contains("backlog") && !verdict.contains("behind"), "{verdict}");
 }
+
+#[test]
+fn receiver_of_the_leadership_is_not_slow() {
+    for bundle in ["tests/fixtures/cases.tar.zst", "tests/fixtures/claims.tar.zst"] {
+        let place = Workplace::with_runs(bundle, &["moved"]);
+        let recorded = Recorded::only_one_in(&place.results());
+        let (transfers, faults): (Vec<_>, Vec<_>) =
+            recorded.faults.iter().partition(|fault| fault.kind == "move-leader");
+        let receiver = recorded.manifest.member_name(transfers[0].target as usize);
+        let hit: Vec<_> = faults.iter().map(|fault| recorded.manifest.member_name(fault.target as usize)).collect();
+        assert!(!hit.contains(&receiver));
+
+        for row in place.table("summary --by member,role") {
+            let is_slow = row["role"].as_str().unwrap().starts_with("slow");
+            assert_eq!(is_slow, hit.contains(&row["member"].as_str().unwrap()), "{row}");
+        }
+        let causes = place.table("causes");
+        let cpu = causes.iter().find(|row| row["member"] == receiver && row["metric"] == "cpu_cores").unwrap();
+        assert_eq!(cpu["is_faulted"], false);
+        run(&mut place.analyze("plot --kind members --output members.svg")).expect_code(0);
+        let svg = std::fs::read_to_string(place.path().join("members.svg")).unwrap();
+        for member in &recorded.manifest.cluster.members {
+            let is_marked = svg.contains(&format!("{} (fault)", member.name));
+            assert_eq!(is_marked, hit.contains(&member.name.as_str()), "{}", member.name);
+        }
+    }
+}

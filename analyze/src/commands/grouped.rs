@@ -8,6 +8,7 @@ use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::sql::Condition;
 use analyze_read::load::{CapacityRuns, Run, Selection};
 use analyze_read::{Message, Messages, OptionName, Result, Topic};
+use findings::members::slow_members;
 use findings::text::enumerate;
 use polars::prelude::DataFrame;
 
@@ -108,9 +109,12 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
 }
 
 fn targets_differ(runs: &[Run]) -> bool {
-    let mut targets: BTreeMap<String, BTreeSet<&[usize]>> = BTreeMap::new();
+    let mut targets: BTreeMap<String, BTreeSet<Vec<usize>>> = BTreeMap::new();
     for run in runs {
-        targets.entry(run.experiment.to_string()).or_default().insert(&run.listed.manifest.fault_targets);
+        targets
+            .entry(run.experiment.to_string())
+            .or_default()
+            .insert(slow_members(&run.listed.manifest, &run.listed.faults));
     }
     targets.values().any(|targets| targets.len() > 1)
 }

@@ -7,7 +7,7 @@ use analyze_read::{Result, memory};
 use findings::NoOpCounter;
 use findings::bootstrap::Bootstrap;
 use findings::cluster::ClusterHistory;
-use findings::members::Member;
+use findings::members::{Member, slow_members};
 use findings::recording::RecordingOptions;
 use polars::prelude::*;
 use run_folder::manifest::Role;
@@ -329,7 +329,7 @@ impl RawRows<'_> {
                     factors,
                     leader_changes: leader_changes.len(),
                     members: &manifest.cluster.members,
-                    targets: &manifest.fault_targets,
+                    targets: &slow_members(manifest, &run.listed.faults),
                     leader: manifest.leaders.injection.or(manifest.leaders.start),
                     leadership,
                 };
@@ -369,8 +369,7 @@ impl RawRows<'_> {
                 let manifest = &run.listed.manifest;
                 results.members = Requested::from(MemberSeries {
                     members: info.members.clone(),
-                    targets: manifest
-                        .fault_targets
+                    targets: slow_members(manifest, &run.listed.faults)
                         .iter()
                         .map(|&index| manifest.member_name(index).to_owned())
                         .collect(),

@@ -3,7 +3,7 @@
 use analyze_read::Result;
 use analyze_read::load::{Listed, Run};
 use findings::Split;
-use findings::members::Member;
+use findings::members::{Member, slow_members};
 use polars::prelude::*;
 use run_folder::operation::Kind;
 
@@ -56,8 +56,8 @@ impl<'a> Splitter<'a> {
         let manifest = &run.manifest;
         let members = Member::list(manifest, &run.faults);
         let with_clients = members.iter().filter(|member| member.clients > 0).map(|member| member.index);
-        let (targets, others): (Vec<_>, Vec<_>) =
-            with_clients.partition(|index| manifest.fault_targets.contains(index));
+        let slow_members = slow_members(manifest, &run.faults);
+        let (targets, others): (Vec<_>, Vec<_>) = with_clients.partition(|index| slow_members.contains(index));
         if targets.is_empty() || others.is_empty() {
             return None;
         }

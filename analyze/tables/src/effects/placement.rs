@@ -12,6 +12,7 @@ mod rows;
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_read::load::Listed;
 use findings::design::{Condition, describe_differences, effect_order, group};
+use findings::members::{slow_members, spares_target};
 pub use rows::{PlacedTime, PlacementRow, TIMES, rows};
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, FaultSpec, Target};
@@ -68,9 +69,10 @@ impl Placement {
             | Attachment::Target
             | Attachment::HealthyFollower => None,
         };
-        let is_hit = member.is_some_and(|member| manifest.fault_targets.contains(&member));
+        let is_hit = member.is_some_and(|member| slow_members(manifest, &run.faults).contains(&member));
         let clients = match typed {
             _ if is_hit || fault.target == Target::All => Clients::Slow,
+            Attachment::Target if spares_target(fault.effect.kind()) => Clients::Healthy,
             Attachment::Target => Clients::Slow,
             Attachment::RoundRobin | Attachment::Balanced | Attachment::Pinned => Clients::All,
             Attachment::Leader | Attachment::Follower | Attachment::Member(_) | Attachment::HealthyFollower => {

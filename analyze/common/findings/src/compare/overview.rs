@@ -24,6 +24,8 @@ pub struct RunLevels {
     pub(crate) has_disturbed_throughput: bool,
     /// Whether other programs or a saturated load generator may have slowed it down.
     pub is_disturbed: bool,
+    /// See [`crate::members::slow_members`].
+    pub(crate) slow_members: Vec<usize>,
     pub(crate) slow_member: Option<SlowMember>,
     pub(crate) longest_gap: Option<Observation>,
 }
@@ -45,6 +47,7 @@ impl RunLevels {
             resources,
             has_disturbed_throughput: false,
             is_disturbed: false,
+            slow_members: Vec::new(),
             slow_member: None,
             longest_gap: None,
         }

@@ -1,6 +1,28 @@
 //! Matches members across runs by their role and their faults, because an election decides which name has which role.
 
+use run_folder::spec::{Effect, Maintenance};
 use run_folder::{FaultEvent, Manifest};
+
+/// Whether this kind of fault or task leaves its target as healthy as it was. Receiving the leadership is no fault.
+pub fn spares_target(kind: &str) -> bool {
+    kind == Effect::Maintain { task: Maintenance::MoveLeader }.kind()
+}
+
+/// Returns the members that a fault hit or a task stalled, in the order in which that happened.
+pub fn slow_members(manifest: &Manifest, faults: &[FaultEvent]) -> Vec<usize> {
+    let mut members = manifest.fault_targets.clone();
+    // The faults of an imported run may not name their target.
+    members.retain(|&member| faults_on(member, faults).next().is_none() || harms_to(member, faults).next().is_some());
+    members
+}
+
+fn faults_on(member: usize, faults: &[FaultEvent]) -> impl Iterator<Item = &FaultEvent> {
+    faults.iter().filter(move |fault| usize::try_from(fault.target) == Ok(member))
+}
+
+fn harms_to(member: usize, faults: &[FaultEvent]) -> impl Iterator<Item = &FaultEvent> {
+    faults_on(member, faults).filter(|fault| !spares_target(&fault.kind))
+}
 
 /// A member's part in a run.
 #[derive(Debug, Clone, PartialEq)]
@@ -36,14 +58,13 @@ impl Member {
         let workload = &manifest.spec.workload;
         let members = &manifest.cluster.members;
         let is_pinned = workload.is_pinned_closed_loop() && are_endpoints_known(manifest);
-        let own_faults = faults.iter().filter(|fault| usize::try_from(fault.target) == Ok(index));
-        let first_fault = own_faults.filter_map(|fault| fault.number).min().unwrap_or(0);
+        let first_fault = harms_to(index, faults).filter_map(|fault| fault.number).min().unwrap_or(0);
         Self {
             index,
             clients: if is_pinned { (index..workload.concurrency as usize).step_by(members.len()).len() } else { 0 },
             name: members[index].name.clone(),
             is_leader: manifest.leaders.injection.or(manifest.leaders.start) == Some(index),
-            fault: manifest.fault_targets.contains(&index).then_some(first_fault),
+            fault: slow_members(manifest, faults).contains(&index).then_some(first_fault),
             is_peer: faults.iter().any(|fault| fault.peer == i8::try_from(index).ok()),
             needs_fault_number: false,
         }

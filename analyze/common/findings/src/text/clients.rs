@@ -3,16 +3,21 @@
 use run_folder::Manifest;
 use run_folder::spec::{Attachment, Effect};
 
+use crate::observe::members::spares_target;
+
 /// Returns the location of a run's clients relative to the members with the fault; empty where that is not known.
-pub fn clients_in_words(manifest: &Manifest) -> String {
+pub fn clients_in_words(manifest: &Manifest, slow_members: &[usize]) -> String {
     if !manifest.knows("spec.workload.attachment") {
         return String::new();
     }
     let members = manifest.cluster.members.len();
-    // A null fault and a fault on single links have targets, but make none of them a slow member.
+    // These faults have targets, but make none of them a slow member.
     let spares_targets = manifest.spec.fault.is_some()
-        && manifest.spec.faults().all(|fault| fault.effect == Effect::Null || fault.peer.is_some());
-    let targets = if spares_targets { &[][..] } else { &manifest.fault_targets };
+        && manifest
+            .spec
+            .faults()
+            .all(|fault| fault.effect == Effect::Null || fault.peer.is_some() || spares_target(fault.effect.kind()));
+    let targets = if spares_targets { &[][..] } else { slow_members };
     let is_slow = |member: Option<usize>| member.is_some_and(|member| targets.contains(&member));
     let leader = manifest.leaders.start;
     let was_deposed = leader.zip(manifest.leaders.end).is_some_and(|(first, last)| first != last);

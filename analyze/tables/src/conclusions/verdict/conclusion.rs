@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis, ids};
 use analyze_read::numbers::counted;
+use findings::members::slow_members;
 use findings::text::{self, clients_in_words};
 use findings::variants::{Variant, Variants, count_pairs};
 use findings::{Basis, Evidence, Finding, Harm, HeldBack, MARGIN, NoOps, is_all_clear};
@@ -145,7 +146,10 @@ fn circumstances(group: &[&RunAnalysis], basis: Basis<'_>) -> Vec<(&'static str,
 }
 
 fn clients(group: &[&RunAnalysis]) -> Option<String> {
-    let clients = clients_in_words(&group[0].listed.manifest);
-    (!clients.is_empty() && group.iter().all(|run| clients_in_words(&run.listed.manifest) == clients))
-        .then_some(clients)
+    let mut descriptions = group.iter().map(|run| {
+        let listed = &run.listed;
+        clients_in_words(&listed.manifest, &slow_members(&listed.manifest, &listed.faults))
+    });
+    let clients = descriptions.next()?;
+    (!clients.is_empty() && descriptions.all(|other| other == clients)).then_some(clients)
 }

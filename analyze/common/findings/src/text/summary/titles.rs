@@ -33,7 +33,7 @@ fn circumstances(judged: &JudgedExperiment<'_>) -> Vec<String> {
         let mix = settings::list(&[Setting::from_mix(&workload.mix)]);
         circumstances.push(if mix.contains(',') { format!("{mix} (the numbers pool these kinds)") } else { mix });
     }
-    circumstances.push(clients_in_words(manifest));
+    circumstances.extend(judged.experiment.runs.first().map(|run| clients_in_words(manifest, &run.slow_members)));
     if load::describe_conditions(conditions).is_some() {
         circumstances.extend(conditions.options().iter().map(|(name, value)| format!("{name} {value}")));
     }
