@@ -362,7 +362,7 @@ fn every_second_is_there_and_what_ends_outside_of_the_workload_is_not() {
     let rows = throughput::rows(&operations(&planted), &facts, Bins::SECONDS.divide(&facts)).expect("rows");
     let found: Vec<_> =
         rows.iter().map(|row| (row.bin.second, row.bin.length_s, row.outcomes.ok, row.outcomes.failed)).collect();
-    assert_eq!(found, [(0, 1.0, 2, 0), (1, 1.0, 1, 0), (2, 0.5, 1, 1)]);
+    assert_eq!(found, [(0, 1.0, 2, 2), (1, 1.0, 1, 0), (2, 0.5, 1, 0)]);
     assert_eq!(rows.iter().map(|row| row.ops_per_s).collect::<Vec<_>>(), [2.0, 1.0, 2.0]);
 }
 

@@ -28,9 +28,6 @@ differ from the interpolated ones of pandas.
 `failed` counts all operations that were not acknowledged. Of these, `unknown` ones may have been applied, and `unsent` ones \
 were never sent.";
 
-const FAILURES_NOTE: &str = "throughput counts a request when it ended, so a timeout may be in the phase after its fault; \
-                             the summary counts it when it was due";
-
 /// The options of `analyze list`.
 #[derive(Debug, Default, Args)]
 pub struct List {
@@ -112,7 +109,8 @@ impl Query for Throughput {
         vec![DocumentedTable::new(
             "throughput",
             "analyze throughput",
-            "throughput over time; one row per run and second (or --bin), by when operations finished",
+            "throughput over time; one row per run and second (or --bin). Acknowledgements count when they arrived, \
+             failures when they were due",
             &[&throughput::ThroughputRow::describe()],
         )]
     }
@@ -121,10 +119,8 @@ impl Query for Throughput {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
         let bins = self.bins.divide(&runs)?;
         let frame = table(&runs, &grouping, TableKind::Throughput(bins), messages)?;
-        let has_failures = frame.height() > 0 && frame.column("failed")?.u64()?.iter().any(|failed| failed > Some(0));
-        let notes = has_failures.then(|| FAILURES_NOTE.to_owned());
         let text = output::text::by_run(&frame)?;
-        Ok(Answer::new(frame, text).with_notes(notes, messages).with_grouping(&self.grouping, &runs, messages))
+        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
     }
 }
 

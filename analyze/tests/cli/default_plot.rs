@@ -64,16 +64,6 @@ fn explicit_kind_and_tables_have_only_throughput() {
 }
 
 #[test]
-fn throughput_says_when_its_failures_are_plotted() {
-    let results = at_fixed_rate(&slow_middle());
-    for options in [&[][..], &["--by", "label"], &["--where", "kind = 'put'"]] {
-        let (_, path, err) = analyze_in(results.path(), &[&["plot", "--kind", "throughput"], options].concat());
-        let texts = Picture::read(Path::new(path.trim())).texts.join(" ");
-        assert!(texts.contains("Failures are plotted when they ended"), "{options:?}: {texts} {err}");
-    }
-}
-
-#[test]
 fn panels_of_several_sweeps_are_in_one_order() {
     let results = tempfile::tempdir().unwrap();
     for (sweep, label) in [("demo", "loss5_mid"), ("demo", "loss20_mid"), ("grid", "loss10_mid")] {

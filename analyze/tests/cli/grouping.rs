@@ -129,10 +129,10 @@ fn throughput_has_every_second_of_every_group() {
         cells(&rows[..6], json!({}), &["second", "member", "ok", "not_ok_share"]),
         json!([
             [0, "etcd0", 1, 0.0],
-            [0, "etcd1", 0, null],
+            [0, "etcd1", 0, 0.0],
             [0, "etcd2", 0, null],
             [1, "etcd0", 0, null],
-            [1, "etcd1", 1, 0.0],
+            [1, "etcd1", 1, null],
             [1, "etcd2", 0, null],
         ])
     );

@@ -271,11 +271,11 @@ fn what_was_not_acknowledged_is_seen_in_the_throughput() {
     let paths: Vec<&Path> = out.lines().map(Path::new).collect();
     let picture = Picture::read(paths[0]);
     assert!(picture.has("share that failed (full row: all)"), "{:?}", picture.texts);
-    assert!(picture.has("3 of 3,003 requests failed. Failures are plotted when they ended."), "{:?}", picture.texts);
+    assert!(picture.has("3 of 3,003 requests failed."), "{:?}", picture.texts);
     assert_eq!(picture.hints.iter().filter(|hint| *hint == "delay20_mid: 1.0 %").count(), 3, "a bar for each failure");
     let data = fs::read_to_string(paths[1]).expect("data");
-    // One of the 101 operations that ended in second 17 was given up.
-    let row = data.lines().find(|line| line.contains(",17,17.0,1.0,during,")).expect("a row");
+    // One of the 101 operations that were due in second 12 timed out.
+    let row = data.lines().find(|line| line.contains(",12,12.0,1.0,during,")).expect("a row");
     assert!(row.contains(&format!(",100,1,0,1,0,100.0,{},", 1.0 / 101.0)), "{row}");
 }
 

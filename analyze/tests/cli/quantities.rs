@@ -60,3 +60,25 @@ fn backlog_grows_only_while_requests_get_stuck() {
     };
     assert_eq!([20 * S, 18 * S].map(fell_behind), [json!([1.0]), json!([0.0])]);
 }
+
+#[test]
+fn failures_over_time_add_up_to_those_of_each_phase() {
+    // Every other request times out: those in flight when the fault begins, those due in it, and the last ones.
+    let results = plant_requests(|due_ns| match due_ns / MS {
+        9900..20_010 | 29_000.. if due_ns % (20 * MS) == 0 => lost(due_ns, Outcome::Unknown),
+        15_000..16_000 => put(due_ns, 2 * S),
+        _ => put(due_ns, 2 * MS),
+    });
+    let summary = table(results.path(), &["summary"]);
+    for command in [&["throughput"][..], &["throughput", "--by", "label,outcome", "--bin", "500ms"]] {
+        let bins = table(results.path(), command);
+        for (phase, expected) in [("before", 0), ("during", 506), ("after", 50)] {
+            let failed = bins.iter().filter(|bin| bin["phase"] == phase).map(|bin| bin["failed"].as_u64().unwrap());
+            assert_eq!(failed.sum::<u64>(), expected, "{command:?} {phase}");
+            assert_eq!(cells(&summary, json!({"phase": phase}), &["failed"]), json!([[expected]]));
+        }
+    }
+    // The other half of this second's requests was acknowledged later.
+    let stalled = cells(&table(results.path(), &["throughput"]), json!({"second": 15}), &["ok", "not_ok_share"]);
+    assert_eq!(stalled, json!([[0, 0.5]]));
+}

@@ -224,6 +224,18 @@ impl Phases {
         }
     }
 
+    /// Returns the time at which an operation counts in a series over time: when it was due, or the nearest moment of
+    /// `during` if it belongs to that phase although it was due outside it.
+    #[inline]
+    pub fn operation_time_ns(&self, intended_ns: i64, end_ns: i64, has_succeeded: bool) -> i64 {
+        match &self.fault {
+            Some(fault) if self.operation_phase(intended_ns, end_ns, has_succeeded) == Phase::During => {
+                intended_ns.min(fault.ended.from_ns - 1).max(fault.began.to_ns)
+            }
+            _ => intended_ns,
+        }
+    }
+
     /// Returns the phase to whose throughput a response counts: the one in which it arrived, whenever its request was
     /// due. `None` after the end of the workload.
     #[inline]

@@ -11,7 +11,7 @@ use crate::per_run::groups::{GroupKey, KeyValue};
 use crate::per_run::latency::{self, LatencyRow, Onsets};
 use crate::per_run::phase_groups::{PhaseGroup, PhaseGroups};
 use crate::per_run::summary::{self, SummaryRow};
-use crate::per_run::throughput::{self, ThroughputRow};
+use crate::per_run::throughput::{self, ThroughputCounter, ThroughputRow};
 use crate::per_run::time_bins::{Bins, RunBins};
 use crate::table_row::TableRow;
 
@@ -67,9 +67,9 @@ fn cdf(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
 /// Returns a row for each bin and group. In a pool of several runs, rates are means over the runs.
 fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
     let grouping = &grouping.without(&[OperationKey::Phase]);
-    let mut groups = BinGroups::new(&grouping.key_columns(), divide(runs, bins), false);
+    let mut counter = ThroughputCounter::new(&grouping.key_columns(), divide(runs, bins));
     for (index, run) in runs.iter().enumerate() {
-        grouping.read(run, Kinds::Mix, &throughput::COLUMNS_NEEDED, |part| groups.add_by_end(index, &part))?;
+        grouping.read(run, Kinds::Mix, &throughput::COLUMNS_NEEDED, |part| counter.add(index, &part))?;
     }
     // Whole runs and members have rows even if they got no request.
     let mut keys: PlIndexSet<GroupKey> = match (&grouping.condition, &grouping.key_columns()[..]) {
@@ -79,9 +79,9 @@ fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result
         }
         _ => PlIndexSet::default(),
     };
-    keys.extend(groups.keys());
+    keys.extend(counter.keys());
     let keys: Vec<_> = keys.into_iter().collect();
-    with_keys_in_each_bin(grouping, &keys, &ThroughputRow::frame(&throughput::group_rows(&groups, &keys))?)
+    with_keys_in_each_bin(grouping, &keys, &ThroughputRow::frame(&counter.rows(&keys))?)
 }
 
 /// Returns a row for each bin, and for each group that has operations at all.

@@ -2,12 +2,13 @@
 
 use analyze_read::load::RunInfo;
 use polars::prelude::*;
+use run_folder::operation::Outcome;
 use run_folder::phases::counts_for_throughput;
 
 use super::groups::{GroupKey, Groups, Requests};
-use super::integers;
 use super::latency::Onsets;
 use super::time_bins::{BinColumns, RunBins};
+use super::{integers, outcomes};
 
 /// Collects the operations of one run, or of a pool of runs.
 pub(crate) struct BinGroups<'a> {
@@ -23,7 +24,7 @@ impl<'a> BinGroups<'a> {
     }
 
     /// Adds operations of the run with this index, by when they ended.
-    pub(crate) fn add_by_end(&mut self, run: usize, operations: &DataFrame) -> PolarsResult<()> {
+    pub(super) fn add_by_end(&mut self, run: usize, operations: &DataFrame) -> PolarsResult<()> {
         let (info, bins) = &self.runs[run];
         // A group that has responses only outside of a zoom keeps its line.
         let not_shown = self.bin_count() as u32;
@@ -32,6 +33,36 @@ impl<'a> BinGroups<'a> {
             self.groups.add(&chunk, |row, _| match bins.index(ends_ns[row]) {
                 Some(index) => Some(index as u32),
                 None => counts_for_throughput(ends_ns[row], info.phases.end_ns()).then_some(not_shown),
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Returns the operations of a chunk that [`Self::add_by_end`] and [`Self::add_by_due`] put into different bins.
+    pub(super) fn select_crossing(&self, run: usize, chunk: &DataFrame) -> PolarsResult<DataFrame> {
+        let (info, bins) = &self.runs[run];
+        let due_ns = integers(chunk, "intended_ns")?.cont_slice()?;
+        let ends_ns = integers(chunk, "end_ns")?.cont_slice()?;
+        let outcomes = outcomes(chunk)?;
+        let mut rows = Vec::new();
+        for (row, &outcome) in outcomes.iter().enumerate() {
+            let time_ns = info.phases.operation_time_ns(due_ns[row], ends_ns[row], outcome == Outcome::Ok);
+            if bins.index(time_ns) != bins.index(ends_ns[row]) {
+                rows.push(row as IdxSize);
+            }
+        }
+        chunk.take(&IdxCa::from_vec(PlSmallStr::EMPTY, rows))
+    }
+
+    /// Adds operations of the run with this index, by when they were due. Each stays in the phase that the summary gives it.
+    pub(super) fn add_by_due(&mut self, run: usize, operations: &DataFrame) -> PolarsResult<()> {
+        let (info, bins) = &self.runs[run];
+        for chunk in operations.clone().split_chunks() {
+            let due_ns = integers(&chunk, "intended_ns")?.cont_slice()?;
+            let ends_ns = integers(&chunk, "end_ns")?.cont_slice()?;
+            self.groups.add(&chunk, |row, outcome| {
+                let time_ns = info.phases.operation_time_ns(due_ns[row], ends_ns[row], outcome == Outcome::Ok);
+                Some(bins.index(time_ns)? as u32)
             })?;
         }
         Ok(())

@@ -34,11 +34,6 @@ impl InterruptedRequests {
     pub fn were_due_in(self, (from_s, to_s): (f64, f64)) -> bool {
         self.first_due_s < to_s && from_s <= self.at_s
     }
-
-    /// Whether they were cut off in this span of time.
-    pub fn ended_in(self, (from_s, to_s): (f64, f64)) -> bool {
-        (from_s..=to_s).contains(&self.at_s)
-    }
 }
 
 pub(crate) fn is_interrupted() -> Expr {

@@ -1,7 +1,10 @@
-//! Counts the operations that ended in each second of a run.
+//! Counts the acknowledgements that arrived in each second of a run, and the failures among the operations due in it.
+
+use std::collections::BTreeSet;
 
 use analyze_read::load::RunInfo;
 use findings::design::ExperimentName;
+use findings::summary::Counts;
 use polars::prelude::*;
 use run_folder::phases::Phase;
 
@@ -15,11 +18,11 @@ use super::time_bins::{BinColumns, RunBins};
 use crate::table_row::table_row;
 
 /// Columns of `operations` that the table reads.
-pub const COLUMNS_NEEDED: [&str; 2] = ["end_ns", "outcome"];
+pub const COLUMNS_NEEDED: [&str; 3] = ["intended_ns", "end_ns", "outcome"];
 
 table_row! {
-    /// The operations that ended in a second. Those that ended in the warm-up or after the workload are in no
-    /// second; [`super::summary`] counts every operation.
+    /// The operations of a second. Acknowledgements that arrived in the warm-up or after the workload are in no second;
+    /// [`super::summary`] counts every operation.
     pub struct ThroughputRow {
         run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
@@ -27,7 +30,7 @@ table_row! {
         outcomes: OutcomeCounts;
         ops_per_s: f64, "ops/s", "acknowledged operations per second";
         not_ok_share: Option<f64>, "share",
-            "share of the operations finishing in this bin that were not acknowledged; null if none finished";
+            "share of the operations due in this bin that were not acknowledged; null if none was due";
     }
 }
 
@@ -40,22 +43,75 @@ impl ThroughputRow {
 
 /// Counts the operations of one run, with the columns [`COLUMNS_NEEDED`], in each bin.
 pub fn rows(operations: &DataFrame, info: &RunInfo, bins: RunBins) -> PolarsResult<Vec<ThroughputRow>> {
-    let mut groups = BinGroups::new(&[], vec![(info, bins)], false);
-    groups.add_by_end(0, operations)?;
-    Ok(group_rows(&groups, &[Vec::new()]))
+    let mut counter = ThroughputCounter::new(&[], vec![(info, bins)]);
+    counter.add(0, operations)?;
+    Ok(counter.rows(&[Vec::new()]))
 }
 
-/// Returns a row for each bin and each of `keys`, named after the first run.
-pub(crate) fn group_rows(groups: &BinGroups<'_>, keys: &[GroupKey]) -> Vec<ThroughputRow> {
-    let (info, _) = groups.runs[0];
-    groups.rows(keys, |bin, requests| ThroughputRow {
-        run: info.run.clone(),
-        label: info.label.clone(),
-        bin,
-        outcomes: requests.counts.into(),
-        ops_per_s: requests.counts.ok as f64 / bin.length_s,
-        not_ok_share: requests.counts.not_ok_share(),
-    })
+/// Counts the operations of one run, or of a pool of runs. As in the summary, throughput counts acknowledgements when
+/// they arrived, and a failure counts when its operation was due.
+pub(crate) struct ThroughputCounter<'a> {
+    by_end: BinGroups<'a>,
+    /// The operations that ended in another bin than they were due in. Regrouping only these is faster, because rows are
+    /// roughly in the order of their ends.
+    crossing_by_end: BinGroups<'a>,
+    crossing_by_due: BinGroups<'a>,
+}
+
+impl<'a> ThroughputCounter<'a> {
+    pub(crate) fn new(keys: &[&'static str], runs: Vec<(&'a RunInfo, RunBins)>) -> Self {
+        Self {
+            by_end: BinGroups::new(keys, runs.clone(), false),
+            crossing_by_end: BinGroups::new(keys, runs.clone(), false),
+            crossing_by_due: BinGroups::new(keys, runs, false),
+        }
+    }
+
+    /// Adds operations of the run with this index.
+    pub(crate) fn add(&mut self, run: usize, operations: &DataFrame) -> PolarsResult<()> {
+        self.by_end.add_by_end(run, operations)?;
+        for chunk in operations.clone().split_chunks() {
+            let crossing = self.by_end.select_crossing(run, &chunk)?;
+            self.crossing_by_end.add_by_end(run, &crossing)?;
+            self.crossing_by_due.add_by_due(run, &crossing)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the groups that have operations, in order.
+    pub(crate) fn keys(&self) -> BTreeSet<GroupKey> {
+        self.by_end.keys().into_iter().chain(self.crossing_by_due.keys()).collect()
+    }
+
+    /// Returns a row for each bin and each of `keys`, named after the first run.
+    pub(crate) fn rows(&self, keys: &[GroupKey]) -> Vec<ThroughputRow> {
+        let (info, _) = self.by_end.runs[0];
+        let ended = self.by_end.rows(keys, |bin, requests| (bin, requests.counts));
+        let due_earlier = self.crossing_by_end.rows(keys, |_, requests| requests.counts);
+        let ended_later = self.crossing_by_due.rows(keys, |_, requests| requests.counts);
+        let rows = ended.into_iter().enumerate().map(|(index, (bin, ended))| {
+            let mut due = subtract(ended, due_earlier[index]);
+            due.merge(ended_later[index]);
+            ThroughputRow {
+                run: info.run.clone(),
+                label: info.label.clone(),
+                bin,
+                outcomes: Counts { ok: ended.ok, ..due }.into(),
+                ops_per_s: ended.ok as f64 / bin.length_s,
+                not_ok_share: due.not_ok_share(),
+            }
+        });
+        rows.collect()
+    }
+}
+
+fn subtract(all: Counts, part: Counts) -> Counts {
+    Counts {
+        ok: all.ok - part.ok,
+        failed: all.failed - part.failed,
+        unknown: all.unknown - part.unknown,
+        unsent: all.unsent - part.unsent,
+    }
 }
 
 table_row! {

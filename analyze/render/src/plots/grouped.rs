@@ -18,7 +18,7 @@ use super::heading::Heading;
 use super::legend::{Entry, Legend, LineKey, Series};
 use super::lines::{LinePlot, XAxis};
 use super::panels::{WIDTH, join_notes};
-use super::throughput::{FAILURE_TIME_NOTE, describe_failures};
+use super::throughput::describe_failures;
 use super::titles::{Arrangement, Title};
 use super::{Figure, Picture, PlottedRun, counted, counted_repeats, distinct, group_by_key, shared};
 
@@ -266,11 +266,7 @@ impl GroupedPlot<'_> {
                 let has_all_requests =
                     self.grouping.condition.iter().all(|condition| condition.for_operations().is_none());
                 let failures = if has_all_requests { describe_failures(self.runs(), figure) } else { None };
-                join_notes([
-                    is_pooled.then_some(&format!("Mean of {repeats}.")),
-                    failures.as_deref(),
-                    facets.any(|facet| facet.has_failures).then_some(FAILURE_TIME_NOTE),
-                ])
+                join_notes([is_pooled.then_some(&format!("Mean of {repeats}.")), failures.as_deref()])
             }
             Chart::Latency => join_notes([
                 pooled.as_deref(),

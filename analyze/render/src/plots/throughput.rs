@@ -20,7 +20,6 @@ const LEVELS_MAX: usize = 12;
 /// The ranges of more lines would merge into a haze.
 const BANDS_MAX: usize = 4;
 /// The default plot has them up to a deadline earlier.
-pub(super) const FAILURE_TIME_NOTE: &str = "Failures are plotted when they ended.";
 
 type Run = PlottedRun<Vec<ThroughputRow>>;
 type Experiment<'a> = Series<'a, Vec<ThroughputRow>>;
@@ -107,7 +106,7 @@ pub(super) fn spread<'a>(rows: impl Iterator<Item = &'a ThroughputRow>) -> Sprea
 /// Each bar shows the worst run.
 fn failure_lane(name: &str, pen: Pen, runs: &[&Run]) -> Lane {
     let rows = runs.iter().flat_map(|run| {
-        run.table.iter().filter(|row| !run.interrupted.is_some_and(|requests| requests.ended_in(row.span_s())))
+        run.table.iter().filter(|row| !run.interrupted.is_some_and(|requests| requests.were_due_in(row.span_s())))
     });
     Lane { name: name.to_owned(), pen, bars: Spread::new(rows.map(|row| (row.span_s(), row.not_ok_share))).max }
 }
@@ -134,11 +133,10 @@ fn notes(runs: &[Run], experiments: &[Experiment<'_>], has_bands: bool, figure: 
         experiments.iter().any(|line| split_repeats(&line.runs).len() > 1).then_some(single),
         (has_repeats && failures.is_some()).then_some("Bars: the worst run."),
         failures.as_deref(),
-        failures.is_some().then_some(FAILURE_TIME_NOTE),
     ])
 }
 
-/// Counts the failures, including those that are in no bin because they timed out after their run.
+/// Counts the failures of the whole runs.
 pub(super) fn describe_failures<'a, T: 'a>(
     runs: impl Iterator<Item = &'a PlottedRun<T>> + Clone,
     figure: &Figure,

@@ -41,14 +41,14 @@ pub(super) struct Facet {
 impl Content {
     pub(super) fn read(self, lines: &[LineRows<'_>], bin_s: f64) -> PolarsResult<Facet> {
         match self {
-            Self::Throughput => read_bins(Measure::Rate, lines, col("ops_per_s"), col("not_ok_share"), bin_s),
+            Self::Throughput => read_bins(self, lines, col("ops_per_s"), col("not_ok_share"), bin_s),
             Self::FailureRate => {
                 let failed = col("failed").cast(DataType::Float64);
-                read_bins(Measure::Rate, lines, failed / col("length_s"), lit(0.0), bin_s)
+                read_bins(self, lines, failed / col("length_s"), lit(0.0), bin_s)
             }
             Self::Latency(metric) => {
                 let failed_share = col("failed").cast(DataType::Float64) / (col("ok") + col("failed"));
-                read_bins(Measure::Latency, lines, col(metric.column()), failed_share, bin_s)
+                read_bins(self, lines, col(metric.column()), failed_share, bin_s)
             }
             Self::Distribution(scale, phase) => read_distributions(scale, phase, lines),
         }
@@ -56,12 +56,13 @@ impl Content {
 }
 
 fn read_bins(
-    measure: Measure,
+    content: Content,
     lines: &[LineRows<'_>],
     value: Expr,
     failed_share: Expr,
     bin_s: f64,
 ) -> PolarsResult<Facet> {
+    let measure = if let Content::Latency(_) = content { Measure::Latency } else { Measure::Rate };
     let mut graph = overlay(measure, &lines.iter().map(|line| (line.entry, line.runs)).collect::<Vec<_>>());
     let mut has_gaps = false;
     let mut lanes = Vec::new();
@@ -70,11 +71,10 @@ fn read_bins(
         let mut bars = bins(rows, failed_share.clone(), bin_s)?;
         has_gaps |= values.chunk_by(Bin::is_followed_by).count() > 1;
         for requests in runs.iter().filter_map(|run| run.interrupted) {
-            for bins in [&mut values, &mut bars] {
-                bins.retain(|bin| match measure {
-                    Measure::Latency => !requests.were_due_in(bin.span_s),
-                    _ => !requests.ended_in(bin.span_s),
-                });
+            bars.retain(|bin| !requests.were_due_in(bin.span_s));
+            // Only acknowledgements do not depend on the requests that were cut off.
+            if !matches!(content, Content::Throughput) {
+                values.retain(|bin| !requests.were_due_in(bin.span_s));
             }
         }
         if measure == Measure::Rate {
