@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
-use run_folder::Operation;
 use run_folder::operation::Outcome;
 use run_folder::spec::Pacing;
+use run_folder::{FaultEvent, Operation, RunFolder, reader};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::Picture;
 use crate::grouping::{cells, table};
-use crate::planted::{MS, S, lost, plant, put};
+use crate::planted::{MS, S, analyze_in, lost, plant, plant_faults, put};
 
 /// Returns a run with 100 requests a second, which `request` makes from the times at which they are due.
 fn plant_requests(request: impl Fn(i64) -> Operation) -> TempDir {
@@ -81,4 +82,49 @@ fn failures_over_time_add_up_to_those_of_each_phase() {
     // The other half of this second's requests was acknowledged later.
     let stalled = cells(&table(results.path(), &["throughput"]), json!({"second": 15}), &["ok", "not_ok_share"]);
     assert_eq!(stalled, json!([[0, 0.5]]));
+}
+
+#[test]
+fn pooled_lines_step_at_the_edges_of_a_fault() {
+    let fault_ns = 10_300 * MS..20_600 * MS;
+    let results = tempfile::tempdir().unwrap();
+    for end_ns in [30 * S, 25_500 * MS] {
+        let requests = (0..end_ns).step_by(10 * MS as usize).filter_map(|due_ns| {
+            if fault_ns.contains(&due_ns) {
+                (due_ns % (50 * MS) == 0).then(|| put(due_ns, 8 * MS))
+            } else {
+                Some(put(due_ns, 2 * MS))
+            }
+        });
+        let requests: Vec<_> = requests.collect();
+        plant(results.path(), "slow", &requests, true, |manifest| manifest.clock.workload_end_ns = end_ns);
+    }
+    for folder in RunFolder::list(results.path()).unwrap() {
+        let fault = FaultEvent {
+            asked_ns: fault_ns.start,
+            applied_ns: Some(fault_ns.start),
+            asked_clear_ns: Some(fault_ns.end),
+            cleared_ns: Some(fault_ns.end),
+            ..reader::faults(&folder).unwrap().remove(0)
+        };
+        plant_faults(&folder, &[fault]);
+    }
+    for (kind, column, usual, during) in
+        [("throughput", "ops_per_s", 100.0, 20.0), ("latency", "response_due_p99_ms", 2.0, 8.0)]
+    {
+        let bins = table(results.path(), &["plot", "--kind", kind, "--by", "value"]);
+        assert_eq!(bins.len(), 30);
+        for bin in bins {
+            let is_during = (10.3..20.6).contains(&bin["from_s"].as_f64().unwrap());
+            let expected = if is_during { during } else { usual };
+            assert!((bin[column].as_f64().unwrap() - expected).abs() < 1e-6, "{bin}");
+        }
+    }
+    for keys in ["value", "value,phase"] {
+        let (_, path, _) = analyze_in(results.path(), &["plot", "--kind", "throughput", "--by", keys]);
+        let hints = Picture::read(Path::new(path.trim())).hints;
+        for (span, rate) in [("9 to 10.3 s", "100.0"), ("10.3 to 11 s", "20.0")] {
+            assert!(hints.iter().any(|hint| hint.starts_with(span) && hint.contains(rate)), "{keys}: {hints:?}");
+        }
+    }
 }

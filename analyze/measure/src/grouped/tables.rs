@@ -15,6 +15,9 @@ use crate::per_run::throughput::{self, ThroughputCounter, ThroughputRow};
 use crate::per_run::time_bins::{Bins, RunBins};
 use crate::table_row::TableRow;
 
+/// The bins of each run of a pool.
+type PoolBins<'a> = Vec<(&'a RunInfo, RunBins)>;
+
 /// Which table is made.
 #[derive(Debug, Clone, Copy)]
 #[allow(missing_docs, reason = "named after their tables")]
@@ -23,6 +26,10 @@ pub enum TableKind {
     Cdf,
     Throughput(Bins),
     Latency(Bins),
+    /// For a plot: no bin mixes the times with and without a fault.
+    ThroughputLine(Bins),
+    /// Likewise.
+    LatencyLine(Bins),
 }
 
 impl TableKind {
@@ -30,8 +37,10 @@ impl TableKind {
         match self {
             Self::Summary => summary(runs, grouping),
             Self::Cdf => cdf(runs, grouping),
-            Self::Throughput(bins) => throughput(runs, grouping, bins),
-            Self::Latency(bins) => latency(runs, grouping, bins),
+            Self::Throughput(bins) => throughput(runs, grouping, divide(runs, bins)),
+            Self::Latency(bins) => latency(runs, grouping, divide(runs, bins)),
+            Self::ThroughputLine(bins) => throughput(runs, grouping, cut_at_faults(runs, bins)),
+            Self::LatencyLine(bins) => latency(runs, grouping, cut_at_faults(runs, bins)),
         }
     }
 }
@@ -65,9 +74,9 @@ fn cdf(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
 }
 
 /// Returns a row for each bin and group. In a pool of several runs, rates are means over the runs.
-fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
+fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: PoolBins<'_>) -> Result<DataFrame> {
     let grouping = &grouping.without(&[OperationKey::Phase]);
-    let mut counter = ThroughputCounter::new(&grouping.key_columns(), divide(runs, bins));
+    let mut counter = ThroughputCounter::new(&grouping.key_columns(), bins);
     for (index, run) in runs.iter().enumerate() {
         grouping.read(run, Kinds::Mix, &throughput::COLUMNS_NEEDED, |part| counter.add(index, &part))?;
     }
@@ -85,9 +94,9 @@ fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result
 }
 
 /// Returns a row for each bin, and for each group that has operations at all.
-fn latency(runs: &[PooledRun<'_>], grouping: &Grouping, bins: Bins) -> Result<DataFrame> {
+fn latency(runs: &[PooledRun<'_>], grouping: &Grouping, bins: PoolBins<'_>) -> Result<DataFrame> {
     let grouping = &grouping.without(&[OperationKey::Phase]);
-    let mut groups = BinGroups::new(&grouping.key_columns(), divide(runs, bins), true);
+    let mut groups = BinGroups::new(&grouping.key_columns(), bins, true);
     for (index, pooled @ PooledRun { run, info }) in runs.iter().enumerate() {
         let onsets = Onsets::new(&run.listed, &run.operations(&Onsets::COLUMNS_NEEDED)?, info)?;
         grouping
@@ -105,8 +114,13 @@ fn group_by_phase(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) -> 
     Ok(groups.finish()?)
 }
 
-fn divide<'a>(runs: &'a [PooledRun<'_>], bins: Bins) -> Vec<(&'a RunInfo, RunBins)> {
+fn divide<'a>(runs: &'a [PooledRun<'_>], bins: Bins) -> PoolBins<'a> {
     runs.iter().map(|run| (&run.info, bins.divide(&run.info))).collect()
+}
+
+fn cut_at_faults<'a>(runs: &'a [PooledRun<'_>], bins: Bins) -> PoolBins<'a> {
+    let listed: Vec<_> = runs.iter().map(|pooled| (&pooled.run.listed, &pooled.info)).collect();
+    runs.iter().map(|run| &run.info).zip(bins.cut_pool_at_faults(&listed)).collect()
 }
 
 fn key_frame(grouping: &Grouping, keys: &[&GroupKey]) -> PolarsResult<DataFrame> {

@@ -151,7 +151,8 @@ impl GroupedPlot<'_> {
                 let pool = &self.pools[entry.index];
                 let is_reference = has_reference && std::ptr::eq(entry, &legend.entries[0]);
                 let phase = if is_reference { "before" } else { self.compared_phase(pool) };
-                LineRows { entry, runs: &pool.runs, rows: &self.tables[entry.index], phase: Some(phase) }
+                let rows = &self.tables[entry.index];
+                LineRows { entry, runs: &pool.runs, rows, pool_rows: rows, phase: Some(phase) }
             });
             let mut title = Title::default();
             title.bold.extend(is_split.then(|| figure.wording.name(&family.replace('#', "*"))));
@@ -216,7 +217,7 @@ impl GroupedPlot<'_> {
             let [bold, plain] = texts.map(|text| vec![figure.wording.name(text)]);
             let lines = legend.entries.iter().filter_map(|entry| {
                 let (_, rows) = groups[index].iter().find(|(name, _)| *name == names[entry.index])?;
-                Some(LineRows { entry, runs: &pool.runs, rows, phase: None })
+                Some(LineRows { entry, runs: &pool.runs, rows, pool_rows: &self.tables[index], phase: None })
             });
             let facets = self.facets(self.group_contents(&self.tables[index])?, &lines.collect::<Vec<_>>(), figure)?;
             rows.push(Row { title: Title { bold, plain, ..Title::default() }, facets });

@@ -144,8 +144,8 @@ impl Content {
 
     fn table_kind(&self) -> TableKind {
         match self.chart {
-            Chart::Latency => TableKind::Latency(self.bins),
-            Chart::Throughput => TableKind::Throughput(self.bins),
+            Chart::Latency => TableKind::LatencyLine(self.bins),
+            Chart::Throughput => TableKind::ThroughputLine(self.bins),
             Chart::Cdf(_) => TableKind::Cdf,
         }
     }

@@ -32,9 +32,20 @@ impl Bins {
 
     /// Moves the nearest bound to each start and end of a fault, so that no bin mixes the times with and without it.
     pub fn cut_at_faults(self, listed: &Listed, run: &RunInfo) -> RunBins {
+        self.cut(run, &scheduled_windows(listed, run))
+    }
+
+    /// Cuts each run at the faults of all, because pooled runs must share their bounds.
+    pub(crate) fn cut_pool_at_faults(self, runs: &[(&Listed, &RunInfo)]) -> Vec<RunBins> {
+        let Some((_, longest)) = runs.iter().max_by_key(|(_, run)| run.phases.end_ns()) else { return Vec::new() };
+        let windows: Vec<_> = runs.iter().flat_map(|(listed, run)| scheduled_windows(listed, run)).collect();
+        let shared = self.cut(longest, &windows);
+        runs.iter().map(|(_, run)| shared.truncate(self.span_ns(run.phases.end_ns()).end)).collect()
+    }
+
+    fn cut(self, run: &RunInfo, windows: &[Window]) -> RunBins {
         let mut bins = self.divide(run);
         let span_ns = self.span_ns(run.phases.end_ns());
-        let windows = scheduled_windows(listed, run);
         let mut cuts_ns: Vec<i64> = Vec::new();
         for edge_ns in windows.iter().map(|window| window.from_ns).chain(windows.iter().map(|window| window.to_ns)) {
             let mut others_ns = cuts_ns.iter().copied().chain([span_ns.start, span_ns.end]);
@@ -77,6 +88,11 @@ fn scheduled_windows(listed: &Listed, run: &RunInfo) -> Vec<Window> {
 }
 
 impl RunBins {
+    fn truncate(&self, end_ns: i64) -> Self {
+        let earlier_ns = self.bounds_ns.iter().copied().take_while(|&bound_ns| bound_ns < end_ns);
+        Self { bounds_ns: earlier_ns.chain([end_ns]).collect(), length_ns: self.length_ns }
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.bounds_ns.len() - 1
     }

@@ -26,6 +26,8 @@ pub(super) struct LineRows<'a> {
     pub(super) entry: &'a Entry,
     pub(super) runs: &'a [&'a PlottedRun],
     pub(super) rows: &'a DataFrame,
+    /// The rows of all lines of its pool. Bins are in order of time.
+    pub(super) pool_rows: &'a DataFrame,
     /// The phase whose distribution stands for the runs.
     pub(super) phase: Option<&'static str>,
 }
@@ -66,9 +68,9 @@ fn read_bins(
     let mut graph = overlay(measure, &lines.iter().map(|line| (line.entry, line.runs)).collect::<Vec<_>>());
     let mut has_gaps = false;
     let mut lanes = Vec::new();
-    for &LineRows { entry, runs, rows, .. } in lines {
-        let mut values = bins(rows, value.clone(), bin_s)?;
-        let mut bars = bins(rows, failed_share.clone(), bin_s)?;
+    for line @ &LineRows { entry, runs, .. } in lines {
+        let mut values = bins(line, value.clone(), bin_s)?;
+        let mut bars = bins(line, failed_share.clone(), bin_s)?;
         has_gaps |= values.chunk_by(Bin::is_followed_by).count() > 1;
         for requests in runs.iter().filter_map(|run| run.interrupted) {
             bars.retain(|bin| !requests.were_due_in(bin.span_s));
@@ -113,9 +115,14 @@ fn whole_bins(mut bins: Vec<Bin>, end_s: f64) -> Vec<Bin> {
     joined.collect()
 }
 
-fn bins(rows: &DataFrame, value: Expr, bin_s: f64) -> PolarsResult<Vec<Bin>> {
-    let bins = pairs(rows.clone().lazy(), col("from_s"), value)?.into_iter();
-    Ok(bins.filter_map(|(from_s, value)| Some(Bin { span_s: (from_s, from_s + bin_s), value: value? })).collect())
+/// Each bin ends where the next one of its pool begins, because bins are cut at faults.
+fn bins(line: &LineRows<'_>, value: Expr, bin_s: f64) -> PolarsResult<Vec<Bin>> {
+    let starts_s: Vec<f64> = line.pool_rows.column("from_s")?.f64()?.into_no_null_iter().collect();
+    let bins = pairs(line.rows.clone().lazy(), col("from_s"), value)?.into_iter().filter_map(|(from_s, value)| {
+        let next_s = starts_s.get(starts_s.partition_point(|&start_s| start_s <= from_s));
+        Some(Bin { span_s: (from_s, next_s.copied().unwrap_or(from_s + bin_s)), value: value? })
+    });
+    Ok(bins.collect())
 }
 
 fn pairs(rows: LazyFrame, key: Expr, value: Expr) -> PolarsResult<Vec<(f64, Option<f64>)>> {
