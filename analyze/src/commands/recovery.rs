@@ -19,7 +19,8 @@ pub(super) const HELP: &str = "\
 Recovery times are measured from the end of the fault until:
   all       throughput, latency, watchers and leases are all back to normal, as in the verdict
   ops/s     throughput stays at --share of its earlier level for the --hold time, allowing for
-            normal variation (three standard deviations of the half-second bins before the fault)
+            normal variation (three standard deviations of the half-second bins before the fault);
+            with the default --share, two thirds of that level suffice once p50 and p99 are back
   p50       the median is back within x1.5 of its usual value before the fault
             (within 3 ms if that was under 6 ms, and within x2 if it was under 3 ms)
   p99       the p99 is back within x1.5 of its usual value, or within 20 ms if that is more;

@@ -336,7 +336,9 @@ fn what_gets_worse_again_has_not_recovered() {
         })
     };
     assert_eq!(recovered(&lossy(30 * S)).throughput.map(|time| time.s().is_none()), Some(true));
-    check_near(exact(recovered(&lossy(26 * S)).throughput), 6.0, 0.3);
+    let row = recovered(&lossy(26 * S));
+    check_near(exact(row.throughput), 6.0, 0.3);
+    check_near(exact(row.clients), 6.0, 0.3);
 }
 
 /// Returns a run with a stall of 0.8 s before the fault, and these response times after it.
@@ -367,6 +369,25 @@ fn later_spikes_and_drift_are_no_slow_recovery() {
         _ => 2 * MS,
     });
     assert_eq!([row.p50, row.p99].map(exact), [Some(0.0); 2]);
+}
+
+#[test]
+fn recovery_of_all_is_that_of_the_slowest_part() {
+    // From the fault's end on, clients send a fifth less, and their requests are slow for a time.
+    for (slow_s, expected) in [(0, Some(0.0)), (3, Some(3.0)), (10, None)] {
+        let is_slow = |due_ns| (10 * S..(20 + slow_s) * S).contains(&due_ns);
+        let mut rows = every_5_ms(|due_ns| Some(due_ns + if is_slow(due_ns) { 20 * MS } else { 2 * MS }));
+        rows.retain(|&(_, due_ns, ..)| due_ns < 20 * S || due_ns % (25 * MS) != 0);
+        let row = row_of(&rows, Some(20 * S), false);
+        let parts_s = [row.throughput, row.p50, row.p99].map(|time| time.unwrap().at_least_s());
+        assert_eq!(row.clients.unwrap().at_least_s(), parts_s.into_iter().fold(0.0, f64::max), "{row:?}");
+        for time in [row.clients, row.throughput] {
+            match expected {
+                Some(expected_s) => check_near(exact(time), expected_s, 0.3),
+                None => check_near(bound(time), 10.0, 1e-9),
+            }
+        }
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Prints the table of recovery.
 
-use analyze_measure::per_run::recovery::{RecoveryTime, Rule};
-use analyze_tables::effects::recovery::RecoveryRow;
+use analyze_judge::effects::recovery::RecoveryRow;
+use analyze_measure::per_run::recovery::{RecoveryTime, Rule, SHARE_PERCENT};
 
 use crate::output::text::{Importance, MISSING, TextTable, or_missing};
 
@@ -51,6 +51,9 @@ pub fn table(rows: &[RecoveryRow], rule: &Rule) -> TextTable {
         "back to normal: time from the end of the fault; ops/s must hold {} % of its earlier level for {} s",
         rule.share_percent, rule.hold_s
     ));
+    if rule.share_percent == SHARE_PERCENT {
+        text.legend("once latency is back to normal, two thirds of the earlier ops/s suffice");
+    }
     text.legend("all: throughput, latency, watches and leases together; >: ongoing when the run ended");
     text.legend("shortfall: how many fewer operations completed than at the earlier rate; they need not have failed");
     if !is_by_run {

@@ -1,5 +1,7 @@
 //! Finds when the requests of a run were back to normal: in throughput, in the median and in the tail.
 
+use std::ops::Range;
+
 use run_folder::operation::Timing;
 use run_folder::phases::Phases;
 use stats::sorted::bucket_sort;
@@ -78,11 +80,21 @@ impl Timeline {
             return Err("the run ended too soon after the fault");
         }
         let since_fault_s = |time_ns: i64| (time_ns - window.to_ns) as f64 / 1e9;
-        let held = level.held_for_good(&self.acknowledged_ns, window.to_ns, end_ns);
-        let until_ns = held.unwrap_or(end_ns);
-        let acknowledged = series::count(&self.acknowledged_ns, window.to_ns, until_ns) as f64;
         let responses = Responses(&self.responses);
         let latency = LatencyRecovery { responses, window, end_ns, bin_ns: level.bin_ns, hold_ns };
+        let median = latency.median();
+        let tail = latency.tail();
+        let mut held = level.held_for_good(&self.acknowledged_ns, window.to_ns, end_ns);
+        if rule.share_percent == SHARE_PERCENT
+            && let Some(latency_s) = latency_recovery_s(median, tail)
+            && let Some(drifts_from_ns) = self.find_drift(&level, window.to_ns..held.unwrap_or(end_ns), end_ns)
+        {
+            // Healthy throughput drifts too, so that counts only while latency is raised.
+            let normal_ns = drifts_from_ns.max(window.to_ns + (latency_s * 1e9).round() as i64);
+            if normal_ns < held.unwrap_or(end_ns) && drifts_from_ns + hold_ns <= end_ns {
+                held = Ok(normal_ns);
+            }
+        }
         let pinned =
             self.pinned.iter().filter_map(|(name, member)| Some((name.clone(), member.recovery(phases, rule).ok()?)));
         Ok(Recovery {
@@ -91,13 +103,34 @@ impl Timeline {
                 Ok(at_ns) => RecoveryTime::Exactly(since_fault_s(at_ns)),
                 Err(since_ns) => RecoveryTime::Longer(since_fault_s(since_ns)),
             },
-            until_ns,
-            median: latency.median(),
-            tail: latency.tail(),
-            is_drift: rule.share_percent == SHARE_PERCENT
-                && DRIFT_MAX * acknowledged > level.per_s * since_fault_s(until_ns),
+            until_ns: held.unwrap_or(end_ns),
+            median,
+            tail,
         })
     }
+
+    /// Returns from when on throughput stayed as close to its level as a healthy one does, in every stretch as long as the
+    /// hold time that begins in the span. `None` if it was lower over the whole span.
+    fn find_drift(&self, level: &Level, span_ns: Range<i64>, end_ns: i64) -> Option<i64> {
+        if !self.is_within_drift(level, &span_ns) {
+            return None;
+        }
+        let starts_ns = (span_ns.start..=span_ns.end.min(end_ns - level.hold_ns())).step_by(level.bin_ns as usize);
+        let stretches_ns = starts_ns.map(|start_ns| start_ns..start_ns + level.hold_ns());
+        let last_drop_ns = stretches_ns.filter(|stretch_ns| !self.is_within_drift(level, stretch_ns)).last();
+        Some(last_drop_ns.map_or(span_ns.start, |drop_ns| drop_ns.end))
+    }
+
+    fn is_within_drift(&self, level: &Level, span_ns: &Range<i64>) -> bool {
+        let acknowledged = series::count(&self.acknowledged_ns, span_ns.start, span_ns.end) as f64;
+        DRIFT_MAX * acknowledged > level.per_s * (span_ns.end - span_ns.start) as f64 / 1e9
+    }
+}
+
+/// Returns when latency was back to normal; `None` if it was not, or if its median is unknown.
+fn latency_recovery_s(median: Option<RecoveryTime>, tail: Option<RecoveryTime>) -> Option<f64> {
+    let tail_s = tail.map_or(Some(0.0), RecoveryTime::s)?;
+    Some(median?.s()?.max(tail_s))
 }
 
 /// When requests were back to normal.
@@ -111,8 +144,6 @@ pub struct Recovery {
     pub median: Option<RecoveryTime>,
     /// Their 99th percentile.
     pub tail: Option<RecoveryTime>,
-    /// Whether the throughput stayed as close to its level as a healthy one does.
-    is_drift: bool,
     /// The same for each member's pinned clients.
     pinned: Vec<(String, Recovery)>,
 }
@@ -124,8 +155,7 @@ impl Recovery {
     pub const NO_BEFORE: &str = "nothing was acknowledged before the fault";
 
     fn times(&self) -> impl Iterator<Item = RecoveryTime> {
-        let throughput = (!self.is_drift || self.median.is_none()).then_some(self.throughput);
-        [throughput, self.median, self.tail].into_iter().flatten()
+        [Some(self.throughput), self.median, self.tail].into_iter().flatten()
     }
 
     /// Returns the times of which the longest is the clients' recovery; none if that is unknown.
