@@ -41,6 +41,22 @@ fn a_summary_says_that_puts_succeeded_only_because_the_fault_ended() {
 }
 
 #[test]
+fn a_small_late_share_is_shown_without_a_sentence() {
+    let results = tempfile::tempdir().unwrap();
+    // 8 of 50 puts a second pile up.
+    plant_level(results.path(), "slow", 10, Case::plain(1, Cause::Capacity(42)));
+    assert_eq!(read_cell(results.path(), "slow", "late").as_deref(), Some("16 %"), "{}", summary(results.path()));
+    let share = json(results.path(), &["verdict", "--overview", "--wide"])[0]["answered_late_share"].as_f64().unwrap();
+    assert!((share - 0.16).abs() < 0.01, "{share}");
+    let headline = json(results.path(), &["verdict"])[0]["headline"].to_string();
+    assert!(!headline.contains("answered only after"), "{headline}");
+
+    plant_level(results.path(), "slow", 10, Case::plain(2, Cause::Capacity(60)));
+    let share = json(results.path(), &["verdict", "--overview", "--wide"])[0]["answered_late_share"].as_f64().unwrap();
+    assert!((share - 0.08).abs() < 0.01, "a repeat that kept up halves the share: {share}");
+}
+
+#[test]
 fn a_threshold_is_called_chance_only_from_single_runs_of_a_random_fault() {
     for repeats in [1, 3] {
         let results = tempfile::tempdir().unwrap();

@@ -90,5 +90,5 @@ pub(super) fn amount(quantity: Quantity, level: &Level) -> String {
 
 /// Returns the share of requests that were answered only after the fault, if they are many.
 pub(super) fn late_share(part: &JudgedExperiment<'_>) -> Option<String> {
-    LateResponses::find(part.findings.iter()).map(|late| numbers::value(Unit::Share, late.share))
+    LateResponses::find(part.findings.iter()).map(|late| numbers::value(Unit::Share, late.pooled_share()))
 }
