@@ -227,11 +227,25 @@ fn request_in_flight_at_the_faults_start_counts_unless_it_was_too_slow_already()
     let columns = ["phase", "requests", "failed", "too_slow", "interrupted", "max_ms"];
     assert_eq!(
         cells(&table(results.path(), &["app"]), json!({"name": "update"}), &columns),
-        json!([["before", 1, 1, 0, 0, 70_000.0], ["during", 2, 1, 1, 1, 30_000.0]])
+        json!([["before", 1, 1, 0, 0, 70_000.0], ["during", 2, 1, 1, 1, 70_000.0]])
     );
     assert_eq!(gate(results.path(), "during.app.failed <= 60%"), json!(["cannot tell", 0.5]));
     let rows = table(results.path(), &["query", "SELECT phase FROM app ORDER BY intended_ns"]);
     assert_eq!(cells(&rows, json!({}), &["phase"]), json!([["before"], ["during"], ["during"]]));
+}
+
+#[test]
+fn maximum_is_a_lower_bound_if_requests_failed_immediately() {
+    let rows =
+        probes(|due_ms| (4, if (10_000..18_000).contains(&due_ms) { AppOutcome::Failed } else { AppOutcome::Ok }));
+    let results = repeats(&shop(), &[rows]);
+    assert_eq!(
+        cells(&table(results.path(), &["app"]), json!({"name": "update"}), &["response_due_p50_ms", "max_ms"]),
+        json!([[4.0, 4.0], [70_000.0, 70_000.0], [4.0, 4.0]])
+    );
+    let (_, text, _) = analyze_in(results.path(), &["app"]);
+    let during = text.lines().find(|line| line.contains("during")).unwrap();
+    assert_eq!(during.matches(">=").count(), 3, "{text}");
 }
 
 #[test]

@@ -20,7 +20,7 @@ pub fn table(rows: &[AppSummaryRow]) -> TextTable {
         .under("latency, ms")
         .bounded("p99", |row| percentile(row, 0.99))
         .under("latency, ms")
-        .number("max", |row| row.max_ms)
+        .bounded("max", |row| row.response_times.max().map(|max| (max.value, max.is_lower_bound)))
         .under("latency, ms")
         .count("exits", |row| row.exits)
         .count("restarts", |row| row.restarts)

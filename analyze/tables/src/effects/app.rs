@@ -5,7 +5,7 @@ pub mod severity;
 use std::collections::BTreeSet;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::{ms, seconds};
+use analyze_measure::per_run::seconds;
 use analyze_measure::table_row::table_row;
 use findings::ResponseTimes;
 use findings::app::{AppSummary, AppTotals, Requests};
@@ -33,7 +33,7 @@ table_row! {
         response_due_bound_from: Option<&'static str>, "text",
             "lowest percentile, such as p99, that falls among requests without success. From it on, the value is a lower \
              bound: the longest latency, or the application's deadline if that is longer";
-        max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
+        max_ms: Option<f64>, "ms", "longest latency; a lower bound if any request had no success";
         exits: Option<u64>, "count", "program exits; in per-program rows, null means 0";
         restarts: Option<u64>, "count", "program restarts; in per-program rows, null means 0";
         events: Option<u64>, "count",
@@ -125,7 +125,7 @@ fn row(
         too_slow: has_requests.then_some(requests.too_slow),
         interrupted: has_requests.then_some(requests.interrupted),
         failed_share: requests.failed_share(),
-        max_ms: requests.max_ns.map(ms),
+        max_ms: response_times.max().map(|max| max.value),
         exits: sum(|totals| Some(totals.exits)),
         restarts: sum(|totals| Some(totals.restarts)),
         events: sum(|totals| totals.events),

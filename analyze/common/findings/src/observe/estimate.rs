@@ -133,6 +133,11 @@ impl ResponseTimes {
         self.percentiles[quantile_index(quantile)?]
     }
 
+    /// Returns the highest percentile.
+    pub fn max(&self) -> Option<Estimate> {
+        self.percentiles[QUANTILES.len()]
+    }
+
     /// Whether one of [`QUANTILES`] falls among requests that failed before their deadline.
     pub(crate) fn has_failed_early(&self, quantile: f64) -> bool {
         quantile_index(quantile).is_some_and(|index| self.has_failed_early[index])

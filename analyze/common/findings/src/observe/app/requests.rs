@@ -21,8 +21,6 @@ pub struct Requests {
     pub too_slow: u64,
     /// Those whose outcome is unknown, because the run was stopped.
     pub interrupted: u64,
-    /// The longest latency, whatever the outcome.
-    pub max_ns: Option<i64>,
     /// Latencies of those that succeeded, in time or not.
     ok_ns: Sorted,
     /// How long the others waited.
@@ -39,7 +37,6 @@ impl Requests {
         self.failed += other.failed;
         self.too_slow += other.too_slow;
         self.interrupted += other.interrupted;
-        self.max_ns = self.max_ns.max(other.max_ns);
         self.ok_ns.add(&other.ok_ns);
         self.failed_ns.add(&other.failed_ns);
         self.deadline_ns = self.deadline_ns.max(other.deadline_ns);
@@ -106,7 +103,6 @@ impl RequestCounter {
         let has_failed = is_failed(spec, row);
         requests.count += 1;
         requests.failed += u64::from(has_failed);
-        requests.max_ns = requests.max_ns.max(Some(latency_ns(row)));
         if row.outcome == Some(AppOutcome::Ok) {
             requests.too_slow += u64::from(has_failed);
             self.ok_ns.push(latency_ns(row));
