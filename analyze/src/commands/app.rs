@@ -22,7 +22,8 @@ without success rank as the slowest.
 
 A failover is one copy of the application taking over from another. `inactive` is the time with no active \
 copy, and `overlap` the time in which several claimed to be active. These are measured only if the application \
-defines an election. When runs are pooled, counts are summed and the longest inactive and overlap times are shown.";
+defines an election. Counts are summed over repeats. As in the verdict, percentiles are geometric means of the runs' \
+values, and inactive and overlap times are means.";
 
 /// The options of `analyze app`.
 #[derive(Debug, Default, Args)]

@@ -254,25 +254,14 @@ fn table_pools_repeats_by_name_and_phase() {
     assert!(headline(&results).starts_with(
         "ctl exited after 6.0 s in 1 of 2 runs, and no controller was active for 5.0 s (worst of 2 runs)"
     ));
-    let columns = [
-        "phase",
-        "requests",
-        "failed",
-        "too_slow",
-        "response_due_p50_ms",
-        "response_due_p99_ms",
-        "exits",
-        "events",
-        "failovers",
-        "inactive_s",
-    ];
+    let columns = ["phase", "requests", "failed", "too_slow", "exits", "events", "failovers", "inactive_s"];
     let rows = table(results.path(), &["app"]);
     assert_eq!(
         cells(&rows, json!({"name": null, "runs": 2}), &columns),
         json!([
-            ["before", 200, 0, 0, 4.0, 4.0, 0, 0, 0, 0.0],
-            ["during", 200, 40, 10, 4.0, 70_000.0, 1, 1, 0, 4.0],
-            ["after", 200, 0, 0, 4.0, 4.0, 0, 0, 1, 1.0],
+            ["before", 200, 0, 0, 0, 0, 0, 0.0],
+            ["during", 200, 40, 10, 1, 1, 0, 2.0],
+            ["after", 200, 0, 0, 0, 0, 1, 0.5],
         ])
     );
     assert_eq!(
@@ -286,6 +275,24 @@ fn table_pools_repeats_by_name_and_phase() {
     let by_run = table(results.path(), &["app", "--by", "run"]);
     let shares = cells(&by_run, json!({"name": "update", "phase": "during"}), &["failed_share", "response_due_p50_ms"]);
     assert_eq!(shares, json!([[0.4, 40.0], [0.0, 4.0]]));
+}
+
+#[test]
+fn table_and_verdict_give_repeats_one_value() {
+    let results = repeats(&shop(), &[harmed(), healthy()]);
+    let rows = table(results.path(), &["app"]);
+    let cell = |phase, column| cells(&rows, json!({"name": null, "phase": phase}), &[column])[0][0].clone();
+    let number = |phase, column| cell(phase, column).as_f64().unwrap();
+    let findings = table(results.path(), &["verdict", "--findings"]);
+    for (quantity, in_table, planted) in [
+        ("app_p50", number("during", "response_due_p50_ms"), f64::sqrt(40.0 * 4.0)),
+        ("app_p99", number("during", "response_due_p99_ms"), f64::sqrt(70_000.0 * 4.0)),
+        ("app_inactive", (number("during", "inactive_s") + number("after", "inactive_s")) * 1e3, 2500.0),
+    ] {
+        let in_verdict = cells(&findings, json!({"quantity": quantity}), &["value"])[0][0].as_f64().expect(quantity);
+        assert!((in_table - planted).abs() < 1e-6 && (in_verdict - planted).abs() < 1e-6, "{in_table} {in_verdict}");
+    }
+    assert_eq!([cell("during", "response_due_bound_from"), cell("during", "max_ms")], [json!("p90"), json!(70_000.0)]);
 }
 
 #[test]

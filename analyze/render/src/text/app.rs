@@ -36,7 +36,7 @@ pub fn table(rows: &[AppSummaryRow]) -> TextTable {
          ended",
     );
     if rows.iter().any(|row| row.repeats.runs > 1) {
-        text.note("runs are pooled: counts are totals; inactive and overlap are the longest in any run");
+        text.note("over runs, counts are totals, percentiles geometric means, and inactive and overlap means");
     }
     let interrupted: u64 = rows.iter().filter(|row| row.name.is_none()).filter_map(|row| row.interrupted).sum();
     if interrupted > 0 {

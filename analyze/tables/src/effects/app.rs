@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
 use analyze_measure::per_run::seconds;
 use analyze_measure::table_row::table_row;
-use findings::ResponseTimes;
 use findings::app::{AppSummary, AppTotals, Requests};
+use findings::{Estimate, Quantity, ResponseTimes};
 use run_folder::phases::Phase;
 
-use super::repeats::Repeats;
+use super::repeats::{Repeats, pool};
 
 table_row! {
     /// What an application, or one of its names, did in a phase.
@@ -28,10 +28,10 @@ table_row! {
             "requests that failed only by exceeding the application's too-slow limit";
         interrupted: Option<u64>, "count", "requests whose outcome is unknown because the run was interrupted";
         failed_share: Option<f64>, "share", "failed / requests";
-        response_due_p50_ms: Option<f64>, "ms", "median latency of all requests; those without success rank as the slowest";
-        response_due_p99_ms: Option<f64>, "ms", "99th percentile latency of all requests";
+        response_due_p50_ms: Option<f64>, "ms", "median latency, with failures ranked slowest; geometric mean over runs";
+        response_due_p99_ms: Option<f64>, "ms", "the same for p99";
         response_due_bound_from: Option<&'static str>, "text",
-            "lowest percentile, such as p99, that falls among requests without success. From it on, the value is a lower \
+            "lowest percentile, such as p99, that falls among failures in some run. From it on, the value is a lower \
              bound: the longest latency, or the application's deadline if that is longer";
         max_ms: Option<f64>, "ms", "longest latency; a lower bound if any request had no success";
         exits: Option<u64>, "count", "program exits; in per-program rows, null means 0";
@@ -41,12 +41,12 @@ table_row! {
         failovers: Option<u64>, "count",
             "failovers between application copies; null without leader election. In per-program rows, null means 0";
         inactive_s: Option<f64>, "s",
-            "time with no active application copy, in the worst run; only in whole-application rows, for \
+            "time with no active application copy, mean over runs; only in whole-application rows, for \
              applications with leader election";
         inactive_censored: Option<bool>, "yes/no",
             "whether no copy of the application was active when recording ended, making inactive_s a lower bound";
         overlap_s: Option<f64>, "s",
-            "time during which several copies of the application claimed to be active, in the worst run";
+            "time during which several copies of the application claimed to be active, mean over runs";
         overlap_censored: Option<bool>, "yes/no",
             "whether several copies of the application were active when recording ended, making overlap_s a lower bound";
     }
@@ -111,9 +111,11 @@ fn row(
     let sum = |count: fn(&AppTotals) -> Option<u64>| {
         totals.iter().map(count).sum::<Option<u64>>().filter(|&sum| name.is_none() || sum > 0)
     };
-    let inactive_ns = totals.iter().filter_map(|totals| totals.inactive_ns).max();
-    let overlap_ns = totals.iter().filter_map(|totals| totals.overlap_ns).max();
-    let response_times = requests.response_times();
+    let inactive =
+        pool(Quantity::AppInactive, totals.iter().filter_map(|run| duration_s(run.inactive_ns, run.ends_inactive)));
+    let overlap =
+        pool(Quantity::AppOverlap, totals.iter().filter_map(|run| duration_s(run.overlap_ns, run.ends_overlapping)));
+    let response_times = pool_response_times(totals);
     AppSummaryRow {
         run: run.map(str::to_owned),
         repeats: Repeats::new(repeats),
@@ -130,13 +132,32 @@ fn row(
         restarts: sum(|totals| Some(totals.restarts)),
         events: sum(|totals| totals.events),
         failovers: sum(|totals| totals.failovers),
-        inactive_s: inactive_ns.map(seconds),
-        inactive_censored: inactive_ns.map(|_| totals.iter().any(|totals| totals.ends_inactive)),
-        overlap_s: overlap_ns.map(seconds),
-        overlap_censored: overlap_ns.map(|_| totals.iter().any(|totals| totals.ends_overlapping)),
+        inactive_s: inactive.map(|time| time.value),
+        inactive_censored: inactive.map(|time| time.is_lower_bound),
+        overlap_s: overlap.map(|time| time.value),
+        overlap_censored: overlap.map(|time| time.is_lower_bound),
         response_due_p50_ms: response_times.percentile(0.5).map(|percentile| percentile.value),
         response_due_p99_ms: response_times.percentile(0.99).map(|percentile| percentile.value),
         response_due_bound_from: response_times.first_bound(),
         response_times,
     }
+}
+
+fn duration_s(length_ns: Option<i64>, is_lower_bound: bool) -> Option<Estimate> {
+    Some(Estimate { is_lower_bound, ..Estimate::exact(seconds(length_ns?)) })
+}
+
+/// Pools each percentile of the runs. The maximum is that of all their requests.
+fn pool_response_times(totals: &[AppTotals]) -> ResponseTimes {
+    let runs: Vec<ResponseTimes> = totals.iter().map(|run| run.requests.response_times()).collect();
+    let mut pooled = ResponseTimes::default();
+    let [percentiles @ .., max] = &mut pooled.percentiles;
+    for (index, percentile) in percentiles.iter_mut().enumerate() {
+        *percentile = pool(Quantity::AppP99, runs.iter().filter_map(|run| run.percentiles[index]));
+    }
+    *max = runs.iter().filter_map(ResponseTimes::max).reduce(|a, b| Estimate {
+        is_lower_bound: a.is_lower_bound || b.is_lower_bound,
+        ..Estimate::exact(a.value.max(b.value))
+    });
+    pooled
 }

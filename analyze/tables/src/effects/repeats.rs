@@ -1,8 +1,9 @@
-//! The columns that identify a row about repeats.
+//! The columns that identify a row about repeats, and the value of repeats.
 
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_measure::table_row::{TableRow, table_row};
 use findings::design::ExperimentName;
+use findings::{Estimate, Level, Observation, Quantity};
 use polars::prelude::{DataFrame, PolarsResult};
 use run_folder::manifest::Role;
 
@@ -55,4 +56,10 @@ pub(crate) fn single_run(runs: &[&RunAnalysis], pooling: Pooling) -> Option<Stri
 /// Returns rows as a frame that has either `run` or `runs`.
 pub fn frame<R: TableRow>(rows: &[R], pooling: Pooling) -> PolarsResult<DataFrame> {
     R::frame(rows)?.drop(if pooling == Pooling::Run { "runs" } else { "run" })
+}
+
+/// Pools the values of runs as a finding about `quantity` does; `None` without any.
+pub(crate) fn pool(quantity: Quantity, runs: impl Iterator<Item = Estimate>) -> Option<Estimate> {
+    let level = Level::new(quantity, runs.map(Observation::from).collect())?;
+    Some(Estimate { is_lower_bound: level.is_lower_bound(), ..Estimate::exact(level.value) })
 }
