@@ -19,8 +19,8 @@ Uses runs that differ only in etcd's version or flags, such as a sweep whose pla
 are compared on everything recorded: incorrect responses, catch-up, locks, leases, watches, failures, latency, \
 elections, CPU time and memory. The rules are the same as in `analyze verdict`. A difference in event counts needs at least three repeats.
 
-Repeats are combined as in the overview. `no write` is the longest in any run. `back to normal` is a median, in which runs \
-that did not recover rank last. It is measured from the end of the fault (see `analyze recovery --help`). Members are back to normal when none lags behind the \
+Repeats are combined as in the overview. `no write` is the longest in any run. `back to normal` is a mean, and a lower \
+bound if a run did not recover. It is measured from the end of the fault (see `analyze recovery --help`). Members are back to normal when none lags behind the \
 leader.";
 
 /// The options of `analyze etcd`.

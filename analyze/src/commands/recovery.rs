@@ -36,8 +36,8 @@ Other columns:
   no write   longest time without an acknowledged write; for a label, the longest in any run
 
 If the recording ended before recovery, the table shows a lower bound such as `> 12.3`. Other formats name such times in \
-the column lower_bounds. The table covers all operations together; --of selects one kind. A label shows medians over its runs (the mean of the middle two for an \
-even number). Runs that did not recover rank last; if a middle run is one of them, the median is a lower bound.
+the column lower_bounds. The table covers all operations together; --of selects one kind. As in the \
+verdict, a label's time is the mean of its runs, and a lower bound if one of them did not recover.
 
 A fault that lasts to the end of the run has no recovery time. Runs without a fault are evaluated as if they had one \
 in their middle third, so they show only normal variation.";
@@ -102,8 +102,7 @@ impl Query for Recovery {
         vec![DocumentedTable::new(
             "recovery",
             "analyze recovery",
-            "how fast the cluster recovered from the fault; one row per label (or run). Labels show medians, counting \
-                 runs that did not recover as the slowest",
+            "how fast the cluster recovered from the fault; one row per label (or run). Times are means over the runs",
             &[&RecoveryRow::describe()],
         )]
     }

@@ -176,15 +176,16 @@ fn repeats_pass_only_where_each_was_judged_and_seen_to_end() {
         assert!((found - observed).abs() <= 0.02 * observed, "{rule}: {rows:?}");
         assert!(rows[0]["why"].as_str().unwrap_or_default().contains(why), "{rule}: {rows:?}");
     };
+    let mean_s = (3.0 + 3.0 + 10.0) / 3.0;
     judged(
         open.path(),
-        "recovery <= 5s",
+        "recovery <= 6s",
         "cannot tell",
-        3.0,
+        mean_s,
         "1 of 3 runs had not recovered when the recording ended (first: 2027",
     );
-    judged(open.path(), "recovery <= 1s", "fail", 3.0, "the limit");
-    judged(open.path(), "recovery >= 1s", "pass", 3.0, "");
+    judged(open.path(), "recovery <= 5s", "fail", mean_s, "the limit");
+    judged(open.path(), "recovery >= 1s", "pass", mean_s, "");
     // The run with most of it stands for the label, and may have had more.
     judged(open.path(), "longest_gap <= 4s", "fail", 10.0, "at least");
     judged(open.path(), "longest_gap <= 60s", "cannot tell", 10.0, "1 of 3 runs remained affected");

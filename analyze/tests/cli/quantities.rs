@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::Picture;
 use crate::grouping::{cells, table};
-use crate::planted::{MS, S, analyze_in, lost, plant, plant_faults, put};
+use crate::planted::{MS, S, analyze_in, lost, plant, plant_faults, plant_steady_leader, put};
 
 /// Returns a run with 100 requests a second, which `request` makes from the times at which they are due.
 fn plant_requests(request: impl Fn(i64) -> Operation) -> TempDir {
@@ -126,5 +126,25 @@ fn pooled_lines_step_at_the_edges_of_a_fault() {
         for (span, rate) in [("9 to 10.3 s", "100.0"), ("10.3 to 11 s", "20.0")] {
             assert!(hints.iter().any(|hint| hint.starts_with(span) && hint.contains(rate)), "{keys}: {hints:?}");
         }
+    }
+}
+
+#[test]
+fn recovery_of_repeats_is_the_same_in_every_command() {
+    let results = tempfile::tempdir().unwrap();
+    for slow_until_ns in [21 * S, 22 * S, 26 * S] {
+        let requests = (0..30 * S).step_by(10 * MS as usize).map(|due_ns| Operation {
+            revision: None,
+            ..put(due_ns, if (10 * S..slow_until_ns).contains(&due_ns) { 80 * MS } else { 2 * MS })
+        });
+        plant_steady_leader(&plant(results.path(), "slow", &requests.collect::<Vec<_>>(), true, |_| {}));
+    }
+    let verdict_s = finding(results.path(), "recovery", &["value"])[0].as_f64().unwrap() / 1e3;
+    assert!((verdict_s - (1.0 + 2.0 + 6.0) / 3.0).abs() < 0.2, "{verdict_s}");
+    let rules = results.path().join("rules.toml");
+    std::fs::write(&rules, "[[rule]]\nrule = 'recovery <= 9s'\nof = 'label'\n").unwrap();
+    let gate = &table(results.path(), &["gate", rules.to_str().unwrap()])[0];
+    for value in [&table(results.path(), &["recovery"])[0]["recovery_s"], &gate["observed"]] {
+        assert!((value.as_f64().unwrap() - verdict_s).abs() < 1e-9, "{value} and not {verdict_s}");
     }
 }

@@ -262,41 +262,11 @@ fn empty_and_tiny_runs_make_rows_without_numbers() {
 }
 
 #[test]
-fn repeats_are_pooled_with_the_censored_ones_last() {
-    let exactly = |s: &[f64]| s.iter().map(|&s| RecoveryTime::Exactly(s)).collect::<Vec<_>>();
-    let pooled = Pooled::from_times(&exactly(&[3.0, 1.0, 2.0]));
-    assert_eq!(pooled.median, Some(RecoveryTime::Exactly(2.0)));
-    assert_eq!(pooled.interval_s, (None, None), "three runs have no 95 % interval of the median");
-    let two = [exactly(&[1.0, 2.0]), vec![RecoveryTime::Longer(5.0)]].concat();
-    let pooled = Pooled::from_times(&two);
-    assert_eq!(pooled.median, Some(RecoveryTime::Exactly(2.0)));
-    let one = [exactly(&[1.0]), vec![RecoveryTime::Longer(5.0), RecoveryTime::Longer(4.0)]].concat();
-    assert_eq!(Pooled::from_times(&one).median, Some(RecoveryTime::Longer(4.0)));
-    // For an even number both middle runs count: one that recovered does not represent one that did not.
-    assert_eq!(Pooled::from_times(&exactly(&[4.0, 1.0, 3.0, 2.0])).median, Some(RecoveryTime::Exactly(2.5)));
-    let half = [exactly(&[0.0]), vec![RecoveryTime::Longer(3.0)]].concat();
-    assert_eq!(Pooled::from_times(&half).median, Some(RecoveryTime::Longer(1.5)));
-    let most = [exactly(&[1.0, 2.0, 3.0]), vec![RecoveryTime::Longer(5.0)]].concat();
-    assert_eq!(Pooled::from_times(&most).median, Some(RecoveryTime::Exactly(2.5)));
-    // A censored run ranks last even if it was observed for less time than others took.
-    let short = [exactly(&[1.0, 2.0]), vec![RecoveryTime::Longer(0.5)]].concat();
-    assert_eq!(Pooled::from_times(&short).median, Some(RecoveryTime::Exactly(2.0)));
-    // Binomial: the extremes of six values contain the median with probability 1 - 2/64, the second and the eighth of
-    // nine with 1 - 20/512.
-    let of = |count: i32| Pooled::from_times(&exactly(&(1..=count).map(f64::from).collect::<Vec<_>>())).interval_s;
-    assert_eq!(
-        (of(5), of(6), of(8), of(9)),
-        ((None, None), (Some(1.0), Some(6.0)), (Some(1.0), Some(8.0)), (Some(2.0), Some(8.0)))
-    );
-    assert_eq!(Pooled::from_times(&[]).median, None);
-}
-
-#[test]
 fn labels_tell_how_many_came_back() {
     let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
     let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
     let [label] = &pool(&runs, Pooling::Repeats)[..] else { panic!("several rows") };
-    check_near(exact(label.throughput_recovery_s), 2.0, 0.05);
+    check_near(bound(label.throughput_recovery_s), (1.0 + 2.0 + 10.0) / 3.0, 0.05);
     assert_eq!((label.dipped, label.recovered), (3, 2));
     let [first, _, never] = runs;
     let label = &pool(&[first, never], Pooling::Repeats)[0];

@@ -1,21 +1,16 @@
 //! Recovery and availability: how long a run took to return to normal after the fault ended, how many operations it had
 //! lost by then, and how long no write was acknowledged. [`findings::recovery`] defines when it had recovered.
 //!
-//! A recovery that was not observed is *censored*, and only a lower bound is known. When runs are pooled by label,
-//! censored runs rank above all others, so that the median stays correct; where it falls among them it is a lower bound
-//! too. For an even number of runs the median is the mean of the two middle ones.
+//! A recovery that was not observed is *censored*, and only a lower bound is known.
 
 mod backlog;
 pub mod curve;
-
-mod pooled;
 mod run;
 
 use findings::cluster::leader_periods::Leadership;
 use findings::members::Member;
 use findings::recovery::OtherRecoveries;
 pub use findings::recovery::{HOLD_S, RecoveryTime, Rule, SHARE_PERCENT};
-pub use pooled::Pooled;
 pub use run::rows;
 pub(super) use run::{SinceInjection, since_injection};
 

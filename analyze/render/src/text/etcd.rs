@@ -68,7 +68,7 @@ pub fn table(experiments: &[Experiment]) -> TextTable {
     text.legend("cores: CPU use of all members together; MiB: peak memory of the largest member");
     if has_recovery {
         text.legend(
-            "no write: the longest in any run; back to normal: median from the end of the fault; >: ongoing when the run ended",
+            "no write: the longest in any run; back to normal: mean, from the end of the fault; >: ongoing when the run ended",
         );
     }
     if rows.iter().any(|(experiment, row)| row.sweep.is_none() || row.sweep != experiment.rows[0].sweep) {

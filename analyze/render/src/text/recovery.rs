@@ -57,7 +57,7 @@ pub fn table(rows: &[RecoveryRow], rule: &Rule) -> TextTable {
     text.legend("all: throughput, latency, watches and leases together; >: ongoing when the run ended");
     text.legend("shortfall: how many fewer operations completed than at the earlier rate; they need not have failed");
     if !is_by_run {
-        text.legend("values are medians over runs (\"no write\" is the maximum)");
+        text.legend("over runs, times are means, shortfall is the median, and \"no write\" the maximum");
     }
     if rows.iter().any(|row| row.repeats.fault.is_none()) {
         text.note("runs without a fault show only normal variation; their middle third is treated as the fault");
@@ -91,7 +91,7 @@ pub(super) fn time_or_bound(time: Option<RecoveryTime>) -> String {
 
 fn seconds(s: f64) -> String {
     match s {
-        10.0.. => format!("{s:.1}"),
+        9.995.. => format!("{s:.1}"),
         _ => format!("{s:.2}"),
     }
 }

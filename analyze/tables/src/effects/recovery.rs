@@ -1,11 +1,12 @@
-//! The table of recovery: medians over repeats, in which runs that did not recover rank last.
+//! The table of recovery: a row for each run, or for the repeats of a label.
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::recovery::{Pooled, RecoveryTime, RunRecovery};
+use analyze_measure::per_run::recovery::{RecoveryTime, RunRecovery};
 use analyze_measure::table_row::table_row;
+use findings::{Estimate, Quantity};
 use stats::median;
 
-use super::repeats::{Repeats, single_run};
+use super::repeats::{Repeats, pool, single_run};
 
 table_row! {
     /// The recovery of a run, or of the repeats of a label.
@@ -16,7 +17,7 @@ table_row! {
         recovered: u64, "count", "those of them in which it came back";
         recovery_s: Option<RecoveryTime>, "s",
             "time from the end of the fault until throughput, latency, watchers and leases were all back to normal, as in \
-             the verdict (see analyze recovery --help). This and the next times are medians over the runs";
+             the verdict (see analyze recovery --help). This and the next times are means over the runs";
         throughput_recovery_s: Option<RecoveryTime>, "s", "the same for throughput alone";
         response_p50_recovery_s: Option<RecoveryTime>, "s", "the same for the median response time";
         response_p99_recovery_s: Option<RecoveryTime>, "s", "the same for p99";
@@ -60,15 +61,15 @@ impl RecoveryRow {
             repeats: Repeats::new(runs),
             dipped: dipped.clone().count() as u64,
             recovered: dipped.filter_map(|run| run.throughput?.s()).count() as u64,
-            recovery_s: median_time(&totals, |run| run.clients),
-            throughput_recovery_s: median_time(&totals, |run| run.throughput),
-            response_p50_recovery_s: median_time(&totals, |run| run.p50),
-            response_p99_recovery_s: median_time(&totals, |run| run.p99),
-            backlog_drained_s: median_time(&totals, |run| run.backlog_drained),
-            first_write_s: median_time(&totals, |run| run.first_write),
-            member_caught_up_s: median_time(&totals, |run| run.member_caught_up),
-            watch_recovery_s: median_time(&totals, |run| run.watchers),
-            lease_recovery_s: median_time(&totals, |run| run.lease_holders),
+            recovery_s: pooled_time(&totals, |run| run.clients),
+            throughput_recovery_s: pooled_time(&totals, |run| run.throughput),
+            response_p50_recovery_s: pooled_time(&totals, |run| run.p50),
+            response_p99_recovery_s: pooled_time(&totals, |run| run.p99),
+            backlog_drained_s: pooled_time(&totals, |run| run.backlog_drained),
+            first_write_s: pooled_time(&totals, |run| run.first_write),
+            member_caught_up_s: pooled_time(&totals, |run| run.member_caught_up),
+            watch_recovery_s: pooled_time(&totals, |run| run.watchers),
+            lease_recovery_s: pooled_time(&totals, |run| run.lease_holders),
             ops_shortfall: median_value(&totals, |run| run.ops_shortfall),
             longest_gap_s: (gaps.clone().map(RecoveryTime::at_least_s).reduce(f64::max))
                 .map(|longest_s| RecoveryTime::new(longest_s, gaps.clone().any(|gap| gap.s().is_none()))),
@@ -76,7 +77,7 @@ impl RecoveryRow {
             ops_caught_up: median_value(&totals, |run| run.ops_caught_up),
             residual_ops_per_s_ratio: median_value(&totals, |run| run.residual_ops_per_s_ratio),
             under_50_s: median_value(&totals, |run| run.under_50_s),
-            unavailable_s: median_time(&totals, |run| run.unavailable),
+            unavailable_s: pooled_time(&totals, |run| run.unavailable),
             slowest_member: totals.iter().filter_map(|run| run.slowest_member.clone()).collect(),
             why: totals.iter().find_map(|run| run.why),
         };
@@ -103,8 +104,14 @@ pub(crate) fn name_lower_bounds(times: &[(&str, Option<RecoveryTime>)]) -> Vec<S
     bounds.map(|(name, _)| (*name).to_owned()).collect()
 }
 
-fn median_time(runs: &[&RunRecovery], time: fn(&RunRecovery) -> Option<RecoveryTime>) -> Option<RecoveryTime> {
-    Pooled::from_times(&runs.iter().copied().filter_map(time).collect::<Vec<_>>()).median
+fn pooled_time(runs: &[&RunRecovery], time: fn(&RunRecovery) -> Option<RecoveryTime>) -> Option<RecoveryTime> {
+    pool_times(runs.iter().copied().filter_map(time))
+}
+
+/// Pools the times of repeats as the verdict does. The result is a lower bound if any of them is.
+pub(crate) fn pool_times(times: impl Iterator<Item = RecoveryTime>) -> Option<RecoveryTime> {
+    let runs = times.map(|time| Estimate { is_lower_bound: time.s().is_none(), ..Estimate::exact(time.at_least_s()) });
+    pool(Quantity::Recovery, runs).map(|pooled| RecoveryTime::new(pooled.value, pooled.is_lower_bound))
 }
 
 fn median_value(runs: &[&RunRecovery], value: fn(&RunRecovery) -> Option<f64>) -> Option<f64> {

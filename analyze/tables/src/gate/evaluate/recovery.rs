@@ -1,11 +1,12 @@
-//! Rules about recovery. Repeats are judged by their median time, as in the recovery table, but by their worst gap or loss.
+//! Rules about recovery. Repeats are judged by their pooled time, as in the recovery table, but by their worst gap or loss.
 
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::ALL_KINDS;
-use analyze_measure::per_run::recovery::{self, RecoveryTime};
+use analyze_measure::per_run::recovery::RecoveryTime;
 use findings::IntervalKind;
 
 use super::{Pooled, Reading, read_each};
+use crate::effects::recovery::pool_times;
 use crate::gate::rule::RecoveryMetric::{self, *};
 use crate::gate::rule::{Limit, Quantity, Rule};
 
@@ -26,8 +27,9 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
         let worst = values.max_by(|a, b| op.excess(*a, limit).total_cmp(&op.excess(*b, limit)));
         (censor(worst, !open.is_empty()), None)
     } else {
-        let pooled = recovery::Pooled::from_times(&times);
-        (pooled.median, pooled.interval_s.0.zip(pooled.interval_s.1))
+        let times_s: Vec<f64> = times.iter().map(|time| time.at_least_s()).collect();
+        let interval = stats::intervals::student(&times_s).map(|mean| (mean.low.max(0.0), mean.high));
+        (pool_times(times.iter().copied()), interval)
     };
     // A time that was not observed to its end keeps any lower limit that it has already reached.
     let unseen = open.first().filter(|_| group.len() > 1 && op.is_upper()).map(|first| {
