@@ -71,8 +71,7 @@ fn resumed_sweep_keeps_its_kind_of_sandbox() {
     let relayed = Workplace::with_runs(FORMAT_14, &["baseline", "delay50_mid", "null_mid", "unusedlink_mid"]);
     let mut sweep = make_resumable(&relayed);
     let definition = sweep.definition.as_mut().unwrap();
-    let changes = definition.changes.iter().map(|(option, values)| format!("--{option} {}", values.join(",")));
-    let printing = format!("sweep quick --print-plan {}", changes.collect::<Vec<_>>().join(" "));
+    let printing = format!("sweep quick --print-plan {}", definition.changes.arguments().join(" "));
     definition.resolved_plan = Some(run(&mut relayed.recorder(&printing)).expect_code(0).stdout);
     sweep.write(&relayed.results()).unwrap();
     let resumed = run(&mut relayed.recorder("sweep quick --resume --repeat 2 --dry-run")).expect_code(0);

@@ -28,6 +28,7 @@ use crate::observe::cluster::ClusterHistory;
 use crate::observe::distortion::{Distortion, phase_ns};
 use crate::observe::failures::Failures;
 use crate::observe::groups::{GroupCollector, RunGroups};
+use crate::observe::log_gaps::LogGaps;
 use crate::observe::members::{Member, slow_members};
 use crate::observe::outage::Writes;
 use crate::observe::recovery::{self, OtherRecoveries, Recovery, Rule, Timeline};
@@ -348,7 +349,7 @@ impl Recording {
             .into_iter()
             .any(|phase| self.distortion.may_worsen_in(Quantity::THROUGHPUT, &phase_ns(&self.phases, phase)));
         levels.is_disturbed = self.distortion.is_disturbed();
-        levels.longest_gap = self.events.get(Quantity::LongestGap).cloned();
+        levels.longest_gap = self.events.get(Quantity::LONGEST_GAP).cloned();
         levels.slow_members = slow_members(&self.manifest, &self.faults);
         levels.slow_member = self.groups.slow_member();
         levels

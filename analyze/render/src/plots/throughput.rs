@@ -19,7 +19,6 @@ use super::{
 const LEVELS_MAX: usize = 12;
 /// The ranges of more lines would merge into a haze.
 const BANDS_MAX: usize = 4;
-/// The default plot has them up to a deadline earlier.
 
 type Run = PlottedRun<Vec<ThroughputRow>>;
 type Experiment<'a> = Series<'a, Vec<ThroughputRow>>;

@@ -1,7 +1,7 @@
 //! Prints the table of recovery.
 
-use analyze_judge::effects::recovery::RecoveryRow;
 use analyze_measure::per_run::recovery::{RecoveryTime, Rule, SHARE_PERCENT};
+use analyze_tables::effects::recovery::RecoveryRow;
 
 use crate::output::text::{Importance, MISSING, TextTable, or_missing};
 

@@ -8,7 +8,7 @@ use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
 use analyze_measure::per_run::seconds;
 use analyze_measure::table_row::table_row;
 use findings::app::{AppSummary, AppTotals, Requests};
-use findings::{Estimate, Quantity, ResponseTimes};
+use findings::{Estimate, Quantity, ResponseTimes, Subject};
 use run_folder::phases::Phase;
 
 use super::repeats::{Repeats, pool};
@@ -112,9 +112,9 @@ fn row(
         totals.iter().map(count).sum::<Option<u64>>().filter(|&sum| name.is_none() || sum > 0)
     };
     let inactive =
-        pool(Quantity::AppInactive, totals.iter().filter_map(|run| duration_s(run.inactive_ns, run.ends_inactive)));
+        pool(Quantity::APP_INACTIVE, totals.iter().filter_map(|run| duration_s(run.inactive_ns, run.ends_inactive)));
     let overlap =
-        pool(Quantity::AppOverlap, totals.iter().filter_map(|run| duration_s(run.overlap_ns, run.ends_overlapping)));
+        pool(Quantity::APP_OVERLAP, totals.iter().filter_map(|run| duration_s(run.overlap_ns, run.ends_overlapping)));
     let response_times = pool_response_times(totals);
     AppSummaryRow {
         run: run.map(str::to_owned),
@@ -153,7 +153,10 @@ fn pool_response_times(totals: &[AppTotals]) -> ResponseTimes {
     let mut pooled = ResponseTimes::default();
     let [percentiles @ .., max] = &mut pooled.percentiles;
     for (index, percentile) in percentiles.iter_mut().enumerate() {
-        *percentile = pool(Quantity::AppP99, runs.iter().filter_map(|run| run.percentiles[index]));
+        *percentile = pool(
+            Quantity::P99.with_subject(Subject::Application),
+            runs.iter().filter_map(|run| run.percentiles[index]),
+        );
     }
     *max = runs.iter().filter_map(ResponseTimes::max).reduce(|a, b| Estimate {
         is_lower_bound: a.is_lower_bound || b.is_lower_bound,

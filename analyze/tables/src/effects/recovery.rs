@@ -111,7 +111,7 @@ fn pooled_time(runs: &[&RunRecovery], time: fn(&RunRecovery) -> Option<RecoveryT
 /// Pools the times of repeats as the verdict does. The result is a lower bound if any of them is.
 pub(crate) fn pool_times(times: impl Iterator<Item = RecoveryTime>) -> Option<RecoveryTime> {
     let runs = times.map(|time| Estimate { is_lower_bound: time.s().is_none(), ..Estimate::exact(time.at_least_s()) });
-    pool(Quantity::Recovery, runs).map(|pooled| RecoveryTime::new(pooled.value, pooled.is_lower_bound))
+    pool(Quantity::RECOVERY, runs).map(|pooled| RecoveryTime::new(pooled.value, pooled.is_lower_bound))
 }
 
 fn median_value(runs: &[&RunRecovery], value: fn(&RunRecovery) -> Option<f64>) -> Option<f64> {

@@ -314,7 +314,7 @@ impl Measure {
             Self::Reelections => Entry::new("reelections", "re-elections", Unit::Count, EVENTS, Rank::Leadership),
             Self::Leaderless => Entry {
                 noun: "time without a leader",
-                ..Entry::new("leaderless", "no leader reported", Unit::Ms, LEADERSHIP_GAP, Rank::Leadership)
+                ..Entry::new("leaderless", "no leader", Unit::Ms, LEADERSHIP_GAP, Rank::Leadership)
             },
             Self::CatchUp => Entry {
                 noun: "time to catch up",
