@@ -158,6 +158,9 @@ pub enum Command {
         /// Check these SSH hosts instead of this machine
         #[arg(long, value_name = "HOST,...", value_delimiter = ',', value_parser = host_name)]
         hosts: Vec<String>,
+        /// Leave the helper image in the Docker engine, as a run does, and print its name
+        #[arg(long, conflicts_with = "hosts")]
+        keep_image: bool,
         /// The etcd of members.
         #[command(flatten)]
         etcd: EtcdOptions,

@@ -97,7 +97,7 @@ fn execute(command: &Command, credentials: &Credentials) -> Result<u8> {
             terminal::result_path(run)?;
             Ok(0)
         }
-        Command::Doctor { dir, hosts, etcd } if hosts.is_empty() => doctor::examine(dir, etcd),
+        Command::Doctor { dir, hosts, keep_image, etcd } if hosts.is_empty() => doctor::examine(dir, etcd, *keep_image),
         Command::Doctor { hosts, etcd, .. } => hosts::examine(hosts, etcd),
         Command::Hosts(HostsCommand::Clean { hosts }) => hosts::clean(hosts),
         Command::Up(typed) => up::up(typed, credentials),

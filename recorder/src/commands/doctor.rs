@@ -57,7 +57,7 @@ enum Finding {
 
 /// Prints all findings and returns the exit code: 0 when runs can be recorded here. Must be called while the process
 /// has a single thread.
-pub(crate) fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
+pub(crate) fn examine(place: &Path, options: &EtcdOptions, keep_image: bool) -> Result<u8> {
     let cpus = match std::thread::available_parallelism().map_or(1, std::num::NonZero::get) {
         1 => Finding::Missing(
             "only 1 CPU, shared by members, clients and the recorder; results will be unreliable".into(),
@@ -77,7 +77,7 @@ pub(crate) fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
     for (name, requirement, benefit) in OPTIONAL {
         print(name, &optional(requirement, benefit)?)?;
     }
-    let docker = match tried(|| engine(place))? {
+    let docker = match tried(|| engine(place, keep_image))? {
         Ok(engine) => Finding::Yes(engine),
         Err(error) => Finding::Missing(format!("{error}; Docker is optional, because the sandbox does not need it")),
     };
@@ -134,12 +134,17 @@ fn tried<T: Serialize + DeserializeOwned>(what: impl FnOnce() -> Result<T>) -> R
     subprocess::find_out(|| Ok(what().map_err(|error| error.one_line())))
 }
 
-/// Returns the Docker engine's version, once a helper has run as it does for a run. Leaves nothing in the engine.
-fn engine(results: &Path) -> Result<String> {
+/// Returns the Docker engine's version, once a helper has run as it does for a run.
+fn engine(results: &Path, keep_image: bool) -> Result<String> {
     super::block_on(async {
         let engine = Engine::connect().await?;
         let folder = data_dir::default_for(&existing(results)).join(data_dir::unique_name("probe"));
         let probe = async |image: &str| containers::mechanisms(&engine, image, &folder).await;
+        if keep_image {
+            let image = engine.ensure_helper_image(&recorder_path()?).await?;
+            probe(&image).await?;
+            return Ok(format!("engine {}, helper image {image}", engine.version()));
+        }
         engine.with_temporary_helper_image(&recorder_path()?, probe).await?;
         Ok(format!("engine {}", engine.version()))
     })
