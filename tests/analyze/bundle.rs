@@ -39,15 +39,7 @@ fn secrets_of_an_older_recording_are_masked_in_reports_and_bundles() {
 
     let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();
     assert!(report.contains("--discovery-password=***") && !report.contains("MadeUp"));
-    let archive = zstd::decode_all(std::fs::File::open(place.path().join("masked.tar.zst")).unwrap()).unwrap();
-    assert!(!String::from_utf8_lossy(&archive).contains("MadeUp"));
-    tar::Archive::new(&archive[..]).unpack(place.path()).unwrap();
-    // Its manifest no longer has secrets, so these are the rows as they are stored.
-    let copy = Recorded::only_one_in(&place.path().join("laggard-bundle/etcd_bench_results")).folder;
-    let mut rows = String::new();
-    run_folder::reader::each_app_row(&copy, |row| rows += &format!("{row:?}")).unwrap();
-    assert!(rows.contains("access denied for ***") && !rows.contains("MadeUp"), "{rows}");
-    assert_eq!(place.table("app masked.tar.zst"), place.table("app"));
+    assert_masked(&place, "access denied for ***");
     assert!(std::fs::read_to_string(original.manifest_json()).unwrap().contains("MadeUp"));
 }
 
@@ -61,14 +53,7 @@ fn values_of_an_older_application_are_omitted_from_bundles() {
     );
     run(&mut place.analyze("bundle --output masked.tar.zst")).expect_code(0);
 
-    let archive = zstd::decode_all(std::fs::File::open(place.path().join("masked.tar.zst")).unwrap()).unwrap();
-    assert!(!String::from_utf8_lossy(&archive).contains("MadeUp"));
-    tar::Archive::new(&archive[..]).unpack(place.path()).unwrap();
-    let copy = Recorded::only_one_in(&place.path().join("laggard-bundle/etcd_bench_results")).folder;
-    let mut rows = String::new();
-    run_folder::reader::each_app_row(&copy, |row| rows += &format!("{row:?}")).unwrap();
-    assert!(rows.contains("cannot use ***") && !rows.contains("MadeUp"), "{rows}");
-    assert_eq!(place.table("app masked.tar.zst"), place.table("app"));
+    assert_masked(&place, "cannot use ***");
 }
 
 #[test]
@@ -213,4 +198,18 @@ fn a_recording_of_format_8_opens_whole() {
     let kinds = run(query.arg("select kind, confirmed from faults order by kind"));
     assert_eq!(kinds.expect_code(0).stdout, "kind,confirmed\nread-burst,true\nwrite-burst,true\n");
     run(&mut place.analyze("check")).expect_code(0);
+}
+
+/// Checks that `masked.tar.zst` has no secret, has this error text in its rows, and gives the same table as the folder.
+#[track_caller]
+fn assert_masked(place: &Workplace, error: &str) {
+    let archive = zstd::decode_all(std::fs::File::open(place.path().join("masked.tar.zst")).unwrap()).unwrap();
+    assert!(!String::from_utf8_lossy(&archive).contains("MadeUp"));
+    tar::Archive::new(&archive[..]).unpack(place.path()).unwrap();
+    // Its manifest no longer has secrets, so these are the rows as they are stored.
+    let copy = Recorded::only_one_in(&place.path().join("laggard-bundle/etcd_bench_results")).folder;
+    let mut rows = String::new();
+    run_folder::reader::each_app_row(&copy, |row| rows += &format!("{row:?}")).unwrap();
+    assert!(rows.contains(error) && !rows.contains("MadeUp"), "{rows}");
+    assert_eq!(place.table("app masked.tar.zst"), place.table("app"));
 }

@@ -54,7 +54,8 @@ mod busy {
             // Removing these keys takes as much room as writing them.
             (4, "--value-size 1 --keys 15000 --key-distribution sequential --concurrency 64"),
         ] {
-            let (place, members) = (Workplace::new(), start(1, quota_mib * MIB));
+            let place = Workplace::new();
+            let members = start(1, quota_mib * MIB);
             let stopped = record(&place, &members, &format!("run x --duration 5m {load}")).expect_code(1);
             assert!(stopped.error().contains(NO_ROOM), "{load}: {}", stopped.stderr);
             assert_writable_and_clean(&members);
@@ -63,7 +64,8 @@ mod busy {
 
     #[test]
     fn burst_of_writes_stops_below_the_quota() {
-        let (place, members) = (Workplace::new(), start(1, 32 * MIB));
+        let place = Workplace::new();
+        let members = start(1, 32 * MIB);
         let mut command = place.recorder("run x --value-size 200kB --rate 1 --duration 60 --warm-up 0");
         command.args(["--endpoints", &members.typed(), "--do", "write-burst 32 target=m0 at=1s for=50s"]);
         let stopped = run(&mut command).expect_code(1);
@@ -74,7 +76,8 @@ mod busy {
 
 #[test]
 fn load_that_cannot_fit_is_refused_before_it_writes() {
-    let (place, members) = (Workplace::new(), start(1, 64 * MIB));
+    let place = Workplace::new();
+    let members = start(1, 64 * MIB);
     for (load, option) in [
         ("--value-size 1MB --rate 200", "--rate"),
         ("--value-size 1MB --pacing even --operations 200 --duration 1m", "--operations"),
@@ -91,7 +94,8 @@ fn load_that_cannot_fit_is_refused_before_it_writes() {
 
 #[test]
 fn repeat_without_room_stays_as_a_failed_run() {
-    let (place, members) = (Workplace::new(), start(1, 32 * MIB));
+    let place = Workplace::new();
+    let members = start(1, 32 * MIB);
     let options = "--value-size 100kB --rate 50 --duration 2 --warm-up 0 --repeat 5";
     let stopped = record(&place, &members, &format!("run x {options}")).expect_code(3);
     assert!(stopped.stderr.contains("stopped with 2 of 5 runs finished"), "{}", stopped.stderr);
@@ -103,7 +107,8 @@ fn repeat_without_room_stays_as_a_failed_run() {
 
 #[test]
 fn printed_commands_make_room_after_a_stop() {
-    let (place, members) = (Workplace::new(), start(1, 32 * MIB));
+    let place = Workplace::new();
+    let members = start(1, 32 * MIB);
     let stopped = record(&place, &members, "run x --value-size 100kB --duration 5m").expect_code(1);
     assert!(db_bytes(&members) > 24 * MIB, "the run stopped too early");
     let commands: Vec<_> = stopped.stderr.lines().filter(|line| line.contains("etcdctl --endpoints")).collect();
@@ -113,7 +118,8 @@ fn printed_commands_make_room_after_a_stop() {
 
 #[test]
 fn requests_that_reach_no_member_take_no_room() {
-    let (place, members) = (Workplace::new(), start(1, 16 * MIB));
+    let place = Workplace::new();
+    let members = start(1, 16 * MIB);
     let closed = format!("127.0.0.1:{}", free_port());
     let options = format!("--endpoints {},{closed} --attach {closed}", members.typed());
     let failed = run(&mut place.recorder(&format!("run x --value-size 1MB --concurrency 1 --duration 2 {options}")))
@@ -124,7 +130,8 @@ fn requests_that_reach_no_member_take_no_room() {
 
 #[test]
 fn run_fails_if_the_alarm_is_raised() {
-    let (place, members) = (Workplace::new(), start(1, 64 * MIB));
+    let place = Workplace::new();
+    let members = start(1, 64 * MIB);
     let mut command = place.recorder(&format!("run x --rate 20 --duration 5m --endpoints {}", members.typed()));
     let recorder = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     wait_until("the run writes", Duration::from_secs(30), || revision(&members) > 1);
@@ -142,7 +149,8 @@ fn run_fails_if_the_alarm_is_raised() {
 fn repeats_share_a_filling_that_is_removed_at_the_end() {
     let options = "--db-size 10MB --rate 20 --duration 0.5 --warm-up 0 --repeat 3";
     for command in ["run x", "sweep --fault none"] {
-        let (place, members) = (Workplace::new(), start(1, 64 * MIB));
+        let place = Workplace::new();
+        let members = start(1, 64 * MIB);
         record(&place, &members, &format!("{command} {options}")).expect_code(0);
         assert!(RunFolder::list(&place.results()).unwrap().len() >= 3);
         let bytes = db_bytes(&members);
@@ -153,7 +161,8 @@ fn repeats_share_a_filling_that_is_removed_at_the_end() {
 
 #[test]
 fn faults_clear_removes_the_keys_of_a_killed_recorder() {
-    let (place, members) = (Workplace::new(), start(1, 64 * MIB));
+    let place = Workplace::new();
+    let members = start(1, 64 * MIB);
     let mut command = place.recorder(&format!("run x --rate 20 --duration 5m --endpoints {}", members.typed()));
     let mut killed = command.stderr(Stdio::null()).spawn().unwrap();
     wait_until("the run writes", Duration::from_secs(30), || revision(&members) > 1);

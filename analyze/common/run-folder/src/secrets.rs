@@ -53,6 +53,8 @@ pub struct Secrets {
     reserved: BTreeSet<String>,
     /// The values of applications, by their fingerprints.
     omitted: BTreeMap<String, Values>,
+    /// The parts of these values that a program may quote. They are searched for in every error text.
+    quotable: BTreeSet<String>,
 }
 
 impl Secrets {
@@ -171,17 +173,8 @@ impl Secrets {
         mask_all(text, self.omitted_parts())
     }
 
-    /// Returns what a program may quote from omitted values: a line, the value of its setting, or a word that is no prose.
     fn omitted_parts(&self) -> impl Iterator<Item = &str> {
-        let lines = self.omitted.values().flat_map(Values::texts).flat_map(str::lines);
-        let parts = lines.flat_map(|line| {
-            let setting =
-                line.split_once(['=', ':']).map(|(_, value)| value.trim().trim_matches(['"', '\'', ',', ';']));
-            let words = line.split(|character: char| character.is_whitespace() || "\"',;<>".contains(character));
-            let codes = words.filter(|word| word.contains(|character: char| character.is_ascii_digit()));
-            iter::once(line.trim()).chain(setting).chain(codes)
-        });
-        parts.filter(|part| part.len() >= VALUE_BYTES_MIN)
+        self.quotable.iter().map(String::as_str)
     }
 
     /// Replaces these parts of a text with placeholders, except where they already have one.

@@ -219,7 +219,7 @@ pub(super) fn littles_law(
     }
 }
 
-/// Returns the samples that show the cluster's progress, ordered by time: those of members that had kept up. A member
+/// Returns the samples of members that had kept up, ordered by time. They show the cluster's progress. A member
 /// had not if any request that was sent before its response returned a higher value.
 fn leading_points(points: &[Point], counter: Counter) -> Vec<&Point> {
     let of_counter = points.iter().filter(|point| point.counter == counter);

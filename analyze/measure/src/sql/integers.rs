@@ -86,7 +86,7 @@ pub(super) fn to_int64(numbers: &Column) -> PolarsResult<Column> {
     )
 }
 
-/// A division by zero becomes null, as that of integers does.
+/// A division by zero becomes null, as it does for integers.
 fn quotient_to_integer(quotients: Column) -> PolarsResult<Column> {
     let quotients = quotients.cast(&DataType::Float64)?;
     to_int64(&quotients.f64()?.apply(|quotient| quotient.filter(|value| value.is_finite())).into_column())

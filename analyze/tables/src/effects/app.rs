@@ -147,7 +147,7 @@ fn duration_s(length_ns: Option<i64>, is_lower_bound: bool) -> Option<Estimate> 
     Some(Estimate { is_lower_bound, ..Estimate::exact(seconds(length_ns?)) })
 }
 
-/// Pools each percentile of the runs. The maximum is that of all their requests.
+/// Pools each percentile of the runs. The maximum is taken over all their requests.
 fn pool_response_times(totals: &[AppTotals]) -> ResponseTimes {
     let runs: Vec<ResponseTimes> = totals.iter().map(|run| run.requests.response_times()).collect();
     let mut pooled = ResponseTimes::default();

@@ -85,8 +85,10 @@ fn every_command_treats_a_bundle_like_its_folder() {
         let place = Place::empty();
         small_sweep(&place.results(), "20270115_080000_slow", 2, 0);
         let mut runs = RunFolder::list(&place.results()).unwrap();
-        for run in runs.iter().filter(|_| !is_sweep) {
-            run_folder::Manifest { sweep: None, ..run.manifest().unwrap() }.write(&run.manifest_json()).unwrap();
+        if !is_sweep {
+            for run in &runs {
+                run_folder::Manifest { sweep: None, ..run.manifest().unwrap() }.write(&run.manifest_json()).unwrap();
+            }
         }
         // The first repeat stays whole.
         let second = &mut runs[5..];

@@ -46,7 +46,7 @@ impl WriteBudget {
         *ledger = Ledger { limit_bytes, other_bytes, sent_bytes: 0 };
     }
 
-    /// Counts a write that is about to be sent. Never returns if it might not fit: whoever runs the writer waits for
+    /// Counts a write that is about to be sent. Never returns if it might not fit: the writer's owner waits for
     /// [`super::Cluster::run_out_of_room`] concurrently, and then stops it.
     pub async fn spend(&self, bytes: u64) {
         if !self.try_spend(bytes) {

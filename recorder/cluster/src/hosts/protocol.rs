@@ -54,7 +54,7 @@ pub struct HostFacts {
 pub(super) enum Request {
     /// The host's clocks, and the state of its member: [`HostState`].
     State,
-    /// Tell whoever connects to these addresses where the connection comes from, until the next request for the member.
+    /// Tell each client of these addresses where its connection comes from, until the next request for the member.
     EchoSources(Vec<SocketAddr>),
     /// Connect to another host's echo. The answer is the address that it reports, if it can be reached.
     FindSource(SocketAddr),

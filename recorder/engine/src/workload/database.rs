@@ -31,7 +31,7 @@ const HELD_PERCENT: u64 = 90;
 /// Digits of a key's number.
 const KEY_DIGITS: usize = 8;
 
-/// Returns the prefix of the filled keys, given that of all the run's keys.
+/// Returns the prefix of the filled keys, given the prefix of all the run's keys.
 pub fn key_prefix(run_prefix: &str) -> String {
     format!("{run_prefix}fill/")
 }

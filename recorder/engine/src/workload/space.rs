@@ -42,12 +42,11 @@ fn total_weight(&Mix { put, get, get_serializable, txn, delete, list }: &Mix) ->
 /// Returns `None` for a closed loop that runs for a time. A closed loop's warm-up is not counted for the same reason.
 fn count_requests(workload: &WorkloadSpec) -> Option<f64> {
     let operations = workload.operations.map(|operations| operations as f64);
-    let even_rate_per_s = operations
-        .zip(workload.duration_ms)
-        .filter(|_| workload.pacing == Pacing::Even)
-        .map(|(operations, ms)| operations * 1000.0 / ms as f64);
-    let Some(rate_per_s) = workload.rate_per_s.or(even_rate_per_s) else {
-        return operations.filter(|_| workload.duration_ms.is_none());
+    let rate_per_s = match (workload.rate_per_s, workload.duration_ms) {
+        (Some(rate_per_s), _) => rate_per_s,
+        (None, Some(ms)) if workload.pacing == Pacing::Even => operations? * 1000.0 / ms as f64,
+        (None, Some(_)) => return None,
+        (None, None) => return operations,
     };
     let due_within = |ms: u64| rate_per_s * ms as f64 / 1000.0;
     let measured = operations.into_iter().chain(workload.duration_ms.map(due_within)).reduce(f64::min)?;
@@ -68,8 +67,10 @@ pub(crate) fn reserve_bytes(spec: &RunSpec) -> u64 {
     let mut largest_write_bytes = 0;
     let mut removal_bytes = 0;
     if workload.filled || workload.mix.put > 0 || workload.mix.txn > 0 || has_burst {
-        let requests = count_requests(workload).filter(|_| !workload.filled).unwrap_or(f64::INFINITY);
-        let keys = requests.min(workload.keys.into()) as u64;
+        let keys = match count_requests(workload) {
+            Some(requests) if !workload.filled => (requests as u64).min(workload.keys.into()),
+            _ => workload.keys.into(),
+        };
         largest_write_bytes = request_bytes(workload, Kind::Put);
         removal_bytes = keys * request_bytes(workload, Kind::Delete);
     }

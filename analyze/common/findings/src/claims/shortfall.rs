@@ -34,7 +34,7 @@ impl<'a> Shortfall<'a> {
 /// Many requests were answered only because the fault ended, so that their times say little about a longer one.
 #[derive(Debug, Clone, Copy)]
 pub struct LateResponses {
-    /// Their share, in the runs that had many.
+    /// Their mean share in the runs that had any.
     pub(crate) share: f64,
     /// Whether some run had enough of them for a sentence.
     is_large: bool,

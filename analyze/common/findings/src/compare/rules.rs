@@ -341,7 +341,7 @@ impl Sides {
         let is_within_margin = interval.is_some_and(|(low, high)| low >= -margin && high <= margin);
         let stands_out = contrast.as_ref().is_some_and(|pooled| pooled.exceeds_measured_variation(self.is_closed_loop));
 
-        let is_worse = (ratio > 1.0) != (self.quantity.is_lower_worse());
+        let is_worse = (ratio > 1.0) != self.quantity.is_lower_worse();
         let is_shifted = !is_after && self.is_shifted(level, reference);
         let answer = if let Some(doubt) = self.bias(level, reference, ratio, is_within_margin) {
             Answer::cannot_tell(doubt)
@@ -404,7 +404,7 @@ impl Sides {
             if (margin..limit).contains(&most) {
                 return self.finding(Answer::cannot_tell(Doubt::WithinNoise));
             }
-            let floor = if !self.quantity.is_measured_again() { STALL_MS_MIN } else { STALL_AFTER_MS_MIN };
+            let floor = if self.quantity.is_measured_again() { STALL_AFTER_MS_MIN } else { STALL_MS_MIN };
             if most <= margin && least > limit.max(floor) {
                 return self.finding(Answer::cannot_tell(Doubt::ShortStall)).with_sign_of_harm(true);
             }

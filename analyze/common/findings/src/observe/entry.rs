@@ -6,7 +6,7 @@ use super::quantity::{Period, Subject};
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Entry {
     pub(super) name: Name,
-    /// Its name next to that of another subject or period, as in `app p99`.
+    /// Its name when another subject or period is added, as in `app p99`.
     pub(super) short: Name,
     /// Its name in a sentence. A title is often no noun.
     pub(super) noun: &'static str,

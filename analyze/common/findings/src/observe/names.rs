@@ -1,4 +1,4 @@
-//! Composes the names of a quantity from those of its measure, its subject and its period.
+//! Composes the names of a quantity from its measure, its subject and its period.
 
 use super::catalogue::Measure;
 use super::quantity::{Period, Quantity, Subject};

@@ -230,16 +230,17 @@ impl Quantity {
 
     /// Returns the quantile of requests' response times that it is, if any.
     pub(crate) fn quantile(self) -> Option<f64> {
-        self.measure.entry().quantile.filter(|_| self.is_about_requests())
+        if self.is_about_requests() { self.measure.entry().quantile } else { None }
+    }
+
+    fn sort_key(self) -> (Rank, Rank, Measure, Period, Subject) {
+        (self.rank(), self.inner_rank(), self.measure, self.period, self.subject)
     }
 }
 
 impl Ord for Quantity {
     fn cmp(&self, other: &Self) -> Ordering {
-        let key = |quantity: &Self| {
-            (quantity.rank(), quantity.inner_rank(), quantity.measure, quantity.period, quantity.subject)
-        };
-        key(self).cmp(&key(other))
+        self.sort_key().cmp(&other.sort_key())
     }
 }
 

@@ -145,10 +145,10 @@ fn about_requests(finding: &Finding, level: &Level, vocabulary: Vocabulary<'_>) 
     let quantity = finding.quantity;
     let is_app = quantity.is_app();
     let request = if is_app { "application request" } else { vocabulary.operation() };
-    let when = if !quantity.is_measured_again() {
-        when(level, vocabulary.noun)
-    } else {
+    let when = if quantity.is_measured_again() {
         format!(" after the {}", vocabulary.noun)
+    } else {
+        when(level, vocabulary.noun)
     };
     let share = numbers::level(quantity, level);
     let why = main_reason(level).map_or(String::new(), |reason| format!(" ({reason})"));
@@ -183,7 +183,7 @@ fn about_requests(finding: &Finding, level: &Level, vocabulary: Vocabulary<'_>) 
         Measure::P90 => format!("the slowest 10 % of {request}s took {change}"),
         Measure::Throughput => format!("the application's throughput was {change}"),
         Measure::Slowest => {
-            let sent = if !quantity.is_measured_again() { "" } else { " sent" };
+            let sent = if quantity.is_measured_again() { " sent" } else { "" };
             let usual = finding.reference.as_ref().map(|usual| numbers::value(quantity.unit(), usual.range().1));
             format!(
                 "the slowest {request}{sent}{when} took {longest}{}",

@@ -33,7 +33,7 @@ impl Values {
         Self(tables(&mut app.clone()).map(std::mem::take).collect())
     }
 
-    pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
+    fn texts(&self) -> impl Iterator<Item = &str> {
         self.0.iter().flat_map(BTreeMap::values).map(String::as_str)
     }
 
@@ -62,6 +62,14 @@ fn tables(app: &mut AppSpec) -> impl Iterator<Item = &mut BTreeMap<String, Strin
     tables.into_iter().filter(|table| !table.is_empty())
 }
 
+/// Returns what a program may quote from a line: all of it, the value of its setting, or a word with a digit.
+fn quotable_parts(line: &str) -> impl Iterator<Item = &str> {
+    let setting = line.split_once(['=', ':']).map(|(_, value)| value.trim().trim_matches(['"', '\'', ',', ';']));
+    let words = line.split(|character: char| character.is_whitespace() || "\"',;<>".contains(character));
+    let codes = words.filter(|word| word.contains(|character: char| character.is_ascii_digit()));
+    std::iter::once(line.trim()).chain(setting).chain(codes).filter(|part| part.len() >= super::VALUE_BYTES_MIN)
+}
+
 /// Remembers its results, because the hash is slow, and all runs of a sweep need the same one.
 fn hash(content: String, salt: String) -> u32 {
     static RESULTS: Mutex<BTreeMap<(String, String), u32>> = Mutex::new(BTreeMap::new());
@@ -85,7 +93,7 @@ pub fn fingerprint(app: &AppSpec) -> Option<String> {
 }
 
 impl Secrets {
-    /// Replaces an application's values with their fingerprint, unless they are those of a shipped application.
+    /// Replaces an application's values with their fingerprint, unless a shipped application has the same values.
     pub(super) fn omit_values(&mut self, app: &mut AppSpec) {
         let values = Values::from_app(app);
         if values.0.is_empty() || fingerprint(app).is_some() || SHIPPED_VALUES.contains(&values) {
@@ -95,6 +103,7 @@ impl Secrets {
         for value in tables(app).flat_map(BTreeMap::values_mut) {
             *value = format!("{{omitted.{fingerprint}}}");
         }
+        self.quotable.extend(values.texts().flat_map(str::lines).flat_map(quotable_parts).map(str::to_owned));
         self.omitted.entry(fingerprint).or_insert(values);
     }
 
