@@ -9,6 +9,7 @@ mod contrast;
 pub mod design;
 mod finding;
 mod harm;
+mod interval;
 pub mod overview;
 mod pinned;
 mod rules;

@@ -223,6 +223,7 @@ fn findings_agree_with_the_experiments() {
     missing_samples_are_unknown_and_not_none();
     intervals_cover_at_their_stated_rate();
     an_interval_is_no_wider_than_the_spread_of_its_runs_requires();
+    answers_can_be_read_from_their_intervals();
     identical_variants_rarely_differ();
     three_repeats_name_the_worse_variant_and_the_reason();
     harm_is_ranked_from_wrong_answers_to_the_median();
@@ -348,6 +349,18 @@ fn an_interval_is_no_wider_than_the_spread_of_its_runs_requires() {
     }
 }
 
+fn answers_can_be_read_from_their_intervals() {
+    let findings: Vec<_> = EXPERIMENTS.iter().flat_map(|experiment| &experiment.findings).collect();
+    for finding in &findings {
+        let Some((low, high)) = finding.ratio_interval() else { continue };
+        let ratio = finding.ratio.unwrap().value;
+        let suggests_change = (low > 1.0 || high < 1.0) && !(1.0 / MARGIN..=MARGIN).contains(&ratio);
+        assert!((low..=high).contains(&ratio), "{finding:?}");
+        assert_eq!(finding.answer.is_change(), suggests_change, "{finding:?}");
+    }
+    assert!(findings.iter().any(|finding| finding.has_extended_interval()));
+}
+
 fn both_ways(one: &[Observations], other: &[Observations]) -> [Variants; 2] {
     [("new", "old", one, other), ("old", "new", other, one)].map(|(name, other_name, runs, others)| Variants {
         name: name.to_owned(),
@@ -396,6 +409,7 @@ fn two_runs_with_a_large_effect_each_are_reported_with_their_range() {
     };
     let findings = assess(&[phase(75.0), phase(192.0)], Reference::Paired(&[phase(4.0), phase(4.0)]), |_| None);
     assert_eq!(findings[0].answer, Answer::Worse(Certainty::EveryRun));
+    assert_eq!(findings[0].ratio_interval(), Some((18.75, 48.0)));
     assert_eq!(fault_headline(&findings), "With a slow member, the median put took 120 ms instead of 4.0 ms.");
     assert!(describe(&findings[0]).contains("in each of 2 runs: 75 to 192 ms"));
 }

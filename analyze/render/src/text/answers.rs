@@ -9,6 +9,11 @@ use findings::{Answer, Doubt, Finding, IntervalKind};
 
 use crate::output::text::{MISSING, TextTable};
 
+const NOTE_EXTENDED: &str = "an interval is extended to 1 until the change is certain";
+
+/// Explains the intervals of a table that has no column for remarks.
+pub(super) const NOTE_INTERVALS: &str = "intervals are extended to 1 until a change is certain; if each run shows a large one, they are the range of the runs";
+
 /// Formats the interval of a ratio, in parentheses if it covers only the recorded run.
 pub(super) fn interval(finding: &Finding) -> String {
     let Some((low, high)) = finding.ratio_interval() else { return MISSING.to_owned() };
@@ -41,6 +46,9 @@ pub(super) fn explain(text: &mut TextTable, findings: &[&Finding]) {
     let doubts: BTreeSet<_> = findings.iter().filter_map(|finding| finding.answer.doubt()).map(Doubt::as_str).collect();
     if !doubts.is_empty() {
         text.legend(&format!("cannot tell: {}", doubts.into_iter().collect::<Vec<_>>().join(", or ")));
+    }
+    if findings.iter().any(|finding| finding.has_extended_interval()) {
+        text.legend(NOTE_EXTENDED);
     }
     let remarks: BTreeSet<_> = findings.iter().copied().filter_map(remark).collect();
     for (remark, meaning) in REMARKS {

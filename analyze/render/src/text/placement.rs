@@ -62,6 +62,10 @@ fn add_legends(text: &mut TextTable, rows: &[PlacementRow]) {
     text.legend(
         "~: the verdict found no change; ?: it cannot tell, or there are too few operations; see `analyze delta`",
     );
+    let mut findings = rows.iter().flat_map(|row| TIMES.map(|(metric, _)| &row.time(metric).finding));
+    if findings.any(Finding::has_adjusted_interval) {
+        text.legend(answers::NOTE_INTERVALS);
+    }
     if rows.iter().any(|row| row.response_due_bound_from.is_some()) {
         text.legend(NOTE_BOUND);
     }

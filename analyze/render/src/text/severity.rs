@@ -40,6 +40,9 @@ pub fn table(severity: &[SeverityRow]) -> TextTable {
         "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
     );
     text.legend("~: the verdict found no change; ?: it cannot tell; !: a milder fault did clearly more harm");
+    if severity.iter().any(|row| row.has_adjusted_interval) {
+        text.legend(super::answers::NOTE_INTERVALS);
+    }
     if severity.iter().any(|row| row.curve.is_fixed_rate()) {
         text.note(FIXED_RATE_NOTE);
     }

@@ -46,12 +46,12 @@ table_row! {
         ratio: Option<f64>, "factor",
             "the measured value divided by the value it is compared against (column \"reference\"); latency and \
              throughput only";
-        ratio_low: Option<f64>, "factor", "lower bound of the 95 % interval of the latency or throughput ratio";
-        ratio_high: Option<f64>, "factor", "upper bound of the 95 % interval of the latency or throughput ratio";
+        ratio_low: Option<f64>, "factor", "lower end of the ratio's interval, as in delta";
+        ratio_high: Option<f64>, "factor", "upper end of the ratio's interval";
         runs: u64, "count", "number of runs in which the quantity was measured";
         text: String, "text", "the finding as a line of text";
         remark: Option<String>, "text",
-            "in a word or two, why the answer is not the one that the ratio and its interval suggest";
+            "in a word or two, what the answer rests on if its interval does not show that";
     }
 }
 
@@ -70,7 +70,7 @@ fn row(subject: &str, sweep: Option<&str>, rank: u64, finding: &Finding) -> Find
     let level = finding.level.as_ref();
     let (value_low, value_high) = level.and_then(|level| level.interval).unzip();
     let (value_min, value_max) = level.map(Level::range).unzip();
-    let (ratio_low, ratio_high) = finding.ratio.and_then(|ratio| ratio.interval).unzip();
+    let (ratio_low, ratio_high) = finding.ratio_interval().unzip();
     let (reason, more_repeats) = match finding.answer {
         Answer::CannotTell { doubt, more_repeats } => (Some(doubt.as_str()), more_repeats.map(u64::from)),
         _ => (None, None),

@@ -55,6 +55,9 @@ struct Point {
     /// Absent where one of the runs has no ratio, or a ratio of 0, which has no logarithm: a made-up number in its
     /// place would determine the crossings.
     loss: Option<Contrast>,
+    /// See [`Finding::ratio_interval`].
+    ratio_interval: Option<(f64, f64)>,
+    has_adjusted_interval: bool,
     /// Whether the loss is only a lower bound.
     is_bound: bool,
     /// Runs that acknowledged nothing.
@@ -173,6 +176,8 @@ fn point(runs: &[&RunAnalysis], metric: Metric, finding: &Finding) -> Point {
         leader_changes: count_leader_changes(runs),
         level: finding.level.as_ref().map(|level| level.value),
         loss: if metric == Metric::Throughput { contrast.map(Contrast::negate) } else { contrast },
+        ratio_interval: finding.ratio_interval(),
+        has_adjusted_interval: finding.has_adjusted_interval(),
         is_bound: finding.is_lower_bound(),
         lost: values.filter(|&value| value == 0.0).count(),
         noise: finding.noise,

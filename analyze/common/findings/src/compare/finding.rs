@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use stats::intervals::{Bounded, mean};
 
-use crate::compare::{Against, Contrast, IntervalKind, Split, contrast};
+use crate::compare::{Against, Contrast, Split, contrast};
 use crate::observe::entry::Scale;
 use crate::observe::{Moments, Observation, Quantity, Rate, Unit};
 
@@ -20,7 +20,8 @@ pub struct Finding {
     pub level: Option<Level>,
     /// What it is compared with: before the fault, the baselines, or the other variant.
     pub reference: Option<Level>,
-    /// Level by reference with its 95 % interval, for latencies and throughput.
+    /// Level by reference with its 95 % confidence interval, for latencies and throughput. Readers get
+    /// [`Self::ratio_interval`].
     pub ratio: Option<Bounded>,
     /// The largest ratio that runs without a fault show, as a factor above 1.
     pub noise: Option<f64>,
@@ -276,6 +277,17 @@ impl Level {
         (self.values().fold(f64::INFINITY, f64::min), self.values().fold(0.0, f64::max))
     }
 
+    /// Returns the lowest and the highest ratio of a run to its own reference or, if they are not paired, to any.
+    pub(super) fn ratio_range(&self, reference: &Self, is_paired: bool) -> (f64, f64) {
+        if is_paired {
+            let ratios = self.values().zip(reference.values()).map(|(value, usual)| value / usual);
+            return ratios.fold((f64::INFINITY, 0.0), |(low, high), ratio| (ratio.min(low), ratio.max(high)));
+        }
+        let (least, most) = self.range();
+        let (reference_least, reference_most) = reference.range();
+        (least / reference_most, most / reference_least)
+    }
+
     /// Returns the number of runs that measured the quantity.
     pub fn runs(&self) -> usize {
         self.observations.len()
@@ -381,17 +393,6 @@ impl Finding {
     /// Returns the ratio, unless its reference is only a lower bound.
     pub fn known_ratio(&self) -> Option<Bounded> {
         self.ratio.filter(|_| !self.reference.as_ref().is_some_and(Level::is_lower_bound))
-    }
-
-    /// Returns the interval of [`Self::known_ratio`].
-    pub fn ratio_interval(&self) -> Option<(f64, f64)> {
-        self.known_ratio()?.interval
-    }
-
-    /// Returns what [`Self::ratio_interval`] covers.
-    pub fn interval_kind(&self) -> Option<IntervalKind> {
-        self.ratio_interval()?;
-        IntervalKind::from_contrast(&self.contrast(contrast::Scale::Logarithm)?)
     }
 
     /// Returns the mean difference from the reference on a scale; `None` without an exact reference.

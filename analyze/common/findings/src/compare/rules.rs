@@ -322,8 +322,6 @@ impl Sides {
             let answer = self.judge_standstill(level, reference);
             return self.finding(answer);
         }
-        let logs: Vec<f64> = level.values().map(f64::ln).collect();
-        let reference_logs: Vec<f64> = reference.values().map(f64::ln).collect();
         let contrast = self.contrast(contrast::Scale::Logarithm);
         let test = contrast.as_ref().and_then(Contrast::test);
         let interval = contrast.as_ref().and_then(Contrast::interval);
@@ -337,7 +335,8 @@ impl Sides {
             None => interval.is_some_and(|(low, high)| low > margin || high < -margin),
         };
         let large = large[runs.min(RUNS_MIN) - 1].max(rule.margin);
-        let is_shown_by_every_run = self.smallest_effect(&logs, &reference_logs) >= large.ln();
+        let (lowest, highest) = level.ratio_range(reference, self.is_paired);
+        let is_shown_by_every_run = lowest >= large || highest <= 1.0 / large;
         let is_within_margin = interval.is_some_and(|(low, high)| low >= -margin && high <= margin);
         let stands_out = contrast.as_ref().is_some_and(|pooled| pooled.exceeds_measured_variation(self.is_closed_loop));
 
@@ -430,17 +429,6 @@ impl Sides {
     fn contrast(&self, scale: contrast::Scale) -> Option<Contrast> {
         let (level, reference) = self.both().ok()?;
         level.contrast(Some(reference), self.is_paired, scale)
-    }
-
-    /// Returns the size of the smallest effect that any run shows; negative if the runs disagree in direction.
-    fn smallest_effect(&self, values: &[f64], references: &[f64]) -> f64 {
-        let effects: Vec<f64> = if self.is_paired {
-            values.iter().zip(references).map(|(value, reference)| value - reference).collect()
-        } else {
-            values.iter().flat_map(|value| references.iter().map(move |reference| value - reference)).collect()
-        };
-        let lowest = effects.iter().copied().fold(f64::INFINITY, f64::min);
-        lowest.max(-effects.iter().copied().fold(f64::NEG_INFINITY, f64::max))
     }
 
     /// Returns why the measured ratio could be an artefact. A value that is too low hides a rise, and one that is too

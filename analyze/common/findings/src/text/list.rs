@@ -88,7 +88,7 @@ fn sizes(finding: &Finding) -> String {
         (finding.known_ratio().filter(|_| !level.is_lower_bound()), finding.answer.certainty())
     {
         text += &format!(", {}", factor(ratio.value));
-        if let Some((low, high)) = ratio.interval {
+        if let Some((low, high)) = finding.ratio_interval() {
             text += &format!(" (95 % interval {} to {})", factor(low), factor(high));
         }
     }

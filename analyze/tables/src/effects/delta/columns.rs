@@ -21,14 +21,15 @@ table_row! {
         ratio as "{ratio}_ratio": Option<f64>, "factor",
             "the metric divided by its reference; null if that is 0 or a lower bound";
         ratio_low as "{ratio}_ratio_low": Option<f64>, "factor",
-            "lower 95 % confidence limit of the ratio: between repeats, or within a run that is compared with itself";
-        ratio_high as "{ratio}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
+            "lower end of the ratio's 95 % interval, which is extended to 1 until a change is certain. With the remark \
+             \"range of runs\", the lowest ratio of a run";
+        ratio_high as "{ratio}_ratio_high": Option<f64>, "factor", "upper end of that interval";
         answer as "{metric}_answer": Answer, "text",
             "the verdict's answer: worse, better, unchanged or cannot tell; for throughput at a fixed rate: worse, fell \
              short or kept up";
         reason as "{metric}_reason": Option<Doubt>, "text", "why the answer is \"cannot tell\"";
         remark as "{metric}_remark": Option<String>, "text",
-            "in a word or two, why the answer is not the one that the ratio and its interval suggest";
+            "in a word or two, what the answer rests on if its interval does not show that";
         after as "{metric}_after": Option<f64>, "as its name says", "the metric after the fault";
         #[wide] noise as "{ratio}_noise": Option<f64>, "factor",
             "normal variation: the largest change, up or down, seen without a real fault";

@@ -282,6 +282,8 @@ mod tests {
             leader_changes: 0,
             level: None,
             loss: Some(Contrast { difference: loss, spreads, within: Some((loss - 0.1, loss + 0.1)) }),
+            ratio_interval: None,
+            has_adjusted_interval: false,
             is_bound: false,
             lost: 0,
             answer: Answer::KeptUp,

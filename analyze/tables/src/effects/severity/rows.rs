@@ -4,7 +4,7 @@ use analyze_measure::model::Analysis;
 use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::table_row;
 use findings::design::RatioTo;
-use findings::{Answer, Contrast, Doubt, IntervalKind};
+use findings::{Answer, Doubt, IntervalKind};
 
 use super::{Curve, curves, percent, ratio};
 
@@ -45,8 +45,8 @@ table_row! {
             "the metric divided by its no-fault value, geometric mean over runs; null if any is missing or 0";
         is_at_least: bool, "yes/no",
             "whether the ratio is a lower bound, because the percentile falls among unacknowledged operations";
-        ratio_low: Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
-        ratio_high: Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
+        ratio_low: Option<f64>, "factor", "lower end of the ratio's interval, as in delta";
+        ratio_high: Option<f64>, "factor", "upper end of the ratio's interval";
         interval: Option<IntervalKind>, "text",
             "confidence interval type, if any: between-run, or within-run with only one run";
         degradation_percent: Option<f64>, "percent",
@@ -58,6 +58,10 @@ table_row! {
             "whether this fault clearly cost less performance than a milder one; null if unknown";
         kept_rate: Option<bool>, "yes/no",
             "whether all runs kept their fixed rate, so that throughput says nothing about capacity; null in a closed loop";
+    }
+    unprinted {
+        /// See [`findings::Finding::has_adjusted_interval`].
+        has_adjusted_interval: bool,
     }
 }
 
@@ -85,8 +89,7 @@ pub fn rows(analysis: &Analysis, metrics: &[Metric]) -> Vec<SeverityRow> {
 fn row(curve: &Curve, at: usize) -> SeverityRow {
     let (point, metric) = (&curve.points[at], curve.name.metric);
     let loss = point.loss_value();
-    let interval = point.loss.as_ref().and_then(Contrast::interval).filter(|_| !point.is_bound);
-    let ends = interval.map(|(low, high)| (ratio(metric, low), ratio(metric, high)));
+    let (ratio_low, ratio_high) = point.ratio_interval.unzip();
     SeverityRow {
         curve: curve.name.clone(),
         fault_value: point.value,
@@ -97,14 +100,15 @@ fn row(curve: &Curve, at: usize) -> SeverityRow {
         value: point.level,
         ratio: loss.map(|loss| ratio(metric, loss)),
         is_at_least: point.is_bound,
-        ratio_low: ends.map(|(a, b)| a.min(b)),
-        ratio_high: ends.map(|(a, b)| a.max(b)),
-        interval: point.loss.as_ref().and_then(IntervalKind::from_contrast).filter(|_| interval.is_some()),
+        ratio_low,
+        ratio_high,
+        interval: point.ratio_interval.and(point.loss.as_ref()).and_then(IntervalKind::from_contrast),
         degradation_percent: loss.map(percent),
         answer: point.answer,
         reason: point.answer.doubt(),
         noise: point.noise,
         is_reversal: curve.is_reversal(at),
         kept_rate: point.kept_rate,
+        has_adjusted_interval: point.has_adjusted_interval,
     }
 }
