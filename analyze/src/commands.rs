@@ -36,7 +36,6 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use analyze_measure::model::{Analysis, Needs};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::bundle::Session;
 use analyze_read::load::Selection;
@@ -57,6 +56,7 @@ pub use delta::Delta;
 pub use detection::Detection;
 pub use diagnose::{RenderedDiagnosis, diagnose};
 pub use etcd::Etcd;
+use findings::Quantity;
 pub use gate::Gate;
 pub use latency::Latency;
 pub use operations::operations;
@@ -331,16 +331,18 @@ fn load_ratios(selection: &Selection, needs: &Needs, messages: &mut Messages) ->
 }
 
 /// Looks up metrics by the names of their columns, or by their names in rules.
-fn find_metrics<T: Copy + ToString>(names: &[String], known: &[T]) -> Result<Vec<T>> {
+fn find_metrics(names: &[String], known: &[Quantity]) -> Result<Vec<Quantity>> {
     let found = names.iter().map(|name| {
-        let column = Metric::from_short_name(name).map_or(name.as_str(), |metric| metric.column());
-        known.iter().copied().find(|metric| metric.to_string() == column).ok_or_else(|| {
-            let names: Vec<_> = known.iter().map(T::to_string).collect();
-            let problem = format!("unknown metric\nhint: use one of {}", names.join(", "));
-            Error::invalid_value(OptionName::Metric, name, problem)
-        })
+        let rule_name = name.trim_end_matches("_ms").replace('.', "_");
+        let metric = known.iter().find(|metric| metric.column() == *name || metric.rule_names().contains(&&*rule_name));
+        metric.copied().ok_or_else(|| unknown_metric(name, known.iter().map(|metric| metric.column())))
     });
     found.collect()
+}
+
+fn unknown_metric(name: &str, known: impl Iterator<Item = String>) -> Error {
+    let problem = format!("unknown metric\nhint: use one of {}", known.collect::<Vec<_>>().join(", "));
+    Error::invalid_value(OptionName::Metric, name, problem)
 }
 
 /// Runs a command. Its data are written; everything else is in the returned messages.

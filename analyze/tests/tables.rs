@@ -3,12 +3,12 @@
 use std::sync::LazyLock;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::summary::Summary;
 use analyze_measure::per_run::time_bins::Bins;
 use analyze_measure::per_run::{latency, throughput};
 use analyze_read::load::{Factors, Listed, RunInfo};
 use analyze_tables::effects::delta;
+use findings::Quantity;
 use findings::bootstrap::Bootstrap;
 use findings::design::Condition;
 use findings::recording::Recording;
@@ -186,7 +186,7 @@ fn whole_run_phases() -> Phases {
 }
 
 fn delta_frame(runs: &[RunAnalysis], pooling: Pooling) -> DataFrame {
-    let metrics: Vec<_> = Metric::with_findings().collect();
+    let metrics: Vec<_> = Quantity::METRICS.into_iter().collect();
     delta::frame(&delta::rows(&model(runs), pooling, &metrics), pooling, &metrics).expect("a frame")
 }
 

@@ -15,7 +15,6 @@ pub mod group_by;
 pub(crate) mod groups;
 pub mod interrupted;
 pub mod latency;
-pub mod metric;
 pub(crate) mod phase_groups;
 mod ranks;
 pub mod recovery;

@@ -26,7 +26,7 @@ pub struct DocumentedTable {
     /// What a row stands for.
     pub row: &'static str,
     /// The names that each placeholder stands for.
-    pub placeholders: Vec<(&'static str, Vec<&'static str>)>,
+    pub placeholders: Vec<(&'static str, Vec<String>)>,
     /// The columns in order.
     pub columns: Vec<Documented>,
 }
@@ -90,10 +90,10 @@ impl DocumentedTable {
         Self { name, from, row, placeholders: Vec::new(), columns }
     }
 
-    /// Sets the names that each placeholder stands for.
-    pub fn with(self, placeholders: &[(&'static str, &[&'static str])]) -> Self {
-        let placeholders = placeholders.iter().map(|&(placeholder, names)| (placeholder, names.to_vec())).collect();
-        Self { placeholders, ..self }
+    /// Sets the names that a placeholder stands for.
+    pub fn with(mut self, placeholder: &'static str, names: &[impl ToString]) -> Self {
+        self.placeholders.push((placeholder, names.iter().map(ToString::to_string).collect()));
+        self
     }
 
     /// Returns the columns with their placeholders.
@@ -105,8 +105,8 @@ impl DocumentedTable {
     pub fn names(&self) -> Vec<(String, Documented)> {
         let names_of = |column: Documented| {
             let used = self.placeholders.iter().find(|(placeholder, _)| column.name.contains(placeholder));
-            let (placeholder, names) = used.cloned().unwrap_or(("{}", vec![""]));
-            names.into_iter().map(move |name| (column.name.replace(placeholder, name), column))
+            let (placeholder, names) = used.cloned().unwrap_or(("{}", vec![String::new()]));
+            names.into_iter().map(move |name| (column.name.replace(placeholder, &name), column))
         };
         self.patterns().flat_map(names_of).collect()
     }

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use analyze_measure::model::select::one;
 use analyze_measure::model::{Analysis, Need, Needs};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::table_row::{Cells, TableRow, without_wide_columns};
 use analyze_read::load::Catalog;
@@ -16,6 +15,7 @@ use analyze_render::{output, plots, text};
 use analyze_tables::conclusions::compare::pairing::Pairing;
 use analyze_tables::conclusions::compare::{CompareRow, Conclusion, USUAL, differences};
 use clap::Args;
+use findings::Quantity;
 use findings::text::load;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
@@ -161,7 +161,7 @@ impl Compare {
     }
 
     /// Validates the options and returns the metrics.
-    fn validate(&self) -> Result<Vec<Metric>> {
+    fn validate(&self) -> Result<Vec<Quantity>> {
         if !(self.margin >= 1.0 && self.margin.is_finite()) {
             return Err(Error::invalid_value(
                 OptionName::Margin,
@@ -169,10 +169,10 @@ impl Compare {
                 "expected a factor of at least 1, such as 1.25",
             ));
         }
-        find_metrics(&self.metrics, &Metric::with_findings().collect::<Vec<_>>())
+        find_metrics(&self.metrics, &Quantity::METRICS)
     }
 
-    fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[Metric], messages: &mut Messages) -> Result<Answer> {
+    fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[Quantity], messages: &mut Messages) -> Result<Answer> {
         let sides = [self.load("A", &a, messages)?, self.load("B", &b, messages)?];
         let pairing = Pairing::new(sides.each_ref());
         refuse_shared_runs(&pairing, [&a.name, &b.name])?;

@@ -2,7 +2,6 @@
 
 use analyze_measure::grouped::Grouping;
 use analyze_measure::model::Pooling;
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
@@ -53,10 +52,8 @@ impl Query for Delta {
                 "how faults changed throughput and latency; one row per label (or run) and operation kind",
                 &[&delta::describe()],
             )
-            .with(&[
-                ("{metric}", &delta::METRICS.map(Metric::column)),
-                ("{ratio}", &severity::USUAL.map(Metric::column)),
-            ]),
+            .with("{metric}", &delta::METRICS)
+            .with("{ratio}", &severity::USUAL),
         ]
     }
 

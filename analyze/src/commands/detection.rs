@@ -40,7 +40,7 @@ impl Query for Detection {
                 "how soon clients and members noticed the first fault after its injection; one row per run",
                 &[&DetectionRow::describe()],
             )
-            .with(&[("{sign}", &analyze_measure::per_run::detection::SIGNS)]),
+            .with("{sign}", &analyze_measure::per_run::detection::SIGNS),
         ]
     }
 

@@ -301,7 +301,7 @@ fn describe_unnamed(matches: &Matches, analysis: &Analysis) -> Option<Message> {
 
 /// Warns of a share whose limit is a bare 1, which is easily meant as a percentage.
 fn describe_full_share(rule: &Rule) -> Option<String> {
-    let is_full = rule.condition.quantity.unit == Unit::Share && rule.condition.limit == Limit::Number(1.0);
+    let is_full = rule.condition.operand.unit() == Unit::Share && rule.condition.limit == Limit::Number(1.0);
     (is_full && !rule.text.contains('%'))
         .then(|| format!("rule {:?}: the limit 1 means 100 %; for one percent, write 1%", rule.text))
 }

@@ -1,7 +1,6 @@
 //! `analyze placement`: shows the effect of a slow member by the location of the fault and of the clients.
 
 use analyze_measure::model::{Analysis, Needs, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs};
@@ -59,7 +58,7 @@ impl Query for Placements {
                  and client position",
                 &[&PlacementRow::describe()],
             )
-            .with(&[("{metric}", &placement::TIMES.map(Metric::column))]),
+            .with("{metric}", &placement::TIMES),
         ]
     }
 

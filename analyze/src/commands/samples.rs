@@ -11,7 +11,7 @@ use analyze_render::columns::DocumentedTable;
 use analyze_render::text;
 use clap::Args;
 
-use super::{Answer, Query, find_metrics};
+use super::{Answer, Query, unknown_metric};
 
 /// Returns the explanation of the columns and metrics, below the options in `--help`.
 pub(super) fn help() -> String {
@@ -52,7 +52,9 @@ impl Query for Samples {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        find_metrics(&self.metrics, &METRICS.iter().map(|metric| metric.name).collect::<Vec<_>>())?;
+        if let Some(name) = self.metrics.iter().find(|name| members::position(name).is_none()) {
+            return Err(unknown_metric(name, METRICS.iter().map(|metric| metric.name.to_owned())));
+        }
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         messages.warn_all(warn_missing(runs.iter().map(|run| &run.listed), &[Input::Samples]));
         let rows = map(&runs, messages, |run| {

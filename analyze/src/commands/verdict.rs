@@ -85,7 +85,7 @@ impl Query for Verdict {
                 "throughput, latency and failures before, during and after the fault; one row per experiment",
                 &[&OverviewRow::describe()],
             )
-            .with(&[("{phase}", &overview::PHASE_NAMES)]),
+            .with("{phase}", &overview::PHASE_NAMES),
         ]
     }
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use analyze_measure::model::RunAnalysis;
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::RunInfo;
 use analyze_render::text::compare::overall;
 use analyze_tables::conclusions::compare::Conclusion;
+use findings::Quantity;
 use findings::agreement::EffectComparison;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;
@@ -24,7 +24,7 @@ fn analyze_rows(rows: &[Row], info: RunInfo) -> RunAnalysis {
 
 fn compare(a: &RunAnalysis, b: &RunAnalysis) -> Conclusion {
     let [a, b] = [a, b].map(|run| model(std::slice::from_ref(run)));
-    compare_metrics(&a, &b, &[Metric::Throughput, Metric::P50, Metric::P99])
+    compare_metrics(&a, &b, &[Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::P99])
 }
 
 fn effects(conclusion: &Conclusion) -> Vec<&EffectComparison> {

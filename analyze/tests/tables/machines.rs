@@ -1,16 +1,15 @@
 //! A sweep in parts, by two machines of which one is twice as slow: no table compares runs of different machines.
 
 use analyze_measure::model::RunAnalysis;
-use analyze_measure::per_run::metric::Metric;
 use analyze_tables::effects::{delta, placement, severity};
-use findings::IntervalKind;
+use findings::{IntervalKind, Quantity};
 use run_folder::leaders::LeaderChange;
 
 use super::coverage::{measured, planted};
 use super::model;
 use super::related::compare_metrics;
 
-const P50: Metric = Metric::P50;
+const P50: Quantity = Quantity::MEDIAN;
 const LABEL: &str = "delay20_full";
 
 /// Five repeats in which latency is exactly three times that of the machine's baseline; that of the last one is useless.

@@ -1,13 +1,12 @@
 //! Comparison of two sets of runs with known rows.
 
 use analyze_measure::model::{Analysis, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::text::compare::overall;
 use analyze_tables::conclusions::compare::Conclusion;
 use analyze_tables::conclusions::compare::pairing::{MatchBy, Pairing};
-use findings::IntervalKind;
 use findings::agreement::{Agreement, EffectComparison};
+use findings::{IntervalKind, Quantity};
 
 use super::{Row, analysed, factors, facts, model, operations, summarise};
 
@@ -40,12 +39,12 @@ fn extend(set: &mut Analysis, runs: &[RunAnalysis]) {
     *set = model(&[set.runs(), runs].concat());
 }
 
-pub(super) fn compare_metrics(a: &Analysis, b: &Analysis, metrics: &[Metric]) -> Conclusion {
+pub(super) fn compare_metrics(a: &Analysis, b: &Analysis, metrics: &[Quantity]) -> Conclusion {
     Conclusion::new(&Pairing::new([a, b]), ["A", "B"].map(str::to_owned), metrics, 1.25)
 }
 
 fn compare(a: &Analysis, b: &Analysis) -> Conclusion {
-    compare_metrics(a, b, &[Metric::Throughput, Metric::P50, Metric::P99])
+    compare_metrics(a, b, &[Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::P99])
 }
 
 /// The comparison of the median in a pair.
@@ -55,7 +54,7 @@ fn median(compared: &Conclusion, pair: usize) -> &EffectComparison {
 
 /// The verdicts on the median under the fault, by label.
 fn verdicts(compared: &Conclusion) -> Vec<String> {
-    let medians = compared.effects().filter(|(_, metric, _)| *metric == Metric::P50);
+    let medians = compared.effects().filter(|(_, metric, _)| *metric == Quantity::MEDIAN);
     let verdicts = medians.map(|(label, _, effect)| {
         let interval = effect.interval_kind.map_or("-", IntervalKind::as_str);
         format!("{} {interval} {}", label.names[0], effect.agreement.as_str())
@@ -106,7 +105,7 @@ fn shares_are_compared_by_differences() {
         analysed(whole.name(), whole.factors.clone(), 0, summarise(&operations(&rows), &facts, false))
     };
     let whole = set(&[("delay10_mid", 100)], 4);
-    let compared = compare_metrics(&whole, &model(&[0, 1, 2, 3].map(lossy)), &[Metric::NotOkShare]);
+    let compared = compare_metrics(&whole, &model(&[0, 1, 2, 3].map(lossy)), &[Quantity::FAILED]);
     let (_, effect) = &compared.labels[0].effects[0];
     assert_eq!((effect.agreement, effect.margin), (Agreement::Differ, 0.01));
     let (low, high) = effect.interval.unwrap();
@@ -114,7 +113,7 @@ fn shares_are_compared_by_differences() {
     let words = overall(&compared);
     assert!(words.contains("delay10_mid not_ok_share +25 points ("), "{words}");
 
-    let compared = compare_metrics(&whole, &whole, &[Metric::NotOkShare]);
+    let compared = compare_metrics(&whole, &whole, &[Quantity::FAILED]);
     let (_, effect) = &compared.labels[0].effects[0];
     assert_eq!((effect.agreement, effect.change), (Agreement::Agree, Some(0.0)));
 }

@@ -1,13 +1,12 @@
 //! Sweeps with a known danger zone, for which every loss is known.
 
 use analyze_measure::model::{Pooling, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::load::{Factors, RunInfo};
 use analyze_render::{plots, text};
 use analyze_tables::effects::delta;
 use analyze_tables::effects::severity::crossings::{self, CrossingRow, Side};
 use analyze_tables::effects::severity::{self, SeverityRow};
-use findings::IntervalKind;
+use findings::{IntervalKind, Quantity};
 use run_folder::spec::Target;
 
 use super::{Row, analysed, factors, facts, model, operations, summarise};
@@ -29,18 +28,18 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
     analysed(&name, factors, leader_changes, summary)
 }
 
-const P50: [Metric; 1] = [Metric::P50];
+const P50: [Quantity; 1] = [Quantity::MEDIAN];
 
 /// The cells of a column.
 fn all<R, T>(rows: &[R], cell: impl Fn(&R) -> T) -> Vec<T> {
     rows.iter().map(cell).collect()
 }
 
-fn points(runs: &[RunAnalysis], metrics: &[Metric]) -> Vec<SeverityRow> {
+fn points(runs: &[RunAnalysis], metrics: &[Quantity]) -> Vec<SeverityRow> {
     severity::rows(&model(runs), metrics)
 }
 
-fn zone(runs: &[RunAnalysis], metrics: &[Metric], percent: (f64, f64)) -> Vec<CrossingRow> {
+fn zone(runs: &[RunAnalysis], metrics: &[Quantity], percent: (f64, f64)) -> Vec<CrossingRow> {
     crossings::rows(&model(runs), metrics, percent)
 }
 
@@ -153,18 +152,18 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
     // Of the most severe value one run acknowledged nothing, or both.
     for (last, lost) in [([2, 0], 1), ([0, 0], 2)] {
         let runs: Vec<_> = sweep(&[(10.0, [1, 1]), (20.0, [1, 1]), (40.0, last)]);
-        let table = points(&runs, &[Metric::Throughput]);
+        let table = points(&runs, &[Quantity::THROUGHPUT]);
         assert_eq!(all(&table, |row| row.runs_lost), [0, 0, lost]);
         assert_eq!((table[2].ratio, table[2].degradation_percent), (None, None));
         let text = text::severity::table(&table).to_string();
         assert!(text.contains(&format!("40 ms: no ratio, because {lost} of 2 runs")), "{text}");
-        let found = zone(&runs, &[Metric::Throughput], crossings::USUAL_PERCENT);
+        let found = zone(&runs, &[Quantity::THROUGHPUT], crossings::USUAL_PERCENT);
         assert_eq!((found[0].crossing, found[0].value_severest), (None, Some(20.0)));
         assert_eq!(found[0].crossing_side, Some(Side::Beyond));
         assert_eq!(found[0].nothing_acknowledged, ["40"]);
         let text = text::severity::crossings(&found).to_string();
         assert!(text.contains("> 20 ms") && text.contains("runs at 40 ms had no successful"), "{text}");
-        let by_run = delta::rows(&model(&runs), Pooling::Run, &[Metric::Throughput]);
+        let by_run = delta::rows(&model(&runs), Pooling::Run, &[Quantity::THROUGHPUT]);
         let picture =
             plots::severity::draw_svg(&table, &found, &by_run, &plots::Figure::new("made up")).expect("a picture").svg;
         assert!(picture.contains("40 ms (all requests failed in a run)"), "{picture}");

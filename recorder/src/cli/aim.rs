@@ -7,42 +7,24 @@ mod app_harm;
 
 use std::str::FromStr;
 
+use findings::Quantity;
 use recorder_system::error::Error;
 use recorder_system::units::{Micros, Percent};
 
 pub use self::app_harm::AppHarm;
 
-/// What runs are compared by.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Measure {
-    /// Acknowledged operations per second.
-    Throughput,
-    /// A quantile of the response times.
-    ResponseTime {
-        /// As in `p99`.
-        name: &'static str,
-        /// From 0 to 1.
-        quantile: f64,
-    },
+/// What `--until` and `--find` can compare runs by.
+pub const METRICS: [Quantity; 5] =
+    [Quantity::MEDIAN, Quantity::P90, Quantity::P99, Quantity::P99_9, Quantity::THROUGHPUT];
+
+/// Returns the name of one of [`METRICS`] in options, as in `p99.9`.
+pub fn metric_name(metric: Quantity) -> String {
+    metric.short_name().replace('_', ".")
 }
 
-impl Measure {
-    /// All of them.
-    pub const ALL: [Self; 5] = [
-        Self::ResponseTime { name: "p50", quantile: 0.5 },
-        Self::ResponseTime { name: "p90", quantile: 0.9 },
-        Self::ResponseTime { name: "p99", quantile: 0.99 },
-        Self::ResponseTime { name: "p99.9", quantile: 0.999 },
-        Self::Throughput,
-    ];
-
-    /// Returns the name, as typed.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Throughput => "throughput",
-            Self::ResponseTime { name, .. } => name,
-        }
-    }
+/// Looks one of [`METRICS`] up by its name.
+pub fn find_metric(name: &str) -> Option<Quantity> {
+    METRICS.into_iter().find(|&metric| metric_name(metric) == name)
 }
 
 /// The effect that a search looks for.
@@ -56,10 +38,8 @@ pub enum SearchTarget {
     /// This quantile of the response times during the fault has this length. Operations without an answer count as the
     /// longest.
     ResponseTime {
-        /// The name of the quantile, as in `p99`.
-        name: &'static str,
-        /// The quantile, from 0 to 1.
-        quantile: f64,
+        /// A percentile among [`METRICS`].
+        percentile: Quantity,
         /// The time.
         ms: f64,
     },
@@ -85,13 +65,12 @@ impl FromStr for SearchTarget {
             }
             return Ok(Self::Throughput { share: percent / 100.0 });
         };
-        let measure = Measure::ALL.into_iter().find(|known| known.name() == name);
-        let Some(Measure::ResponseTime { name, quantile }) = measure else {
+        let Some(percentile) = find_metric(name).filter(|metric| metric.is_latency()) else {
             return Err(Error::new(format!("unknown percentile {name:?}")).hint("use p50, p90, p99 or p99.9"));
         };
         match time.parse()? {
             Micros(0) => Err(Error::new("the response time must be greater than 0")),
-            Micros(time_us) => Ok(Self::ResponseTime { name, quantile, ms: time_us as f64 / 1e3 }),
+            Micros(time_us) => Ok(Self::ResponseTime { percentile, ms: time_us as f64 / 1e3 }),
         }
     }
 }
@@ -139,11 +118,11 @@ impl SearchTarget {
     }
 
     /// Returns the heading of the column with the measured values.
-    pub fn heading(self) -> &'static str {
+    pub fn heading(self) -> String {
         match self {
-            Self::Throughput { .. } => "throughput",
-            Self::ResponseTime { name, .. } => name,
-            Self::App(_) => "harm",
+            Self::Throughput { .. } => metric_name(Quantity::THROUGHPUT),
+            Self::ResponseTime { percentile, .. } => metric_name(percentile),
+            Self::App(_) => "harm".to_owned(),
         }
     }
 

@@ -2,16 +2,17 @@
 
 use std::fmt;
 
+use findings::Quantity;
 use recorder_system::error::{Error, OptionError};
 use recorder_system::units::Percent;
 
-use crate::cli::aim::Measure;
+use crate::cli::aim::{METRICS, find_metric, metric_name};
 
 /// The largest allowed distance from an effect to the ends of its 95 % interval.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Precision {
     /// What the effect is on.
-    pub measure: Measure,
+    pub metric: Quantity,
     percent: f64,
 }
 
@@ -24,8 +25,8 @@ impl Precision {
     fn parse_value(text: &str) -> Result<Self, Error> {
         let name_end = text.find(|c: char| !(c.is_ascii_alphanumeric() || c == '.')).unwrap_or(text.len());
         let (name, width) = text.split_at(name_end);
-        let known = Measure::ALL.map(Measure::name).join(", ");
-        let measure = Measure::ALL.into_iter().find(|measure| measure.name() == name).ok_or_else(|| {
+        let known = METRICS.map(metric_name).join(", ");
+        let metric = find_metric(name).ok_or_else(|| {
             Error::new(format!("expected a metric ({known}) followed by a precision"))
                 .hint("use a value such as --until 'p99 ±10%'")
         })?;
@@ -37,7 +38,7 @@ impl Precision {
                 Error::new("the precision must be greater than 0%").hint("use a value such as --until 'p99 ±10%'")
             );
         }
-        Ok(Self { measure, percent })
+        Ok(Self { metric, percent })
     }
 
     /// Returns the distance between the logarithms of an effect and of the upper end of its interval. The lower end is
@@ -68,7 +69,7 @@ mod tests {
             ("throughput  ± 1 %", ("throughput", "±1%")),
         ] {
             let precision = Precision::parse(text).unwrap();
-            assert_eq!((precision.measure.name(), &*precision.to_string()), shown);
+            assert_eq!((&*metric_name(precision.metric), &*precision.to_string()), shown);
         }
         assert!((Precision::parse("p99 10%").unwrap().half_width().exp() - 1.1).abs() < 1e-12);
         let cases = ["", "p98 10%", "10%", "p9910%", "p99", "p99 ±10", "p99 ±-10%", "p99 ±10ms", "p99 ±0%"];

@@ -35,9 +35,8 @@ pub(crate) mod stretches;
 pub mod summary;
 pub(crate) mod watches;
 
-pub use catalogue::{MARGIN, Measure, OUTAGE_MS_MIN};
-pub use entry::Unit;
-pub use estimate::{Estimate, ResponseTimes};
+pub use catalogue::{MARGIN, Measure, OUTAGE_MS_MIN, Unit};
+pub use estimate::{Estimate, ResponseTimes, is_among_slow};
 pub use held_back::HeldBack;
 pub use moment::{Moment, Moments};
 pub(crate) use no_ops::NoOpCount;

@@ -20,7 +20,7 @@ pub use study::Study;
 pub use sweep::{RunVerdict, Sweep};
 
 use crate::claims::{RunContext, SetupLimit};
-use crate::compare::design::{Elections, Factors, RunFacts};
+use crate::compare::design::Elections;
 use crate::compare::overview::RunLevels;
 use crate::observe::app::AppSummary;
 use crate::observe::bootstrap::Bootstrap;
@@ -360,10 +360,7 @@ impl Recording {
         let levels = self.levels.get(&phase)?;
         match quantity {
             Quantity::THROUGHPUT | Quantity::ACHIEVED_RATE => levels.ops_per_s,
-            Quantity::MEAN => levels.times.mean?.exact_value(),
-            Quantity::MEDIAN | Quantity::P90 | Quantity::P95 | Quantity::P99 | Quantity::P99_9 => {
-                levels.times.percentile(quantity.quantile()?)?.exact_value()
-            }
+            _ if Quantity::RESPONSE_TIMES.contains(&quantity) => levels.times.get(quantity)?.exact_value(),
             _ => None,
         }
     }
@@ -371,15 +368,4 @@ impl Recording {
 
 fn elections(cluster: &ClusterHistory) -> Elections {
     Elections::new(!cluster.leader_changes.is_empty(), !cluster.elections_ns().is_empty())
-}
-
-/// Reads what decides which other runs a finished run belongs with.
-///
-/// # Errors
-/// When the folder cannot be read.
-pub fn read_facts(folder: &RunFolder, manifest: &Manifest) -> Result<RunFacts> {
-    manifest.verify_tables(folder)?;
-    let faults = reader::faults(folder)?;
-    let cluster = ClusterHistory::read(folder, manifest, &faults, manifest.clock.workload_end_ns)?;
-    Ok(RunFacts { factors: Factors::new(manifest, &faults), elections: elections(&cluster), is_selected: true })
 }

@@ -3,8 +3,9 @@
 use findings::{Observation, Observations, Quantity, why_unmeasured, why_unsampled};
 
 use super::RunAnalysis;
+use super::causes::sampled_values;
 use crate::check;
-use crate::per_run::causes::{self, CausesRow, Judgement};
+use crate::per_run::causes::{CausesRow, Judgement};
 use crate::per_run::sample_series::BETWEEN_MAX_NS;
 
 /// Older stale reads are named in the headline. Healthy followers lag by milliseconds.
@@ -61,7 +62,7 @@ fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
             _ => None,
         };
         rows.retain(|row| quantity != Quantity::OTHER_LINKS || row.is_faulted == Some(false));
-        let samples = rows.into_iter().filter_map(|row| sampled(row, quantity, causes));
+        let samples = rows.into_iter().filter_map(|row| observe_sampled(run, row));
         let worst = samples.max_by(|a, b| a.is_raised.cmp(&b.is_raised).then(a.value.total_cmp(&b.value)));
         // A member that reported nothing may be the one that stalled.
         let why_not = why_unsampled(&run.listed.manifest, gap.unwrap_or("there are no samples to compare"));
@@ -69,13 +70,11 @@ fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
     }
 }
 
-fn sampled(row: &CausesRow, quantity: Quantity, causes: &[CausesRow]) -> Option<Observation> {
-    // The lag of a paused member shows only when it continues.
-    let after = row.after.filter(|_| quantity == Quantity::LAG);
+fn observe_sampled(run: &RunAnalysis, row: &CausesRow) -> Option<Observation> {
+    let values = sampled_values(run, row);
     Some(Observation {
         is_raised: row.judged == Some(Judgement::Raised),
-        is_lower_bound: causes::is_lower_bound(row, causes),
         member: row.member.clone(),
-        ..Observation::new(row.during.into_iter().chain(after).reduce(f64::max)?)
+        ..Observation::with_bound(values.under_fault()?, values.is_lower_bound)
     })
 }

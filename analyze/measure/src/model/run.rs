@@ -209,11 +209,6 @@ impl RunAnalysis {
         remark.unwrap_or_default()
     }
 
-    /// Whether all its repeats have the same baselines. In a sweep that was recorded in parts they do not.
-    pub fn shares_baselines(&self) -> bool {
-        self.factors.block.is_none()
-    }
-
     /// Whether operations are known to become due regardless of earlier responses.
     pub fn is_open_loop(&self) -> bool {
         self.listed.manifest.is_open_loop()

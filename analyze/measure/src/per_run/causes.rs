@@ -1,12 +1,8 @@
 //! The members' samples show whether anything besides the fault itself was slow, and how the fault affected the
 //! cluster.
 //!
-//! A value is *raised* when it is at least twice its reference, when this ratio exceeds the largest one among runs that
-//! should show no difference (controls, and the thirds of each baseline), and when the difference is not negligible,
-//! which depends on the metric. A value whose reference is 0 has no ratio and is raised when the difference is not
-//! negligible. Every other value is *normal*; metrics that were not sampled in both periods are not judged. A stalled
-//! disk completes too few calls for a percentile: its value is then a lower bound, which can be raised but never
-//! normal.
+//! A stalled disk completes too few calls for a percentile. Its value is then a lower bound, which can be raised but
+//! never normal.
 //!
 //! The rule finds what changed with the fault. It does not prove cause and effect: with a slow follower, all members
 //! make fewer fsyncs, and so their quantiles may change too.
@@ -26,9 +22,6 @@ use super::sample_series::{MEDIAN, Part, SampleSeries, Source, Statistic};
 use super::samples::{MIB, join_names};
 use super::seconds;
 use crate::table_row::{named_enum, table_row};
-
-/// Values with a smaller ratio are not raised.
-pub const RATIO_LEAST: f64 = 2.0;
 
 struct Metric {
     name: &'static str,
@@ -98,7 +91,7 @@ fn leaderless_s(leadership: &Leadership, from_ns: i64, to_ns: i64) -> f64 {
 named_enum! {
     /// Whether a metric is raised.
     pub enum Judgement {
-        /// It is, see [`self`].
+        /// It is.
         Raised = "raised",
         /// It is not.
         Normal = "normal",

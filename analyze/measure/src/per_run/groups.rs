@@ -10,8 +10,16 @@ use polars::prelude::*;
 use run_folder::operation::Outcome;
 
 use super::group_by::group_rows;
-use super::metric::Time;
 use super::{integers, outcomes};
+
+/// How a latency is measured.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Time {
+    /// From sending.
+    Service,
+    /// From the intended start.
+    ResponseDue,
+}
 
 /// Ranking this many times takes some milliseconds.
 const WORTH_A_THREAD: usize = 500_000;

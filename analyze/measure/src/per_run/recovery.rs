@@ -11,6 +11,7 @@ use findings::cluster::leader_periods::Leadership;
 use findings::members::Member;
 use findings::recovery::OtherRecoveries;
 pub use findings::recovery::{HOLD_S, RecoveryTime, Rule, SHARE_PERCENT};
+use findings::{Measure, Observation, Quantity, Subject};
 pub use run::rows;
 pub(super) use run::{SinceInjection, since_injection};
 
@@ -79,4 +80,32 @@ pub struct RunRecovery {
     pub slowest_member: Option<String>,
     /// Why there is no recovery time.
     pub why: Option<&'static str>,
+}
+
+impl RunRecovery {
+    /// Returns a quantity of the catalogue, with times in seconds; `None` if it was not measured.
+    pub fn observe(&self, quantity: Quantity) -> Option<Observation> {
+        let time = match quantity.measure {
+            Measure::Recovery if quantity.subject == Subject::Watches => self.watchers,
+            Measure::Recovery if quantity.subject == Subject::Leases => self.lease_holders,
+            Measure::Recovery => self.clients,
+            Measure::ThroughputRecovery => self.throughput,
+            Measure::MedianRecovery => self.p50,
+            Measure::P99Recovery => self.p99,
+            Measure::FirstWrite => self.first_write,
+            Measure::BacklogDrained => self.backlog_drained,
+            Measure::CatchUp => self.member_caught_up,
+            Measure::LongestGap => self.longest_gap,
+            Measure::Unavailable => self.unavailable,
+            Measure::UnderHalf => return self.under_50_s.map(Observation::new),
+            Measure::MadeUp => return self.ops_caught_up.map(Observation::new),
+            Measure::ResidualThroughput => return self.residual_ops_per_s_ratio.map(Observation::new),
+            Measure::Shortfall => {
+                let is_growing = matches!(self.throughput, Some(RecoveryTime::Longer(_)));
+                return Some(Observation::with_bound(self.ops_shortfall?, is_growing));
+            }
+            _ => None,
+        }?;
+        Some(Observation::with_bound(time.at_least_s(), time.s().is_none()))
+    }
 }

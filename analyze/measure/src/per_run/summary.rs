@@ -1,5 +1,7 @@
 //! Summarises runs: one row for each run, kind of operation and phase.
 
+mod quantities;
+
 use std::collections::BTreeMap;
 
 use analyze_read::load::{Kinds, Run, RunInfo};
@@ -10,7 +12,7 @@ use findings::{Estimate, PhaseLevels, Rate, ResponseTimes};
 use polars::prelude::*;
 use run_folder::phases::{Phase, Phases};
 
-use super::metric::Time;
+use super::groups::Time;
 use super::phase_groups::{PhaseGroup, PhaseGroups, is_of_mix};
 use super::ranks::RankedTimes;
 use super::{ALL_KINDS, KindDetail, fold_by_kind};

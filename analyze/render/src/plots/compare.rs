@@ -1,11 +1,10 @@
 //! Draws the comparison of two runs or two sets of runs: the effects of B relative to those of A, with the margin, and
 //! for a single label also the distributions of both.
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
 use analyze_tables::conclusions::compare::Conclusion;
-use findings::IntervalKind;
 use findings::agreement::{Agreement, EffectComparison};
+use findings::{IntervalKind, Quantity};
 use plotters::style::RGBColor;
 use polars::prelude::DataFrame;
 
@@ -72,12 +71,12 @@ pub fn draw_svg(
         for (at, metric) in metrics.iter().enumerate() {
             let from = left + at as f64 * (width + FIGURES + PANEL_GAP);
             let axis = Axis::new(range(&rows, *metric), (from, from + width));
-            let ticks = match metric {
-                Metric::NotOkShare => ticks_of_shares(&axis),
-                Metric::Throughput => percent_ticks(&axis, 44.0),
+            let ticks = match *metric {
+                Quantity::FAILED => ticks_of_shares(&axis),
+                Quantity::THROUGHPUT => percent_ticks(&axis, 44.0),
                 _ => ticks(&axis),
             };
-            canvas.text((from + width / 2.0, top - 14.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
+            canvas.text((from + width / 2.0, top - 14.0), Anchor::Middle, PANEL_NAME, &metric.heading())?;
             canvas.text((from + width + FIGURES / 2.0 + 4.0, top - 2.0), Anchor::Middle, FIGURE, "A → B")?;
             let effects = || {
                 let effects = rows.iter().zip(&places).flat_map(|(row, &y)| row.effects.iter().map(move |it| (it, y)));
@@ -88,7 +87,7 @@ pub fn draw_svg(
                 canvas.rectangle((from, y - row_height / 2.0), (to, y + row_height / 2.0), MARGIN_BAND, 1.0)?;
             }
             ratio_axis(canvas, &axis, &ticks, (top, bottom), &[bottom + 10.0])?;
-            let x_title = if *metric == Metric::NotOkShare { "B − A (percentage points)" } else { "B / A" };
+            let x_title = if *metric == Quantity::FAILED { "B − A (percentage points)" } else { "B / A" };
             canvas.x_label((from + width / 2.0, bottom + 28.0), x_title)?;
             effects().try_for_each(|(effect, y)| effect.draw(canvas, &axis, y))?;
         }
@@ -104,7 +103,7 @@ struct Row {
 
 /// The ratio of two effects, as log10; of shares their difference, in percentage points.
 struct Effect {
-    metric: Metric,
+    metric: Quantity,
     related: Option<f64>,
     interval: Option<(f64, f64)>,
     is_within_run: bool,
@@ -127,7 +126,7 @@ fn rows(conclusion: &Conclusion) -> Vec<Row> {
 impl Row {
     fn described(&self) -> String {
         let effects = self.effects.iter().map(|effect| {
-            let is_share = effect.metric == Metric::NotOkShare;
+            let is_share = effect.metric == Quantity::FAILED;
             let number =
                 |place: f64| if is_share { format!("{place:.3}") } else { format!("{:.3}", 10_f64.powf(place)) };
             let interval =
@@ -145,8 +144,8 @@ impl Row {
 }
 
 impl Effect {
-    fn new(metric: Metric, effect: &EffectComparison) -> Self {
-        let is_share = metric == Metric::NotOkShare;
+    fn new(metric: Quantity, effect: &EffectComparison) -> Self {
+        let is_share = metric == Quantity::FAILED;
         let place: fn(f64) -> f64 = if is_share { |share| share * 100.0 } else { f64::log10 };
         let unit = if is_share { 100.0 } else { 1.0 };
         Self {
@@ -222,12 +221,12 @@ fn add_legend(mut heading: Heading, names: [&str; 2], has_lines: bool) -> Headin
 
 /// The range of a metric, no difference in its middle: every mark and margin, and of intervals a factor of three (of
 /// shares twenty percentage points) more.
-fn range(rows: &[Row], metric: Metric) -> (f64, f64) {
+fn range(rows: &[Row], metric: Quantity) -> (f64, f64) {
     let effects = || rows.iter().flat_map(|row| &row.effects).filter(|effect| effect.metric == metric);
     let most = |numbers: &mut dyn Iterator<Item = f64>| {
         numbers.filter(|number| number.is_finite()).map(f64::abs).fold(0.0, f64::max)
     };
-    let (least, beyond) = if metric == Metric::NotOkShare { (1.5, 20.0) } else { (1.3_f64.log10(), 3_f64.log10()) };
+    let (least, beyond) = if metric == Quantity::FAILED { (1.5, 20.0) } else { (1.3_f64.log10(), 3_f64.log10()) };
     let of_marks = most(&mut effects().flat_map(|effect| [effect.related.unwrap_or(0.0), effect.margin])).max(least);
     let of_ends = most(&mut effects().filter_map(|effect| effect.interval).flat_map(|(low, high)| [low, high]));
     let most = of_ends.min(of_marks + beyond).max(of_marks) * 1.06;

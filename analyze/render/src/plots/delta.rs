@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
 use analyze_tables::effects::delta::DeltaRow;
 use findings::design::RatioTo;
-use findings::{Answer, Finding, IntervalKind};
+use findings::{Answer, Finding, IntervalKind, Quantity};
 use plotters::style::RGBColor;
 
 use super::axis::{Axis, Tick, factor_ticks, linear_ratio_ticks, percent_ticks, ratio_range};
@@ -34,7 +33,7 @@ const WITHIN_NOISE: RGBColor = RGBColor(0x9C, 0x9C, 0x9C);
 
 /// Draws a row for each of `labels` that has a reference, with the ratios of single `runs` behind as small dots. Of several
 /// kinds of operation only their total is drawn.
-pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figure: &Figure) -> Result<Picture> {
+pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Quantity], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let mut rows = rows(labels, runs, metrics);
     for row in &mut rows {
@@ -58,7 +57,7 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figu
     let pitch = bottom - top + 64.0;
     let end = bottom + (metrics.len() / columns - 1) as f64 * pitch;
     let mut caption = caption(&rows);
-    if metrics.contains(&Metric::Throughput) && labels.iter().any(|row| row.has_fixed_rate) {
+    if metrics.contains(&Quantity::THROUGHPUT) && labels.iter().any(|row| row.has_fixed_rate) {
         caption += " At a fixed rate, a throughput ratio of 1 means only that the cluster kept the rate.";
     }
     heading.draw(end + 48.0, &caption, |canvas| {
@@ -79,14 +78,14 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figu
             let from = left + (at % columns) as f64 * (width + PANEL_GAP);
             let axis = Axis::new(
                 figure.x_axis().for_logarithms(range(&rows, at))?,
-                (from, from + width - if metric == Metric::Throughput { PERCENT_OVERHANG } else { 0.0 }),
+                (from, from + width - if metric == Quantity::THROUGHPUT { PERCENT_OVERHANG } else { 0.0 }),
             );
-            canvas.name((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
+            canvas.name((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.heading())?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.noise(canvas, &axis, at, y))?;
             places.iter().try_for_each(|&y| canvas.line(&[(from, y), (from + width, y)], GRID, 1.0, 0.4))?;
             let ticks = if figure.x_scale == Some(AxisScale::Linear) {
-                axis.spaced(linear_ratio_ticks(&axis, metric == Metric::Throughput))
-            } else if metric == Metric::Throughput {
+                axis.spaced(linear_ratio_ticks(&axis, metric == Quantity::THROUGHPUT))
+            } else if metric == Quantity::THROUGHPUT {
                 percent_ticks(&axis, 46.0)
             } else {
                 ticks(&axis)
@@ -102,7 +101,7 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Metric], figu
 struct Row<'a> {
     name: String,
     first: &'a DeltaRow,
-    metrics: &'a [Metric],
+    metrics: &'a [Quantity],
     /// In the order of [`COMPARED`], then of the metrics.
     effects: [Option<Vec<Effect>>; COMPARED.len()],
 }
@@ -119,7 +118,7 @@ struct Effect {
     runs: Vec<f64>,
 }
 
-fn rows<'a>(labels: &'a [DeltaRow], runs: &[DeltaRow], metrics: &'a [Metric]) -> Vec<Row<'a>> {
+fn rows<'a>(labels: &'a [DeltaRow], runs: &[DeltaRow], metrics: &'a [Quantity]) -> Vec<Row<'a>> {
     labels.iter().filter(|row| row.is_total && row.compared.is_some()).map(|row| Row::new(row, runs, metrics)).collect()
 }
 
@@ -164,7 +163,7 @@ impl Effect {
 }
 
 impl<'a> Row<'a> {
-    fn new(first: &'a DeltaRow, runs: &[DeltaRow], metrics: &'a [Metric]) -> Self {
+    fn new(first: &'a DeltaRow, runs: &[DeltaRow], metrics: &'a [Quantity]) -> Self {
         let repeats = &first.repeats;
         let times = if repeats.runs > 1 { format!(" ({} runs)", repeats.runs) } else { String::new() };
         let group_name = if first.group.name.is_empty() { String::new() } else { format!(": {}", first.group.name) };
@@ -235,7 +234,7 @@ impl<'a> Row<'a> {
             }
             PointStyle { colour, ..style }.draw(canvas, (axis.at(ratio), y), 3.6)?;
             let compared = COMPARED[compared].0;
-            let metric = self.metrics[metric].title();
+            let metric = self.metrics[metric].heading();
             let words = format!("{metric}, {compared}: ×{:.3}{}", 10_f64.powf(ratio), effect.described());
             canvas.hint_at((axis.at(ratio), y), &words);
             if effect.is_lower_bound {
@@ -255,7 +254,7 @@ impl<'a> Row<'a> {
 
     fn described(&self) -> String {
         let mut words = format!("{}:", self.name);
-        for (at, name) in self.metrics.iter().map(|metric| metric.title()).enumerate() {
+        for (at, name) in self.metrics.iter().map(|metric| metric.heading()).enumerate() {
             for (compared, effect, ..) in self.lanes(at) {
                 let compared = COMPARED[compared].0;
                 words += &match effect.ratio {

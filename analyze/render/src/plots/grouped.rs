@@ -4,9 +4,9 @@ mod values;
 
 use analyze_measure::grouped::{Grouping, cell_text};
 use analyze_measure::per_run::group_by;
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::sql::factors::Factor;
 use analyze_read::{Error, Message, OptionName, Result};
+use findings::Quantity;
 use findings::design::group_order;
 use findings::text::enumerate;
 use polars::prelude::*;
@@ -57,7 +57,7 @@ pub struct GroupedPlot<'a> {
     /// The rows of each pool.
     pub tables: Vec<DataFrame>,
     /// The percentiles of a plot of latency.
-    pub metrics: &'a [Metric],
+    pub metrics: &'a [Quantity],
     /// The length of a bin of time.
     pub bin_s: f64,
 }
@@ -103,7 +103,7 @@ impl GroupedPlot<'_> {
         let graphs = rows.into_iter().flat_map(|row| row.facets).map(|facet| facet.graph).collect();
         let mut plot = LinePlot::new(arrangement, x, graphs, figure)?;
         if let [metric] = self.metrics {
-            plot.main.title = format!("{} (ms)", metric.title());
+            plot.main.title = format!("{} (ms)", metric.heading());
         } else if self.chart == Chart::Throughput && plot.arrangement.columns > 1 {
             plot.main.title = "requests per second".to_owned();
         }
@@ -232,7 +232,7 @@ impl GroupedPlot<'_> {
             (Chart::Cdf(scale), _) => vec![(String::new(), Content::Distribution(scale, None))],
             (Chart::Latency, &[metric]) => vec![(String::new(), Content::Latency(metric))],
             (Chart::Latency, metrics) => {
-                metrics.iter().map(|&metric| (metric.title(), Content::Latency(metric))).collect()
+                metrics.iter().map(|&metric| (metric.heading(), Content::Latency(metric))).collect()
             }
         }
     }
@@ -273,7 +273,7 @@ impl GroupedPlot<'_> {
                 pooled.as_deref(),
                 facets.any(|facet| facet.has_failures).then_some("Failures count as the deadline."),
                 has_gaps.then_some("Gaps: no matching request was due."),
-                self.metrics.contains(&Metric::P99).then_some("Below 100 requests in a bin, p99 is the maximum."),
+                self.metrics.contains(&Quantity::P99).then_some("Below 100 requests in a bin, p99 is the maximum."),
             ]),
             Chart::Cdf(scale) => {
                 let is_cut = scale == Scale::Nines || has_gaps;

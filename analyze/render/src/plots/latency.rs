@@ -5,9 +5,9 @@ pub(super) mod graphs;
 mod tests;
 
 use analyze_measure::per_run::latency::LatencyRow;
-use analyze_measure::per_run::metric::{Metric, Statistic, Time};
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_read::Result;
+use findings::Quantity;
 
 use self::graphs::{DASHED, MEDIAN, SLOWEST};
 use super::canvas::BLUE;
@@ -112,11 +112,10 @@ fn draw_experiments(runs: &[Run], x: XAxis, heading: Heading, figure: &Figure) -
 }
 
 fn describe_phase(row: &SummaryRow) -> Option<String> {
-    let [p50, p99, max] =
-        [Metric::P50, Metric::P99, Metric::Latency(Time::ResponseDue, Statistic::Max)].map(|metric| {
-            let time = row.estimate(metric)?;
-            Some(format!("{}{:.3}", if time.is_lower_bound { "at least " } else { "" }, time.value))
-        });
+    let [p50, p99, max] = [Quantity::MEDIAN, Quantity::P99, Quantity::MAX].map(|metric| {
+        let time = row.estimate(metric)?;
+        Some(format!("{}{:.3}", if time.is_lower_bound { "at least " } else { "" }, time.value))
+    });
     Some(format!(" {} {}: response p50 {} ms, p99 {} ms, max {} ms.", row.kind, row.phase.as_str(), p50?, p99?, max?))
 }
 

@@ -4,11 +4,10 @@
 mod cells;
 mod colour;
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
 use analyze_read::numbers::ratio_in_words;
 use analyze_tables::effects::placement::PlacementRow;
-use findings::IntervalKind;
+use findings::{IntervalKind, Quantity};
 
 use self::cells::{Grid, METRICS, Row, Spot, factor, grids, interval, log10};
 use self::colour::{Ramp, on};
@@ -114,7 +113,7 @@ fn draw_grid(canvas: &Canvas<'_>, grid: &Grid<'_>, ramp: &Ramp, (left, top): (f6
 fn draw_spot(
     canvas: &Canvas<'_>,
     spot: &Spot<'_>,
-    metric: Metric,
+    metric: Quantity,
     ramp: &Ramp,
     (from, to): ((f64, f64), (f64, f64)),
 ) -> Result<()> {
@@ -204,7 +203,7 @@ fn notes(grids: &[Grid<'_>]) -> String {
     } else {
         "Ranges: 95 % confidence intervals."
     };
-    let any = |is: fn(&PlacementRow, Metric) -> bool| {
+    let any = |is: fn(&PlacementRow, Quantity) -> bool| {
         grids.iter().flat_map(Grid::cells).any(|cell| METRICS.into_iter().any(|(metric, _)| is(cell, metric)))
     };
     join_notes([

@@ -6,12 +6,12 @@ mod curves;
 mod panel;
 mod strengths;
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
 use analyze_tables::effects::delta::DeltaRow;
 use analyze_tables::effects::severity::SeverityRow;
 use analyze_tables::effects::severity::crossings::CrossingRow;
 use curves::{Line, Plotted, panels};
+use findings::Quantity;
 use panel::{NAMES, NOISE_ALPHA, STRIP, Y_LABELS};
 use run_folder::units::Unit;
 use strengths::StrengthAxis;
@@ -111,7 +111,7 @@ pub fn draw_svg(
 }
 
 /// Returns the range of a metric's ratios. Limits are in per cent for throughput, and factors for latency.
-fn y_domain(panels: &[Plotted<'_>], metric: Metric, figure: &Figure) -> Result<Domain> {
+fn y_domain(panels: &[Plotted<'_>], metric: Quantity, figure: &Figure) -> Result<Domain> {
     let curves = || panels.iter().filter(|panel| panel.of.metric == metric).flat_map(|panel| &panel.curves);
     let points = || curves().flat_map(|curve| &curve.points);
     let ratios = points().flat_map(|point| std::iter::once(point.ratio).chain(point.runs.iter().copied()));
@@ -121,7 +121,7 @@ fn y_domain(panels: &[Plotted<'_>], metric: Metric, figure: &Figure) -> Result<D
     } else {
         ratio_range(ratios, points().filter_map(|point| point.interval), 1.3, 0.12)
     };
-    let (unit, decades) = if metric == Metric::Throughput { (Unit::PERCENT, 2.0) } else { (Unit::NONE, 0.0) };
+    let (unit, decades) = if metric == Quantity::THROUGHPUT { (Unit::PERCENT, 2.0) } else { (Unit::NONE, 0.0) };
     let domain = figure.y_axis(unit).for_logarithms((low + decades, high + decades))?;
     let (low, high) = domain.range;
     Ok(Domain { range: (low - decades, high - decades), ..domain })

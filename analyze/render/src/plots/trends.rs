@@ -102,7 +102,7 @@ pub fn draw_by_strength(trends: &[Trend], quantities: &[Quantity], figure: &Figu
 /// Returns what is drawn against a strength by default. An empty panel of failures would only take room.
 pub fn default_quantities(trends: &[Trend]) -> Vec<Quantity> {
     let has_failures = points(trends).filter_map(|point| level(point, Quantity::FAILED)).any(|share| share.value > 0.0);
-    let all = STRENGTH_METRICS.into_iter().map(|(_, quantity)| quantity);
+    let all = STRENGTH_METRICS.into_iter();
     all.filter(|&quantity| quantity != Quantity::FAILED || has_failures).collect()
 }
 

@@ -1,7 +1,6 @@
 //! Describes how each number was computed, from the doc comments of the code that computes it, so that the two cannot
 //! differ.
 
-use analyze_measure::per_run::causes::RATIO_LEAST;
 use maud::{Markup, html};
 use run_folder::phases::GUARD_NS;
 
@@ -17,6 +16,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
         include_str!("../../../common/findings/src/compare/rules.rs"),
         &[],
     ),
+    ("The interval next to an answer", include_str!("../../../common/findings/src/compare/interval.rs"), &[]),
     ("Phases", PHASES, &[]),
     ("When a fault starts and ends", PHASES, &["pub fn derive("]),
     ("Percentiles", QUANTILES, &[]),
@@ -52,6 +52,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("Recovery and availability", include_str!("../../../measure/src/per_run/recovery.rs"), &[]),
     ("Detection", include_str!("../../../measure/src/per_run/detection.rs"), &[]),
     ("Member metrics", include_str!("../../../measure/src/per_run/causes.rs"), &[]),
+    ("When a member metric is raised", include_str!("../../../common/findings/src/compare/sampled.rs"), &[]),
     ("Consistency checks", include_str!("../../../measure/src/check.rs"), &[]),
     ("Leader changes", include_str!("../../../common/run-folder/src/leaders.rs"), &["pub fn changes("]),
     ("Which runs are compared", include_str!("../../../common/findings/src/compare/design.rs"), &[]),
@@ -70,7 +71,6 @@ pub(super) fn all() -> Markup {
 /// Replaces links to constants with their values, which readers of the report cannot look up.
 fn with_constants(docs: &str) -> String {
     docs.replace("[`GUARD_NS`]", &format!("{} ms", GUARD_NS / 1_000_000))
-        .replace("[`RATIO_LEAST`]", &RATIO_LEAST.to_string())
 }
 
 fn documentation(source: &str, items: &[&str]) -> String {

@@ -1,8 +1,9 @@
 //! Prints the table of causes.
 
-use analyze_measure::per_run::causes::{CausesRow, Judgement, RATIO_LEAST, is_lower_bound};
+use analyze_measure::per_run::causes::{CausesRow, Judgement, is_lower_bound};
 use analyze_measure::table_row::TableRow;
 use analyze_read::numbers::{number, ratio_in_words};
+use findings::sampled::RAISED_RATIO_MIN;
 use polars::prelude::PolarsResult;
 
 use crate::output;
@@ -45,7 +46,7 @@ pub fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable> {
     let hidden = causes.len() - shown.len();
     text.legend("from: before the fault (or the baselines, for a whole-run fault); to: during or after the fault");
     text.note(&format!(
-        "raised: the metric grew at least x{RATIO_LEAST}, by a meaningful amount, and more than it normally varies \
+        "raised: the metric grew at least x{RAISED_RATIO_MIN}, by a meaningful amount, and more than it normally varies \
          (noise)"
     ));
     text.legend(&format!("rows hidden because they are normal or lack data: {hidden}"));

@@ -1,11 +1,10 @@
 //! Describes how the effects of two sides compare.
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::{counted, ratio_in_words};
 use analyze_tables::conclusions::compare::Conclusion;
 use analyze_tables::conclusions::compare::pairing::MatchBy;
-use findings::IntervalKind;
 use findings::agreement::{Agreement, EffectComparison};
+use findings::{IntervalKind, Quantity};
 
 use super::delta::{NOTE_BOUND, percent};
 use crate::output::text::{Importance, TextTable, or_missing};
@@ -24,10 +23,10 @@ pub fn describe_matching(match_by: MatchBy) -> Option<&'static str> {
 }
 
 /// Formats a ratio or, for a share, a difference in percentage points.
-fn change(metric: Metric, change: f64) -> String {
+fn change(metric: Quantity, change: f64) -> String {
     let points = change * 100.0;
     match change.abs() {
-        _ if metric != Metric::NotOkShare => ratio_in_words(change),
+        _ if metric != Quantity::FAILED => ratio_in_words(change),
         0.0 => "0".to_owned(),
         0.1.. => format!("{points:+.0}"),
         0.01.. => format!("{points:+.1}"),
@@ -35,7 +34,7 @@ fn change(metric: Metric, change: f64) -> String {
     }
 }
 
-fn interval(metric: Metric, effect: &EffectComparison) -> Option<String> {
+fn interval(metric: Quantity, effect: &EffectComparison) -> Option<String> {
     effect.interval.map(|(low, high)| format!("{} to {}", change(metric, low), change(metric, high)))
 }
 
@@ -59,12 +58,12 @@ pub fn overall(conclusion: &Conclusion) -> String {
     }
 }
 
-fn describe(label: &str, metric: Metric, effect: &EffectComparison) -> String {
+fn describe(label: &str, metric: Quantity, effect: &EffectComparison) -> String {
     if let Some(reason) = effect.reason {
         return format!("{label} {metric} ({reason})");
     }
     let value = effect.change.map_or("?".to_owned(), |value| change(metric, value));
-    let unit = if metric == Metric::NotOkShare { "points" } else { "times" };
+    let unit = if metric == Quantity::FAILED { "points" } else { "times" };
     format!("{label} {metric} {value} {unit} ({})", interval(metric, effect).as_deref().unwrap_or("no interval"))
 }
 
@@ -81,10 +80,10 @@ pub fn count_agreement(conclusion: &Conclusion) -> Option<String> {
     })
 }
 
-fn side_effect(metric: Metric, effect: &EffectComparison, side: usize) -> String {
+fn side_effect(metric: Quantity, effect: &EffectComparison, side: usize) -> String {
     let text = effect.effects[side].map(|value| {
         let bound = if effect.are_lower_bounds[side] { ">= " } else { "" };
-        let is_share = metric == Metric::NotOkShare && !effect.is_relative;
+        let is_share = metric == Quantity::FAILED && !effect.is_relative;
         format!("{bound}{}", if is_share { percent(value) } else { change(metric, value) })
     });
     or_missing(text.as_deref())
@@ -95,7 +94,7 @@ pub fn table(conclusion: &Conclusion) -> TextTable {
     let rows: Vec<_> = conclusion.effects().collect();
     let is_within_run = |effect: &EffectComparison| effect.interval_kind == Some(IntervalKind::WithinRun);
     let mut text = TextTable::for_groups(&rows, |(label, ..)| label.name())
-        .text("metric", |(_, metric, _)| metric.title())
+        .text("metric", |(_, metric, _)| metric.heading())
         .right("A", |&(_, metric, effect)| side_effect(metric, effect, 0))
         .under("effect")
         .right("B", |&(_, metric, effect)| side_effect(metric, effect, 1))
@@ -115,7 +114,7 @@ pub fn table(conclusion: &Conclusion) -> TextTable {
     if rows.iter().any(|(.., effect)| !effect.is_relative) {
         text.legend("where a side has no time without a fault, the effects are the values themselves, in ops/s or ms");
     }
-    if let Some((.., effect)) = rows.iter().find(|(_, metric, _)| *metric != Metric::NotOkShare) {
+    if let Some((.., effect)) = rows.iter().find(|(_, metric, _)| *metric != Quantity::FAILED) {
         let margin = effect.margin;
         text.legend(&format!(
             "agree: the interval of B/A is within x{margin}; differ: it is outside that and normal variation"
@@ -124,7 +123,7 @@ pub fn table(conclusion: &Conclusion) -> TextTable {
     if rows.iter().any(|(.., effect)| effect.are_lower_bounds.contains(&true)) {
         text.legend(NOTE_BOUND);
     }
-    if rows.iter().any(|(_, metric, _)| *metric == Metric::NotOkShare) {
+    if rows.iter().any(|(_, metric, _)| *metric == Quantity::FAILED) {
         text.legend("shares are compared as a difference (B - A), in percentage points, and agree within one point");
     }
     if rows.iter().any(|(.., effect)| is_within_run(effect)) {

@@ -1,11 +1,10 @@
 //! Prints the effects: for each quantity, its values and their ratio side by side.
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_tables::effects::delta::{DeltaRow, Effect};
 use findings::design::RatioTo;
 use findings::text::load::FIXED_RATE_NOTE;
 use findings::text::numbers::{self, factor, shares_by_run};
-use findings::{Doubt, Finding, IntervalKind, Level, MARGIN};
+use findings::{Doubt, Finding, IntervalKind, Level, MARGIN, Quantity};
 use polars::prelude::PlSmallStr;
 
 use super::answers;
@@ -108,7 +107,7 @@ pub fn table(rows: &[DeltaRow], is_wide: bool) -> TextTable {
 fn lines(rows: &[DeltaRow]) -> Vec<Line<'_>> {
     let mut lines = Vec::new();
     for metric in rows.iter().take(1).flat_map(|row| &row.effects).map(|effect| effect.metric) {
-        if metric != Metric::NotOkShare || rows.iter().any(|row| has_failures(row.effect(metric))) {
+        if metric != Quantity::FAILED || rows.iter().any(|row| has_failures(row.effect(metric))) {
             lines.extend(rows.iter().map(|row| Line { row, effect: row.effect(metric) }));
         }
     }
@@ -182,8 +181,7 @@ fn add_notes(text: &mut TextTable, lines: &[Line<'_>]) {
     } else {
         text.legend(&format!("normal variation without a fault: {}", floors.join(", ")));
     }
-    for Line { row, effect } in
-        lines.iter().filter(|line| line.effect.metric == Metric::NotOkShare && line.row.is_total)
+    for Line { row, effect } in lines.iter().filter(|line| line.effect.metric == Quantity::FAILED && line.row.is_total)
     {
         if let Some(range) = effect.during.level.as_ref().map(Level::range).and_then(shares_by_run) {
             let part = format!("{} {}", row.repeats.experiment, row.group.name);
@@ -193,7 +191,7 @@ fn add_notes(text: &mut TextTable, lines: &[Line<'_>]) {
     if lines.iter().any(|line| line.row.has_fixed_rate) {
         text.note(FIXED_RATE_NOTE);
     }
-    if lines.iter().any(|line| line.effect.metric == Metric::Throughput && drains_backlog(line.effect)) {
+    if lines.iter().any(|line| line.effect.metric == Quantity::THROUGHPUT && drains_backlog(line.effect)) {
         text.note("at a fixed rate, higher throughput after a fault is a backlog that drains, not an improvement");
     }
 }

@@ -1,10 +1,9 @@
 //! Prints placements: a table, and a sentence for each comparison of slow and healthy members.
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::ratio_in_words;
 use analyze_tables::effects::placement::PlacementRow;
 use findings::design::RatioTo;
-use findings::{Finding, IntervalKind};
+use findings::{Finding, IntervalKind, Quantity};
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Scope, Target};
 
@@ -13,7 +12,7 @@ use super::delta::{NOTE_BOUND, NOTE_WITHIN_RUN};
 use crate::output::text::{Importance, MISSING, TextTable};
 
 /// The times in the sentences and the printed table, with their names.
-const TIMES: [(Metric, &str); 2] = [(Metric::P50, "p50"), (Metric::P99, "p99")];
+const TIMES: [(Quantity, &str); 2] = [(Quantity::MEDIAN, "p50"), (Quantity::P99, "p99")];
 
 /// Returns the printed table: ratios with their intervals, grouped by fault.
 pub fn table(rows: &[PlacementRow]) -> TextTable {
@@ -165,7 +164,7 @@ fn sentence(placed: &PlacementRow) -> Option<String> {
         Some(Direction::Egress) | None => "",
     };
     let lasting = if placed.compared == RatioTo::Baselines { " for the whole run" } else { "" };
-    let within = match placed.time(Metric::P50).times_healthy_interval {
+    let within = match placed.time(Quantity::MEDIAN).times_healthy_interval {
         Some(IntervalKind::WithinRun) => "; intervals are from single runs",
         _ => "",
     };

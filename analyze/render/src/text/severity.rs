@@ -1,11 +1,10 @@
 //! Prints the tables of severity and crossings.
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::ratio_in_words;
 use analyze_tables::effects::severity::crossings::{CrossingRow, Side};
 use analyze_tables::effects::severity::{CurveName, SeverityRow, is_falling};
-use findings::IntervalKind;
 use findings::text::load::FIXED_RATE_NOTE;
+use findings::{IntervalKind, Quantity};
 use polars::prelude::PlIndexSet;
 
 use crate::output::text::{Importance, MISSING, TextTable};
@@ -16,7 +15,7 @@ const KEPT_RATE: &str = "kept the rate";
 pub fn table(severity: &[SeverityRow]) -> TextTable {
     let has_sweeps = has_several_sweeps(severity.iter().map(|row| &row.curve));
     let group = |row: &SeverityRow| curve_title(&row.curve, has_sweeps);
-    let metrics: PlIndexSet<Metric> = severity.iter().map(|row| row.curve.metric).collect();
+    let metrics: PlIndexSet<Quantity> = severity.iter().map(|row| row.curve.metric).collect();
     // Each point is found by its row of the first metric; the other metrics are looked up.
     let is_point = |row: &&SeverityRow| row.curve.metric == metrics[0];
     let points: Vec<&SeverityRow> = severity.iter().filter(is_point).collect();
@@ -30,7 +29,7 @@ pub fn table(severity: &[SeverityRow]) -> TextTable {
             };
             severity.iter().find(is_same).and_then(of).unwrap_or(MISSING.to_owned())
         };
-        let above = metric.title();
+        let above = metric.heading();
         text = text.right("ratio", |row| cell(row, ratio)).under(&above);
         text = text.right("95 %", |row| cell(row, interval)).under(&above);
         text = text.right("lost", |row| cell(row, lost)).under(&above);
@@ -111,7 +110,7 @@ pub fn crossings(crossings: &[CrossingRow]) -> TextTable {
         _ => MISSING.to_owned(),
     };
     let mut text = TextTable::for_groups(&rows, |(row, _)| group(row))
-        .text("metric", |(row, _)| row.curve.metric.title())
+        .text("metric", |(row, _)| row.curve.metric.heading())
         .right("at", |(begins, _)| crossing_in_words(begins))
         .under(&begins)
         .right("95 %", |(begins, _)| interval_in_words(begins))
@@ -133,7 +132,7 @@ pub fn crossings(crossings: &[CrossingRow]) -> TextTable {
     }
     for (row, certain) in &rows {
         let (curve, is_first) = (group(row), row.curve.metric == rows[0].0.curve.metric);
-        let of = format!("{curve}, {}", row.curve.metric.title());
+        let of = format!("{curve}, {}", row.curve.metric.heading());
         let mut note = |values: &[String], words: &dyn Fn(&str) -> String| {
             if !values.is_empty() {
                 text.note(&words(&with_unit(&row.curve, &values.join(", "))));

@@ -1,7 +1,7 @@
 //! Prints the summary.
 
-use analyze_measure::per_run::metric::Statistic;
 use analyze_read::numbers::number_or_bound;
+use findings::{Quantity, Subject};
 use polars::prelude::*;
 
 use crate::output;
@@ -41,11 +41,12 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
 fn with_bounds_marked(summary: &DataFrame) -> PolarsResult<DataFrame> {
     let mut frame = summary.clone();
     let bounds_from = summary.column("response_due_bound_from")?.str()?;
-    for time in ["response_due", "service"] {
-        for (index, (name, _)) in Statistic::ALL.into_iter().enumerate() {
-            let column = format!("{time}_{name}_ms");
+    for subject in [Subject::Requests, Subject::SentRequests] {
+        for (index, statistic) in Quantity::RESPONSE_TIMES.into_iter().enumerate() {
+            let column = statistic.with_subject(subject).column();
             let cells = summary.column(&column)?.f64()?.iter().zip(bounds_from.iter()).map(|(value_ms, bound_from)| {
-                let is_bound = Statistic::ALL[..=index].iter().any(|(lower, _)| Some(*lower) == bound_from);
+                let is_bound =
+                    Quantity::RESPONSE_TIMES[..=index].iter().any(|lower| Some(lower.short_name()) == bound_from);
                 Some(number_or_bound(value_ms?, is_bound))
             });
             frame.with_column(Column::new(column.as_str().into(), cells.collect::<Vec<_>>()))?;

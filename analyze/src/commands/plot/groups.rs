@@ -4,7 +4,6 @@ use analyze_measure::grouped::{Grouping, Pool, TableKind};
 use analyze_measure::model::select::all;
 use analyze_measure::model::{Analysis, Need, Needs};
 use analyze_measure::per_run::latency::bin_ns;
-use analyze_measure::per_run::metric::{Metric, Statistic, Time};
 use analyze_measure::per_run::time_bins::{Bins, longest_ns};
 use analyze_measure::per_run::{ALL_KINDS, NS_PER_S, seconds};
 use analyze_read::load::{CapacityRuns, Run, Selection};
@@ -12,6 +11,7 @@ use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::grouped::{Chart, GroupedPlot};
 use analyze_render::plots::legend::{LineKey, Series};
 use analyze_render::plots::{Figure, PlottedRun, shared};
+use findings::Quantity;
 use polars::prelude::*;
 
 use super::baselines::{has_whole_run_fault, open_missing_baselines};
@@ -21,8 +21,7 @@ use crate::commands::grouped::{notes, pool_tables, select_runs};
 
 /// Fewer bins than for a whole run, since each group has only a share of the operations.
 const BINS: usize = 60;
-const PERCENTILES: [Metric; 4] =
-    [Metric::P50, Metric::P90, Metric::P99, Metric::Latency(Time::ResponseDue, Statistic::Max)];
+const PERCENTILES: [Quantity; 4] = [Quantity::MEDIAN, Quantity::P90, Quantity::P99, Quantity::MAX];
 
 pub(super) fn draw(
     selection: &Selection,
@@ -107,7 +106,7 @@ struct Content {
     key: Option<LineKey>,
     table_name: &'static str,
     bins: Bins,
-    metrics: Vec<Metric>,
+    metrics: Vec<Quantity>,
 }
 
 impl Content {
@@ -125,7 +124,8 @@ impl Content {
         Ok(match options.kind {
             Some(PlotKind::Latency) => {
                 // Alone, the median would hide a fault that hurts only some requests.
-                let default: &[Metric] = if key.is_some() { &[Metric::P99] } else { &[Metric::P50, Metric::P99] };
+                let default: &[Quantity] =
+                    if key.is_some() { &[Quantity::P99] } else { &[Quantity::MEDIAN, Quantity::P99] };
                 // In shorter bins, the lines of many levels jump across each other.
                 let bin_min_ns = if key.is_some_and(LineKey::is_experiment) { NS_PER_S } else { 0 };
                 let bins = figure.range.latency_bins(bin_ns(end_ns, BINS).max(bin_min_ns), runs);

@@ -1,7 +1,6 @@
 //! The options that choose a plot, on the command line and in Python.
 
 use analyze_measure::grouped::Grouping;
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::time_bins::TimeRange;
 use analyze_read::{Error, Message, OptionName, Result};
 use analyze_render::plots::cdf::Scale;
@@ -126,7 +125,7 @@ impl PlotOptions {
 
     /// Returns the unit of a bare number in `--limit`, unless the plot may show both latency and throughput.
     pub(super) fn limit_unit(&self) -> Option<Unit> {
-        let metrics = find_metrics(&self.metrics, &STRENGTH_METRICS.map(|(metric, _)| metric)).unwrap_or_default();
+        let metrics = find_metrics(&self.metrics, &STRENGTH_METRICS).unwrap_or_default();
         match self.kind? {
             PlotKind::Throughput => Some(Unit::PER_SECOND),
             PlotKind::Overview | PlotKind::Settings if !metrics.is_empty() => shared(
@@ -152,9 +151,13 @@ impl PlotOptions {
     }
 
     /// Returns the chosen metrics in the order of `known`, or else the default ones.
-    pub(super) fn choose_metrics(&self, known: &[Metric], default: &[Metric]) -> Result<Vec<Metric>> {
+    pub(super) fn choose_metrics(
+        &self,
+        known: &[findings::Quantity],
+        default: &[findings::Quantity],
+    ) -> Result<Vec<findings::Quantity>> {
         let chosen = if self.metrics.is_empty() { default.to_vec() } else { find_metrics(&self.metrics, known)? };
-        let metrics: Vec<Metric> = known.iter().copied().filter(|metric| chosen.contains(metric)).collect();
+        let metrics: Vec<_> = known.iter().copied().filter(|metric| chosen.contains(metric)).collect();
         if metrics.len() > 1 && !metrics.iter().all(|metric| metric.is_latency()) {
             self.require_units(OptionName::Metric + ", such as ops_per_s, or with the unit of its axis")?;
         }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use analyze_measure::model::{Analysis, Needs, Pooling};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::Selection;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
@@ -14,6 +13,7 @@ use analyze_tables::effects::placement::{self, Placement, PlacementRow};
 use analyze_tables::effects::severity::SeverityRow;
 use analyze_tables::effects::severity::crossings::{self, CrossingRow};
 use analyze_tables::effects::{delta, severity};
+use findings::Quantity;
 
 use super::context::{References, annotate};
 use super::{Data, Drawn, PlotOptions, groups};
@@ -21,12 +21,12 @@ use crate::commands::placement::no_placement;
 use crate::commands::severity::no_severity;
 use crate::commands::{grouped, load_ratios};
 
-fn shown_metrics(options: &PlotOptions) -> Result<Vec<Metric>> {
+fn shown_metrics(options: &PlotOptions) -> Result<Vec<Quantity>> {
     options.choose_metrics(&severity::metrics().collect::<Vec<_>>(), &severity::USUAL)
 }
 
 /// Returns the effects on all requests of each run, and their table.
-fn single_runs(analysis: &Analysis, metrics: &[Metric]) -> Result<(Vec<DeltaRow>, Data)> {
+fn single_runs(analysis: &Analysis, metrics: &[Quantity]) -> Result<(Vec<DeltaRow>, Data)> {
     let mut rows = delta::rows(analysis, Pooling::Run, metrics);
     rows.retain(|row| row.is_total);
     let table = Data::new("runs", delta::frame(&rows, Pooling::Run, metrics)?);

@@ -21,9 +21,7 @@ pub(super) fn draw_overview(
     figure: &Figure,
     messages: &mut Messages,
 ) -> Result<Drawn> {
-    let known = STRENGTH_METRICS.map(|(metric, _)| metric);
-    let chosen = options.choose_metrics(&known, &known)?;
-    let metrics: Vec<_> = STRENGTH_METRICS.into_iter().filter(|(metric, _)| chosen.contains(metric)).collect();
+    let metrics = options.choose_metrics(&STRENGTH_METRICS, &STRENGTH_METRICS)?;
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Recording]), messages)?;
     let trends = trends::by_strength(&overview::experiments(&analysis));
     if trends.is_empty() {
@@ -33,11 +31,8 @@ pub(super) fn draw_overview(
     messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
     messages.warn_all(describe_skipped(&analysis).map(Message::skipped));
 
-    let quantities = if options.metrics.is_empty() {
-        plots::trends::default_quantities(&trends)
-    } else {
-        metrics.iter().map(|(_, quantity)| *quantity).collect()
-    };
+    let quantities =
+        if options.metrics.is_empty() { plots::trends::default_quantities(&trends) } else { metrics.clone() };
     let figure = annotate(figure, &analysis, |run| run.factors.has_strength(), References::Baselines, messages);
     let picture = figure.fit(|figure| plots::trends::draw_by_strength(&trends, &quantities, figure))?;
     let rows: Vec<_> = trends.iter().flat_map(|trend| StrengthRow::from_trend(trend, &metrics)).collect();
@@ -61,12 +56,7 @@ pub(super) fn draw_settings(
     figure: &Figure,
     messages: &mut Messages,
 ) -> Result<Drawn> {
-    let chosen = options.choose_metrics(&STRENGTH_METRICS.map(|(metric, _)| metric), &[])?;
-    let quantities: Vec<_> = STRENGTH_METRICS
-        .into_iter()
-        .filter(|(metric, _)| chosen.contains(metric))
-        .map(|(_, quantity)| quantity)
-        .collect();
+    let quantities = options.choose_metrics(&STRENGTH_METRICS, &[])?;
     let needs = Needs::new(&[Need::Recording, Need::RecordedRecovery, Need::Settings]);
     let analysis = Analysis::load(selection, &needs, messages)?;
     let trend = trends::by_setting(&overview::experiments(&analysis)).ok_or_else(|| {

@@ -7,12 +7,11 @@ mod rows;
 use std::collections::BTreeSet;
 
 use analyze_measure::model::ids;
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::counted;
-use findings::Finding;
 use findings::agreement::{Agreement, EffectComparison};
 use findings::text::{enumerate, interference, variants_headline};
 use findings::variants::{Variants, compare_all};
+use findings::{Finding, Quantity};
 use pairing::Pairing;
 pub use rows::CompareRow;
 
@@ -20,7 +19,7 @@ use super::finding_rows::{self, FindingRow};
 use super::variants::{self, observe_variant};
 
 /// The metrics whose effects are compared by default.
-pub const USUAL: [Metric; 4] = [Metric::Throughput, Metric::P50, Metric::P99, Metric::NotOkShare];
+pub const USUAL: [Quantity; 4] = [Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::P99, Quantity::FAILED];
 /// The most labels whose differences are spelled out.
 const LABELS_MAX: usize = 3;
 
@@ -34,7 +33,7 @@ pub struct LabelFindings {
     /// B against A, and A against B.
     pub pairs: Vec<Variants>,
     /// What the fault did to each requested metric in B, against what it did in A.
-    pub effects: Vec<(Metric, EffectComparison)>,
+    pub effects: Vec<(Quantity, EffectComparison)>,
 }
 
 impl LabelFindings {
@@ -65,7 +64,7 @@ pub struct Conclusion {
 
 impl Conclusion {
     /// Compares each pair. It pools runs with and without a leader change, because that may be the difference.
-    pub fn new(pairing: &Pairing<'_>, sides: [String; 2], metrics: &[Metric], margin: f64) -> Self {
+    pub fn new(pairing: &Pairing<'_>, sides: [String; 2], metrics: &[Quantity], margin: f64) -> Self {
         let labels = pairing.pairs.iter().map(|arms| {
             let names = arms.each_ref().map(|arm| arm.name.clone());
             let subjects = if pairing.pairs.len() > 1 && names[0] != names[1] { &names } else { &sides };
@@ -73,7 +72,7 @@ impl Conclusion {
                 [1, 0].map(|side| observe_variant(subjects[side].clone(), &arms[side].runs, arms[side].analysis));
             let pairs = compare_all(&variants, pairing.pairs.len(), margin);
             let effects = metrics.iter().map(|&metric| {
-                let sides = arms.each_ref().map(|arm| arm.analysis.study().effect(&ids(&arm.runs), metric.quantity()));
+                let sides = arms.each_ref().map(|arm| arm.analysis.study().effect(&ids(&arm.runs), metric));
                 (metric, EffectComparison::new(sides.each_ref(), margin))
             });
             LabelFindings { names, runs: arms.each_ref().map(|arm| arm.runs.len()), pairs, effects: effects.collect() }
@@ -96,7 +95,7 @@ impl Conclusion {
     }
 
     /// Returns the comparison of each effect, with its label and metric.
-    pub fn effects(&self) -> impl Iterator<Item = (&LabelFindings, Metric, &EffectComparison)> + Clone {
+    pub fn effects(&self) -> impl Iterator<Item = (&LabelFindings, Quantity, &EffectComparison)> + Clone {
         self.labels.iter().flat_map(|label| label.effects.iter().map(move |(metric, effect)| (label, *metric, effect)))
     }
 

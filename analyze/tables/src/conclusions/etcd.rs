@@ -1,7 +1,6 @@
 //! Compares etcd's versions and flags under the same fault, and says which is worse.
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::recovery::RecoveryTime;
 use analyze_measure::table_row::table_row;
 use analyze_read::load::Factors;
@@ -167,7 +166,10 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
         during_not_ok_share: value(variant, Quantity::FAILED),
         during_response_due_p50_ms: value(variant, Quantity::MEDIAN),
         during_response_due_p99_ms: value(variant, Quantity::P99),
-        during_response_due_bound_from: first_bound([(Metric::P50, median.as_ref()), (Metric::P99, tail.as_ref())]),
+        during_response_due_bound_from: first_bound([
+            (Quantity::MEDIAN, median.as_ref()),
+            (Quantity::P99, tail.as_ref()),
+        ]),
         cpu_cores: value(variant, Quantity::CPU),
         memory_peak_mib: value(variant, Quantity::PEAK_MEMORY),
         longest_gap_s,

@@ -1,7 +1,6 @@
 //! Collects the experiments for [`findings::overview`], and returns its numbers as rows.
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis, ids};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::table_row;
 use findings::overview::{Experiment, PHASES};
 use findings::text::load;
@@ -135,7 +134,7 @@ impl SummaryColumns {
 
 /// Names the lower of the median and p99 of a phase that is a lower bound.
 pub(super) fn first_bound_in(experiment: &Experiment, phase: Phase) -> Option<&'static str> {
-    let levels = [Metric::P50, Metric::P99].map(|metric| (metric, experiment.level(phase, metric.quantity())));
+    let levels = [Quantity::MEDIAN, Quantity::P99].map(|metric| (metric, experiment.level(phase, metric)));
     first_bound(levels.iter().map(|(metric, level)| (*metric, level.as_ref())))
 }
 

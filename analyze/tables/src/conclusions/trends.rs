@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::factors::ExperimentColumns;
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::runs::window;
 use analyze_measure::sql::factors::Setting;
 use analyze_measure::table_row::table_row;
@@ -19,12 +18,7 @@ use crate::effects::curves::{find_strengths, strength_label};
 use crate::effects::levels::interval_over_repeats;
 
 /// What can be drawn against the strength of a fault.
-pub const STRENGTH_METRICS: [(Metric, Quantity); 4] = [
-    (Metric::Throughput, Quantity::THROUGHPUT),
-    (Metric::P50, Quantity::MEDIAN),
-    (Metric::P99, Quantity::P99),
-    (Metric::NotOkShare, Quantity::FAILED),
-];
+pub const STRENGTH_METRICS: [Quantity; 4] = [Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::P99, Quantity::FAILED];
 
 /// Experiments with one x axis.
 #[derive(Debug, Clone)]
@@ -224,7 +218,7 @@ table_row! {
         fault_value: Option<f64>, "number", "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent";
         curve: String, "text", "the fault's target, and whatever else tells the curve from the others";
         leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
-        metric: Metric, "text", "ops_per_s, response_due_p50_ms, response_due_p99_ms or not_ok_share";
+        metric: Quantity, "text", "ops_per_s, response_due_p50_ms, response_due_p99_ms or not_ok_share";
         runs: u64, "count", "repeats that measured the metric";
         value: Option<f64>, "number", "the metric during the fault, as in the overview table; null if not measured";
         low: Option<f64>, "number",
@@ -239,11 +233,11 @@ table_row! {
 
 impl StrengthRow {
     /// Returns a row for each point and metric.
-    pub fn from_trend(trend: &Trend, metrics: &[(Metric, Quantity)]) -> Vec<Self> {
+    pub fn from_trend(trend: &Trend, metrics: &[Quantity]) -> Vec<Self> {
         let mut rows = Vec::new();
         for Point { curve, number, name, experiment, .. } in &trend.points {
-            for &(metric, quantity) in metrics {
-                let level = experiment.level(Phase::During, quantity);
+            for &metric in metrics {
+                let level = experiment.level(Phase::During, metric);
                 let (low, high) = level.as_ref().and_then(interval_over_repeats).unzip();
                 rows.push(Self {
                     label: name.label.clone(),
@@ -257,7 +251,7 @@ impl StrengthRow {
                     low,
                     high,
                     is_at_least: level.as_ref().is_some_and(Level::is_lower_bound),
-                    reference: experiment.level(Phase::Before, quantity).map(|level| level.value),
+                    reference: experiment.level(Phase::Before, metric).map(|level| level.value),
                     experiment: name.into(),
                 });
             }
@@ -275,7 +269,7 @@ table_row! {
         fault_value: f64, "number", "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent";
         curve: String, "text", "the fault's target, and whatever else tells the curve from the others";
         leader_changed: bool, "yes/no", "whether the leader changed in the run";
-        metric: Metric, "text", "ops_per_s, response_due_p50_ms, response_due_p99_ms or not_ok_share";
+        metric: Quantity, "text", "ops_per_s, response_due_p50_ms, response_due_p99_ms or not_ok_share";
         value: Option<f64>, "number", "the metric during the fault; null if not measured";
         is_at_least: bool, "yes/no", "whether value is a lower bound";
     }
@@ -283,14 +277,14 @@ table_row! {
 
 impl StrengthRunRow {
     /// Returns a row for each metric of each run that is on a curve.
-    pub fn from_analysis(analysis: &Analysis, metrics: &[(Metric, Quantity)]) -> Vec<Self> {
+    pub fn from_analysis(analysis: &Analysis, metrics: &[Quantity]) -> Vec<Self> {
         let strengths = find_strengths(analysis.selected());
         let mut rows = Vec::new();
         for run in analysis.selected() {
             let Some(strength) = strengths.get(run.name()) else { continue };
             let levels = run.results.recording.run_levels();
-            for &(metric, quantity) in metrics {
-                let observation = levels.observe(Phase::During, quantity);
+            for &metric in metrics {
+                let observation = levels.observe(Phase::During, metric);
                 rows.push(Self {
                     run: run.name().to_owned(),
                     label: run.factors.label.clone(),

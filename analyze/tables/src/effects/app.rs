@@ -5,13 +5,12 @@ pub mod severity;
 use std::collections::BTreeSet;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::seconds;
 use analyze_measure::table_row::table_row;
 use findings::app::{AppSummary, AppTotals, Requests};
-use findings::{Estimate, Quantity, ResponseTimes, Subject};
+use findings::{Estimate, Level, Quantity, ResponseTimes};
 use run_folder::phases::Phase;
 
-use super::repeats::{Repeats, pool};
+use super::repeats::Repeats;
 
 table_row! {
     /// What an application, or one of its names, did in a phase.
@@ -111,10 +110,8 @@ fn row(
     let sum = |count: fn(&AppTotals) -> Option<u64>| {
         totals.iter().map(count).sum::<Option<u64>>().filter(|&sum| name.is_none() || sum > 0)
     };
-    let inactive =
-        pool(Quantity::APP_INACTIVE, totals.iter().filter_map(|run| duration_s(run.inactive_ns, run.ends_inactive)));
-    let overlap =
-        pool(Quantity::APP_OVERLAP, totals.iter().filter_map(|run| duration_s(run.overlap_ns, run.ends_overlapping)));
+    let inactive = pool(Quantity::APP_INACTIVE, totals);
+    let overlap = pool(Quantity::APP_OVERLAP, totals);
     let response_times = pool_response_times(totals);
     AppSummaryRow {
         run: run.map(str::to_owned),
@@ -126,16 +123,16 @@ fn row(
         failed: has_requests.then_some(requests.failed),
         too_slow: has_requests.then_some(requests.too_slow),
         interrupted: has_requests.then_some(requests.interrupted),
-        failed_share: requests.failed_share(),
+        failed_share: pool(Quantity::FAILED, totals).map(|share| share.value),
         max_ms: response_times.max().map(|max| max.value),
         exits: sum(|totals| Some(totals.exits)),
         restarts: sum(|totals| Some(totals.restarts)),
         events: sum(|totals| totals.events),
         failovers: sum(|totals| totals.failovers),
-        inactive_s: inactive.map(|time| time.value),
-        inactive_censored: inactive.map(|time| time.is_lower_bound),
-        overlap_s: overlap.map(|time| time.value),
-        overlap_censored: overlap.map(|time| time.is_lower_bound),
+        inactive_s: inactive.as_ref().map(|time| time.value / 1e3),
+        inactive_censored: inactive.as_ref().map(Level::is_lower_bound),
+        overlap_s: overlap.as_ref().map(|time| time.value / 1e3),
+        overlap_censored: overlap.as_ref().map(Level::is_lower_bound),
         response_due_p50_ms: response_times.percentile(0.5).map(|percentile| percentile.value),
         response_due_p99_ms: response_times.percentile(0.99).map(|percentile| percentile.value),
         response_due_bound_from: response_times.first_bound(),
@@ -143,24 +140,19 @@ fn row(
     }
 }
 
-fn duration_s(length_ns: Option<i64>, is_lower_bound: bool) -> Option<Estimate> {
-    Some(Estimate { is_lower_bound, ..Estimate::exact(seconds(length_ns?)) })
+/// Pools a measure of the application over its runs.
+fn pool(quantity: Quantity, runs: &[AppTotals]) -> Option<Level> {
+    Level::from_runs(quantity, runs, |run| run.observe(quantity))
 }
 
 /// Pools each percentile of the runs. The maximum is taken over all their requests.
 fn pool_response_times(totals: &[AppTotals]) -> ResponseTimes {
-    let runs: Vec<ResponseTimes> = totals.iter().map(|run| run.requests.response_times()).collect();
     let mut pooled = ResponseTimes::default();
-    let [percentiles @ .., max] = &mut pooled.percentiles;
-    for (index, percentile) in percentiles.iter_mut().enumerate() {
-        *percentile = pool(
-            Quantity::P99.with_subject(Subject::Application),
-            runs.iter().filter_map(|run| run.percentiles[index]),
-        );
+    for (percentile, quantity) in pooled.percentiles.iter_mut().zip(Quantity::RESPONSE_TIMES) {
+        *percentile = pool(quantity, totals).map(|level| {
+            let value = if quantity == Quantity::MAX { level.range().1 } else { level.value };
+            Estimate { is_lower_bound: level.is_lower_bound(), ..Estimate::exact(value) }
+        });
     }
-    *max = runs.iter().filter_map(ResponseTimes::max).reduce(|a, b| Estimate {
-        is_lower_bound: a.is_lower_bound || b.is_lower_bound,
-        ..Estimate::exact(a.value.max(b.value))
-    });
     pooled
 }

@@ -5,7 +5,6 @@ mod parts;
 mod warnings;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::place_of_kind;
 use analyze_measure::per_run::summary::Group;
 use analyze_measure::table_row::table_row;
@@ -14,14 +13,14 @@ pub(crate) use columns::first_bound;
 pub use columns::{describe, frame};
 use findings::design::{RatioTo, group};
 use findings::recording::{Effects, Study};
-use findings::{Finding, IntervalKind};
+use findings::{Finding, IntervalKind, Quantity};
 use parts::Part;
 pub use warnings::warnings;
 
 use super::repeats::{Repeats, single_run};
 
 /// The metrics of the table, in the order in which it prints them.
-pub const METRICS: [Metric; 4] = [Metric::P50, Metric::P99, Metric::Throughput, Metric::NotOkShare];
+pub const METRICS: [Quantity; 4] = [Quantity::MEDIAN, Quantity::P99, Quantity::THROUGHPUT, Quantity::FAILED];
 
 table_row! {
     /// What a fault did to the requests of a run, or of the repeats of a label.
@@ -53,7 +52,7 @@ table_row! {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Effect {
     /// What was measured.
-    pub metric: Metric,
+    pub metric: Quantity,
     /// During the fault.
     pub during: Finding,
     /// After it, if there was such a time.
@@ -62,17 +61,14 @@ pub struct Effect {
 
 impl DeltaRow {
     /// Returns the effect on one of the requested metrics.
-    pub fn effect(&self, metric: Metric) -> &Effect {
+    pub fn effect(&self, metric: Quantity) -> &Effect {
         self.effects.iter().find(|effect| effect.metric == metric).expect("the metric was requested")
     }
 
-    fn new(runs: &[&RunAnalysis], part: &Part, pooling: Pooling, judged: &Effects<'_>, metrics: &[Metric]) -> Self {
+    fn new(runs: &[&RunAnalysis], part: &Part, pooling: Pooling, judged: &Effects<'_>, metrics: &[Quantity]) -> Self {
         let first = runs[0];
-        let effects = metrics.iter().map(|&metric| Effect {
-            metric,
-            during: judged.during(metric.quantity()),
-            after: judged.after(metric.quantity()),
-        });
+        let effects =
+            metrics.iter().map(|&metric| Effect { metric, during: judged.during(metric), after: judged.after(metric) });
         let effects: Vec<_> = effects.collect();
         Self {
             run: single_run(runs, pooling),
@@ -96,8 +92,8 @@ impl DeltaRow {
     }
 }
 
-/// Returns the rows of each group of [`Analysis::repeats`]. `metrics` are some of [`Metric::with_findings`].
-pub fn rows(analysis: &Analysis, pooling: Pooling, metrics: &[Metric]) -> Vec<DeltaRow> {
+/// Returns the rows of each group of [`Analysis::repeats`]. `metrics` are some of [`Quantity::METRICS`].
+pub fn rows(analysis: &Analysis, pooling: Pooling, metrics: &[Quantity]) -> Vec<DeltaRow> {
     let experiments = analysis.repeats(pooling);
     let mut rows = vec![Vec::new(); experiments.len()];
     for part in Part::list(analysis) {

@@ -3,10 +3,9 @@
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
 use analyze_measure::per_run::recovery::{RecoveryTime, RunRecovery};
 use analyze_measure::table_row::table_row;
-use findings::{Estimate, Quantity};
-use stats::median;
+use findings::{Level, Quantity, Subject};
 
-use super::repeats::{Repeats, pool, single_run};
+use super::repeats::{Repeats, single_run};
 
 table_row! {
     /// The recovery of a run, or of the repeats of a label.
@@ -17,7 +16,7 @@ table_row! {
         recovered: u64, "count", "those of them in which it came back";
         recovery_s: Option<RecoveryTime>, "s",
             "time from the end of the fault until throughput, latency, watchers and leases were all back to normal, as in \
-             the verdict (see analyze recovery --help). This and the next times are means over the runs";
+             the verdict (see analyze recovery --help). This and the next columns are means over the runs";
         throughput_recovery_s: Option<RecoveryTime>, "s", "the same for throughput alone";
         response_p50_recovery_s: Option<RecoveryTime>, "s", "the same for the median response time";
         response_p99_recovery_s: Option<RecoveryTime>, "s", "the same for p99";
@@ -55,29 +54,27 @@ impl RecoveryRow {
     pub(crate) fn new(runs: &[&RunAnalysis], pooling: Pooling) -> Self {
         let totals: Vec<&RunRecovery> = runs.iter().filter_map(|run| run.results.recovery.last()).collect();
         let dipped = totals.iter().filter(|run| run.dipped == Some(true));
-        let gaps = totals.iter().filter_map(|run| run.longest_gap);
         let mut row = Self {
             run: single_run(runs, pooling),
             repeats: Repeats::new(runs),
             dipped: dipped.clone().count() as u64,
             recovered: dipped.filter_map(|run| run.throughput?.s()).count() as u64,
-            recovery_s: pooled_time(&totals, |run| run.clients),
-            throughput_recovery_s: pooled_time(&totals, |run| run.throughput),
-            response_p50_recovery_s: pooled_time(&totals, |run| run.p50),
-            response_p99_recovery_s: pooled_time(&totals, |run| run.p99),
-            backlog_drained_s: pooled_time(&totals, |run| run.backlog_drained),
-            first_write_s: pooled_time(&totals, |run| run.first_write),
-            member_caught_up_s: pooled_time(&totals, |run| run.member_caught_up),
-            watch_recovery_s: pooled_time(&totals, |run| run.watchers),
-            lease_recovery_s: pooled_time(&totals, |run| run.lease_holders),
-            ops_shortfall: median_value(&totals, |run| run.ops_shortfall),
-            longest_gap_s: (gaps.clone().map(RecoveryTime::at_least_s).reduce(f64::max))
-                .map(|longest_s| RecoveryTime::new(longest_s, gaps.clone().any(|gap| gap.s().is_none()))),
+            recovery_s: pool_time(Quantity::RECOVERY, &totals),
+            throughput_recovery_s: pool_time(Quantity::THROUGHPUT_RECOVERY, &totals),
+            response_p50_recovery_s: pool_time(Quantity::MEDIAN_RECOVERY, &totals),
+            response_p99_recovery_s: pool_time(Quantity::P99_RECOVERY, &totals),
+            backlog_drained_s: pool_time(Quantity::BACKLOG_DRAINED, &totals),
+            first_write_s: pool_time(Quantity::FIRST_WRITE, &totals),
+            member_caught_up_s: pool_time(Quantity::CATCH_UP, &totals),
+            watch_recovery_s: pool_time(Quantity::RECOVERY.with_subject(Subject::Watches), &totals),
+            lease_recovery_s: pool_time(Quantity::RECOVERY.with_subject(Subject::Leases), &totals),
+            ops_shortfall: pool(Quantity::SHORTFALL, &totals).map(|level| level.value),
+            longest_gap_s: pool_time(Quantity::LONGEST_GAP, &totals),
             lower_bounds: Vec::new(),
-            ops_caught_up: median_value(&totals, |run| run.ops_caught_up),
-            residual_ops_per_s_ratio: median_value(&totals, |run| run.residual_ops_per_s_ratio),
-            under_50_s: median_value(&totals, |run| run.under_50_s),
-            unavailable_s: pooled_time(&totals, |run| run.unavailable),
+            ops_caught_up: pool(Quantity::MADE_UP, &totals).map(|level| level.value),
+            residual_ops_per_s_ratio: pool(Quantity::RESIDUAL_THROUGHPUT, &totals).map(|level| level.value),
+            under_50_s: pool(Quantity::UNDER_HALF, &totals).map(|level| level.value),
+            unavailable_s: pool_time(Quantity::UNAVAILABLE, &totals),
             slowest_member: totals.iter().filter_map(|run| run.slowest_member.clone()).collect(),
             why: totals.iter().find_map(|run| run.why),
         };
@@ -104,16 +101,10 @@ pub(crate) fn name_lower_bounds(times: &[(&str, Option<RecoveryTime>)]) -> Vec<S
     bounds.map(|(name, _)| (*name).to_owned()).collect()
 }
 
-fn pooled_time(runs: &[&RunRecovery], time: fn(&RunRecovery) -> Option<RecoveryTime>) -> Option<RecoveryTime> {
-    pool_times(runs.iter().copied().filter_map(time))
+fn pool(quantity: Quantity, runs: &[&RunRecovery]) -> Option<Level> {
+    Level::from_runs(quantity, runs, |run| run.observe(quantity))
 }
 
-/// Pools the times of repeats as the verdict does. The result is a lower bound if any of them is.
-pub(crate) fn pool_times(times: impl Iterator<Item = RecoveryTime>) -> Option<RecoveryTime> {
-    let runs = times.map(|time| Estimate { is_lower_bound: time.s().is_none(), ..Estimate::exact(time.at_least_s()) });
-    pool(Quantity::RECOVERY, runs).map(|pooled| RecoveryTime::new(pooled.value, pooled.is_lower_bound))
-}
-
-fn median_value(runs: &[&RunRecovery], value: fn(&RunRecovery) -> Option<f64>) -> Option<f64> {
-    median(runs.iter().copied().filter_map(value).collect())
+fn pool_time(quantity: Quantity, runs: &[&RunRecovery]) -> Option<RecoveryTime> {
+    pool(quantity, runs).map(|level| RecoveryTime::new(level.value, level.is_lower_bound()))
 }

@@ -3,7 +3,6 @@
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_measure::table_row::{TableRow, table_row};
 use findings::design::ExperimentName;
-use findings::{Estimate, Level, Observation, Quantity};
 use polars::prelude::{DataFrame, PolarsResult};
 use run_folder::manifest::Role;
 
@@ -56,10 +55,4 @@ pub(crate) fn single_run(runs: &[&RunAnalysis], pooling: Pooling) -> Option<Stri
 /// Returns rows as a frame that has either `run` or `runs`.
 pub fn frame<R: TableRow>(rows: &[R], pooling: Pooling) -> PolarsResult<DataFrame> {
     R::frame(rows)?.drop(if pooling == Pooling::Run { "runs" } else { "run" })
-}
-
-/// Pools the values of runs as a finding about `quantity` does; `None` without any.
-pub(crate) fn pool(quantity: Quantity, runs: impl Iterator<Item = Estimate>) -> Option<Estimate> {
-    let level = Level::new(quantity, runs.map(Observation::from).collect())?;
-    Some(Estimate { is_lower_bound: level.is_lower_bound(), ..Estimate::exact(level.value) })
 }

@@ -11,10 +11,9 @@ pub mod crossings;
 mod rows;
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use findings::design::group;
 use findings::text::load;
-use findings::{Answer, Contrast, Finding, Scale};
+use findings::{Answer, Contrast, Finding, Quantity, Scale};
 pub use rows::{CurveName, SeverityRow, rows};
 use run_folder::manifest::Role;
 use run_folder::spec::SeverityScale;
@@ -24,11 +23,11 @@ use super::repeats::{count_leader_changes, run_names};
 use super::{has_fault_phase, judge};
 
 /// Default metrics.
-pub const USUAL: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
+pub const USUAL: [Quantity; 3] = [Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::P99];
 
 /// Returns the metrics with a severity: throughput, and response times.
-pub fn metrics() -> impl Iterator<Item = Metric> {
-    Metric::with_findings().filter(|metric| metric.quantity().is_ratio())
+pub fn metrics() -> impl Iterator<Item = Quantity> {
+    Quantity::METRICS.into_iter().filter(|metric| metric.is_ratio())
 }
 
 /// Names the experiments that are on no curve, if there are any.
@@ -122,8 +121,8 @@ pub(super) fn place(fault_kind: &str, value: f64) -> f64 {
     if is_falling(fault_kind) { -value } else { value }
 }
 
-fn ratio(metric: Metric, loss: f64) -> f64 {
-    if metric == Metric::Throughput { (-loss).exp() } else { loss.exp() }
+fn ratio(metric: Quantity, loss: f64) -> f64 {
+    if metric == Quantity::THROUGHPUT { (-loss).exp() } else { loss.exp() }
 }
 
 fn percent(loss: f64) -> f64 {
@@ -131,7 +130,7 @@ fn percent(loss: f64) -> f64 {
 }
 
 /// Builds the curves of the experiments in reading order; the metrics of a curve are neighbours.
-fn curves(analysis: &Analysis, metrics: &[Metric]) -> Vec<Curve> {
+fn curves(analysis: &Analysis, metrics: &[Quantity]) -> Vec<Curve> {
     let study = analysis.study();
     let mut curves: Vec<Curve> = Vec::new();
     for curve in find_curves(analysis.selected()) {
@@ -158,8 +157,7 @@ fn curves(analysis: &Analysis, metrics: &[Metric]) -> Vec<Curve> {
                 if curves.iter().any(|other| CurveName { legend: name.legend.clone(), ..other.name.clone() } == name) {
                     name.title = namesake.experiment.within_sweep();
                 }
-                let points =
-                    judged.iter().map(|(runs, effects)| point(runs, metric, &effects.during(metric.quantity())));
+                let points = judged.iter().map(|(runs, effects)| point(runs, metric, &effects.during(metric)));
                 curves.push(Curve { name, points: points.collect() });
             }
         }
@@ -167,7 +165,7 @@ fn curves(analysis: &Analysis, metrics: &[Metric]) -> Vec<Curve> {
     curves
 }
 
-fn point(runs: &[&RunAnalysis], metric: Metric, finding: &Finding) -> Point {
+fn point(runs: &[&RunAnalysis], metric: Quantity, finding: &Finding) -> Point {
     let contrast = finding.contrast(Scale::Logarithm);
     let values = finding.level.iter().flat_map(|level| level.values());
     Point {
@@ -175,7 +173,7 @@ fn point(runs: &[&RunAnalysis], metric: Metric, finding: &Finding) -> Point {
         runs: run_names(runs),
         leader_changes: count_leader_changes(runs),
         level: finding.level.as_ref().map(|level| level.value),
-        loss: if metric == Metric::Throughput { contrast.map(Contrast::negate) } else { contrast },
+        loss: if metric == Quantity::THROUGHPUT { contrast.map(Contrast::negate) } else { contrast },
         ratio_interval: finding.ratio_interval(),
         has_adjusted_interval: finding.has_adjusted_interval(),
         is_bound: finding.is_lower_bound(),

@@ -19,20 +19,27 @@ use std::collections::HashMap;
 
 use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use analyze_measure::per_run::factors::ExperimentColumns;
-use analyze_measure::per_run::metric::{Metric, Time};
 use analyze_measure::table_row::{enum_cells, table_row};
 use analyze_read::load::Entry;
 use analyze_read::numbers::number;
-use findings::HeldBack;
-use findings::IntervalKind;
 use findings::recording::ReferenceTime;
 use findings::text::interference::describe_runs;
+use findings::{HeldBack, IntervalKind, Quantity, Subject};
 use run_folder::Manifest;
 use run_folder::manifest::Role;
-use run_folder::operation::Outcome;
 use run_folder::phases::Phase;
 
-use super::rule::{HealthMetric, Limit, Of, Op, Reference, Rule, Source, Unit};
+use super::rule::{Limit, Of, Op, Reference, Rule, Source, Unit};
+
+/// The quantities that count requests by their outcome.
+const OUTCOMES: [Quantity; 6] = [
+    Quantity::FAILED,
+    Quantity::OK_COUNT,
+    Quantity::FAILED_COUNT,
+    Quantity::NOT_APPLIED_COUNT,
+    Quantity::UNKNOWN_COUNT,
+    Quantity::UNSENT_COUNT,
+];
 
 /// A value, or the reason why there is none.
 type Reading<T> = Result<T, String>;
@@ -130,26 +137,20 @@ impl Rule {
 pub fn needs(rules: &[Rule]) -> Needs {
     let mut needs = Needs::new(&[Need::MissingRuns, Need::Summary]);
     for rule in rules {
-        let by_source = match rule.condition.quantity.source {
-            Source::Summary(_) if matches!(rule.condition.limit, Limit::Relative { .. }) => Need::Intervals,
-            Source::Summary(_) => Need::Summary,
-            Source::Recovery(_) => Need::Recovery,
-            Source::Health(HealthMetric::App(_) | HealthMetric::Alerts) => Need::App,
-            Source::Health(HealthMetric::FsyncP99 | HealthMetric::CommitP99) => Need::Disks,
-            Source::Health(HealthMetric::LeaderChanges | HealthMetric::Elections | HealthMetric::Leaderless) => {
-                Need::Causes
+        let quantity = rule.condition.operand.quantity;
+        let is_relative = matches!(rule.condition.limit, Limit::Relative { .. });
+        match rule.condition.operand.source() {
+            Source::Summary => {
+                needs.parts.extend([Need::ClosedLoop, Need::LogGaps]);
+                if is_relative {
+                    needs.parts.extend([Need::Intervals, Need::Undisturbed]);
+                }
+                if is_relative && quantity.subject == Subject::SentRequests {
+                    needs.parts.push(Need::ServiceIntervals);
+                }
             }
-            Source::Health(_) => Need::OtherClients,
-        };
-        needs.parts.push(by_source);
-        if let Source::Summary(metric) = rule.condition.quantity.source {
-            needs.parts.extend([Need::ClosedLoop, Need::LogGaps]);
-            if let Limit::Relative { .. } = rule.condition.limit {
-                needs.parts.push(Need::Undisturbed);
-                needs
-                    .parts
-                    .extend(matches!(metric, Metric::Latency(Time::Service, _)).then_some(Need::ServiceIntervals));
-            }
+            Source::Recovery => needs.parts.push(Need::Recovery),
+            Source::Health => needs.parts.push(health::need(quantity)),
         }
         if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
             needs.parts.push(Need::References);
@@ -195,7 +196,7 @@ pub fn judge(rules: &[Rule], analysis: &Analysis, entries: &[Entry]) -> Vec<Gate
 
 /// Returns the row of a rule that could not be applied.
 pub fn nothing(rule: &Rule, why: String) -> GateRow {
-    let quantity = &rule.condition.quantity;
+    let operand = &rule.condition.operand;
     let (limit_factor, limit_of) = match rule.condition.limit {
         Limit::Number(_) => (None, None),
         Limit::Relative { factor, to } => (Some(factor), Some(to)),
@@ -208,8 +209,8 @@ pub fn nothing(rule: &Rule, why: String) -> GateRow {
         label: None,
         runs: 0,
         leader_changes: 0,
-        kind: quantity.kind,
-        phase: quantity.phase.as_str(),
+        kind: operand.kind,
+        phase: operand.phase.as_str(),
         observed: None,
         observed_is_bound: None,
         observed_at_most: None,
@@ -220,7 +221,7 @@ pub fn nothing(rule: &Rule, why: String) -> GateRow {
         limit: None,
         limit_factor,
         limit_of,
-        unit: quantity.unit,
+        unit: operand.unit(),
         sure: rule.is_sure,
         verdict: Verdict::CannotTell,
         why: Some(why),
@@ -308,54 +309,47 @@ fn evaluate(
     row: &GateRow,
     time: ReferenceTime,
 ) -> Reading<GateRow> {
-    match rule.condition.quantity.source {
-        Source::Health(metric) => health::judge(rule, metric, group, analysis, row.clone(), time),
-        Source::Recovery(metric) => Ok(recovery::pool(rule, metric, group)?.judge(rule, row.clone())),
-        Source::Summary(metric) => requests::judge(rule, metric, group, analysis, row, time),
+    match rule.condition.operand.source() {
+        Source::Health => health::judge(rule, group, analysis, row.clone(), time),
+        Source::Recovery => Ok(recovery::pool(rule, group)?.judge(rule, row.clone())),
+        Source::Summary => requests::judge(rule, group, analysis, row, time),
     }
 }
 
 /// Whether the result of a rule depends on when requests were made.
 fn is_about_phases(rule: &Rule) -> bool {
-    rule.condition.quantity.phase != Phase::All
+    rule.condition.operand.phase != Phase::All
         || matches!(rule.condition.limit, Limit::Relative { to: Reference::Phase(_), .. })
-        || matches!(rule.condition.quantity.source, Source::Recovery(_))
+        || rule.condition.operand.source() == Source::Recovery
 }
 
 /// Returns what a rule needs, but the files of an imported run lack.
 fn find_unmeasured(rule: &Rule, manifest: &Manifest) -> Option<&'static str> {
-    match rule.condition.quantity.source {
-        Source::Summary(Metric::NotOkShare | Metric::Failed | Metric::Count(Some(_)))
-            if !manifest.has_all_failures() =>
-        {
-            Some("all failed requests")
-        }
-        Source::Summary(Metric::Count(Some(Outcome::Failed | Outcome::Unsent))) if manifest.imported.is_some() => {
-            Some("how requests failed; use error_rate")
-        }
-        Source::Summary(Metric::Throughput) if !manifest.knows("clock.workload_end_ns") => {
-            Some("the length of the run")
-        }
-        Source::Summary(Metric::Throughput) | Source::Recovery(_)
-            if is_about_phases(rule) && !manifest.knows("operations.end_ns") =>
-        {
-            Some("the times of requests")
-        }
-        _ => None,
+    let operand = &rule.condition.operand;
+    let quantity = operand.quantity;
+    let needs_times = quantity == Quantity::THROUGHPUT || operand.source() == Source::Recovery;
+    if OUTCOMES.contains(&quantity) && !manifest.has_all_failures() {
+        Some("all failed requests")
+    } else if matches!(quantity, Quantity::NOT_APPLIED_COUNT | Quantity::UNSENT_COUNT) && manifest.imported.is_some() {
+        Some("how requests failed; use error_rate")
+    } else if quantity == Quantity::THROUGHPUT && !manifest.knows("clock.workload_end_ns") {
+        Some("the length of the run")
+    } else if needs_times && is_about_phases(rule) && !manifest.knows("operations.end_ns") {
+        Some("the times of requests")
+    } else {
+        None
     }
 }
 
 fn has_too_many_failures(rule: &Rule, row: &GateRow) -> bool {
-    let is_about_failures = matches!(
-        rule.condition.quantity.source,
-        Source::Summary(Metric::NotOkShare | Metric::Failed | Metric::Count(Some(Outcome::Unknown)))
-    );
+    let is_about_failures =
+        matches!(rule.condition.operand.quantity, Quantity::FAILED | Quantity::FAILED_COUNT | Quantity::UNKNOWN_COUNT);
     is_about_failures && row.verdict == Verdict::Fail && row.limit_of.is_none() && row.observed > row.limit
 }
 
 /// Returns missing data that could change the result of a rule for these runs.
 fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<String> {
-    let mut used: Vec<_> = group.iter().map(|&run| (run, rule.condition.quantity.phase)).collect();
+    let mut used: Vec<_> = group.iter().map(|&run| (run, rule.condition.operand.phase)).collect();
     match rule.condition.limit {
         Limit::Number(_) => {}
         Limit::Relative { to: Reference::Phase(phase), .. } => used.extend(group.iter().map(|&run| (run, phase))),

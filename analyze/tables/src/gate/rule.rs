@@ -4,9 +4,9 @@ mod parse;
 
 use std::sync::Arc;
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::enum_cells;
 use analyze_read::load::Pattern;
+use findings::{Period, Quantity, Subject};
 pub(super) use parse::near;
 use run_folder::phases::Phase;
 use run_folder::units;
@@ -35,6 +35,18 @@ pub enum Unit {
 }
 
 impl Unit {
+    /// Returns the unit in which rules limit a quantity.
+    fn from_quantity(quantity: Quantity) -> Self {
+        match quantity.unit() {
+            findings::Unit::Ms if has_reference(quantity) => Self::Ms,
+            findings::Unit::Ms => Self::S,
+            findings::Unit::PerS => Self::PerS,
+            _ if quantity.is_failed_share() => Self::Share,
+            _ if quantity.subject == Subject::Requests => Self::Count,
+            _ => Self::Events,
+        }
+    }
+
     /// Returns the name in tables, the suffix of column names, and examples of limits.
     fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {
@@ -73,90 +85,68 @@ impl Unit {
 }
 
 /// Where the number of a quantity comes from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Source {
     /// The summary of one kind of operation and one phase.
-    Summary(Metric),
+    Summary,
     /// The recovery of one kind of operation.
-    Recovery(RecoveryMetric),
-    /// A metric of the cluster, not of the operations of the mix.
-    Health(HealthMetric),
+    Recovery,
+    /// The cluster's leader or disks, its clients' leases, lock or watches, or the application.
+    Health,
 }
 
-/// A number of [`analyze_measure::per_run::recovery`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum RecoveryMetric {
-    /// Throughput, latency, watchers and leases, as in the verdict.
-    Clients,
-    Throughput,
-    FirstWrite,
-    P50,
-    P99,
-    Backlog,
-    CatchUp,
-    LongestGap,
-    Unavailable,
-    OpsLost,
-}
-
-/// A metric of the cluster's leader or disks, of its clients' leases, lock or watches, or of the application.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum HealthMetric {
-    LeaderChanges,
-    /// Leader changes, and elections that the same member won again.
-    Elections,
-    Leaderless,
-    FsyncP99,
-    CommitP99,
-    LeasesLost,
-    LockLost,
-    LockFree,
-    WatchLate,
-    WatchMissed,
-    App(AppMetric),
-    /// How often alerts of the application started firing.
-    Alerts,
-}
-
-/// A metric of a run's application.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum AppMetric {
-    Exits,
-    Restarts,
-    Events,
-    Failovers,
-    Inactive,
-    Overlap,
-    /// The share of requests that failed or were too slow.
-    Failed,
-    P50,
-    P99,
-}
-
-impl HealthMetric {
-    /// Only latencies can be compared with a reference: the other metrics are normally 0.
-    fn is_latency(self) -> bool {
-        matches!(self, Self::FsyncP99 | Self::CommitP99 | Self::App(AppMetric::P50 | AppMetric::P99))
-    }
-
-    fn has_phases(self) -> bool {
-        self.is_latency()
-            || matches!(self, Self::LeaderChanges | Self::Elections | Self::Leaderless | Self::App(_) | Self::Alerts)
+impl Source {
+    fn new(quantity: Quantity) -> Self {
+        match (quantity.subject, quantity.period) {
+            (Subject::Requests | Subject::SentRequests, Period::During) => Self::Summary,
+            (Subject::Requests, _) | (_, Period::After) => Self::Recovery,
+            _ => Self::Health,
+        }
     }
 }
 
-/// The quantity that a rule is about.
+/// Whether a limit can be relative to another time. Apart from requests and disks, quantities are normally 0.
+fn has_reference(quantity: Quantity) -> bool {
+    Source::new(quantity) == Source::Summary
+        || quantity.is_latency()
+        || matches!(quantity, Quantity::FSYNC | Quantity::COMMIT)
+}
+
+/// Whether a rule can limit a quantity to one phase.
+fn has_phases(quantity: Quantity) -> bool {
+    Source::new(quantity) != Source::Recovery
+        && !matches!(quantity.subject, Subject::Leases | Subject::Lock | Subject::Watches)
+}
+
+/// The left side of a rule: a quantity, and the part of a run in which it is measured.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Quantity {
-    pub(crate) source: Source,
-    pub(crate) column: String,
-    /// The unit of its values.
-    pub unit: Unit,
+pub struct Operand {
+    pub(crate) quantity: Quantity,
     pub(crate) phase: Phase,
     /// The kind of operation; `None` for all kinds together.
     pub(crate) kind: Option<&'static str>,
     /// The name of an alert; `None` for all alerts together.
     pub(crate) alert: Option<String>,
+}
+
+impl Operand {
+    /// Returns the unit of its values.
+    pub fn unit(&self) -> Unit {
+        Unit::from_quantity(self.quantity)
+    }
+
+    pub(crate) fn source(&self) -> Source {
+        Source::new(self.quantity)
+    }
+
+    /// Returns its name in messages, which ends in its unit.
+    pub(crate) fn name(&self) -> String {
+        match (&self.alert, self.source()) {
+            (Some(alert), _) => format!("alerts.{alert}"),
+            (None, Source::Summary) => self.quantity.column(),
+            (None, _) => format!("{}{}", parse::rule_name(self.quantity), self.unit().suffix()),
+        }
+    }
 }
 
 /// The comparison of a quantity with its limit.
@@ -250,7 +240,7 @@ pub enum Limit {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Condition {
     /// The left side.
-    pub quantity: Quantity,
+    pub operand: Operand,
     pub(crate) op: Op,
     /// The right side.
     pub limit: Limit,
@@ -259,9 +249,8 @@ pub struct Condition {
 impl Condition {
     /// Whether the condition is about the effect of a fault, so that it does not apply to runs without one.
     pub(crate) fn needs_fault(&self) -> bool {
-        let quantity = &self.quantity;
-        quantity.phase != Phase::All
-            || matches!(quantity.source, Source::Recovery(_))
+        self.operand.phase != Phase::All
+            || self.operand.source() == Source::Recovery
             || matches!(self.limit, Limit::Relative { .. })
     }
 }

@@ -65,8 +65,9 @@ impl Measured {
                 };
                 f64::from(happened.ok_or_else(unknown)?)
             }
-            SearchTarget::ResponseTime { quantile, .. } => {
-                run.percentile(Phase::During, quantile).and_then(Estimate::exact_value).unwrap_or(f64::INFINITY)
+            SearchTarget::ResponseTime { percentile, .. } => {
+                let time = percentile.quantile().and_then(|quantile| run.percentile(Phase::During, quantile));
+                time.and_then(Estimate::exact_value).unwrap_or(f64::INFINITY)
             }
         };
         let leaders = manifest.leaders;

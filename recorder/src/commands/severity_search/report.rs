@@ -76,7 +76,7 @@ pub(super) fn line(aim: SearchTarget, row: &Row) -> String {
 /// Formats a line for each value, from mild to severe.
 pub(super) fn table(plan: &SearchPlan, search: &Search, rows: &[Row], width: Width) -> String {
     let aim = plan.aim;
-    let heading = ["value", "runs", "before", "during", aim.heading(), "95 % interval", ""];
+    let heading = ["value", "runs", "before", "during", &aim.heading(), "95 % interval", ""];
     let mut cells = vec![heading.map(str::to_owned)];
     let mut marks = Vec::new();
     for probe in search.probes() {

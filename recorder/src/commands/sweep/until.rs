@@ -19,6 +19,7 @@ use run_folder::message::with_hints;
 use run_folder::{Label, SweepManifest};
 
 use self::effects::{Effects, EffectsReader};
+use crate::cli::aim::metric_name;
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{Planned, SweepPlan};
 use crate::ui::terminal;
@@ -62,7 +63,7 @@ impl Until {
         let first = plan.runs.partition_point(|run| run.repeat <= plan.repeat);
         Self {
             precision,
-            reader: EffectsReader::new(precision.measure),
+            reader: EffectsReader::new(precision.metric),
             later: plan.runs.split_off(first),
             expected: None,
             last_number: earlier.map_or(0, highest_number),
@@ -108,7 +109,7 @@ impl Until {
         let mut text = format!(
             "starting with {first} repeats, then adding more until each experiment's effect on {} is measured to \
              within {}\nthe limit is {most} repeats, which would take about {}",
-            self.precision.measure.name(),
+            metric_name(self.precision.metric),
             self.precision,
             time(most, repeat_ms)
         );
@@ -144,7 +145,7 @@ impl Until {
     pub(super) fn goes_on(&mut self, sweep: &SweepManifest, results: &Path, repeat_ms: u64) -> bool {
         let (made, effects) = (sweep.repeat, self.reader.read(sweep, results));
         self.say_left_out(&effects);
-        let (precision, name) = (self.precision, self.precision.measure.name());
+        let (precision, name) = (self.precision, metric_name(self.precision.metric));
         let known = || effects.iter().filter_map(|(label, effect)| Some((label, effect.as_ref().ok()?)));
         let mut wide: Vec<(&Label, &Contrast)> =
             known().filter(|(_, effect)| effect.half_width() > precision.half_width()).collect();
@@ -247,7 +248,7 @@ mod tests {
     use super::*;
 
     /// The effect of runs against themselves, or against baselines.
-    pub(super) fn contrast(sides: &[&[f64]]) -> Option<Contrast> {
+    fn contrast(sides: &[&[f64]]) -> Option<Contrast> {
         let sides: Vec<Vec<_>> = sides.iter().map(|side| side.iter().map(|&value| value.into()).collect()).collect();
         let against = if sides.len() > 1 { findings::Against::Shared(&sides[1..]) } else { findings::Against::Nothing };
         Contrast::new(&sides[0], against, findings::Scale::Linear)

@@ -136,6 +136,31 @@ impl Contrast {
         Self { difference: own.value - others.value, spreads, within: own.less(others).interval }
     }
 
+    /// Returns the 95 % interval at this share of the way to another contrast with the same references. It has the
+    /// variance of the weighted mean of both.
+    pub fn interval_towards(&self, other: &Self, share: f64) -> (f64, f64) {
+        let mut spreads = vec![self.own_spread().weighted(1.0 - share), other.own_spread().weighted(share)];
+        // The variation of shared baselines is the same for both, so it does not decrease between them. Intervals within
+        // runs already include it.
+        if let (Some(own), Some(_)) = (&self.spreads, &other.spreads) {
+            spreads.extend(own.get(1));
+        }
+        let difference = (1.0 - share) * self.difference + share * other.difference;
+        let half_width = half_width(&spreads);
+        (difference - half_width, difference + half_width)
+    }
+
+    /// Returns the variation of the runs. For a single run, it follows from its interval, assuming a normal distribution.
+    fn own_spread(&self) -> Spread {
+        /// Half the width of a 95 % interval of a normal distribution, in standard deviations.
+        const NORMAL: f64 = 1.959_964;
+        if let Some(spreads) = &self.spreads {
+            return spreads[0];
+        }
+        let width = self.within.map_or(0.0, |(low, high)| high - low);
+        Spread { variance: (width / (2.0 * NORMAL)).powi(2), freedom: f64::INFINITY }
+    }
+
     /// Swaps the runs and their references.
     pub fn negate(self) -> Self {
         Self { difference: -self.difference, within: self.within.map(|(low, high)| (-high, -low)), ..self }

@@ -3,11 +3,11 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use stats::intervals::{Bounded, mean};
+use stats::intervals::Bounded;
 
-use crate::compare::{Against, Contrast, Split, contrast};
+use crate::compare::{Contrast, Level, Split, contrast};
+use crate::observe::Quantity;
 use crate::observe::entry::Scale;
-use crate::observe::{Moments, Observation, Quantity, Rate, Unit};
 
 /// What the runs show about one quantity.
 #[derive(Debug, Clone, PartialEq)]
@@ -212,144 +212,6 @@ impl Answer {
     }
 }
 
-/// The size of a quantity over one or several runs.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Level {
-    /// The geometric mean of latencies and throughput, the share among all operations or leases, else the mean.
-    pub value: f64,
-    /// The 95 % interval of this value, for latencies and throughput: over repeats, or within the only run.
-    pub interval: Option<(f64, f64)>,
-    /// The evidence: one observation for each run that measured the quantity.
-    pub observations: Vec<Observation>,
-    /// All repeats, including those without an observation.
-    pub(crate) repeats: usize,
-}
-
-impl Level {
-    /// Pools the observations of runs; `None` without any.
-    pub fn new(quantity: Quantity, observations: Vec<Observation>) -> Option<Self> {
-        let values: Vec<f64> = observations.iter().map(|run| run.value).collect();
-        let only_interval = observations.first()?.interval.filter(|_| values.len() == 1);
-        let mut level = Self { value: mean(&values), interval: None, observations, repeats: values.len() };
-        if let Scale::Ratio { .. } = quantity.scale() {
-            level.value = stats::mean_of_repeats(&values)?;
-            level.interval = stats::ratio_interval(&values).or(only_interval).filter(|_| !level.is_lower_bound());
-        } else if quantity.unit() == Unit::Share {
-            level.value = level.events() as f64 / level.count() as f64;
-        }
-        Some(level)
-    }
-
-    /// Compares the runs with those of a reference, or else pools them. The intervals within different runs say nothing
-    /// about how much runs differ, so only paired runs keep theirs.
-    pub(super) fn contrast(
-        &self,
-        reference: Option<&Self>,
-        is_paired: bool,
-        scale: contrast::Scale,
-    ) -> Option<Contrast> {
-        let against = match reference.map(Self::bounded_values) {
-            None => Against::Nothing,
-            Some(values) if is_paired => Against::Paired(&values.into_iter().map(|run| vec![run]).collect::<Vec<_>>()),
-            Some(values) => Against::Shared(&[values]),
-        };
-        let contrast = Contrast::new(&self.bounded_values(), against, scale)?;
-        Some(if is_paired { contrast } else { Contrast { within: None, ..contrast } })
-    }
-
-    fn bounded_values(&self) -> Vec<Bounded> {
-        self.observations.iter().map(|run| Bounded { value: run.value, interval: run.interval }).collect()
-    }
-
-    /// Whether in each run a percentile is more than the slowest operation under another name.
-    pub fn supports(&self, quantity: Quantity) -> bool {
-        let Some(quantile) = quantity.quantile() else { return true };
-        self.observations.iter().all(|run| stats::is_supported(run.count as usize, quantile))
-    }
-
-    /// Returns the value of each run.
-    pub fn values(&self) -> impl Iterator<Item = f64> {
-        self.observations.iter().map(|run| run.value)
-    }
-
-    /// Returns the lowest and the highest value of the runs.
-    pub fn range(&self) -> (f64, f64) {
-        (self.values().fold(f64::INFINITY, f64::min), self.values().fold(0.0, f64::max))
-    }
-
-    /// Returns the lowest and the highest ratio of a run to its own reference or, if they are not paired, to any.
-    pub(super) fn ratio_range(&self, reference: &Self, is_paired: bool) -> (f64, f64) {
-        if is_paired {
-            let ratios = self.values().zip(reference.values()).map(|(value, usual)| value / usual);
-            return ratios.fold((f64::INFINITY, 0.0), |(low, high), ratio| (ratio.min(low), ratio.max(high)));
-        }
-        let (least, most) = self.range();
-        let (reference_least, reference_most) = reference.range();
-        (least / reference_most, most / reference_least)
-    }
-
-    /// Returns the number of runs that measured the quantity.
-    pub fn runs(&self) -> usize {
-        self.observations.len()
-    }
-
-    /// Returns the events of all runs together, for counts and shares.
-    pub fn events(&self) -> u64 {
-        self.observations.iter().map(|run| (run.value * run.count.max(1) as f64).round() as u64).sum()
-    }
-
-    /// Returns the operations or leases of all runs together.
-    pub fn count(&self) -> u64 {
-        self.observations.iter().map(|run| run.count).sum()
-    }
-
-    /// Whether the true value may be higher.
-    pub fn is_lower_bound(&self) -> bool {
-        self.observations.iter().any(|run| run.is_lower_bound)
-    }
-
-    /// Whether it is a percentile that falls, in some run, among requests that failed without timing out.
-    pub fn has_failed_early(&self) -> bool {
-        self.observations.iter().any(|run| run.has_failed_early)
-    }
-
-    /// Returns the rate of each run that has one.
-    pub(crate) fn rates(&self) -> Vec<Rate> {
-        self.observations.iter().filter_map(|run| run.rate).collect()
-    }
-
-    /// Pools the runs that lost throughput at a fixed rate, and counts them; `None` without any.
-    pub fn lost_rate(&self) -> Option<(Rate, usize)> {
-        let mut lost = self.rates();
-        lost.retain(|rate| rate.is_lost);
-        Some((Rate::pool(&lost)?, lost.len()))
-    }
-
-    /// Returns when it happened in the runs that had a considerable part of it.
-    pub fn moments(&self) -> Moments {
-        let affected = self.observations.iter().filter(|run| run.value >= self.range().1 / 10.0);
-        affected.flat_map(|run| run.moments.iter().copied()).collect()
-    }
-
-    /// Returns the programs, events or members that the runs name, each once.
-    pub(crate) fn names(&self) -> Vec<&str> {
-        let mut names = Vec::new();
-        for name in self.observations.iter().flat_map(|run| &run.names) {
-            if !names.contains(&name.as_str()) {
-                names.push(name.as_str());
-            }
-        }
-        names
-    }
-
-    /// Returns the member that all runs with a value above 0 name, if they agree.
-    pub fn member(&self) -> Option<&str> {
-        let mut members = self.observations.iter().filter(|run| run.value > 0.0).map(|run| run.member.as_deref());
-        let first = members.next()?;
-        first.filter(|_| members.all(|member| member == first))
-    }
-}
-
 /// An undecided difference is worth a mention in a headline from this ratio on.
 const SUSPECT_RATIO: f64 = 2.0;
 
@@ -419,6 +281,9 @@ impl Finding {
     /// Whether the runs cannot tell, but their values are far worse than the reference.
     pub fn is_suspect(&self) -> bool {
         let Answer::CannotTell { doubt, .. } = self.answer else { return false };
+        if !self.quantity.is_harm() {
+            return false;
+        }
         let (Some(level), Some(reference)) = (&self.level, &self.reference) else {
             return self.has_sign_of_harm && doubt.is_bad_evidence();
         };

@@ -3,12 +3,12 @@
 //!
 //! It is the 95 % confidence interval, with two exceptions:
 //!
-//! - A change needs more than such an interval (see `rules`). Until that evidence is there, 1 is not ruled out, so the
+//! - A change needs more than such an interval. Until that evidence is there, 1 is not ruled out, so the
 //!   interval is extended to 1.
 //! - If a change rests on a large effect in every run, the range of the runs' ratios takes its place.
 
 use super::{Answer, Certainty, Doubt, Finding, IntervalKind, Scale};
-use crate::observe::MARGIN;
+use crate::observe::{MARGIN, Unit};
 
 impl Finding {
     /// Returns the interval of [`Self::known_ratio`]. An answer that rests on something else, such as a known rate or the
@@ -31,6 +31,26 @@ impl Finding {
     pub fn interval_kind(&self) -> Option<IntervalKind> {
         self.ratio_interval()?;
         IntervalKind::from_contrast(&self.contrast(Scale::Logarithm)?)
+    }
+
+    /// Returns the 95 % confidence interval of the level, in its unit, for a comparison with a limit. With a reference,
+    /// it is the ratio's interval multiplied by that reference.
+    pub fn level_interval(&self) -> Option<((f64, f64), IntervalKind)> {
+        let level = self.level.as_ref()?;
+        let scale = if self.quantity.is_ratio() { Scale::Logarithm } else { Scale::Linear };
+        let Some(reference) = &self.reference else {
+            let test = level.contrast(None, false, scale)?.test()?;
+            let max = if self.quantity.unit() == Unit::Share { 1.0 } else { f64::INFINITY };
+            let interval = (scale.invert(test.low).max(0.0), scale.invert(test.high).min(max));
+            return Some((interval, IntervalKind::BetweenRun));
+        };
+        // Repeats of shares and counts are not pooled as ratios.
+        if scale == Scale::Linear && level.runs() > 1 {
+            return None;
+        }
+        let contrast = level.contrast(Some(reference), self.is_paired, Scale::Logarithm)?;
+        let (low, high) = contrast.interval()?;
+        Some(((low.exp() * reference.value, high.exp() * reference.value), IntervalKind::from_contrast(&contrast)?))
     }
 
     /// Whether [`Self::ratio_interval`] is not the plain confidence interval.

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 use stats::intervals::{Bounded, Tested};
 
-use crate::compare::{Answer, Certainty, Contrast, Doubt, Finding, Level, contrast, pinned};
+use crate::compare::{Answer, Certainty, Contrast, Doubt, Finding, Level, Reference, contrast, pinned};
 use crate::observe::OUTAGE_MS_MIN;
 use crate::observe::entry::Scale;
 use crate::observe::flow::KEPT_SHARE_MIN;
@@ -43,33 +43,6 @@ const RUNS_MIN: usize = 3;
 const FAILED_SHARE_MIN: f64 = 0.0005;
 /// A variant in which this much more of the operations failed may be worse, however few runs show it.
 const SUSPECT_SHARE_DIFFERENCE: f64 = 0.1;
-
-/// What runs with a fault are compared with.
-#[derive(Debug, Clone, Copy)]
-pub enum Reference<'a> {
-    /// One reference for each run, in the same order: its time before the fault, or the baselines of its repeat.
-    Paired(&'a [Observations]),
-    /// Other runs, possibly none.
-    Independent(&'a [Observations]),
-}
-
-/// Pools the baselines of one repeat into the single reference of its runs.
-pub fn pool_baselines(baselines: &[Observations]) -> Observations {
-    let mut pooled = Observations::default();
-    for quantity in baselines.iter().flat_map(Observations::quantities) {
-        let observation = Level::new(quantity, measured(baselines, quantity)).map(|level| Observation {
-            interval: level.interval,
-            count: if quantity.unit() == Unit::Share { level.count() } else { level.count() / level.runs() as u64 },
-            is_lower_bound: level.is_lower_bound(),
-            has_failed_early: level.has_failed_early(),
-            rate: level.lost_rate().map(|(rate, _)| rate),
-            ..Observation::new(level.value)
-        });
-        pooled.try_set(quantity, observation, "no baseline measured it");
-    }
-    pooled.pinned = baselines.iter().flat_map(|baseline| baseline.pinned.clone()).collect();
-    pooled
-}
 
 /// Returns what a fault did in these repeats, most harmful first. `noise` is the noise floor of a quantity's ratio.
 pub fn assess(
@@ -124,13 +97,8 @@ pub(super) fn assess_quantity(
     Finding { noise, ..finding }
 }
 
-/// As [`assess_quantity`], without judging it.
-pub(crate) fn measure(
-    quantity: Quantity,
-    runs: &[Observations],
-    reference: Reference<'_>,
-    noise: Option<f64>,
-) -> Finding {
+/// Pools a quantity and pairs it with its reference, without judging it.
+pub fn measure(quantity: Quantity, runs: &[Observations], reference: Reference<'_>, noise: Option<f64>) -> Finding {
     let sides = Sides::new(quantity, runs, quantity, reference);
     let doubt = sides.both().err().unwrap_or(Doubt::NotJudged);
     Finding { noise, ..sides.finding(Answer::cannot_tell(doubt)) }

@@ -4,6 +4,7 @@ mod alerts;
 mod election;
 mod observe;
 mod requests;
+mod totals;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

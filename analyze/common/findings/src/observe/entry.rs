@@ -1,22 +1,52 @@
 //! What the catalogue declares about each measure.
 
+use super::catalogue::Unit;
 use super::quantity::{Period, Subject};
+
+/// Declares each measure as `Variant / CONSTANT = entry;`. The constant is its quantity with the usual subject and period.
+macro_rules! measures {
+    ($($(#[$doc:meta])* $variant:ident / $constant:ident = $entry:expr;)*) => {
+        /// What is measured, regardless of whose it is and when. Measures of the same rank are listed in this order.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::VariantArray)]
+        pub enum Measure {
+            $($(#[$doc])* $variant,)*
+        }
+
+        impl Measure {
+            pub(super) const fn entry(self) -> Entry {
+                match self {
+                    $(Self::$variant => $entry,)*
+                }
+            }
+        }
+
+        impl Quantity {
+            $($(#[$doc])* pub const $constant: Self = Self::new(Measure::$variant);)*
+        }
+    };
+}
+pub(super) use measures;
 
 /// The declaration of a measure.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Entry {
+    /// Its name among findings.
     pub(super) name: Name,
     /// Its name when another subject or period is added, as in `app p99`.
     pub(super) short: Name,
     /// Its name in a sentence. A title is often no noun.
     pub(super) noun: &'static str,
+    /// Its column in the summary of requests, and so its name for `--metric`.
+    pub(super) column: &'static str,
+    /// Its names in the rules of a gate; none if no rule can limit it.
+    pub(super) rule_names: &'static [&'static str],
     /// Whose it is, unless a quantity names another subject.
     pub(super) subject: Subject,
     /// When it is measured, unless a quantity names another period.
     pub(super) period: Period,
     pub(super) unit: Unit,
-    /// How it is compared, and so how repeats are pooled: see [`crate::Level`].
     pub(super) scale: Scale,
+    pub(super) pool: Pool,
     pub(super) worse: Direction,
     pub(super) rank: Rank,
     /// The quantile of response times that it is. This decides how many requests it needs.
@@ -33,10 +63,17 @@ impl Entry {
             name,
             short: name,
             noun: title,
+            column,
+            rule_names: &[],
             subject: Subject::Cluster,
             period: Period::SinceFault,
             unit,
             scale,
+            pool: match (scale, unit) {
+                (Scale::Ratio { .. }, _) => Pool::GeometricMean,
+                (_, Unit::Share) => Pool::Share,
+                _ => Pool::Mean,
+            },
             worse: Direction::Higher,
             rank,
             quantile: None,
@@ -56,6 +93,18 @@ pub(super) struct Name {
 pub(super) enum Direction {
     Higher,
     Lower,
+}
+
+/// How the values of repeats become one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Pool {
+    /// See [`stats::mean_of_repeats`].
+    GeometricMean,
+    Mean,
+    /// The events of all runs, divided by all their requests or leases.
+    Share,
+    /// The highest value.
+    Worst,
 }
 
 /// How serious harm in a quantity is, the most serious first.
@@ -93,40 +142,6 @@ pub(crate) enum Rank {
     Evidence,
 }
 
-/// The unit of a quantity's values.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unit {
-    /// Events in a run.
-    Count,
-    /// From 0 to 1.
-    Share,
-    /// Milliseconds.
-    Ms,
-    /// Operations per second.
-    PerS,
-    /// CPU cores.
-    Cores,
-    /// Microseconds.
-    Us,
-    /// Mebibytes.
-    Mib,
-}
-
-impl Unit {
-    /// Returns the name in tables.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Count => "count",
-            Self::Share => "share",
-            Self::Ms => "ms",
-            Self::PerS => "ops/s",
-            Self::Cores => "cores",
-            Self::Us => "us",
-            Self::Mib => "MiB",
-        }
-    }
-}
-
 /// How two values of a quantity are compared.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Scale {
@@ -134,6 +149,6 @@ pub(crate) enum Scale {
     Ratio { large: [f64; 3] },
     /// By their difference, which does not matter below the margin.
     Difference { margin: f64 },
-    /// By the rule of `analyze causes`, which the caller has applied.
+    /// By whether it is raised: see [`crate::sampled`].
     Sampled,
 }

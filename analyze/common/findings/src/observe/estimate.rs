@@ -11,6 +11,7 @@ use stats::intervals::Bounded;
 use stats::sorted::Ranked;
 
 use crate::observe::bootstrap::TimeIntervals;
+use crate::observe::{Measure, Quantity};
 
 /// A number, with what is known of its certainty.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -133,6 +134,15 @@ impl ResponseTimes {
         self.percentiles[quantile_index(quantile)?]
     }
 
+    /// Returns one of [`Quantity::RESPONSE_TIMES`], of any subject.
+    pub fn get(&self, quantity: Quantity) -> Option<Estimate> {
+        match quantity.measure {
+            Measure::Mean => self.mean,
+            Measure::Max => self.max(),
+            measure => self.percentile(Quantity::new(measure).quantile()?),
+        }
+    }
+
     /// Returns the highest percentile.
     pub fn max(&self) -> Option<Estimate> {
         self.percentiles[QUANTILES.len()]
@@ -148,6 +158,11 @@ impl ResponseTimes {
         let index = self.percentiles.iter().position(|found| found.is_some_and(|found| found.is_lower_bound))?;
         Some(QUANTILES.get(index).map_or("max", |(name, _)| name))
     }
+}
+
+/// Whether a percentile of so many fast and slow requests is one of the slow ones.
+pub fn is_among_slow(quantile: f64, fast: usize, slow: usize) -> bool {
+    stats::nearest_rank(fast.saturating_add(slow), quantile) >= Some(fast)
 }
 
 fn to_ms(ns: i64) -> f64 {

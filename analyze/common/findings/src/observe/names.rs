@@ -1,5 +1,7 @@
 //! Composes the names of a quantity from its measure, its subject and its period.
 
+use std::fmt;
+
 use super::catalogue::Measure;
 use super::quantity::{Period, Quantity, Subject};
 
@@ -20,6 +22,37 @@ impl Quantity {
             Some(Period::During) => format!("{name}_during"),
             Some(Period::After) => format!("{name}_after"),
             Some(Period::Stretch) => format!("stretch_{name}"),
+        }
+    }
+
+    /// Returns its column in the summary of requests, as in `response_due_p99_ms`.
+    pub fn column(self) -> String {
+        let entry = self.measure.entry();
+        if self.subject == Subject::SentRequests {
+            format!("service_{}_ms", entry.short.column)
+        } else {
+            entry.column.to_owned()
+        }
+    }
+
+    /// Returns the name that it has next to other subjects or times, as `p99` in `service_p99_ms`.
+    pub fn short_name(self) -> &'static str {
+        self.measure.entry().short.column
+    }
+
+    /// Returns the names of its measure in the rules of a gate.
+    pub fn rule_names(self) -> &'static [&'static str] {
+        self.measure.entry().rule_names
+    }
+
+    /// Returns the heading of its axis or its group of columns, as in `response p99`.
+    pub fn heading(self) -> String {
+        if self.is_latency() {
+            format!("response {}", self.short_name().replace('_', "."))
+        } else if self.is_failed_share() {
+            "not acknowledged (%)".to_owned()
+        } else {
+            self.title()
         }
     }
 
@@ -63,10 +96,18 @@ impl Quantity {
     }
 }
 
+/// Writes [`Quantity::column`].
+impl fmt::Display for Quantity {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.column())
+    }
+}
+
 impl Subject {
     fn prefix(self) -> &'static str {
         match self {
             Self::Requests => "request",
+            Self::SentRequests => "service",
             Self::SlowestGroup => "group",
             Self::PinnedClients => "pinned",
             Self::Leases => "lease",
@@ -80,6 +121,7 @@ impl Subject {
     fn noun(self) -> &'static str {
         match self {
             Self::Requests => "all requests",
+            Self::SentRequests => "the sent requests",
             Self::SlowestGroup => "the slowest group",
             Self::PinnedClients => "the slowest member's clients",
             Self::Leases => "the leases",

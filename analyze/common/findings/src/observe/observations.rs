@@ -108,6 +108,11 @@ impl Observation {
         Self { value, ..Self::default() }
     }
 
+    /// Creates a value that may have been cut off.
+    pub fn with_bound(value: f64, is_lower_bound: bool) -> Self {
+        Self { is_lower_bound, ..Self::new(value) }
+    }
+
     /// Creates the share of `events` among `count` operations or leases; `None` if there are none.
     pub fn share(events: u64, count: u64) -> Option<Self> {
         (count > 0).then(|| Self { count, ..Self::new(events as f64 / count as f64) })
@@ -117,6 +122,11 @@ impl Observation {
     pub fn count_events(phases: &Phases, times_ns: impl Iterator<Item = i64>) -> Self {
         let moments: Vec<_> = times_ns.map(|time_ns| Moment::from_sample(phases, time_ns)).collect();
         Self { value: moments.len() as f64, moments: moments.into_iter().collect(), ..Self::default() }
+    }
+
+    /// Whether it has enough requests, so that a percentile is more than the slowest one under another name.
+    pub fn supports(&self, quantity: Quantity) -> bool {
+        quantity.quantile().is_none_or(|quantile| stats::is_supported(self.count as usize, quantile))
     }
 
     /// Adds the same quantity before the fault.
@@ -141,6 +151,11 @@ pub struct Observations {
 }
 
 impl Observations {
+    /// Creates the observations of a single quantity.
+    pub fn with_only(quantity: Quantity, observation: Observation) -> Self {
+        Self { values: BTreeMap::from([(quantity, Ok(observation))]), ..Self::default() }
+    }
+
     /// Adds a quantity that was measured.
     pub fn set(&mut self, quantity: Quantity, observation: Observation) {
         self.values.insert(quantity, Ok(observation));

@@ -2,11 +2,13 @@
 
 use std::cmp::Ordering;
 
-use super::catalogue::Measure;
-use super::entry::{Direction, Entry, Rank, Scale, Unit};
+use strum::VariantArray;
+
+use super::catalogue::{Measure, Unit};
+use super::entry::{Direction, Entry, Pool, Rank, Scale};
 
 /// Something that is measured in a run. Quantities are ordered by how serious harm in them is, the most serious first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Quantity {
     /// What is measured.
     pub measure: Measure,
@@ -17,10 +19,12 @@ pub struct Quantity {
 }
 
 /// Whom a quantity is about.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::VariantArray)]
 pub enum Subject {
     /// The recorder's requests.
     Requests,
+    /// The same requests, timed from when they were sent instead of when they were due.
+    SentRequests,
     /// The group of them that fared worst, if groups fared differently.
     SlowestGroup,
     /// The clients of the member that fared worst, in a closed loop whose clients are pinned to their members.
@@ -38,7 +42,7 @@ pub enum Subject {
 }
 
 /// The time that a quantity covers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::VariantArray)]
 pub enum Period {
     /// From the fault's start to the end of the run.
     SinceFault,
@@ -50,54 +54,6 @@ pub enum Period {
     Stretch,
 }
 
-#[allow(missing_docs, reason = "each is the measure of the same name, with its usual subject and period")]
-impl Quantity {
-    pub const FAILED: Self = Self::new(Measure::Failed);
-    pub const LONGEST_GAP: Self = Self::new(Measure::LongestGap);
-    pub const P99_9: Self = Self::new(Measure::P99_9);
-    pub const P99: Self = Self::new(Measure::P99);
-    pub const P95: Self = Self::new(Measure::P95);
-    pub const P90: Self = Self::new(Measure::P90);
-    pub const MEDIAN: Self = Self::new(Measure::Median);
-    pub const MEAN: Self = Self::new(Measure::Mean);
-    pub const THROUGHPUT: Self = Self::new(Measure::Throughput);
-    pub const ACHIEVED_RATE: Self = Self::new(Measure::AchievedRate);
-    pub const CLIENTS_NOT_RECOVERED: Self = Self::new(Measure::ClientsNotRecovered);
-    pub const SLOWEST: Self = Self::new(Measure::Slowest);
-    pub const FELL_BEHIND: Self = Self::new(Measure::FellBehind);
-    pub const APP_OVERLAP: Self = Self::new(Measure::AppOverlap);
-    pub const APP_EXITS: Self = Self::new(Measure::AppExits);
-    pub const APP_INACTIVE: Self = Self::new(Measure::AppInactive);
-    pub const APP_FAILOVERS: Self = Self::new(Measure::AppFailovers);
-    pub const APP_EVENTS: Self = Self::new(Measure::AppEvents);
-    pub const WRONG_ANSWERS: Self = Self::new(Measure::WrongAnswers);
-    pub const ALARMS: Self = Self::new(Measure::Alarms);
-    pub const MEMBER_NOT_RECOVERED: Self = Self::new(Measure::MemberNotRecovered);
-    pub const MEMBER_AWAY: Self = Self::new(Measure::MemberAway);
-    pub const LOCK_LOST: Self = Self::new(Measure::LockLost);
-    pub const LOCK_FREE: Self = Self::new(Measure::LockFree);
-    pub const LEASES_LOST: Self = Self::new(Measure::LeasesLost);
-    pub const WATCH_MISSED: Self = Self::new(Measure::WatchMissed);
-    pub const WATCH_LATE: Self = Self::new(Measure::WatchLate);
-    pub const WATCH_DELAY: Self = Self::new(Measure::WatchDelay);
-    pub const LEADER_CHANGES: Self = Self::new(Measure::LeaderChanges);
-    pub const REELECTIONS: Self = Self::new(Measure::Reelections);
-    pub const LEADERLESS: Self = Self::new(Measure::Leaderless);
-    pub const CATCH_UP: Self = Self::new(Measure::CatchUp);
-    pub const RECOVERY: Self = Self::new(Measure::Recovery);
-    pub const CPU: Self = Self::new(Measure::Cpu);
-    pub const CPU_PER_REQUEST: Self = Self::new(Measure::CpuPerRequest);
-    pub const PEAK_MEMORY: Self = Self::new(Measure::PeakMemory);
-    pub const ALERTS: Self = Self::new(Measure::Alerts);
-    pub const STALE_READS: Self = Self::new(Measure::StaleReads);
-    pub const SNAPSHOTS: Self = Self::new(Measure::Snapshots);
-    pub const FSYNC: Self = Self::new(Measure::Fsync);
-    pub const COMMIT: Self = Self::new(Measure::Commit);
-    pub const LAG: Self = Self::new(Measure::Lag);
-    pub const OTHER_LINKS: Self = Self::new(Measure::OtherLinks);
-    pub const STEAL: Self = Self::new(Measure::Steal);
-}
-
 impl Quantity {
     /// The longest gap that began during the fault. It is reported only if a longer one came afterwards.
     pub const GAP_DURING: Self = Self::LONGEST_GAP.with_period(Period::During);
@@ -105,6 +61,17 @@ impl Quantity {
     pub const GROUP_MEDIAN: Self = Self::MEDIAN.with_subject(Subject::SlowestGroup);
     /// The throughput of the pinned clients that fared worst.
     pub const PINNED_THROUGHPUT: Self = Self::THROUGHPUT.with_subject(Subject::PinnedClients);
+    /// The statistics of response times, in the order of their columns.
+    pub const RESPONSE_TIMES: [Self; 7] =
+        [Self::MEDIAN, Self::P90, Self::P95, Self::P99, Self::P99_9, Self::MAX, Self::MEAN];
+    /// What `--metric` can choose, where effects are compared.
+    pub const METRICS: [Self; 8] =
+        [Self::THROUGHPUT, Self::MEDIAN, Self::P90, Self::P95, Self::P99, Self::P99_9, Self::MEAN, Self::FAILED];
+
+    /// Returns every measure, of its usual subject and in its usual period.
+    pub fn all() -> impl Iterator<Item = Self> {
+        Measure::VARIANTS.iter().copied().map(Self::new)
+    }
 
     /// Returns a measure of its usual subject, in its usual period.
     pub const fn new(measure: Measure) -> Self {
@@ -156,6 +123,15 @@ impl Quantity {
         self.measure.entry().scale
     }
 
+    pub(crate) fn pool(self) -> Pool {
+        self.measure.entry().pool
+    }
+
+    /// Whether it is a statistic of response times.
+    pub fn is_latency(self) -> bool {
+        Self::RESPONSE_TIMES.contains(&Self::new(self.measure))
+    }
+
     /// Whether it is compared by ratio: a latency, a throughput, or the use of a resource.
     pub fn is_ratio(self) -> bool {
         matches!(self.scale(), Scale::Ratio { .. })
@@ -163,10 +139,10 @@ impl Quantity {
 
     /// Whether a change for the worse is harm, not only evidence of its cause.
     pub fn is_harm(self) -> bool {
-        self.scale() != Scale::Sampled
+        self.rank() != Rank::Evidence
     }
 
-    /// Whether it is a throughput, and so is worse if it falls.
+    /// Whether it is worse if it falls, as a throughput is.
     pub fn is_lower_worse(self) -> bool {
         self.measure.entry().worse == Direction::Lower
     }
@@ -178,6 +154,7 @@ impl Quantity {
 
     pub(crate) fn rank(self) -> Rank {
         match (self.other_subject(), self.period) {
+            _ if self.measure.entry().rank == Rank::Evidence => Rank::Evidence,
             (Some(Subject::Application), _) => Rank::Application,
             (Some(Subject::Watches), _) => Rank::WatchEvents,
             (_, Period::Stretch) => Rank::Stretch,
@@ -229,7 +206,7 @@ impl Quantity {
     }
 
     /// Returns the quantile of requests' response times that it is, if any.
-    pub(crate) fn quantile(self) -> Option<f64> {
+    pub fn quantile(self) -> Option<f64> {
         if self.is_about_requests() { self.measure.entry().quantile } else { None }
     }
 

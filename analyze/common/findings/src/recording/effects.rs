@@ -17,12 +17,11 @@
 
 use run_folder::phases::Phase;
 
-use super::study::References;
 use super::{ReferenceTime, Study};
 use crate::claims::Basis;
 use crate::compare::agreement::Effect;
 use crate::compare::design::{Pooling, RatioTo, RunId};
-use crate::compare::{Answer, Certainty, Doubt, Finding, measure};
+use crate::compare::{Answer, Certainty, Doubt, Finding, References, measure};
 use crate::observe::{MARGIN, Quantity};
 
 /// The findings about the requests of repeats, from which tables select.
@@ -92,7 +91,7 @@ impl Study<'_> {
     }
 
     /// Compares a phase of repeats with their reference. Without a phase, it pools the whole runs.
-    fn measure(&self, repeats: &[RunId], phase: Option<Phase>, quantity: Quantity) -> Finding {
+    pub fn measure(&self, repeats: &[RunId], phase: Option<Phase>, quantity: Quantity) -> Finding {
         let runs = self.map(repeats, |run| run.observe_statistics(phase.unwrap_or(Phase::All)));
         let references = match phase {
             Some(_) => self.references(repeats, |run, phase| run.observe_statistics(phase)),

@@ -11,7 +11,7 @@ use crate::claims::{Basis, Evidence, RunContext, bad_evidence, interference, is_
 use crate::compare::design::{Design, Elections, PhaseValues, Pooling, RatioTo, RunId};
 use crate::compare::overview::Experiment;
 use crate::compare::variants::Variant;
-use crate::compare::{Assessment, Doubt, JudgedExperiment, Reference, Split, mark_incomplete, pool_baselines};
+use crate::compare::{Assessment, Doubt, JudgedExperiment, References, Split, mark_incomplete};
 use crate::observe::groups::RunGroups;
 use crate::observe::{Observations, Quantity};
 use crate::text::fault::{describe_faults, task_ms};
@@ -22,19 +22,6 @@ use crate::text::{Headline, Vocabulary};
 pub struct Study<'a> {
     pub(super) design: &'a Design,
     runs: Vec<&'a Recording>,
-}
-
-/// What repeats are compared with.
-#[derive(Debug, Default)]
-pub(super) struct References {
-    observations: Vec<Observations>,
-    is_paired: bool,
-}
-
-impl References {
-    pub(super) fn as_reference(&self) -> Reference<'_> {
-        if self.is_paired { Reference::Paired(&self.observations) } else { Reference::Independent(&self.observations) }
-    }
 }
 
 impl<'a> Study<'a> {
@@ -117,15 +104,11 @@ impl<'a> Study<'a> {
         observe: impl Fn(&Recording, Phase) -> Observations,
     ) -> References {
         if self.has_before(repeats) {
-            return References { observations: self.map(repeats, |run| observe(run, Phase::Before)), is_paired: true };
+            return References::from_own_runs(self.map(repeats, |run| observe(run, Phase::Before)));
         }
-        let observe_baselines = |run| self.map(&self.baselines(&[run]), |baseline| observe(baseline, Phase::All));
-        let first = self.design.factors(repeats[0]);
-        if first.block.is_none() && repeats.iter().all(|&run| self.design.factors(run).sweep == first.sweep) {
-            return References { observations: observe_baselines(repeats[0]), is_paired: false };
-        }
-        let pooled = repeats.iter().map(|&run| pool_baselines(&observe_baselines(run)));
-        References { observations: pooled.collect(), is_paired: true }
+        References::from_baselines(self.design, repeats, |run| {
+            self.map(&self.baselines(&[run]), |baseline| observe(baseline, Phase::All))
+        })
     }
 
     /// Returns how the members' clients or the kinds of request fared differently in repeats, if they did.

@@ -1,5 +1,7 @@
 //! Judges the runs of a sweep for its closing lines.
 
+use std::cmp::Reverse;
+
 use run_folder::Manifest;
 
 use super::{Recording, Study};
@@ -7,7 +9,8 @@ use crate::claims::{Basis, Evidence};
 use crate::compare::design::{
     Design, ExperimentName, Factors, Pooling, RunFacts, assign_sections, is_clearest_by_strength, name_experiments,
 };
-use crate::compare::{AbsentRun, Finding};
+use crate::compare::{AbsentRun, Contrast, Finding, Scale};
+use crate::observe::Quantity;
 use crate::text::summary::Summary;
 use crate::text::{self, Headline, interference};
 
@@ -65,6 +68,32 @@ impl Sweep {
             study.judge(&repeats, self.names[repeats[0]].within_sweep(), is_incomplete)
         });
         Summary::new(&experiments.collect::<Vec<_>>(), absent)
+    }
+
+    /// Returns the logarithm of an experiment's effect on a quantity, with the variation of its repeats. Repeats with a
+    /// leader change are judged apart from the others; the larger group counts.
+    ///
+    /// # Errors
+    /// With the reason, if the repeats give no interval.
+    pub fn measure_effect(&self, label: &str, quantity: Quantity) -> Result<Contrast, &'static str> {
+        let mut groups = self.design.groups(Pooling::Repeats);
+        groups.retain(|repeats| self.design.factors(repeats[0]).label == label);
+        let repeats = groups.into_iter().min_by_key(|repeats| Reverse(repeats.len())).unwrap_or_default();
+        if repeats.len() < 2 {
+            return Err("fewer than two of its runs have finished");
+        }
+        let finding = self.study().effect(&repeats, quantity).finding;
+        let has_fault = self.design.factors(repeats[0]).fault.is_some();
+        if !has_fault || finding.level.as_ref().is_none_or(|level| level.runs() < 2) {
+            return Err("it has no fault, or the fault is too short to measure");
+        }
+        let Some(reference) = finding.reference.as_ref().filter(|reference| reference.runs() >= 2) else {
+            return Err("fewer than two comparable baselines (runs without a fault or an election) have finished");
+        };
+        if finding.is_lower_bound() || reference.is_lower_bound() {
+            return Err("too many requests were not acknowledged, so only a lower bound is known");
+        }
+        finding.contrast(Scale::Logarithm).ok_or("nothing was acknowledged in some of the runs being compared")
     }
 
     /// Judges the run with this manifest by itself.

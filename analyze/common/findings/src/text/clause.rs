@@ -107,6 +107,26 @@ pub(super) fn clause(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<St
         | Measure::Lag
         | Measure::OtherLinks
         | Measure::Steal => return None,
+        // Only tables and rules have these.
+        Measure::Max
+        | Measure::DueCount
+        | Measure::OkCount
+        | Measure::FailedCount
+        | Measure::NotAppliedCount
+        | Measure::UnknownCount
+        | Measure::UnsentCount
+        | Measure::ThroughputRecovery
+        | Measure::MedianRecovery
+        | Measure::P99Recovery
+        | Measure::FirstWrite
+        | Measure::BacklogDrained
+        | Measure::Unavailable
+        | Measure::UnderHalf
+        | Measure::Shortfall
+        | Measure::MadeUp
+        | Measure::ResidualThroughput
+        | Measure::Elections
+        | Measure::AppRestarts => return None,
     })
 }
 

@@ -199,7 +199,7 @@ fn observed(finding: &Finding, level: &Level) -> String {
             let range = numbers::shares_by_run(level.range()).map_or(String::new(), |range| format!("; {range}"));
             format!("{} of {} ({size}{range})", level.events(), level.count())
         }
-        _ if !quantity.is_harm() => sampled(finding, level),
+        _ if quantity.scale() == Scale::Sampled => sampled(finding, level),
         _ if quantity.unit() == Unit::Count && level.events() == 0 => "none".to_owned(),
         _ => size,
     }

@@ -1,6 +1,6 @@
 //! Reads the lines of a graph from the rows of grouped tables.
 
-use analyze_measure::per_run::metric::Metric;
+use findings::Quantity;
 use polars::prelude::*;
 
 use crate::plots::PlottedRun;
@@ -16,7 +16,7 @@ const BINS_MAX: usize = 900;
 pub(super) enum Content {
     Throughput,
     FailureRate,
-    Latency(Metric),
+    Latency(Quantity),
     /// With its phase, unless the lines have different ones.
     Distribution(Scale, Option<&'static str>),
 }

@@ -1,6 +1,6 @@
 //! Values in bins of time, and the paths through them.
 
-use analyze_measure::per_run::repeats::align;
+use findings::over_time::align;
 
 /// A fault is in force up to this long after the bound of a bin at which it was due.
 const EDGE_TOLERANCE_S: f64 = 0.05;

@@ -1,10 +1,9 @@
 //! Combines the repeats of an experiment into a panel of the default plot.
 
 use analyze_measure::per_run::latency::LatencyRow;
-use analyze_measure::per_run::repeats::align;
+use findings::over_time::align;
 use findings::text::numbers;
 use findings::{Level, Unit};
-use stats::intervals::mean;
 
 use super::{BASELINE, BASELINE_TAIL, DEADLINE, MEDIAN, Run, TAIL, THROUGHPUT};
 use crate::plots::canvas::GREY;
@@ -39,7 +38,7 @@ impl<'a> Experiment<'a> {
     pub(super) fn new(runs: Vec<&'a Run>) -> Self {
         let rows = runs.iter().flat_map(|run| run.completed(&run.table.latency));
         let rates = align(rows.map(|row| (row.span_s(), Some(row.failed as f64 / row.bin.length_s))));
-        let means = rates.iter().map(|bin| Bin { span_s: bin.span_s, value: mean(&bin.values) });
+        let means = rates.iter().map(|bin| Bin { span_s: bin.span_s, value: bin.mean() });
         Self {
             baselines: if runs[0].has_whole_run_fault { baselines(&runs) } else { Vec::new() },
             groups: find_groups(&runs),

@@ -1,11 +1,10 @@
 //! Arranges the table of placements in grids: a grid for each fault, a row for each target and traffic, a column for
 //! each location of the clients.
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::ratio_in_words;
 use analyze_tables::effects::placement::PlacementRow;
-use findings::IntervalKind;
 use findings::design::RatioTo;
+use findings::{IntervalKind, Quantity};
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, Direction, Scope, Target};
 
@@ -13,7 +12,7 @@ use crate::plots::marks::Mark;
 use crate::plots::{DAGGER, distinct, group_by_key};
 
 /// Metrics that have a panel each, and their names.
-pub(super) const METRICS: [(Metric, &str); 2] = [(Metric::P50, "p50"), (Metric::P99, "p99")];
+pub(super) const METRICS: [(Quantity, &str); 2] = [(Quantity::MEDIAN, "p50"), (Quantity::P99, "p99")];
 
 /// A fault, compared in one way.
 pub(super) struct Grid<'a> {
@@ -57,12 +56,12 @@ pub(super) enum Spot<'a> {
 }
 
 /// log10 of a ratio; `None` where nothing was acknowledged.
-pub(super) fn log10(cell: &PlacementRow, metric: Metric) -> Option<f64> {
+pub(super) fn log10(cell: &PlacementRow, metric: Quantity) -> Option<f64> {
     cell.time(metric).ratio.filter(|&ratio| ratio > 0.0).map(f64::log10)
 }
 
 /// The factor with its marks, as in `~×1.03`.
-pub(super) fn factor(cell: &PlacementRow, metric: Metric) -> String {
+pub(super) fn factor(cell: &PlacementRow, metric: Quantity) -> String {
     let time = cell.time(metric);
     let Some(ratio) = time.ratio else { return String::new() };
     let before = match time.answer {
@@ -76,7 +75,7 @@ pub(super) fn factor(cell: &PlacementRow, metric: Metric) -> String {
 }
 
 /// The interval, in parentheses where it is one within a run; empty without one.
-pub(super) fn interval(cell: &PlacementRow, metric: Metric) -> String {
+pub(super) fn interval(cell: &PlacementRow, metric: Quantity) -> String {
     let Some((low, high)) = cell.time(metric).finding.ratio_interval() else { return String::new() };
     let words = format!("{}..{}", ratio_in_words(low), ratio_in_words(high));
     if cell.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { words }

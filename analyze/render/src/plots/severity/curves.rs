@@ -159,6 +159,6 @@ impl Line<'_> {
             Some(row) if row.has_kept_rate() => crossing_in_words(row),
             _ => self.zone.iter().map(edge).collect::<Vec<_>>().join(", "),
         };
-        format!("{}, {}, {}: {points}; {edges}.", of.fault_kind, self.name, of.metric.title())
+        format!("{}, {}, {}: {points}; {edges}.", of.fault_kind, self.name, of.metric.heading())
     }
 }

@@ -1,9 +1,9 @@
 //! Draws one panel of a severity plot.
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::Result;
 use analyze_tables::effects::severity::USUAL;
 use analyze_tables::effects::severity::crossings::{CrossingRow, Side};
+use findings::Quantity;
 
 use super::curves::{Line, Plotted, describe_point};
 use super::strengths::StrengthAxis;
@@ -67,7 +67,7 @@ impl Plotted<'_> {
     ) -> Result<()> {
         let panel = Panel::new((left + Y_LABELS, top + 26.0), size, x.range(), y);
         let is_fixed_rate = self.curves.iter().all(|curve| curve.rows[0].curve.is_fixed_rate());
-        let name = self.of.metric.title() + if is_fixed_rate { " at a fixed rate" } else { "" };
+        let name = self.of.metric.heading() + if is_fixed_rate { " at a fixed rate" } else { "" };
         canvas.name((panel.left(), top + 10.0), Anchor::Left, PANEL_NAME, &name)?;
         let shared_noise = shared(self.curves.iter().flat_map(|curve| &curve.points).map(|point| point.row.noise));
         draw_noise(canvas, &panel, panel.x.pixels, shared_noise.flatten())?;
@@ -107,8 +107,8 @@ impl Plotted<'_> {
     /// Grid, ticks, the line of no effect, and the thresholds of the danger zone.
     fn frame(&self, canvas: &Canvas<'_>, panel: &Panel, x: &StrengthAxis) -> Result<()> {
         let ticks = if panel.y.transform != Transform::Identity {
-            linear_ratio_ticks(&panel.y, self.of.metric == Metric::Throughput)
-        } else if self.of.metric == Metric::Throughput {
+            linear_ratio_ticks(&panel.y, self.of.metric == Quantity::THROUGHPUT)
+        } else if self.of.metric == Quantity::THROUGHPUT {
             percent_ticks(&panel.y, 17.0)
         } else {
             ratio_ticks(&panel.y)

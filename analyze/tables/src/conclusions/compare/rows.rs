@@ -1,6 +1,5 @@
 //! The table of a comparison: a row for each pair of experiments and each quantity that is worth showing.
 
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::table_row;
 use findings::agreement::{Agreement, EffectComparison};
 use findings::text::remark;
@@ -80,8 +79,8 @@ impl Conclusion {
         for label in &self.labels {
             rows.extend(label.shown().map(|finding| CompareRow::new(label, finding.quantity, Some(finding))));
             for &(metric, _) in &label.effects {
-                if is_wide && label.shown().all(|finding| Metric::from_quantity(finding.quantity) != Some(metric)) {
-                    rows.push(CompareRow::new(label, metric.quantity(), None));
+                if is_wide && label.shown().all(|finding| as_metric(finding.quantity) != Some(metric)) {
+                    rows.push(CompareRow::new(label, metric, None));
                 }
             }
         }
@@ -89,9 +88,15 @@ impl Conclusion {
     }
 }
 
+/// Returns the metric whose effects belong into the row of a quantity.
+fn as_metric(quantity: Quantity) -> Option<Quantity> {
+    let metric = if quantity == Quantity::ACHIEVED_RATE { Quantity::THROUGHPUT } else { quantity };
+    Quantity::METRICS.contains(&metric).then_some(metric)
+}
+
 impl CompareRow {
     fn new(label: &LabelFindings, quantity: Quantity, finding: Option<&Finding>) -> Self {
-        let metric = Metric::from_quantity(quantity);
+        let metric = as_metric(quantity);
         let level_a = finding.and_then(|finding| finding.reference.as_ref());
         let level_b = finding.and_then(|finding| finding.level.as_ref());
         let (change_low, change_high) = finding.and_then(Finding::ratio_interval).unzip();
@@ -104,7 +109,7 @@ impl CompareRow {
             experiment_b: label.names[1].clone(),
             runs_a: label.runs[0] as u64,
             runs_b: label.runs[1] as u64,
-            metric: metric.map_or_else(|| quantity.name(), |metric| metric.column().to_owned()),
+            metric: metric.map_or_else(|| quantity.name(), Quantity::column),
             unit: quantity.unit().as_str(),
             value_a: level_a.map(|level| level.value),
             value_b: level_b.map(|level| level.value),

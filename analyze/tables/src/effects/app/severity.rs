@@ -1,13 +1,12 @@
 //! Tabulates an application's outcome at each value of a fault.
 
 use analyze_measure::model::{Analysis, RunAnalysis};
-use analyze_measure::per_run::seconds;
 use analyze_measure::table_row::table_row;
 use findings::app::{AppSummary, AppTotals};
+use findings::{Level, Quantity};
 use run_folder::phases::Phase;
-use stats::intervals::mean;
 
-use super::summaries;
+use super::{pool, summaries};
 use crate::effects::curves::{FaultCurve, find_curves};
 
 table_row! {
@@ -24,7 +23,7 @@ table_row! {
             "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for baselines";
         runs: u64, "count", "number of runs; runs with a fault are included even if the leader changed";
         failed_share: Option<f64>, "share",
-            "mean share of application requests that failed or were too slow during the fault; null without requests";
+            "share of all runs' application requests that failed or were too slow during the fault; null without any";
         failed_share_min: Option<f64>, "share", "lowest failed_share of any run";
         failed_share_max: Option<f64>, "share", "highest failed_share of any run";
         exits: f64, "number", "mean program exits per run after the fault started";
@@ -63,11 +62,12 @@ fn row(number: u64, curve: &FaultCurve<'_>, repeats: &[&RunAnalysis]) -> Option<
     let spec = &summaries(repeats).next()?.spec;
     let fault_value = repeats[0].factors.value;
     let phase = if fault_value.is_some() { Phase::During } else { Phase::All };
-    let failed: Vec<f64> = summaries(repeats).filter_map(|app| app.totals(phase).requests.failed_share()).collect();
-    let totals: Vec<AppTotals> = summaries(repeats).map(AppSummary::since_fault).collect();
-    let exits: Vec<f64> = totals.iter().map(|totals| totals.exits as f64).collect();
-    let failovers: Vec<f64> = totals.iter().filter_map(|totals| Some(totals.failovers? as f64)).collect();
-    let inactive_s: Vec<f64> = totals.iter().filter_map(|totals| totals.inactive_ns.map(seconds)).collect();
+    let in_phase: Vec<AppTotals> = summaries(repeats).map(|app| app.totals(phase)).collect();
+    let since_fault: Vec<AppTotals> = summaries(repeats).map(AppSummary::since_fault).collect();
+    let failed = pool(Quantity::FAILED, &in_phase);
+    let inactive = pool(Quantity::APP_INACTIVE, &since_fault);
+    let (failed_share_min, failed_share_max) = failed.as_ref().map(Level::range).unzip();
+    let (inactive_min_ms, inactive_max_ms) = inactive.as_ref().map(Level::range).unzip();
     Some(AppSeverityRow {
         curve: number,
         app: spec.name.clone(),
@@ -79,18 +79,14 @@ fn row(number: u64, curve: &FaultCurve<'_>, repeats: &[&RunAnalysis]) -> Option<
         target: curve.target.clone(),
         fault_value,
         runs: repeats.len() as u64,
-        failed_share: mean_if_any(&failed),
-        failed_share_min: failed.iter().copied().reduce(f64::min),
-        failed_share_max: failed.iter().copied().reduce(f64::max),
-        exits: mean(&exits),
-        failovers: mean_if_any(&failovers),
-        inactive_s: mean_if_any(&inactive_s),
-        inactive_min_s: inactive_s.iter().copied().reduce(f64::min),
-        inactive_max_s: inactive_s.iter().copied().reduce(f64::max),
-        inactive_censored: spec.elected().map(|_| totals.iter().any(|totals| totals.ends_inactive)),
+        failed_share: failed.map(|share| share.value),
+        failed_share_min,
+        failed_share_max,
+        exits: pool(Quantity::APP_EXITS, &since_fault)?.value,
+        failovers: pool(Quantity::APP_FAILOVERS, &since_fault).map(|count| count.value),
+        inactive_s: inactive.as_ref().map(|time| time.value / 1e3),
+        inactive_min_s: inactive_min_ms.map(|ms| ms / 1e3),
+        inactive_max_s: inactive_max_ms.map(|ms| ms / 1e3),
+        inactive_censored: inactive.as_ref().map(Level::is_lower_bound),
     })
-}
-
-fn mean_if_any(values: &[f64]) -> Option<f64> {
-    (!values.is_empty()).then(|| mean(values))
 }

@@ -1,11 +1,10 @@
 //! Turns the findings of each row into columns.
 
 use analyze_measure::model::Pooling;
-use analyze_measure::per_run::metric::{Metric, Statistic};
 use analyze_measure::per_run::stack;
 use analyze_measure::table_row::{Cells, Documented, TableRow, table_row};
 use findings::text::remark;
-use findings::{Answer, Doubt, Finding, Level};
+use findings::{Answer, Doubt, Finding, Level, Quantity};
 use polars::prelude::*;
 
 use super::{DeltaRow, Effect};
@@ -83,12 +82,10 @@ fn level(finding: &Finding) -> Option<&Level> {
 }
 
 /// Names the lowest statistic among these latencies that is a lower bound.
-pub(crate) fn first_bound<'a>(levels: impl IntoIterator<Item = (Metric, Option<&'a Level>)>) -> Option<&'static str> {
-    let bounds = levels.into_iter().filter_map(|(metric, level)| match metric {
-        Metric::Latency(_, statistic) if level?.is_lower_bound() => Some(statistic as usize),
-        _ => None,
-    });
-    Some(Statistic::ALL[bounds.min()?].0)
+pub(crate) fn first_bound<'a>(levels: impl IntoIterator<Item = (Quantity, Option<&'a Level>)>) -> Option<&'static str> {
+    let bounds = levels.into_iter().filter(|(_, level)| level.is_some_and(Level::is_lower_bound));
+    let bounds: Vec<Quantity> = bounds.map(|(metric, _)| metric).collect();
+    Quantity::RESPONSE_TIMES.into_iter().find(|statistic| bounds.contains(statistic)).map(Quantity::short_name)
 }
 
 /// Describes the columns of [`frame`].
@@ -97,7 +94,7 @@ pub fn describe() -> Vec<Documented> {
 }
 
 /// Returns rows as a frame, with the keys of their groups before the column `kind`. A key replaces a column with its name.
-pub fn frame(rows: &[DeltaRow], pooling: Pooling, metrics: &[Metric]) -> PolarsResult<DataFrame> {
+pub fn frame(rows: &[DeltaRow], pooling: Pooling, metrics: &[Quantity]) -> PolarsResult<DataFrame> {
     let mut frame = repeats::frame(rows, pooling)?;
     for key in stack(rows.iter().map(|row| row.group.keys.clone()))?.unwrap_or_default().into_columns() {
         if frame.column(key.name()).is_ok() {
@@ -109,8 +106,8 @@ pub fn frame(rows: &[DeltaRow], pooling: Pooling, metrics: &[Metric]) -> PolarsR
     for &metric in metrics {
         let effects: Vec<_> = rows.iter().map(|row| EffectColumns::new(row.effect(metric))).collect();
         for column in EffectColumns::frame(&effects)?.into_columns() {
-            if metric.quantity().is_ratio() || !column.name().contains("{ratio}") {
-                let name = column.name().replace("{metric}", metric.column()).replace("{ratio}", metric.column());
+            if metric.is_ratio() || !column.name().contains("{ratio}") {
+                let name = column.name().replace("{metric}", &metric.column()).replace("{ratio}", &metric.column());
                 frame.with_column(column.with_name(name.into()))?;
             }
         }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use analyze_measure::model::{Analysis, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_read::numbers::ratio_in_words;
 use analyze_read::{Message, Topic};
 use findings::design::{RatioTo, group};
+use findings::{Level, Quantity};
 use run_folder::phases::Phase;
 
 use crate::effects::has_fault_phase;
@@ -60,9 +60,10 @@ fn machines_note(analysis: &Analysis) -> Option<String> {
             machines.entry(machine).or_default().extend(summary.total(Phase::All));
         }
     }
-    let [throughput, latency] = [Metric::Throughput, Metric::P50].map(|metric| {
+    let [throughput, latency] = [Quantity::THROUGHPUT, Quantity::MEDIAN].map(|metric| {
         let factors = baselines.values().filter_map(|machines| {
-            let values = machines.values().filter_map(|rows| metric.pool(rows));
+            let levels = machines.values().filter_map(|rows| Level::from_runs(metric, rows, |row| row.observe(metric)));
+            let values = levels.map(|level| level.value);
             Some(values.clone().reduce(f64::max)? / values.reduce(f64::min).filter(|&min| min > 0.0)?)
         });
         factors.reduce(f64::max).map(ratio_in_words)

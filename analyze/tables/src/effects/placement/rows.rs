@@ -1,7 +1,6 @@
 //! The rows of the table: one for each placement.
 
 use analyze_measure::model::{Analysis, Pooling, ids};
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::table_row;
 use findings::agreement::EffectComparison;
 use findings::design::{RatioTo, with_details};
@@ -16,7 +15,7 @@ use crate::effects::judge;
 use crate::effects::repeats::{count_leader_changes, run_names};
 
 /// The latencies of the table.
-pub const TIMES: [Metric; 2] = [Metric::P50, Metric::P99];
+pub const TIMES: [Quantity; 2] = [Quantity::MEDIAN, Quantity::P99];
 
 table_row! {
     /// The effect on clients of one placement.
@@ -79,7 +78,7 @@ table_row! {
 
 impl PlacementRow {
     /// Returns the latency that is one of [`TIMES`].
-    pub fn time(&self, metric: Metric) -> &PlacedTime {
+    pub fn time(&self, metric: Quantity) -> &PlacedTime {
         &self.times[TIMES.iter().position(|known| *known == metric).expect("the table has this metric")]
     }
 
@@ -87,12 +86,8 @@ impl PlacementRow {
         let Group { placement, runs, .. } = group;
         let effects = judge(study, analysis, runs, Pooling::Repeats);
         let times = TIMES.map(|metric| {
-            let sides =
-                healthy.map(|healthy| [healthy, group].map(|side| study.effect(&ids(&side.runs), metric.quantity())));
-            PlacedTime::new(
-                effects.during(metric.quantity()),
-                sides.map(|sides| EffectComparison::new(sides.each_ref(), MARGIN)),
-            )
+            let sides = healthy.map(|healthy| [healthy, group].map(|side| study.effect(&ids(&side.runs), metric)));
+            PlacedTime::new(effects.during(metric), sides.map(|sides| EffectComparison::new(sides.each_ref(), MARGIN)))
         });
         let throughput = effects.during(Quantity::THROUGHPUT);
         let fault = &placement.fault;

@@ -17,10 +17,8 @@
 //! close to 95 %.)
 
 use analyze_measure::model::Analysis;
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::{named_enum, table_row};
-use findings::{Contrast, IntervalKind};
-use stats::intervals::{Spread, half_width};
+use findings::{Contrast, IntervalKind, Quantity};
 
 use super::{Curve, CurveName, Point, curves, ratio};
 
@@ -28,8 +26,6 @@ use super::{Curve, CurveName, Point, curves, ratio};
 pub const USUAL_PERCENT: (f64, f64) = (10.0, 50.0);
 /// Steps in which a band is followed from one measured value to the next, before its crossing is located exactly.
 const STEPS: usize = 64;
-/// Half the width of a 95 % interval of a normal distribution, in standard deviations.
-const NORMAL: f64 = 1.959_964;
 
 named_enum! {
     /// Where something lies, relative to the measured values.
@@ -112,7 +108,7 @@ struct Crossing {
 }
 
 /// Returns the crossings, one row for each curve, metric and threshold; the two thresholds of a curve are neighbours.
-pub fn rows(analysis: &Analysis, metrics: &[Metric], thresholds: (f64, f64)) -> Vec<CrossingRow> {
+pub fn rows(analysis: &Analysis, metrics: &[Quantity], thresholds: (f64, f64)) -> Vec<CrossingRow> {
     let curves = curves(analysis, metrics);
     curves.iter().flat_map(|curve| [thresholds.0, thresholds.1].map(|percent| row(curve, percent))).collect()
 }
@@ -164,20 +160,8 @@ impl Line<'_> {
     fn end(&self, from: usize, share: f64, side: f64) -> f64 {
         let next = (from + 1).min(self.0.len() - 1);
         let ((_, below), (_, above)) = (self.0[from], self.0[next]);
-        let part = |weight: f64, loss: &Contrast| match (&loss.spreads, loss.within) {
-            (Some(spreads), _) => spreads[0].weighted(weight),
-            // The standard deviation is derived from the half width of a normal distribution's interval.
-            (None, within) => {
-                let width = within.map_or(0.0, |(low, high)| high - low);
-                Spread { variance: (weight * width / (2.0 * NORMAL)).powi(2), freedom: f64::INFINITY }
-            }
-        };
-        // The variation of the baselines is the same at all points, so that it does not decrease between two of them.
-        // Intervals within runs already include it.
-        let shared = below.spreads.as_ref().zip(above.spreads.as_ref()).and_then(|(spreads, _)| spreads.get(1));
-        let parts: Vec<Spread> =
-            [part(1.0 - share, below), part(share, above)].into_iter().chain(shared.copied()).collect();
-        (1.0 - share) * below.difference + share * above.difference + side * half_width(&parts)
+        let (low, high) = below.interval_towards(above, share);
+        if side > 0.0 { high } else { low }
     }
 
     fn reaches(&self, side: f64, threshold: f64) -> Place {
@@ -249,6 +233,7 @@ fn row(curve: &Curve, percent: f64) -> CrossingRow {
 mod tests {
     use findings::Answer;
     use findings::design::RatioTo;
+    use stats::intervals::Spread;
 
     use super::*;
 
@@ -266,7 +251,7 @@ mod tests {
             target: "leader".to_owned(),
             fault_kind,
             compared: RatioTo::Before,
-            metric: Metric::Throughput,
+            metric: Quantity::THROUGHPUT,
             fault_unit: "",
         };
         Curve { name, points }

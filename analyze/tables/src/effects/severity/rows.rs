@@ -1,10 +1,9 @@
 //! The rows of the table: the points of the curves.
 
 use analyze_measure::model::Analysis;
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::table_row::table_row;
 use findings::design::RatioTo;
-use findings::{Answer, Doubt, IntervalKind};
+use findings::{Answer, Doubt, IntervalKind, Quantity};
 
 use super::{Curve, curves, percent, ratio};
 
@@ -16,7 +15,7 @@ table_row! {
         target: String, "text", "the fault's requested target, such as leader";
         fault_kind: &'static str, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
         compared: RatioTo, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
-        metric: Metric, "text", "metric, such as response_due_p99_ms";
+        metric: Quantity, "text", "metric, such as response_due_p99_ms";
         fault_unit: &'static str, "text", "unit of the fault strength: ms, percent or mbit_per_s";
     }
     unprinted {
@@ -68,7 +67,7 @@ table_row! {
 impl CurveName {
     /// Whether it shows the throughput at a fixed rate.
     pub fn is_fixed_rate(&self) -> bool {
-        self.metric == Metric::Throughput && self.kept_rate.is_some()
+        self.metric == Quantity::THROUGHPUT && self.kept_rate.is_some()
     }
 }
 
@@ -81,7 +80,7 @@ impl SeverityRow {
 
 /// Returns the loss at each value of a fault, one row for each curve, metric and value. `metrics` are some
 /// of [`super::metrics`].
-pub fn rows(analysis: &Analysis, metrics: &[Metric]) -> Vec<SeverityRow> {
+pub fn rows(analysis: &Analysis, metrics: &[Quantity]) -> Vec<SeverityRow> {
     let curves = curves(analysis, metrics);
     curves.iter().flat_map(|curve| (0..curve.points.len()).map(|at| row(curve, at))).collect()
 }

@@ -2,64 +2,50 @@
 
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::seconds;
-use findings::app::{Alert, AlertOutcome};
+use findings::app::{Alert, AlertOutcome, AppSummary, AppTotals};
+use findings::{Measure, Quantity};
 use run_folder::phases::Phase;
 
 use super::health::Bounds;
 use super::{Reading, too_few_requests};
-use crate::gate::rule::{AppMetric, near};
+use crate::gate::rule::near;
 
-pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Reading<Bounds> {
+pub(super) fn measure(quantity: Quantity, phase: Phase, run: &RunAnalysis) -> Reading<Bounds> {
     let summary = run.results.app.as_ref().ok_or("not measured: the run has no application")?;
     let totals = summary.totals(phase);
-    let requests = &totals.requests;
-    let no_election = "not measured: the application defines no leader election";
-    let no_requests = "not measured: the application had no requests";
-    let mut doubt = None;
-    let (value, why_open) = match metric {
-        AppMetric::Exits => (totals.exits as f64, None),
-        AppMetric::Restarts => (totals.restarts as f64, None),
-        AppMetric::Events => {
-            let why = if summary.spec.events.is_empty() {
-                "the application defines no events"
-            } else {
-                "one of the application's programs produced no log output"
-            };
-            let events = totals.events.ok_or_else(|| format!("not measured: {why}"))?;
-            (events as f64, None)
-        }
-        AppMetric::Failovers => (totals.failovers.ok_or(no_election)? as f64, None),
-        AppMetric::Inactive => {
-            let why_open = totals
-                .ends_inactive
-                .then(|| "no copy of the application was active when the recording ended".to_owned());
-            (seconds(totals.inactive_ns.ok_or(no_election)?), why_open)
-        }
-        AppMetric::Overlap => {
-            let why_open = totals.ends_overlapping.then(|| {
-                "a copy of the application had not reported stepping down when the recording ended".to_owned()
-            });
-            (seconds(totals.overlap_ns.ok_or(no_election)?), why_open)
-        }
-        AppMetric::Failed => {
-            let unknown = requests.interrupted;
-            let why_open = (unknown > 0).then(|| format!("{unknown} of {} requests were interrupted", requests.count));
-            (requests.failed_share().ok_or(no_requests)?, why_open)
-        }
-        AppMetric::P50 | AppMetric::P99 => {
-            if requests.count == 0 {
-                return Err(no_requests.to_owned());
-            }
-            let quantile = if metric == AppMetric::P50 { 0.5 } else { 0.99 };
-            let why = format!("{} of {} requests did not succeed", requests.count - requests.ok(), requests.count);
-            let percentile = requests.response_times().percentile(quantile).ok_or_else(|| why.clone())?;
-            if !percentile.is_supported {
-                doubt = Some(too_few_requests(requests.count, phase));
-            }
-            (percentile.value, percentile.is_lower_bound.then_some(why))
-        }
+    let observation = totals.observe(quantity).ok_or_else(|| why_unmeasured(quantity, summary, &totals))?;
+    // Rules give these times in seconds.
+    let is_duration = matches!(quantity, Quantity::APP_INACTIVE | Quantity::APP_OVERLAP);
+    let value = if is_duration { observation.value / 1e3 } else { observation.value };
+    let bounds = if observation.is_lower_bound {
+        Bounds::at_least(value, why_lower_bound(quantity, &totals))
+    } else {
+        Bounds::exact(value)
     };
-    Ok(why_open.map_or(Bounds::exact(value), |why| Bounds::at_least(value, why)).with_doubt(doubt))
+    Ok(bounds.with_doubt((!observation.supports(quantity)).then(|| too_few_requests(observation.count, phase))))
+}
+
+fn why_unmeasured(quantity: Quantity, summary: &AppSummary, totals: &AppTotals) -> String {
+    let why = match quantity {
+        Quantity::APP_EVENTS if summary.spec.events.is_empty() => "the application defines no events",
+        Quantity::APP_EVENTS => "one of the application's programs produced no log output",
+        _ if !quantity.is_about_requests() => "the application defines no leader election",
+        _ if totals.requests.count == 0 => "the application had no requests",
+        _ => return why_lower_bound(quantity, totals),
+    };
+    format!("not measured: {why}")
+}
+
+fn why_lower_bound(quantity: Quantity, totals: &AppTotals) -> String {
+    let requests = &totals.requests;
+    match quantity.measure {
+        Measure::AppInactive => "no copy of the application was active when the recording ended".to_owned(),
+        Measure::AppOverlap => {
+            "a copy of the application had not reported stepping down when the recording ended".to_owned()
+        }
+        Measure::Failed => format!("{} of {} requests were interrupted", requests.interrupted, requests.count),
+        _ => format!("{} of {} requests did not succeed", requests.count - requests.ok(), requests.count),
+    }
 }
 
 /// Counts how often the alert with this name, or any alert, started firing.

@@ -2,10 +2,10 @@
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::closed_loop::PinnedClients;
-use analyze_measure::per_run::metric::Metric;
 use analyze_measure::per_run::summary::{Summary, SummaryRow};
 use findings::members::shared_name;
-use run_folder::operation::{Kind, Outcome};
+use findings::{Quantity, is_among_slow, pool_values};
+use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 
 use crate::gate::rule::{Limit, Op, Reference, Rule};
@@ -21,7 +21,7 @@ pub(crate) enum Clients {
 impl Clients {
     /// Returns the clients of each member, if they are pinned and send the requests that the rule is about.
     pub(super) fn by_member(rule: &Rule, run: &RunAnalysis) -> impl Iterator<Item = Self> {
-        let kind = rule.condition.quantity.kind.unwrap_or(run.main_kind());
+        let kind = rule.condition.operand.kind.unwrap_or(run.main_kind());
         let members = if is_sent_by_clients(kind) { run.results.closed_loop.pinned.len() } else { 0 };
         (0..members).map(Self::Pinned)
     }
@@ -60,28 +60,23 @@ impl Clients {
     }
 
     /// Returns the limit for one member's clients; `None` if the rule says nothing about them.
-    pub(super) fn limit(
-        self,
-        rule: &Rule,
-        metric: Metric,
-        runs: &[&RunAnalysis],
-        analysis: &Analysis,
-    ) -> Option<Limit> {
-        let is_sum = matches!(metric, Metric::Throughput | Metric::Failed | Metric::Count(_));
+    pub(super) fn limit(self, rule: &Rule, runs: &[&RunAnalysis], analysis: &Analysis) -> Option<Limit> {
+        let quantity = rule.condition.operand.quantity;
+        let is_sum = !quantity.is_latency() && !quantity.is_failed_share();
         let is_minimum = matches!(rule.condition.op, Op::AtLeast | Op::Above);
         match rule.condition.limit {
             // A rule that expects harm is met even if only some clients are harmed.
-            _ if is_minimum != is_higher_better(metric) => None,
+            _ if is_minimum != quantity.is_lower_worse() => None,
             Limit::Number(total) if is_sum && is_minimum => {
-                let shares: Vec<_> = runs.iter().filter_map(|run| self.usual_share(run)).collect();
-                Some(Limit::Number(total * stats::mean_of_repeats(&shares)?))
+                let shares = runs.iter().filter_map(|run| self.usual_share(run));
+                Some(Limit::Number(total * pool_values(Quantity::THROUGHPUT, shares)?))
             }
             _ if rule.condition.op == Op::Equal => None,
             Limit::Relative { factor, to: to @ Reference::Baseline } if is_sum => {
                 let sizes = runs.iter().flat_map(|run| {
                     analysis.baselines(run).filter_map(move |baseline| self.relative_size(run, baseline))
                 });
-                Some(Limit::Relative { factor: factor * stats::mean_of_repeats(&sizes.collect::<Vec<_>>())?, to })
+                Some(Limit::Relative { factor: factor * pool_values(Quantity::THROUGHPUT, sizes)?, to })
             }
             limit => Some(limit),
         }
@@ -127,9 +122,7 @@ impl Clients {
         }
         let equivalent = equivalent.min(self.count_unsent(run, &row.kind).map_or(usize::MAX, |unsent| slow + unsent));
         let fast = (row.count as usize).saturating_sub(slow);
-        let [is_broken, would_be_broken] =
-            [slow, equivalent].map(|slow| stats::nearest_rank(fast.saturating_add(slow), quantile) >= Some(fast));
-        would_be_broken && !is_broken
+        is_among_slow(quantile, fast, equivalent) && !is_among_slow(quantile, fast, slow)
     }
 
     /// Returns how many more requests they would have sent during the fault, at their rate before it.
@@ -144,8 +137,4 @@ impl Clients {
 /// Leases, locks and watches have other clients.
 fn is_sent_by_clients(kind: &str) -> bool {
     Kind::named(kind).is_none_or(Kind::is_of_mix)
-}
-
-pub(super) fn is_higher_better(metric: Metric) -> bool {
-    matches!(metric, Metric::Throughput | Metric::Count(None | Some(Outcome::Ok)))
 }

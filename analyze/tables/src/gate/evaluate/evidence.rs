@@ -1,15 +1,16 @@
 //! Keeps a rule from passing on bad evidence: a disturbed reference, or a gap in an imported log.
 
 use analyze_measure::model::{Analysis, RunAnalysis};
-use analyze_measure::per_run::metric::Metric;
 use analyze_read::numbers::number;
+use findings::Quantity;
 use findings::distortion::phase_ns;
 use findings::recording::ReferenceTime;
 use run_folder::phases::Phase;
 
-use super::clients::{Clients, is_higher_better};
+use super::clients::Clients;
+use super::recovery::RECOVERY_TIMES;
 use super::{GateRow, Verdict, evaluate, requests};
-use crate::gate::rule::{Limit, Op, RecoveryMetric, Reference, Rule, Source};
+use crate::gate::rule::{Limit, Op, Reference, Rule, Source};
 
 /// Corrects the verdict of a row. Its numbers remain the measured ones.
 pub(super) fn review(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis, row: GateRow) -> GateRow {
@@ -45,9 +46,7 @@ pub(super) fn review(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis, r
 
 /// False for a rule that expects harm. A disturbed reference can only make that one fail.
 fn limits_harm(rule: &Rule) -> bool {
-    let is_higher_better =
-        matches!(rule.condition.quantity.source, Source::Summary(metric) if is_higher_better(metric));
-    rule.condition.op == Op::Equal || rule.condition.op.is_upper() != is_higher_better
+    rule.condition.op == Op::Equal || rule.condition.op.is_upper() != rule.condition.operand.quantity.is_lower_worse()
 }
 
 fn is_disturbed((run, phase): (&RunAnalysis, Phase)) -> bool {
@@ -56,29 +55,31 @@ fn is_disturbed((run, phase): (&RunAnalysis, Phase)) -> bool {
 
 /// Returns the times that a rule compares a run with.
 fn references<'a>(rule: &Rule, run: &'a RunAnalysis, analysis: &'a Analysis) -> Vec<(&'a RunAnalysis, Phase)> {
-    use RecoveryMetric::{Clients, OpsLost, P50, P99, Throughput};
-    match (rule.condition.limit, rule.condition.quantity.source) {
-        (Limit::Relative { to: Reference::Phase(phase), .. }, _) => vec![(run, phase)],
-        (Limit::Relative { to: Reference::Baseline, .. }, _) => {
+    let quantity = rule.condition.operand.quantity;
+    match rule.condition.limit {
+        Limit::Relative { to: Reference::Phase(phase), .. } => vec![(run, phase)],
+        Limit::Relative { to: Reference::Baseline, .. } => {
             analysis.baselines(run).map(|baseline| (baseline, Phase::All)).collect()
         }
-        (Limit::Number(_), Source::Recovery(Clients | Throughput | P50 | P99 | OpsLost)) => vec![(run, Phase::Before)],
-        (Limit::Number(_), _) => Vec::new(),
+        Limit::Number(_) if RECOVERY_TIMES.contains(&quantity) || quantity == Quantity::SHORTFALL => {
+            vec![(run, Phase::Before)]
+        }
+        Limit::Number(_) => Vec::new(),
     }
 }
 
 fn has_usable_reference(rule: &Rule, run: &RunAnalysis, analysis: &Analysis) -> bool {
-    let quantity = &rule.condition.quantity;
-    references(rule, run, analysis).into_iter().any(|(run, phase)| match quantity.source {
-        Source::Summary(metric) => requests::find_undisturbed_row(quantity, metric, phase, run, Clients::All).is_ok(),
+    let operand = &rule.condition.operand;
+    references(rule, run, analysis).into_iter().any(|(run, phase)| match operand.source() {
+        Source::Summary => requests::find_undisturbed_row(operand, phase, run, Clients::All).is_ok(),
         // It is measured against the usual level, which a few slow seconds do not change.
-        Source::Recovery(_) => run.disturbed_share(phase) < 0.5,
-        Source::Health(_) => !is_disturbed((run, phase)),
+        Source::Recovery => run.disturbed_share(phase) < 0.5,
+        Source::Health => !is_disturbed((run, phase)),
     })
 }
 
 fn explain_failure(rule: &Rule, group: &[&RunAnalysis], row: GateRow) -> GateRow {
-    if !group.iter().all(|run| is_disturbed((run, rule.condition.quantity.phase))) {
+    if !group.iter().all(|run| is_disturbed((run, rule.condition.operand.phase))) {
         return row;
     }
     let cause = if row.interference.is_some() { "other programs" } else { "a saturated load generator" };
@@ -88,16 +89,15 @@ fn explain_failure(rule: &Rule, group: &[&RunAnalysis], row: GateRow) -> GateRow
 
 /// A request that the log lacks may have taken as long as its gap, or may have failed.
 fn describe_log_gap(rule: &Rule, group: &[&RunAnalysis], row: &GateRow) -> Option<String> {
-    let Source::Summary(metric) = rule.condition.quantity.source else { return None };
-    let limit_ns = match metric {
-        Metric::Latency(..) => row.limit? * 1e6,
-        _ if is_higher_better(metric) => return None,
-        _ => 0.0,
-    };
+    let quantity = rule.condition.operand.quantity;
+    if rule.condition.operand.source() != Source::Summary || quantity.is_lower_worse() {
+        return None;
+    }
+    let limit_ns = if quantity.is_latency() { row.limit? * 1e6 } else { 0.0 };
     let mut pause_ns = None;
     let mut sparse_ns = None;
     for run in group {
-        let time_ns = phase_ns(&run.info.phases, rule.condition.quantity.phase);
+        let time_ns = phase_ns(&run.info.phases, rule.condition.operand.phase);
         pause_ns = pause_ns.max(run.results.log_gaps.longest_pause_ns(&time_ns));
         sparse_ns = sparse_ns.max(run.results.log_gaps.sparse_ns(&time_ns));
     }
@@ -106,7 +106,7 @@ fn describe_log_gap(rule: &Rule, group: &[&RunAnalysis], row: &GateRow) -> Optio
         return Some(format!("the log has no request for {pause_s:.1} s, so it may lack requests that hung or failed"));
     }
     // A percentile of the remaining rows says nothing about all requests, whatever the limit.
-    let is_percentile = metric.quantile().is_some_and(|quantile| quantile < 1.0);
+    let is_percentile = quantity.quantile().is_some_and(|quantile| quantile < 1.0);
     let may_break_limit = sparse_ns? as f64 > limit_ns || is_percentile;
     may_break_limit.then(|| "the log lacks most requests of the fault, and those may have hung or failed".to_owned())
 }

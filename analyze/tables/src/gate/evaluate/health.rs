@@ -5,17 +5,17 @@
 
 use std::ops::Range;
 
-use analyze_measure::model::{Analysis, RunAnalysis};
+use analyze_measure::model::{Analysis, Need, RunAnalysis};
 use analyze_measure::per_run::disk_latency::DiskHistogram;
 use analyze_measure::per_run::seconds;
 use analyze_read::numbers::number;
 use findings::recording::ReferenceTime;
+use findings::{Quantity, Subject, pool_values};
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 
-use super::requests::mean_of_ranges;
 use super::{GateRow, Reading, Verdict, app, decide, no_baseline, read_each};
-use crate::gate::rule::{HealthMetric, Limit, Reference, Rule};
+use crate::gate::rule::{Limit, Operand, Reference, Rule};
 
 /// A shorter fault may fall between the scrapes of the members' metrics, which are a second apart.
 const SCRAPED_FAULT_MIN_NS: i64 = 2_500_000_000;
@@ -53,18 +53,28 @@ impl Bounds {
     }
 }
 
-fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bounds> {
+/// Returns the part of the model that has a quantity.
+pub(super) fn need(quantity: Quantity) -> Need {
+    match quantity {
+        Quantity::FSYNC | Quantity::COMMIT => Need::Disks,
+        _ if quantity.is_app() || quantity == Quantity::ALERTS => Need::App,
+        _ if quantity.subject == Subject::Cluster => Need::Causes,
+        _ => Need::OtherClients,
+    }
+}
+
+fn measure(run: &RunAnalysis, quantity: Quantity, phase: Phase) -> Reading<Bounds> {
     const NO_LEASES: &str = "the run has no leases";
     const NO_LOCK: &str = "the run has no clients competing for a lock";
     const NO_WATCHERS: &str = "the run has no watchers";
     let span_ns = span_ns(run, phase)?;
-    let value = match metric {
-        HealthMetric::App(metric) => return app::measure(metric, phase, run),
-        HealthMetric::Alerts => return app::count_alerts(None, phase, run),
-        HealthMetric::FsyncP99 => return disk_p99(run, &run.results.fsyncs, "fsyncs", phase),
-        HealthMetric::CommitP99 => return disk_p99(run, &run.results.commits, "commits", phase),
-        HealthMetric::LeaderChanges | HealthMetric::Elections => {
-            let reelections_ns = run.reelections_ns().filter(|_| metric == HealthMetric::Elections);
+    let value = match quantity {
+        _ if quantity.is_app() => return app::measure(quantity, phase, run),
+        Quantity::ALERTS => return app::count_alerts(None, phase, run),
+        Quantity::FSYNC => return disk_p99(run, &run.results.fsyncs, "fsyncs", phase),
+        Quantity::COMMIT => return disk_p99(run, &run.results.commits, "commits", phase),
+        Quantity::LEADER_CHANGES | Quantity::ELECTIONS => {
+            let reelections_ns = run.reelections_ns().filter(|_| quantity == Quantity::ELECTIONS);
             // The last change may have been completed only after the workload.
             let last_ns = run.info.phases.end_ns() - 1;
             let times_ns = run.leader_changes.iter().map(|change| change.time_ns.min(last_ns)).chain(reelections_ns);
@@ -78,16 +88,16 @@ fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bou
                 Err(why) => return Err(why),
             }
         }
-        HealthMetric::Leaderless => leadership(run, "leaderless_s", phase)?,
-        HealthMetric::LeasesLost => run.results.other_clients.leases.ok_or(NO_LEASES)?.lost as f64,
-        HealthMetric::LockLost => run.results.other_clients.lock.ok_or(NO_LOCK)?.lost as f64,
-        HealthMetric::LockFree => seconds(run.results.other_clients.lock.ok_or(NO_LOCK)?.free_ns),
-        HealthMetric::WatchMissed => {
+        Quantity::LEADERLESS => leadership(run, "leaderless_s", phase)?,
+        Quantity::LEASES_LOST => run.results.other_clients.leases.ok_or(NO_LEASES)?.lost as f64,
+        Quantity::LOCK_LOST => run.results.other_clients.lock.ok_or(NO_LOCK)?.lost as f64,
+        Quantity::LOCK_FREE => seconds(run.results.other_clients.lock.ok_or(NO_LOCK)?.free_ns),
+        Quantity::WATCH_MISSED => {
             let missed = run.results.other_clients.watches.ok_or(NO_WATCHERS)?.missed;
             require_watch_events(run)?;
             missed as f64
         }
-        HealthMetric::WatchLate => {
+        Quantity::WATCH_LATE => {
             let watches = run.results.other_clients.watches.ok_or(NO_WATCHERS)?;
             require_watch_events(run)?;
             if watches.missed > 0 {
@@ -96,6 +106,7 @@ fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bou
             }
             seconds(watches.late_ns)
         }
+        _ => return Err(format!("no rule can limit {}", quantity.title())),
     };
     Ok(Bounds::exact(value))
 }
@@ -185,25 +196,19 @@ impl Comparison {
     }
 }
 
-fn compare(
-    rule: &Rule,
-    metric: HealthMetric,
-    run: &RunAnalysis,
-    analysis: &Analysis,
-    time: ReferenceTime,
-) -> Reading<Comparison> {
+fn compare(rule: &Rule, run: &RunAnalysis, analysis: &Analysis, time: ReferenceTime) -> Reading<Comparison> {
     let condition = &rule.condition;
-    let phase = condition.quantity.phase;
-    let value = match &condition.quantity.alert {
+    let Operand { quantity, phase, .. } = condition.operand;
+    let value = match &condition.operand.alert {
         Some(name) => span_ns(run, phase).and_then(|_| app::count_alerts(Some(name), phase, run))?,
-        None => measure(run, metric, phase)?,
+        None => measure(run, quantity, phase)?,
     };
     let limit = match condition.limit {
         Limit::Number(limit) => Bounds::exact(limit),
         Limit::Relative { factor, to } => {
             let reference = match to {
-                Reference::Phase(phase) => measure(run, metric, phase)?,
-                Reference::Baseline => baseline(metric, run, analysis, time)?,
+                Reference::Phase(phase) => measure(run, quantity, phase)?,
+                Reference::Baseline => baseline(quantity, run, analysis, time)?,
             };
             Bounds { low: factor * reference.low, high: factor * reference.high, ..reference }
         }
@@ -213,7 +218,7 @@ fn compare(
 }
 
 /// Returns the bounds of the geometric mean over the baselines of a run.
-fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis, time: ReferenceTime) -> Reading<Bounds> {
+fn baseline(quantity: Quantity, run: &RunAnalysis, analysis: &Analysis, time: ReferenceTime) -> Reading<Bounds> {
     let mut baselines: Vec<_> = analysis.baselines(run).collect();
     if time == ReferenceTime::Undisturbed {
         baselines.retain(|baseline| baseline.disturbed_share(Phase::All) == 0.0);
@@ -221,8 +226,9 @@ fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis, time: 
     if baselines.is_empty() {
         return Err(no_baseline(run));
     }
-    let (values, unmeasured) = read_each(&baselines, |baseline| measure(baseline, metric, Phase::All))?;
-    let (low, high) = mean_of_ranges(values.iter().map(|bounds| (bounds.low, bounds.high)));
+    let (values, unmeasured) = read_each(&baselines, |baseline| measure(baseline, quantity, Phase::All))?;
+    let low = pool_values(Quantity::P99, values.iter().map(|bounds| bounds.low)).unwrap_or(0.0);
+    let high = pool_values(Quantity::P99, values.iter().map(|bounds| bounds.high)).unwrap_or(0.0);
     if let Some(why) = unmeasured {
         return Err(format!("baselines: {why}"));
     }
@@ -233,14 +239,13 @@ fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis, time: 
 /// Completes `row` with the worst run of `group`.
 pub(super) fn judge(
     rule: &Rule,
-    metric: HealthMetric,
     group: &[&RunAnalysis],
     analysis: &Analysis,
     row: GateRow,
     time: ReferenceTime,
 ) -> Reading<GateRow> {
     let op = rule.condition.op;
-    let (comparisons, unjudged) = read_each(group, |run| Ok((run, compare(rule, metric, run, analysis, time)?)))?;
+    let (comparisons, unjudged) = read_each(group, |run| Ok((run, compare(rule, run, analysis, time)?)))?;
     let unjudged = unjudged.or_else(|| comparisons.iter().find_map(|(_, comparison)| comparison.doubt()));
     let (run, Comparison { value, limit, verdict }) = comparisons
         .into_iter()

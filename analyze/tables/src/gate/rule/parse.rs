@@ -1,13 +1,13 @@
 //! Parses rules such as `during.put.response.p99 <= 3 * before`.
 //!
 //! ```text
-//! rule      = quantity op limit
-//! quantity  = [phase "."] [kind "."] [time "."] metric | [phase "."] health
+//! rule      = operand op limit
+//! operand   = [phase "."] [kind "."] [time "."] metric | [phase "."] health
 //! phase     = "before" | "during" | "after" | "all"                          default: all
 //! kind      = a kind of operation, as in "put" or "lease" | "all"            default: all of the mix together
 //! time      = "response" | "service" | "response_due" | "delay"              default: response
-//! metric    = a name of METRICS, with or without its unit, as in p99 or p99_ms
-//! health    = a name of HEALTH_METRICS, likewise
+//! metric    = a name that the catalogue gives a measure of requests, with or without its unit: p99 or p99_ms
+//! health    = the name of any other measure, likewise
 //! op        = "<=" | "<" | ">=" | ">" | "=="
 //! limit     = number [unit] | [factor "*"] reference
 //! reference = phase | "baseline"
@@ -16,14 +16,12 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
-use analyze_measure::per_run::metric::Metric;
-use run_folder::operation::{Kind, Outcome};
+use findings::{Quantity, Subject};
+use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 use run_folder::units::{self, ParseError};
 
-use super::{
-    AppMetric, Condition, HealthMetric, Limit, Of, Op, Quantity, RecoveryMetric, Reference, Rule, Source, Unit,
-};
+use super::{Condition, Limit, Of, Op, Operand, Reference, Rule, Source, Unit, has_phases, has_reference};
 
 impl FromStr for Rule {
     type Err = String;
@@ -47,70 +45,28 @@ const PHASES: [Phase; 4] = [Phase::Before, Phase::During, Phase::After, Phase::A
 const TIMES: [&str; 4] = ["response", "service", "response_due", DELAY];
 /// Another name for the response time, which fits events of watches.
 const DELAY: &str = "delay";
-/// Metrics of a latency.
-const LATENCIES: [&str; 7] = ["p50", "p90", "p95", "p99", "p99_9", "mean", "max"];
 
-/// The other metrics, with their source, column and unit.
-const METRICS: [(&str, Source, &str, Unit); 24] = [
-    ("ops_per_s", Source::Summary(Metric::Throughput), "ops_per_s", Unit::PerS),
-    ("throughput", Source::Summary(Metric::Throughput), "ops_per_s", Unit::PerS),
-    ("count", Source::Summary(Metric::Count(None)), "count", Unit::Count),
-    ("ok", Source::Summary(Metric::Count(Some(Outcome::Ok))), "ok", Unit::Count),
-    ("failed", Source::Summary(Metric::Failed), "failed", Unit::Count),
-    ("failed_not_applied", Source::Summary(Metric::Count(Some(Outcome::Failed))), "failed_not_applied", Unit::Count),
-    ("lost", Source::Summary(Metric::Count(Some(Outcome::Failed))), "failed_not_applied", Unit::Count),
-    ("failed_unknown", Source::Summary(Metric::Count(Some(Outcome::Unknown))), "failed_unknown", Unit::Count),
-    ("unknown", Source::Summary(Metric::Count(Some(Outcome::Unknown))), "failed_unknown", Unit::Count),
-    ("failed_unsent", Source::Summary(Metric::Count(Some(Outcome::Unsent))), "failed_unsent", Unit::Count),
-    ("unsent", Source::Summary(Metric::Count(Some(Outcome::Unsent))), "failed_unsent", Unit::Count),
-    ("not_ok_share", Source::Summary(Metric::NotOkShare), "not_ok_share", Unit::Share),
-    ("error_rate", Source::Summary(Metric::NotOkShare), "not_ok_share", Unit::Share),
-    ("recovery", Source::Recovery(RecoveryMetric::Clients), "recovery_s", Unit::S),
-    ("throughput_recovery", Source::Recovery(RecoveryMetric::Throughput), "throughput_recovery_s", Unit::S),
-    ("first_write", Source::Recovery(RecoveryMetric::FirstWrite), "first_write_s", Unit::S),
-    ("response_p50_recovery", Source::Recovery(RecoveryMetric::P50), "response_p50_recovery_s", Unit::S),
-    ("response_p99_recovery", Source::Recovery(RecoveryMetric::P99), "response_p99_recovery_s", Unit::S),
-    ("backlog_drained", Source::Recovery(RecoveryMetric::Backlog), "backlog_drained_s", Unit::S),
-    ("member_caught_up", Source::Recovery(RecoveryMetric::CatchUp), "member_caught_up_s", Unit::S),
-    ("longest_gap", Source::Recovery(RecoveryMetric::LongestGap), "longest_gap_s", Unit::S),
-    ("unavailable", Source::Recovery(RecoveryMetric::Unavailable), "unavailable_s", Unit::S),
-    ("ops_shortfall", Source::Recovery(RecoveryMetric::OpsLost), "ops_shortfall", Unit::Count),
-    ("ops_lost", Source::Recovery(RecoveryMetric::OpsLost), "ops_shortfall", Unit::Count),
-];
+/// The measures of requests that rules can limit for the application, with their names.
+const APP_REQUESTS: [(&str, Quantity); 3] =
+    [("app.failed", Quantity::FAILED), ("app.p50", Quantity::MEDIAN), ("app.p99", Quantity::P99)];
 
-/// The metrics of the cluster and the application, named as in `analyze verdict`, `causes` and `app`.
-const HEALTH_METRICS: [(&str, HealthMetric, Unit); 22] = [
-    ("leader_changes", HealthMetric::LeaderChanges, Unit::Events),
-    ("elections", HealthMetric::Elections, Unit::Events),
-    ("leaderless", HealthMetric::Leaderless, Unit::S),
-    ("fsync.p99", HealthMetric::FsyncP99, Unit::Ms),
-    ("wal_fsync_p99", HealthMetric::FsyncP99, Unit::Ms),
-    ("commit.p99", HealthMetric::CommitP99, Unit::Ms),
-    ("backend_commit_p99", HealthMetric::CommitP99, Unit::Ms),
-    ("leases_lost", HealthMetric::LeasesLost, Unit::Events),
-    ("lock_lost", HealthMetric::LockLost, Unit::Events),
-    ("lock_free", HealthMetric::LockFree, Unit::S),
-    ("watch_late", HealthMetric::WatchLate, Unit::S),
-    ("watch_missed", HealthMetric::WatchMissed, Unit::Events),
-    ("alerts", HealthMetric::Alerts, Unit::Events),
-    ("app.exits", HealthMetric::App(AppMetric::Exits), Unit::Events),
-    ("app.restarts", HealthMetric::App(AppMetric::Restarts), Unit::Events),
-    ("app.events", HealthMetric::App(AppMetric::Events), Unit::Events),
-    ("app.failovers", HealthMetric::App(AppMetric::Failovers), Unit::Events),
-    ("app.inactive", HealthMetric::App(AppMetric::Inactive), Unit::S),
-    ("app.overlap", HealthMetric::App(AppMetric::Overlap), Unit::S),
-    ("app.failed", HealthMetric::App(AppMetric::Failed), Unit::Share),
-    ("app.p50", HealthMetric::App(AppMetric::P50), Unit::Ms),
-    ("app.p99", HealthMetric::App(AppMetric::P99), Unit::Ms),
-];
+/// Returns each name that a rule may have, with its quantity.
+fn metrics() -> impl Iterator<Item = (&'static str, Quantity)> + Clone {
+    let mut quantities: Vec<Quantity> = Quantity::all().collect();
+    quantities.sort_by_key(|&quantity| (Source::new(quantity), !quantity.is_latency()));
+    let named =
+        quantities.into_iter().flat_map(|quantity| quantity.rule_names().iter().map(move |&name| (name, quantity)));
+    named.chain(APP_REQUESTS.map(|(name, quantity)| (name, quantity.with_subject(Subject::Application))))
+}
+
+/// Returns the first name of a quantity that rules can limit.
+pub(super) fn rule_name(quantity: Quantity) -> &'static str {
+    metrics().find(|(_, known)| *known == quantity).map_or("", |(name, _)| name)
+}
 
 /// Returns the kinds of operation, and `all`.
 fn kinds() -> impl Iterator<Item = &'static str> {
     Kind::ALL.iter().map(|kind| kind.as_str()).chain(["all"])
-}
-
-fn metrics() -> Vec<&'static str> {
-    LATENCIES.into_iter().chain(METRICS.map(|metric| metric.0)).chain(HEALTH_METRICS.map(|metric| metric.0)).collect()
 }
 
 impl FromStr for Condition {
@@ -123,19 +79,15 @@ impl FromStr for Condition {
                  hint: write a rule such as during.put.p99 <= 3 * before"
                 .to_owned());
         };
-        let (quantity, limit) = (text[..at].trim(), text[at + op.as_str().len()..].trim());
-        let (quantity, names_phase) = parse_quantity(quantity)?;
-        let limit = parse_limit(limit, &quantity)?;
-        let has_reference = match quantity.source {
-            Source::Summary(_) => true,
-            Source::Recovery(_) => false,
-            Source::Health(metric) => metric.is_latency(),
-        };
-        if let (Limit::Relative { to, .. }, false) = (limit, has_reference) {
-            let examples = quantity.unit.examples();
+        let (operand, names_phase) = parse_operand(text[..at].trim())?;
+        let limit = parse_limit(text[at + op.as_str().len()..].trim(), &operand)?;
+        if let Limit::Relative { to, .. } = limit
+            && !has_reference(operand.quantity)
+        {
+            let examples = operand.unit().examples();
             return Err(format!(
                 "{} cannot be compared with {:?}\nhint: use an absolute limit such as {examples}",
-                quantity.column,
+                operand.name(),
                 to.as_str()
             ));
         }
@@ -147,19 +99,19 @@ impl FromStr for Condition {
                     phase.as_str()
                 ));
             }
-            if quantity.phase == phase {
+            if operand.phase == phase {
                 return Err(format!(
                     "the phase {:?} is compared with itself\nhint: use two different phases",
                     phase.as_str()
                 ));
             }
         }
-        Ok(Self { quantity, op, limit })
+        Ok(Self { operand, op, limit })
     }
 }
 
-/// Returns the quantity, and whether it names a phase.
-fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
+/// Returns the left side, and whether it names a phase.
+fn parse_operand(text: &str) -> Result<(Operand, bool), String> {
     // Removes dots that do not separate parts, and accepts members' metrics with phase `after`, like those of clients.
     let text = text.replace("p99.9", "p99_9").replace("after.member.", "member_").replace("member.", "member_");
     let mut parts: Vec<&str> = text.split('.').map(str::trim).collect();
@@ -167,8 +119,8 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
     let mut parts = parts.into_iter().peekable();
     let phase = PHASES.into_iter().find(|phase| parts.next_if_eq(&phase.as_str()).is_some());
     let rest: Vec<&str> = parts.clone().chain([metric]).collect();
-    if let Some(quantity) = parse_health(&rest, phase)? {
-        return Ok((quantity, phase.is_some()));
+    if let Some(operand) = parse_health(&rest, phase.unwrap_or(Phase::All))? {
+        return Ok((operand, phase.is_some()));
     }
     let kind = kinds().find(|kind| parts.next_if_eq(kind).is_some());
     let time = TIMES.into_iter().find(|time| parts.next_if_eq(time).is_some());
@@ -179,78 +131,69 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
             false => unknown("phase, operation kind or latency type", part, known()),
         });
     }
-    let phase_or_all = phase.unwrap_or(Phase::All);
-    if let Some(name) = LATENCIES.into_iter().find(|known| names(metric, known, Unit::Ms)) {
-        let column = format!("{}_{name}_ms", if time == Some("service") { "service" } else { "response_due" });
-        let source = Source::Summary(Metric::from_column(&column).expect("the summary has every latency"));
-        let quantity = Quantity { source, column, unit: Unit::Ms, phase: phase_or_all, kind, alert: None };
-        return Ok((quantity, phase.is_some()));
-    }
-    let known = METRICS.into_iter().find(|(name, _, _, unit)| names(metric, name, *unit));
-    let Some((name, source, column, unit)) = known else { return Err(unknown("metric", metric, metrics())) };
-    if let Some(time) = time {
+    let Some((name, mut quantity)) = metrics().find(|&(name, quantity)| is_named(metric, name, quantity)) else {
+        return Err(unknown("metric", metric, metrics().map(|(name, _)| name)));
+    };
+    if let Some(time) = time
+        && !quantity.is_latency()
+    {
         return Err(format!("{time:?} applies only to latencies, not to {name}\nhint: use {name} or KIND.{name}"));
     }
-    if let (Some(phase), Source::Recovery(_)) = (phase, source) {
+    if let Some(phase) = phase
+        && !has_phases(quantity)
+    {
         return Err(format!(
             "{name} does not take a phase, found {:?}\nhint: use {name} or KIND.{name}",
             phase.as_str()
         ));
     }
-    Ok((Quantity { source, column: column.to_owned(), unit, phase: phase_or_all, kind, alert: None }, phase.is_some()))
+    if time == Some("service") {
+        quantity = quantity.with_subject(Subject::SentRequests);
+    }
+    Ok((Operand { quantity, phase: phase.unwrap_or(Phase::All), kind, alert: None }, phase.is_some()))
 }
 
-/// Parses the parts after the phase as a metric of the cluster; `None` if they do not name one.
-fn parse_health(parts: &[&str], phase: Option<Phase>) -> Result<Option<Quantity>, String> {
+/// Parses the parts after the phase as a metric of the cluster or the application; `None` if they do not name one.
+fn parse_health(parts: &[&str], phase: Phase) -> Result<Option<Operand>, String> {
     if let ["alerts", name] = parts {
-        let source = Source::Health(HealthMetric::Alerts);
-        let column = parts.join(".");
-        return Ok(Some(Quantity {
-            source,
-            column,
-            unit: Unit::Events,
-            phase: phase.unwrap_or(Phase::All),
-            kind: None,
-            alert: Some((*name).to_owned()),
-        }));
+        return Ok(Some(Operand { quantity: Quantity::ALERTS, phase, kind: None, alert: Some((*name).to_owned()) }));
     }
-    for (name, metric, unit) in HEALTH_METRICS {
+    let known = metrics().filter(|(_, quantity)| Source::new(*quantity) == Source::Health);
+    for (name, quantity) in known.clone() {
         let (prefix, tail) = parts.split_at(parts.len().saturating_sub(name.split('.').count()));
-        if !names(&tail.join("."), name, unit) {
+        if !is_named(&tail.join("."), name, quantity) {
             continue;
         }
-        let expected = if metric.has_phases() { format!("{name} or PHASE.{name}") } else { name.to_owned() };
         if let Some(part) = prefix.first() {
+            let expected = if has_phases(quantity) { format!("{name} or PHASE.{name}") } else { name.to_owned() };
             return Err(format!("unexpected {part:?} before {name}\nhint: use {expected}"));
         }
-        let phase = phase.unwrap_or(Phase::All);
-        if phase != Phase::All && !metric.has_phases() {
+        if phase != Phase::All && !has_phases(quantity) {
             return Err(format!(
                 "{name} covers the whole run and does not take a phase\nhint: remove \"{}.\"",
                 phase.as_str()
             ));
         }
-        let column = format!("{name}{}", unit.suffix());
-        return Ok(Some(Quantity { source: Source::Health(metric), column, unit, phase, kind: None, alert: None }));
+        return Ok(Some(Operand { quantity, phase, kind: None, alert: None }));
     }
     match parts {
         [disk @ ("fsync" | "commit"), ..] => {
             Err(format!("unknown disk metric {:?}\nhint: use {disk}.p99", parts.join(".")))
         }
         ["app", ..] => {
-            let known = HEALTH_METRICS.into_iter().filter(|(_, metric, _)| matches!(metric, HealthMetric::App(_)));
-            Err(unknown("application metric", &parts.join("."), known.map(|(name, ..)| name)))
+            let of_app = known.filter(|(_, quantity)| quantity.is_app());
+            Err(unknown("application metric", &parts.join("."), of_app.map(|(name, _)| name)))
         }
         _ => Ok(None),
     }
 }
 
-/// Whether a typed name is a metric's, with or without its unit.
-fn names(typed: &str, metric: &str, unit: Unit) -> bool {
-    typed == metric || (!unit.suffix().is_empty() && typed.strip_suffix(unit.suffix()) == Some(metric))
+/// Whether `text` is this name of a quantity, with or without its unit.
+fn is_named(text: &str, name: &str, quantity: Quantity) -> bool {
+    text == name || text.strip_suffix(Unit::from_quantity(quantity).suffix()) == Some(name)
 }
 
-fn parse_limit(text: &str, quantity: &Quantity) -> Result<Limit, String> {
+fn parse_limit(text: &str, operand: &Operand) -> Result<Limit, String> {
     let (factor, rest) = match text.split_once('*') {
         Some((factor, rest)) => (Some(factor.trim()), rest.trim()),
         None => (None, text),
@@ -267,12 +210,12 @@ fn parse_limit(text: &str, quantity: &Quantity) -> Result<Limit, String> {
             let known = PHASES.into_iter().map(Phase::as_str).chain(["baseline"]);
             Err(unknown("reference", rest, known))
         }
-        (None, None) => parse_number(text, quantity).map(Limit::Number),
+        (None, None) => parse_number(text, operand).map(Limit::Number),
     }
 }
 
-fn parse_number(text: &str, quantity: &Quantity) -> Result<f64, String> {
-    let unit_of = quantity.unit;
+fn parse_number(text: &str, operand: &Operand) -> Result<f64, String> {
+    let unit_of = operand.unit();
     let expected = || {
         let (examples, name) = (unit_of.examples(), unit_of.as_str());
         format!("use a limit such as {examples} (default unit: {name}), or a factor such as 3 * before")
@@ -284,7 +227,7 @@ fn parse_number(text: &str, quantity: &Quantity) -> Result<f64, String> {
         }
         ParseError::InvalidNumber(number) => format!("invalid number {number:?}\nhint: {}", expected()),
         ParseError::InvalidUnit(unit) => {
-            format!("the unit {unit:?} is not valid for {}\nhint: {}", quantity.column, expected())
+            format!("the unit {unit:?} is not valid for {}\nhint: {}", operand.name(), expected())
         }
     })?;
     if value < 0.0 {
@@ -321,22 +264,10 @@ mod tests {
 
     use super::*;
 
-    /// Returns every name of a metric, with its source, column and unit.
-    fn all_metrics() -> Vec<(&'static str, Source, String, Unit)> {
-        let latencies = LATENCIES.map(|name| {
-            let column = format!("response_due_{name}_ms");
-            (name, Source::Summary(Metric::from_column(&column).unwrap()), column, Unit::Ms)
-        });
-        let others = METRICS.map(|(name, source, column, unit)| (name, source, column.to_owned(), unit));
-        let health = HEALTH_METRICS
-            .map(|(name, metric, unit)| (name, Source::Health(metric), format!("{name}{}", unit.suffix()), unit));
-        [&latencies[..], &others, &health].concat()
-    }
-
     prop_compose! {
         /// A valid condition, and one of its spellings.
         fn spelled_condition()(
-            (name, source, column, unit) in select(all_metrics()),
+            (name, quantity) in select(metrics().collect::<Vec<_>>()),
             phase in select(&PHASES),
             kind in prop::option::of(select(kinds().collect::<Vec<_>>())),
             has_suffix: bool,
@@ -345,11 +276,12 @@ mod tests {
             limit_form in 0..3,
             space in " {0,2}",
         ) -> (String, Condition) {
-            let (phase, kind) = match source {
-                Source::Health(metric) if metric.has_phases() => (phase, None),
-                Source::Health(_) => (Phase::All, None),
-                Source::Recovery(_) => (Phase::All, kind.filter(|kind| *kind != "all")),
-                Source::Summary(_) => (phase, kind),
+            let unit = Unit::from_quantity(quantity);
+            let (phase, kind) = match Source::new(quantity) {
+                Source::Health if has_phases(quantity) => (phase, None),
+                Source::Health => (Phase::All, None),
+                Source::Recovery => (Phase::All, kind.filter(|kind| *kind != "all")),
+                Source::Summary => (phase, kind),
             };
             let number = f64::from(quarters) / 4.0;
             let (limit_text, limit) = match (unit, phase, limit_form) {
@@ -365,7 +297,7 @@ mod tests {
             let path = [phase_name, kind, Some(name)].into_iter().flatten().collect::<Vec<_>>().join(".");
             let suffix = if has_suffix { unit.suffix() } else { "" };
             let text = format!("{path}{suffix}{space}{}{space}{limit_text}", op.as_str());
-            (text, Condition { quantity: Quantity { source, column, unit, phase, kind, alert: None }, op, limit })
+            (text, Condition { operand: Operand { quantity, phase, kind, alert: None }, op, limit })
         }
     }
 
@@ -430,8 +362,8 @@ mod tests {
             ("during.leaderless_s == 0", "leaderless_s", Phase::During, None),
             ("put.longest_gap_s <= 5", "longest_gap_s", Phase::All, Some("put")),
         ] {
-            let quantity = parse(text).quantity;
-            assert_eq!((quantity.column.as_str(), quantity.phase, quantity.kind), (column, phase, kind), "{text}");
+            let operand = parse(text).operand;
+            assert_eq!((operand.name().as_str(), operand.phase, operand.kind), (column, phase, kind), "{text}");
         }
     }
 
