@@ -8,7 +8,7 @@ use analyze_measure::export::arrow::{ArrowArrayStream, Frame, stream, stream_vie
 use analyze_measure::sql::run_columns::{CategoryOrders, RunColumns};
 use analyze_read::{Messages, Result};
 use analyze_render::output::html;
-use analyze_render::output::text::TextTable;
+use analyze_tables::layout::TextTable;
 use itertools::Itertools;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;

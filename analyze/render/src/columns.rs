@@ -11,10 +11,9 @@ use analyze_measure::{grouped, sql};
 use analyze_tables::conclusions::compare::CompareRow;
 use analyze_tables::conclusions::trends::{SettingRow, StrengthRow};
 use analyze_tables::effects::{app, levels};
+use analyze_tables::layout::TextTable;
+use analyze_tables::markdown;
 use polars::prelude::*;
-
-use crate::output::markdown;
-use crate::output::text::TextTable;
 
 /// The columns of a table.
 #[derive(Debug, Clone)]

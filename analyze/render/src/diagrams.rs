@@ -12,8 +12,7 @@ pub mod recorded;
 pub mod textbook;
 
 use analyze_read::numbers::round_values;
-
-use crate::output::text::break_lines;
+use analyze_tables::layout::break_lines;
 
 /// The subject of a diagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

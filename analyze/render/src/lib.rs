@@ -1,4 +1,4 @@
-//! Presents results as text, plots and reports. Every number comes from an earlier stage.
+//! Presents results as plots, diagrams and reports. Every number comes from an earlier stage.
 //!
 //! Its modules, each of which uses only those below it:
 //!
@@ -6,12 +6,10 @@
 //! - [`plots`]: SVG plots
 //! - [`diagrams`]: diagrams of Raft
 //! - [`columns`]: the documentation of every table's columns
-//! - [`text`]: terminal text, a module for each table
-//! - [`output`]: destinations, image formats, and the layout of text tables
+//! - [`output`]: destinations, and the formats of tables and images
 
 pub mod columns;
 pub mod diagrams;
 pub mod output;
 pub mod plots;
 pub mod report;
-pub mod text;

@@ -5,14 +5,13 @@
 mod fonts;
 pub mod html;
 pub mod image;
-pub mod markdown;
-pub mod text;
 
 use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 
 use analyze_measure::export::{csv, json, parquet};
 use analyze_read::{Error, Result};
+use analyze_tables::{layout, markdown};
 use clap::ValueEnum;
 use polars::prelude::*;
 use run_folder::output::{self, FileType, OpenError, OutputFile, OutputFormat, OutputTypes};
@@ -102,8 +101,8 @@ pub enum Destination {
 
 impl Destination {
     /// Returns the room for text.
-    pub fn width(&self) -> text::Width {
-        if *self == Self::Stdout { text::Width::for_stdout() } else { text::Width::FILE }
+    pub fn width(&self) -> layout::Width {
+        if *self == Self::Stdout { layout::Width::for_stdout() } else { layout::Width::FILE }
     }
 
     fn is_terminal(&self) -> bool {
@@ -123,7 +122,7 @@ impl Destination {
 ///
 /// # Errors
 /// [`Error::Output`] when it cannot be written, [`Error::Usage`] for Parquet onto a terminal, and for too much text.
-pub fn write(frame: &DataFrame, text: &mut text::TextTable, format: Format, to: &Destination) -> Result<()> {
+pub fn write(frame: &DataFrame, text: &mut layout::TextTable, format: Format, to: &Destination) -> Result<()> {
     if format.is_text() && text.omitted_rows > 0 {
         if format == Format::Table && to.is_terminal() {
             let shown = text.rows.len();
@@ -146,8 +145,8 @@ pub fn write(frame: &DataFrame, text: &mut text::TextTable, format: Format, to: 
     write_bytes(&bytes, to)
 }
 
-/// Completes a table that [`text::preview`] has made of `frame`.
-fn add_omitted_rows(frame: &DataFrame, table: &mut text::TextTable) -> Result<()> {
+/// Completes a table that [`layout::preview`] has made of `frame`.
+fn add_omitted_rows(frame: &DataFrame, table: &mut layout::TextTable) -> Result<()> {
     let (rows, columns) = frame.shape();
     if rows * columns > TEXT_VALUES_MAX {
         return Err(Error::usage(format!(
@@ -156,7 +155,7 @@ fn add_omitted_rows(frame: &DataFrame, table: &mut text::TextTable) -> Result<()
             TEXT_VALUES_MAX / 1_000_000
         )));
     }
-    table.rows = text::preview(frame, rows)?.rows;
+    table.rows = layout::preview(frame, rows)?.rows;
     table.omitted_rows = 0;
     Ok(())
 }

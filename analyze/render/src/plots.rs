@@ -54,6 +54,7 @@ use analyze_measure::sql::factors::Setting;
 use analyze_read::load::Factors;
 use analyze_read::numbers::{counted, grouped};
 use analyze_tables::effects::curves::{Strength, find_strengths};
+use analyze_tables::text::workload;
 pub use figure::{Figure, Picture, Width};
 use findings::design::{ExperimentName, RatioTo};
 use findings::text::fault::{self, describe_faults};
@@ -66,7 +67,6 @@ pub use wording::{Rename, Wording};
 pub use y_limits::YLimits;
 
 use self::marks::Mark;
-use crate::text::workload;
 
 /// More panels cannot be read, and take gigabytes to convert.
 pub const PANELS_MAX: usize = 200;

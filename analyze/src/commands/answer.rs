@@ -4,9 +4,10 @@ use analyze_measure::sql::factors::Factor;
 use analyze_measure::sql::run_columns::{CategoryOrders, RunColumns};
 use analyze_measure::table_row::{Documented, TableRow, without_wide_columns};
 use analyze_read::{Messages, Result};
-use analyze_render::output::text::TextTable;
-use analyze_render::{output, text};
 use analyze_tables::conclusions::finding_rows::FindingRow;
+use analyze_tables::layout;
+use analyze_tables::layout::TextTable;
+use analyze_tables::text;
 use polars::prelude::DataFrame;
 
 /// The table that a command makes.
@@ -40,7 +41,7 @@ impl Answer {
 
     /// Creates a table whose text has every column if it `is_wide`.
     pub(super) fn from_rows<R: TableRow>(frame: DataFrame, text: TextTable, is_wide: bool) -> Result<Self> {
-        let text = if is_wide { output::text::by_run(&frame.drop_many(["run_names"]))? } else { text };
+        let text = if is_wide { layout::by_run(&frame.drop_many(["run_names"]))? } else { text };
         Ok(Self::new(frame, text).with_width(R::describe(), is_wide))
     }
 

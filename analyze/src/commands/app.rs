@@ -7,8 +7,8 @@ use analyze_read::load::{CapacityRuns, Run, Selection};
 use analyze_read::numbers::counted;
 use analyze_read::{Error, Message, Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
 use analyze_tables::effects::{app, repeats};
+use analyze_tables::text;
 use clap::{Args, ValueEnum};
 
 use super::{Answer, Query};

@@ -7,7 +7,7 @@ use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, warn_missing};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
+use analyze_tables::text;
 use clap::Args;
 
 use super::{Answer, Query};

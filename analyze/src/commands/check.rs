@@ -8,9 +8,9 @@ use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::{self, CapacityRuns, Selection, Terms};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
 use analyze_tables::conclusions;
 use analyze_tables::conclusions::check::CheckRow;
+use analyze_tables::text;
 use clap::Args;
 use run_folder::known_faults;
 

@@ -5,8 +5,8 @@ use analyze_measure::model::Pooling;
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
 use analyze_tables::effects::{delta, severity};
+use analyze_tables::text;
 use clap::Args;
 
 use super::{Answer, Query, grouped};

@@ -4,9 +4,10 @@ use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use analyze_read::{Error, Messages, Result, import, interruption, load};
-use analyze_render::output::text::Width;
 use analyze_render::output::{self, CommandFiles, image};
-use analyze_render::{plots, report, text};
+use analyze_render::{plots, report};
+use analyze_tables::layout::Width;
+use analyze_tables::text;
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use diagnosis::Diagnosis;

@@ -10,7 +10,7 @@ use analyze_render::diagrams::recorded::{self, Recorded};
 use analyze_render::diagrams::{Drawing, Form, Subject, ascii, graphviz, mermaid, textbook};
 use analyze_render::output::{self, CommandFiles, Destination, image};
 use analyze_render::plots;
-use analyze_render::text::workload;
+use analyze_tables::text::workload;
 use clap::builder::{EnumValueParser, TypedValueParser as _};
 use clap::{Args, ValueEnum};
 use findings::cluster::replication;

@@ -6,9 +6,9 @@ use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
 use analyze_tables::conclusions::etcd::{self, EtcdRow};
 use analyze_tables::conclusions::finding_rows;
+use analyze_tables::text;
 use clap::Args;
 
 use super::recovery::RecoveryOptions;

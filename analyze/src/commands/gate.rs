@@ -11,10 +11,10 @@ use analyze_read::load::{self, CapacityRuns, Entry, Matches, Selection};
 use analyze_read::{Error, Message, Messages, OptionName, Result, bundle};
 use analyze_render::columns::DocumentedTable;
 use analyze_render::output::{self, Format};
-use analyze_render::text;
 use analyze_tables::gate::evaluate::{self, GateRow, Verdict};
 use analyze_tables::gate::file;
 use analyze_tables::gate::rule::{Limit, RULES_MAX, Rule, Unit};
+use analyze_tables::text;
 use clap::{Args, ValueEnum};
 use cli_help::FormatShortcuts;
 use run_folder::message::one_line;
@@ -225,7 +225,7 @@ fn format_report(format: GateFormat, judged: Result<&[GateRow], &Error>, warning
         (_, Ok(rows)) => Ok(text::gate::markdown(rows, warnings)),
         (_, Err(error)) => Ok(format!(
             "### Gate: error\n\n{}",
-            output::markdown::table(&["why"], &[vec![one_line(&error.to_string())]])
+            analyze_tables::markdown::table(&["why"], &[vec![one_line(&error.to_string())]])
         )),
     };
     report.map_err(Error::output("JUnit XML"))

@@ -6,7 +6,7 @@ use analyze_measure::table_row::Cells;
 use analyze_read::load::{CapacityRuns, Selection};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::output;
+use analyze_tables::layout;
 use polars::prelude::*;
 
 use super::grouped::{select_runs, table};
@@ -42,7 +42,7 @@ impl Query for Latency {
                  worst ones, in which all clients were waiting, so look at throughput too",
             );
         }
-        let text = output::text::by_run(&frame)?;
+        let text = layout::by_run(&frame)?;
         Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
     }
 }

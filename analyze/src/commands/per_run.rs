@@ -8,7 +8,8 @@ use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::{self, CapacityRuns, Selection, warnings};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::{output, text};
+use analyze_tables::layout;
+use analyze_tables::text;
 use clap::Args;
 
 use super::grouped::{select_runs, table};
@@ -119,7 +120,7 @@ impl Query for Throughput {
         let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
         let bins = self.bins.divide(&runs)?;
         let frame = table(&runs, &grouping, TableKind::Throughput(bins), messages)?;
-        let text = output::text::by_run(&frame)?;
+        let text = layout::by_run(&frame)?;
         Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
     }
 }

@@ -6,8 +6,8 @@ use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
 use analyze_tables::effects::placement::{self, PlacementRow};
+use analyze_tables::text;
 use clap::Args;
 use findings::text::load::FIXED_RATE_NOTE;
 

@@ -24,9 +24,10 @@ use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::load::{Listed, Run, Selection, SweepChoice};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::output::image;
-use analyze_render::output::text::TextTable;
 use analyze_render::output::{self, CommandFiles, Destination, Format};
 use analyze_render::plots::{Figure, LimitLines, Picture, Wording, YLimits};
+use analyze_tables::layout;
+use analyze_tables::layout::TextTable;
 use clap::Args;
 /// Lists and parses the kinds of plots.
 pub use clap::ValueEnum;
@@ -177,7 +178,7 @@ impl Data {
     /// # Errors
     /// [`Error::Table`] never in practice.
     pub fn text(&self) -> Result<TextTable> {
-        Ok(self.text.clone().map_or_else(|| output::text::by_run(&self.frame), Ok)?)
+        Ok(self.text.clone().map_or_else(|| layout::by_run(&self.frame), Ok)?)
     }
 }
 

@@ -6,7 +6,7 @@ use analyze_measure::sql::{self, factors};
 use analyze_read::load::{CapacityRuns, Run, Selection};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::output;
+use analyze_tables::layout;
 use clap::Args;
 use polars::prelude::DataFrame;
 
@@ -76,7 +76,7 @@ impl Query for Sql {
 impl Answer {
     /// Shows every column of a frame under its own name.
     pub fn from_frame(frame: DataFrame) -> Result<Self> {
-        let text = output::text::preview(&frame, TERMINAL_ROWS_MAX)?;
+        let text = layout::preview(&frame, TERMINAL_ROWS_MAX)?;
         Ok(Self::new(frame, text))
     }
 }

@@ -8,9 +8,9 @@ use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, warn_missing};
 use analyze_read::{Error, Messages, OptionName, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
 use analyze_tables::effects::recovery::{RecoveryRow, rows};
 use analyze_tables::effects::repeats;
+use analyze_tables::text;
 use clap::{Args, ValueEnum};
 
 use super::{Answer, Query, options};

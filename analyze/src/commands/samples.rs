@@ -8,7 +8,7 @@ use analyze_read::load::imported::{Input, warn_missing};
 use analyze_read::load::{CapacityRuns, Selection};
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
+use analyze_tables::text;
 use clap::Args;
 
 use super::{Answer, Query, unknown_metric};

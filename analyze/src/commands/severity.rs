@@ -6,9 +6,9 @@ use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs};
 use analyze_read::{Error, Messages, OptionName, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
 use analyze_tables::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
 use analyze_tables::effects::severity::{self, SeverityRow, USUAL};
+use analyze_tables::text;
 use clap::Args;
 
 use super::{Answer, Query, find_metrics, options};

@@ -5,12 +5,12 @@ use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
 use analyze_read::{Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_render::text;
 use analyze_tables::conclusions::finding_rows::{self, FindingRow};
 use analyze_tables::conclusions::overview::{self, OverviewRow};
 use analyze_tables::conclusions::summary;
 use analyze_tables::conclusions::verdict::{self, Verdict as VerdictRow};
 use analyze_tables::effects::repeats;
+use analyze_tables::text;
 use clap::{Args, ValueEnum};
 use run_folder::manifest::Role;
 

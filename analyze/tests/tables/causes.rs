@@ -3,7 +3,7 @@
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::per_run::causes::{self, CausesRow, Judgement, Scene};
 use analyze_read::load::{Listed, RunInfo};
-use analyze_render::text;
+use analyze_tables::text;
 use findings::cluster::leader_periods::Leadership;
 use findings::cluster::status_replies;
 use polars::prelude::*;

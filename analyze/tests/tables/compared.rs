@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use analyze_measure::model::RunAnalysis;
 use analyze_read::load::RunInfo;
-use analyze_render::text::compare::overall;
 use analyze_tables::conclusions::compare::Conclusion;
+use analyze_tables::text::compare::overall;
 use findings::Quantity;
 use findings::agreement::EffectComparison;
 use run_folder::FaultEvent;

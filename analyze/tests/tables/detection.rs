@@ -2,7 +2,7 @@
 
 use analyze_measure::per_run::detection::{Context, DetectionRow, NOT_LOW, SIGNS, row};
 use analyze_read::load::RunInfo;
-use analyze_render::text;
+use analyze_tables::text;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::leaders::LeaderChange;

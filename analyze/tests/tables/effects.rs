@@ -2,8 +2,8 @@
 
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_read::load::{Factors, RunInfo};
-use analyze_render::text;
 use analyze_tables::effects::delta;
+use analyze_tables::text;
 use polars::prelude::*;
 use run_folder::phases::Phases;
 

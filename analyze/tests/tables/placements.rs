@@ -3,8 +3,8 @@
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::{Factors, RunInfo};
-use analyze_render::text;
 use analyze_tables::effects::placement::{self, PlacementRow};
+use analyze_tables::text;
 use polars::prelude::*;
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::{Attachment, Direction, Effect, FaultSpec, Peer, Scope, Shape, Target};

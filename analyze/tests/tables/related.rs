@@ -2,9 +2,9 @@
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_read::load::{Factors, RunInfo};
-use analyze_render::text::compare::overall;
 use analyze_tables::conclusions::compare::Conclusion;
 use analyze_tables::conclusions::compare::pairing::{MatchBy, Pairing};
+use analyze_tables::text::compare::overall;
 use findings::agreement::{Agreement, EffectComparison};
 use findings::{IntervalKind, Quantity};
 

@@ -3,7 +3,7 @@
 use analyze_measure::per_run::NS_PER_S;
 use analyze_measure::per_run::samples::{self, METRICS, MemberSecond, by_phase, frame, position};
 use analyze_read::load::RunInfo;
-use analyze_render::text;
+use analyze_tables::text;
 use findings::cluster::leader_periods::Leadership;
 use findings::cluster::status_replies::{Answer, StatusReply};
 use polars::prelude::*;

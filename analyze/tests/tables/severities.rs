@@ -2,10 +2,11 @@
 
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_read::load::{Factors, RunInfo};
-use analyze_render::{plots, text};
+use analyze_render::plots;
 use analyze_tables::effects::delta;
 use analyze_tables::effects::severity::crossings::{self, CrossingRow, Side};
 use analyze_tables::effects::severity::{self, SeverityRow};
+use analyze_tables::text;
 use findings::{IntervalKind, Quantity};
 use run_folder::spec::Target;
 

@@ -4,9 +4,8 @@
 
 use std::ops::Range;
 
+use analyze_tables::layout::TextTable;
 use maud::{Markup, Render, html};
-
-use super::text::TextTable;
 
 /// Cells with more characters than this are broken into lines.
 const NOWRAP_CHARS_MAX: usize = 34;
@@ -118,7 +117,7 @@ fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool, anchor: O
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::output::text::or_missing;
+    use analyze_tables::layout::or_missing;
 
     fn rendered(edit: impl FnOnce(&mut TextTable)) -> String {
         let rows = [

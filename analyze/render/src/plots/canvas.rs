@@ -7,6 +7,7 @@ mod areas;
 use std::cell::{Cell, RefCell};
 
 use analyze_read::{Error, Result};
+use analyze_tables::layout::break_lines;
 use plotters::backend::SVGBackend;
 use plotters::coord::Shift;
 use plotters::drawing::{DrawingArea, DrawingAreaErrorKind, IntoDrawingArea};
@@ -18,7 +19,6 @@ use self::areas::Area;
 use super::Wording;
 use super::legibility::{TextBox, find_illegible};
 use super::panels::{AXIS_TITLE, NOTE_LINE};
-use crate::output::text::break_lines;
 
 const SCALE: f64 = 10.0;
 /// How far from the middle of a mark its words show.

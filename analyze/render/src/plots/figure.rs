@@ -8,13 +8,13 @@ use analyze_measure::per_run::time_bins::TimeRange;
 use analyze_measure::sql::factors::spell_out_baseline;
 use analyze_read::load::Listed;
 use analyze_read::{Error, Message, OptionName, Result};
+use analyze_tables::text::workload;
 use run_folder::manifest::Role;
 use run_folder::units::Unit;
 
 use super::panels::WIDTH;
 use super::scale::{AxisOptions, Domain, Transform};
 use super::{AxisScale, LimitLines, Rename, Scene, Wording, YLimits, canvas, distinct};
-use crate::text::workload;
 
 /// Units and their length in CSS pixels.
 const UNITS: [(&str, f64); 4] = [("px", 1.0), ("mm", PX_PER_MM), ("cm", 10.0 * PX_PER_MM), ("in", PX_PER_IN)];

@@ -7,6 +7,7 @@ mod colour;
 use analyze_read::Result;
 use analyze_read::numbers::ratio_in_words;
 use analyze_tables::effects::placement::PlacementRow;
+use analyze_tables::text::placement::sentences;
 use findings::{IntervalKind, Quantity};
 
 use self::cells::{Grid, METRICS, Row, Spot, factor, grids, interval, log10};
@@ -17,7 +18,6 @@ use super::heading::Heading;
 use super::marks::Mark;
 use super::panels::{MARGIN, NOTE, SUBTITLE, TICK, WIDTH, join_notes};
 use super::{Figure, Picture, counted};
-use crate::text::placement::sentences;
 
 const ROW: f64 = 44.0;
 const PANEL_GAP: f64 = 26.0;

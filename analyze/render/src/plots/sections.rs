@@ -1,6 +1,7 @@
 //! Lays out panels of one size and scale in rows, each below its title.
 
 use analyze_read::Result;
+use analyze_tables::layout::break_lines;
 
 use super::Picture;
 use super::axis::Tick;
@@ -9,7 +10,6 @@ use super::heading::Heading;
 use super::panels::{Labelled, MARGIN, NOTE, NOTE_LINE, Panel, TICK};
 use super::scale::Domain;
 use super::titles::{Arrangement, Title};
-use crate::output::text::break_lines;
 
 const COLUMN_GAP: f64 = 24.0;
 const ROW_GAP: f64 = 9.0;

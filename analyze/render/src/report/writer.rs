@@ -3,6 +3,7 @@
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 
+use analyze_tables::layout::TextTable;
 use findings::design::ExperimentName;
 use maud::{Markup, PreEscaped, html};
 
@@ -10,7 +11,6 @@ use super::anchors::Anchors;
 use super::exports::Export;
 use super::{Part, commands};
 use crate::output::html;
-use crate::output::text::TextTable;
 use crate::plots::Figure;
 
 pub(super) struct CaptionedSvg {

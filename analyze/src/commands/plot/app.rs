@@ -6,10 +6,11 @@ use analyze_measure::sql::recorded::Recorded;
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::{Kinds, Selection};
 use analyze_read::{Error, Messages, OptionName, Result};
+use analyze_render::plots;
 use analyze_render::plots::{Figure, PlottedRun};
-use analyze_render::{plots, text};
 use analyze_tables::effects::app::severity::{self, AppSeverityRow};
 use analyze_tables::effects::{app, repeats};
+use analyze_tables::text;
 
 use super::context::{References, annotate};
 use super::kinds::check_picture_count;

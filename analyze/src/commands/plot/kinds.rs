@@ -22,9 +22,9 @@ use analyze_read::numbers::counted;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::cdf::Scale;
 use analyze_render::plots::{self, Figure, PlottedRun};
-use analyze_render::text;
 use analyze_tables::effects::levels::{self, LevelRow};
 use analyze_tables::effects::{recovery, reference_cdfs, repeats};
+use analyze_tables::text;
 use clap::ValueEnum;
 use polars::prelude::*;
 

@@ -7,12 +7,12 @@ use analyze_measure::table_row::TableRow;
 use analyze_read::load::Selection;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::{self, Figure};
-use analyze_render::text;
 use analyze_tables::effects::delta::DeltaRow;
 use analyze_tables::effects::placement::{self, Placement, PlacementRow};
 use analyze_tables::effects::severity::SeverityRow;
 use analyze_tables::effects::severity::crossings::{self, CrossingRow};
 use analyze_tables::effects::{delta, severity};
+use analyze_tables::text;
 use findings::Quantity;
 
 use super::context::{References, annotate};

@@ -4,12 +4,12 @@ use analyze_tables::effects::curves::strength_unit;
 use analyze_tables::effects::delta::DeltaRow;
 use analyze_tables::effects::severity::crossings::CrossingRow;
 use analyze_tables::effects::severity::{CurveName, SeverityRow};
+use analyze_tables::text::severity::{crossing_in_words, crossing_without_unit, interval_in_words};
 use findings::design::RatioTo;
 
 use crate::plots::canvas::SERIES;
 use crate::plots::marks::{PointShape, PointStyle};
 use crate::plots::{counted, distinct};
-use crate::text::severity::{crossing_in_words, crossing_without_unit, interval_in_words};
 
 /// All curves of one sort of fault and one metric.
 pub(super) struct Plotted<'a> {

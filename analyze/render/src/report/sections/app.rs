@@ -3,13 +3,14 @@
 use analyze_measure::model::Pooling;
 use analyze_read::Result;
 use analyze_tables::effects::app;
+use analyze_tables::text;
 use maud::{Markup, html};
 
+use crate::plots;
 use crate::plots::PlottedRun;
 use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
 use crate::report::{Part, commands};
-use crate::{plots, text};
 
 pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
     let rows = app::by_repeats(&part.analysis, Pooling::Repeats);

@@ -5,6 +5,8 @@ use analyze_read::numbers::counted;
 use analyze_read::{Result, load};
 use analyze_tables::conclusions::verdict::Verdict;
 use analyze_tables::effects::reference_cdfs;
+use analyze_tables::layout::{TextTable, or_missing};
+use analyze_tables::text;
 use findings::Quantity;
 use findings::text::numbers;
 use maud::{Markup, html};
@@ -12,14 +14,13 @@ use polars::prelude::DataFrame;
 use run_folder::phases::Phase;
 
 use super::runs::flags;
-use crate::output::text::{TextTable, or_missing};
+use crate::plots;
 use crate::plots::cdf::Scale;
 use crate::plots::{Figure, Picture, PlottedRun};
 use crate::report::detail::EXPERIMENTS_MAX;
 use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
 use crate::report::{Part, commands, has_timestamps};
-use crate::{plots, text};
 
 /// A plot fits a phone. Wider screens enlarge it.
 const PLOT_WIDTH: f64 = 350.0;

@@ -10,15 +10,16 @@ use analyze_tables::conclusions::check::{self, CheckRow};
 use analyze_tables::conclusions::{overview, summary};
 use analyze_tables::effects::severity::{USUAL, crossings};
 use analyze_tables::effects::{levels, recovery};
+use analyze_tables::layout::TextTable;
+use analyze_tables::text;
 use maud::{Markup, html};
 
-use crate::output::text::TextTable;
+use crate::plots;
 use crate::plots::{PANELS_MAX, Picture, PlottedRun};
 use crate::report::detail::RUNS_MAX;
 use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
 use crate::report::{Part, commands};
-use crate::{plots, text};
 
 fn has_faults(part: &Part) -> bool {
     part.runs().any(|run| run.factors.fault.is_some())

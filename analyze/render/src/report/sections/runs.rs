@@ -7,19 +7,20 @@ use analyze_measure::per_run::{runs, seconds};
 use analyze_measure::table_row::TableRow;
 use analyze_read::numbers::{counted, grouped};
 use analyze_read::{Result, load};
+use analyze_tables::text;
+use analyze_tables::text::workload;
 use maud::{Markup, html};
 use run_folder::spec::Shape;
 use run_folder::{FaultEvent, Manifest};
 
 use super::experiments::list_findings;
 use super::setup::time;
+use crate::plots;
 use crate::plots::{Figure, Picture, PlottedRun};
 use crate::report::detail::RUNS_MAX;
 use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
 use crate::report::{Part, anchors, commands};
-use crate::text::workload;
-use crate::{plots, text};
 
 pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
     let table = text::runs::table(&runs::rows(part.runs().map(|run| &run.listed)));

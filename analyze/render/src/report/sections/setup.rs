@@ -6,6 +6,7 @@ use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::runs;
 use analyze_read::Result;
 use analyze_read::numbers::{counted, grouped};
+use analyze_tables::text::workload;
 use chrono::{DateTime, SecondsFormat};
 use findings::text::{fault, interference};
 use maud::{Markup, html};
@@ -14,7 +15,6 @@ use run_folder::{Manifest, SweepManifest, shared_folder};
 
 use crate::report::Part;
 use crate::report::writer::Writer;
-use crate::text::workload;
 
 pub(super) fn section(part: &Part, _: &Writer<'_>) -> Result<Option<Markup>> {
     Ok(Some(html! {

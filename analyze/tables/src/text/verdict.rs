@@ -1,10 +1,10 @@
 //! Prints verdicts.
 
-use analyze_tables::conclusions::verdict::Verdict;
+use crate::conclusions::verdict::Verdict;
 use findings::text::notes;
 use findings::text::summary::Summary;
 
-use crate::output::text::TextTable;
+use crate::layout::TextTable;
 
 /// Returns the headline of each run or label, followed by its findings.
 pub fn table(verdicts: &[Verdict]) -> TextTable {

@@ -6,14 +6,14 @@ use analyze_read::numbers::{number, ratio_in_words};
 use findings::sampled::RAISED_RATIO_MIN;
 use polars::prelude::PolarsResult;
 
-use crate::output;
-use crate::output::text::{Column as Shown, MISSING, TextTable, or_missing};
+use crate::layout;
+use crate::layout::{Column as Shown, MISSING, TextTable, or_missing};
 
 /// Returns the printed table: raised metrics, and fsync in any case; everything with `wide`.
 pub fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable> {
     if wide {
         let frame = CausesRow::frame(causes)?;
-        return output::text::from_frame(&frame, &Shown::all(&frame, "run"), Some("run"));
+        return layout::from_frame(&frame, &Shown::all(&frame, "run"), Some("run"));
     }
     let is_shown = |row: &&CausesRow| match row.judged {
         Some(Judgement::Raised) => true,

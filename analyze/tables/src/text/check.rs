@@ -1,11 +1,11 @@
 //! Prints the results of checks.
 
+use crate::conclusions::check::CheckRow;
 use analyze_measure::check::Verdict;
 use analyze_read::numbers::counted;
-use analyze_tables::conclusions::check::CheckRow;
 use polars::prelude::PlIndexMap;
 
-use crate::output::text::{MISSING, TextTable};
+use crate::layout::{MISSING, TextTable};
 
 /// Returns the printed table, followed by contradictions and undecided checks; with `wide` also by each guarantee and
 /// detail.

@@ -1,9 +1,9 @@
 //! Prints the table of recovery.
 
+use crate::effects::recovery::RecoveryRow;
 use analyze_measure::per_run::recovery::{RecoveryTime, Rule, SHARE_PERCENT};
-use analyze_tables::effects::recovery::RecoveryRow;
 
-use crate::output::text::{Importance, MISSING, TextTable, or_missing};
+use crate::layout::{Importance, MISSING, TextTable, or_missing};
 
 const BACK: &str = "back to normal after, s";
 

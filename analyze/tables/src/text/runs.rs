@@ -3,7 +3,7 @@
 use analyze_measure::per_run::runs::RunRow;
 use run_folder::Status;
 
-use crate::output::text::{TextTable, or_missing};
+use crate::layout::{TextTable, or_missing};
 
 /// Returns the printed list. Runs of sweeps are grouped.
 pub fn table(rows: &[RunRow]) -> TextTable {

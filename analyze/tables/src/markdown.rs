@@ -11,7 +11,7 @@ pub fn table(headings: &[&str], rows: &[Vec<String>]) -> String {
 }
 
 /// Returns a text table with its sentences and appendices, but without hints about the command line.
-pub(super) fn page(text: &TextTable) -> String {
+pub fn page(text: &TextTable) -> String {
     let mut blocks = Vec::new();
     for part in text.parts() {
         blocks.extend(paragraphs(&part.leads));

@@ -2,8 +2,8 @@
 
 use polars::prelude::*;
 
-use crate::output;
-use crate::output::text::{Importance, TextTable};
+use crate::layout;
+use crate::layout::{Importance, TextTable};
 
 /// Returns the printed table: a few fractions, one row for each run, kind and phase.
 pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
@@ -25,7 +25,7 @@ pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
     // Grouping by text is slow, and few rows are shown.
     let is_shown: BooleanChunked =
         cdf.column("fraction")?.f64()?.iter().map(|row| SHOWN.iter().any(|&(shown, _)| row == Some(shown))).collect();
-    let table = output::text::by_run(&cdf.filter(&is_shown)?.lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
+    let table = layout::by_run(&cdf.filter(&is_shown)?.lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
     let mut table = table.with_importance(Importance::Low, &["min", "p10", "p90", "p95", "p99.99"]);
     table.legend("response times in ms, of all operations that were due; failed ones rank as the slowest");
     table.legend("a percentile is shown as - if there were too few operations, or too many timeouts, to compute it");

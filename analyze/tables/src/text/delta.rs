@@ -1,6 +1,6 @@
 //! Prints the effects: for each quantity, its values and their ratio side by side.
 
-use analyze_tables::effects::delta::{DeltaRow, Effect};
+use crate::effects::delta::{DeltaRow, Effect};
 use findings::design::RatioTo;
 use findings::text::load::FIXED_RATE_NOTE;
 use findings::text::numbers::{self, factor, shares_by_run};
@@ -8,7 +8,7 @@ use findings::{Doubt, Finding, IntervalKind, Level, MARGIN, Quantity};
 use polars::prelude::PlSmallStr;
 
 use super::answers;
-use crate::output::text::{Importance, MISSING, TextTable};
+use crate::layout::{Importance, MISSING, TextTable};
 
 /// What the other columns leave of 120 characters.
 const NAME_AND_ANSWER_CHARS: usize = 63;

@@ -3,7 +3,7 @@
 use analyze_measure::per_run::timeouts::TimeoutsRow;
 use findings::design::with_details;
 
-use crate::output::text::{MISSING, TextTable};
+use crate::layout::{MISSING, TextTable};
 
 /// Returns the printed table.
 pub fn table(rows: &[TimeoutsRow]) -> TextTable {

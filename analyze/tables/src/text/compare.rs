@@ -1,13 +1,13 @@
 //! Describes how the effects of two sides compare.
 
+use crate::conclusions::compare::Conclusion;
+use crate::conclusions::compare::pairing::MatchBy;
 use analyze_read::numbers::{counted, ratio_in_words};
-use analyze_tables::conclusions::compare::Conclusion;
-use analyze_tables::conclusions::compare::pairing::MatchBy;
 use findings::agreement::{Agreement, EffectComparison};
 use findings::{IntervalKind, Quantity};
 
 use super::delta::{NOTE_BOUND, percent};
-use crate::output::text::{Importance, TextTable, or_missing};
+use crate::layout::{Importance, TextTable, or_missing};
 
 /// Largest number of effects that the overall sentence names; beyond it, the sentence gives their number.
 const NAMED_MAX: usize = 8;

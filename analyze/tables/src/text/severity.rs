@@ -1,13 +1,13 @@
 //! Prints the tables of severity and crossings.
 
+use crate::effects::severity::crossings::{CrossingRow, Side};
+use crate::effects::severity::{CurveName, SeverityRow, is_falling};
 use analyze_read::numbers::ratio_in_words;
-use analyze_tables::effects::severity::crossings::{CrossingRow, Side};
-use analyze_tables::effects::severity::{CurveName, SeverityRow, is_falling};
 use findings::text::load::FIXED_RATE_NOTE;
 use findings::{IntervalKind, Quantity};
 use polars::prelude::PlIndexSet;
 
-use crate::output::text::{Importance, MISSING, TextTable};
+use crate::layout::{Importance, MISSING, TextTable};
 
 const KEPT_RATE: &str = "kept the rate";
 
@@ -93,7 +93,7 @@ fn within_run_mark(interval: Option<IntervalKind>) -> &'static str {
     if interval == Some(IntervalKind::WithinRun) { "w" } else { " " }
 }
 
-/// Returns the printed table of [`analyze_tables::effects::severity::crossings::rows`].
+/// Returns the printed table of [`crate::effects::severity::crossings::rows`].
 pub fn crossings(crossings: &[CrossingRow]) -> TextTable {
     let has_sweeps = has_several_sweeps(crossings.iter().map(|row| &row.curve));
     let group = |row: &CrossingRow| curve_title(&row.curve, has_sweeps);
@@ -158,7 +158,7 @@ pub fn crossings(crossings: &[CrossingRow]) -> TextTable {
 }
 
 /// Returns the crossing as `23.4 ms`, `< 10 ms` or `> 100 ms`.
-pub(crate) fn crossing_in_words(row: &CrossingRow) -> String {
+pub fn crossing_in_words(row: &CrossingRow) -> String {
     if row.has_kept_rate() {
         return KEPT_RATE.to_owned();
     }
@@ -166,7 +166,7 @@ pub(crate) fn crossing_in_words(row: &CrossingRow) -> String {
 }
 
 /// Returns the crossing as `23.4`, `< 10` or `> 100`.
-pub(crate) fn crossing_without_unit(row: &CrossingRow) -> Option<String> {
+pub fn crossing_without_unit(row: &CrossingRow) -> Option<String> {
     row.crossing.map(three_digits).or_else(|| {
         let (mark, value) = outside(row, row.crossing_side?)?;
         Some(format!("{mark} {value}"))
@@ -174,7 +174,7 @@ pub(crate) fn crossing_without_unit(row: &CrossingRow) -> Option<String> {
 }
 
 /// Returns the interval with its mark, as `12.5..38.0 `, `<10..17.0w` or, without one, `-`.
-pub(crate) fn interval_in_words(row: &CrossingRow) -> String {
+pub fn interval_in_words(row: &CrossingRow) -> String {
     if row.has_kept_rate() {
         return MISSING.to_owned();
     }

@@ -1,9 +1,9 @@
 //! Turns frames into text tables, with numbers rounded to a readable precision.
 
 use polars::prelude::*;
-pub(crate) use terminal_text::{Importance, MISSING, or_missing};
+pub(crate) use terminal_text::{Importance, MISSING};
 use terminal_text::{TextColumn, TextRow, number};
-pub use terminal_text::{TextTable, Width};
+pub use terminal_text::{TextTable, Width, or_missing};
 
 /// A column of a frame to show, and its heading.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,7 +91,7 @@ pub(crate) fn columns_by_run(frame: &DataFrame, columns: &[Column]) -> PolarsRes
 }
 
 /// Joins words to lines that fit; a longer word gets its own line.
-pub(crate) fn break_lines<'a>(words: impl Iterator<Item = &'a str>, fits: impl Fn(&str) -> bool) -> Vec<String> {
+pub fn break_lines<'a>(words: impl Iterator<Item = &'a str>, fits: impl Fn(&str) -> bool) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in words {
         match lines.last().map(|line| format!("{line} {word}")).filter(|line| fits(line)) {

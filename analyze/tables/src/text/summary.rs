@@ -4,14 +4,14 @@ use analyze_read::numbers::number_or_bound;
 use findings::{Quantity, Subject};
 use polars::prelude::*;
 
-use crate::output;
-use crate::output::text::{Column as Shown, Importance, TextTable};
+use crate::layout;
+use crate::layout::{Column as Shown, Importance, TextTable};
 
 /// Returns the printed summary: the columns that fit into 120 characters, or all with `wide`.
 pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
     let frame = with_bounds_marked(summary)?;
     if wide {
-        return output::text::by_run(&frame);
+        return layout::by_run(&frame);
     }
     let mut columns = Shown::keys(&frame, "length_s");
     columns.extend([
@@ -26,7 +26,7 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
         Shown::new("response_due_p99_ms", "p99").under("response time"),
         Shown::new("response_due_max_ms", "max").under("response time"),
     ]);
-    let text = output::text::columns_by_run(&frame, &columns)?.with_importance(Importance::High, &["failed"]);
+    let text = layout::columns_by_run(&frame, &columns)?.with_importance(Importance::High, &["failed"]);
     let mut text = text.with_importance(Importance::Low, &["of these", "service time"]);
     text.legend("failed: not acknowledged; unknown: may have been applied anyway, as after a timeout");
     text.legend("times in ms, of all operations: service time from sending, response time from when they were due");

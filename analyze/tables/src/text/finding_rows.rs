@@ -1,8 +1,8 @@
 //! Prints findings.
 
-use analyze_tables::conclusions::finding_rows::FindingRow;
+use crate::conclusions::finding_rows::FindingRow;
 
-use crate::output::text::TextTable;
+use crate::layout::TextTable;
 
 /// Returns the printed table.
 pub fn table(rows: &[FindingRow]) -> TextTable {

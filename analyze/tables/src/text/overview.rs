@@ -4,7 +4,7 @@ use findings::Harm;
 use findings::overview::Experiment;
 use findings::text::overview;
 
-use crate::output::text::TextTable;
+use crate::layout::TextTable;
 
 /// Returns the tables of these experiments, each below its caption.
 pub fn tables(experiments: &[(Experiment, Harm)]) -> impl Iterator<Item = TextTable> {

@@ -1,8 +1,8 @@
 //! Prints the differences between manifests.
 
-use analyze_tables::conclusions::compare::differences::Difference;
+use crate::conclusions::compare::differences::Difference;
 
-use crate::output::text::{MISSING, TextTable};
+use crate::layout::{MISSING, TextTable};
 
 /// Returns the differences as printed lines: short values in columns, long ones below each other.
 pub fn describe(differences: &[Difference], [a, b]: &[String; 2]) -> Vec<String> {

@@ -2,7 +2,7 @@
 
 use analyze_measure::per_run::detection::{DetectionRow, NOT_LOW, NOT_SEEN};
 
-use crate::output::text::{Importance, MISSING, TextTable, or_missing};
+use crate::layout::{Importance, MISSING, TextTable, or_missing};
 
 /// Returns the printed table.
 pub fn table(detection: &[DetectionRow]) -> TextTable {

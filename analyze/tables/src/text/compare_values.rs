@@ -1,12 +1,12 @@
 //! Prints the values of two sides next to each other, with the change between them.
 
+use crate::conclusions::compare::{Conclusion, LabelFindings};
 use analyze_read::numbers::counted;
-use analyze_tables::conclusions::compare::{Conclusion, LabelFindings};
 use findings::text::numbers::{self, factor};
 use findings::{Finding, Level, Quantity};
 
 use super::answers;
-use crate::output::text::{Importance, MISSING, TextTable};
+use crate::layout::{Importance, MISSING, TextTable};
 
 /// Returns the table of values under the fault, with a group of rows for each pair of experiments.
 pub fn table(conclusion: &Conclusion) -> TextTable {

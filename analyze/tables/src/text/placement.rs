@@ -1,7 +1,7 @@
 //! Prints placements: a table, and a sentence for each comparison of slow and healthy members.
 
+use crate::effects::placement::PlacementRow;
 use analyze_read::numbers::ratio_in_words;
-use analyze_tables::effects::placement::PlacementRow;
 use findings::design::RatioTo;
 use findings::{Finding, IntervalKind, Quantity};
 use run_folder::manifest::Role;
@@ -9,7 +9,7 @@ use run_folder::spec::{Attachment, ClientPlace, Direction, Scope, Target};
 
 use super::answers;
 use super::delta::{NOTE_BOUND, NOTE_WITHIN_RUN};
-use crate::output::text::{Importance, MISSING, TextTable};
+use crate::layout::{Importance, MISSING, TextTable};
 
 /// The times in the sentences and the printed table, with their names.
 const TIMES: [(Quantity, &str); 2] = [(Quantity::MEDIAN, "p50"), (Quantity::P99, "p99")];

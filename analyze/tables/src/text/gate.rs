@@ -1,13 +1,13 @@
 //! Prints verdicts as a table, as Markdown for the summary of a CI job, and as JUnit XML.
 
+use crate::gate::evaluate::{GateRow, Verdict};
+use crate::gate::rule::{Of, Reference, Unit};
 use analyze_read::numbers::number;
-use analyze_tables::gate::evaluate::{GateRow, Verdict};
-use analyze_tables::gate::rule::{Of, Reference, Unit};
 use findings::IntervalKind;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
-use crate::output::markdown;
-use crate::output::text::{Importance, MISSING, TextTable};
+use crate::layout::{Importance, MISSING, TextTable};
+use crate::markdown;
 
 /// Returns the overall verdict in a sentence, as in `fail: 1 of 5 verdicts; cannot tell: 1`.
 pub(crate) fn overall(rows: &[GateRow]) -> String {

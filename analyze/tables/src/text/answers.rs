@@ -7,7 +7,7 @@ use findings::text::numbers::factor;
 use findings::text::{REMARKS, remark};
 use findings::{Answer, Doubt, Finding, IntervalKind};
 
-use crate::output::text::{MISSING, TextTable};
+use crate::layout::{MISSING, TextTable};
 
 const NOTE_EXTENDED: &str = "an interval is extended to 1 until the change is certain";
 

@@ -1,9 +1,9 @@
 //! Prints the table of applications.
 
+use crate::effects::app::AppSummaryRow;
 use analyze_read::numbers::counted;
-use analyze_tables::effects::app::AppSummaryRow;
 
-use crate::output::text::{Importance, MISSING, TextTable};
+use crate::layout::{Importance, MISSING, TextTable};
 
 /// Returns the printed table, with a group of rows for each run or label.
 pub fn table(rows: &[AppSummaryRow]) -> TextTable {

@@ -1,12 +1,12 @@
 //! Prints the comparison of etcd's versions and flags.
 
-use analyze_tables::conclusions::etcd::{EtcdRow, Experiment};
-use analyze_tables::conclusions::variants;
+use crate::conclusions::etcd::{EtcdRow, Experiment};
+use crate::conclusions::variants;
 use polars::prelude::PlIndexSet;
 
 use super::delta::percent;
 use super::recovery::time_or_bound as in_words;
-use crate::output::text::{Importance, TextTable, or_missing};
+use crate::layout::{Importance, TextTable, or_missing};
 
 /// Returns the printed table below the conclusion of each experiment.
 pub fn table(experiments: &[Experiment]) -> TextTable {

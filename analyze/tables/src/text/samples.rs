@@ -2,7 +2,7 @@
 
 use analyze_measure::per_run::samples::{METRICS, MemberSecond, chosen};
 
-use crate::output::text::{TextTable, or_missing};
+use crate::layout::{TextTable, or_missing};
 
 /// Returns the printed table, a row for each second and member: the given metrics, or a few for an empty list.
 pub fn table(rows: &[MemberSecond], metrics: &[String]) -> TextTable {
