@@ -44,10 +44,10 @@ fn a_slow_follower_is_explained_and_told() {
         let found = causes.iter().find(|row| row["metric"] == metric && row["is_faulted"] == is_faulted);
         found.unwrap_or_else(|| panic!("no {metric} in {causes:?}"))
     };
-    let (slow, other) = (of("probe_connect_p50_ms", true), of("probe_connect_p50_ms", false));
+    let (slow, other) = (of("connect_median_ms", true), of("connect_median_ms", false));
     assert_eq!((slow["judged"].as_str(), other["judged"].as_str()), (Some("raised"), Some("normal")));
     assert_near(slow, "during", 60.5, 0.5);
-    for metric in ["wal_fsync_p99_ms", "cpu_cores", "status_p50_ms"] {
+    for metric in ["wal_fsync_p99_ms", "cpu_cores", "status_median_ms"] {
         assert!(of(metric, false)["during"].as_f64().is_some_and(|value| value > 0.0), "{metric}");
     }
 

@@ -126,7 +126,7 @@ fn slow_fsyncs_and_a_slow_link_are_raised_and_the_rest_is_normal() {
     );
     assert_eq!(is, Some(Judgement::Raised));
     assert_eq!(found(&judged, "healthy", Some("etcd0"), "wal_fsync_p99_ms").2, Some(Judgement::Normal));
-    let link = |member: &str| found(&judged, "healthy", Some(member), "probe_connect_p50_ms");
+    let link = |member: &str| found(&judged, "healthy", Some(member), "connect_median_ms");
     assert_eq!(link("etcd1"), (Some(0.2), Some(20.0), Some(Judgement::Raised)));
     assert_eq!(link("etcd0"), (Some(0.2), Some(0.2), Some(Judgement::Normal)));
     assert_eq!(found(&judged, "slow", None, "elections"), (Some(0.0), Some(0.0), Some(Judgement::Normal)));

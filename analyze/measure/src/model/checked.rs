@@ -47,7 +47,7 @@ fn add_samples(observations: &mut Observations, run: &RunAnalysis) {
         (Quantity::FSYNC, "wal_fsync_p99_ms"),
         (Quantity::COMMIT, "backend_commit_p99_ms"),
         (Quantity::LAG, "raft_behind_max_ms"),
-        (Quantity::OTHER_LINKS, "probe_connect_p50_ms"),
+        (Quantity::OTHER_LINKS, "connect_median_ms"),
         (Quantity::STEAL, "host_steal_cores"),
     ] {
         let mut rows: Vec<&CausesRow> =

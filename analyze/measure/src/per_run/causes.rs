@@ -56,10 +56,10 @@ const METRICS: [Metric; 21] = [
     metric("wal_fsync_p99_ms", 2.0, Of::Disk(WAL_FSYNC, "wal_fsyncs")),
     metric("backend_commit_p99_ms", 5.0, Of::Disk(BACKEND_COMMIT, "backend_commits")),
     metric("peer_rtt_p99_ms", 1.0, Member(P99(PEER_RTT))),
-    metric("probe_connect_p50_ms", 1.0, Member(Values(PROBE_CONNECT_US, MEDIAN, 1e3))),
-    metric("probe_connect_p90_ms", 5.0, Member(Values(PROBE_CONNECT_US, Quantile(0.9), 1e3))),
-    metric("probe_failed_per_s", 0.1, Member(UnansweredPerS(PROBE_CONNECT_US, PROBE_FAILED))),
-    metric("status_p50_ms", 5.0, Member(Values(STATUS_TIME_US, MEDIAN, 1e3))),
+    metric("connect_median_ms", 1.0, Member(Values(PROBE_CONNECT_US, MEDIAN, 1e3))),
+    metric("connect_p90_ms", 5.0, Member(Values(PROBE_CONNECT_US, Quantile(0.9), 1e3))),
+    metric("connect_unanswered_per_s", 0.1, Member(UnansweredPerS(PROBE_CONNECT_US, PROBE_FAILED))),
+    metric("status_median_ms", 5.0, Member(Values(STATUS_TIME_US, MEDIAN, 1e3))),
     metric("raft_behind_max_ms", 200.0, Of::Lag(|lag| lag.behind_us.map(|(_, most)| most as f64 / 1e3))),
     metric("raft_lag_max_entries", 20.0, Of::Lag(|lag| lag.entries.map(|(_, most)| most as f64))),
     metric("peer_sent_mib_per_s", 1.0, Member(Rate(PEER_SENT, MIB))),
@@ -68,7 +68,7 @@ const METRICS: [Metric; 21] = [
     metric("proposals_pending_max", 10.0, Member(Values(PROPOSALS_PENDING, Max, 1.0))),
     metric("proposals_failed_per_s", 0.1, Member(Rate(PROPOSALS_FAILED, 1.0))),
     metric("slow_applies_per_s", 0.1, Member(Rate(SLOW_APPLIES, 1.0))),
-    metric("heartbeat_failures_per_s", 0.1, Member(Rate(LATE_HEARTBEATS, 1.0))),
+    metric("heartbeat_send_failures_per_s", 0.1, Member(Rate(LATE_HEARTBEATS, 1.0))),
     metric("cpu_cores", 0.2, Member(Rate(CPU, 1.0))),
     metric("elections", 1.0, Cluster(elections)),
     metric("leaderless_s", 0.1, Cluster(leaderless_s)),
@@ -278,5 +278,24 @@ fn row(
         ratio: None,
         noise: None,
         judged: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::per_run::samples;
+
+    #[test]
+    fn metrics_have_the_names_that_they_have_in_samples() {
+        let mut shared = 0;
+        for metric in &METRICS {
+            let Member(source) = metric.of else { continue };
+            for sampled in samples::METRICS.iter().filter(|sampled| sampled.source == source) {
+                assert_eq!(metric.name, sampled.name);
+                shared += 1;
+            }
+        }
+        assert!(shared >= 6, "{shared}");
     }
 }

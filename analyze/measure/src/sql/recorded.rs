@@ -6,11 +6,10 @@ use analyze_read::load::{Kinds, Run, RunInfo};
 use analyze_read::{Error, Result, interruption};
 use findings::app::row_phase;
 use findings::cluster::leader_periods::Leadership;
-use findings::members::spares_target;
+use findings::members::slow_members;
 use polars::prelude::*;
 use run_folder::operation::Outcome;
 use run_folder::phases::{Phase, counts_for_throughput};
-use run_folder::spec::Effect;
 use run_folder::{app, fault, operation, sample};
 
 use super::factors::{FACTORS, Factor};
@@ -359,12 +358,7 @@ impl Deriver<'_> {
     fn roles(&self, rows: &DataFrame) -> PolarsResult<Column> {
         const ROLES: [&str; 6] =
             ["healthy", "healthy leader", "healthy follower", "slow", "slow leader", "slow follower"];
-        let harmless = [Effect::Null.kind(), Effect::Pass.kind()];
-        let faults = self.run.listed.faults.iter();
-        let harmful = faults.filter(|fault| {
-            fault.applied_ns.is_some() && !harmless.contains(&fault.kind.as_str()) && !spares_target(&fault.kind)
-        });
-        let slow_members: Vec<usize> = harmful.filter_map(|fault| fault.target.try_into().ok()).collect();
+        let slow_members = slow_members(&self.run.listed.manifest, &self.run.listed.faults);
         let (first_ns, last_ns) = self.leadership.known_ns().unwrap_or_default();
         // If an import does not say whom its fault hit, no member is known to be healthy.
         let is_known =

@@ -30,10 +30,10 @@ table_row! {
         margin: Option<f64>, "number",
             "for an \"unchanged\" finding, the largest change that cannot be ruled out: a factor in rows with a \
              ratio, otherwise a difference";
-        unit: &'static str, "text", "unit of the values: count, share, ms, us, ops/s, cores or MiB";
+        unit: &'static str, "text", "unit of the values, such as count, share, ms or ops/s";
         value: Option<f64>, "number",
-            "mean of the quantity over all runs (geometric for latency and throughput). Shares are pooled. Null if \
-             not measured";
+            "mean of the quantity over all runs (geometric for latency and throughput). Shares are pooled, and the \
+             longest gap is that of any run. Null if not measured";
         value_low: Option<f64>, "number", "lower bound of the value's 95 % interval; latency and throughput only";
         value_high: Option<f64>, "number", "upper bound of the value's 95 % interval";
         value_min: Option<f64>, "number", "lowest value of the measured quantity in any run";

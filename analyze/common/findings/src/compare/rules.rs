@@ -188,7 +188,14 @@ fn quantities(runs: &[Observations], others: &[Observations]) -> BTreeSet<Quanti
             quantities.remove(&during);
         }
     }
+    quantities.retain(|&quantity| runs.iter().chain(others).any(|run| adds_to_its_part(quantity, run)));
     quantities
+}
+
+/// False if the quantity includes another one, and is no larger in this run.
+fn adds_to_its_part(quantity: Quantity, run: &Observations) -> bool {
+    let Some(part) = quantity.included() else { return true };
+    run.get(quantity).zip(run.get(part)).is_some_and(|(whole, part)| whole.value > part.value)
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -45,14 +45,23 @@ pub enum Unit {
 impl Unit {
     /// Returns the name in tables.
     pub fn as_str(self) -> &'static str {
+        self.names().0
+    }
+
+    /// Returns what follows a number in text.
+    pub(crate) fn suffix(self) -> &'static str {
+        self.names().1
+    }
+
+    fn names(self) -> (&'static str, &'static str) {
         match self {
-            Self::Count => "count",
-            Self::Share => "share",
-            Self::Ms => "ms",
-            Self::PerS => "ops/s",
-            Self::Cores => "cores",
-            Self::Us => "us",
-            Self::Mib => "MiB",
+            Self::Count => ("count", ""),
+            Self::Share => ("share", " %"),
+            Self::Ms => ("ms", " ms"),
+            Self::PerS => ("ops/s", "/s"),
+            Self::Cores => ("cores", " cores"),
+            Self::Us => ("us", " us"),
+            Self::Mib => ("MiB", " MiB"),
         }
     }
 }
@@ -406,7 +415,7 @@ measures! {
 
     /// Connect time on links that the fault did not touch.
     OtherLinks / OTHER_LINKS =
-        Entry::new("probe_connect_p50", "untouched links", Unit::Ms, Scale::Sampled, Rank::Evidence);
+        Entry::new("connect_median", "untouched links", Unit::Ms, Scale::Sampled, Rank::Evidence);
 
     /// CPU cores that the hypervisor withheld from the host.
     Steal / STEAL = Entry::new("host_steal", "CPU steal", Unit::Cores, Scale::Sampled, Rank::Evidence);

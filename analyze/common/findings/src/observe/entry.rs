@@ -1,6 +1,6 @@
 //! What the catalogue declares about each measure.
 
-use super::catalogue::Unit;
+use super::catalogue::{Measure, Unit};
 use super::quantity::{Period, Subject};
 
 /// Declares each measure as `Variant / CONSTANT = entry;`. The constant is its quantity with the usual subject and period.
@@ -51,6 +51,8 @@ pub(super) struct Entry {
     pub(super) rank: Rank,
     /// The quantile of response times that it is. This decides how many requests it needs.
     pub(super) quantile: Option<f64>,
+    /// Another measure that is a part of it. It gets a finding only if it exceeds that part in some run.
+    pub(super) includes: Option<Measure>,
     /// Whether a verdict lists it even if there is nothing to report.
     pub(super) is_routine: bool,
 }
@@ -77,6 +79,7 @@ impl Entry {
             worse: Direction::Higher,
             rank,
             quantile: None,
+            includes: None,
             is_routine: false,
         }
     }

@@ -11,9 +11,16 @@ pub fn spares_target(kind: &str) -> bool {
 /// Returns the members that a fault hit or a task stalled, in the order in which that happened.
 pub fn slow_members(manifest: &Manifest, faults: &[FaultEvent]) -> Vec<usize> {
     let mut members = manifest.fault_targets.clone();
-    // The faults of an imported run may not name their target.
-    members.retain(|&member| faults_on(member, faults).next().is_none() || harms_to(member, faults).next().is_some());
+    members.retain(|&member| {
+        // The faults of an imported run may not name their target.
+        faults_on(member, faults).next().is_none() || harms_to(member, faults).any(has_effect)
+    });
     members
+}
+
+/// False for the faults of controls, which do nothing on purpose.
+fn has_effect(fault: &FaultEvent) -> bool {
+    ![Effect::Null.kind(), Effect::Pass.kind()].contains(&fault.kind.as_str())
 }
 
 fn faults_on(member: usize, faults: &[FaultEvent]) -> impl Iterator<Item = &FaultEvent> {

@@ -123,6 +123,11 @@ impl Quantity {
         self.measure.entry().scale
     }
 
+    /// Returns the quantity that is a part of this one, if any.
+    pub(crate) fn included(self) -> Option<Self> {
+        Some(Self { measure: self.measure.entry().includes?, ..self })
+    }
+
     pub(crate) fn pool(self) -> Pool {
         self.measure.entry().pool
     }

@@ -22,13 +22,10 @@ pub fn milliseconds(ms: f64) -> String {
 pub(crate) fn number_and_unit(unit: Unit, value: f64, extra: usize) -> (String, &'static str) {
     let (number, name) = match unit {
         Unit::Ms if value >= 995.0 => (value / 1e3, " s"),
-        Unit::Ms => (value, " ms"),
-        Unit::Share => (value * 100.0, " %"),
-        Unit::PerS => (value, "/s"),
-        Unit::Cores => return (format!("{value:.2}"), " cores"),
-        Unit::Us => (value, " us"),
-        Unit::Mib => (value, " MiB"),
+        Unit::Share => (value * 100.0, unit.suffix()),
+        Unit::Cores => return (format!("{value:.2}"), unit.suffix()),
         Unit::Count => return (((value * 10.0).round() / 10.0).to_string(), ""),
+        _ => (value, unit.suffix()),
     };
     let digits = match number {
         // This includes -0.0, which is the sum of no numbers.

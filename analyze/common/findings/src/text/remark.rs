@@ -8,6 +8,7 @@ use crate::observe::flow::KEPT_SHARE_MIN;
 /// A smaller fall of the throughput at a kept rate needs no reason.
 const KEPT_RATIO_MIN: f64 = 0.99;
 
+const LARGE_EFFECT: &str = "large effect";
 const RANGE_OF_RUNS: &str = "range of runs";
 const SMALL: &str = "small";
 const DELAYED: &str = "delayed";
@@ -17,7 +18,8 @@ const BY_P90: &str = "by p90";
 const AS_BEFORE: &str = "as without fault";
 
 /// The remarks that the reason of their answer does not explain, with their meanings.
-pub const REMARKS: [(&str, &str); 7] = [
+pub const REMARKS: [(&str, &str); 8] = [
+    (LARGE_EFFECT, "it is large enough to need no interval"),
     (RANGE_OF_RUNS, "each run shows a large effect; the interval goes from the lowest to the highest"),
     (SMALL, "the change is probably real, but may be within the margin"),
     (DELAYED, "the last responses arrived just after the fault ended, and do not count as missing"),
@@ -45,6 +47,7 @@ pub fn remark(finding: &Finding) -> Option<String> {
         }
         (Answer::Worse(Certainty::Observed), Some(_)) if includes_one => BELOW_RATE,
         _ if finding.shows_range_of_runs() => RANGE_OF_RUNS,
+        (Answer::Worse(_) | Answer::Better(_), _) if includes_one => LARGE_EFFECT,
         (Answer::FellShort, Some(_)) => AS_BEFORE,
         (Answer::FellShort, None) if ratio < KEPT_SHARE_MIN => "few requests",
         (Answer::KeptUp, _) if ratio < KEPT_RATIO_MIN => DELAYED,

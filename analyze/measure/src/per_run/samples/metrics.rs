@@ -14,7 +14,7 @@ pub struct Metric {
     pub unit: &'static str,
     /// What its values mean, in a few words.
     pub meaning: &'static str,
-    pub(super) source: Source,
+    pub(in crate::per_run) source: Source,
     /// The common heading and the heading in the printed table; `None` where that shows it only on request.
     pub heading: Option<(&'static str, &'static str)>,
 }
