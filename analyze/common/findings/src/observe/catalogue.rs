@@ -380,7 +380,17 @@ measures! {
         ..Entry::new("memory_peak", "peak memory", Unit::Mib, CENTRAL, Rank::Resources)
     };
 
-    // Evidence of causes, which is no harm itself.
+    // Evidence, which is no harm in itself.
+    /// Share of the requests that failed, or were answered only after the fault, apart from a steady delay. A deadline only
+    /// moves requests between these two parts, each of which shows as harm in other measures.
+    Unanswered / UNANSWERED = Entry {
+        noun: "requests that were unanswered during the fault",
+        subject: Subject::Requests,
+        period: Period::During,
+        includes: Some(Measure::Failed),
+        ..Entry::new("unanswered_share", "unanswered", Unit::Share, SHARE, Rank::Evidence)
+    };
+
     /// The application's alert rules that fired.
     Alerts / ALERTS = Entry {
         is_routine: true,

@@ -93,6 +93,12 @@ fn failed(phase: &PhaseLevels) -> Option<Observation> {
     })
 }
 
+fn unanswered(phase: &PhaseLevels) -> Option<Observation> {
+    let failed = failed(phase)?;
+    let value = failed.value + phase.rate?.after_fault_share;
+    Some(Observation { count: failed.count, ..Observation::with_bound(value, failed.is_lower_bound) })
+}
+
 fn slowest<'a>(phases: impl IntoIterator<Item = &'a PhaseLevels>) -> Option<Observation> {
     let maxima = phases.into_iter().filter_map(|levels| levels.times.longest_wait);
     maxima.max_by(|a, b| a.value.total_cmp(&b.value)).map(Observation::from)
@@ -160,9 +166,10 @@ impl Observations {
         self.try_set(Quantity::FELL_BEHIND, (levels.due > 0).then_some(observation), NO_REQUEST);
     }
 
-    /// Sets the failed share and the slowest request.
+    /// Sets the shares of failed and unanswered requests, and the slowest request.
     pub fn set_failures(&mut self, levels: &PhaseLevels) {
         self.try_set(Quantity::FAILED, failed(levels), NO_REQUEST);
+        self.try_set(Quantity::UNANSWERED, unanswered(levels), NO_REQUEST);
         self.try_set(Quantity::SLOWEST, slowest([levels]), NO_REQUEST);
     }
 }

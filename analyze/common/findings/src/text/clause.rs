@@ -102,6 +102,7 @@ pub(super) fn clause(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<St
         | Measure::Cpu
         | Measure::CpuPerRequest
         | Measure::PeakMemory
+        | Measure::Unanswered
         | Measure::Fsync
         | Measure::Commit
         | Measure::Lag
