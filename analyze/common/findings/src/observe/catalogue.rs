@@ -40,6 +40,10 @@ pub enum Unit {
     Us,
     /// Mebibytes.
     Mib,
+    /// Kibibytes.
+    Kib,
+    /// Kibibytes per second.
+    KibPerS,
 }
 
 impl Unit {
@@ -62,6 +66,8 @@ impl Unit {
             Self::Cores => ("cores", " cores"),
             Self::Us => ("us", " us"),
             Self::Mib => ("MiB", " MiB"),
+            Self::Kib => ("KiB", " KiB"),
+            Self::KibPerS => ("KiB/s", " KiB/s"),
         }
     }
 }
@@ -372,6 +378,20 @@ measures! {
     CpuPerRequest / CPU_PER_REQUEST = Entry {
         is_routine: true,
         ..Entry::new("cpu_per_request", "CPU per request", Unit::Us, CENTRAL, Rank::Resources)
+    };
+
+    /// Data that the members sent to each other per second.
+    Traffic / TRAFFIC = Entry {
+        noun: "traffic between the members",
+        is_routine: true,
+        ..Entry::new("peer_traffic", "peer traffic", Unit::KibPerS, CENTRAL, Rank::Resources)
+    };
+
+    /// The same for each acknowledged request, in closed loops.
+    TrafficPerRequest / TRAFFIC_PER_REQUEST = Entry {
+        noun: "traffic between the members per request",
+        is_routine: true,
+        ..Entry::new("peer_traffic_per_request", "peer traffic per request", Unit::Kib, CENTRAL, Rank::Resources)
     };
 
     /// The largest resident memory of any member.

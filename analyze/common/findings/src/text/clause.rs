@@ -101,6 +101,8 @@ pub(super) fn clause(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<St
         | Measure::Mean
         | Measure::Cpu
         | Measure::CpuPerRequest
+        | Measure::Traffic
+        | Measure::TrafficPerRequest
         | Measure::PeakMemory
         | Measure::Unanswered
         | Measure::Fsync
