@@ -25,6 +25,7 @@ mod known_bugs;
 mod limits;
 mod older_scripts;
 mod one_screen;
+mod one_value;
 mod overload;
 mod planted_log;
 mod plots;

@@ -1,5 +1,6 @@
 """No verdict of a recording in this repository contradicts its raw rows."""
 
+import json
 import runpy
 import subprocess
 import sys
@@ -56,3 +57,13 @@ def test_disturbed_run_is_named():
     runs = laggard.open(FIXTURES / "neighbours.tar.zst", pattern="all-cpus-during")
     assert "Other programs used 1.3 of 2 CPUs" in runs.verdict().to_pandas()["headline"][0]
     assert "other programs used 1.3 of 2 CPUs" in str(runs.summary())
+
+
+@pytest.mark.parametrize("bundle", BUNDLES, ids=lambda bundle: f"{bundle.parent.name}/{bundle.name}")
+def test_quantities_are_those_of_the_command_line(bundle, analyze):
+    """Law 3. tests/analyze/one_value.rs compares these findings with all other commands."""
+    expected = json.loads(analyze("verdict", "--findings", "--dir", bundle, "--format", "json"))
+    found = laggard.open(bundle).findings().to_arrow().to_pylist()
+    assert len(found) == len(expected) > 0
+    for row, expected_row in zip(found, expected, strict=True):
+        assert row == pytest.approx(expected_row, rel=1e-12)

@@ -64,3 +64,16 @@ fn receiver_of_the_leadership_is_not_slow() {
         }
     }
 }
+
+#[test]
+fn traffic_is_each_value_sent_to_both_followers() {
+    let labels = ["healthy_value-size256B", "healthy_value-size4KiB", "healthy_value-size64KiB"];
+    let place = Workplace::with_runs("tests/fixtures/format15.tar.zst", &labels);
+    let findings = place.table("verdict --findings");
+    for (label, value_kib) in [(labels[1], 4.0), (labels[2], 64.0)] {
+        let row = findings.iter().find(|row| row["subject"] == label && row["quantity"] == "traffic_per_request");
+        // A follower first forwards its clients' writes to the leader.
+        let copies = row.expect(label)["value"].as_f64().unwrap() / value_kib;
+        assert!((2.0..3.3).contains(&copies), "{label}: {copies}");
+    }
+}

@@ -52,6 +52,13 @@ fn findings_can_be_shared_by_both_programs() {
 }
 
 #[test]
+fn tables_leave_statistics_to_findings() {
+    let direct = tree(&["--package", "analyze-tables", "--depth", "1"], "normal", "{p}");
+    assert!(direct.iter().any(|package| package.starts_with("findings ")), "{direct:?}");
+    assert!(direct.iter().all(|package| !package.starts_with("stats ")), "{direct:?}");
+}
+
+#[test]
 fn folders_of_the_programs_share_only_the_common_crates() {
     let folder = |path: &str| format!("({}/", workspace().join(path).display());
     for package in tree(&["--package", "recorder"], "normal,build", "{p}") {

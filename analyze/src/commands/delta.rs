@@ -19,8 +19,8 @@ without a fault serve as baselines. Baselines are taken from --dir even if --pat
 Repeats of a label are pooled: the ratio is their geometric mean, with a 95 % t interval on the logarithms. Against \
 baselines, Welch's interval is used, which includes their variation. Runs with a leader change are pooled separately. \
 A single run that is compared with itself gets a within-run interval from a block bootstrap, shown in parentheses; \
-another run may fall outside it. The interval is extended to 1 until a change is certain. If the answer rests on a \
-large effect in every run, the range of the runs is shown instead.
+another run may fall outside it. The interval is extended to 1 until a change is certain. If it includes 1 \
+although every run shows a large effect, the range of the runs is shown instead.
 
 Normal variation is the largest ratio among runs that should show no effect: controls, baselines compared with each \
 other, and the thirds of each baseline.

@@ -148,3 +148,36 @@ fn recovery_of_repeats_is_the_same_in_every_command() {
         assert!((value.as_f64().unwrap() - verdict_s).abs() < 1e-9, "{value} and not {verdict_s}");
     }
 }
+
+/// Returns the failed and the unanswered share, if a third of the fault's requests wait for its end or for a deadline.
+fn shares_with_deadline(deadline_ns: i64) -> [Value; 2] {
+    let results = plant_requests(|due_ns| match 20_001 * MS - due_ns {
+        _ if !(10 * S..20 * S).contains(&due_ns) || due_ns % (30 * MS) != 0 => put(due_ns, 2 * MS),
+        wait_ns if wait_ns > deadline_ns => {
+            Operation { end_ns: due_ns + deadline_ns, ..lost(due_ns, Outcome::Unknown) }
+        }
+        wait_ns => put(due_ns, wait_ns + 100 * MS),
+    });
+    ["not_ok_share", "unanswered_share"].map(|quantity| finding(results.path(), quantity, &["value"])[0].clone())
+}
+
+#[test]
+fn deadline_only_moves_requests_between_the_parts_of_unanswered() {
+    for (deadline_s, expected_failed) in [(2, 0.267), (5, 0.167), (30, 0.0)] {
+        let [failed, unanswered] = shares_with_deadline(deadline_s * S).map(|share| share.as_f64().unwrap());
+        assert!((failed - expected_failed).abs() < 0.002, "{deadline_s} s: {failed}");
+        assert!((unanswered - 0.333).abs() < 0.002, "{deadline_s} s: {unanswered}");
+    }
+}
+
+#[test]
+fn steady_delay_leaves_no_request_unanswered() {
+    let results = plant_requests(|due_ns| match (10 * S..20 * S).contains(&due_ns) {
+        true if due_ns % (200 * MS) == 0 => lost(due_ns, Outcome::Unknown),
+        true => put(due_ns, S),
+        false => put(due_ns, 2 * MS),
+    });
+    let findings = table(results.path(), &["verdict", "--findings"]);
+    assert!(findings.iter().any(|row| row["quantity"] == "not_ok_share" && row["answer"] == "worse"));
+    assert!(findings.iter().all(|row| row["quantity"] != "unanswered_share"));
+}

@@ -66,16 +66,15 @@ pub(super) fn planted(phases: &[(&str, [f64; TRUTH.len()])]) -> Summary {
     Summary { rows: rows.collect(), ..Summary::default() }
 }
 
-fn numbers(table: &DataFrame, name: &str) -> Vec<f64> {
-    table.column(name).expect(name).f64().expect("numbers").iter().map(|value| value.expect("a value")).collect()
+fn numbers<'a>(table: &'a DataFrame, name: &str) -> impl Iterator<Item = Option<f64>> + use<'a> {
+    table.column(name).expect(name).f64().expect("numbers").iter()
 }
 
-/// The share of rows whose interval of a metric's ratio contains a number.
+/// The share of rows whose interval of a metric's ratio contains a number. A row without an interval counts as a miss.
 fn share(table: &DataFrame, metric: &str, number: f64) -> f64 {
-    let (low, high) = (format!("{metric}_ratio_low"), format!("{metric}_ratio_high"));
-    let (low, high) = (numbers(table, &low), numbers(table, &high));
-    let contained = low.iter().zip(&high).filter(|(low, high)| (**low..=**high).contains(&number)).count();
-    contained as f64 / low.len() as f64
+    let lows = numbers(table, &format!("{metric}_ratio_low"));
+    let intervals = lows.zip(numbers(table, &format!("{metric}_ratio_high"))).filter_map(|(low, high)| low.zip(high));
+    intervals.filter(|&(low, high)| (low..=high).contains(&number)).count() as f64 / table.height() as f64
 }
 
 /// Counts the rows in which a metric is called worse or better.
@@ -262,9 +261,10 @@ fn intervals_within_a_run_cover_the_truth() {
                 let covered = share(&table, metric, SLOWER);
                 println!("{phase_s} s, {metric}: {covered}");
                 assert!((0.92..1.0).contains(&covered), "{phase_s} s, {metric}: {covered}");
-                let [low, ratio, high] =
-                    ["_low", "", "_high"].map(|end| numbers(&table, &format!("{metric}_ratio{end}")));
-                assert!((0..EXPERIMENTS).all(|row| (low[row]..=high[row]).contains(&ratio[row])), "{metric}");
+                let [low, ratio, high] = ["_low", "", "_high"]
+                    .map(|end| numbers(&table, &format!("{metric}_ratio{end}")).collect::<Vec<_>>());
+                let mut with_interval = (0..EXPERIMENTS).filter(|&row| low[row].is_some());
+                assert!(with_interval.all(|row| (low[row]..=high[row]).contains(&ratio[row])), "{metric}");
             }
             assert_eq!(table["response_due_p99_9_ms_ratio_low"].null_count(), EXPERIMENTS, "too few puts lie above it");
         }

@@ -205,10 +205,9 @@ fn repeats_are_pooled_but_not_with_those_in_which_the_leader_changed() {
     assert_eq!(cells("leader_changes"), [Some(0.0), Some(2.0), Some(0.0)]);
     let ratio = cells("response_due_p50_ms_ratio")[0].expect("a ratio");
     assert!((ratio - 4.0).abs() < 1e-9, "{ratio}");
-    // Student's t for two degrees of freedom, times the standard error of the logarithms.
-    let factor = (4.302_653 * 2_f64.ln() / 3_f64.sqrt()).exp();
-    assert!((cells("response_due_p50_ms_ratio_low")[0].unwrap() - 4.0 / factor).abs() < 1e-4);
-    assert!((cells("response_due_p50_ms_ratio_high")[0].unwrap() - 4.0 * factor).abs() < 1e-4);
+    // Student's t for two degrees of freedom gives 0.71 to 22, so the range of the runs is shown.
+    let ends = ["low", "high"].map(|end| cells(&format!("response_due_p50_ms_ratio_{end}"))[0].unwrap());
+    assert!((ends[0] - 2.0).abs() < 1e-9 && (ends[1] - 8.0).abs() < 1e-9, "{ends:?}");
     assert_eq!(cells("response_due_p50_ms_ratio_low")[1], None, "one run has no interval");
 }
 

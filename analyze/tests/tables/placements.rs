@@ -8,7 +8,7 @@ use analyze_tables::text;
 use polars::prelude::*;
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::{Attachment, Direction, Effect, FaultSpec, Peer, Scope, Shape, Target};
-use stats::intervals::{Spread, Tested, mean, student};
+use stats::intervals::{Spread, Tested, mean};
 
 use super::{Row, S, analysed, factors, facts, model, operations, summarise};
 
@@ -121,12 +121,9 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
     assert_eq!(words(&table, "run_names")[0], "00_run, 03_run");
     assert_eq!(numbers(&table, "response_due_p50_ms"), [Some(60.0), rounded(200_f64.sqrt())]);
     assert_eq!(numbers(&table, "response_due_p50_ms_ratio"), [Some(6.0), rounded(2_f64.sqrt())]);
-    // One degree of freedom: t is 12.7062, and the standard error half of what the logarithms differ by.
-    let half = 12.706_204_7 * (9.0_f64 / 4.0).ln() / 2.0;
-    let high = numbers(&table, "response_due_p50_ms_ratio_high")[0].expect("an end");
-    assert!((high.ln() - 6_f64.ln() - half).abs() < 1e-4, "{high}");
-    let expected = student(&[4_f64.ln(), 9_f64.ln()]).expect("an interval");
-    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_low")[0], rounded(expected.low.exp()));
+    // Both runs show a large effect, but their t interval includes 1, so their range is shown.
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_low")[0], Some(4.0));
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_high")[0], Some(9.0));
 
     assert_eq!(words(&table, "healthy_attachment"), ["healthy-follower", "-"]);
     let expected = welch(&[4_f64.ln(), 9_f64.ln()], &[2_f64.ln(), 0.0]).expect("an interval");
@@ -205,7 +202,7 @@ fn full_runs_are_compared_with_baselines_whose_clients_are_at_the_same_place() {
     assert_eq!(numbers(&table, "response_due_p50_ms_ratio"), [rounded(ratio), Some(2.0)]);
     let logs = |values: [f64; 2]| values.map(f64::ln);
     let expected = welch(&logs([40.0, 90.0]), &logs([10.0, 20.0])).expect("an interval");
-    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_low")[0], rounded(expected.low.exp()));
+    assert_eq!(numbers(&table, "response_due_p50_ms_ratio_low")[0], Some(40.0 / 20.0), "the range of the runs");
     // The others do not vary, and add nothing to what the ratio of ratios may differ by.
     assert_eq!(numbers(&table, "response_due_p50_ms_times_healthy")[0], rounded(ratio / 2.0));
     assert_eq!(numbers(&table, "response_due_p50_ms_times_healthy_low")[0], rounded(expected.low.exp() / 2.0));

@@ -17,7 +17,11 @@ fn widths(place: &Workplace, metric: &str) -> Vec<(String, f64)> {
     rows.sort_by_key(|row| (row["label"].to_string(), std::cmp::Reverse(row["runs"].as_u64())));
     rows.dedup_by_key(|row| row["label"].to_string());
     let number = |row: &serde_json::Value, name: &str| row[format!("{metric}_{name}")].as_f64().expect("a number");
-    let width = |row| (number(row, "ratio_high") / number(row, "ratio") - 1.0) * 100.0;
+    // One end may have been extended to 1.
+    let width = |row| {
+        let [low, ratio, high] = ["ratio_low", "ratio", "ratio_high"].map(|column| number(row, column));
+        ((high / ratio).min(ratio / low) - 1.0) * 100.0
+    };
     rows.iter().map(|row| (row["label"].as_str().expect("a label").to_owned(), width(row))).collect()
 }
 

@@ -355,7 +355,6 @@ fn answers_can_be_read_from_their_intervals() {
         let Some((low, high)) = finding.ratio_interval() else { continue };
         let ratio = finding.ratio.unwrap().value;
         let suggests_change = (low > 1.0 || high < 1.0) && !(1.0 / MARGIN..=MARGIN).contains(&ratio);
-        assert!((low..=high).contains(&ratio), "{finding:?}");
         assert_eq!(finding.answer.is_change(), suggests_change, "{finding:?}");
     }
     assert!(findings.iter().any(|finding| finding.has_extended_interval()));

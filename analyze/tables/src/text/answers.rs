@@ -12,7 +12,8 @@ use crate::layout::{MISSING, TextTable};
 const NOTE_EXTENDED: &str = "an interval is extended to 1 until the change is certain";
 
 /// Explains the intervals of a table that has no column for remarks.
-pub(super) const NOTE_INTERVALS: &str = "intervals are extended to 1 until a change is certain; if each run shows a large one, they are the range of the runs";
+pub(super) const NOTE_INTERVALS: &str =
+    "intervals are extended to 1 until a change is certain; if only the single runs show it, they are their range";
 
 /// Formats the interval of a ratio, in parentheses if it covers only the recorded run.
 pub(super) fn interval(finding: &Finding) -> String {

@@ -5,7 +5,8 @@
 //!
 //! - A change needs more than such an interval. Until that evidence is there, 1 is not ruled out, so the
 //!   interval is extended to 1.
-//! - If a change rests on a large effect in every run, the range of the runs' ratios takes its place.
+//! - If a change rests on a large effect in every run, and these vary so much that the interval includes 1, the range of
+//!   the runs' ratios takes its place. Elsewhere it does not, because the range of a few runs often misses the true ratio.
 
 use super::{Answer, Certainty, Doubt, Finding, IntervalKind, Scale};
 use crate::observe::{MARGIN, Unit};
@@ -71,12 +72,11 @@ impl Finding {
         self.range_of_runs().is_some()
     }
 
-    /// Returns the lowest and the highest ratio of a run to its reference, if the answer rests on these.
+    /// Returns the lowest and the highest ratio of a run to its reference, if only these show the change.
     fn range_of_runs(&self) -> Option<(f64, f64)> {
-        if self.answer.certainty() != Some(Certainty::EveryRun) || self.is_lower_bound() {
+        if self.answer.certainty() != Some(Certainty::EveryRun) || excludes_one(self.known_ratio()?.interval?) {
             return None;
         }
-        self.known_ratio()?;
         let (low, high) = self.level.as_ref()?.ratio_range(self.reference.as_ref()?, self.is_paired);
         (self.runs > 1 && excludes_one((low, high))).then_some((low, high))
     }

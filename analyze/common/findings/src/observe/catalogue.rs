@@ -316,6 +316,7 @@ measures! {
     /// Longest time from when the first client knew of a write until a watcher did.
     WatchLate / WATCH_LATE = Entry {
         noun: "the lateness of watches",
+        gloss: Some("a delay that watchers share with the writer is not counted"),
         subject: Subject::Watches,
         is_routine: true,
         rule_names: &["watch_late"],
@@ -380,20 +381,6 @@ measures! {
         ..Entry::new("cpu_per_request", "CPU per request", Unit::Us, CENTRAL, Rank::Resources)
     };
 
-    /// Data that the members sent to each other per second.
-    Traffic / TRAFFIC = Entry {
-        noun: "traffic between the members",
-        is_routine: true,
-        ..Entry::new("peer_traffic", "peer traffic", Unit::KibPerS, CENTRAL, Rank::Resources)
-    };
-
-    /// The same for each acknowledged request, in closed loops.
-    TrafficPerRequest / TRAFFIC_PER_REQUEST = Entry {
-        noun: "traffic between the members per request",
-        is_routine: true,
-        ..Entry::new("peer_traffic_per_request", "peer traffic per request", Unit::Kib, CENTRAL, Rank::Resources)
-    };
-
     /// The largest resident memory of any member.
     PeakMemory / PEAK_MEMORY = Entry {
         is_routine: true,
@@ -407,8 +394,21 @@ measures! {
         noun: "requests that were unanswered during the fault",
         subject: Subject::Requests,
         period: Period::During,
+        gloss: Some("failed, or answered only after the fault"),
         includes: Some(Measure::Failed),
         ..Entry::new("unanswered_share", "unanswered", Unit::Share, SHARE, Rank::Evidence)
+    };
+
+    /// Data that the members sent to each other per second. It is only compared between variants.
+    Traffic / TRAFFIC = Entry {
+        noun: "traffic between the members",
+        ..Entry::new("traffic", "traffic", Unit::KibPerS, CENTRAL, Rank::Evidence)
+    };
+
+    /// The same for each acknowledged request, in closed loops.
+    TrafficPerRequest / TRAFFIC_PER_REQUEST = Entry {
+        noun: "traffic between the members per request",
+        ..Entry::new("traffic_per_request", "traffic per request", Unit::Kib, CENTRAL, Rank::Evidence)
     };
 
     /// The application's alert rules that fired.

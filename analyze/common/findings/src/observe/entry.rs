@@ -36,6 +36,8 @@ pub(super) struct Entry {
     pub(super) short: Name,
     /// Its name in a sentence. A title is often no noun.
     pub(super) noun: &'static str,
+    /// What follows its value in a list, if its title could be misread.
+    pub(super) gloss: Option<&'static str>,
     /// Its column in the summary of requests, and so its name for `--metric`.
     pub(super) column: &'static str,
     /// Its names in the rules of a gate; none if no rule can limit it.
@@ -65,6 +67,7 @@ impl Entry {
             name,
             short: name,
             noun: title,
+            gloss: None,
             column,
             rule_names: &[],
             subject: Subject::Cluster,

@@ -75,6 +75,11 @@ impl Quantity {
         }
     }
 
+    /// Returns what explains its value in a list.
+    pub(crate) fn gloss(self) -> Option<&'static str> {
+        self.measure.entry().gloss
+    }
+
     /// Returns the name in a sentence, as in `the application's median latency after the fault`.
     pub(crate) fn noun(self) -> String {
         let entry = self.measure.entry();

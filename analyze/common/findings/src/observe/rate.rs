@@ -67,7 +67,7 @@ pub struct Rate {
     pub is_kept: bool,
     /// Whether the rate was not kept, and less than 90 % of it was answered.
     pub is_lost: bool,
-    /// The share of the requests that were acknowledged only after the fault, apart from a steady delay; 0 for few.
+    /// The share of the requests that were acknowledged only after the fault; 0 for few, and for a steady delay.
     pub after_fault_share: f64,
 }
 
@@ -80,26 +80,27 @@ impl Rate {
         }
         let length_s = phases.length_s(phase)?;
         let end_ns = phases.end_of(phase)?;
+        let late = summary.outlasting.iter().filter(|request| request.end_ns >= end_ns);
         // The second half lacks the responses that a long delay moved past the end. A longer delay is like a stall.
         let half_ns = (length_s * 1e9) as i64 / 2;
         let first_half_ns = end_ns - 2 * half_ns..end_ns - half_ns;
         let steady_ns = summary.slowest.steady_delay_ns(first_half_ns, due / length_s).min(half_ns);
-        let overdue = summary.outlasting.iter();
-        let overdue = overdue.filter(|request| request.end_ns >= end_ns && request.intended_ns < end_ns - steady_ns);
         // Any phase may end during a single slow request.
-        let is_kept = summary.counts.ok as f64 - overdue.clone().skip(1).count() as f64 >= IN_TIME_SHARE_MIN * due;
+        let overdue = late.clone().filter(|request| request.intended_ns < end_ns - steady_ns).skip(1).count() as f64;
+        let is_kept = summary.counts.ok as f64 - overdue >= IN_TIME_SHARE_MIN * due;
+        let is_steady = due - overdue >= IN_TIME_SHARE_MIN * due;
         let due_per_s = summary.flow.due() as f64 / length_s;
         let ops_per_s = summary.flow.ops_per_s(phases, phase)?;
         // In a task that takes a moment, a few requests are a large share.
         let many = BACKLOG_MIN.max(BACKLOG_S_MIN * due_per_s);
         let lacks_many = (due_per_s - ops_per_s) * length_s >= many;
-        let after_fault = overdue.filter(|request| phases.is_after_fault(request.end_ns)).count() as f64;
+        let after_fault = late.filter(|request| phases.is_after_fault(request.end_ns)).count() as f64;
         Some(Self {
             due_per_s,
             ops_per_s,
             is_kept,
             is_lost: !is_kept && ops_per_s < KEPT_SHARE_MIN * due_per_s && lacks_many,
-            after_fault_share: if !is_kept && after_fault >= many { after_fault / due } else { 0.0 },
+            after_fault_share: if !is_steady && after_fault >= many { after_fault / due } else { 0.0 },
         })
     }
 

@@ -65,6 +65,9 @@ fn sizes(finding: &Finding) -> String {
         }
         None => observed(finding, level),
     };
+    if let Some(gloss) = quantity.gloss() {
+        text += &format!(" ({gloss})");
+    }
     if quantity == Quantity::GROUP_MEDIAN
         && let Some(split) = &finding.split
         && let Some(group) = split.slowest_group()
@@ -183,7 +186,7 @@ fn observed(finding: &Finding, level: &Level) -> String {
             format!("{size} after the fault, for {}", level.member().unwrap_or_default())
         }
         Measure::Recovery | Measure::CatchUp => format!("{size} after the fault"),
-        Measure::WatchLate => format!("up to {highest} (a delay that watchers share with the writer is not counted)"),
+        Measure::WatchLate => format!("up to {highest}"),
         Measure::WatchDelay => format!("up to {highest} after the write was sent"),
         Measure::MemberAway => format!("{size}{}", since_restart(level)),
         Measure::Alerts => super::alerts::describe(finding, level),

@@ -63,7 +63,7 @@ impl LabelFindings {
         let others = of_b.iter().filter(|finding| {
             let is_suspect_in_a =
                 of_a.iter().any(|mirrored| mirrored.quantity == finding.quantity && mirrored.is_suspect());
-            let may_differ = finding.may_be_harm() || matches!(finding.answer, Answer::Better(_)) || is_suspect_in_a;
+            let may_differ = finding.answer.is_change() || finding.is_suspect() || is_suspect_in_a;
             let has_incidents = finding.quantity.is_incident()
                 && [&finding.level, &finding.reference].into_iter().flatten().any(|level| level.value > 0.0);
             (may_differ || has_incidents) && !ROUTINE.contains(&finding.quantity)

@@ -53,7 +53,10 @@ const APP_REQUESTS: [(&str, Quantity); 3] =
 /// Returns each name that a rule may have, with its quantity.
 fn metrics() -> impl Iterator<Item = (&'static str, Quantity)> + Clone {
     let mut quantities: Vec<Quantity> = Quantity::all().collect();
-    quantities.sort_by_key(|&quantity| (Source::new(quantity), !quantity.is_latency()));
+    quantities.sort_by_key(|&quantity| {
+        let percentile = Quantity::RESPONSE_TIMES.iter().position(|&time| time == quantity);
+        (Source::new(quantity), percentile.unwrap_or(usize::MAX))
+    });
     let named =
         quantities.into_iter().flat_map(|quantity| quantity.rule_names().iter().map(move |&name| (name, quantity)));
     named.chain(APP_REQUESTS.map(|(name, quantity)| (name, quantity.with_subject(Subject::Application))))
