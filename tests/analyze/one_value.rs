@@ -76,6 +76,9 @@ impl Readings {
 
     fn add_wide_row(&mut self, source: &str, row: &Value) {
         let Some(runs) = self.identify(row, "label") else { return };
+        for (column, part) in [("kept", "ratio"), ("kept_low", "ratio_low"), ("kept_high", "ratio_high")] {
+            self.add(source, &runs, Quantity::THROUGHPUT, part, row[column].as_f64());
+        }
         let is_app = source.starts_with("app");
         if is_app && !row["name"].is_null() {
             return;

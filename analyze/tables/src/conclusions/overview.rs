@@ -43,8 +43,8 @@ table_row! {
     /// The other columns of a sweep's summary.
     pub(crate) struct SummaryColumns {
         kept: Option<f64>, "share", "throughput during the fault, divided by that without it; null at a fixed rate";
-        #[wide] kept_low: Option<f64>, "share", "lower 95 % confidence limit of that share";
-        #[wide] kept_high: Option<f64>, "share", "upper 95 % confidence limit of that share";
+        #[wide] kept_low: Option<f64>, "share", "lower end of that share's interval, as in delta";
+        #[wide] kept_high: Option<f64>, "share", "upper end of that interval";
         worst_member_kept: Option<f64>, "share", "the same share for the pinned clients that lost the most";
         longest_gap_s: Option<f64>, "s",
             "longest time without an acknowledged write after the fault started, in any run; null if writes were rare";
@@ -109,7 +109,8 @@ impl SummaryColumns {
         let find = |quantity| judged.finding(quantity);
         let level = |quantity| find(quantity)?.level.as_ref();
         let kept = |quantity| find(quantity).filter(|_| experiment.has_fault()).and_then(Finding::known_ratio);
-        let (kept_low, kept_high) = kept(Quantity::THROUGHPUT).and_then(|kept| kept.interval).unzip();
+        let (kept_low, kept_high) =
+            find(Quantity::THROUGHPUT).filter(|_| experiment.has_fault()).and_then(Finding::ratio_interval).unzip();
         let longest_s = |quantity| level(quantity).map(|ms| ms.range().1 / 1e3);
         Self {
             kept: kept(Quantity::THROUGHPUT).map(|kept| kept.value),

@@ -32,14 +32,14 @@ table_row! {
         value_a_is_at_least: Option<bool>, "yes/no", "whether value_a is a lower bound";
         value_b_is_at_least: Option<bool>, "yes/no", "the same for value_b";
         change: Option<f64>, "factor", "value_b / value_a; latency and throughput only";
-        change_low: Option<f64>, "factor", "lower 95 % confidence limit of the change";
-        change_high: Option<f64>, "factor", "upper 95 % confidence limit of the change";
+        change_low: Option<f64>, "factor", "lower end of the change's interval, as in delta";
+        change_high: Option<f64>, "factor", "upper end of that interval";
         answer: Option<Answer>, "text",
             "how value_b compares with value_a: worse, better, unchanged or cannot tell; null in a row that --wide adds \
              for an effect alone";
         reason: Option<Doubt>, "text", "why the answer is \"cannot tell\"";
         remark: Option<String>, "text",
-            "in a word or two, why the answer is not the one that the change and its interval suggest";
+            "in a word or two, what the answer rests on if its interval does not show that";
         #[wide] effect_a: Option<f64>, "number",
             "what the fault did in A: the ratio to the value without it, or the difference of shares. The value itself if \
              a side has no time without a fault";
