@@ -274,7 +274,9 @@ impl Gate {
         let mut rows = evaluate::judge(&rules, &analysis, &runs.matches.entries);
         // An error sets the exit code, so the reports must not say that all is well.
         if rows.iter().all(|row| row.verdict == Verdict::Pass) {
-            rows.extend(messages.errors.iter().map(|error| evaluate::nothing(&rules[0], one_line(&error.to_string()))));
+            rows.extend(
+                messages.errors.iter().map(|error| evaluate::undecided_row(&rules[0], one_line(&error.to_string()))),
+            );
         }
         messages.verdict = match Verdict::overall(rows.iter().map(|row| row.verdict)) {
             Verdict::Pass => None,

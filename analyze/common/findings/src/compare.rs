@@ -11,6 +11,7 @@ mod finding;
 mod harm;
 mod interval;
 mod level;
+mod limits;
 pub mod over_time;
 pub mod overview;
 mod pinned;

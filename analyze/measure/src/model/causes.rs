@@ -1,4 +1,4 @@
-//! Hands the rows of causes to [`findings::sampled`], and adds its answers to them.
+//! Judges each run's sampled metrics against the baselines and controls of its cohort, by the rule of [`findings::sampled`].
 
 use std::collections::BTreeMap;
 
@@ -12,14 +12,14 @@ use crate::per_run::causes::{CausesRow, Judgement, is_lower_bound};
 /// Metrics that are judged by their values both under the fault and after it.
 const LASTING: [&str; 2] = ["raft_behind_max_ms", "raft_lag_max_entries"];
 
-/// The limits in etcd's FAQ for a healthy disk, in milliseconds. Below them, a p99 of a few calls often rises severalfold
-/// without a fault, which a few baselines do not show.
+/// The smallest rise that counts on a disk without a fault, in milliseconds. The p99 of its few calls often rises severalfold
+/// by chance, so the rise must be as large as the p99 that etcd's FAQ allows a healthy disk.
 const HEALTHY_DISK: [(&str, f64); 2] = [("wal_fsync_p99_ms", 10.0), ("backend_commit_p99_ms", 25.0)];
 
 /// The values of baselines and controls, by cohort and metric.
 type QuietByMetric<'a> = BTreeMap<(u64, &'a str), QuietValues<'a>>;
 
-/// Judges the rows of every run, if all runs have them.
+/// Judges the rows of every run. Does nothing for commands that did not request these rows.
 pub(super) fn judge(runs: &mut [RunAnalysis], design: &Design) {
     if runs.iter().any(|run| run.results.causes.if_requested().is_none()) {
         return;
@@ -46,6 +46,7 @@ fn judge_run<'a>(run: &'a RunAnalysis, cohort: u64, quiet: &QuietByMetric<'a>) -
         let values = sampled_values(run, row);
         let finding = quiet.get(&(cohort, row.metric)).unwrap_or(&no_values).judge(&run.factors, &values, compared);
         CausesRow {
+            // The column `least` shows the threshold that was used, which may differ from the metric's usual one.
             least: values.increase_min,
             compared: compared.as_str(),
             reference: finding.reference,
@@ -61,6 +62,7 @@ fn judge_run<'a>(run: &'a RunAnalysis, cohort: u64, quiet: &QuietByMetric<'a>) -
 /// Returns the values of one of the run's rows.
 pub(super) fn sampled_values(run: &RunAnalysis, row: &CausesRow) -> SampledValues {
     let has_slow_disk = run.listed.manifest.spec.faults().any(|fault| matches!(fault.effect, Effect::Fsync { .. }));
+    // On the disk that the fault slowed down, a rise is expected, and so a small one counts too.
     let is_slowed = has_slow_disk && row.is_faulted == Some(true);
     let healthy = HEALTHY_DISK.iter().find(|(metric, _)| *metric == row.metric && !is_slowed);
     SampledValues {

@@ -83,7 +83,7 @@ pub struct RunRecovery {
 }
 
 impl RunRecovery {
-    /// Returns a quantity of the catalogue, with times in seconds; `None` if it was not measured.
+    /// Returns a quantity of the catalogue, in its unit; `None` if it was not measured.
     pub fn observe(&self, quantity: Quantity) -> Option<Observation> {
         let time = match quantity.measure {
             Measure::Recovery if quantity.subject == Subject::Watches => self.watchers,
@@ -97,7 +97,7 @@ impl RunRecovery {
             Measure::CatchUp => self.member_caught_up,
             Measure::LongestGap => self.longest_gap,
             Measure::Unavailable => self.unavailable,
-            Measure::UnderHalf => return self.under_50_s.map(Observation::new),
+            Measure::UnderHalf => return self.under_50_s.map(|time_s| Observation::new(time_s * 1e3)),
             Measure::MadeUp => return self.ops_caught_up.map(Observation::new),
             Measure::ResidualThroughput => return self.residual_ops_per_s_ratio.map(Observation::new),
             Measure::Shortfall => {
@@ -106,6 +106,6 @@ impl RunRecovery {
             }
             _ => None,
         }?;
-        Some(Observation::with_bound(time.at_least_s(), time.s().is_none()))
+        Some(Observation::with_bound(time.at_least_s() * 1e3, time.s().is_none()))
     }
 }

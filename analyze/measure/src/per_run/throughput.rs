@@ -90,6 +90,7 @@ impl<'a> ThroughputCounter<'a> {
         let due_earlier = self.crossing_by_end.rows(keys, |_, requests| requests.counts);
         let ended_later = self.crossing_by_due.rows(keys, |_, requests| requests.counts);
         let rows = ended.into_iter().enumerate().map(|(index, (bin, ended))| {
+            // Due in a bin: what ended in it, less what was due earlier, plus what ended later.
             let mut due = subtract(ended, due_earlier[index]);
             due.merge(ended_later[index]);
             ThroughputRow {

@@ -73,7 +73,7 @@ impl RecoveryRow {
             lower_bounds: Vec::new(),
             ops_caught_up: pool(Quantity::MADE_UP, &totals).map(|level| level.value),
             residual_ops_per_s_ratio: pool(Quantity::RESIDUAL_THROUGHPUT, &totals).map(|level| level.value),
-            under_50_s: pool(Quantity::UNDER_HALF, &totals).map(|level| level.value),
+            under_50_s: pool(Quantity::UNDER_HALF, &totals).map(|level| level.value / 1e3),
             unavailable_s: pool_time(Quantity::UNAVAILABLE, &totals),
             slowest_member: totals.iter().filter_map(|run| run.slowest_member.clone()).collect(),
             why: totals.iter().find_map(|run| run.why),
@@ -106,5 +106,5 @@ fn pool(quantity: Quantity, runs: &[&RunRecovery]) -> Option<Level> {
 }
 
 fn pool_time(quantity: Quantity, runs: &[&RunRecovery]) -> Option<RecoveryTime> {
-    pool(quantity, runs).map(|level| RecoveryTime::new(level.value, level.is_lower_bound()))
+    pool(quantity, runs).map(|level| RecoveryTime::new(level.value / 1e3, level.is_lower_bound()))
 }

@@ -1,15 +1,14 @@
 //! Applies rules to runs: reads the observed values, resolves the limits and decides.
 //!
-//! Every value is treated as a range: a lower bound, which results from operations without an answer, as everything
-//! from there on, and an interval that has to keep the limit as everything within it. A rule passes where all values of
-//! the range keep the limit, fails where none does, and otherwise cannot be decided. Neither can a rule without a
-//! value. So one rule serves exact values, bounds and intervals.
+//! `requests`, `recovery` and `health` read a rule's quantity, and `decision` compares it with the limit. Later steps can
+//! only withdraw or correct that verdict: see `judge_group`.
 //!
 //! A rule passes only if the data cover it: every run that it applies to or compares with is there, and was recorded for
 //! long enough.
 
 mod app;
 mod clients;
+mod decision;
 mod evidence;
 mod health;
 mod recovery;
@@ -21,7 +20,6 @@ use analyze_measure::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use analyze_measure::per_run::factors::ExperimentColumns;
 use analyze_measure::table_row::{enum_cells, table_row};
 use analyze_read::load::Entry;
-use analyze_read::numbers::number;
 use findings::recording::ReferenceTime;
 use findings::text::interference::describe_runs;
 use findings::{HeldBack, IntervalKind, Quantity, Subject};
@@ -87,8 +85,8 @@ table_row! {
         kind: Option<&'static str>, "text", "operation kind that the rule applies to; null for all kinds combined";
         phase: &'static str, "text", "phase that the rule applies to: before, during or after the fault, or all";
         observed: Option<f64>, "number",
-            "the observed value, in the row's unit. Repeats are combined by geometric mean, except that counts are \
-             averaged, shares are pooled, and cluster health uses the worst run";
+            "the observed value, in the row's unit. Repeats are pooled as in the verdict, except that rules on \
+             outages, the cluster's health and applications use the worst run";
         observed_is_bound: Option<bool>, "yes/no", "whether the observed value is only a lower bound";
         observed_low: Option<f64>, "number",
             "lower bound of the observed value's 95 % interval; null if there is no interval";
@@ -118,6 +116,13 @@ table_row! {
         member: Option<String>, "text",
             "the member whose pinned clients the row's numbers describe, because their verdict is worse than that of \
              all clients; otherwise null";
+    }
+}
+
+impl GateRow {
+    /// Withdraws the verdict. The numbers stay.
+    fn undecided(self, why: String) -> Self {
+        Self { verdict: Verdict::CannotTell, why: Some(why), ..self }
     }
 }
 
@@ -184,18 +189,18 @@ pub fn judge(rules: &[Rule], analysis: &Analysis, entries: &[Entry]) -> Vec<Gate
                 label: run.labels.first().cloned(),
                 runs: 1,
                 experiment: ExperimentColumns { sweep: run.sweep.clone(), ..ExperimentColumns::default() },
-                ..nothing(rule, run.reason.clone())
+                ..undecided_row(rule, run.reason.clone())
             });
         }
         if rows.len() == earlier {
-            rows.push(nothing(rule, no_run(rule, analysis)));
+            rows.push(undecided_row(rule, no_run(rule, analysis)));
         }
     }
     rows
 }
 
 /// Returns the row of a rule that could not be applied.
-pub fn nothing(rule: &Rule, why: String) -> GateRow {
+pub fn undecided_row(rule: &Rule, why: String) -> GateRow {
     let operand = &rule.condition.operand;
     let (limit_factor, limit_of) = match rule.condition.limit {
         Limit::Number(_) => (None, None),
@@ -253,51 +258,65 @@ fn no_run(rule: &Rule, analysis: &Analysis) -> String {
     labels.dedup();
     let more = if labels.len() > LABELS { ", ..." } else { "" };
     labels.truncate(LABELS);
-    let there = match labels.is_empty() {
-        true => "the selection is empty".to_owned(),
-        false => format!("selected labels: {}{more}", labels.join(", ")),
+    let selection = if labels.is_empty() {
+        "the selection is empty".to_owned()
+    } else {
+        format!("selected labels: {}{more}", labels.join(", "))
     };
-    match rule.runs.is_empty() {
-        true => format!("no selected run has a fault that is expected to have an effect; {there}"),
-        false => {
-            let patterns: Vec<&str> = rule.runs.iter().map(|pattern| pattern.as_str()).collect();
-            format!("no selected run has a label that matches runs = {}; {there}", patterns.join(", "))
-        }
+    if rule.runs.is_empty() {
+        return format!("no selected run has a fault that is expected to have an effect; {selection}");
     }
+    let patterns: Vec<&str> = rule.runs.iter().map(|pattern| pattern.as_str()).collect();
+    format!("no selected run has a label that matches runs = {}; {selection}", patterns.join(", "))
 }
 
+/// Decides a rule for a run or for repeats, and then checks whether the data can carry that verdict.
 fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> GateRow {
     let mut used = group.to_vec();
     if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
         used.extend(analysis.all_baselines(group));
     }
-    let blank = GateRow {
+    let blank = describe_group(rule, group, &used);
+    let evaluated = evaluate(rule, group, analysis, &blank, ReferenceTime::Measured);
+    let row = reject_unmeasured(rule, &used, evaluated).unwrap_or_else(|why| blank.undecided(why));
+
+    if row.verdict != Verdict::CannotTell
+        && is_about_phases(rule)
+        && let Some(why) = group.iter().find_map(|run| run.listed.manifest.may_be_starts())
+    {
+        // The imported requests may be in the wrong phases.
+        return row.undecided(why.to_owned());
+    }
+    if row.verdict == Verdict::Pass
+        && let Some(why) = find_missing_data(rule, group, analysis)
+    {
+        return row.undecided(why);
+    }
+    evidence::review(rule, group, analysis, row)
+}
+
+/// Returns a row that names the runs, but has no result yet. `used` also has the baselines that the rule compares with.
+fn describe_group(rule: &Rule, group: &[&RunAnalysis], used: &[&RunAnalysis]) -> GateRow {
+    let manifests: Vec<_> = used.iter().map(|run| &run.listed.manifest).collect();
+    GateRow {
         run: (rule.of == Of::Run).then(|| group[0].name().to_owned()),
         label: Some(group[0].factors.label.clone()),
         experiment: (&group[0].experiment).into(),
         runs: group.len() as u64,
         leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),
-        interference: describe_runs(&Vec::from_iter(used.iter().map(|run| &run.listed.manifest)), "run"),
+        interference: describe_runs(&manifests, "run"),
         held_back: HeldBack::sum(used.iter().filter_map(|run| run.listed.held_back)).map(|held| held.to_string()),
-        ..nothing(rule, String::new())
-    };
-    let judged = evaluate(rule, group, analysis, &blank, ReferenceTime::Measured);
-    let judged = match used.iter().find_map(|run| find_unmeasured(rule, &run.listed.manifest)) {
-        // The failures that were recorded can still break a limit.
-        Some(_) if judged.as_ref().is_ok_and(|row| has_too_many_failures(rule, row)) => judged,
-        Some(what) => Err(format!("not measured: the imported files do not record {what}")),
-        None => judged,
-    };
-    let row = judged.unwrap_or_else(|why| GateRow { why: Some(why), ..blank });
-    if let Some(warning) = group.iter().find_map(|run| run.listed.manifest.may_be_starts())
-        && is_about_phases(rule)
-        && row.verdict != Verdict::CannotTell
-    {
-        return GateRow { verdict: Verdict::CannotTell, why: Some(warning.to_owned()), ..row };
+        ..undecided_row(rule, String::new())
     }
-    match find_gap(rule, group, analysis) {
-        Some(gap) if row.verdict == Verdict::Pass => GateRow { verdict: Verdict::CannotTell, why: Some(gap), ..row },
-        _ => evidence::review(rule, group, analysis, row),
+}
+
+/// Discards a result that rests on something that the files of an imported run do not record.
+fn reject_unmeasured(rule: &Rule, used: &[&RunAnalysis], evaluated: Reading<GateRow>) -> Reading<GateRow> {
+    match used.iter().find_map(|run| find_unmeasured(rule, &run.listed.manifest)) {
+        // The failures that were recorded can still break a limit.
+        Some(_) if evaluated.as_ref().is_ok_and(|row| has_too_many_failures(rule, row)) => evaluated,
+        Some(what) => Err(format!("not measured: the imported files do not record {what}")),
+        None => evaluated,
     }
 }
 
@@ -348,7 +367,7 @@ fn has_too_many_failures(rule: &Rule, row: &GateRow) -> bool {
 }
 
 /// Returns missing data that could change the result of a rule for these runs.
-fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<String> {
+fn find_missing_data(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<String> {
     let mut used: Vec<_> = group.iter().map(|&run| (run, rule.condition.operand.phase)).collect();
     match rule.condition.limit {
         Limit::Number(_) => {}
@@ -401,100 +420,4 @@ fn read_each<'a, T>(
         values,
         reasons.first().map(|first| format!("{} of {} runs cannot be evaluated: {first}", reasons.len(), group.len())),
     ))
-}
-
-/// The value of a run, or of repeats together, and its limit. Each is a range that contains the true number.
-struct Pooled {
-    value: (f64, f64),
-    limit: (f64, f64),
-    /// The 95 % interval of the value.
-    interval: Option<((f64, f64), IntervalKind)>,
-    /// Why the rule must not pass, even if the value keeps the limit.
-    doubt: Option<String>,
-    /// Why the value or the limit may be a range.
-    why_inexact: String,
-    /// For the throughput of runs that kept their rate: the factor by which it rises if their last responses count too.
-    rate_factor: Option<f64>,
-}
-
-impl Pooled {
-    /// Completes `row`.
-    fn judge(self, rule: &Rule, row: GateRow) -> GateRow {
-        let Self { value: (low, high), limit, doubt, .. } = self;
-        let op = rule.condition.op;
-        let (interval, kind) = self.interval.unzip();
-        let value = interval.filter(|_| rule.is_sure).map_or((low, high), |(from, to)| (from, to + (high - low)));
-        let is_unsure = rule.is_sure && kind != Some(IntervalKind::BetweenRun);
-        let plain = decide(op, value, limit);
-        let factor = if op.is_upper() { 1.0 } else { self.rate_factor.unwrap_or(1.0) };
-        let decided = plain.min(decide(op, (value.0 * factor, value.1 * factor), limit));
-        let (verdict, why) = match decided {
-            _ if is_unsure && row.runs == 1 => (
-                Verdict::CannotTell,
-                Some("\"sure = true\" needs repeats for a confidence interval, but there is only one run".to_owned()),
-            ),
-            _ if is_unsure => {
-                (Verdict::CannotTell, Some("no confidence interval could be computed from the repeats".to_owned()))
-            }
-            Verdict::Fail => {
-                let excess = (limit.0 > 0.0 && low > 0.0).then(|| how_far(op, low / limit.0, low < high));
-                let cause = if high.is_finite() { String::new() } else { format!("; {}", self.why_inexact) };
-                (Verdict::Fail, excess.map(|excess| excess + &cause))
-            }
-            _ if doubt.is_some() => (Verdict::CannotTell, doubt),
-            Verdict::Pass if plain != Verdict::Pass => {
-                (Verdict::Pass, Some("kept the rate; only its last responses arrived too late to count".to_owned()))
-            }
-            Verdict::Pass => (Verdict::Pass, None),
-            Verdict::CannotTell if low < high || limit.0 < limit.1 => {
-                (Verdict::CannotTell, Some(format!("{}, so only a lower bound is known", self.why_inexact)))
-            }
-            Verdict::CannotTell => (
-                Verdict::CannotTell,
-                Some("the limit is inside the measured value's 95 % confidence interval".to_owned()),
-            ),
-        };
-        let (interval, kind) = self.interval.filter(|_| high.is_finite() && limit.1.is_finite()).unzip();
-        let (observed_low, observed_high) = interval.unzip();
-        GateRow {
-            observed: Some(low),
-            observed_is_bound: Some(low < high),
-            observed_at_most: (low < high && high.is_finite()).then_some(high),
-            observed_low,
-            observed_high,
-            interval: kind,
-            limit: Some(limit.0),
-            verdict,
-            why,
-            ..row
-        }
-    }
-}
-
-fn how_far(op: Op, ratio: f64, is_bound: bool) -> String {
-    let times = number(ratio);
-    let at_least = if is_bound { "at least " } else { "" };
-    match op {
-        Op::AtMost | Op::Below => format!("{at_least}{times} times the limit"),
-        Op::AtLeast | Op::Above => format!("{times} times the required minimum"),
-        Op::Equal => format!("{at_least}{times} times the expected value"),
-    }
-}
-
-/// Decides a rule; `value` and `limit` are ranges that contain the true values.
-fn decide(op: Op, value: (f64, f64), limit: (f64, f64)) -> Verdict {
-    if op == Op::Equal {
-        return decide(Op::AtMost, value, limit).max(decide(Op::AtLeast, value, limit));
-    }
-    let (best, worst) = match op.is_upper() {
-        true => ((value.0, limit.1), (value.1, limit.0)),
-        false => ((value.1, limit.0), (value.0, limit.1)),
-    };
-    if op.holds(worst.0, worst.1) {
-        Verdict::Pass
-    } else if op.holds(best.0, best.1) {
-        Verdict::CannotTell
-    } else {
-        Verdict::Fail
-    }
 }

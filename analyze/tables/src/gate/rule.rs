@@ -39,6 +39,7 @@ impl Unit {
     fn from_quantity(quantity: Quantity) -> Self {
         match quantity.unit() {
             findings::Unit::Ms if has_reference(quantity) => Self::Ms,
+            // Outages and other durations are limited in seconds.
             findings::Unit::Ms => Self::S,
             findings::Unit::PerS => Self::PerS,
             _ if quantity.is_failed_share() => Self::Share,
@@ -105,7 +106,8 @@ impl Source {
     }
 }
 
-/// Whether a limit can be relative to another time. Apart from requests and disks, quantities are normally 0.
+/// Whether a limit can be relative to another time. Apart from requests and disks, quantities are normally 0, and a
+/// multiple of 0 is no limit.
 fn has_reference(quantity: Quantity) -> bool {
     Source::new(quantity) == Source::Summary
         || quantity.is_latency()

@@ -45,7 +45,7 @@ impl Symptom {
             Measure::LeaderChanges => Some(Self::LeaderChange),
             // Requests that failed immediately did not wait.
             _ if finding.level.as_ref().is_some_and(Level::has_failed_early) => None,
-            _ if quantity.quantile().is_some() && !quantity.is_measured_again() => Some(Self::Latency),
+            _ if quantity.quantile().is_some() && !quantity.is_repeated_after_fault() => Some(Self::Latency),
             _ => None,
         }
     }
@@ -74,7 +74,8 @@ pub(crate) fn other_harms<'a>(step: &Step<'a>) -> Vec<&'a Finding> {
             !step.findings().any(|other| other.quantity == Quantity::CLIENTS_NOT_RECOVERED && other.is_harm())
         }
         quantity => {
-            Symptom::from_finding(harm).is_none() && (quantity.quantile().is_none() || quantity.is_measured_again())
+            Symptom::from_finding(harm).is_none()
+                && (quantity.quantile().is_none() || quantity.is_repeated_after_fault())
         }
     };
     let kinds = step.parts.iter().flat_map(|part| {

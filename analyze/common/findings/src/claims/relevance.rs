@@ -91,7 +91,7 @@ pub(crate) fn is_implied(finding: &Finding, harms: &[&Finding]) -> bool {
 pub(crate) fn is_part_of_recovery(finding: &Finding, findings: &[&Finding]) -> bool {
     let quantity = finding.quantity;
     let mut recoveries = findings.iter().filter(|other| other.is_harm() && other.quantity.measure == Measure::Recovery);
-    quantity.is_measured_again()
+    quantity.is_repeated_after_fault()
         && quantity.measure == Measure::Median
         && recoveries.any(|recovery| recovery.level.as_ref().is_some_and(|level| !level.is_lower_bound()))
 }

@@ -1,19 +1,20 @@
 //! The interval that is shown with a ratio. The answer can be read from it: a change has an interval that excludes 1, and
 //! "cannot tell" has one that includes 1 or a ratio within the margin.
 //!
-//! It is the 95 % confidence interval, with two exceptions:
+//! It is the 95 % confidence interval, unless that would contradict the answer:
 //!
-//! - A change needs more than such an interval. Until that evidence is there, 1 is not ruled out, so the
-//!   interval is extended to 1.
-//! - If a change rests on a large effect in every run, and these vary so much that the interval includes 1, the range of
-//!   the runs' ratios takes its place. Elsewhere it does not, because the range of a few runs often misses the true ratio.
+//! - It may exclude 1 although the answer is "cannot tell", because a change also needs p < 0.01, a size beyond normal
+//!   variation, and undisturbed runs. The interval is then extended to 1.
+//! - It may include 1 although every run shows a large effect. The range of the runs' ratios then takes its place. It is
+//!   used nowhere else, because the range of a few runs often misses the true ratio.
+//! - Any other answer that it contradicts rests on something else, such as a known rate or the undisturbed repeats. No
+//!   interval is shown then.
 
 use super::{Answer, Certainty, Doubt, Finding, IntervalKind, Scale};
-use crate::observe::{MARGIN, Unit};
+use crate::observe::MARGIN;
 
 impl Finding {
-    /// Returns the interval of [`Self::known_ratio`]. An answer that rests on something else, such as a known rate or the
-    /// undisturbed repeats, has no interval that would contradict it.
+    /// Returns the interval of [`Self::known_ratio`] that is shown.
     pub fn ratio_interval(&self) -> Option<(f64, f64)> {
         let ratio = self.known_ratio()?;
         if let Some(range) = self.range_of_runs() {
@@ -32,26 +33,6 @@ impl Finding {
     pub fn interval_kind(&self) -> Option<IntervalKind> {
         self.ratio_interval()?;
         IntervalKind::from_contrast(&self.contrast(Scale::Logarithm)?)
-    }
-
-    /// Returns the 95 % confidence interval of the level, in its unit, for a comparison with a limit. With a reference,
-    /// it is the ratio's interval multiplied by that reference.
-    pub fn level_interval(&self) -> Option<((f64, f64), IntervalKind)> {
-        let level = self.level.as_ref()?;
-        let scale = if self.quantity.is_ratio() { Scale::Logarithm } else { Scale::Linear };
-        let Some(reference) = &self.reference else {
-            let test = level.contrast(None, false, scale)?.test()?;
-            let max = if self.quantity.unit() == Unit::Share { 1.0 } else { f64::INFINITY };
-            let interval = (scale.invert(test.low).max(0.0), scale.invert(test.high).min(max));
-            return Some((interval, IntervalKind::BetweenRun));
-        };
-        // Repeats of shares and counts are not pooled as ratios.
-        if scale == Scale::Linear && level.runs() > 1 {
-            return None;
-        }
-        let contrast = level.contrast(Some(reference), self.is_paired, Scale::Logarithm)?;
-        let (low, high) = contrast.interval()?;
-        Some(((low.exp() * reference.value, high.exp() * reference.value), IntervalKind::from_contrast(&contrast)?))
     }
 
     /// Whether [`Self::ratio_interval`] is not the plain confidence interval.

@@ -48,11 +48,6 @@ impl Level {
         Self::new(quantity, runs.into_iter().filter_map(observe).collect())
     }
 
-    /// Returns the lowest and the highest that the true value can be.
-    pub fn bounds(&self) -> (f64, f64) {
-        (self.value, if self.is_lower_bound() { f64::INFINITY } else { self.value })
-    }
-
     /// Compares the runs with those of a reference, or else pools them. The intervals within different runs say nothing
     /// about how much runs differ, so only paired runs keep theirs.
     pub(super) fn contrast(
@@ -68,6 +63,11 @@ impl Level {
         };
         let contrast = Contrast::new(&self.bounded_values(), against, scale)?;
         Some(if is_paired { contrast } else { Contrast { within: None, ..contrast } })
+    }
+
+    /// Returns the mean of the runs on a scale, with their variation.
+    pub(super) fn pooled(&self, scale: contrast::Scale) -> Option<Contrast> {
+        self.contrast(None, false, scale)
     }
 
     fn bounded_values(&self) -> Vec<Bounded> {

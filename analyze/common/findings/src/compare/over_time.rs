@@ -1,4 +1,4 @@
-//! Pools the lines over time of repeats, bin by bin.
+//! Pools the time series of repeats, bin by bin.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,8 @@ impl AlignedBin {
         stats::intervals::mean(&self.values)
     }
 
-    /// Returns the middle value, or the mean of the middle two. Missing values rank highest.
+    /// Returns the middle value, or the mean of the middle two. A run without a value, in which no request was answered,
+    /// ranks highest, so the result is `None` if half of the runs lack one.
     pub fn median(&self) -> Option<f64> {
         let upper = *self.values.get(self.runs / 2)?;
         Some(f64::midpoint(self.values[(self.runs - 1) / 2], upper))
@@ -53,7 +54,7 @@ pub fn align(bins: impl Iterator<Item = ((f64, f64), Option<f64>)>) -> Vec<Align
     aligned.into_values().collect()
 }
 
-/// Whole microseconds can be compared.
+/// Rounds a time, so that the bounds of bins coincide even if floating-point errors set them apart.
 fn to_us(time_s: f64) -> i64 {
     (time_s * 1e6).round() as i64
 }

@@ -34,7 +34,9 @@ impl References {
         observe_baselines: impl Fn(RunId) -> Vec<Observations>,
     ) -> Self {
         let first = design.factors(repeats[0]);
-        if first.block.is_none() && repeats.iter().all(|&run| design.factors(run).sweep == first.sweep) {
+        let shares_baselines =
+            first.block.is_none() && repeats.iter().all(|&run| design.factors(run).sweep == first.sweep);
+        if shares_baselines {
             return Self { observations: observe_baselines(repeats[0]), is_paired: false };
         }
         let pooled = repeats.iter().map(|&run| pool_baselines(&observe_baselines(run)));
@@ -54,6 +56,7 @@ fn pool_baselines(baselines: &[Observations]) -> Observations {
         let observation =
             Level::from_runs(quantity, baselines, |run| run.get(quantity).cloned()).map(|level| Observation {
                 interval: level.interval,
+                // A share is pooled over all requests, while a percentile needs enough requests in each run.
                 count: if quantity.unit() == Unit::Share { level.count() } else { level.count() / level.runs() as u64 },
                 is_lower_bound: level.is_lower_bound(),
                 has_failed_early: level.has_failed_early(),

@@ -285,7 +285,7 @@ impl Sides {
     }
 
     fn judge_ratio(self, large: [f64; 3], mut rule: RatioRule) -> Finding {
-        let is_after = self.quantity.is_measured_again();
+        let is_after = self.quantity.is_repeated_after_fault();
         if is_after {
             rule.margin = rule.margin.max(MARGIN_AFTER);
         }
@@ -378,7 +378,7 @@ impl Sides {
             if (margin..limit).contains(&most) {
                 return self.finding(Answer::cannot_tell(Doubt::WithinNoise));
             }
-            let floor = if self.quantity.is_measured_again() { STALL_AFTER_MS_MIN } else { STALL_MS_MIN };
+            let floor = if self.quantity.is_repeated_after_fault() { STALL_AFTER_MS_MIN } else { STALL_MS_MIN };
             if most <= margin && least > limit.max(floor) {
                 return self.finding(Answer::cannot_tell(Doubt::ShortStall)).with_sign_of_harm(true);
             }

@@ -90,7 +90,7 @@ impl<'a> QuietValues<'a> {
         SampledFinding { reference, ratio, noise, is_raised: is_known.then_some(is_raised) }
     }
 
-    /// A run is not judged by the runs of its own label.
+    /// A run is not judged by the runs of its own label, because a control could otherwise never exceed the noise.
     fn noise_within_runs(&self, label: &str) -> Option<f64> {
         self.ratios.iter().filter(|(other, _)| *other != label).map(|&(_, ratio)| ratio).reduce(f64::max)
     }

@@ -1,6 +1,6 @@
 //! The catalogue of measures. Each is declared here once, with its names and with how it is compared and ranked.
 //!
-//! To add one, declare it here, observe it in another module of this stage, and word it in
+//! To add one, declare it here, observe it in another module of `observe`, and word it in
 //! `text/clause.rs`. It then applies to every [`Subject`] and [`Period`] for which it is observed.
 
 use super::entry::{Direction, Entry, Name, Pool, Rank, Scale, measures};
@@ -11,7 +11,8 @@ pub const MARGIN: f64 = 1.25;
 /// Shorter outages and recoveries are no harm.
 pub const OUTAGE_MS_MIN: f64 = 1000.0;
 
-/// Between two healthy phases, a median or a throughput differs by up to a half.
+/// Between two healthy phases, a median or a throughput differs by up to a half. The factors are a large effect in each
+/// of 1, 2, and 3 or more runs.
 const CENTRAL: Scale = Scale::Ratio { large: [2.5, 2.0, 1.5] };
 /// A tail differs severalfold.
 const TAIL: Scale = Scale::Ratio { large: [6.0, 3.0, 2.0] };
@@ -175,7 +176,7 @@ measures! {
         ..Entry::new("throughput", "throughput", Unit::PerS, CENTRAL, Rank::Speed)
     };
 
-    /// The same at a fixed rate. It is compared with that rate, which needs no repeat and no interval.
+    /// Acknowledged requests per second at a fixed rate. It is compared with that rate, which needs no repeat and no interval.
     AchievedRate / ACHIEVED_RATE = Entry {
         subject: Subject::Requests,
         period: Period::During,
@@ -405,7 +406,7 @@ measures! {
         ..Entry::new("traffic", "traffic", Unit::KibPerS, CENTRAL, Rank::Evidence)
     };
 
-    /// The same for each acknowledged request, in closed loops.
+    /// Data that the members sent to each other for each acknowledged request, in closed loops.
     TrafficPerRequest / TRAFFIC_PER_REQUEST = Entry {
         noun: "traffic between the members per request",
         ..Entry::new("traffic_per_request", "traffic per request", Unit::Kib, CENTRAL, Rank::Evidence)
@@ -520,7 +521,7 @@ measures! {
         ..Entry::new("throughput_recovery", "recovery of throughput", Unit::Ms, OUTAGE, Rank::Recovery)
     };
 
-    /// The same for the median.
+    /// Time from the fault's end until the median was as before it.
     MedianRecovery / MEDIAN_RECOVERY = Entry {
         subject: Subject::Requests,
         period: Period::After,
@@ -528,7 +529,7 @@ measures! {
         ..Entry::new("response_p50_recovery", "recovery of the median", Unit::Ms, OUTAGE, Rank::Recovery)
     };
 
-    /// The same for the 99th percentile.
+    /// Time from the fault's end until the 99th percentile was as before it.
     P99Recovery / P99_RECOVERY = Entry {
         subject: Subject::Requests,
         period: Period::After,

@@ -107,7 +107,7 @@ impl Distortion {
 
     /// Returns the time in which a quantity is measured.
     fn time_ns(&self, quantity: Quantity) -> Range<i64> {
-        if quantity.is_measured_again() {
+        if quantity.is_repeated_after_fault() {
             self.fault_ns.end..self.end_ns
         } else if quantity.is_about_requests() && quantity.period != Period::SinceFault {
             self.fault_ns.clone()

@@ -104,14 +104,14 @@ impl Quantity {
         (self.period != self.measure.entry().period).then_some(self.period)
     }
 
-    /// Whether it takes a measure of the fault's time again after the fault. A time to recover is no such measure.
-    pub(crate) fn is_measured_again(self) -> bool {
+    /// Whether a measure that is normally taken during the fault is taken after it. A time to recover is no such measure.
+    pub(crate) fn is_repeated_after_fault(self) -> bool {
         self.other_period() == Some(Period::After)
     }
 
     /// Returns the quantity that stands for this one in a reference, which has no time after a fault.
     pub(crate) fn in_reference(self) -> Self {
-        if self.is_measured_again() { self.with_period(self.measure.entry().period) } else { self }
+        if self.is_repeated_after_fault() { self.with_period(self.measure.entry().period) } else { self }
     }
 
     /// Returns the unit.
@@ -157,6 +157,7 @@ impl Quantity {
         self.measure.entry().is_routine && self.other_period().is_none() && !self.is_watch_percentile()
     }
 
+    /// Returns its section in the order of harm. [`Self::inner_rank`] orders it within that.
     pub(crate) fn rank(self) -> Rank {
         match (self.other_subject(), self.period) {
             _ if self.measure.entry().rank == Rank::Evidence => Rank::Evidence,
@@ -195,7 +196,7 @@ impl Quantity {
 
     /// Whether it is a percentile of the lateness of watch events.
     pub(crate) fn is_watch_percentile(self) -> bool {
-        self.other_subject() == Some(Subject::Watches)
+        self.subject == Subject::Watches && self.is_latency()
     }
 
     /// Whether it measures the failures, the latency or the throughput of requests.

@@ -14,13 +14,15 @@ pub(super) const FEW: u64 = 10;
 pub(super) fn clause(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<String> {
     let level = finding.level.as_ref()?;
     let quantity = finding.quantity;
-    let size = numbers::level(quantity, level);
     let events = level.events();
+    // Such as `4.2 s (worst of 3 runs)`.
+    let longest = longest(finding, level);
+    // These two are empty, or begin with a space: ` in 2 of 3 runs`, and ` after the fault`.
     let runs = in_runs(level.values().filter(|value| *value > 0.0).count(), finding);
+    let when = when(level, vocabulary.noun);
+    // A measure of the cluster may name a member, such as `etcd2`. A recovery may name who was last, such as `watchers`.
     let member = level.member().unwrap_or("a member");
     let clients = level.member().unwrap_or("clients");
-    let longest = longest(finding, level);
-    let when = when(level, vocabulary.noun);
     // No wildcard, so that a new measure does not compile without its wording.
     Some(match quantity.measure {
         Measure::Throughput if quantity == Quantity::PINNED_THROUGHPUT => {
@@ -64,7 +66,10 @@ pub(super) fn clause(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<St
             format!("{member} did not catch up within the {} recorded afterwards{runs}", recorded(level))
         }
         Measure::LockLost => format!("the lock was lost {}{when}{runs}", how_often(level)),
-        Measure::LeasesLost => format!("{size} leases {} lost{when}", if events == 1 { "was" } else { "were" }),
+        Measure::LeasesLost => {
+            let verb = if events == 1 { "was" } else { "were" };
+            format!("{} leases {verb} lost{when}", numbers::level(quantity, level))
+        }
         Measure::WatchMissed => format!("watchers missed {}{when}{runs}", counted(events, "event")),
         Measure::ClientsNotRecovered => {
             format!("{clients} did not recover within the {} recorded afterwards{runs}", recorded(level))
@@ -154,6 +159,7 @@ pub(super) fn clause_in_context(finding: &Finding, vocabulary: Vocabulary<'_>) -
 }
 
 /// Whether the clause of a finding begins with a name such as `etcd1`, which keeps its case at the start of a sentence.
+/// The subject of a recovery, such as `watchers`, is no name.
 pub(super) fn starts_with_name(finding: &Finding) -> bool {
     match finding.quantity.measure {
         Measure::WrongAnswers | Measure::Alarms | Measure::AppExits => true,
@@ -164,11 +170,12 @@ pub(super) fn starts_with_name(finding: &Finding) -> bool {
     }
 }
 
+/// Words the failures, an outage, the throughput, the slowest request, or else a percentile.
 fn about_requests(finding: &Finding, level: &Level, vocabulary: Vocabulary<'_>) -> String {
     let quantity = finding.quantity;
     let is_app = quantity.is_app();
     let request = if is_app { "application request" } else { vocabulary.operation() };
-    let when = if quantity.is_measured_again() {
+    let when = if quantity.is_repeated_after_fault() {
         format!(" after the {}", vocabulary.noun)
     } else {
         when(level, vocabulary.noun)
@@ -204,15 +211,17 @@ fn about_requests(finding: &Finding, level: &Level, vocabulary: Vocabulary<'_>) 
         }
         Measure::P99 => format!("the slowest 1 % of {request}s took {change}"),
         Measure::P90 => format!("the slowest 10 % of {request}s took {change}"),
+        // The recorder's own throughput is worded with its latency, in `measurement`.
         Measure::Throughput => format!("the application's throughput was {change}"),
         Measure::Slowest => {
-            let sent = if quantity.is_measured_again() { " sent" } else { "" };
+            let sent = if quantity.is_repeated_after_fault() { " sent" } else { "" };
             let usual = finding.reference.as_ref().map(|usual| numbers::value(quantity.unit(), usual.range().1));
             format!(
                 "the slowest {request}{sent}{when} took {longest}{}",
                 usual.map_or(String::new(), |usual| format!(" instead of {usual}"))
             )
         }
+        // Of the measures that `clause` sends here, only the median remains.
         _ => format!("the median {request}{when} took {change}"),
     }
 }

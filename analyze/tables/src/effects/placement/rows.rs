@@ -58,8 +58,8 @@ table_row! {
     pub struct PlacedTime {
         value as "{metric}": Option<f64>, "ms", "the response time during the fault; geometric mean over repeats";
         ratio as "{metric}_ratio": Option<f64>, "factor", "that time divided by its value without the fault";
-        ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
-        ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
+        ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower end of the ratio's interval, as in delta";
+        ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper end of that interval";
         answer as "{metric}_answer": Answer, "text", "the verdict's answer; delta has its reason";
         times_healthy as "{metric}_times_healthy": Option<f64>, "factor",
             "for clients of the slow member: their ratio, divided by the ratio for clients of a healthy member";

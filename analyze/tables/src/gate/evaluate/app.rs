@@ -29,6 +29,7 @@ fn why_unmeasured(quantity: Quantity, summary: &AppSummary, totals: &AppTotals) 
     let why = match quantity {
         Quantity::APP_EVENTS if summary.spec.events.is_empty() => "the application defines no events",
         Quantity::APP_EVENTS => "one of the application's programs produced no log output",
+        // Exits and restarts are always counted, so this is a failover, or a time without or with several active copies.
         _ if !quantity.is_about_requests() => "the application defines no leader election",
         _ if totals.requests.count == 0 => "the application had no requests",
         _ => return why_lower_bound(quantity, totals),
@@ -59,7 +60,7 @@ pub(super) fn count_alerts(name: Option<&str>, phase: Phase, run: &RunAnalysis) 
     }
     let count: u64 = alerts.iter().filter_map(|alert| summary.totals_by_name(phase, &alert.name).events).sum();
     let before_s = summary.phases.window().map_or(0.0, |window| seconds(window.from_ns));
-    let why_open = alerts.iter().find_map(|Alert { name, needs_s, outcome }| match outcome {
+    let why_lower_bound = alerts.iter().find_map(|Alert { name, needs_s, outcome }| match outcome {
         _ if phase == Phase::Before && before_s < *needs_s => {
             Some(format!("{name} was not tested, because the time before the fault was too short"))
         }
@@ -68,5 +69,5 @@ pub(super) fn count_alerts(name: Option<&str>, phase: Phase, run: &RunAnalysis) 
         AlertOutcome::NotTested(reason) => Some(format!("{name} was not tested, because {reason}")),
         AlertOutcome::Unable(reason) => Some(format!("{name} is unable to fire, because {reason}")),
     });
-    Ok(why_open.map_or(Bounds::exact(count as f64), |why| Bounds::at_least(count as f64, why)))
+    Ok(why_lower_bound.map_or(Bounds::exact(count as f64), |why| Bounds::at_least(count as f64, why)))
 }

@@ -3,7 +3,7 @@
 //!
 //! A label is as healthy as its worst repeat, and a disk metric is that of the slowest member.
 
-use std::ops::Range;
+use std::ops;
 
 use analyze_measure::model::{Analysis, Need, RunAnalysis};
 use analyze_measure::per_run::disk_latency::DiskHistogram;
@@ -14,7 +14,8 @@ use findings::{Quantity, Subject, pool_values};
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 
-use super::{GateRow, Reading, Verdict, app, decide, no_baseline, read_each};
+use super::decision::{Range, decide};
+use super::{GateRow, Reading, Verdict, app, no_baseline, read_each};
 use crate::gate::rule::{Limit, Operand, Reference, Rule};
 
 /// A shorter fault may fall between the scrapes of the members' metrics, which are a second apart.
@@ -44,6 +45,10 @@ impl Bounds {
 
     pub(super) fn with_doubt(self, doubt: Option<String>) -> Self {
         Self { doubt, ..self }
+    }
+
+    fn range(&self) -> Range {
+        Range { low: self.low, high: self.high }
     }
 
     /// Returns the bounds of the larger of two values.
@@ -111,7 +116,7 @@ fn measure(run: &RunAnalysis, quantity: Quantity, phase: Phase) -> Reading<Bound
     Ok(Bounds::exact(value))
 }
 
-fn span_ns(run: &RunAnalysis, phase: Phase) -> Reading<Range<i64>> {
+fn span_ns(run: &RunAnalysis, phase: Phase) -> Reading<ops::Range<i64>> {
     let end_ns = run.info.phases.end_ns();
     let span_ns = match (phase, run.info.phases.window()) {
         (Phase::Before, Some(window)) => 0..window.from_ns,
@@ -213,7 +218,7 @@ fn compare(rule: &Rule, run: &RunAnalysis, analysis: &Analysis, time: ReferenceT
             Bounds { low: factor * reference.low, high: factor * reference.high, ..reference }
         }
     };
-    let verdict = decide(condition.op, (value.low, value.high), (limit.low, limit.high));
+    let verdict = decide(condition.op, value.range(), limit.range());
     Ok(Comparison { value, limit, verdict })
 }
 

@@ -4,14 +4,18 @@
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::ALL_KINDS;
 use analyze_read::numbers::counted;
-use findings::{Observation, Observations, Period, Quantity, References, measure};
+use findings::{Finding, Observation, Quantity, Unit};
 
-use super::{Pooled, Reading, read_each};
+use super::decision::{Pooled, Range};
+use super::{Reading, read_each};
 use crate::gate::rule::{Limit, Operand, Rule};
 
 /// The times until clients were as well off as before the fault.
 pub(super) const RECOVERY_TIMES: [Quantity; 4] =
     [Quantity::RECOVERY, Quantity::THROUGHPUT_RECOVERY, Quantity::MEDIAN_RECOVERY, Quantity::P99_RECOVERY];
+
+/// Outages and losses, for which the worst repeat counts.
+const INCIDENTS: [Quantity; 3] = [Quantity::LONGEST_GAP, Quantity::UNAVAILABLE, Quantity::SHORTFALL];
 
 /// Pools the rule's quantity over repeats, some of which may not have been recorded until they recovered.
 pub(super) fn pool(rule: &Rule, group: &[&RunAnalysis]) -> Reading<Pooled> {
@@ -25,24 +29,27 @@ pub(super) fn pool(rule: &Rule, group: &[&RunAnalysis]) -> Reading<Pooled> {
     }
     let (runs, doubt) = read_each(group, |run| Ok((run.name(), observe(&rule.condition.operand, run)?)))?;
     let cut_off: Vec<&str> = runs.iter().filter(|(_, run)| run.is_lower_bound).map(|(name, _)| *name).collect();
-    let observations: Vec<_> = runs.into_iter().map(|(_, run)| Observations::with_only(quantity, run)).collect();
-    let finding = measure(quantity, &observations, References::default().as_reference(), None);
+    let finding = Finding::without_reference(quantity, runs.into_iter().map(|(_, run)| run));
     let level = finding.level.as_ref().expect("`read_each` fails without values");
 
-    let (value, interval) = if quantity.period == Period::After {
-        (level.value, finding.level_interval())
+    // The catalogue has times in milliseconds, and these rules in seconds.
+    let divisor = if quantity.unit() == Unit::Ms { 1e3 } else { 1.0 };
+    let (value, interval) = if INCIDENTS.contains(&quantity) {
+        let values = level.values().map(|value| value / divisor);
+        let worst = values.max_by(|a, b| op.excess(*a, limit).total_cmp(&op.excess(*b, limit)));
+        (worst.expect("a level has a run"), None)
     } else {
-        let worst = level.values().max_by(|a, b| op.excess(*a, limit).total_cmp(&op.excess(*b, limit)));
-        (worst.unwrap_or(level.value), None)
+        let interval = finding.level_interval().map(|((low, high), kind)| ((low / divisor, high / divisor), kind));
+        (level.value / divisor, interval)
     };
-    // A time that was cut off keeps any lower limit that it has already reached.
-    let is_undecided = !cut_off.is_empty() && group.len() > 1 && op.is_upper();
+    // A repeat that was cut off may still exceed a maximum.
+    let may_exceed = !cut_off.is_empty() && group.len() > 1 && op.is_upper();
     Ok(Pooled {
-        value: (value, if cut_off.is_empty() { value } else { f64::INFINITY }),
-        limit: (limit, limit),
+        value: Range::new(value, !cut_off.is_empty()),
+        limit: Range::new(limit, false),
         rate_factor: None,
         interval,
-        doubt: doubt.or_else(|| is_undecided.then(|| describe_cut_off(quantity, &cut_off, group.len()))),
+        doubt: doubt.or_else(|| may_exceed.then(|| describe_cut_off(quantity, &cut_off, group.len()))),
         why_inexact: "the recording ended too early".to_owned(),
     })
 }

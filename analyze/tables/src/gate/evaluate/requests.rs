@@ -7,11 +7,12 @@ use analyze_measure::per_run::ALL_KINDS;
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_read::numbers::counted;
 use findings::recording::ReferenceTime;
-use findings::{Finding, Level, Observations, Quantity, References, Unit, measure, pool_values};
+use findings::{Finding, Observations, Quantity, References, Unit, measure, pool_values};
 use run_folder::phases::Phase;
 
 use super::clients::Clients;
-use super::{GateRow, Pooled, Reading, no_baseline, read_each, too_few_requests};
+use super::decision::{Pooled, Range};
+use super::{GateRow, Reading, no_baseline, read_each, too_few_requests};
 use crate::gate::rule::{Limit, Operand, Reference, Rule};
 
 const HIDDEN_STALL: &str = "stalled clients sent too few requests to show in this percentile; \
@@ -62,17 +63,16 @@ fn pool(
     let operand = &rule.condition.operand;
     let (runs, why_unread) = read_each(group, |run| find_rows(operand, limit, run, clients, analysis, time))?;
     let finding = compare(operand.quantity, limit, &runs, analysis);
-    let value = finding.level.as_ref().expect("each row has the quantity").bounds();
+    let value = Range::from_level(finding.level.as_ref().expect("each row has the quantity"));
     let limit = match limit {
-        Limit::Number(limit) => (limit, limit),
+        Limit::Number(limit) => Range::new(limit, false),
         Limit::Relative { factor, .. } => {
-            let (low, high) = finding.reference.as_ref().map(Level::bounds).expect("each run has a reference");
-            (factor * low, factor * high)
+            Range::from_level(finding.reference.as_ref().expect("each run has a reference")).scaled(factor)
         }
     };
     let mut doubt = describe_standstills(operand.quantity, &runs).or(why_unread);
-    if doubt.is_none() && rule.condition.op.is_upper() && value.1 <= limit.0 {
-        doubt = find_hidden_stall(operand.quantity, clients, &runs, limit.0);
+    if doubt.is_none() && rule.condition.op.is_upper() && value.high <= limit.low {
+        doubt = find_hidden_stall(operand.quantity, clients, &runs, limit.low);
     }
     // One member's clients are judged only to find harm that the total hides, which their slowest request shows too.
     if doubt.is_none() && matches!(clients, Clients::All) {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! rule      = operand op limit
-//! operand   = [phase "."] [kind "."] [time "."] metric | [phase "."] health
+//! operand   = [phase "."] [kind "."] [time "."] metric | [phase "."] (health | "alerts." name)
 //! phase     = "before" | "during" | "after" | "all"                          default: all
 //! kind      = a kind of operation, as in "put" or "lease" | "all"            default: all of the mix together
 //! time      = "response" | "service" | "response_due" | "delay"              default: response
@@ -13,6 +13,7 @@
 //! reference = phase | "baseline"
 //! ```
 
+use std::convert::identity;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -53,6 +54,7 @@ const APP_REQUESTS: [(&str, Quantity); 3] =
 /// Returns each name that a rule may have, with its quantity.
 fn metrics() -> impl Iterator<Item = (&'static str, Quantity)> + Clone {
     let mut quantities: Vec<Quantity> = Quantity::all().collect();
+    // Hints list the names in this order.
     quantities.sort_by_key(|&quantity| {
         let percentile = Quantity::RESPONSE_TIMES.iter().position(|&time| time == quantity);
         (Source::new(quantity), percentile.unwrap_or(usize::MAX))
@@ -113,21 +115,19 @@ impl FromStr for Condition {
     }
 }
 
-/// Returns the left side, and whether it names a phase.
+/// Parses the left side, `[PHASE.][KIND.][TIME.]METRIC`. Returns it, and whether it names a phase.
 fn parse_operand(text: &str) -> Result<(Operand, bool), String> {
-    // Removes dots that do not separate parts, and accepts members' metrics with phase `after`, like those of clients.
-    let text = text.replace("p99.9", "p99_9").replace("after.member.", "member_").replace("member.", "member_");
+    let text = normalize_names(text);
     let mut parts: Vec<&str> = text.split('.').map(str::trim).collect();
     let metric = parts.pop().unwrap_or_default();
-    let mut parts = parts.into_iter().peekable();
-    let phase = PHASES.into_iter().find(|phase| parts.next_if_eq(&phase.as_str()).is_some());
-    let rest: Vec<&str> = parts.clone().chain([metric]).collect();
-    if let Some(operand) = parse_health(&rest, phase.unwrap_or(Phase::All))? {
+    let mut prefixes = parts.as_slice();
+    let phase = take_one_of(&mut prefixes, PHASES, Phase::as_str);
+    if let Some(operand) = parse_health(&[prefixes, &[metric]].concat(), phase.unwrap_or(Phase::All))? {
         return Ok((operand, phase.is_some()));
     }
-    let kind = kinds().find(|kind| parts.next_if_eq(kind).is_some());
-    let time = TIMES.into_iter().find(|time| parts.next_if_eq(time).is_some());
-    if let Some(part) = parts.next() {
+    let kind = take_one_of(&mut prefixes, kinds(), identity);
+    let time = take_one_of(&mut prefixes, TIMES, identity);
+    if let Some(&part) = prefixes.first() {
         let known = || PHASES.into_iter().map(Phase::as_str).chain(kinds()).chain(TIMES);
         return Err(match known().any(|known| known == part) {
             true => format!("{part:?} is repeated or out of order\nhint: use the order PHASE.KIND.TIME.METRIC"),
@@ -156,6 +156,25 @@ fn parse_operand(text: &str) -> Result<(Operand, bool), String> {
     Ok((Operand { quantity, phase: phase.unwrap_or(Phase::All), kind, alert: None }, phase.is_some()))
 }
 
+/// Rewrites the metrics whose names have a dot that separates no prefix.
+fn normalize_names(text: &str) -> String {
+    let text = text.replace("p99.9", "p99_9");
+    // `member_caught_up` may also be written `member.caught_up`. It is always after the fault, so that phase adds nothing.
+    text.replace("after.member.", "member_").replace("member.", "member_")
+}
+
+/// Removes the first prefix if it is the name of one of the `choices`, and returns that choice.
+fn take_one_of<T: Copy>(
+    prefixes: &mut &[&str],
+    choices: impl IntoIterator<Item = T>,
+    name: impl Fn(T) -> &'static str,
+) -> Option<T> {
+    let (first, rest) = prefixes.split_first()?;
+    let choice = choices.into_iter().find(|&choice| name(choice) == *first)?;
+    *prefixes = rest;
+    Some(choice)
+}
+
 /// Parses the parts after the phase as a metric of the cluster or the application; `None` if they do not name one.
 fn parse_health(parts: &[&str], phase: Phase) -> Result<Option<Operand>, String> {
     if let ["alerts", name] = parts {
@@ -163,6 +182,7 @@ fn parse_health(parts: &[&str], phase: Phase) -> Result<Option<Operand>, String>
     }
     let known = metrics().filter(|(_, quantity)| Source::new(*quantity) == Source::Health);
     for (name, quantity) in known.clone() {
+        // A name may have several parts itself: in `put.fsync.p99`, the tail is `fsync.p99`, and `put` is a mistake.
         let (prefix, tail) = parts.split_at(parts.len().saturating_sub(name.split('.').count()));
         if !is_named(&tail.join("."), name, quantity) {
             continue;
@@ -221,7 +241,8 @@ fn parse_number(text: &str, operand: &Operand) -> Result<f64, String> {
     let unit_of = operand.unit();
     let expected = || {
         let (examples, name) = (unit_of.examples(), unit_of.as_str());
-        format!("use a limit such as {examples} (default unit: {name}), or a factor such as 3 * before")
+        let relative = if has_reference(operand.quantity) { ", or a factor such as 3 * before" } else { "" };
+        format!("use a limit such as {examples} (default unit: {name}){relative}")
     };
     let value = units::parse_in(text, unit_of.limit_unit()).map_err(|error| match error {
         ParseError::MissingNumber => {

@@ -43,6 +43,7 @@ impl Deaths {
             let time_ns = death.span_ns.start;
             let index = silenced.partition_point(|reply| reply.time_ns < time_ns);
             let was_sampled = silenced[..index].iter().any(|reply| reply.member == death.member);
+            // A silent reply marks the moment of death. It must not make the samples begin earlier, or end later.
             if was_sampled && index < silenced.len() {
                 silenced.insert(index, StatusReply { time_ns, member: death.member, answer: None });
             }
