@@ -30,7 +30,8 @@ impl<'a> BinGroups<'a> {
         let not_shown = self.bin_count() as u32;
         for chunk in operations.clone().split_chunks() {
             let ends_ns = integers(&chunk, "end_ns")?.cont_slice()?;
-            self.groups.add(&chunk, |row, _| match bins.index(ends_ns[row]) {
+            let mut index = bins.sequential_index();
+            self.groups.add(&chunk, |row, _| match index(ends_ns[row]) {
                 Some(index) => Some(index as u32),
                 None => counts_for_throughput(ends_ns[row], info.phases.end_ns()).then_some(not_shown),
             })?;
@@ -44,10 +45,11 @@ impl<'a> BinGroups<'a> {
         let due_ns = integers(chunk, "intended_ns")?.cont_slice()?;
         let ends_ns = integers(chunk, "end_ns")?.cont_slice()?;
         let outcomes = outcomes(chunk)?;
+        let mut index = bins.sequential_index();
         let mut rows = Vec::new();
         for (row, &outcome) in outcomes.iter().enumerate() {
             let time_ns = info.phases.operation_time_ns(due_ns[row], ends_ns[row], outcome == Outcome::Ok);
-            if bins.index(time_ns) != bins.index(ends_ns[row]) {
+            if index(time_ns) != index(ends_ns[row]) {
                 rows.push(row as IdxSize);
             }
         }
@@ -74,7 +76,8 @@ impl<'a> BinGroups<'a> {
         for chunk in operations.clone().split_chunks() {
             let due_ns = integers(&chunk, "intended_ns")?.cont_slice()?;
             let ends_ns = integers(&chunk, "end_ns")?.cont_slice()?;
-            self.groups.add(&chunk, |row, _| Some(bins.index(onsets.time_ns(due_ns[row], ends_ns[row]))? as u32))?;
+            let mut index = bins.sequential_index();
+            self.groups.add(&chunk, |row, _| Some(index(onsets.time_ns(due_ns[row], ends_ns[row]))? as u32))?;
         }
         Ok(())
     }

@@ -52,7 +52,7 @@ impl<Slot: Copy + Ord + Into<u32>> Groups<Slot> {
     pub(super) fn add(
         &mut self,
         operations: &DataFrame,
-        find_slot: impl Fn(usize, Outcome) -> Option<Slot>,
+        mut find_slot: impl FnMut(usize, Outcome) -> Option<Slot>,
     ) -> PolarsResult<()> {
         if operations.height() == 0 {
             return Ok(());

@@ -13,10 +13,9 @@ macro_rules! measures {
         }
 
         impl Measure {
-            pub(super) const fn entry(self) -> Entry {
-                match self {
-                    $(Self::$variant => $entry,)*
-                }
+            pub(super) const fn entry(self) -> &'static Entry {
+                const ENTRIES: &[Entry] = &[$($entry,)*];
+                &ENTRIES[self as usize]
             }
         }
 

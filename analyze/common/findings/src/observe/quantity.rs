@@ -50,7 +50,8 @@ pub enum Period {
     During,
     /// After its end.
     After,
-    /// The worst stretch of several faults, if their whole time hides its harm.
+    /// With several faults, the part of their time in which clients fared worst, such as the 2 s in which two of them
+    /// overlapped. It is reported only if the values of the whole time hide that harm.
     Stretch,
 }
 
@@ -75,7 +76,7 @@ impl Quantity {
 
     /// Returns a measure of its usual subject, in its usual period.
     pub const fn new(measure: Measure) -> Self {
-        let Entry { subject, period, .. } = measure.entry();
+        let Entry { subject, period, .. } = *measure.entry();
         Self { measure, subject, period }
     }
 
@@ -123,7 +124,7 @@ impl Quantity {
         self.measure.entry().scale
     }
 
-    /// Returns the quantity that is a part of this one, if any.
+    /// Returns the quantity that is a part of this one, if any, as failed requests are of the unanswered ones.
     pub(crate) fn included(self) -> Option<Self> {
         Some(Self { measure: self.measure.entry().includes?, ..self })
     }
@@ -157,7 +158,9 @@ impl Quantity {
         self.measure.entry().is_routine && self.other_period().is_none() && !self.is_watch_percentile()
     }
 
-    /// Returns its section in the order of harm. [`Self::inner_rank`] orders it within that.
+    /// Returns its section in the order of harm. All quantities of the application form one section, as do those of watch
+    /// events and those of a stretch; [`Self::inner_rank`] orders them within it. So the order is, for example: the
+    /// application's failures, its median, failed requests, their median, and their median after the fault.
     pub(crate) fn rank(self) -> Rank {
         match (self.other_subject(), self.period) {
             _ if self.measure.entry().rank == Rank::Evidence => Rank::Evidence,
@@ -168,11 +171,11 @@ impl Quantity {
         }
     }
 
-    /// Returns its rank among the quantities of the application, of watch events, or of a stretch.
+    /// Returns the rank of its measure. That rises if only some clients were slow, and falls after the fault.
     fn inner_rank(self) -> Rank {
         match (self.measure.entry().rank, self.subject) {
             (Rank::Speed, Subject::SlowestGroup | Subject::PinnedClients) => Rank::Group,
-            // The median of one member's watchers implies their tail.
+            // A late median of watch events says more than a late tail, so it ranks ahead of the other percentiles.
             (Rank::Speed, Subject::Watches) if self.measure == Measure::Median => Rank::Group,
             (Rank::Speed | Rank::Stall, _) if self.period == Period::After => Rank::Aftermath,
             (rank, _) => rank,

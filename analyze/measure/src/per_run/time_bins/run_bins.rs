@@ -115,4 +115,16 @@ impl RunBins {
         }
         Some(bounds_ns.partition_point(|&bound_ns| bound_ns <= time_ns) - 1)
     }
+
+    /// Returns a function like [`Self::index`] that is faster for times that are roughly in order.
+    pub(crate) fn sequential_index(&self) -> impl FnMut(i64) -> Option<usize> {
+        let (mut last, mut last_ns) = (0, 0..0);
+        move |time_ns| {
+            if !last_ns.contains(&time_ns) {
+                last = self.index(time_ns)?;
+                last_ns = self.bounds_ns[last]..self.bounds_ns[last + 1];
+            }
+            Some(last)
+        }
+    }
 }
