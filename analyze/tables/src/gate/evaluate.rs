@@ -127,8 +127,8 @@ impl GateRow {
 }
 
 impl Rule {
-    /// Whether the rule applies to a run. Without labels, a rule about the effect of a fault applies to experiments, and
-    /// any other rule to every run.
+    /// Whether the rule applies to a run with these labels. If it has no patterns in `runs`, a rule about the effect of a
+    /// fault applies to experiments, and any other rule also to baselines and controls.
     fn takes(&self, labels: &[String], role: Role) -> bool {
         if self.runs.is_empty() {
             role == Role::Experiment || (role != Role::Capacity && !self.condition.needs_fault())
@@ -136,6 +136,13 @@ impl Rule {
             self.runs.iter().any(|pattern| pattern.matches_any(labels))
         }
     }
+}
+
+/// An experiment without a fault has no effect to judge, so rules treat it as a baseline. A missing run keeps the role
+/// that was planned, because its fault may be unknown.
+fn role_for_rules(run: &RunAnalysis) -> Role {
+    let factors = &run.factors;
+    if factors.role == Role::Experiment && factors.fault.is_none() { Role::Baseline } else { factors.role }
 }
 
 /// Returns what the rules need of the model.
@@ -175,10 +182,7 @@ pub fn judge(rules: &[Rule], analysis: &Analysis, entries: &[Entry]) -> Vec<Gate
     for rule in rules {
         let earlier = rows.len();
         for group in if rule.of == Of::Run { &by_run } else { &by_label } {
-            let factors = &group[0].factors;
-            let is_healthy = factors.role == Role::Experiment && factors.fault.is_none();
-            let role = if is_healthy { Role::Baseline } else { factors.role };
-            if group.iter().any(|run| rule.takes(&labels[run.name()], role)) {
+            if group.iter().any(|run| rule.takes(&labels[run.name()], role_for_rules(run))) {
                 rows.push(judge_group(rule, group, analysis));
             }
         }
@@ -292,6 +296,7 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
     {
         return row.undecided(why);
     }
+    // Disturbances and gaps in a log may still withdraw a pass, or explain a failure.
     evidence::review(rule, group, analysis, row)
 }
 
@@ -320,7 +325,8 @@ fn reject_unmeasured(rule: &Rule, used: &[&RunAnalysis], evaluated: Reading<Gate
     }
 }
 
-/// Completes `row`, with this time of the rule's reference.
+/// Completes `row` with the value, the limit and the verdict. A relative rule first uses all the time of its reference. If
+/// that was disturbed, [`evidence::review`] asks again with only its undisturbed `time`.
 fn evaluate(
     rule: &Rule,
     group: &[&RunAnalysis],

@@ -126,6 +126,9 @@ pub fn table(rows: &[GateRow]) -> TextTable {
     if rows.iter().any(is_within_run) {
         text.legend("(w): the interval comes from a single run; another run may fall outside it");
     }
+    if rows.iter().any(|row| row.interval.is_some()) {
+        text.legend("for a relative limit, the interval is that of the ratio, multiplied by the reference");
+    }
     for row in rows {
         let subject = if row.label.is_none() { String::new() } else { format!(": {}", subject_in_full(row)) };
         if let Some(why) = &row.why {

@@ -57,7 +57,7 @@ pub fn table(rows: &[RecoveryRow], rule: &Rule) -> TextTable {
     text.legend("all: throughput, latency, watches and leases together; >: ongoing when the run ended");
     text.legend("shortfall: how many fewer operations completed than at the earlier rate; they need not have failed");
     if !is_by_run {
-        text.legend("over runs, times are means, shortfall is the median, and \"no write\" the maximum");
+        text.legend("over runs, times and the shortfall are means, and \"no write\" is the maximum");
     }
     if rows.iter().any(|row| row.repeats.fault.is_none()) {
         text.note("runs without a fault show only normal variation; their middle third is treated as the fault");

@@ -45,7 +45,8 @@ pub(super) struct Pooled {
     pub(super) doubt: Option<String>,
     /// Why the value or the limit is a lower bound, if it is one.
     pub(super) why_inexact: String,
-    /// For the throughput of runs that kept their rate: the factor by which it rises if their last responses count too.
+    /// For the throughput of runs that kept their rate: the factor by which it rises with the responses that a steady delay
+    /// moved past the end of the phase.
     pub(super) rate_factor: Option<f64>,
 }
 
@@ -104,7 +105,7 @@ impl Pooled {
             Some(factor) if !op.is_upper() => decide(op, tested.scaled(factor), self.limit),
             _ => as_measured,
         };
-        // The milder of the two counts.
+        // Use the milder verdict.
         let verdict = as_measured.min(with_last_responses);
         let why = match verdict {
             Verdict::Fail => self.describe_excess(op),
