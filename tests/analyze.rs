@@ -33,3 +33,4 @@ mod quantities;
 mod recovery;
 mod relay;
 mod settings;
+mod side_by_side;

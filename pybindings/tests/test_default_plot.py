@@ -250,6 +250,7 @@ def test_report_opens_with_leader_or_follower_and_the_overview(study, tmp_path):
             replace_run(run, one_client((slow_ms + repeat) * MS), label=label, **CLOSED_LOOP)
             edit(run, {"sweep": None, "spec.fault.target": target, "spec.fault.effect.delay_us": 1000 * delay_ms})
     page = laggard.open(tmp_path).report(tmp_path / "report.html").read_text("utf-8")
-    assert "The fault on the leader instead of a follower lowered throughput from 16/s to 4.8/s" in page.partition("<figure")[0]
+    opening = " ".join(re.sub("<[^>]*>", " ", page.partition("<figure")[0]).split())
+    assert "a follower the leader" in opening and "16/s 4.8/s *" in opening
     figure = re.search("<figure.*?</figure>", page, re.DOTALL)[0]
     assert "Performance by fault strength" in figure and "failed requests" not in figure

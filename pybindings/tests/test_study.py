@@ -103,8 +103,10 @@ def test_slowing_some_clients_is_not_worse_than_slowing_all_of_them_more(builder
     changes = {"spec.workload.pacing": pacing}
     builder.add(tmp_path, "some", sorted(builder.sweeps.glob("*_delay50_follower_clients_round-robin")), changes)
     builder.add(tmp_path, worst, builder.pick(worst, 3), changes)
-    summary = " ".join(laggard.open(tmp_path).verdict(by="sweep").notes)
-    assert "Clients on the slow member instead of round-robin clients raised median latency from 3.3 ms to 103 ms." in summary
+    cells = laggard.open(tmp_path).findings(by="sweep").to_pandas()
+    medians = cells[cells.quantity == "response_p50"]
+    assert medians.subject.tolist() == ["some", worst] and set(medians.answer) == {"established"}
+    assert medians.value.tolist() == pytest.approx([3.3, 103], rel=0.02)
 
 
 def test_compare_opens_with_effects_that_differ(analyze, builder, tmp_path):

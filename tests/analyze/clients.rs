@@ -125,18 +125,16 @@ fn gate_warns_about_a_fault_with_nothing_to_act_on() {
 fn experiments_without_a_fault_are_compared_with_each_other() {
     let place = Workplace::with_runs(CLIENTS, &["at_leader", "at_follower"]);
     let sweep = read_sweep(&place, &sweep_ids(&place)[0]);
-    let headline = sweep.summary(&[]).sections.remove(0).sentences;
-    assert!(
-        headline.starts_with("Clients on the leader instead of clients on a healthy follower raised throughput"),
-        "{headline}"
-    );
-    assert!(run(&mut place.analyze("verdict --by sweep --format csv")).expect_code(0).stderr.contains(&headline));
+    let cells = sweep.summary(&[]).sections.remove(0).cells;
+    let rates: Vec<_> = cells.iter().filter(|cell| cell.quantity == findings::Quantity::THROUGHPUT).collect();
+    assert_eq!(rates.iter().map(|cell| cell.label.as_str()).collect::<Vec<_>>(), ["at_follower", "at_leader"]);
+    assert!(rates[0].level.value < rates[1].level.value && rates[0].difference.as_str() == "established");
 
     run(&mut place.analyze("report --output report.html")).expect_code(0);
     let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();
-    assert!(
-        report.contains(&headline) && !report.contains("No harm was found in") && !report.contains("4 with a fault")
-    );
+    let opening = report.split("<figure").next().unwrap();
+    assert!(opening.contains("*: the variants differ"), "{opening}");
+    assert!(!report.contains("No harm was found in") && !report.contains("4 with a fault"));
     let compared = run(&mut place.analyze("compare at_leader at_follower")).expect_code(0).stdout;
     assert!(!compared.contains("during/before"), "{compared}");
 }
@@ -163,12 +161,15 @@ fn recorder_agrees_with_the_verdict_and_the_report() {
         let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();
         let mut cells = report.split(['<', '>']).map(|text| text.replace("&gt;", ">"));
         for section in read_sweep(&place, &id).summary(&[]).sections {
-            let numbers = section.table.columns.iter().position(|column| column.heading == "ops/s").unwrap();
-            for block in section.table.to_blocks(80, numbers + 1) {
+            let numbers = section.table.columns.iter().position(|column| column.heading == "ops/s");
+            for block in section.table.to_blocks(80, numbers.map_or(usize::MAX, |last| last + 1)) {
                 assert!(verdict.contains(&block.to_string()), "{block}\n{verdict}");
             }
             for cell in section.table.rows.iter().flat_map(|row| &row.cells).filter(|cell| !cell.is_empty()) {
-                assert!(cells.any(|text| text == *cell), "{cell} is missing from the report, or out of order");
+                assert!(
+                    cells.any(|text| text.trim() == cell.trim()),
+                    "{cell} is missing from the report, or out of order"
+                );
             }
             compared += section.table.rows.len();
         }

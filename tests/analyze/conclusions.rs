@@ -168,8 +168,8 @@ fn the_report_opens_with_the_answer() {
     let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
     let printed = run(&mut place.analyze("report")).expect_code(0);
     let page = std::fs::read_to_string(place.path().join(printed.stdout.trim())).expect("the page");
-    let order = ["<nav", "tcd 3.5.13 instead of 3.5.12 lowered lost leases", "<svg", "<table"]
-        .map(|part| page.find(part).expect(part));
+    let order =
+        ["<nav", "<table", "leases lost</", "*: the variants differ", "<svg"].map(|part| page.find(part).expect(part));
     assert!(order.is_sorted(), "{order:?}");
 }
 

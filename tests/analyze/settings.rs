@@ -26,23 +26,23 @@ fn wording() {
 #[test]
 fn summary_says_which_timeout_keeps_the_leader() {
     let summary = summary(&Workplace::with_runs(SETTINGS, &TIMEOUTS));
-    assert!(summary.contains("An election timeout of 2.5 s instead of 1 s lowered leader changes"), "{summary}");
-    assert!(summary.contains("0 of 3 runs") && !summary.contains("pause_mid"), "{summary}");
+    assert!(summary.contains("election timeout no fault 1 s 2.5 s") && !summary.contains("pause_mid"), "{summary}");
+    assert!(summary.contains("leader changes 3 in 3 runs 0 in 3 runs *"), "{summary}");
 }
 
 #[test]
 fn summary_gives_the_gain_and_the_cost_of_more_clients() {
     let summary = summary(&Workplace::with_runs(SETTINGS, &["healthy_concurrency1", "healthy_concurrency16"]));
-    assert!(summary.contains("16 clients instead of 1 raised throughput"), "{summary}");
-    assert!(summary.contains("but raised median latency"), "{summary}");
+    assert!(summary.contains("throughput 35/s 183/s *"), "{summary}");
+    assert!(summary.contains("median 23 ms 90 ms *"), "{summary}");
 }
 
 #[test]
 fn summary_names_the_price_of_pinning() {
     let printed = run(Workplace::new().analyze("verdict --by sweep --dir").arg(workspace().join(PINNED)));
     let summary = printed.expect_code(0).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(summary.contains("lowered throughput from 288/s to 71/s"), "{summary}");
-    assert!(summary.contains("the slowest member's clients kept only 9.9 %"), "{summary}");
+    assert!(summary.contains("throughput 352/s 288/s 71/s *"), "{summary}");
+    assert!(summary.contains("the slowest member's clients throughput 93/s 9.2/s"), "{summary}");
 }
 
 #[test]
@@ -50,10 +50,11 @@ fn disturbed_variant_is_marked_and_not_compared() {
     let place = Workplace::new();
     let analyze = |command| run(place.analyze(command).arg("--dir").arg(workspace().join(DISTURBED))).expect_code(0);
     let summary = analyze("verdict --by sweep").stdout;
-    assert!(summary.contains("disturbed the result with 2 members") && !summary.contains("raised"), "{summary}");
+    assert!(summary.contains("124/s   690/s  ?") && !summary.contains('*'), "{summary}");
     assert_eq!(summary.matches("other programs used").count(), 1, "{summary}");
-    let marked: Vec<_> = summary.lines().filter(|line| line.ends_with("  yes")).map(|line| &line[..2]).collect();
-    assert_eq!(marked, ["2 "], "{summary}");
+    // The word ends where the value of two members does.
+    let end = |text: &str| summary.lines().find_map(|line| Some(line.find(text)? + text.len()));
+    assert_eq!(end("  yes"), end("124/s"), "{summary}");
     analyze("plot --kind settings --metric p50 --output plot.svg");
     let svg = std::fs::read_to_string(place.path().join("plot.svg")).unwrap();
     let tree = roxmltree::Document::parse(&svg).unwrap();
@@ -69,8 +70,13 @@ fn summaries_are_short_and_end_with_their_tables() {
         bundles.iter().map(String::as_str).chain([SETTINGS, PINNED, DISTURBED, "docs/pictures/levels.tar.zst"])
     {
         let printed = run(Workplace::new().analyze("verdict --by sweep --dir").arg(workspace().join(bundle)));
-        // Lines that continue a sentence are indented by two spaces, and shared headings by more.
-        let text = printed.expect_code(0).stdout.replace("\n   ", "\n-  ").replace("\n  ", " ");
+        // Lines that continue a sentence are indented by two spaces. So are some rows, but they have a gap.
+        let printed = printed.expect_code(0).stdout;
+        let lines = printed.lines().map(|line| match line.strip_prefix("  ") {
+            Some(rest) if !rest.contains("  ") && !rest.starts_with(' ') => format!(" {rest}"),
+            _ => format!("\n{line}"),
+        });
+        let text: String = lines.collect();
         let is_row = |line: &&str| line.contains("  ");
         assert!(text.lines().filter(is_row).all(|row| row.chars().count() <= 80), "{text}");
         assert!(
@@ -147,9 +153,8 @@ fn sizes_are_in_order_and_a_value_that_was_added_later_is_not_ranked() {
     let labels = ["healthy_value-size256B", "healthy_value-size4KiB", "healthy_value-size64KiB"];
     let place = Workplace::with_runs(FORMAT_15, &labels);
     let summary = summary(&place);
-    let positions =
-        ["memory 256 B ", "MiB 4 KiB ", "MiB 64 KiB, added later "].map(|row| summary.find(row).expect(&summary));
-    assert!(positions.is_sorted() && summary.contains("added to the sweep later"), "{summary}");
+    assert!(summary.contains("value size 256 B 4 KiB 64 KiB"), "{summary}");
+    assert!(summary.contains("added later yes") && summary.contains("added to the sweep later"), "{summary}");
 
     let medians = place.table("verdict --findings").into_iter().filter(|row| row["quantity"] == "response_p50");
     let reasons: Vec<_> =

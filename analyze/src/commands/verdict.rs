@@ -3,11 +3,12 @@
 use analyze_measure::model::{Analysis, Needs, Pooling};
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::Selection;
-use analyze_read::{Messages, Result};
+use analyze_read::{Error, Messages, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_tables::conclusions::finding_rows::{self, FindingRow};
 use analyze_tables::conclusions::overview::{self, OverviewRow};
 use analyze_tables::conclusions::summary;
+use analyze_tables::conclusions::variant_rows;
 use analyze_tables::conclusions::verdict::{self, Verdict as VerdictRow};
 use analyze_tables::effects::repeats;
 use analyze_tables::text;
@@ -23,8 +24,9 @@ clients got: throughput and latency in a closed loop, or failures, the median an
 who was hurt, and what the rows show about the cause. With several faults, it gives the worst stretch of time. Each line \
 below it is one finding, compared with the value before the fault, or with the baselines if the fault lasts the whole \
 run. A sweep's experiments \
-without a fault are compared with each other. Several experiments end with a summary, which says where the harm begins; \
---by sweep prints only that, and exports the rows of its tables with the columns of --overview --wide.
+without a fault are compared with each other. Several experiments end with a summary, which says where the harm begins, and \
+sets variants side by side. --by sweep prints only that, and exports its experiments with the columns of --overview --wide. \
+With --findings too, it exports each value of the tables of variants.
 
 Latency or throughput counts as changed if it moved by more than x1.25 and beyond normal variation, with p < 0.01 \
 over the repeats. A large effect in every run also counts as a change. A value counts as unchanged only if its entire \
@@ -93,8 +95,8 @@ impl Query for Verdict {
         let needs = Needs::for_findings(self.rule.rule()?);
         let analysis = super::load_ratios(selection, &needs, messages)?;
         let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Repeats };
-        if self.by == VerdictBy::Sweep && !self.findings {
-            return Self::answer_summaries(&analysis);
+        if self.by == VerdictBy::Sweep {
+            return if self.findings { Self::answer_variants(&analysis) } else { Self::answer_summaries(&analysis) };
         }
         let verdicts = verdict::by_repeats(&analysis, pooling);
         if self.overview {
@@ -117,6 +119,18 @@ impl Query for Verdict {
 }
 
 impl Verdict {
+    fn answer_variants(analysis: &Analysis) -> Result<Answer> {
+        let summaries = summary::by_sweep(analysis);
+        let rows = variant_rows::rows(&summaries);
+        if rows.is_empty() {
+            return Err(Error::nothing(
+                "the summary has no table of variants, so there are no such findings\n\
+                 hint: for the findings of each experiment, leave out --by sweep",
+            ));
+        }
+        Ok(Answer::new(FindingRow::frame(&rows)?, text::verdict::summaries(&summaries)))
+    }
+
     /// A summary has rows for baselines and controls only if its sweep has nothing else.
     fn answer_summaries(analysis: &Analysis) -> Result<Answer> {
         let summaries = summary::by_sweep(analysis);

@@ -7,5 +7,6 @@ pub mod finding_rows;
 pub mod overview;
 pub mod summary;
 pub mod trends;
+pub mod variant_rows;
 pub mod variants;
 pub mod verdict;

@@ -347,6 +347,8 @@ class Tables:
     def findings(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """Whether the fault changed each measured quantity, such as p99, per ``"run"`` or ``"label"``; worst first.
 
+        ``"sweep"`` gives each value of the tables in which the summary of a sweep compares its variants.
+
         Args:
             hold_s, share: As in :meth:`recovery`.
 

@@ -33,11 +33,10 @@ pub(crate) mod measurement;
 pub(crate) mod onset;
 pub(crate) mod reference;
 pub(crate) mod relevance;
-pub(crate) mod rivals;
 pub(crate) mod shortfall;
+pub(crate) mod side_by_side;
 pub(crate) mod survival;
 pub(crate) mod targets;
-pub(crate) mod tradeoff;
 pub(crate) mod variants;
 
 pub use all_clear::is_all_clear;

@@ -5,6 +5,7 @@
 
 pub mod agreement;
 mod assessment;
+pub(crate) mod column;
 mod contrast;
 pub mod design;
 mod finding;

@@ -1,5 +1,6 @@
 //! The one way from a run folder to its observations, and from these to findings, for both programs.
 
+mod column;
 mod effects;
 mod references;
 mod run_summary;
@@ -21,7 +22,7 @@ pub use sweep::{RunVerdict, Sweep};
 
 use crate::claims::{RunContext, SetupLimit};
 use crate::compare::design::Elections;
-use crate::compare::overview::RunLevels;
+use crate::compare::overview::{OF_OTHER_CLIENTS, RunLevels};
 use crate::observe::app::AppSummary;
 use crate::observe::bootstrap::Bootstrap;
 use crate::observe::cluster::ClusterHistory;
@@ -349,7 +350,9 @@ impl Recording {
             .into_iter()
             .any(|phase| self.distortion.may_worsen_in(Quantity::THROUGHPUT, &phase_ns(&self.phases, phase)));
         levels.is_disturbed = self.distortion.is_disturbed();
-        levels.longest_gap = self.events.get(Quantity::LONGEST_GAP).cloned();
+        for quantity in OF_OTHER_CLIENTS.into_iter().chain([Quantity::LONGEST_GAP]) {
+            levels.events.try_set(quantity, self.events.get(quantity).cloned(), "the run does not have it");
+        }
         levels.slow_members = slow_members(&self.manifest, &self.faults);
         levels.slow_member = self.groups.slow_member();
         levels

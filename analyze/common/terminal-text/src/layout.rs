@@ -22,7 +22,7 @@ impl TextTable {
     }
 
     /// Divides a table that is wider than `chars_max` into several, each with the leading columns of text. The first has at
-    /// most `first_columns`, no shared heading is divided, and the last has the sentences below the table.
+    /// most `first_columns`, no shared heading is divided if it fits, and the last has the sentences below the table.
     pub fn to_blocks(&self, chars_max: usize, first_columns: usize) -> Vec<Self> {
         let fits = |table: &Self| span_chars(&Layout::new(table, Width::FILE).slots) <= chars_max;
         if fits(self) {
@@ -30,10 +30,11 @@ impl TextTable {
         }
         let count = self.columns.len();
         let mut ends: Vec<_> = (self.count_names() + 1..=count).collect();
-        ends.retain(|&end| {
-            let above = &self.columns[end - 1].above;
-            above.is_empty() || self.columns.get(end).is_none_or(|next| next.above != *above)
-        });
+        for (span, above) in self.spans() {
+            if !above.is_empty() && fits(&self.select(span.clone())) {
+                ends.retain(|&end| end <= span.start || end >= span.end);
+            }
+        }
         let mut blocks = Vec::new();
         let mut start = self.count_names();
         for pair in ends.windows(2) {
@@ -266,6 +267,7 @@ mod tests {
         assert_eq!(headings(30), [["label", "before", "during", "failed"]]);
         // Columns under one heading stay together.
         assert_eq!(headings(29), [vec!["label", "before", "during"], vec!["label", "failed"]]);
+        assert_eq!(headings(20), [["label", "before"], ["label", "during"], ["label", "failed"]]);
         assert_eq!(latencies().to_blocks(29, 2)[1].rows[1].cells, ["loss30", "57 %"]);
     }
 

@@ -11,7 +11,7 @@ use analyze_measure::per_run::latency::LatencyRow;
 use analyze_measure::per_run::split::SplitSeries;
 use analyze_measure::per_run::throughput::ThroughputRow;
 use analyze_read::Result;
-use findings::Level;
+use findings::{Level, Quantity};
 use plotters::style::RGBColor;
 
 use self::experiment::Experiment;
@@ -52,6 +52,8 @@ pub struct Series {
     pub failed_share: Option<Arc<Level>>,
     /// Its throughput, at a fixed rate.
     pub achieved_rate: Option<Arc<Level>>,
+    /// What happened to their leases, lock and watches, if that was harm. No line shows it.
+    pub other_harms: Arc<[(Quantity, Level)]>,
     /// Whether other programs loaded the machine.
     pub is_disturbed: bool,
 }

@@ -2,6 +2,8 @@
 
 mod panel;
 
+use std::collections::BTreeSet;
+
 use analyze_read::Result;
 use analyze_tables::conclusions::trends::{Point, STRENGTH_METRICS, Trend};
 use analyze_tables::effects::levels::interval_over_repeats;
@@ -57,9 +59,11 @@ pub fn draw_by_setting(trend: &Trend, chosen: &[Quantity], figure: &Figure) -> R
     if points(trends).filter_map(|point| level(point, Quantity::LONGEST_GAP)).any(|gap| gap.range().1 > OUTAGE_MS_MIN) {
         usual.push(Quantity::LONGEST_GAP);
     }
+    let harms = points(trends).flat_map(|point| point.experiment.harms_to_other_clients());
+    usual.extend(BTreeSet::from_iter(harms.map(|(quantity, _)| quantity)));
     let quantities = if chosen.is_empty() { &usual } else { chosen };
     let notes = join_notes([
-        Some("Geometric means over repeats."),
+        Some("Times and throughput are geometric means over repeats."),
         quantities
             .contains(&Quantity::CPU)
             .then_some("CPU use is the sum over all members, and peak memory the largest member's."),

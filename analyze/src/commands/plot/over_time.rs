@@ -154,12 +154,14 @@ pub(in crate::commands) fn read_series(
     let levels: Vec<_> = overview::experiments(analysis)
         .into_iter()
         .map(|(experiment, first)| {
-            let quantities = [Quantity::P99, Quantity::FAILED, Quantity::ACHIEVED_RATE];
-            (first, quantities.map(|quantity| experiment.level(Phase::During, quantity).map(Arc::new)))
+            let [p99, failed_share, achieved_rate] = [Quantity::P99, Quantity::FAILED, Quantity::ACHIEVED_RATE]
+                .map(|quantity| experiment.level(Phase::During, quantity).map(Arc::new));
+            let other_harms = experiment.harms_to_other_clients().collect();
+            (first, Levels { p99, failed_share, achieved_rate, other_harms })
         })
         .collect();
     Ok(PlottedRun::all_with_baselines(analysis, |run| {
-        let [p99, failed_share, achieved_rate] = find_levels(&levels, run);
+        let Levels { p99, failed_share, achieved_rate, other_harms } = find_levels(&levels, run);
         Series {
             latency: run.results.latency_line.to_vec(),
             split: splits.get(run.name()).cloned(),
@@ -168,13 +170,20 @@ pub(in crate::commands) fn read_series(
             p99,
             failed_share,
             achieved_rate,
+            other_harms,
             is_disturbed: run.listed.manifest.interference.as_ref().is_some_and(Interference::is_disturbed),
         }
     }))
 }
 
 /// Repeats share them, because each has an observation for every repeat.
-type Levels = [Option<Arc<Level>>; 3];
+#[derive(Clone, Default)]
+struct Levels {
+    p99: Option<Arc<Level>>,
+    failed_share: Option<Arc<Level>>,
+    achieved_rate: Option<Arc<Level>>,
+    other_harms: Arc<[(Quantity, Level)]>,
+}
 
 /// Returns the overview's values in the row of this run, given the first run of each row.
 fn find_levels(rows: &[(&RunAnalysis, Levels)], run: &RunAnalysis) -> Levels {

@@ -15,10 +15,13 @@ table_row! {
             "id of the sweep that the runs belong to; null if not part of a sweep, and in `analyze compare`";
         rank: u64, "number",
             "position among the findings for the same run, label or variant, starting at 1 for the most harmful";
-        quantity: String, "text", "the measured quantity, such as leases_lost or response_p99";
+        quantity: String, "text",
+            "the measured quantity, such as leases_lost or response_p99; with --by sweep also that of some requests, \
+             such as slow_member_put_response_p50";
         answer: &'static str, "text",
             "how the measured quantity changed: \"worse\", \"better\", \"unchanged\" or \"cannot tell\"; for \
-             throughput at a fixed rate also \"kept up\" or \"fell short\"";
+             throughput at a fixed rate also \"kept up\" or \"fell short\". With --by sweep, whether any two variants \
+             differ in it: \"established\", \"may be chance\" or \"not found\"";
         certainty: Option<&'static str>, "text",
             "evidence for the finding: \"observed\" (counted or timed), \"between-run\" (confidence interval over \
              repeats), \"within-run\" (interval from one run), \"every run\" (a large change in each run) or \

@@ -1,5 +1,7 @@
 //! Prints the values of two sides next to each other, with the change between them.
 
+use std::collections::BTreeSet;
+
 use crate::conclusions::compare::{Conclusion, LabelFindings};
 use analyze_read::numbers::counted;
 use findings::text::numbers::{self, factor};
@@ -34,6 +36,9 @@ pub fn table(conclusion: &Conclusion) -> TextTable {
     text.legend(&format!("values during any fault; the change and the answer are for {b} against {a}{runs}"));
     if rows.iter().flat_map(|(_, finding)| [&finding.level, &finding.reference]).flatten().any(Level::is_lower_bound) {
         text.legend("> marks a lower bound");
+    }
+    for quantity in BTreeSet::from_iter(rows.iter().map(|(_, finding)| finding.quantity)) {
+        text.legends.extend(quantity.gloss().map(|gloss| format!("{}: {gloss}", quantity.title())));
     }
     answers::explain(&mut text, &rows.iter().map(|(_, finding)| *finding).collect::<Vec<_>>());
     text

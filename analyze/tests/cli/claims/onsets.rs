@@ -64,14 +64,16 @@ fn latency_rises_from_the_planted_level() {
     for threshold_ms in [20, 30, 40] {
         let causes = LEVELS_MS.map(|level_ms| if level_ms < threshold_ms { HARMLESS } else { SLOW });
         let summary = summarize(&causes, false);
-        assert!(summary.contains(&format!("from {threshold_ms} ms, latency rose. no put failed.")), "{summary}");
+        assert!(summary.contains(&format!("from {threshold_ms} ms, latency rose; at ")), "{summary}");
+        assert!(summary.contains(" ms. no put failed."), "{summary}");
     }
 }
 
 #[test]
 fn the_first_and_the_most_serious_harm_have_their_beginning() {
     let summary = summarize(&[HARMLESS, SLOW, OVERLOADED, FAILING, FAILING], false);
-    assert!(summary.contains("from 20 ms, latency rose. from 40 ms, puts failed. delay median"), "{summary}");
+    assert!(summary.contains("from 20 ms, latency rose. from 40 ms, puts failed; at "), "{summary}");
+    assert!(summary.contains(" % of puts failed. delay median"), "{summary}");
     assert!(!summary.contains("no put failed"), "{summary}");
 }
 
@@ -100,7 +102,7 @@ fn harm_at_the_mildest_level_has_no_known_beginning() {
 #[test]
 fn harm_that_stops_is_not_said_to_continue() {
     let summary = summarize(&[HARMLESS, SLOW, HARMLESS, SLOW], false);
-    assert!(summary.contains("at 20 ms and 40 ms, latency rose, but that was not found at 30 ms"), "{summary}");
+    assert!(summary.contains("at 20 ms and 40 ms, latency rose (with a gap at 30 ms)"), "{summary}");
 }
 
 #[test]
@@ -115,10 +117,8 @@ fn the_worse_target_is_named_at_a_fixed_rate() {
     plant_curve(results.path(), "leader", &[SLOW, SLOW], false);
     plant_curve(results.path(), "follower", &[Cause::DelayAtFollower(40); 2], false);
     let summary = summary(results.path());
-    assert!(
-        summary.contains("the fault on the leader instead of a follower raised median latency from 22 ms to 220 ms"),
-        "{summary}"
-    );
+    assert!(summary.contains("fault on no fault a follower the leader"), "{summary}");
+    assert!(summary.contains("all puts median 20 ms 22 ms 220 ms *"), "{summary}");
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn clients_on_a_follower_are_not_on_the_slow_leader() {
         manifest.write(&folder.manifest_json()).unwrap();
     }
     let summary = summary(results.path());
-    assert!(summary.contains("clients on the leader instead of clients on a follower lowered"), "{summary}");
+    assert!(summary.contains("clients no fault on a follower on the leader"), "{summary}");
 }
 
 #[test]
@@ -145,7 +145,10 @@ fn failures_of_both_variants_are_named() {
         plant_level(results.path(), label, 10, Case { deadline_ms, ..Case::plain(1, Cause::Drops(share)) });
     }
     let summary = summary(results.path());
-    assert!(summary.contains("requests failed with both."), "{summary}");
+    assert!(summary.contains("failed requests"), "{summary}");
+    let cells = super::json(results.path(), &["verdict", "--by", "sweep", "--findings"]);
+    let failures = cells.iter().filter(|cell| cell["quantity"] == "not_ok_share" && cell["value"].as_f64() > Some(0.2));
+    assert_eq!(failures.count(), 2, "{summary}");
 }
 
 #[test]
@@ -158,8 +161,8 @@ fn targets_are_compared_within_each_setup() {
         }
     }
     let summary = summary(results.path());
-    let expected = "with a deadline of 20 s, the fault on the leader instead of a follower raised median latency from 22 ms to 920 ms";
-    assert!(summary.contains(expected) && summary.contains("leader_short the leader 5 s 220 ms"), "{summary}");
+    assert!(summary.contains("the fault on a follower the fault on the leader"), "{summary}");
+    assert!(summary.contains("22 ms 22 ms 220 ms 920 ms *"), "{summary}");
 }
 
 #[test]

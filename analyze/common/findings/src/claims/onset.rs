@@ -11,8 +11,8 @@ use crate::compare::variants::random_kind;
 use crate::compare::{Finding, Level};
 use crate::observe::{Measure, Period, Quantity, Subject};
 
-/// A kind of harm whose beginning is named. The most serious is last.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// A kind of harm whose beginning is named.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Symptom {
     Latency,
     Throughput,
@@ -47,6 +47,20 @@ impl Symptom {
             _ if finding.level.as_ref().is_some_and(Level::has_failed_early) => None,
             _ if quantity.quantile().is_some() && !quantity.is_repeated_after_fault() => Some(Self::Latency),
             _ => None,
+        }
+    }
+
+    /// Returns a size by which harms of different kinds are ranked: about the share of the service that was lost. A failed
+    /// request counts twice, because it is missing from the throughput too. Slow requests were served, so they rank last.
+    fn size(self, harm: &Finding) -> f64 {
+        const ELECTION: f64 = 0.5;
+        const PER_MS: f64 = 1e-12;
+        let value = harm.level.as_ref().map_or(0.0, |level| level.value);
+        match self {
+            Self::Latency => PER_MS * value,
+            Self::Throughput | Self::MemberThroughput => harm.ratio.map_or(0.0, |kept| 1.0 - kept.value),
+            Self::Failures | Self::LateFailures => 2.0 * value,
+            Self::LeaderChange => ELECTION,
         }
     }
 
@@ -128,7 +142,23 @@ pub(crate) struct Onset<'a> {
     pub(crate) harms: Vec<&'a Finding>,
 }
 
+/// Where a symptom was worst.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Largest {
+    /// Among the harmed steps.
+    pub(crate) position: usize,
+    /// See [`Symptom::size`].
+    pub(crate) size: f64,
+}
+
 impl<'a> Onset<'a> {
+    /// Of equal harms, it takes the earliest.
+    pub(crate) fn largest(&self) -> Largest {
+        let sizes =
+            self.harms.iter().enumerate().map(|(position, harm)| Largest { position, size: self.symptom.size(harm) });
+        sizes.rev().max_by(|a, b| a.size.total_cmp(&b.size)).expect("an onset has a harm")
+    }
+
     fn new(symptom: Symptom, series: &Series<'a>) -> Self {
         let mut onset = Self { symptom, extent: Extent::default(), harms: Vec::new() };
         for (index, step) in series.steps.iter().enumerate().filter(|(_, step)| !step.parts.is_empty()) {

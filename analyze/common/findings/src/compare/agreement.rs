@@ -60,11 +60,7 @@ pub struct Effect {
 
 impl Effect {
     fn contrast(&self, is_relative: bool, scale: Scale) -> Option<Contrast> {
-        if is_relative {
-            self.finding.contrast(scale)
-        } else {
-            self.finding.level.as_ref()?.contrast(None, false, scale)
-        }
+        if is_relative { self.finding.contrast(scale) } else { self.finding.level.as_ref()?.pooled(scale) }
     }
 
     fn value(&self, is_relative: bool) -> Option<f64> {

@@ -260,7 +260,7 @@ impl Finding {
     /// Returns the mean difference from the reference on a scale; `None` without an exact reference.
     pub fn contrast(&self, scale: contrast::Scale) -> Option<Contrast> {
         let reference = self.reference.as_ref().filter(|reference| !reference.is_lower_bound())?;
-        self.level.as_ref()?.contrast(Some(reference), self.is_paired, scale)
+        self.level.as_ref()?.contrast(reference, self.is_paired, scale)
     }
 
     /// Whether the level, and so the ratio, may be higher.
@@ -280,10 +280,12 @@ impl Finding {
 
     /// Whether the runs cannot tell, but their values are far worse than the reference.
     pub fn is_suspect(&self) -> bool {
+        self.quantity.is_harm() && self.looks_worse()
+    }
+
+    /// As [`Self::is_suspect`], also for a quantity that is no harm in itself.
+    pub(crate) fn looks_worse(&self) -> bool {
         let Answer::CannotTell { doubt, .. } = self.answer else { return false };
-        if !self.quantity.is_harm() {
-            return false;
-        }
         let (Some(level), Some(reference)) = (&self.level, &self.reference) else {
             return self.has_sign_of_harm && doubt.is_bad_evidence();
         };

@@ -15,7 +15,7 @@ pub struct Level {
     pub interval: Option<(f64, f64)>,
     /// The evidence: one observation for each run that measured the quantity.
     pub observations: Vec<Observation>,
-    /// All repeats, including those without an observation.
+    /// The number of repeats. [`Self::new`] knows only those with an observation; a finding adds the others.
     pub(crate) repeats: usize,
 }
 
@@ -48,26 +48,20 @@ impl Level {
         Self::new(quantity, runs.into_iter().filter_map(observe).collect())
     }
 
-    /// Compares the runs with those of a reference, or else pools them. The intervals within different runs say nothing
-    /// about how much runs differ, so only paired runs keep theirs.
-    pub(super) fn contrast(
-        &self,
-        reference: Option<&Self>,
-        is_paired: bool,
-        scale: contrast::Scale,
-    ) -> Option<Contrast> {
-        let against = match reference.map(Self::bounded_values) {
-            None => Against::Nothing,
-            Some(values) if is_paired => Against::Paired(&values.into_iter().map(|run| vec![run]).collect::<Vec<_>>()),
-            Some(values) => Against::Shared(&[values]),
-        };
-        let contrast = Contrast::new(&self.bounded_values(), against, scale)?;
-        Some(if is_paired { contrast } else { Contrast { within: None, ..contrast } })
+    /// Compares the runs with those of a reference: each with its own if they are paired, or else all with all.
+    pub(super) fn contrast(&self, reference: &Self, is_paired: bool, scale: contrast::Scale) -> Option<Contrast> {
+        let values = self.bounded_values();
+        if is_paired {
+            let references_of_each_run: Vec<_> = reference.bounded_values().into_iter().map(|run| vec![run]).collect();
+            return Contrast::new(&values, Against::Paired(&references_of_each_run), scale);
+        }
+        let only_group_of_references = [reference.bounded_values()];
+        Contrast::new(&values, Against::Shared(&only_group_of_references), scale).map(between_runs)
     }
 
     /// Returns the mean of the runs on a scale, with their variation.
     pub(super) fn pooled(&self, scale: contrast::Scale) -> Option<Contrast> {
-        self.contrast(None, false, scale)
+        Contrast::new(&self.bounded_values(), Against::Nothing, scale).map(between_runs)
     }
 
     fn bounded_values(&self) -> Vec<Bounded> {
@@ -105,7 +99,8 @@ impl Level {
         self.observations.len()
     }
 
-    /// Returns the events of all runs together, for counts and shares.
+    /// Returns the events of all runs together, for counts and shares. The `count` of a share is its denominator, and
+    /// that of a count is 0.
     pub fn events(&self) -> u64 {
         self.observations.iter().map(|run| (run.value * run.count.max(1) as f64).round() as u64).sum()
     }
@@ -160,6 +155,12 @@ impl Level {
         let first = members.next()?;
         first.filter(|_| members.all(|member| member == first))
     }
+}
+
+/// Drops the interval within a single run. It says nothing about how much different runs differ, so it is valid only if a
+/// run is compared with itself.
+fn between_runs(contrast: Contrast) -> Contrast {
+    Contrast { within: None, ..contrast }
 }
 
 /// Pools plain numbers as the values of `quantity` are pooled; `None` without any.

@@ -41,7 +41,7 @@ impl Finding {
         if !self.quantity.is_ratio() && level.runs() > 1 {
             return None;
         }
-        let log_ratio = level.contrast(Some(reference), self.is_paired, Scale::Logarithm)?;
+        let log_ratio = level.contrast(reference, self.is_paired, Scale::Logarithm)?;
         let (low, high) = log_ratio.interval()?;
         let interval = (low.exp() * reference.value, high.exp() * reference.value);
         Some((interval, IntervalKind::from_contrast(&log_ratio)?))

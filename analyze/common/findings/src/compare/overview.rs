@@ -9,10 +9,14 @@ use crate::compare::Level;
 use crate::compare::design::Factors;
 use crate::observe::groups::SlowMember;
 use crate::observe::resources::Resources;
-use crate::observe::{Observation, Observations, PhaseLevels, Quantity};
+use crate::observe::{OUTAGE_MS_MIN, Observation, Observations, PhaseLevels, Quantity, Unit};
 
 /// The phases that the tables show.
 pub const PHASES: [Phase; 3] = [Phase::Before, Phase::During, Phase::After];
+
+/// What can happen to leases, the lock and watches, and is hidden in the totals of requests.
+pub(crate) const OF_OTHER_CLIENTS: [Quantity; 4] =
+    [Quantity::LEASES_LOST, Quantity::LOCK_LOST, Quantity::WATCH_MISSED, Quantity::WATCH_LATE];
 
 /// What the tables need of a run.
 #[derive(Debug, Clone)]
@@ -27,7 +31,8 @@ pub struct RunLevels {
     /// See [`crate::members::slow_members`].
     pub(crate) slow_members: Vec<usize>,
     pub(crate) slow_member: Option<SlowMember>,
-    pub(crate) longest_gap: Option<Observation>,
+    /// Its longest gap, and [`OF_OTHER_CLIENTS`]. They count as [`Phase::During`].
+    pub(crate) events: Observations,
 }
 
 impl RunLevels {
@@ -49,7 +54,7 @@ impl RunLevels {
             is_disturbed: false,
             slow_members: Vec::new(),
             slow_member: None,
-            longest_gap: None,
+            events: Observations::default(),
         }
     }
 
@@ -65,9 +70,8 @@ impl RunLevels {
             Quantity::CPU_PER_REQUEST => {
                 self.resources.cpu_us_per_request(observations.get(Quantity::THROUGHPUT)?.value).map(Observation::new)
             }
-            Quantity::LONGEST_GAP => self.longest_gap.clone().filter(|_| phase == Phase::During),
             Quantity::PEAK_MEMORY => self.resources.memory_peak_mib.map(Observation::new),
-            _ => observations.get(quantity).cloned(),
+            _ => observations.get(quantity).or(self.events.get(quantity).filter(|_| phase == Phase::During)).cloned(),
         }
     }
 }
@@ -109,6 +113,15 @@ impl Experiment {
             self.runs.iter().filter_map(|run| run.observe(phase, quantity)).collect()
         };
         Level::new(quantity, observations)
+    }
+
+    /// Returns what happened to its leases, lock and watches, if that was harm in any run.
+    pub fn harms_to_other_clients(&self) -> impl Iterator<Item = (Quantity, Level)> {
+        OF_OTHER_CLIENTS.into_iter().filter_map(|quantity| {
+            let level = self.level(Phase::During, quantity)?;
+            let negligible = if quantity.unit() == Unit::Ms { OUTAGE_MS_MIN } else { 0.0 };
+            (level.range().1 > negligible).then_some((quantity, level))
+        })
     }
 
     /// Pools a quantity of the requests through the member with the fault, if others went through healthy members.

@@ -43,6 +43,10 @@ impl References {
         Self { observations: pooled.collect(), is_paired: true }
     }
 
+    pub(crate) fn into_observations(self) -> Vec<Observations> {
+        self.observations
+    }
+
     /// Borrows the observations.
     pub fn as_reference(&self) -> Reference<'_> {
         if self.is_paired { Reference::Paired(&self.observations) } else { Reference::Independent(&self.observations) }

@@ -403,7 +403,7 @@ impl Sides {
 
     fn contrast(&self, scale: contrast::Scale) -> Option<Contrast> {
         let (level, reference) = self.both().ok()?;
-        level.contrast(Some(reference), self.is_paired, scale)
+        level.contrast(reference, self.is_paired, scale)
     }
 
     /// Returns why the measured ratio could be an artefact. A value that is too low hides a rise, and one that is too

@@ -4,12 +4,13 @@ use std::cmp::Ordering;
 
 use run_folder::Manifest;
 use run_folder::manifest::Role;
-use run_folder::spec::{Effect, FaultSpec, SeverityScale};
+use run_folder::spec::{Effect, FaultSpec, Pacing, SeverityScale};
 
+use super::column::Column;
 use super::design::{Choice, Factors, Setting, choice_order, family, find_choices, group, group_curves};
 use super::overview::Experiment;
 use super::{Finding, Harm};
-use crate::observe::{Observations, Quantity};
+use crate::observe::Quantity;
 
 /// The repeats of an experiment, and what they show.
 #[derive(Debug, Clone)]
@@ -24,8 +25,8 @@ pub struct JudgedExperiment<'a> {
     pub kind: &'a str,
     /// One for each run.
     pub manifests: Vec<&'a Manifest>,
-    /// One for each run, for comparisons with another variant.
-    pub observations: Vec<Observations>,
+    /// For comparisons with another variant.
+    pub column: Column,
     /// How long the first fault lasted in the slowest run, if it is a maintenance task.
     pub task_ms: Option<f64>,
 }
@@ -116,7 +117,7 @@ impl<'a> Series<'a> {
         shown.retain(|judged| !all.iter().flat_map(Self::parts).any(|part| std::ptr::eq(part, *judged)));
         for alike in group(shown, |a, b| a.factors().fault == b.factors().fault && starts(a).eq(starts(b))) {
             let steps = to_steps(alike, false);
-            if choose_settings(&steps).is_some() {
+            if choose_settings(&steps).is_some_and(|choices| !crosses_lengths(&choices[0])) {
                 all.push(Self::from_variants(steps, absent));
             } else {
                 let variants = group(steps, |a, b| have_same_faults(a.factors(), b.factors()));
@@ -143,12 +144,12 @@ impl<'a> Series<'a> {
         Self::new(steps.into_iter().map(|step| Step { strength: None, ..step }).collect(), absent)
     }
 
-    fn kind_of_faults(&self) -> Vec<(Effect, u64, Option<u64>)> {
+    pub(crate) fn kind_of_faults(&self) -> Vec<(Effect, u64, Option<u64>)> {
         self.first().factors().condition.without_strength().faults.iter().map(timed_effect).collect()
     }
 
     /// Returns the curves of one fault with the settings that tell them apart. Returns none if there are more curves than
-    /// strengths, because a table for each strength then says more.
+    /// strengths, because a table for each strength then says more. Placements stay curves: they share one table.
     fn keep_as_curves(mut curves: Vec<Self>) -> Vec<Self> {
         // Outside of sweeps, the user has named each curve.
         if curves[0].first().factors().sweep.is_none() {
@@ -157,11 +158,16 @@ impl<'a> Series<'a> {
         let conditions: Vec<_> =
             curves.iter().map(|curve| curve.first().factors().condition.without_strength()).collect();
         let Some(choices) = find_choices(&conditions.iter().collect::<Vec<_>>()) else { return curves };
-        if curves.iter().all(|curve| !curve.is_incomplete && curve.steps.len() < curves.len()) {
-            return Vec::new();
-        }
         curves.iter_mut().zip(choices).for_each(|(curve, choices)| curve.shared = choices.concat());
-        curves
+        let are_short = curves.iter().all(|curve| !curve.is_incomplete && curve.steps.len() < curves.len());
+        if are_short && !curves.iter().all(Self::is_placement) { Vec::new() } else { curves }
+    }
+
+    /// Whether it is the curve of a closed loop, and differs from related ones only in where the fault and the clients are.
+    pub(crate) fn is_placement(&self) -> bool {
+        self.first().experiment.workload().pacing == Pacing::Closed
+            && !self.shared.is_empty()
+            && self.shared.iter().all(|setting| setting.is_place() || setting.is_attachment())
     }
 
     /// Whether its steps are compared with each other.
@@ -204,12 +210,36 @@ impl<'a> Series<'a> {
     }
 }
 
+/// Returns the variants that are in different series, for each level of a fault from the mildest to the strongest. The
+/// levels that have the same series are together.
+pub(crate) fn levels_across<'a>(all: &[&Series<'a>], absent: &[AbsentRun]) -> Vec<Vec<Series<'a>>> {
+    let steps = all.iter().enumerate().flat_map(|(index, series)| series.steps.iter().map(move |step| (index, step)));
+    let recorded = steps.filter(|(_, step)| step.parts.first().is_some_and(|part| part.is_experiment()));
+    let mut alike = group(recorded, |(_, a), (_, b)| have_same_faults(a.factors(), b.factors()));
+    alike.retain(|steps| steps.iter().any(|(series, _)| *series != steps[0].0));
+    let related = group(alike, |a, b| a.iter().map(|(series, _)| series).eq(b.iter().map(|(series, _)| series)));
+    let levels = related.into_iter().map(|mut levels| {
+        levels.sort_by(|a, b| {
+            let [own, other] = [a, b].map(|steps| steps[0].1.factors());
+            strength_order(own, own.value, other.value)
+        });
+        let steps = levels.into_iter().map(|steps| steps.into_iter().map(|(_, step)| step.clone()).collect());
+        steps.map(|steps| Series::from_variants(steps, absent)).collect()
+    });
+    levels.collect()
+}
+
 /// The settings of an imported run are only partly known.
 fn choose_settings(steps: &[Step<'_>]) -> Option<Vec<Vec<Choice>>> {
     if steps.iter().any(|step| step.factors().is_imported) {
         return None;
     }
     find_choices(&steps.iter().map(|step| &*step.factors().condition).collect::<Vec<_>>())
+}
+
+/// Whether the fault's length varies as well as another setting. Each length is then a level of the fault.
+fn crosses_lengths(choices: &[Choice]) -> bool {
+    choices.len() > 1 && choices.iter().any(|choice| choice.iter().all(Setting::is_fault_length))
 }
 
 fn to_steps<'a>(experiments: Vec<&'a JudgedExperiment<'a>>, is_curve: bool) -> Vec<Step<'a>> {

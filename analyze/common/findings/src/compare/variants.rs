@@ -81,7 +81,7 @@ impl Variant {
         let by_stretch = stretches::compare(&self.runs, &other.runs, tests, margin);
         let mut findings = stretches::apply(compare(&self.runs, &other.runs, tests, margin), &by_stretch);
         let is_random = chance_factor(&self.faults, &other.faults).is_some();
-        if !is_random && !self.has_election() && !other.has_election() {
+        if !is_random && !self.may_fail_by_chance() && !other.may_fail_by_chance() {
             findings.iter_mut().for_each(state_plain_difference);
         }
         if self.is_incomplete || other.is_incomplete {
@@ -138,6 +138,13 @@ impl Variant {
             variant.runs.retain(|run| !is_disturbed(run));
         }
         variant
+    }
+
+    /// Whether the failures and outages of its few runs may be chance. An election takes a random time. And when a member
+    /// wakes from a pause, the requests that waited for it are lost in some runs and answered in others.
+    fn may_fail_by_chance(&self) -> bool {
+        let has_pause = self.faults.iter().any(|fault| fault.effect == Effect::Pause);
+        self.has_election() || (has_pause && self.runs.len() == 1)
     }
 
     fn has_election(&self) -> bool {

@@ -397,19 +397,32 @@ measures! {
         period: Period::During,
         gloss: Some("failed, or answered only after the fault"),
         includes: Some(Measure::Failed),
-        ..Entry::new("unanswered_share", "unanswered", Unit::Share, SHARE, Rank::Evidence)
+        ..Entry::new("unanswered_share", "unanswered in the fault", Unit::Share, SHARE, Rank::Evidence)
+    };
+
+    /// Share of the gets that returned an older revision than one that was already known. Only tables of variants have it.
+    StaleShare / STALE_SHARE = Entry {
+        subject: Subject::Requests,
+        ..Entry::new("stale_read_share", "reads that were stale", Unit::Share, SHARE, Rank::Evidence)
+    };
+
+    /// How long a maintenance task took. Only tables of variants have it.
+    TaskLength / TASK_LENGTH = Entry {
+        gloss: Some("the rows of requests cover that time"),
+        pool: Pool::Worst,
+        ..Entry::new("task_ms", "length of the task", Unit::Ms, OUTAGE, Rank::Evidence)
     };
 
     /// Data that the members sent to each other per second. It is only compared between variants.
     Traffic / TRAFFIC = Entry {
         noun: "traffic between the members",
-        ..Entry::new("traffic", "traffic", Unit::KibPerS, CENTRAL, Rank::Evidence)
+        ..Entry::new("traffic", "peer traffic", Unit::KibPerS, CENTRAL, Rank::Evidence)
     };
 
     /// Data that the members sent to each other for each acknowledged request, in closed loops.
     TrafficPerRequest / TRAFFIC_PER_REQUEST = Entry {
         noun: "traffic between the members per request",
-        ..Entry::new("traffic_per_request", "traffic per request", Unit::Kib, CENTRAL, Rank::Evidence)
+        ..Entry::new("traffic_per_request", "peer traffic per request", Unit::Kib, CENTRAL, Rank::Evidence)
     };
 
     /// The application's alert rules that fired.

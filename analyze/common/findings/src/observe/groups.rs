@@ -1,10 +1,12 @@
 //! Summarises a run's requests by member and kind, because a total can hide that some of them were hurt.
 
+use std::collections::BTreeMap;
+
 use run_folder::operation::{Kind, Outcome, Timing};
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::Attachment;
 use run_folder::{FaultEvent, Manifest};
-use stats::sorted::{Sorted, Values};
+use stats::sorted::{Ranked, Sorted, Values};
 
 use crate::observe::members::{Member, are_endpoints_known};
 use crate::observe::pinned::{PinnedCounter, PinnedThroughput};
@@ -47,6 +49,14 @@ impl Group {
     }
 }
 
+/// The requests of one kind, which variants can be compared in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Part {
+    pub(crate) kind: Kind,
+    /// Whether it has only those that were sent to a slow member.
+    pub(crate) is_through_slow_member: bool,
+}
+
 /// The requests that went through a member while it had a fault.
 #[derive(Debug, Clone)]
 pub(crate) struct SlowMember {
@@ -69,6 +79,7 @@ pub struct RunGroups {
     pub(crate) groups: Vec<Group>,
     pub(crate) has_fault: bool,
     pub(crate) watchers: Option<Box<RunGroups>>,
+    parts: BTreeMap<Part, [PhaseLevels; PHASES.len()]>,
     pinned_before: Vec<PinnedThroughput>,
     pinned_during: Vec<PinnedThroughput>,
 }
@@ -91,6 +102,12 @@ impl RunGroups {
 
     pub(crate) fn get(&self, member: Option<usize>, kind: Kind) -> Option<&Group> {
         self.groups.iter().find(|group| group.member == member && group.kind == kind)
+    }
+
+    /// Returns the levels of each part in a phase.
+    pub(crate) fn parts(&self, phase: Phase) -> impl Iterator<Item = (Part, &PhaseLevels)> {
+        let index = PHASES.iter().position(|kept| *kept == phase);
+        self.parts.iter().filter_map(move |(part, levels)| Some((*part, &levels[index?])))
     }
 
     /// Returns the slowest group at a member with a fault, if requests of its kind also went to a healthy member.
@@ -125,9 +142,30 @@ impl Times {
     }
 
     pub(super) fn summarise(self, deadline_ms: f64) -> PhaseLevels {
+        self.sort().summarise(deadline_ms)
+    }
+
+    fn sort(self) -> SortedTimes {
+        SortedTimes { ok_ns: Sorted::new(self.ok_ns), failed_ns: Sorted::new(self.failed_ns) }
+    }
+}
+
+#[derive(Debug, Default)]
+struct SortedTimes {
+    ok_ns: Sorted,
+    failed_ns: Sorted,
+}
+
+impl SortedTimes {
+    fn add(&mut self, other: &Self) {
+        self.ok_ns.add(&other.ok_ns);
+        self.failed_ns.add(&other.failed_ns);
+    }
+
+    fn summarise(&self, deadline_ms: f64) -> PhaseLevels {
         let ok = self.ok_ns.len() as u64;
         let due = ok + self.failed_ns.len() as u64;
-        let times = ResponseTimes::new(&Sorted::new(self.ok_ns), &Sorted::new(self.failed_ns), deadline_ms);
+        let times = ResponseTimes::new(&self.ok_ns, &self.failed_ns, deadline_ms);
         PhaseLevels { due, ok, times, ..PhaseLevels::default() }
     }
 }
@@ -203,15 +241,28 @@ impl GroupCollector {
         if used.len() < groups_min {
             return RunGroups::default();
         }
-        let groups = used.into_iter().map(|(index, times)| Group {
-            member: Some(index / Kind::ALL.len()).filter(|member| *member < members.len()),
-            kind: Kind::ALL[index % Kind::ALL.len()],
-            levels: times.map(|times| times.summarise(deadline_ms)),
-        });
+        let mut groups = Vec::new();
+        let mut parts: BTreeMap<Part, [SortedTimes; PHASES.len()]> = BTreeMap::new();
+        for (index, times) in used {
+            let member = Some(index / Kind::ALL.len()).filter(|member| *member < members.len());
+            let kind = Kind::ALL[index % Kind::ALL.len()];
+            let times = times.map(Times::sort);
+            let mut add_to_part = |is_through_slow_member| {
+                let part = parts.entry(Part { kind, is_through_slow_member }).or_default();
+                part.iter_mut().zip(&times).for_each(|(all, own)| all.add(own));
+            };
+            add_to_part(false);
+            if member.is_some_and(|member| members[member].has_fault()) {
+                add_to_part(true);
+            }
+            groups.push(Group { member, kind, levels: times.map(|times| times.summarise(deadline_ms)) });
+        }
+        let parts = parts.into_iter().map(|(part, times)| (part, times.map(|times| times.summarise(deadline_ms))));
         let has_fault = phases.window().is_some();
         let during = if has_fault { Phase::During } else { Phase::All };
         RunGroups {
-            groups: groups.collect(),
+            groups,
+            parts: parts.collect(),
             pinned_before: pinned_before.finish(&members, phases.length_s(Phase::Before)),
             pinned_during: pinned_during.finish(&members, phases.length_s(during)),
             members,

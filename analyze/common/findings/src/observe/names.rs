@@ -76,7 +76,7 @@ impl Quantity {
     }
 
     /// Returns what explains its value in a list.
-    pub(crate) fn gloss(self) -> Option<&'static str> {
+    pub fn gloss(self) -> Option<&'static str> {
         self.measure.entry().gloss
     }
 
@@ -123,7 +123,7 @@ impl Subject {
         }
     }
 
-    fn noun(self) -> &'static str {
+    pub(crate) fn noun(self) -> &'static str {
         match self {
             Self::Requests => "all requests",
             Self::SentRequests => "the sent requests",

@@ -14,7 +14,7 @@ use crate::compare::variants::Variant;
 use crate::compare::{Assessment, Doubt, JudgedExperiment, References, Split, mark_incomplete};
 use crate::observe::groups::RunGroups;
 use crate::observe::{Observations, Quantity};
-use crate::text::fault::{describe_faults, task_ms};
+use crate::text::fault::describe_faults;
 use crate::text::{Headline, Vocabulary};
 
 /// Recordings, and the design that relates them. `repeats` are always one of the design's groups.
@@ -164,13 +164,13 @@ impl<'a> Study<'a> {
     pub fn judge(&self, repeats: &[RunId], label: String, is_incomplete: bool) -> JudgedExperiment<'a> {
         let assessment = self.assess(repeats, Pooling::Repeats, is_incomplete);
         JudgedExperiment {
+            column: self.column(repeats, self.variant(repeats, label.clone(), is_incomplete), &assessment.findings),
             experiment: self.experiment(repeats, label),
             is_all_clear: is_all_clear(&assessment),
             findings: assessment.findings,
             kind: self.runs[repeats[0]].kind,
             manifests: self.map(repeats, |run| &run.manifest),
-            observations: self.map(repeats, Recording::observe_as_variant),
-            task_ms: self.map(repeats, first_task_ms).into_iter().flatten().reduce(f64::max),
+            task_ms: self.map(repeats, Recording::first_task_ms).into_iter().flatten().reduce(f64::max),
         }
     }
 
@@ -214,10 +214,4 @@ impl<'a> Study<'a> {
     pub(super) fn map<T>(&self, runs: &[RunId], read: impl Fn(&'a Recording) -> T) -> Vec<T> {
         runs.iter().map(|&run| read(self.runs[run])).collect()
     }
-}
-
-fn first_task_ms(run: &Recording) -> Option<f64> {
-    let rows: Vec<_> = run.faults.iter().filter(|event| event.number.unwrap_or(0) == 0).collect();
-    let is_task = run.manifest.spec.faults().next()?.effect.is_maintenance();
-    if is_task { task_ms(&rows) } else { None }
 }

@@ -110,6 +110,8 @@ pub(super) fn clause(finding: &Finding, vocabulary: Vocabulary<'_>) -> Option<St
         | Measure::TrafficPerRequest
         | Measure::PeakMemory
         | Measure::Unanswered
+        | Measure::StaleShare
+        | Measure::TaskLength
         | Measure::Fsync
         | Measure::Commit
         | Measure::Lag

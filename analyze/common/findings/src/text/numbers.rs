@@ -64,7 +64,7 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
     let at_least = if level.is_lower_bound() { "at least " } else { "" };
     match quantity {
         _ if level.has_failed_early() => "undefined (requests failed)".to_owned(),
-        Quantity::LEASES_LOST => format!("{} of {}", level.events(), level.count()),
+        Quantity::LEASES_LOST | Quantity::STALE_SHARE => format!("{} of {}", level.events(), level.count()),
         _ if quantity.is_failed_share() && level.events() == 0 => format!("{at_least}0 of {}", level.count()),
         Quantity::MEMBER_NOT_RECOVERED | Quantity::CLIENTS_NOT_RECOVERED | Quantity::FELL_BEHIND => {
             format!("{} of {}", level.events(), counted(level.repeats, "run"))

@@ -40,6 +40,7 @@ fn name(setting: &Setting) -> String {
         ("tls", _) => "TLS".to_owned(),
         ("rtt", _) => "round trip".to_owned(),
         ("leases.ttl", _) => "lease TTL".to_owned(),
+        ("leases.renew", _) => "renewal interval".to_owned(),
         ("lock.ttl", _) => "lock TTL".to_owned(),
         ("on_timeout.then", _) => "on-timeout".to_owned(),
         ("on_timeout.after", _) => "attempt timeout".to_owned(),

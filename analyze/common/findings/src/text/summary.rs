@@ -1,20 +1,25 @@
 //! The summary of a sweep: at its end, at the end of a verdict, at the top of a report, and in notebooks.
 
 mod chance;
-mod comparison;
 mod doubts;
 mod harms;
 mod legend;
+mod placements;
 mod sentences;
 mod table;
 mod titles;
+mod variants;
 
 use terminal_text::TextTable;
 
+use self::variants::VariantTable;
 use super::capitalized;
 use crate::claims::onset::{Conclusion, SeriesClaims};
-use crate::claims::rivals::{self, Rivalry};
-use crate::compare::series::{AbsentRun, JudgedExperiment, Series};
+pub use crate::claims::side_by_side::Difference;
+use crate::compare::Level;
+use crate::compare::design::group;
+use crate::compare::series::{AbsentRun, JudgedExperiment, Series, levels_across};
+use crate::observe::Quantity;
 
 /// The limits of the answer above a table.
 const SENTENCES_MAX: usize = 2;
@@ -27,7 +32,7 @@ pub struct Summary {
     pub doubts: Vec<String>,
     /// What all series have in common, and what the controls show unless that is harm.
     pub setup: Vec<String>,
-    /// One for each series, and then those that compare curves.
+    /// One for each series, and then those that compare series.
     pub sections: Vec<Section>,
     /// What the marks and headings of the tables mean.
     pub legend: Option<String>,
@@ -36,43 +41,97 @@ pub struct Summary {
 }
 
 /// The answer about one series.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Section {
     /// Its labels and its fault.
     pub title: String,
-    /// Where harm begins, or which setting is better.
+    /// Where harm begins, and what the largest is. Variants are compared only by the marks of their table.
     pub sentences: String,
-    /// Its values, from the mildest fault to the strongest.
+    /// Its values, from the mildest fault to the strongest, or with its variants side by side.
     pub table: TextTable,
     /// For each row of the table, the name of its experiment, if it has one.
     pub experiments: Vec<Option<String>>,
+    /// The values of a table of variants.
+    pub cells: Vec<Cell>,
+}
+
+/// A value in a table of variants.
+#[derive(Debug, Clone)]
+pub struct Cell {
+    /// The label of its variant.
+    pub label: String,
+    /// The position of its row, from 1.
+    pub rank: u64,
+    /// The name of its row in exports, such as `slow_member_put_response_p50`.
+    pub name: String,
+    /// Its row and its value, as they are printed.
+    pub text: String,
+    /// What its row measures.
+    pub quantity: Quantity,
+    /// Its value.
+    pub level: Level,
+    /// The same without the fault, pooled over the variants.
+    pub reference: Option<Level>,
+    /// The mark of its row.
+    pub difference: Difference,
 }
 
 impl Section {
-    fn new(title: String, series: &Series<'_>, claims: &SeriesClaims<'_>, rivalries: &[Rivalry]) -> Self {
+    fn from_series(title: String, series: &Series<'_>, claims: &SeriesClaims<'_>) -> Self {
         let mut candidates = Vec::from_iter(sentences::doubt_reference(series, claims));
-        if series.has_variants() && series.first().is_experiment() {
-            candidates.extend(comparison::describe(series, rivalries));
-            if matches!(claims.conclusion, Some(Conclusion::AllClear(_))) {
-                candidates.truncate(1);
-                candidates.extend(sentences::describe(series, claims));
-            }
-        } else if series.first().experiment.has_fault() && !series.has_variants() {
+        if series.first().experiment.has_fault() {
             candidates.extend(sentences::describe(series, claims));
         } else {
             candidates.push("There is nothing to compare with".to_owned());
         }
-        candidates.truncate(SENTENCES_MAX);
-        if count_words(&candidates) > WORDS_MAX {
-            candidates.truncate(1);
+        let (table, experiments) = (table::build(series), table::experiments(series));
+        Self { title, sentences: join_sentences(candidates), table, experiments, cells: Vec::new() }
+    }
+
+    fn from_variants(title: String, variants: &VariantTable<'_>) -> Self {
+        let series = &variants.series;
+        let claims = SeriesClaims::new(series);
+        let mut candidates = Vec::from_iter(sentences::doubt_reference(series, &claims));
+        if matches!(claims.conclusion, Some(Conclusion::AllClear(_))) {
+            candidates.extend(sentences::describe(series, &claims));
         }
-        let sentences = candidates.join(". ") + ".";
-        Self { title, sentences, table: table::build(series), experiments: table::experiments(series) }
+        let (table, experiments) = variants.build();
+        Self { title, sentences: join_sentences(candidates), table, experiments, cells: variants.cells() }
+    }
+
+    /// Returns its title with its sentences.
+    fn describe(&self) -> String {
+        if self.sentences.is_empty() {
+            format!("{}.", self.title)
+        } else {
+            format!("{}: {}", self.title, self.sentences)
+        }
     }
 }
 
-fn count_words(sentences: &[String]) -> usize {
-    sentences.iter().flat_map(|sentence| sentence.split_whitespace()).count()
+/// Joins as many of the first sentences as fit.
+fn join_sentences(mut sentences: Vec<String>) -> String {
+    sentences.truncate(SENTENCES_MAX);
+    if sentences.iter().flat_map(|sentence| sentence.split_whitespace()).count() > WORDS_MAX {
+        sentences.truncate(1);
+    }
+    sentences.iter().map(|sentence| format!("{sentence}.")).collect::<Vec<_>>().join(" ")
+}
+
+/// Compares the variants that are in different series. Their own tables have all levels, so a level is repeated here only
+/// if they may differ at it, or if it is the strongest.
+fn compare_across<'a>(all: &[&Series<'a>], absent: &[AbsentRun]) -> Vec<VariantTable<'a>> {
+    let mut tables = Vec::new();
+    for levels in levels_across(all, absent) {
+        let count = levels.len();
+        for (index, series) in levels.into_iter().enumerate() {
+            let table = VariantTable::new(series, count);
+            if index + 1 == count || table.comparison.difference() > Difference::NotFound {
+                tables.push(table);
+            }
+        }
+    }
+    tables
 }
 
 impl Summary {
@@ -82,18 +141,30 @@ impl Summary {
         let shared = titles::describe_setup(&all.iter().flat_map(Series::parts).collect::<Vec<_>>());
         let claims: Vec<_> = all.iter().map(SeriesClaims::new).collect();
         let mut sections = Vec::new();
+        let mut variant_tables = Vec::new();
         for ((series, claims), title) in all.iter().zip(&claims).zip(titles::describe_all(&all, &shared)) {
-            sections.push(Section::new(title, series, claims, &Rivalry::find_all(series, 1, absent)));
+            if series.has_variants() {
+                let variants = VariantTable::new(series.clone(), 1);
+                sections.push(Section::from_variants(title, &variants));
+                variant_tables.push(variants);
+            } else if !series.is_placement() || placements::needs_own_table(series) {
+                sections.push(Section::from_series(title, series, claims));
+            }
         }
-        for (series, rivalries) in rivals::compare_across(&all, absent) {
-            let title = format!("Side by side. {}", titles::describe(&series, &shared));
-            sections.push(Section::new(title, &series, &SeriesClaims::new(&series), &rivalries));
+        let (placed, others): (Vec<_>, Vec<_>) = all.iter().partition(|series| series.is_placement());
+        for variants in compare_across(&others, absent) {
+            let title = format!("Side by side. {}", titles::describe(&variants.series, &shared));
+            sections.push(Section::from_variants(title, &variants));
+            variant_tables.push(variants);
+        }
+        for curves in group(placed, |a, b| a.kind_of_faults() == b.kind_of_faults()) {
+            sections.extend(placements::sections(curves));
         }
         let setup = (!shared.is_empty()).then(|| capitalized(&shared.join("; ")) + ".");
         Self {
             doubts: doubts::describe(experiments, &all, absent),
             setup: setup.into_iter().chain(doubts::describe_controls(experiments, absent)).collect(),
-            legend: legend::describe(&all, &sections.iter().map(|section| &section.table).collect::<Vec<_>>()),
+            legend: legend::describe(&all, &variant_tables, &sections),
             chance: chance::describe(&all, &claims),
             sections,
         }
@@ -101,7 +172,7 @@ impl Summary {
 
     /// Returns all that it says outside of its tables.
     pub fn sentences(&self) -> Vec<String> {
-        let sections = self.sections.iter().map(|section| format!("{}: {}", section.title, section.sentences));
+        let sections = self.sections.iter().map(Section::describe);
         self.doubts.iter().chain(&self.setup).cloned().chain(sections).chain(self.chance.clone()).collect()
     }
 
@@ -110,7 +181,7 @@ impl Summary {
         let mut text = TextTable::from_sentences([&self.doubts[..], &self.setup].concat());
         for Section { title, sentences, table, .. } in &self.sections {
             let mut blocks = table::to_blocks(table);
-            blocks[0].leads = vec![title.clone(), sentences.clone()];
+            blocks[0].leads = [title, sentences].into_iter().filter(|lead| !lead.is_empty()).cloned().collect();
             text.appendices.extend(blocks);
         }
         let legends = self.legend.iter().chain(&self.chance).cloned().collect();

@@ -101,6 +101,10 @@ impl<'a> Experiment<'a> {
         let is_apart =
             first.has_changes() && all.iter().any(|run| run.experiment == first.experiment && !run.has_changes());
         let mut details: Vec<String> = name.details.into_iter().collect();
+        let harms = first.table.other_harms.iter();
+        details.extend(
+            harms.map(|(quantity, level)| format!("{}: {}", quantity.title(), numbers::level(*quantity, level))),
+        );
         details.extend((placements.len() > 1).then(|| first.table.clients.clone()));
         let is_untimed = first.factors.is_imported && first.factors.fault.is_some() && first.windows_s.is_empty();
         details.extend(is_untimed.then(|| "time of the fault unknown".to_owned()));

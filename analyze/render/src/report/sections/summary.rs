@@ -25,19 +25,25 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
         @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
         @for note in part.analysis.limit_notes() { p .aside { "Note: " (note) "." } }
     };
-    Ok(Some(html! {
-        @if summary::has_several_experiments(&part.analysis) {
-            // The sentences begin with the doubts, so their details can follow the figure.
-            (sentences(&summary)) (opening) (remarks)
-            @for sentence in &summary.setup { p .aside { (sentence) } }
-        } @else {
-            p .answer { (first.headline) } (remarks) (opening)
-        }
+    let setup = html! { @for sentence in &summary.setup { p .aside { (sentence) } } };
+    let tables = html! {
         @for section in &summary.sections {
             (writer.table_of_experiments(&section.table, &format!("{}.", section.title), &section.experiments))
         }
         @if let Some(legend) = &summary.legend { p .aside { (legend) } }
         @if let Some(chance) = &summary.chance { p { (chance) } }
+    };
+    // Variants are compared only by their table, so that is the answer.
+    let has_variants = summary.sections.iter().any(|section| !section.cells.is_empty());
+    Ok(Some(html! {
+        @if has_variants {
+            (sentences(&summary)) (setup) (tables) (remarks) (opening)
+        } @else if summary::has_several_experiments(&part.analysis) {
+            // The sentences begin with the doubts, so their details can follow the figure.
+            (sentences(&summary)) (opening) (remarks) (setup) (tables)
+        } @else {
+            p .answer { (first.headline) } (remarks) (opening) (tables)
+        }
         (amount(part))
     }))
 }
@@ -45,7 +51,9 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
 fn sentences(summary: &Summary) -> Markup {
     html! {
         @for doubt in &summary.doubts { p .lead { (doubt) } }
-        @for section in &summary.sections { p .lead { b { (section.title) ". " } (section.sentences) } }
+        @for section in summary.sections.iter().filter(|section| !section.sentences.is_empty()) {
+            p .lead { b { (section.title) ". " } (section.sentences) }
+        }
     }
 }
 

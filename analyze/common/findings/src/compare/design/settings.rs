@@ -50,12 +50,16 @@ impl Setting {
         Self { key: "mix".to_owned(), value: Some(weights.join(",")) }
     }
 
-    pub(crate) fn is_label(&self) -> bool {
-        self.key == "experiment"
-    }
-
     pub(crate) fn is_place(&self) -> bool {
         PLACE_KEYS.contains(&self.key.as_str())
+    }
+
+    pub(crate) fn is_attachment(&self) -> bool {
+        self.key == "attach"
+    }
+
+    pub(crate) fn is_fault_length(&self) -> bool {
+        self.key == "fault_length_ms"
     }
 
     pub(crate) fn number(&self) -> Option<f64> {
@@ -67,11 +71,6 @@ impl Setting {
             (Some(own), Some(other)) => own.total_cmp(&other),
             _ => reading_order(self.value.as_deref().unwrap_or_default(), other.value.as_deref().unwrap_or_default()),
         }
-    }
-
-    /// Whether it decides how soon the members elect another leader.
-    pub(crate) fn affects_elections(&self) -> bool {
-        self.key.starts_with("rtt") || FLAGS_IN_MS.iter().any(|flag| self.key.contains(flag))
     }
 }
 

@@ -62,12 +62,12 @@ pub(super) fn heading(column: Quantity) -> String {
     heading.to_owned()
 }
 
-/// Without a sign of harm, the cell is empty unless `shows_all`.
-pub(super) fn cell(part: &JudgedExperiment<'_>, column: Quantity, shows_all: bool) -> String {
+/// Without a sign of harm, the cell is empty.
+pub(super) fn cell(part: &JudgedExperiment<'_>, column: Quantity) -> String {
     let Some(finding) = part.finding(column) else { return String::new() };
     let Some(level) = &finding.level else { return MISSING.to_owned() };
     let has_harm = part.findings.iter().any(|finding| column_of(finding.quantity) == column && finding.may_be_harm());
-    if !(has_harm || shows_all || level.is_lower_bound()) {
+    if !(has_harm || level.is_lower_bound()) {
         String::new()
     } else if column == Quantity::ALARMS {
         level.names().join(", ")

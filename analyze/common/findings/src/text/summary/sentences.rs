@@ -1,6 +1,4 @@
-//! Words where the harm of a series begins.
-
-use std::cmp::Reverse;
+//! Words where the harm of a series begins, and what the largest is.
 
 use super::table::step_name;
 use crate::claims::onset::{Conclusion, Extent, Onset, SeriesClaims, Symptom};
@@ -13,36 +11,25 @@ use crate::text::doubts::not_ruled_out;
 use crate::text::phrases::in_some_runs;
 use crate::text::{Vocabulary, capitalized, enumerate, numbers, reference};
 
-/// Says where harm begins, and where the most serious later one does. The table has the rest.
+/// Says where harm begins, and what the largest one is. The table has the rest.
 pub(super) fn describe(series: &Series<'_>, claims: &SeriesClaims<'_>) -> Vec<String> {
     let wording = Wording { series, vocabulary: vocabulary(series) };
     let mut together = group(&claims.onsets, |a, b| a.extent == b.extent);
     let later = usize::from(claims.earlier_harm.is_none()).min(together.len());
-    together[later..].sort_by_key(|onsets| Reverse(onsets.iter().map(|onset| onset.symptom).max()));
+    let largest = |onsets: &[&Onset<'_>]| onsets.iter().map(|onset| onset.largest().size).fold(0.0, f64::max);
+    together[later..].sort_by(|a, b| largest(b).total_cmp(&largest(a)));
+    let all_largest = claims.onsets.iter().max_by(|a, b| a.largest().size.total_cmp(&b.largest().size));
 
     let mut sentences = Vec::from_iter(claims.earlier_harm.and_then(|(step, harm)| wording.other_harm(step, harm)));
-    sentences.extend(together.iter().map(|onsets| capitalized(&wording.onsets(onsets))));
+    for onsets in &together {
+        let largest = all_largest.filter(|largest| largest.extent == onsets[0].extent);
+        sentences.push(capitalized(&wording.onsets(onsets, largest)));
+    }
     sentences.extend(claims.suspicions.iter().map(|onset| capitalized(&wording.suspicion(onset))));
     sentences.extend(claims.later_harm.and_then(|(step, harm)| wording.other_harm(step, harm)));
     sentences.extend(claims.conclusion.iter().map(|conclusion| capitalized(&describe_conclusion(conclusion))));
     sentences.extend(claims.has_no_failures.then(|| format!("No {} failed", wording.vocabulary.operation())));
     sentences
-}
-
-/// Says what the fault did in the one step of a series, which is the better one of some variants.
-pub(super) fn describe_variant(series: &Series<'_>, name: &str) -> Option<String> {
-    let claims = SeriesClaims::new(series);
-    if claims.onsets.is_empty() {
-        let conclusion = match claims.conclusion? {
-            Conclusion::AllClear(undecided) if !undecided.is_empty() => {
-                "no harm was found, although that is not certain".to_owned()
-            }
-            conclusion => describe_conclusion(&conclusion),
-        };
-        return Some(format!("With {name}, {conclusion}"));
-    }
-    let wording = Wording { series, vocabulary: vocabulary(series) };
-    Some(format!("Even with {name}, {}", wording.onsets(&claims.onsets.iter().collect::<Vec<_>>())))
 }
 
 /// Says that the harm cannot be blamed on the fault, if that is so.
@@ -88,15 +75,16 @@ impl Wording<'_> {
         if self.series.steps.len() == 1 { what.to_owned() } else { format!("{}, {what}", self.steps(steps)) }
     }
 
-    /// Describes symptoms that have the same extent.
-    fn onsets(&self, onsets: &[&Onset<'_>]) -> String {
+    /// Describes symptoms that have the same extent, and the size of the series' `largest` harm if that is among them.
+    fn onsets(&self, onsets: &[&Onset<'_>], largest: Option<&Onset<'_>>) -> String {
         let extent = &onsets[0].extent;
         let first = extent.harmed[0];
         let is_mildest = extent.others.iter().chain(&extent.suspect).all(|&step| step > first);
         let is_already = self.series.is_curve() && is_mildest && extent.is_unbroken();
         let has_value = is_already || extent.harmed.len() == 1;
         let has_failures = onsets.iter().any(|onset| onset.symptom == Symptom::Failures);
-        let symptoms: Vec<_> = onsets.iter().map(|onset| self.symptom(onset, has_value, has_failures)).collect();
+        let symptoms: Vec<_> =
+            onsets.iter().map(|onset| self.symptom(onset, has_value.then_some(0), has_failures)).collect();
         let what = enumerate(&symptoms, symptoms.len());
         let text = if is_already {
             format!("already at {}, {what}", step_name(self.series, first))
@@ -107,7 +95,11 @@ impl Wording<'_> {
         } else {
             self.place(&extent.harmed, &what)
         };
-        text + &self.qualification(extent)
+        let climax = largest.filter(|onset| !has_value || onset.largest().position > 0).map(|onset| {
+            let position = onset.largest().position;
+            format!("; {}", self.place(&[extent.harmed[position]], &self.symptom(onset, Some(position), false)))
+        });
+        text + &self.qualification(extent) + &climax.unwrap_or_default()
     }
 
     /// Says what keeps the harmed steps from being the whole story.
@@ -121,28 +113,46 @@ impl Wording<'_> {
         }
         let exceptions = extent.exceptions();
         if self.series.is_curve() && !exceptions.is_empty() {
-            text += &format!(", but that was not found {}", self.steps(&exceptions));
+            let returns = exceptions.last() < extent.harmed.last();
+            text += &if returns {
+                format!(" (with a gap {})", self.steps(&exceptions))
+            } else {
+                format!(", but that was not found {}", self.steps(&exceptions))
+            };
         }
         text
     }
 
-    /// With `has_value`, the sentence is about the first harmed step, and gives its value. With `has_failures`, it
-    /// names failures during the fault.
-    fn symptom(&self, onset: &Onset<'_>, has_value: bool, has_failures: bool) -> String {
-        let harm = onset.harms[0];
+    /// With a `position` among the harmed steps, the sentence is about that step, and gives its value. With
+    /// `has_failures`, it names failures during the fault.
+    fn symptom(&self, onset: &Onset<'_>, position: Option<usize>, has_failures: bool) -> String {
+        let has_value = position.is_some();
+        let harm = onset.harms[position.unwrap_or(0)];
         let exact = harm.level.as_ref().filter(|level| !level.is_lower_bound());
         let is_total = matches!(harm.quantity, Quantity::MEDIAN | Quantity::P90 | Quantity::P99);
         let request = self.vocabulary.operation();
-        let harmed = &onset.extent.harmed;
+        let harmed = position.map_or(&onset.extent.harmed[..], |position| &onset.extent.harmed[position..=position]);
+        let share = harm
+            .level
+            .as_ref()
+            .filter(|_| has_value)
+            .map(|level| format!("{} of ", numbers::level(harm.quantity, level)));
+        let share = share.unwrap_or_default();
         match (onset.symptom, exact) {
             (Symptom::Latency, Some(level)) if has_value && is_total => {
                 format!("the {} rose to {}", harm.quantity.title(), numbers::value(Unit::Ms, level.value))
             }
+            (Symptom::Latency, None)
+                if has_value
+                    && is_total
+                    && let Some(bound) = &harm.level =>
+            {
+                format!("the {} rose to {}", harm.quantity.title(), numbers::level(harm.quantity, bound))
+            }
             (Symptom::Latency, _) => "latency rose".to_owned(),
-            (Symptom::Throughput, _) if has_value && harm.quantity == Quantity::THROUGHPUT => match harm.ratio {
-                Some(kept) => format!("throughput fell by {:.0} %", (100.0 * (1.0 - kept.value)).floor()),
-                None => "throughput fell".to_owned(),
-            },
+            (Symptom::Throughput, Some(level)) if has_value && harm.quantity == Quantity::THROUGHPUT => {
+                format!("throughput fell to {}", numbers::level(harm.quantity, level))
+            }
             (Symptom::Throughput, _) => {
                 has_value.then(|| self.lost_rate(harmed[0])).flatten().unwrap_or_else(|| "throughput fell".to_owned())
             }
@@ -153,10 +163,10 @@ impl Wording<'_> {
                 }
                 None => "the slowest member's clients lost throughput".to_owned(),
             },
-            (Symptom::Failures, _) => format!("{request}s failed{}", self.repeats(harmed, Quantity::FAILED)),
+            (Symptom::Failures, _) => format!("{share}{request}s failed{}", self.repeats(harmed, Quantity::FAILED)),
             (Symptom::LateFailures, _) => format!(
                 "{} failed after the {}{}",
-                if has_failures { "others".to_owned() } else { format!("{request}s") },
+                if has_failures { "others".to_owned() } else { format!("{share}{request}s") },
                 self.vocabulary.noun,
                 self.repeats(harmed, Quantity::FAILED.after())
             ),
@@ -168,12 +178,10 @@ impl Wording<'_> {
 
     /// Says how much of a fixed rate was answered; `None` unless some of it was lost.
     fn lost_rate(&self, step: usize) -> Option<String> {
-        let rates = self.levels(step, Quantity::ACHIEVED_RATE).flat_map(Level::rates);
-        let lost: Vec<_> = rates.filter(|rate| rate.is_lost).collect();
-        let rate = Rate::pool(&lost)?;
+        let rates: Vec<_> = self.levels(step, Quantity::ACHIEVED_RATE).flat_map(Level::rates).collect();
+        let rate = Rate::pool(&rates).filter(|rate| rate.is_lost)?;
         let only = if rate.ops_per_s > 0.0 { "only " } else { "" };
-        let runs = in_some_runs(lost.len(), self.series.steps[step].runs());
-        Some(format!("{only}{rate} {}s a second were answered{runs}", self.vocabulary.operation()))
+        Some(format!("{only}{rate} {}s a second were answered", self.vocabulary.operation()))
     }
 
     fn levels(&self, step: usize, quantity: Quantity) -> impl Iterator<Item = &Level> {

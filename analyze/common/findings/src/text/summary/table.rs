@@ -1,29 +1,26 @@
-//! Lays out the values of a series, below those without the fault.
+//! Lays out the values of a series of strengths, or of a single experiment, below those without the fault.
 
 use run_folder::phases::Phase;
-use run_folder::spec::{Pacing, Target};
+use run_folder::spec::Pacing;
 use terminal_text::{Importance, MISSING, TextTable};
 
 use super::harms;
 use crate::compare::Level;
-use crate::compare::design::Setting;
+use crate::compare::overview::RunLevels;
 use crate::compare::series::{JudgedExperiment, Series, scale};
 use crate::observe::{MARGIN, Quantity, Unit};
-use crate::text::numbers::{self, counted};
-use crate::text::settings;
+use crate::text::numbers;
 
 /// Healthy tails differ by this factor.
 const TAIL_MARGIN: f64 = 2.0;
 /// A wider table continues in another block.
-const CHARS_MAX: usize = 80;
+pub(super) const CHARS_MAX: usize = 80;
 const THROUGHPUT: &str = "ops/s";
 pub(super) const KEPT: &str = "kept";
-pub(super) const LASTED: &str = "lasted";
 const SLOWEST_CLIENTS: &str = "slowest clients kept";
 pub(super) const SLOW_MEMBER: &str = "through the slow member";
 pub(super) const LATE: &str = "late";
 pub(super) const DISTURBED: &str = "disturbed";
-const LEADER_CHANGES: &str = "leader changes";
 const MAIN: [(&str, Quantity); 4] = [
     ("median", Quantity::MEDIAN),
     ("p99", Quantity::P99),
@@ -40,20 +37,9 @@ enum Row<'a> {
     Missing(usize),
 }
 
-/// Whether the first column has a setting. Outside of sweeps, it has the labels that the user chose.
-fn is_named_by_choice(series: &Series<'_>) -> bool {
-    series.steps[0]
-        .choices
-        .first()
-        .is_some_and(|choice| choice[0].is_label() || series.first().factors().sweep.is_some())
-}
-
-/// Names a step by its strength or its first choice, or else by its label.
+/// Names a step by its strength, or else by its label.
 pub(super) fn step_name(series: &Series<'_>, index: usize) -> String {
     let step = &series.steps[index];
-    if is_named_by_choice(series) {
-        return settings::cell(&step.choices[0]);
-    }
     let Some(strength) = step.strength else { return step.parts[0].experiment.label.clone() };
     let unit = match scale(series.first().factors()).map(|scale| scale.unit) {
         Some("percent") => "%",
@@ -68,17 +54,9 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
     let first = series.first();
     let heading = match first.factors().condition.faults.first() {
         Some(fault) if series.is_curve() => fault.effect.kind().to_owned(),
-        _ if is_named_by_choice(series) => settings::heading(&series.steps[0].choices[0]),
         _ => "experiment".to_owned(),
     };
     let mut table = TextTable::for_rows(&rows).text(&heading, |row| row_name(series, row));
-    for (dimension, choice) in series.steps[0].choices.iter().enumerate().skip(usize::from(is_named_by_choice(series)))
-    {
-        table = table.text(&settings::heading(choice), |row| match row {
-            Row::Recorded(step, _) => settings::cell(&series.steps[*step].choices[dimension]),
-            Row::Reference | Row::Missing(_) => String::new(),
-        });
-    }
     for (heading, quantity) in MAIN {
         table = table.right(heading, |row| cell(series, row, quantity));
     }
@@ -100,19 +78,11 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
             table = table.right(heading, recorded(|part| slow_member_cell(part, *quantity))).under(SLOW_MEMBER);
         }
     }
-    if series.has_variants() && series.parts().any(|part| part.task_ms.is_some()) {
-        let lasted = |ms| numbers::value(Unit::Ms, ms);
-        table = table.right(LASTED, recorded(|part| part.task_ms.map_or(MISSING.to_owned(), lasted)));
-    }
     for column in harms::columns(series) {
-        // Settings are compared with each other, so the harmless value is of interest too.
-        table = table.right(&harms::heading(column), recorded(|part| harms::cell(part, column, series.has_variants())));
+        table = table.right(&harms::heading(column), recorded(|part| harms::cell(part, column)));
     }
     if series.parts().any(|part| harms::late_share(part).is_some()) {
         table = table.right(LATE, recorded(|part| harms::late_share(part).unwrap_or_default()));
-    }
-    if shows_leader_changes(series) {
-        table = table.right(LEADER_CHANGES, |row| leader_cell(series, row));
     }
     if !first.experiment.has_fault() {
         for (heading, quantity) in RESOURCES {
@@ -123,11 +93,14 @@ pub(super) fn build(series: &Series<'_>) -> TextTable {
         table = table.right("runs", recorded(|part| part.manifests.len().to_string()));
     }
     let table = table.table().with_importance(Importance::Low, &RESOURCES.map(|(heading, _)| heading));
-    table.with_importance(Importance::High, &["failed", SLOWEST_CLIENTS, SLOW_MEMBER, LEADER_CHANGES, DISTURBED])
+    table.with_importance(Importance::High, &["failed", SLOWEST_CLIENTS, SLOW_MEMBER, DISTURBED])
 }
 
-/// Divides a wide table after its main numbers, and the doubt about them.
+/// Divides a wide table after its main numbers, and the doubt about them. Tables with groups of rows are made to fit.
 pub(super) fn to_blocks(table: &TextTable) -> Vec<TextTable> {
+    if table.rows.iter().any(|row| row.group.is_some()) {
+        return vec![table.clone()];
+    }
     let last = table.columns.iter().rposition(|column| [THROUGHPUT, DISTURBED].contains(&column.heading.as_str()));
     table.to_blocks(CHARS_MAX, last.map_or(table.columns.len(), |last| last + 1))
 }
@@ -146,11 +119,16 @@ fn is_disturbed(series: &Series<'_>) -> bool {
 
 /// The time before a fault belongs to the fault's row.
 fn disturbed_cell(series: &Series<'_>, row: &Row<'_>) -> String {
-    let (runs, is_pooled): (Vec<_>, _) = match row {
-        Row::Reference => (series.parts().flat_map(|part| &part.experiment.baselines).collect(), true),
-        Row::Recorded(_, part) => (part.experiment.runs.iter().collect(), false),
-        Row::Missing(_) => return String::new(),
-    };
+    match row {
+        Row::Reference => describe_disturbance(series.parts().flat_map(|part| &part.experiment.baselines), true),
+        Row::Recorded(_, part) => describe_disturbance(part.experiment.runs.iter(), false),
+        Row::Missing(_) => String::new(),
+    }
+}
+
+/// Says how many runs were disturbed, if any were. Baselines that are `is_pooled` from several steps cannot be counted.
+pub(super) fn describe_disturbance<'a>(runs: impl Iterator<Item = &'a RunLevels>, is_pooled: bool) -> String {
+    let runs: Vec<_> = runs.collect();
     match runs.iter().filter(|run| run.is_disturbed).count() {
         0 => String::new(),
         disturbed if disturbed == runs.len() => "yes".to_owned(),
@@ -176,37 +154,6 @@ pub(super) fn experiments(series: &Series<'_>) -> Vec<Option<String>> {
         Row::Reference | Row::Missing(_) => None,
     });
     names.collect()
-}
-
-/// Whether the reader of a table of settings will want to know if the leader stayed.
-fn shows_leader_changes(series: &Series<'_>) -> bool {
-    let mut faults = series.parts().flat_map(|part| &part.factors().condition.faults);
-    series.has_variants()
-        && (series.parts().any(|part| part.experiment.has_leader_change)
-            || faults.any(|fault| matches!(fault.target, Target::Leader | Target::All))
-            || series.steps[0].choices.iter().flatten().any(Setting::affects_elections))
-}
-
-fn has_kept_leader(part: &JudgedExperiment<'_>) -> bool {
-    let level = part.finding(Quantity::LEADER_CHANGES).and_then(|finding| finding.level.as_ref());
-    !part.experiment.has_leader_change
-        && level
-            .is_some_and(|level| level.events() == 0 && level.runs() == part.manifests.len() && !level.is_lower_bound())
-}
-
-fn leader_cell(series: &Series<'_>, row: &Row<'_>) -> String {
-    let Row::Recorded(step, part) = *row else { return String::new() };
-    let step = &series.steps[step];
-    let runs = counted(step.runs(), "run");
-    if part.experiment.has_leader_change {
-        format!("{} of {runs}", part.manifests.len())
-    } else if !has_kept_leader(part) {
-        "unknown".to_owned()
-    } else if step.parts.len() > 1 {
-        format!("none in {}", counted(part.manifests.len(), "run"))
-    } else {
-        format!("0 of {runs}")
-    }
 }
 
 fn is_closed_loop(part: &JudgedExperiment<'_>) -> bool {
@@ -235,10 +182,6 @@ fn row_name(series: &Series<'_>, row: &Row<'_>) -> String {
     match *row {
         Row::Reference if series.is_curve() => "none".to_owned(),
         Row::Reference => "no fault".to_owned(),
-        Row::Recorded(step, part) if part.factors().extension.is_some() && !part.experiment.has_fault() => {
-            format!("{}, added later", step_name(series, step))
-        }
-        Row::Recorded(step, _) if series.has_variants() => step_name(series, step),
         Row::Recorded(step, part) if part.experiment.has_leader_change => {
             format!("{}, leader changed", step_name(series, step))
         }
@@ -264,7 +207,7 @@ fn references(series: &Series<'_>, quantity: Quantity) -> Vec<Level> {
 }
 
 /// Returns one value if the references of the steps agree, and otherwise their range.
-fn reference_cell(references: &[Level], quantity: Quantity) -> Option<String> {
+pub(super) fn reference_cell(references: &[Level], quantity: Quantity) -> Option<String> {
     let lowest = references.iter().min_by(|a, b| a.value.total_cmp(&b.value))?;
     let highest = references.iter().max_by(|a, b| a.value.total_cmp(&b.value))?;
     let margin = if quantity == Quantity::P99 { TAIL_MARGIN } else { MARGIN };

@@ -1,0 +1,220 @@
+//! Chooses the rows of a table of variants, and marks those in which the variants differ.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use run_folder::operation::Kind;
+
+use super::relevance::distinct;
+use crate::compare::column::{Column, Measured};
+use crate::compare::design::group;
+use crate::compare::{Doubt, Finding, Level};
+use crate::observe::groups::Part;
+use crate::observe::{MARGIN, Measure, Quantity, Subject};
+
+/// Among more variants, each is compared only with the first and the last.
+const ALL_PAIRS_MAX: usize = 12;
+/// These always have a row, in this order, as far as they were measured: four of all requests, and the main quantity of each
+/// other subject.
+const ALWAYS: [Quantity; 9] = [
+    Quantity::MEDIAN,
+    Quantity::P99,
+    Quantity::FAILED,
+    Quantity::THROUGHPUT,
+    Quantity::LEASES_LOST,
+    Quantity::LOCK_LOST,
+    Quantity::WATCH_LATE,
+    Quantity::FAILED.with_subject(Subject::Application),
+    Quantity::TASK_LENGTH,
+];
+
+/// What the runs show about the variants in one row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Difference {
+    /// Nothing points to a difference. That does not show that there is none.
+    NotFound,
+    /// Two of them differ widely, but that may be chance.
+    MayBeChance,
+    /// Two of them differ.
+    Established,
+}
+
+/// Whom a row is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Topic {
+    Subject(Subject),
+    Part(Part),
+}
+
+/// A quantity in each variant.
+#[derive(Debug)]
+pub(crate) struct Row {
+    pub(crate) topic: Topic,
+    pub(crate) quantity: Quantity,
+    pub(crate) levels: Vec<Option<Level>>,
+    /// Those of the variants' times without the fault that are known.
+    pub(crate) references: Vec<Level>,
+    pub(crate) difference: Difference,
+    pub(crate) has_harm: bool,
+}
+
+/// The rows of a table, with those of a topic together. The topic that differs most is first.
+#[derive(Debug)]
+pub(crate) struct SideBySide {
+    pub(crate) rows: Vec<Row>,
+    /// Whether the variants read in different ways. The parts of [`Kind::Get`] then stand for either kind of get.
+    pub(crate) has_alternative_gets: bool,
+}
+
+impl SideBySide {
+    /// `tables` is the number of such tables that are read together, which makes each comparison stricter.
+    pub(crate) fn new(columns: &[Column], tables: usize) -> Self {
+        let totals: Vec<_> = columns.iter().map(|column| Some(&column.total)).collect();
+        let has_fault = columns.iter().any(|column| !column.total.variant.faults.is_empty());
+        let always: Vec<_> = ALWAYS.into_iter().chain(has_fault.then_some(Quantity::LEADER_CHANGES)).collect();
+        let mut rows = find_rows(&totals, &always, tables, None);
+        // Resources are known only for a whole run, and not for the time of its fault.
+        rows.retain(|row| !(has_fault && row.quantity.is_resource()));
+
+        let has_alternative_gets = has_alternative_gets(columns);
+        let mut part_rows = Vec::new();
+        for (part, variants) in align_parts(columns, has_alternative_gets) {
+            let own = find_rows(&variants, &[], tables, Some(part));
+            part_rows.extend(own.into_iter().filter(|row| row.quantity.is_about_requests() && !row.repeats(&rows)));
+        }
+        rows.extend(part_rows);
+
+        let mut topics = group(rows, |a, b| a.topic == b.topic);
+        topics.sort_by_key(|rows| rows.iter().map(Row::prominence).min());
+        Self { rows: topics.into_iter().flatten().collect(), has_alternative_gets }
+    }
+
+    /// Returns the clearest difference of any row.
+    pub(crate) fn difference(&self) -> Difference {
+        self.rows.iter().map(|row| row.difference).max().unwrap_or(Difference::NotFound)
+    }
+}
+
+impl Row {
+    /// Whether it would be there even if it were not one of [`ALWAYS`].
+    pub(crate) fn is_notable(&self) -> bool {
+        self.has_harm || self.difference > Difference::NotFound
+    }
+
+    /// Whether the row of all requests already has about the same values, and as clear a difference.
+    fn repeats(&self, totals: &[Self]) -> bool {
+        let Some(total) = totals.iter().find(|total| total.quantity == self.quantity) else { return false };
+        let mut pairs = self.levels.iter().zip(&total.levels).filter_map(|(own, all)| own.as_ref().zip(all.as_ref()));
+        self.difference <= total.difference
+            && pairs.all(|(own, all)| own.value.max(all.value) <= MARGIN * own.value.min(all.value))
+    }
+
+    /// Sorts a clearer difference first, then a more serious kind of quantity, and then a larger ratio.
+    fn prominence(&self) -> impl Ord + use<> {
+        let values = self.levels.iter().flatten().map(|level| level.value);
+        let ratio = values.clone().fold(0.0, f64::max) / values.fold(f64::INFINITY, f64::min);
+        let percent = if self.difference == Difference::NotFound { 0 } else { (100.0 * ratio) as u64 };
+        (
+            Reverse(self.difference),
+            !self.is_notable(),
+            self.is_notable().then(|| self.quantity.rank()),
+            Reverse(percent),
+        )
+    }
+}
+
+/// Returns the rows of `always`, and of each quantity in which a variant was harmed or two variants differ.
+fn find_rows(variants: &[Option<&Measured>], always: &[Quantity], tables: usize, part: Option<Part>) -> Vec<Row> {
+    let measured: Vec<&Measured> = variants.iter().flatten().copied().collect();
+    let comparisons = compare_pairs(&measured, tables);
+    let harms: BTreeSet<_> =
+        measured.iter().flat_map(|variant| &variant.harms).filter_map(|&harm| row_of(harm)).collect();
+    let differing = comparisons.iter().flat_map(|findings| {
+        distinct(&findings.iter().collect::<Vec<_>>(), |finding| difference(finding) > Difference::NotFound)
+    });
+    let mut others = harms.clone();
+    others.extend(differing.filter_map(|finding| row_of(finding.quantity)));
+
+    let mut quantities = Vec::from_iter(others.into_iter().chain(always.iter().copied()));
+    quantities.sort_by_key(|&quantity| (place(quantity), quantity));
+    quantities.dedup();
+    let rows = quantities.into_iter().map(|quantity| {
+        let findings = comparisons.iter().flatten().filter(|finding| row_of(finding.quantity) == Some(quantity));
+        Row {
+            topic: part.map_or(Topic::Subject(quantity.subject), Topic::Part),
+            quantity,
+            levels: variants.iter().map(|variant| variant.as_ref()?.level(quantity)).collect(),
+            references: measured.iter().filter_map(|variant| variant.reference(quantity)).collect(),
+            difference: findings.map(difference).max().unwrap_or(Difference::NotFound),
+            has_harm: harms.contains(&quantity),
+        }
+    });
+    rows.filter(|row| row.levels.iter().any(Option::is_some)).collect()
+}
+
+/// The rows of [`ALWAYS`] come first. A quantity that includes one of them follows it.
+fn place(quantity: Quantity) -> usize {
+    let main = quantity.included().unwrap_or(quantity);
+    ALWAYS.iter().position(|&always| always == main).unwrap_or(ALWAYS.len())
+}
+
+/// Returns the findings of each pair of variants, in both orders.
+fn compare_pairs(variants: &[&Measured], tables: usize) -> Vec<Vec<Finding>> {
+    let count = variants.len();
+    let is_end = |index| index == 0 || index + 1 == count;
+    let mut pairs: Vec<_> = (0..count).flat_map(|own| (0..count).map(move |other| (own, other))).collect();
+    pairs.retain(|&(own, other)| own != other && (count <= ALL_PAIRS_MAX || is_end(own) || is_end(other)));
+    let tests = tables * pairs.len() / 2;
+    let findings =
+        pairs.iter().map(|&(own, other)| variants[own].variant.compare(&variants[other].variant, tests, MARGIN));
+    findings.map(|pair| pair.findings).collect()
+}
+
+/// Returns the quantity whose row shows this one, if any.
+fn row_of(quantity: Quantity) -> Option<Quantity> {
+    match quantity.measure {
+        // It may be another group in each variant. The parts compare like with like.
+        _ if quantity.subject == Subject::SlowestGroup => None,
+        Measure::AchievedRate | Measure::FellBehind => Some(Quantity::THROUGHPUT),
+        // A recovery that did not end is a lower bound of its time.
+        Measure::ClientsNotRecovered => Some(Quantity::RECOVERY),
+        Measure::MemberNotRecovered => Some(Quantity::CATCH_UP),
+        _ => Some(quantity),
+    }
+}
+
+/// Says whether one variant is worse than another. The finding with their order reversed covers the other direction.
+fn difference(finding: &Finding) -> Difference {
+    // Nothing is known to be worse than a lower bound, and requests that failed at once did not wait.
+    let is_comparable = !finding.reference.as_ref().is_some_and(Level::is_lower_bound)
+        && !finding.level.as_ref().is_some_and(Level::has_failed_early);
+    if finding.answer.is_change() {
+        Difference::Established
+    } else if is_comparable && finding.looks_worse() && finding.answer.doubt() != Some(Doubt::SmallShift) {
+        Difference::MayBeChance
+    } else {
+        Difference::NotFound
+    }
+}
+
+fn has_alternative_gets(columns: &[Column]) -> bool {
+    let has_kind = |column: &Column, kind| column.parts.keys().any(|part| part.kind == kind);
+    let kinds = [Kind::Get, Kind::GetSerializable];
+    kinds.iter().all(|&kind| columns.iter().any(|column| has_kind(column, kind)))
+        && !columns.iter().any(|column| kinds.iter().all(|&kind| has_kind(column, kind)))
+}
+
+/// Returns each part that any variant has, with its observations in each of them.
+fn align_parts(columns: &[Column], has_alternative_gets: bool) -> BTreeMap<Part, Vec<Option<&Measured>>> {
+    let mut parts: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (index, column) in columns.iter().enumerate() {
+        for (&part, measured) in &column.parts {
+            let kind = if has_alternative_gets && part.kind == Kind::GetSerializable { Kind::Get } else { part.kind };
+            parts.entry(Part { kind, ..part }).or_insert_with(|| vec![None; columns.len()])[index] = Some(measured);
+        }
+    }
+    parts
+}
+
+#[cfg(test)]
+mod tests;
