@@ -66,4 +66,5 @@ def test_quantities_are_those_of_the_command_line(bundle, analyze):
     found = laggard.open(bundle).findings().to_arrow().to_pylist()
     assert len(found) == len(expected) > 0
     for row, expected_row in zip(found, expected, strict=True):
-        assert row == pytest.approx(expected_row, rel=1e-12)
+        numbers = {name: pytest.approx(cell, rel=1e-12) for name, cell in expected_row.items() if isinstance(cell, float)}
+        assert row == expected_row | numbers

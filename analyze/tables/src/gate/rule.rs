@@ -97,6 +97,8 @@ pub(crate) enum Source {
 }
 
 impl Source {
+    /// The period is the catalogue's default for the measure, whichever phase a rule names. So `before.p99` comes from the
+    /// summary, `longest_gap` and `member_caught_up` from the recovery, and `leader_changes` from the health.
     fn new(quantity: Quantity) -> Self {
         match (quantity.subject, quantity.period) {
             (Subject::Requests | Subject::SentRequests, Period::During) => Self::Summary,

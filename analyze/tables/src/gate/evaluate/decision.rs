@@ -46,7 +46,7 @@ pub(super) struct Pooled {
     /// Why the value or the limit is a lower bound, if it is one.
     pub(super) why_inexact: String,
     /// For the throughput of runs that kept their rate: the factor by which it rises with the responses that a steady delay
-    /// moved past the end of the phase.
+    /// moved past the end of the phase. At 100/s for 10 s, a delay of 1 s leaves 900 responses, so the factor is 1000/900.
     pub(super) rate_factor: Option<f64>,
 }
 
@@ -57,7 +57,7 @@ impl Pooled {
             Some(why) => (Verdict::CannotTell, Some(why.to_owned())),
             None => self.decide_and_explain(rule),
         };
-        let (ends, interval) = if self.has_bound() { None } else { self.interval }.unzip();
+        let (ends, interval) = self.interval.filter(|_| !self.has_bound()).unzip();
         let (observed_low, observed_high) = ends.unzip();
         GateRow {
             observed: Some(self.value.low),
@@ -105,7 +105,7 @@ impl Pooled {
             Some(factor) if !op.is_upper() => decide(op, tested.scaled(factor), self.limit),
             _ => as_measured,
         };
-        // Use the milder verdict.
+        // Use the milder verdict. Their order is pass, cannot tell, fail.
         let verdict = as_measured.min(with_last_responses);
         let why = match verdict {
             Verdict::Fail => self.describe_excess(op),

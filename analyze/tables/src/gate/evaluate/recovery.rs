@@ -15,7 +15,7 @@ pub(super) const RECOVERY_TIMES: [Quantity; 4] =
     [Quantity::RECOVERY, Quantity::THROUGHPUT_RECOVERY, Quantity::MEDIAN_RECOVERY, Quantity::P99_RECOVERY];
 
 /// Outages and losses, for which the worst repeat counts.
-const INCIDENTS: [Quantity; 3] = [Quantity::LONGEST_GAP, Quantity::UNAVAILABLE, Quantity::SHORTFALL];
+const JUDGED_BY_WORST_RUN: [Quantity; 3] = [Quantity::LONGEST_GAP, Quantity::UNAVAILABLE, Quantity::SHORTFALL];
 
 /// Pools the rule's quantity over repeats, some of which may not have been recorded until they recovered.
 pub(super) fn pool(rule: &Rule, group: &[&RunAnalysis]) -> Reading<Pooled> {
@@ -34,7 +34,7 @@ pub(super) fn pool(rule: &Rule, group: &[&RunAnalysis]) -> Reading<Pooled> {
 
     // The catalogue has times in milliseconds, and these rules in seconds.
     let divisor = if quantity.unit() == Unit::Ms { 1e3 } else { 1.0 };
-    let (value, interval) = if INCIDENTS.contains(&quantity) {
+    let (value, interval) = if JUDGED_BY_WORST_RUN.contains(&quantity) {
         let values = level.values().map(|value| value / divisor);
         let worst = values.max_by(|a, b| op.excess(*a, limit).total_cmp(&op.excess(*b, limit)));
         (worst.expect("a level has a run"), None)
@@ -42,7 +42,8 @@ pub(super) fn pool(rule: &Rule, group: &[&RunAnalysis]) -> Reading<Pooled> {
         let interval = finding.level_interval().map(|((low, high), kind)| ((low / divisor, high / divisor), kind));
         (level.value / divisor, interval)
     };
-    // A repeat that was cut off may still exceed a maximum.
+    // A repeat that was cut off may still exceed a maximum. `why_inexact` says so for a single run; among several, the
+    // reader also needs to know which.
     let may_exceed = !cut_off.is_empty() && group.len() > 1 && op.is_upper();
     Ok(Pooled {
         value: Range::new(value, !cut_off.is_empty()),
@@ -67,7 +68,8 @@ fn observe(operand: &Operand, run: &RunAnalysis) -> Reading<Observation> {
         let why = why_unmeasured(operand.quantity);
         return Err(row.why.map_or_else(|| format!("{} was not measured: {why}", operand.name()), str::to_owned));
     };
-    // A gap that lasts to the end of the recording may become the longest one.
+    // A time has no seconds if it was still going on at the end of the recording. Such a gap may become the longest one,
+    // and it adds to the total, so it makes both quantities lower bounds.
     if matches!(operand.quantity, Quantity::LONGEST_GAP | Quantity::UNAVAILABLE) {
         observation.is_lower_bound = [row.longest_gap, row.unavailable].iter().flatten().any(|time| time.s().is_none());
     }
