@@ -52,13 +52,13 @@ pub(crate) struct Row {
     pub(crate) topic: Topic,
     pub(crate) quantity: Quantity,
     pub(crate) levels: Vec<Option<Level>>,
-    /// Those of the variants' times without the fault that are known.
+    /// Each variant's level without the fault, where that is known.
     pub(crate) references: Vec<Level>,
     pub(crate) difference: Difference,
     pub(crate) has_harm: bool,
 }
 
-/// The rows of a table, with those of a topic together. The topic that differs most is first.
+/// The rows of a table, grouped by topic. The topic that differs most is first.
 #[derive(Debug)]
 pub(crate) struct SideBySide {
     pub(crate) rows: Vec<Row>,
@@ -135,7 +135,7 @@ fn find_rows(variants: &[Option<&Measured>], always: &[Quantity], tables: usize,
     let mut others = harms.clone();
     others.extend(differing.filter_map(|finding| row_of(finding.quantity)));
 
-    let mut quantities = Vec::from_iter(others.into_iter().chain(always.iter().copied()));
+    let mut quantities: Vec<_> = others.into_iter().chain(always.iter().copied()).collect();
     quantities.sort_by_key(|&quantity| (place(quantity), quantity));
     quantities.dedup();
     let rows = quantities.into_iter().map(|quantity| {

@@ -60,8 +60,8 @@ impl Measured {
 
 fn pool(runs: &[Observations], quantity: Quantity) -> Option<Level> {
     Level::from_runs(quantity, runs, |run| {
-        // The throughput at a fixed rate is judged by other rules, but it shares the row of that of a closed loop.
-        let at_fixed_rate = run.get(Quantity::ACHIEVED_RATE).filter(|_| quantity == Quantity::THROUGHPUT);
+        // The throughput at a fixed rate is judged by other rules, but shares a row with the throughput of closed loops.
+        let at_fixed_rate = if quantity == Quantity::THROUGHPUT { run.get(Quantity::ACHIEVED_RATE) } else { None };
         run.get(quantity).or(at_fixed_rate).cloned()
     })
 }

@@ -71,7 +71,8 @@ impl RunLevels {
                 self.resources.cpu_us_per_request(observations.get(Quantity::THROUGHPUT)?.value).map(Observation::new)
             }
             Quantity::PEAK_MEMORY => self.resources.memory_peak_mib.map(Observation::new),
-            _ => observations.get(quantity).or(self.events.get(quantity).filter(|_| phase == Phase::During)).cloned(),
+            _ if phase == Phase::During => observations.get(quantity).or(self.events.get(quantity)).cloned(),
+            _ => observations.get(quantity).cloned(),
         }
     }
 }

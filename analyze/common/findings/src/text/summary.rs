@@ -84,7 +84,8 @@ impl Section {
         } else {
             candidates.push("There is nothing to compare with".to_owned());
         }
-        let (table, experiments) = (table::build(series), table::experiments(series));
+        let table = table::build(series);
+        let experiments = table::experiments(series);
         Self { title, sentences: join_sentences(candidates), table, experiments, cells: Vec::new() }
     }
 

@@ -118,7 +118,8 @@ impl RunBins {
 
     /// Returns a function like [`Self::index`] that is faster for times that are roughly in order.
     pub(crate) fn sequential_index(&self) -> impl FnMut(i64) -> Option<usize> {
-        let (mut last, mut last_ns) = (0, 0..0);
+        let mut last = 0;
+        let mut last_ns = 0..0;
         move |time_ns| {
             if !last_ns.contains(&time_ns) {
                 last = self.index(time_ns)?;
