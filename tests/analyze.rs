@@ -32,5 +32,6 @@ mod plots;
 mod quantities;
 mod recovery;
 mod relay;
+mod report_figures;
 mod settings;
 mod side_by_side;

@@ -314,7 +314,9 @@ impl TableWriter {
         }
         output::write(&answer.frame, text, *format, destination)?;
         if format.is_text() {
-            messages.notes.retain(|note| !text.leads.iter().chain(&text.notes).any(|line| *line == note.to_string()));
+            messages
+                .notes
+                .retain(|note| !text.leads.iter().chain(text.all_notes()).any(|line| *line == note.to_string()));
             if destination.is_shared_with_stderr() {
                 messages.warnings.clear();
             }

@@ -52,7 +52,7 @@ impl Answer {
         let unreadable = messages.errors.iter().map(error_text).collect();
         let warnings: Vec<_> = warning_texts(&messages).into_iter().chain(data_warning).unique().collect();
         let notes = messages.notes.iter().map(message_text).chain(data_notes).chain(warnings.clone());
-        let notes = notes.chain(text.notes.clone()).unique().collect();
+        let notes = notes.chain(text.all_notes().cloned()).unique().collect();
         // They are raised too, and a conclusion marks its doubtful rows itself.
         if !text.is_conclusion {
             text.add_warnings(messages.warning_lines(message_text));

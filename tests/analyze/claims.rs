@@ -17,7 +17,7 @@ fn headline(place: &Workplace) -> String {
 fn second_fault_is_judged_in_its_own_stretch() {
     // One follower is 50 ms late from 2 to 10 s, and the other is down from 5 to 8 s.
     let place = Workplace::with_runs(CLAIMS, &["far"]);
-    let expected = "clients fared worst during both faults: no put failed, and the median put took 51 ms";
+    let expected = "clients fared worst during both faults: the median put took 51 ms";
     assert!(headline(&place).contains(expected), "{}", headline(&place));
     let findings = place.table("verdict --findings");
     assert!(findings.iter().any(|row| row["quantity"] == "stretch_response_p50" && row["answer"] == "worse"));

@@ -125,10 +125,11 @@ fn gate_warns_about_a_fault_with_nothing_to_act_on() {
 fn experiments_without_a_fault_are_compared_with_each_other() {
     let place = Workplace::with_runs(CLIENTS, &["at_leader", "at_follower"]);
     let sweep = read_sweep(&place, &sweep_ids(&place)[0]);
-    let cells = sweep.summary(&[]).sections.remove(0).cells;
-    let rates: Vec<_> = cells.iter().filter(|cell| cell.quantity == findings::Quantity::THROUGHPUT).collect();
-    assert_eq!(rates.iter().map(|cell| cell.label.as_str()).collect::<Vec<_>>(), ["at_follower", "at_leader"]);
-    assert!(rates[0].level.value < rates[1].level.value && rates[0].difference.as_str() == "established");
+    let section = sweep.summary(&[]).sections.remove(0);
+    assert_eq!(section.variants, ["at_follower", "at_leader"]);
+    let row = section.rows.iter().find(|row| row.quantity == findings::Quantity::THROUGHPUT).unwrap();
+    let rates: Vec<_> = row.cells.iter().flatten().map(|cell| cell.level.value).collect();
+    assert!(rates[0] < rates[1] && row.difference.as_str() == "established");
 
     run(&mut place.analyze("report --output report.html")).expect_code(0);
     let report = std::fs::read_to_string(place.path().join("report.html")).unwrap();

@@ -44,7 +44,7 @@ fn headline_has_the_mean_time_and_the_findings_have_its_interval() {
 #[test]
 fn a_slow_tail_is_the_headline_although_the_median_hardly_moves() {
     let verdict = &table(SWEEPS, "verdict --pattern loss5_mid")[0];
-    assert!(text(verdict, "headline").contains("The slowest 1 % took 209 ms"), "{verdict}");
+    assert!(text(verdict, "headline").contains("follower, the slowest 1 % of puts took 209 ms"), "{verdict}");
     let findings = table(SWEEPS, "verdict --pattern loss5_mid --findings");
     assert_eq!(finding(&findings, "response_p50")["answer"], "cannot tell");
 }
@@ -101,19 +101,19 @@ fn lost_leases_come_first_and_a_stalled_disk_is_not_normal() {
 #[test]
 fn the_version_with_a_known_bug_is_named_with_the_reason() {
     let stall = table(REGRESSIONS, &format!("etcd --sweep {STALL}"));
-    let expected = "etcd 3.5.12 is worse than etcd 3.5.13 in lost leases: 36 of 36 against 8 of 36";
+    let expected = "the leases, leases lost: 36 of 36 with etcd 3.5.12, 8 of 36 with etcd 3.5.13 (established)";
     assert!(text(&stall[0], "headline").starts_with(expected), "{}", stall[0]);
     assert_eq!([&stall[0]["leases_lost"], &stall[1]["leases_lost"]], [36, 8]);
     let compact = table(REGRESSIONS, &format!("etcd --sweep {COMPACT}"));
-    let expected = "etcd 3.5.18 is worse than etcd 3.5.19 in p90 latency: 73 ms against 23 ms";
-    assert!(text(&compact[0], "headline").starts_with(expected), "{}", compact[0]);
+    let expected = "p90: 73 ms with etcd 3.5.18, 23 ms with etcd 3.5.19 (established)";
+    assert!(text(&compact[0], "headline").contains(expected), "{}", compact[0]);
 }
 
 #[test]
 fn one_version_under_two_names_shows_no_difference() {
     let rows = table(REGRESSIONS, &format!("etcd --sweep {SAME_VERSION}"));
     assert_eq!(rows.len(), 2);
-    assert!(text(&rows[0], "headline").starts_with("No difference was found"), "{}", rows[0]);
+    assert!(text(&rows[0], "headline").starts_with("no difference between the variants"), "{}", rows[0]);
 }
 
 #[test]
@@ -154,11 +154,11 @@ fn missing_runs_are_counted_for_each_sweep() {
 }
 
 #[test]
-fn compare_names_the_side_that_loses_leases() {
+fn compare_marks_the_side_that_loses_leases() {
     let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
     let printed = run(&mut place.analyze("compare stall_etcd3.5.13 stall_etcd3.5.12")).expect_code(0).stdout;
-    let expected = "stall_etcd3.5.12 is worse than stall_etcd3.5.13 in lost leases: 36 of 36 against 8 of 36";
-    assert!(printed.starts_with(expected), "{printed}");
+    let first_row = printed.lines().find(|line| line.starts_with("  ") && line.contains(" of 36")).expect(&printed);
+    assert_eq!(first_row.split_whitespace().collect::<Vec<_>>().join(" "), "leases lost 8 of 36 36 of 36 *");
     let findings = place.table("compare stall_etcd3.5.12 stall_etcd3.5.13 --findings");
     assert_eq!(finding(&findings, "leases_lost")["answer"], "better");
 }

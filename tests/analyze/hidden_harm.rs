@@ -60,7 +60,7 @@ fn failures_before_the_fault_have_their_own_figures() {
 fn late_events_at_one_member_are_harm() {
     let place = open("late");
     let headline = headline(&place);
-    assert!(headline.contains("The median watch event reached the watchers on etcd1 after 10"), "{headline}");
+    assert!(headline.contains("(etcd1), the median watch event reached the watchers on etcd1 after 10"), "{headline}");
     let at_end_of_run = judge_run(&Recorded::only_one_in(&place.results()).folder, u64::MAX).unwrap().unwrap().findings;
     assert!(
         at_end_of_run
@@ -99,7 +99,10 @@ fn stalled_pinned_clients_are_harm_although_the_median_is_not() {
         // Each of the member's two clients can have a response within an edge.
         assert!((pinned["value"].as_f64().unwrap() * seconds - responses as f64).abs() <= 2.0, "{pinned}: {responses}");
         let headline = place.table(&format!("verdict --pattern {label}"))[0]["headline"].to_string();
-        assert!(headline.contains(&format!("The clients of etcd{} fared worst", fault.target)), "{headline}");
+        assert!(
+            headline.to_lowercase().contains(&format!("the clients of etcd{} fared worst", fault.target)),
+            "{headline}"
+        );
         let gate = run(&mut place.analyze("gate --rule p50<1s"));
         assert!((gate.stdout + &gate.stderr).contains("pinned clients of a slow member"));
     }

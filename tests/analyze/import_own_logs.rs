@@ -371,7 +371,7 @@ fn verdict_without_a_fault_time_gives_latencies_but_no_all_clear() {
     import(&place, "own.csv", 0);
     let row = place.table("verdict").remove(0);
     let headline = row["headline"].as_str().unwrap();
-    assert!(headline.contains(" took 55 ms, and the slowest") && headline.contains("cannot be judged"), "{headline}");
+    assert!(headline.contains("the median put took 55 ms") && headline.contains("cannot be judged"), "{headline}");
     assert_eq!(row["harm"], "cannot tell");
 }
 

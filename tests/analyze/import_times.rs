@@ -81,7 +81,7 @@ fn run_that_may_have_starts_keeps_its_warning_and_gets_no_answer_on_phases() {
             let is_warned = warnings.lines().any(|line| line.starts_with("warning") && line.contains("by up to 4.0 s"));
             assert_eq!(is_warned, !is_settled, "{command}: {warnings}");
         }
-        assert_eq!(run(&mut place.analyze("verdict")).stdout.contains("No harm was found"), is_settled);
+        assert_eq!(run(&mut place.analyze("verdict")).stdout.to_lowercase().contains("no harm was found"), is_settled);
         for (rule, verdict, is_about_phases) in [
             ("during.p50<100ms", "pass", true),
             ("during.p50<1ms", "fail", true),

@@ -60,7 +60,7 @@ fn delay_is_not_better_than_a_disturbed_time() {
     let verdict = place.table("verdict").remove(0);
     assert_eq!(verdict["harm"], "cannot tell", "{verdict}");
     let headline = verdict["headline"].as_str().unwrap();
-    assert!(headline.contains("instead of 4.4 s") && headline.ends_with("which may hide a slowdown."), "{headline}");
+    assert!(headline.contains("instead of 1.8 s") && headline.ends_with("which may hide a slowdown."), "{headline}");
 }
 
 #[test]

@@ -8,9 +8,12 @@ use findings::recording::judge_run;
 
 const OVERLOAD: &str = "tests/fixtures/overload.tar.zst";
 
+fn verdict(label: &str) -> serde_json::Value {
+    Workplace::with_runs(OVERLOAD, &["baseline", label]).table(&format!("verdict --pattern {label}")).remove(0)
+}
+
 fn headline(label: &str) -> String {
-    let place = Workplace::with_runs(OVERLOAD, &["baseline", label]);
-    place.table(&format!("verdict --pattern {label}"))[0]["headline"].to_string()
+    verdict(label)["headline"].to_string()
 }
 
 #[test]
@@ -19,7 +22,7 @@ fn a_backlog_is_named_but_a_constant_delay_is_none() {
     assert!(loss.contains("answered only 27 of 200 puts a second, and fell behind;"), "{loss}");
     // 865 of the 1,001 requests of that phase.
     assert!(loss.contains("86 % of the puts were answered only after the fault ended"), "{loss}");
-    assert!(loss.contains("limit of 512 requests in flight"), "{loss}");
+    assert!(verdict("loss30_mid")["sentence"].to_string().contains("limit of 512 requests in flight"));
     let delay = headline("delay100_mid");
     assert!(!delay.contains("answered") && !delay.contains("in flight"), "{delay}");
 }

@@ -144,14 +144,22 @@ impl Analysis {
         warnings.extend(dependent.iter().find_map(|run| {
             warnings::distant_baselines(&run.listed, self.baselines(run).map(|baseline| &baseline.listed))
         }));
-        let mut missing: Vec<_> =
-            self.missing.iter().filter(|missing| !missing.is_selected && !missing.is_excluded).collect();
-        missing.retain(|missing| dependent.iter().any(|run| missing.may_be_baseline_of(&run.factors)));
-        warnings.extend(missing.first().map(|first| {
-            let text = format!("{} missing ({})", counted(missing.len(), "baseline"), first.reason);
-            Message::warning(Topic::Baselines, "some baselines are missing", text)
-        }));
+        warnings.extend(self.warn_of_missing_baselines(&dependent, |missing| missing.is_selected));
         warnings
+    }
+
+    /// Returns a warning if baselines of these runs are missing. Those that are `is_selected` have a warning already.
+    pub fn warn_of_missing_baselines(
+        &self,
+        runs: &[&RunAnalysis],
+        is_selected: impl Fn(&MissingRun) -> bool,
+    ) -> Option<Message> {
+        let dependent = runs.iter().filter(|run| run.ratio_to() == RatioTo::Baselines);
+        let mut missing: Vec<_> =
+            self.missing.iter().filter(|missing| !is_selected(missing) && !missing.is_excluded).collect();
+        missing.retain(|missing| dependent.clone().any(|run| missing.may_be_baseline_of(&run.factors)));
+        let text = format!("{} missing ({})", counted(missing.len(), "baseline"), missing.first()?.reason);
+        Some(Message::warning(Topic::Baselines, "some baselines are missing", text))
     }
 
     /// Returns all runs, including baselines and controls that were loaded only as references.

@@ -19,12 +19,12 @@ mod sections;
 mod tables;
 mod writer;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::sql::run_columns::RunColumns;
-use analyze_read::Result;
-use analyze_read::load::Selection;
+use analyze_read::load::{MissingRun, Selection};
+use analyze_read::{Message, Messages, Result, Topic};
 use analyze_tables::conclusions::verdict::Verdict;
 use findings::design::group;
 use maud::Markup;
@@ -36,7 +36,7 @@ pub use tables::Tables;
 use crate::plots::over_time::Series;
 use crate::plots::requests::RequestCounts;
 use crate::plots::requests::scatter;
-use crate::plots::{Figure, Picture, PlottedRun};
+use crate::plots::{Figure, Picture, PlottedRun, Plotter};
 
 /// The content of a page.
 pub struct Report {
@@ -70,6 +70,8 @@ pub struct Part {
     pub analysis: Analysis,
     /// Selects its runs, for the commands that the page shows.
     pub selection: Selection,
+    /// The warnings about that selection that plots show.
+    pub warnings: Vec<Message>,
     /// What its saved tables end with.
     pub run_columns: RunColumns,
     /// What it shows in detail.
@@ -85,8 +87,9 @@ impl Part {
         self.analysis.selected()
     }
 
-    fn first_run(&self, verdict: &Verdict) -> Option<&RunAnalysis> {
-        self.runs().find(|run| verdict.repeats.run_names.first() == Some(&run.listed.run))
+    /// Returns the repeats of a verdict's experiment.
+    fn repeats(&self, verdict: &Verdict) -> Vec<&RunAnalysis> {
+        self.runs().filter(|run| run.experiment == verdict.repeats.experiment).collect()
     }
 
     /// Returns the runs that have a section.
@@ -95,19 +98,45 @@ impl Part {
     }
 
     /// Returns the runs of the default plot: the experiments if there are any, and nothing if there are too many.
-    fn default_plot(&self, panels_max: usize) -> Vec<PlottedRun<Series>> {
+    fn default_plot(&self, panels_max: usize) -> Vec<&RunAnalysis> {
         let has_experiments = self.runs().any(|run| run.factors.role == Role::Experiment);
-        let all = self.runs().zip(&self.over_time);
-        let runs = all.filter(|(run, _)| !has_experiments || run.factors.role == Role::Experiment);
-        let panels = group(runs.clone(), |(a, _), (b, _)| a.experiment == b.experiment).len();
-        if panels > panels_max || !runs.clone().all(|(run, _)| has_timestamps(run)) {
-            return Vec::new();
+        let runs: Vec<_> = self.runs().filter(|run| !has_experiments || run.factors.role == Role::Experiment).collect();
+        let panels = group(&runs, |a, b| a.experiment == b.experiment).len();
+        if panels > panels_max || !runs.iter().all(|run| has_timestamps(run)) { Vec::new() } else { runs }
+    }
+
+    /// Draws the default plot of some runs.
+    fn draw_over_time(&self, runs: &[&RunAnalysis], figure: &Figure) -> Result<Picture> {
+        let names: HashSet<&str> = runs.iter().map(|run| run.name()).collect();
+        let series: Vec<_> = self.over_time.iter().filter(|run| names.contains(run.run.as_str())).cloned().collect();
+        self.plot_runs(runs, figure, |plotter| plotter.over_time(&series))
+    }
+
+    /// Draws a plot of the whole part.
+    fn plot(&self, figure: &Figure, draw: impl FnOnce(Plotter<'_>) -> Result<Picture>) -> Result<Picture> {
+        self.plot_runs(&self.runs().collect::<Vec<_>>(), figure, draw)
+    }
+
+    /// Draws a plot of some runs, with the warnings that a command for these runs has.
+    fn plot_runs(
+        &self,
+        runs: &[&RunAnalysis],
+        figure: &Figure,
+        draw: impl FnOnce(Plotter<'_>) -> Result<Picture>,
+    ) -> Result<Picture> {
+        let mut messages = Messages { warnings: self.warnings.clone(), ..Messages::default() };
+        if runs.len() < self.runs().count() {
+            let is_selected = |missing: &MissingRun| runs.iter().any(|run| missing.may_repeat(&run.factors));
+            if !self.analysis.missing().iter().any(is_selected) {
+                messages.warnings.retain(|warning| warning.topic != Topic::Missing);
+            }
+            messages.warn_all(self.analysis.warn_of_missing_baselines(runs, is_selected));
         }
-        runs.map(|(_, plotted)| plotted.clone()).collect()
+        draw(Plotter::new(&self.analysis, figure, &mut messages).with_runs(runs))
     }
 
     fn figure(&self) -> Figure {
-        Figure::new(self.subject()).with_runs(&self.analysis.listed().collect::<Vec<_>>())
+        Figure::new(self.subject())
     }
 
     /// Describes the part, for titles of pictures.
@@ -116,12 +145,15 @@ impl Part {
     }
 }
 
-/// Draws the requests of one run for its section. The picture is much smaller than the counts.
-pub fn draw_requests(part: &Part, run: &RunAnalysis, counts: &RequestCounts) -> Result<Picture> {
+/// Draws the requests of a run for its section. `runs` are that run and the baselines that are shown next to it. The picture
+/// is much smaller than the counts.
+pub fn draw_requests(part: &Part, runs: &[&RunAnalysis], counts: &RequestCounts) -> Result<Picture> {
     const WIDTH: f64 = 680.0;
-    const BYTES_MAX: usize = 20_000;
-    let figure = Figure::new(part.subject()).with_runs(&[&run.listed]).embedded(WIDTH);
-    scatter::draw_within(counts, &figure, BYTES_MAX)
+    const BYTES_PER_PANEL_MAX: usize = 20_000;
+    let bytes_max = BYTES_PER_PANEL_MAX * counts.panels.len();
+    part.plot_runs(runs, &part.figure().embedded(WIDTH), |plotter| {
+        plotter.requests(counts, |counts, figure| scatter::draw_within(counts, figure, bytes_max))
+    })
 }
 
 /// Whether the default plot can show a run. Imported runs may lack the times of their requests.

@@ -14,6 +14,7 @@ use analyze_render::output::{CommandFiles, image};
 use analyze_render::{output, plots};
 use analyze_tables::conclusions::compare::pairing::Pairing;
 use analyze_tables::conclusions::compare::{CompareRow, Conclusion, USUAL, differences};
+use analyze_tables::layout::TextTable;
 use analyze_tables::text;
 use clap::Args;
 use findings::Quantity;
@@ -34,9 +35,9 @@ A and B can each be any of the following. The first match is used. They must hav
   - a sweep: its manifest (sweeps/ID.json), its plan file, its id, or `latest`
   - a pattern that matches labels in --dir, such as 'loss*_mid'
 
-The first sentence of the output states which side is worse in any recorded quantity, using the rules of `analyze \
-verdict`, and the table shows the values of both. They are absolute values during the fault, so a slower machine makes its \
-side worse. --plot and --wide compare effects, which depend less on the machine.
+The text sets A and B side by side, as the summary of a sweep does, and marks the quantities in which they differ. These \
+are absolute values during the fault, so a slower machine makes its side worse. --plot and --wide compare effects, which \
+depend less on the machine.
 
 An effect is the value during the fault divided by the value before it, over all kinds of operation. If the fault lasts \
 the whole run, the baselines of the same side are used instead. If a side has no reference, the values themselves are \
@@ -193,18 +194,17 @@ impl Compare {
         if self.findings {
             return Answer::from_findings(&conclusion.finding_rows());
         }
-        let sentences = conclusion.sentences();
-        let mut text = text::compare_values::table(&conclusion);
-        text.leads = [sentences.clone(), vec![String::new()]].concat();
-        text.legends.extend(text::compare::count_agreement(&conclusion));
-        text.notes = describe_differences(&pairing, &conclusion.sides);
-        text.notes.extend(matching);
+        let mut text = conclusion.summary.to_text();
+        text.leads.extend(text::compare::count_agreement(&conclusion));
+        let mut notes = describe_differences(&pairing, &conclusion.sides);
+        notes.extend(matching);
+        text.appendices.push(TextTable { notes, ..TextTable::default() });
         let is_wide = self.wide || metrics != USUAL;
         if !is_wide {
-            text.hint("use --wide for the effects, or --findings for all findings");
+            text.last_mut().hint("use --findings for ratios and their intervals, or --wide for the effects");
         }
         let mut frame = CompareRow::frame(&conclusion.rows(is_wide))?;
-        let mut data_notes = sentences;
+        let mut data_notes = conclusion.notes();
         if is_wide {
             let mut effects = text::compare::table(&conclusion);
             let has_fixed_rate = pairing.runs().concat().iter().any(|run| run.is_open_loop());

@@ -6,8 +6,7 @@ use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::columns::DocumentedTable;
-use analyze_tables::conclusions::etcd::{self, EtcdRow};
-use analyze_tables::conclusions::finding_rows;
+use analyze_tables::conclusions::etcd::{Comparison, EtcdRow};
 use analyze_tables::text;
 use clap::Args;
 
@@ -19,9 +18,8 @@ Uses runs that differ only in etcd's version or flags, such as a sweep whose pla
 are compared on everything recorded: incorrect responses, catch-up, locks, leases, watches, failures, latency, \
 elections, CPU time and memory. The rules are the same as in `analyze verdict`. A difference in event counts needs at least three repeats.
 
-Repeats are combined as in the overview. `no write` is the longest in any run. `back to normal` is a mean, and a lower \
-bound if a run did not recover. It is measured from the end of the fault (see `analyze recovery --help`). Members are back to normal when none lags behind the \
-leader.";
+The text sets the variants side by side, as the summary of a sweep does. The other formats have a row for each variant, \
+with its CPU use, memory and times to recover (see `analyze recovery --help`).";
 
 /// The options of `analyze etcd`.
 #[derive(Debug, Default, Args)]
@@ -48,8 +46,7 @@ impl Query for Etcd {
         let mut needs = Needs::for_findings(self.rule.rule()?);
         needs.parts.push(Need::Recovery);
         let analysis = Analysis::load(selection, &needs, messages)?;
-        let experiments = etcd::experiments(&analysis);
-        if experiments.is_empty() {
+        let Some(comparison) = Comparison::new(&analysis) else {
             if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::EtcdVersion]) {
                 return Err(
                     missing.into_error("differences between versions of etcd", "recorder sweep --preset versions")
@@ -61,17 +58,10 @@ impl Query for Etcd {
                  identical settings\n\
                  hint: run `recorder sweep --preset versions`, or a plan with several variants in an [[etcd]] block",
             ));
-        }
+        };
         if self.findings {
-            let rows = experiments.iter().flat_map(|experiment| {
-                experiment
-                    .pairs
-                    .iter()
-                    .flat_map(|pair| finding_rows::variant_rows(pair, experiment.rows[0].sweep.as_deref()))
-            });
-            return Answer::from_findings(&rows.collect::<Vec<_>>());
+            return Answer::from_findings(&comparison.finding_rows());
         }
-        let rows: Vec<EtcdRow> = experiments.iter().flat_map(|experiment| experiment.rows.clone()).collect();
-        Ok(Answer::new(EtcdRow::frame(&rows)?, text::etcd::table(&experiments)))
+        Ok(Answer::new(EtcdRow::frame(&comparison.rows.concat())?, text::etcd::table(&comparison)))
     }
 }

@@ -5,7 +5,6 @@
 
 mod app;
 mod baselines;
-mod context;
 mod files;
 mod groups;
 mod kinds;
@@ -21,7 +20,7 @@ use std::path::{Path, PathBuf};
 use analyze_measure::model::RunAnalysis;
 use analyze_measure::model::select::all;
 use analyze_measure::sql::run_columns::RunColumns;
-use analyze_read::load::{Listed, Run, Selection, SweepChoice};
+use analyze_read::load::{Run, Selection, SweepChoice};
 use analyze_read::{Error, Messages, Result};
 use analyze_render::output::image;
 use analyze_render::output::{self, CommandFiles, Destination, Format};
@@ -142,11 +141,6 @@ pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Message
 
 fn find_run<'a>(opened: &'a [Run], run: &RunAnalysis) -> &'a Run {
     opened.iter().find(|opened| opened.listed.run == run.name()).expect("a selected run was opened")
-}
-
-/// Draws the picture of a single run, with only that run's warnings.
-fn render_run(figure: &Figure, run: &Listed, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
-    Figure { warnings: context::warn_about(&[run]), ..figure.with_runs(&[run]) }.fit(draw)
 }
 
 /// A plotted table.

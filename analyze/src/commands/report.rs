@@ -10,13 +10,14 @@ use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::per_run::time_bins::TimeRange;
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::load::{self, CapacityRuns, Matches, Run, Selection, SweepChoice};
-use analyze_read::{Messages, Result};
+use analyze_read::{Message, Messages, Result};
 use analyze_render::plots::Picture;
 use analyze_render::report::detail::{self, Detail};
 use analyze_render::report::{self, Part, Tables};
 use analyze_tables::effects::delta;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
+use findings::design::RatioTo;
 use run_folder::SweepManifest;
 use run_folder::message::one_line;
 use run_folder::output::{FileType, OutputTypes};
@@ -89,6 +90,8 @@ pub(super) fn read(matches: Matches, selection: &Selection, messages: &mut Messa
     let analysis = Analysis::from_runs(&selected, &needs(&selected), messages)?;
     messages.warn_all(delta::warnings(&analysis));
     let has_all_runs = selected.len() <= detail::RUNS_MAX;
+    let mut opened = selected.runs.clone();
+    opened.extend(selected.matches.in_whole_folder()?.open_references(&selected, &mut Messages::default())?);
     let mut described = load::describe(&selected.matches)?;
     let analyses = analysis.split_by_sweep();
     let is_divided = analyses.len() > 1;
@@ -99,9 +102,12 @@ pub(super) fn read(matches: Matches, selection: &Selection, messages: &mut Messa
         let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(plans.get(sweep)?, sweep).ok());
         let runs = described.extract_if(.., |run| !is_divided || run.factors.sweep == sweep).collect();
         let tables = Tables::new(&analysis, has_all_runs);
+        let run_columns = RunColumns::new(runs, selection);
+        let selection = &narrow(selection, &selected, &analysis, is_divided);
         let mut part = Part {
-            selection: narrow(selection, &selected, &analysis, is_divided),
-            run_columns: RunColumns::new(runs, selection),
+            warnings: if is_divided { find_warnings(selection, &analysis)? } else { messages.plot_warnings() },
+            selection: selection.clone(),
+            run_columns,
             detail: Detail::new(&tables, has_all_runs),
             over_time: plot::over_time::read_series(&analysis, &selected, TimeRange::default())?,
             requests: HashMap::new(),
@@ -110,7 +116,7 @@ pub(super) fn read(matches: Matches, selection: &Selection, messages: &mut Messa
             plan,
             analysis,
         };
-        part.requests = draw_requests(&part, &selected, messages)?;
+        part.requests = draw_requests(&part, &opened, messages)?;
         parts.push(part);
     }
     // The latest sweep will be another one.
@@ -147,6 +153,15 @@ fn needs(runs: &[Run]) -> Needs {
     Needs { kinds: KindDetail::Each, bin_ns: plot::latency_bin_ns, limited_parts, ..needs }
 }
 
+/// Returns the warnings of a plot of one part alone, apart from those about its recordings.
+fn find_warnings(selection: &Selection, part: &Analysis) -> Result<Vec<Message>> {
+    let mut messages = Messages::default();
+    load::find(selection)?.find_missing(&mut messages)?;
+    messages.warn_all(part.reference_warnings());
+    messages.warn_all(delta::warnings(part));
+    Ok(messages.plot_warnings())
+}
+
 /// Returns the selection of one part, in a form that still holds when more sweeps are recorded.
 fn narrow(selection: &Selection, selected: &OpenRuns, part: &Analysis, is_divided: bool) -> Selection {
     let sweep = part.runs()[0].factors.sweep.clone().map(SweepChoice::Id);
@@ -168,8 +183,14 @@ fn narrow(selection: &Selection, selected: &OpenRuns, part: &Analysis, is_divide
 fn draw_requests(part: &Part, opened: &[Run], messages: &mut Messages) -> Result<HashMap<String, Picture>> {
     let runs: Vec<_> = part.detailed_runs().collect();
     let pictures = map(&runs, messages, |&run| {
-        let counts = plot::requests::count(&[vec![run]], opened, &PlotOptions::default(), &mut Messages::default())?;
-        Ok((run.name().to_owned(), report::draw_requests(part, run, &counts)?))
+        let mut shown = vec![run];
+        if run.ratio_to() == RatioTo::Baselines {
+            shown.extend(part.analysis.baselines(run));
+            shown.dedup_by_key(|run| &run.experiment);
+        }
+        let panels: Vec<_> = shown.iter().map(|&run| vec![run]).collect();
+        let counts = plot::requests::count(&panels, opened, &PlotOptions::default(), &mut Messages::default())?;
+        Ok((run.name().to_owned(), report::draw_requests(part, &shown, &counts)?))
     })?;
     Ok(pictures.into_iter().collect())
 }

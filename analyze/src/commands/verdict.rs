@@ -19,14 +19,12 @@ use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
 
 pub(super) const HELP: &str = "\
-The headline has at most five sentences. After incidents such as incorrect responses or lost leases, it gives what the \
-clients got: throughput and latency in a closed loop, or failures, the median and the tail at a fixed rate. It then says \
-who was hurt, and what the rows show about the cause. With several faults, it gives the worst stretch of time. Each line \
-below it is one finding, compared with the value before the fault, or with the baselines if the fault lasts the whole \
-run. A sweep's experiments \
-without a fault are compared with each other. Several experiments end with a summary, which says where the harm begins, and \
-sets variants side by side. --by sweep prints only that, and exports its experiments with the columns of --overview --wide. \
-With --findings too, it exports each value of the tables of variants.
+The headline has at most two sentences, and opens with the largest harm: an incident such as incorrect responses or lost \
+leases, or else what cost the clients most, during the fault or after it. With several faults, it gives the worst stretch of \
+time. Each line below it is one finding, compared with the value before the fault, or with the baselines if the fault lasts \
+the whole run. A sweep's experiments without a fault are compared with each other. Several experiments end with a summary, \
+which says where the harm begins, and sets variants side by side. --by sweep prints only that, and exports its experiments \
+with the columns of --overview --wide. With --findings too, it exports each value of the tables of variants.
 
 Latency or throughput counts as changed if it moved by more than x1.25 and beyond normal variation, with p < 0.01 \
 over the repeats. A large effect in every run also counts as a change. A value counts as unchanged only if its entire \

@@ -6,7 +6,6 @@ pub mod causes;
 pub mod cdf;
 pub mod check;
 pub mod compare;
-pub mod compare_values;
 pub mod delta;
 pub mod detection;
 pub mod diagnosis;

@@ -153,18 +153,17 @@ fn wrong_answers_precede_the_application() {
 }
 
 #[test]
-fn unharmed_application_precedes_harm_to_etcds_clients() {
+fn unharmed_application_follows_harm_to_etcds_clients() {
     let text = headline(&repeats(&shop(), &[healthy()]));
-    let expected = "the application did not exit or fail over, and none of its 200 requests failed or was too slow. \
-                    At etcd itself, ";
-    assert!(text.starts_with(expected) && text.contains("puts"), "{text}");
+    let expected = ". The application did not exit or fail over, and none of its 200 requests failed or was too slow.";
+    assert!(text.starts_with("the slowest put took") && text.ends_with(expected), "{text}");
 }
 
 #[test]
 fn verdict_claims_nothing_that_the_application_cannot_show() {
     let results = repeats(&AppSpec { name: "bare".to_owned(), ..AppSpec::default() }, &[Vec::new()]);
     let text = headline(&results);
-    assert!(text.starts_with("the application did not exit, and no request to it was measured. "), "{text}");
+    assert!(text.ends_with("The application did not exit, and no request to it was measured."), "{text}");
     for metric in ["failovers", "events", "inactive_s", "failed", "p99"] {
         assert_eq!(gate(results.path(), &format!("app.{metric} <= 1")), json!(["cannot tell", null]), "{metric}");
     }
@@ -176,11 +175,12 @@ fn harm_before_the_fault_is_reported_but_not_blamed_on_it() {
     let early = [incident(AppKind::Exit, 0, 7000), incident(AppKind::Inactive, 0, 7000)];
     let results = repeats(&shop(), &[[&healthy()[..], &early].concat()]);
     let text = headline(&results);
-    assert!(text.starts_with("the application did not exit "), "{text}");
-    assert!(text.contains("; however, no controller was active when the fault began. "), "{text}");
+    assert!(text.contains("The application did not exit "), "{text}");
+    assert!(text.ends_with("; however, no controller was active when the fault began."), "{text}");
+    let lines = table(results.path(), &["verdict"])[0]["sentence"].to_string();
     assert!(
-        text.contains(" Before the fault, ctl exited once, and no controller was active for at least 3.0 s."),
-        "{text}"
+        lines.contains("before the fault, ctl exited once, and no controller was active for at least 3.0 s"),
+        "{lines}"
     );
     let findings = table(results.path(), &["verdict", "--findings"]);
     assert_eq!(cells(&findings, json!({"quantity": "app_inactive"}), &["answer"]), json!([["cannot tell"]]));

@@ -90,19 +90,12 @@ impl Trial {
     }
 
     fn form(&self) -> Vec<(&'static str, bool)> {
-        let mut sentences = self.headline.split(". ").peekable();
-        // Only the outcome of a remedy precedes them.
-        sentences.next_if(|sentence| sentence.contains(" before it to "));
-        let first = sentences.next().unwrap();
-        let openings: &[&str] =
-            if self.case.is_closed_loop { &["throughput was"] } else { &["put failed", "acknowledg"] };
-        let opening = openings.iter().filter_map(|words| first.find(words)).min();
+        let first = self.headline.split(". ").next().unwrap();
+        let was_stalled = self.has_stall() && self.failed().next().is_none();
         vec![
-            ("at most five sentences", self.headline.split(". ").count() <= 5),
-            (
-                "measurements come first",
-                opening.is_some_and(|at| first.find("median").is_none_or(|median| at < median)),
-            ),
+            ("at most two sentences", self.headline.split(". ").count() <= 2),
+            ("a stall opens the headline", !was_stalled || times_ms(first).iter().any(|&ms| ms >= 1000.0)),
+            ("harm does not open with a reassurance", !self.has_harm || !first.contains("no put failed, and")),
             (
                 "not measured has a reason",
                 !self.lines.contains("not measured;") && !self.lines.ends_with("not measured."),
@@ -147,7 +140,7 @@ impl Trial {
         let claimed =
             self.headline.split_once("applied at least ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
         let has_drops = matches!(self.case.cause, Cause::Drops(_));
-        let claims_all = self.headline.contains("applied all of them") || self.headline.contains("applied it");
+        let claims_all = self.says("applied all of them") || self.says("applied it");
         vec![
             ("no more writes are applied than were", claimed.is_none_or(|claimed: usize| claimed <= applied)),
             ("dropped writes are not applied", !(claims_all && applied == 0)),

@@ -315,7 +315,10 @@ fn a_run_and_the_one_that_it_repeats() {
     });
     let (code, out, err) = analyze_in(results.path(), &["compare", &repeats[1].name(), "--wide"]);
     assert!(code == 0 && err.starts_with("warning: the runs were recorded on different machines"), "{err}");
-    assert!(out.starts_with(&format!("No difference was found between {} and", repeats[0].name())), "{out}");
+    assert!(
+        out.starts_with(&format!("A is {}, and", repeats[0].name())) && out.contains("\nNo difference between"),
+        "{out}"
+    );
     // Single runs with a fault from start to end do not show how much runs differ.
     assert!(out.contains("\ncannot tell: 3 of 4 comparisons"), "{out}");
     assert!(out.contains("kernel") && out.contains("6.1.0-synthetic") && out.contains("6.2.0"), "{out}");

@@ -268,7 +268,7 @@ class Tables:
         return self._table(name, answer)
 
     def etcd(self, *, findings: bool = False, hold_s: float = 2.0, share: float = 95.0) -> Table:
-        """Compares etcd versions and flags under the same fault: which is worse, in which metric, and with what confidence.
+        """Compares etcd versions and flags under the same fault; it is displayed with the variants side by side.
 
         Args:
             findings: Instead, return one row per pair of etcd configurations and measured quantity, such as p99.

@@ -75,9 +75,11 @@ fn a_reader_follows_links_sorts_and_saves() {
     browser.click("table th:nth-child(3) button");
     assert_eq!(browser.evaluate(p99s), recorded);
 
-    assert_eq!(browser.save("a[download='overview.csv']"), ("overview.csv".to_owned(), export));
+    let (name, saved) = browser.save("a[download$='-overview.csv']");
+    let prefix = name.strip_suffix("overview.csv").unwrap();
+    assert_eq!(saved, export);
     let (name, svg) = browser.save("#figure-1 .wide .save");
-    assert_eq!(name, "figure-1.svg");
+    assert_eq!(name, format!("{prefix}figure-1.svg"));
     let svg = roxmltree::Document::parse(&svg).unwrap();
     assert!(svg.descendants().any(|node| node.text().is_some_and(|text| text.trim() == "packet loss (%)")));
     let text: String = svg.descendants().filter(|node| node.is_text()).filter_map(|node| node.text()).collect();
@@ -125,7 +127,7 @@ fn each_saved_csv_has_the_rows_and_columns_of_its_table() {
     assert!(count >= 10, "{count} tables");
     for number in 1..=count {
         let (name, csv) = browser.save(&format!("#table-{number} .save"));
-        assert_eq!(name, format!("table-{number}.csv"));
+        assert!(name.starts_with("laggard-") && name.ends_with(&format!("-table-{number}.csv")), "{name}");
         let mut cells = |rows: &str| -> Vec<Vec<String>> {
             let rows =
                 format!("[...document.getElementById('table-{number}').parentElement.querySelectorAll('{rows}')]");

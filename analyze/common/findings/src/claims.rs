@@ -18,6 +18,8 @@
 //! | busy CPUs explain a gain; there is no baseline | [`caveats`] |
 //! | the setup limited a run | [`SetupLimit::find`] |
 //! | harm begins at a level | [`onset::Extent`] |
+//! | the largest harm | [`largest_harm`] |
+//! | variants differ | [`side_by_side`] |
 //! | worst | `compare::Harm` |
 
 pub(crate) mod action;
@@ -28,6 +30,7 @@ mod evidence;
 pub(crate) mod groups;
 pub(crate) mod headline;
 pub(crate) mod interference;
+pub(crate) mod largest;
 mod limits;
 pub(crate) mod measurement;
 pub(crate) mod onset;
@@ -36,10 +39,9 @@ pub(crate) mod relevance;
 pub(crate) mod shortfall;
 pub(crate) mod side_by_side;
 pub(crate) mod survival;
-pub(crate) mod targets;
-pub(crate) mod variants;
 
 pub use all_clear::is_all_clear;
 pub use evidence::{Basis, Evidence, RunContext};
+pub use largest::largest_harm;
 pub use limits::SetupLimit;
 pub use shortfall::LateResponses;

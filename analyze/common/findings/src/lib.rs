@@ -14,12 +14,13 @@ mod observe;
 pub mod recording;
 pub mod text;
 
-pub use claims::{Basis, Evidence, LateResponses, RunContext, SetupLimit, is_all_clear};
+pub use claims::{Basis, Evidence, LateResponses, RunContext, SetupLimit, is_all_clear, largest_harm};
 pub use compare::{
     AbsentRun, Against, Answer, Assessment, Certainty, Contrast, Doubt, Finding, Harm, IntervalKind, JudgedExperiment,
     Level, NOISE_FLOOR_MIN, REPEATS_MAX, Reference, References, Scale, Split, agreement, assess, compare, design,
     mark_incomplete, measure, over_time, overview, pool_values, sampled, variants,
 };
+pub use observe::groups::GROUP_REQUESTS_MIN;
 pub use observe::{
     Estimate, HeldBack, MARGIN, Measure, Moment, Moments, NoOpCounter, NoOps, OUTAGE_MS_MIN, Observation, Observations,
     Period, PhaseLevels, Quantity, Rate, ResponseTimes, StaleReads, Subject, Unit, app, bootstrap, cluster, distortion,

@@ -346,15 +346,13 @@ impl Recording {
     /// Returns what the tables of the overview need.
     pub fn run_levels(&self) -> RunLevels {
         let mut levels = RunLevels::new(&self.manifest, |phase| self.levels.get(&phase).cloned(), self.resources);
-        levels.has_disturbed_throughput = [Phase::Before, Phase::During]
-            .into_iter()
-            .any(|phase| self.distortion.may_worsen_in(Quantity::THROUGHPUT, &phase_ns(&self.phases, phase)));
         levels.is_disturbed = self.distortion.is_disturbed();
         for quantity in OF_OTHER_CLIENTS.into_iter().chain([Quantity::LONGEST_GAP]) {
             levels.events.try_set(quantity, self.events.get(quantity).cloned(), "the run does not have it");
         }
         levels.slow_members = slow_members(&self.manifest, &self.faults);
         levels.slow_member = self.groups.slow_member();
+        levels.kinds = self.observe_kinds();
         levels
     }
 

@@ -22,15 +22,13 @@ mod settings;
 mod split;
 mod stretches;
 pub mod summary;
-mod variants;
 mod workload;
 
 pub use clients::clients_in_words;
 pub use headline::Headline;
-pub use list::{describe, lines, list, notes, titled};
+pub use list::{describe, lines, notes, titled};
 pub use remark::{REMARKS, remark};
 pub use run_folder::in_words::enumerate;
-pub use variants::variants_headline;
 
 use run_folder::RunSpec;
 use run_folder::in_words::join;
@@ -74,7 +72,7 @@ impl<'a> Vocabulary<'a> {
 }
 
 /// Returns the noun for one operation; its plural adds an s.
-pub(crate) fn operation_noun(kind: Option<Kind>) -> &'static str {
+pub fn operation_noun(kind: Option<Kind>) -> &'static str {
     match kind {
         Some(Kind::Put) => "put",
         Some(Kind::Get) => "get",

@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::resources::Resources;
 use findings::summary::Summarizer;
-use findings::text::{Headline, Vocabulary, describe, variants_headline};
-use findings::variants::{Variant, Variants};
+use findings::text::{Headline, Vocabulary, describe};
+use findings::variants::Variant;
 use findings::{
     Answer, Assessment, Basis, Certainty, Doubt, Evidence, Finding, MARGIN, Observation, Observations, PhaseLevels,
     Quantity, Reference, RunContext, assess, compare,
@@ -242,7 +242,7 @@ fn the_headline_names_the_harm() {
     for experiment in EXPERIMENTS.iter() {
         let (quantity, words) = match experiment.effect {
             Effect::Median(6.0) => (Quantity::MEDIAN, "the median put took"),
-            Effect::Tail => (Quantity::P99, "the slowest 1 % took"),
+            Effect::Tail => (Quantity::P99, "the slowest 1 % "),
             Effect::Failures => (Quantity::FAILED, "of puts were not acknowledged"),
             Effect::LostLeases => (Quantity::LEASES_LOST, "leases were lost"),
             _ => continue,
@@ -360,12 +360,10 @@ fn answers_can_be_read_from_their_intervals() {
     assert!(findings.iter().any(|finding| finding.has_extended_interval()));
 }
 
-fn both_ways(one: &[Observations], other: &[Observations]) -> [Variants; 2] {
-    [("new", "old", one, other), ("old", "new", other, one)].map(|(name, other_name, runs, others)| Variants {
-        name: name.to_owned(),
-        other: other_name.to_owned(),
-        findings: compare(runs, others, 1, MARGIN),
-    })
+/// Returns the quantities in which the first variant is found to be worse.
+fn worse_in(one: &[Observations], other: &[Observations]) -> Vec<Quantity> {
+    let findings = compare(one, other, 1, MARGIN);
+    findings.iter().filter(|finding| finding.is_harm()).map(|finding| finding.quantity).collect()
 }
 
 fn identical_variants_rarely_differ() {
@@ -375,7 +373,7 @@ fn identical_variants_rarely_differ() {
             let alarms = share(EFFECTS.repeat(60).into_iter().map(|effect| {
                 let runs = draw(&pool(effect, is_noisy), 2 * repeats, &mut random);
                 let (one, other) = runs.split_at(repeats);
-                !variants_headline(&both_ways(one, other)).starts_with("No difference")
+                !(worse_in(one, other).is_empty() && worse_in(other, one).is_empty())
             }));
             assert!(alarms <= 0.05, "{alarms} with {repeats} repeats, noisy {is_noisy}");
         }
@@ -385,15 +383,15 @@ fn identical_variants_rarely_differ() {
 fn three_repeats_name_the_worse_variant_and_the_reason() {
     let mut random = Random::seed_from_u64(2);
     for (effect, reason) in [
-        (Effect::Median(6.0), "median"),
-        (Effect::Tail, "p99"),
-        (Effect::Failures, "failed requests"),
-        (Effect::LostLeases, "lost leases"),
+        (Effect::Median(6.0), Quantity::MEDIAN),
+        (Effect::Tail, Quantity::P99),
+        (Effect::Failures, Quantity::FAILED),
+        (Effect::LostLeases, Quantity::LEASES_LOST),
     ] {
         let named = share([false, true].repeat(30).into_iter().map(|is_noisy| {
             let worse = draw(&pool(effect, is_noisy), 3, &mut random);
-            let headline = variants_headline(&both_ways(&worse, &draw(&pool(Effect::None, is_noisy), 3, &mut random)));
-            headline.starts_with("new is worse than old") && headline.contains(reason)
+            let healthy = draw(&pool(Effect::None, is_noisy), 3, &mut random);
+            worse_in(&worse, &healthy).contains(&reason)
         }));
         assert!(named >= 0.95, "{effect:?}: {named}");
     }
@@ -488,7 +486,7 @@ fn a_stall_in_a_baseline_does_not_hide_a_large_effect() {
     });
     let findings = assess(&during, Reference::Paired(&before), |_| Some(80.0));
     let headline = fault_headline(&findings);
-    assert!(headline.contains("The slowest 1 % took 200 ms or more"), "{headline}");
+    assert!(headline.contains("the slowest 1 % of puts took 200 ms or more"), "{headline}");
     assert!(headline.contains("The change in p99 latency is not certain, because"), "{headline}");
 }
 

@@ -130,6 +130,14 @@ impl TextTable {
         }
     }
 
+    /// Returns the table that is printed last, for the sentences that end the whole text.
+    pub fn last_mut(&mut self) -> &mut Self {
+        match self.appendices.len().checked_sub(1) {
+            Some(last) => self.appendices[last].last_mut(),
+            None => self,
+        }
+    }
+
     /// Whether it is a conclusion, or ends with one.
     pub fn has_conclusion(&self) -> bool {
         self.is_conclusion || self.appendices.last().is_some_and(Self::has_conclusion)
@@ -161,6 +169,11 @@ impl TextTable {
     /// Returns this table and all below it, in reading order.
     pub fn parts(&self) -> Vec<&Self> {
         [self].into_iter().chain(self.appendices.iter().flat_map(Self::parts)).collect()
+    }
+
+    /// Returns the notes of this table and of all below it.
+    pub fn all_notes(&self) -> impl Iterator<Item = &String> {
+        self.parts().into_iter().flat_map(|part| &part.notes)
     }
 
     /// Returns the rows of each group.

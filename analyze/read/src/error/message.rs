@@ -93,6 +93,8 @@ pub enum Topic {
     /// The result as a whole.
     #[default]
     Result,
+    /// Selected runs that give no result.
+    Missing,
     /// How certain runs were recorded.
     Recordings,
     /// The baselines that runs are compared with.
@@ -115,7 +117,7 @@ impl Message {
 
     /// Creates a warning that selected runs are missing from the result.
     pub fn left_out(text: impl Into<Self>) -> Self {
-        Self::warning(Topic::Result, "some runs are missing or left out", text)
+        Self::warning(Topic::Missing, "some runs are missing or left out", text)
     }
 
     /// Creates a warning with the topic [`Topic::Skipped`].

@@ -1,4 +1,4 @@
-//! Draws needless elections, and below them the time that writes wait after a leader's death, over the election timeout.
+//! Draws elections without a crash, and below them the time that writes wait after a leader's death, over the election timeout.
 
 use analyze_measure::per_run::timeouts::TimeoutsRow;
 use analyze_read::Result;
@@ -32,7 +32,8 @@ pub fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture> {
     let subject = &figure.subject;
     let lines = lines(rows);
     let words: Vec<String> = rows.iter().map(described).collect();
-    let description = format!("Needless elections and failover by election timeout for {subject}. {}", words.join(" "));
+    let description =
+        format!("Elections without a crash, and failover, by election timeout for {subject}. {}", words.join(" "));
     let heading = Heading::for_figure("Elections and failover time by election timeout", description, WIDTH, figure);
     let runs = rows.iter().map(|row| row.runs as usize).sum::<usize>();
     let fault =
@@ -57,7 +58,7 @@ pub fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture> {
     let has_failovers = rows.iter().any(|row| row.failover_s.is_some());
     let lowest = if has_failovers { below } else { above };
     let notes = join_notes([
-        Some("Needless: the leader had not crashed."),
+        Some("Replacing a slow leader can help."),
         Some(if has_failovers {
             "Bars: 90 % confidence interval (top), 95 % (bottom)."
         } else {
@@ -67,7 +68,7 @@ pub fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture> {
     ]);
     heading.draw(lowest.bottom() + 50.0, &notes, |canvas| {
         for (panel, title, y_title, is_last) in [
-            (&above, "Needless elections", "% of terms with a fault", !has_failovers),
+            (&above, "Elections although the leader had not crashed", "% of terms with a fault", !has_failovers),
             (&below, "Wait for writes after the leader dies", "median (s)", true),
         ] {
             canvas.name((panel.left(), panel.top() - 14.0), Anchor::Left, LABEL, title)?;
@@ -100,13 +101,13 @@ pub fn draw_svg(rows: &[TimeoutsRow], figure: &Figure) -> Result<Picture> {
 fn lines(rows: &[TimeoutsRow]) -> Vec<Line<'_>> {
     let is_one_fault = shared(rows.iter().map(|row| &row.fault)).is_some();
     let is_one_heartbeat = shared(rows.iter().map(|row| row.heartbeat_interval_ms)).is_some();
-    let is_one_sweep = shared(rows.iter().map(|row| &row.sweep)).is_some();
     let groups =
         group_by_key(rows.iter().map(|row| ((&row.sweep, &row.fault, &row.setting, row.heartbeat_interval_ms), row)));
     let mut lines = Vec::new();
+    let keys: Vec<_> = groups.iter().map(|(key, _)| *key).collect();
     for ((sweep, fault, setting, heartbeat_ms), rows) in groups {
         let mut details: Vec<String> = (!is_one_fault).then_some(fault).into_iter().chain(setting).cloned().collect();
-        if !is_one_sweep {
+        if keys.iter().any(|key| key.0 != sweep && (key.1, key.2, key.3) == (fault, setting, heartbeat_ms)) {
             details.push(sweep.as_deref().unwrap_or("no sweep").to_owned());
         }
         if details.is_empty() || !is_one_heartbeat {
@@ -156,7 +157,7 @@ impl Line<'_> {
 fn described(row: &TimeoutsRow) -> String {
     let wait = row.failover_s.map_or(String::new(), |wait_s| format!("; failover takes {wait_s:.2} s"));
     format!(
-        "Election timeout {} ms, heartbeat {} ms: {} of {} Raft terms with a fault ended in a needless election{wait}.",
+        "Election timeout {} ms, heartbeat {} ms: {} of {} Raft terms with a fault ended in an election without a crash{wait}.",
         row.election_timeout_ms, row.heartbeat_interval_ms, row.needless, row.disturbed
     )
 }

@@ -12,8 +12,9 @@ use findings::{Level, OUTAGE_MS_MIN, Quantity};
 use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 
-use self::panel::{TrendPanel, YScale, has_log_x};
+use self::panel::{TrendPanel, YScale, has_log_x, has_room_for_names};
 use super::canvas::{Anchor, Canvas};
+use super::grouped::LINES_MAX;
 use super::heading::{Heading, Swatch};
 use super::legend::Pen;
 use super::marks::Mark;
@@ -52,6 +53,7 @@ fn reference(point: &Point, quantity: Quantity) -> Option<f64> {
 
 /// Draws the plot of `--kind settings`, with the usual quantities if none is chosen.
 pub fn draw_by_setting(trend: &Trend, chosen: &[Quantity], figure: &Figure) -> Result<Picture> {
+    let trend = &add_kinds(trend);
     let trends = std::slice::from_ref(trend);
     let fault = trend.points[0].experiment.factors.fault.as_ref();
     // CPU and memory are known only for a whole run, not for the time of a fault.
@@ -78,6 +80,19 @@ pub fn draw_by_setting(trend: &Trend, chosen: &[Quantity], figure: &Figure) -> R
         Some(fault) => format!("during {fault}"),
     };
     grid.draw_figure(heading.context(&format!("{runs}; {}; {}", figure.subject, figure.workload)), &notes)
+}
+
+/// Adds a curve for each kind of request, as far as the kinds differ from the total and the curves can be told apart.
+fn add_kinds(totals: &Trend) -> Trend {
+    let mut trend = totals.clone();
+    trend.points.extend(totals.by_kind().points);
+    if trend.points.len() == totals.points.len() || curves(std::slice::from_ref(&trend)).len() > LINES_MAX {
+        return totals.clone();
+    }
+    for point in trend.points.iter_mut().filter(|point| point.legend.is_empty()) {
+        "all requests".clone_into(&mut point.legend);
+    }
+    trend
 }
 
 /// Draws the plot of `--kind overview`.
@@ -134,8 +149,13 @@ impl<'a> Grid<'a> {
             count @ ..=4 => count,
             _ => 3,
         };
-        let columns = columns.min(figure.columns_max);
-        Ok(Self { trends, scales, width, columns, area_height: (0.75 * width / columns as f64).min(380.0) })
+        let mut columns = columns.min(figure.columns_max);
+        while columns > 1 && !trends.iter().all(|trend| has_room_for_names(trend, width / columns as f64)) {
+            columns -= 1;
+        }
+        // Panels that are stacked for the sake of their names stay low.
+        let height_max = if columns == 1 && quantities.len() > 1 { 130.0 } else { 380.0 };
+        Ok(Self { trends, scales, width, columns, area_height: (0.75 * width / columns as f64).min(height_max) })
     }
 
     fn rows_per_trend(&self) -> f64 {

@@ -6,7 +6,7 @@ use analyze_measure::per_run::detection::DetectionRow;
 use analyze_measure::per_run::runs;
 use analyze_measure::table_row::{Documented, TableRow, without_wide_columns};
 use analyze_read::Result;
-use analyze_tables::conclusions::{check, etcd, overview};
+use analyze_tables::conclusions::{check, overview, variant_rows};
 use analyze_tables::effects::{app, delta, recovery, repeats};
 use polars::prelude::DataFrame;
 
@@ -16,7 +16,7 @@ use super::Part;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Export {
     Overview,
-    Etcd,
+    Variants,
     App,
     Delta,
     DeltaByRun,
@@ -36,7 +36,7 @@ impl Export {
     pub(super) fn names(self) -> (&'static str, &'static str) {
         match self {
             Self::Overview => ("overview.csv", "verdict --overview"),
-            Self::Etcd => ("etcd.csv", "etcd"),
+            Self::Variants => ("variants.csv", "verdict --by sweep --findings"),
             Self::App => ("app.csv", "app --by label"),
             Self::Delta => ("delta.csv", "delta"),
             Self::DeltaByRun => ("delta-by-run.csv", "delta --by run"),
@@ -73,7 +73,7 @@ impl Export {
         let by_time = by_time.into_iter();
         match self {
             Self::Overview => table(overview::rows(analysis)),
-            Self::Etcd => table(etcd::experiments(analysis).into_iter().flat_map(|experiment| experiment.rows)),
+            Self::Variants => table(variant_rows::rows(&tables.summaries)),
             Self::App => pooled_table(&app::by_repeats(analysis, Pooling::Repeats), Pooling::Repeats),
             Self::Delta => delta_table(&tables.effects, Pooling::Repeats),
             Self::DeltaByRun => delta_table(&tables.effects_by_run, Pooling::Run),

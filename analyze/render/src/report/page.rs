@@ -1,14 +1,17 @@
 //! Writes the page around the sections: head, title and table of contents.
 
+use analyze_measure::model::RunAnalysis;
 use analyze_read::Result;
 use analyze_read::numbers::counted;
 use base64::prelude::{BASE64_STANDARD, Engine};
+use findings::text::{enumerate, fault};
 use maud::{Markup, PreEscaped, html};
+use run_folder::manifest::Role;
 use sha2::{Digest, Sha256};
 
 use super::sections::{self, appendix};
 use super::writer::{Counters, Writer};
-use super::{Report, Section};
+use super::{Part, Report, Section};
 
 pub(super) const STYLE: &str = include_str!("style.css");
 /// XML parsers read it as character data, and browsers ignore the comments that say so.
@@ -22,6 +25,8 @@ pub(super) const HEAD: &str = "<meta charset=\"utf-8\"/>\
 /// A part with its sections, and the prefix of their anchors.
 struct Written {
     title: String,
+    /// What its runs did, in a few words.
+    question: String,
     prefix: String,
     sections: Vec<Section>,
 }
@@ -36,12 +41,13 @@ impl Written {
 pub fn html(report: &Report) -> Result<String> {
     let counters = Counters::default();
     let several = report.parts.len() > 1;
+    let file_prefix = name_files(report);
     let mut parts = Vec::new();
     for (at, part) in report.parts.iter().enumerate() {
         let prefix = if several { format!("part{}-", at + 1) } else { String::new() };
         let title = part.sweep.as_ref().map_or("Individual runs".to_owned(), |sweep| format!("Sweep {sweep}"));
-        let sections = sections::render(part, &Writer::new(part, &counters, prefix.clone()))?;
-        parts.push(Written { title, prefix, sections });
+        let sections = sections::render(part, &Writer::new(part, &counters, prefix.clone(), &file_prefix))?;
+        parts.push(Written { title, question: describe_question(part), prefix, sections });
     }
 
     let last: Vec<Section> = appendix::left_out(report).into_iter().chain([appendix::method(report)]).collect();
@@ -56,7 +62,7 @@ pub fn html(report: &Report) -> Result<String> {
                 title { (title) }
                 style { (PreEscaped(STYLE)) }
             }
-            body {
+            body data-files=(file_prefix) {
                 a .skip href="#content" { "Skip to the content" }
                 header {
                     h1 { (report.title.as_deref().unwrap_or("Laggard report")) }
@@ -68,8 +74,8 @@ pub fn html(report: &Report) -> Result<String> {
                 @if let Some(note) = &report.note { p .note { (note.replace("\r\n", "\n")) } }
                 main id="content" {
                     @if several {
-                        nav aria-label="Contents" { ol {
-                            @for part in &parts { li { a href={ "#" (part.anchor()) } { (part.title) } } }
+                        nav .parts aria-label="Contents" { ol {
+                            @for part in &parts { li { a href={ "#" (part.anchor()) } { (part.title) } ": " (part.question) } }
                             (links(&last, ""))
                         } }
                     } @else {
@@ -92,6 +98,30 @@ pub fn html(report: &Report) -> Result<String> {
         }
     };
     Ok(without_controls(&page.into_string()))
+}
+
+/// Returns the start of the names of saved files. It differs between reports of different runs.
+fn name_files(report: &Report) -> String {
+    let names: Vec<&str> = report.parts.iter().flat_map(Part::runs).map(RunAnalysis::name).collect();
+    let hash = Sha256::digest(names.join("\n"));
+    format!("laggard-{:02x}{:02x}{:02x}-", hash[0], hash[1], hash[2])
+}
+
+/// Names the faults of a part's experiments, without their strengths.
+fn describe_question(part: &Part) -> String {
+    const NAMED_MAX: usize = 2;
+    let experiments = part.runs().filter(|run| run.factors.role == Role::Experiment);
+    let mut faults = Vec::new();
+    for run in experiments {
+        let fault = match &run.factors.fault {
+            Some(_) => fault::describe_without_strength(&run.listed.manifest),
+            None => "no fault".to_owned(),
+        };
+        if !faults.contains(&fault) {
+            faults.push(fault);
+        }
+    }
+    if faults.is_empty() { "baselines and controls".to_owned() } else { enumerate(&faults, NAMED_MAX) }
 }
 
 fn written(section: &Section, prefix: &str, is_deep: bool) -> Markup {

@@ -60,7 +60,7 @@ function makeSortable(table) {
 function download(name, type, content) {
   const link = document.createElement("a");
   link.href = `data:${type};charset=utf-8,${encodeURIComponent(content)}`;
-  link.download = name;
+  link.download = document.body.dataset.files + name;
   link.click();
 }
 
@@ -137,7 +137,7 @@ function bindUnits(paragraph) {
   }
 }
 
-document.querySelectorAll(".lead, .answer, .line > span").forEach(bindUnits);
+document.querySelectorAll(".lead, .answer, .verdict").forEach(bindUnits);
 document.querySelectorAll("table").forEach(makeSortable);
 for (const button of document.querySelectorAll("button.save")) {
   const [figure, caption] = [button.closest("figure"), button.parentElement];

@@ -1,11 +1,12 @@
 //! Computes the tables over all runs of a part once, because several sections show the same numbers.
 
 use analyze_measure::model::{Analysis, Pooling};
-use analyze_tables::conclusions::etcd::{self, Experiment};
+use analyze_tables::conclusions::summary;
 use analyze_tables::conclusions::verdict::{self, Verdict};
 use analyze_tables::effects::delta::{self, DeltaRow};
 use analyze_tables::effects::severity::crossings::{self, CrossingRow};
 use analyze_tables::effects::severity::{self, SeverityRow};
+use findings::text::summary::Summary;
 use run_folder::manifest::Role;
 
 /// The tables over all runs of a part.
@@ -25,25 +26,14 @@ pub struct Tables {
     pub(super) verdicts_by_run: Vec<Verdict>,
     /// The verdict on each label.
     pub(super) verdicts: Vec<Verdict>,
-    /// [`etcd::experiments`], those with the most harmful difference first.
-    pub(super) variants: Vec<Experiment>,
+    /// [`summary::by_sweep`], which has one summary for a part.
+    pub(super) summaries: Vec<(Option<String>, Summary)>,
 }
 
 impl Tables {
     /// Computes the tables of a part.
     pub fn new(analysis: &Analysis, has_all_runs: bool) -> Self {
         let verdicts = verdict::by_repeats(analysis, Pooling::Repeats);
-        let mut variants = etcd::experiments(analysis);
-        variants.sort_by_key(|experiment| {
-            experiment
-                .pairs
-                .iter()
-                .flat_map(|pair| &pair.findings)
-                .filter(|finding| finding.is_harm())
-                .map(|finding| finding.quantity)
-                .min()
-                .ok_or(())
-        });
         Self {
             notes: [delta::warnings(analysis), analysis.reference_warnings()]
                 .iter()
@@ -53,7 +43,7 @@ impl Tables {
             severity: severity::rows(analysis, &severity::USUAL),
             crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT),
             verdicts_by_run: if has_all_runs { verdict::by_repeats(analysis, Pooling::Run) } else { Vec::new() },
-            variants,
+            summaries: summary::by_sweep(analysis),
             verdicts,
             effects: delta::rows(analysis, Pooling::Repeats, &delta::METRICS),
             effects_by_run: if has_all_runs {

@@ -5,19 +5,27 @@ use std::collections::BTreeSet;
 
 use analyze_tables::layout::TextTable;
 use findings::design::ExperimentName;
+use findings::text::summary;
 use maud::{Markup, PreEscaped, html};
 
 use super::anchors::Anchors;
 use super::exports::Export;
 use super::{Part, commands};
 use crate::output::html;
-use crate::plots::Figure;
+use crate::plots::{Figure, Picture};
 
 pub(super) struct CaptionedSvg {
     pub(super) svg: String,
     pub(super) caption: String,
-    /// The command that draws it; `None` if only the report does.
-    pub(super) command: Option<String>,
+    /// The command that draws it.
+    pub(super) command: String,
+}
+
+impl CaptionedSvg {
+    /// Keeps the picture's own caption, which has its notes and warnings.
+    pub(super) fn new(picture: Picture, command: String) -> Self {
+        Self { svg: picture.svg, caption: picture.caption, command }
+    }
 }
 
 /// Counts the figures and tables of a page, in the order in which they are created.
@@ -33,13 +41,16 @@ pub(super) struct Writer<'a> {
     pub(super) anchors: Anchors,
     /// The experiment of each run in the opening figure, if that is the default plot, which is not shown again.
     pub(super) opening_timelines: OnceCell<Vec<ExperimentName>>,
+    /// Starts the name of each saved file.
+    pub(super) file_prefix: &'a str,
     /// The files that the tables so far link to.
     exports: RefCell<BTreeSet<Export>>,
 }
 
 impl<'a> Writer<'a> {
-    pub(super) fn new(part: &'a Part, counters: &'a Counters, prefix: String) -> Self {
+    pub(super) fn new(part: &'a Part, counters: &'a Counters, prefix: String, file_prefix: &'a str) -> Self {
         Self {
+            file_prefix,
             part,
             counters,
             anchors: Anchors::new(part, prefix),
@@ -58,7 +69,7 @@ impl<'a> Writer<'a> {
     /// Returns a numbered figure that shows a kind of plot for the whole part.
     pub(super) fn plot(&self, kind: &str, svg: String, caption: &str) -> Markup {
         let command = commands::for_selection(&format!("plot --kind {kind}"), &self.part.selection);
-        self.figure(&CaptionedSvg { svg, caption: caption.to_owned(), command: Some(command) })
+        self.figure(&CaptionedSvg { svg, caption: caption.to_owned(), command })
     }
 
     /// Returns a numbered figure.
@@ -96,9 +107,12 @@ impl<'a> Writer<'a> {
         self.write_table(table, caption, export, &|heading, _| self.anchors.find(heading))
     }
 
-    /// As [`Self::table`], given the experiment of each row.
-    pub(super) fn table_of_experiments(&self, table: &TextTable, caption: &str, names: &[Option<String>]) -> Markup {
-        self.write_table(table, caption, Export::Overview, &|heading, row| match row.and_then(|row| names.get(row)) {
+    /// Returns the table of a section of the summary, whose rows link to their experiments.
+    pub(super) fn table_of_summary(&self, section: &summary::Section) -> Markup {
+        let export = if section.rows.is_empty() { Export::Overview } else { Export::Variants };
+        self.write_table(&section.table, &format!("{}.", section.title), export, &|heading, row| match row
+            .and_then(|row| section.experiments.get(row))
+        {
             Some(name) => self.anchors.find(name.as_ref()?),
             None => self.anchors.find(heading),
         })
@@ -136,7 +150,7 @@ fn caption(drawn: &CaptionedSvg, number: usize) -> Markup {
         b { "Figure " (number) ". " } (drawn.caption) " "
         // The script reveals it.
         button .save type="button" hidden="hidden" { "Save as SVG" }
-        @if let Some(command) = &drawn.command { " " code .command title="DIR is the folder or bundle with the recordings" { (command) } }
+        " " code .command title="DIR is the folder or bundle with the recordings" { (drawn.command) }
     }
 }
 

@@ -7,14 +7,14 @@ use analyze_measure::table_row::TableRow;
 use analyze_read::load::{Kinds, Selection};
 use analyze_read::{Error, Messages, OptionName, Result};
 use analyze_render::plots;
-use analyze_render::plots::{Figure, PlottedRun};
+use analyze_render::plots::context::render_run;
+use analyze_render::plots::{Figure, PlottedRun, Plotter};
 use analyze_tables::effects::app::severity::{self, AppSeverityRow};
 use analyze_tables::effects::{app, repeats};
 use analyze_tables::text;
 
-use super::context::{References, annotate};
 use super::kinds::check_picture_count;
-use super::{Data, Drawn, PlotKind, render_run};
+use super::{Data, Drawn, PlotKind};
 use crate::commands::app::select_with_app;
 
 const ROW_COLUMNS: [&str; 11] =
@@ -56,7 +56,6 @@ pub(super) fn draw_severity(selection: &Selection, figure: &Figure, messages: &m
                      hint: record a sweep with an application and several fault values",
         ));
     }
-    let figure = annotate(figure, &analysis, |_| true, References::All, messages);
-    let picture = figure.fit(|figure| plots::app::severity::draw_svg(&rows, figure))?;
+    let picture = Plotter::new(&analysis, figure, messages).app_severity(&rows)?;
     Ok(Drawn { picture, run: None, tables: vec![Data::new("points", AppSeverityRow::frame(&rows)?)] })
 }

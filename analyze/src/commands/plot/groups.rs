@@ -8,6 +8,7 @@ use analyze_measure::per_run::time_bins::{Bins, longest_ns};
 use analyze_measure::per_run::{ALL_KINDS, NS_PER_S, seconds};
 use analyze_read::load::{CapacityRuns, Run, Selection};
 use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_render::plots::context::annotate_runs;
 use analyze_render::plots::grouped::{Chart, GroupedPlot};
 use analyze_render::plots::legend::{LineKey, Series};
 use analyze_render::plots::{Figure, PlottedRun, shared};
@@ -15,7 +16,6 @@ use findings::Quantity;
 use polars::prelude::*;
 
 use super::baselines::{has_whole_run_fault, open_missing_baselines};
-use super::context::annotate_runs;
 use super::{Data, Drawn, PlotKind, PlotOptions};
 use crate::commands::grouped::{notes, pool_tables, select_runs};
 

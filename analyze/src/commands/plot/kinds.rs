@@ -6,7 +6,6 @@ use analyze_measure::grouped::Grouping;
 use analyze_measure::model::select::{all, map, select};
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
 use analyze_measure::per_run::latency::{self, LatencyRow};
-use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::per_run::recovery::curve::CurveRow;
 use analyze_measure::per_run::samples::{
     MemberPhaseRow, RoleRow, {self as members},
@@ -21,7 +20,8 @@ use analyze_read::load::{CapacityRuns, Run, Selection};
 use analyze_read::numbers::counted;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::cdf::Scale;
-use analyze_render::plots::{self, Figure, PlottedRun};
+use analyze_render::plots::context::{References, annotate_runs, render_run};
+use analyze_render::plots::{self, Figure, PlottedRun, Plotter};
 use analyze_tables::effects::levels::{self, LevelRow};
 use analyze_tables::effects::{recovery, reference_cdfs, repeats};
 use analyze_tables::text;
@@ -29,9 +29,8 @@ use clap::ValueEnum;
 use polars::prelude::*;
 
 use super::baselines::has_whole_run_fault;
-use super::context::{References, annotate, annotate_runs};
 use super::size::select_panels;
-use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, render_run, requests, trends};
+use super::{Data, Drawn, PlotOptions, app, groups, over_time, ratios, requests, trends};
 
 /// The kinds of plots.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
@@ -61,7 +60,7 @@ pub enum PlotKind {
     Severity,
     /// Slowdown by slow member and client placement
     Placement,
-    /// Needless elections and failover time by election timeout
+    /// Elections without a crash, and failover time by election timeout
     Timeouts,
     /// Application requests, failovers and exits; one file per run
     App,
@@ -187,8 +186,8 @@ fn draw_latency(
     let summaries: Vec<Vec<_>> =
         analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
     let across = plots::combine_repeats(&runs, latency::across);
-    let figure = annotate(figure, &analysis, |_| true, References::Baselines, messages);
-    let picture = figure.fit(|figure| plots::latency::draw_svg(&runs, &summaries, figure))?;
+    let picture = Plotter::new(&analysis, figure, messages)
+        .draw(References::Baselines, |figure| plots::latency::draw_svg(&runs, &summaries, figure))?;
     let baselines: Vec<_> = plots::added_baselines(&runs).iter().flat_map(|run| run.table.clone()).collect();
     let bins: Vec<LatencyRow> = runs.into_iter().flat_map(|run| run.table).collect();
     let phases: Vec<SummaryRow> = summaries.concat();
@@ -221,8 +220,7 @@ pub(super) fn draw_distributions(
 ) -> Result<Drawn> {
     let runs = PlottedRun::all(analysis, |results| DataFrame::clone(&results.cdf));
     let references = reference_cdfs(analysis, analysis.selected())?;
-    let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);
-    let picture = figure.fit(|figure| plots::cdf::draw_svg(&runs, &references, scale, figure))?;
+    let picture = Plotter::new(analysis, figure, messages).cdf(&runs, &references, scale)?;
     let mut baselines = Vec::new();
     for (run, reference) in runs.iter().zip(references) {
         let Some(mut frame) = reference else { continue };
@@ -248,11 +246,9 @@ fn draw_phases(
     let analysis =
         Analysis::from_runs(&opened, &Needs::new(&[Need::References, Need::Summary, Need::Recording]), messages)?;
     messages.warn_all(warn_missing(analysis.listed(), &[Input::FaultTime]));
-    let labels = levels::by_label(&analysis);
+    let picture = Plotter::new(&analysis, figure, messages).phases()?;
     let runs = levels::by_run(&analysis);
-    let figure = annotate(figure, &analysis, |_| true, References::Baselines, messages);
-    let picture = figure.fit(|figure| plots::phases::draw_svg(&labels, &runs, figure))?;
-    let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
+    let labels: Vec<LevelRow> = levels::by_label(&analysis).into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
     let labels = Data::with_text("labels", labels, text);
@@ -266,17 +262,11 @@ fn draw_recovery(
     figure: &Figure,
     messages: &mut Messages,
 ) -> Result<Drawn> {
-    let rule = Rule::default();
     let opened = select_panels(selection, options, messages)?;
     let analysis =
         Analysis::from_runs(&opened, &Needs::new(&[Need::Rates, Need::Recovery, Need::RecoveryCurve]), messages)?;
-    let mut runs = PlottedRun::all(&analysis, |results| (results.recovery_curve.to_vec(), results.recovery.to_vec()));
-    for (plotted, run) in runs.iter_mut().zip(analysis.selected()) {
-        plotted.windows_s = analyze_measure::per_run::runs::windows_s(&run.listed, &run.compared_info().phases);
-    }
-    let count = runs.len();
-    runs.retain(|run| !run.table.0.is_empty());
-    match count - runs.len() {
+    let count = analysis.selected().count();
+    match analysis.selected().filter(|run| run.results.recovery_curve.is_empty()).count() {
         0 => {}
         left_out if left_out == count => {
             if let Some(missing) = MissingInputs::find(analysis.listed(), &[Input::Timestamps, Input::FaultTime]) {
@@ -296,9 +286,8 @@ fn draw_recovery(
             )));
         }
     }
-    let figure = annotate(figure, &analysis, |run| !run.results.recovery_curve.is_empty(), References::None, messages);
-    let picture = figure.fit(|figure| plots::recovery::draw_svg(&runs, &rule, figure))?;
-    let curves: Vec<CurveRow> = runs.into_iter().flat_map(|run| run.table.0).collect();
+    let picture = Plotter::new(&analysis, figure, messages).recovery()?;
+    let curves: Vec<CurveRow> = analysis.selected().flat_map(|run| run.results.recovery_curve.to_vec()).collect();
     let recovery = repeats::frame(&recovery::rows(&analysis, Pooling::Run), Pooling::Run)?;
     let tables = vec![Data::new("curves", CurveRow::frame(&curves)?), Data::new("recovery", recovery)];
     Ok(Drawn { picture, run: None, tables })

@@ -14,7 +14,7 @@ use analyze_read::load::{Run, Selection};
 use analyze_read::{Messages, OptionName, Result, load};
 use analyze_render::plots;
 use analyze_render::plots::over_time::Series;
-use analyze_render::plots::{Figure, PlottedRun};
+use analyze_render::plots::{Figure, PlottedRun, Plotter};
 use analyze_tables::conclusions::overview;
 use analyze_tables::text::workload::describe_clients;
 use findings::text::enumerate;
@@ -25,7 +25,6 @@ use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 
 use super::baselines::has_whole_run_fault;
-use super::context::{References, annotate};
 use super::kinds::draw_distributions;
 use super::size::select_panels;
 use super::{Data, Drawn, PlotOptions, find_run};
@@ -110,8 +109,7 @@ fn drawn_throughput(analysis: &Analysis) -> Result<Data> {
 
 fn draw_throughput(analysis: &Analysis, figure: &Figure, messages: &mut Messages) -> Result<Drawn> {
     let runs = PlottedRun::all_with_baselines(analysis, |run| run.results.throughput_line.to_vec());
-    let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);
-    let picture = figure.fit(|figure| plots::throughput::draw_svg(&runs, figure))?;
+    let picture = Plotter::new(analysis, figure, messages).throughput(&runs)?;
     let mut tables = vec![drawn_throughput(analysis)?];
     let baselines: Vec<_> = plots::added_baselines(&runs).iter().flat_map(|run| run.table.clone()).collect();
     if !baselines.is_empty() {
@@ -140,8 +138,7 @@ fn draw_default(analysis: &Analysis, opened: &[Run], figure: &Figure, messages: 
         let rates = split_frame(&sides, |side| throughput::ThroughputRow::frame(&side.throughput))?;
         tables.push(Data::new("split_throughput", rates));
     }
-    let figure = annotate(figure, analysis, |_| true, References::Baselines, messages);
-    Ok(Drawn { picture: figure.fit(|figure| plots::over_time::draw_svg(&runs, figure))?, run: None, tables })
+    Ok(Drawn { picture: Plotter::new(analysis, figure, messages).over_time(&runs)?, run: None, tables })
 }
 
 /// Returns what the default plot draws of each selected run.

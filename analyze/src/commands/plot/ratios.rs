@@ -6,7 +6,8 @@ use analyze_measure::model::{Analysis, Needs, Pooling};
 use analyze_measure::table_row::TableRow;
 use analyze_read::load::Selection;
 use analyze_read::{Error, Message, Messages, OptionName, Result};
-use analyze_render::plots::{self, Figure};
+use analyze_render::plots::context::References;
+use analyze_render::plots::{self, Figure, Plotter};
 use analyze_tables::effects::delta::DeltaRow;
 use analyze_tables::effects::placement::{self, Placement, PlacementRow};
 use analyze_tables::effects::severity::SeverityRow;
@@ -15,7 +16,6 @@ use analyze_tables::effects::{delta, severity};
 use analyze_tables::text;
 use findings::Quantity;
 
-use super::context::{References, annotate};
 use super::{Data, Drawn, PlotOptions, groups};
 use crate::commands::placement::no_placement;
 use crate::commands::severity::no_severity;
@@ -61,8 +61,7 @@ pub(super) fn draw_delta(
     messages.note_all(grouping_notes);
     let filter = groups::condition_clause(grouping);
     let figure = &Figure { subject: filter.clone() + &figure.subject, filter, ..figure.clone() };
-    let figure = annotate(figure, &analysis, |_| true, References::All, messages);
-    let picture = figure.fit(|figure| plots::delta::draw_svg(&labels, &runs, &metrics, figure))?;
+    let picture = Plotter::new(&analysis, figure, messages).delta(&labels, &runs, &metrics)?;
     let text = text::delta::table(&labels, false);
     let labels = Data::with_text("labels", delta::frame(&labels, Pooling::Repeats, &metrics)?, text);
     Ok(Drawn { picture, run: None, tables: vec![labels, runs_table] })
@@ -83,8 +82,7 @@ pub(super) fn draw_severity(
     messages.warn_all(severity::describe_skipped(&analysis).map(Message::skipped));
     let found = crossings::rows(&analysis, &metrics, crossings::USUAL_PERCENT);
     let (runs, runs_table) = single_runs(&analysis, &metrics)?;
-    let figure = annotate(figure, &analysis, |run| run.factors.has_strength(), References::All, messages);
-    let picture = figure.fit(|figure| plots::severity::draw_svg(&points, &found, &runs, figure))?;
+    let picture = Plotter::new(&analysis, figure, messages).severity(&points, &found, &runs)?;
     let points = Data::with_text("points", SeverityRow::frame(&points)?, text::severity::table(&points));
     let found = Data::with_text("crossings", CrossingRow::frame(&found)?, text::severity::crossings(&found));
     Ok(Drawn { picture, run: None, tables: vec![points, found, runs_table] })
@@ -97,8 +95,9 @@ pub(super) fn draw_placement(selection: &Selection, figure: &Figure, messages: &
     if rows.is_empty() {
         return Err(no_placement(selection, &analysis));
     }
-    let figure = annotate(figure, &analysis, |run| Placement::of(&run.listed).is_ok(), References::All, messages);
-    let picture = figure.fit(|figure| plots::placement::draw_svg(&rows, figure))?;
+    let picture = Plotter::new(&analysis, figure, messages)
+        .filter(|run| Placement::of(&run.listed).is_ok())
+        .draw(References::All, |figure| plots::placement::draw_svg(&rows, figure))?;
     let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows));
     let runs = single_runs(&analysis, &placement::TIMES)?.1;
     Ok(Drawn { picture, run: None, tables: vec![table, runs] })

@@ -9,12 +9,11 @@ use analyze_measure::per_run::time_bins::longest_ns;
 use analyze_read::load::{CapacityRuns, Run, Selection};
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::requests::{COLOURS, RequestCounts, RequestPanel, histogram, scatter};
-use analyze_render::plots::{Figure, PlottedRun};
+use analyze_render::plots::{Figure, PlottedRun, Plotter};
 use findings::design::group_order;
 use polars::prelude::*;
 
 use super::baselines::{has_whole_run_fault, open_missing_baselines};
-use super::context::{References, annotate};
 use super::{Data, Drawn, PlotKind, PlotOptions, find_run};
 use crate::commands::app::select_with_app;
 use crate::commands::grouped::notes;
@@ -81,8 +80,7 @@ pub(super) fn draw(
     counts.scope = (!scope.is_empty()).then(|| format!("Only requests {scope}."));
     messages.note_all(notes(&Grouping { condition: None, ..options.grouping.clone() }, &opened, false, pools_repeats));
     let draw_svg = if is_histogram { histogram::draw_svg } else { scatter::draw_svg };
-    let figure = annotate(figure, &analysis, |_| true, References::None, messages);
-    let picture = figure.fit(|figure| draw_svg(&counts, figure))?;
+    let picture = Plotter::new(&analysis, figure, messages).requests(&counts, draw_svg)?;
     let mut tables = Vec::new();
     for (name, is_added) in [("cells", false), ("baselines", true)] {
         let panels: Vec<_> =

@@ -6,12 +6,11 @@ use analyze_read::load::Selection;
 use analyze_read::load::imported::{Input, MissingInputs, warn_missing};
 use analyze_read::{Error, Message, Messages, OptionName, Result};
 use analyze_render::plots::grouped::LINES_MAX;
-use analyze_render::plots::{self, Figure};
+use analyze_render::plots::{self, Figure, Plotter};
 use analyze_tables::conclusions::overview;
 use analyze_tables::conclusions::trends::{self, STRENGTH_METRICS, SettingRow, StrengthRow, StrengthRunRow};
 use analyze_tables::effects::severity::describe_skipped;
 
-use super::context::{References, annotate};
 use super::{Data, Drawn, PlotOptions};
 use crate::commands::severity::no_severity;
 
@@ -33,8 +32,7 @@ pub(super) fn draw_overview(
 
     let quantities =
         if options.metrics.is_empty() { plots::trends::default_quantities(&trends) } else { metrics.clone() };
-    let figure = annotate(figure, &analysis, |run| run.factors.has_strength(), References::Baselines, messages);
-    let picture = figure.fit(|figure| plots::trends::draw_by_strength(&trends, &quantities, figure))?;
+    let picture = Plotter::new(&analysis, figure, messages).by_strength(&trends, &quantities)?;
     let rows: Vec<_> = trends.iter().flat_map(|trend| StrengthRow::from_trend(trend, &metrics)).collect();
     let runs = StrengthRunRow::frame(&StrengthRunRow::from_analysis(&analysis, &metrics))?;
     let tables = vec![Data::new("points", StrengthRow::frame(&rows)?), Data::new("runs", runs)];
@@ -70,14 +68,11 @@ pub(super) fn draw_settings(
                      hint: record a sweep with a list, such as `recorder sweep --fault none --nodes 3,5`",
         )
     })?;
-    let figure = annotate(
-        figure,
-        &analysis,
-        |run| trend.points.iter().any(|point| point.name == run.experiment),
-        References::None,
-        messages,
-    );
-    let picture = figure.fit(|figure| plots::trends::draw_by_setting(&trend, &quantities, figure))?;
-    let table = Data::new("labels", SettingRow::frame(&SettingRow::from_trend(&trend))?);
-    Ok(Drawn { picture, run: None, tables: vec![table] })
+    let picture = Plotter::new(&analysis, figure, messages).by_setting(&trend, &quantities)?;
+    let mut tables = vec![Data::new("labels", SettingRow::frame(&SettingRow::from_trend(&trend))?)];
+    let kinds = trend.by_kind();
+    if !kinds.points.is_empty() {
+        tables.push(Data::new("kinds", SettingRow::frame(&SettingRow::from_trend(&kinds))?));
+    }
+    Ok(Drawn { picture, run: None, tables })
 }

@@ -1,4 +1,4 @@
-//! Says which of two sides is worse, in anything that was recorded.
+//! Compares two sides in anything that was recorded.
 
 pub mod differences;
 pub mod pairing;
@@ -8,20 +8,24 @@ use std::collections::BTreeSet;
 
 use analyze_measure::model::ids;
 use analyze_read::numbers::counted;
-use findings::agreement::{Agreement, EffectComparison};
-use findings::text::{enumerate, interference, variants_headline};
-use findings::variants::{Variants, compare_all};
-use findings::{Finding, Quantity};
+use findings::Quantity;
+use findings::agreement::EffectComparison;
+use findings::text::summary::Summary;
+use findings::text::{enumerate, interference};
+use findings::variants::Variants;
 use pairing::Pairing;
 pub use rows::CompareRow;
 
 use super::finding_rows::{self, FindingRow};
-use super::variants::{self, observe_variant};
+use super::variant_rows::append_from_table;
+use super::variants::{judge_variant, observe_variant};
 
 /// The metrics whose effects are compared by default.
 pub const USUAL: [Quantity; 4] = [Quantity::THROUGHPUT, Quantity::MEDIAN, Quantity::P99, Quantity::FAILED];
-/// The most labels whose differences are spelled out.
-const LABELS_MAX: usize = 3;
+/// If a side has a longer name, the columns are headed A and B.
+const HEADING_CHARS_MAX: usize = 20;
+/// The columns of B and of A in a table of variants.
+const B_AGAINST_A: [usize; 2] = [1, 0];
 
 /// The comparison of an experiment of A with its counterpart in B.
 #[derive(Debug)]
@@ -30,8 +34,8 @@ pub struct LabelFindings {
     pub names: [String; 2],
     /// Their numbers of runs.
     pub runs: [usize; 2],
-    /// B against A, and A against B.
-    pub pairs: Vec<Variants>,
+    /// B against A.
+    pub pair: Variants,
     /// What the fault did to each requested metric in B, against what it did in A.
     pub effects: Vec<(Quantity, EffectComparison)>,
 }
@@ -42,13 +46,6 @@ impl LabelFindings {
         let [a, b] = &self.names;
         if a == b { a.clone() } else { format!("{a} and {b}") }
     }
-
-    /// Says which is worse, among several labels.
-    fn headline(&self) -> String {
-        let [a, b] = &self.names;
-        let prefix = if a == b { format!("{a}: ") } else { String::new() };
-        prefix + &variants_headline(&self.pairs)
-    }
 }
 
 /// The findings of each label that both sides have.
@@ -58,40 +55,44 @@ pub struct Conclusion {
     pub sides: [String; 2],
     /// The findings for each label.
     pub labels: Vec<LabelFindings>,
-    /// Sentences about the conditions of the sides that can explain a difference.
-    caveats: Vec<String>,
+    /// A table of variants for each label. Its doubts are the conditions of the sides that can explain a difference.
+    pub summary: Summary,
 }
 
 impl Conclusion {
     /// Compares each pair. It pools runs with and without a leader change, because that may be the difference.
     pub fn new(pairing: &Pairing<'_>, sides: [String; 2], metrics: &[Quantity], margin: f64) -> Self {
-        let labels = pairing.pairs.iter().map(|arms| {
-            let names = arms.each_ref().map(|arm| arm.name.clone());
-            let subjects = if pairing.pairs.len() > 1 && names[0] != names[1] { &names } else { &sides };
-            let variants =
-                [1, 0].map(|side| observe_variant(subjects[side].clone(), &arms[side].runs, arms[side].analysis));
-            let pairs = compare_all(&variants, pairing.pairs.len(), margin);
+        let has_long_name = sides.iter().any(|name| name.chars().count() > HEADING_CHARS_MAX);
+        let headings = if has_long_name { ["A", "B"].map(str::to_owned) } else { sides.clone() };
+        let mut labels = Vec::new();
+        let mut tables = Vec::new();
+        for arms in &pairing.pairs {
+            let [a, b] = arms.each_ref().map(|arm| observe_variant(arm.name.clone(), &arm.runs, arm.analysis));
             let effects = metrics.iter().map(|&metric| {
                 let sides = arms.each_ref().map(|arm| arm.analysis.study().effect(&ids(&arm.runs), metric));
                 (metric, EffectComparison::new(sides.each_ref(), margin))
             });
-            LabelFindings { names, runs: arms.each_ref().map(|arm| arm.runs.len()), pairs, effects: effects.collect() }
-        });
-        Self { labels: labels.collect(), caveats: caveats(pairing, &sides), sides }
-    }
+            labels.push(LabelFindings {
+                runs: arms.each_ref().map(|arm| arm.runs.len()),
+                pair: b.compare(&a, pairing.pairs.len(), margin),
+                names: [a.name, b.name],
+                effects: effects.collect(),
+            });
+            let columns = arms.iter().zip(&headings);
+            tables.push(columns.map(|(arm, name)| judge_variant(name.clone(), &arm.runs, arm.analysis)).collect());
+        }
 
-    /// Whether a side is worse in some label.
-    pub(crate) fn has_difference(&self) -> bool {
-        self.ranked().first().is_some_and(|(.., worst)| worst.is_harm())
-    }
-
-    /// Returns the labels that differ or may differ, the worst first.
-    fn ranked(&self) -> Vec<(&LabelFindings, &Finding)> {
-        let labels =
-            self.labels.iter().filter_map(|label| Some((label, variants::worst(&label.pairs)?.findings.first()?)));
-        let mut labels: Vec<_> = labels.filter(|(.., worst)| worst.may_be_harm()).collect();
-        labels.sort_by(|(.., a), (.., b)| a.reading_order(b));
-        labels
+        let mut summary = Summary::from_variants("", &tables, margin);
+        summary.doubts = caveats(pairing, &sides);
+        if has_long_name {
+            summary.setup.insert(0, format!("A is {}, and B is {}.", sides[0], sides[1]));
+        }
+        if labels.len() > 1 {
+            for (section, label) in summary.sections.iter_mut().zip(&labels) {
+                section.title = format!("{}. {}", label.name(), section.title);
+            }
+        }
+        Self { sides, labels, summary }
     }
 
     /// Returns the comparison of each effect, with its label and metric.
@@ -99,50 +100,27 @@ impl Conclusion {
         self.labels.iter().flat_map(|label| label.effects.iter().map(move |(metric, effect)| (label, *metric, effect)))
     }
 
-    /// Returns the conclusion in sentences, the most important first.
-    pub fn sentences(&self) -> Vec<String> {
-        [self.differences(), self.caveats.clone()].concat()
-    }
-
-    fn differences(&self) -> Vec<String> {
-        let [a, b] = &self.sides;
-        let effects: Vec<_> = self.effects().map(|(.., effect)| effect).filter(|effect| effect.is_relative).collect();
-        let differing = effects.iter().filter(|effect| effect.agreement == Agreement::Differ).count();
-        if differing > 0 && !self.has_difference() {
-            return vec![format!(
-                "Relative to their time without the fault, {a} and {b} differ in {differing} of {}. Their values do not \
-                 show that either is worse.",
-                counted(effects.len(), "effect")
-            )];
-        }
-        if self.labels.len() <= 1 {
-            return self.labels.iter().map(|label| variants_headline(&label.pairs)).collect();
-        }
-        let ranked = self.ranked();
-        let mut sentences = Vec::new();
-        if !self.has_difference() {
-            sentences.push(format!(
-                "No difference {} between {a} and {b} for any of the {} labels, but one may still exist.",
-                if ranked.is_empty() { "was found" } else { "is certain" },
-                self.labels.len()
-            ));
-        }
-        let worst = ranked.iter().take(LABELS_MAX);
-        sentences.extend(worst.map(|(label, _)| label.headline()));
-        sentences.extend(
-            (ranked.len() > LABELS_MAX)
-                .then(|| format!("They differ, or may differ, for {} more of the labels.", ranked.len() - LABELS_MAX)),
-        );
-        sentences
+    /// Returns what the text says, as notes that accompany the other formats.
+    pub fn notes(&self) -> Vec<String> {
+        let differences = self
+            .labels
+            .iter()
+            .zip(&self.summary.sections)
+            .map(|(label, section)| format!("{}: {}", label.name(), section.list_differences(&self.sides)));
+        differences.chain(self.summary.doubts.clone()).collect()
     }
 
     /// Returns every finding of B against A.
     pub fn finding_rows(&self) -> Vec<FindingRow> {
-        let rows = self.labels.iter().flat_map(|LabelFindings { names: [name_a, name_b], pairs, .. }| {
-            let pair = Variants { name: format!("B, {name_b}"), other: format!("A, {name_a}"), ..pairs[0].clone() };
-            finding_rows::variant_rows(&pair, None)
-        });
-        rows.collect()
+        let mut all = Vec::new();
+        for (label, section) in self.labels.iter().zip(&self.summary.sections) {
+            let [name_a, name_b] = &label.names;
+            let pair = Variants { name: format!("B, {name_b}"), other: format!("A, {name_a}"), ..label.pair.clone() };
+            let mut rows = finding_rows::variant_rows(&pair, None);
+            append_from_table(&mut rows, section, B_AGAINST_A);
+            all.extend(rows);
+        }
+        all
     }
 }
 

@@ -1,18 +1,20 @@
-//! Compares etcd's versions and flags under the same fault, and says which is worse.
+//! Compares etcd's versions and flags under the same fault.
 
 use analyze_measure::model::{Analysis, Pooling, RunAnalysis};
 use analyze_measure::per_run::recovery::RecoveryTime;
 use analyze_measure::table_row::table_row;
 use analyze_read::load::Factors;
 use findings::design::{Condition, group};
-use findings::text::variants_headline;
-use findings::variants::{Variant, Variants, compare_all};
+use findings::text::summary::{Section, Summary};
+use findings::variants::{Variant, count_pairs};
 use findings::{MARGIN, Quantity};
 use run_folder::known_faults;
 use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
 
-use super::variants::observe_variant;
+use super::finding_rows::{self, FindingRow};
+use super::variant_rows::append_from_table;
+use super::variants::{judge_variant, observe_variant};
 use crate::effects::delta::first_bound;
 use crate::effects::recovery::{RecoveryRow, name_lower_bounds};
 
@@ -41,29 +43,29 @@ table_row! {
         member_caught_up_s: Option<RecoveryTime>, "s", "as in the table recovery";
         lower_bounds: Vec<String>, "text", "which of these three columns are only lower bounds; comma-separated";
         headline: String, "text",
-            "which etcd version or configuration did worse, in which metric, and with what certainty; repeated in \
-             each of the compared rows";
-    }
-    unprinted {
-        /// The faults with their targets.
-        fault: String,
+            "the quantities in which the variants differ, with their values and how certain that is; repeated in each \
+             of the compared rows";
     }
 }
 
-/// A fault that was recorded with several variants of etcd.
+/// Each fault that was recorded with several variants of etcd.
 #[derive(Debug, Clone)]
-pub struct Experiment {
-    /// One for each variant.
-    pub rows: Vec<EtcdRow>,
-    /// Each variant against each other one.
-    pub pairs: Vec<Variants>,
-    /// The bugs of etcd that can affect its runs, once for each run.
+pub struct Comparison {
+    /// A section for each fault.
+    pub summary: Summary,
+    /// The variants of each fault.
+    pub rows: Vec<Vec<EtcdRow>>,
+    variants: Vec<Vec<Variant>>,
+    /// The bugs of etcd that can affect the runs, once for each run.
     pub known_faults: Vec<String>,
 }
 
+/// The runs of each variant of one experiment.
+type Groups<'a> = Vec<Vec<&'a RunAnalysis>>;
+
 /// Returns each experiment that was recorded with several variants: within a sweep or, if there is none such, in different
 /// sweeps.
-pub fn experiments(analysis: &Analysis) -> Vec<Experiment> {
+fn find_experiments(analysis: &Analysis) -> Vec<Groups<'_>> {
     let runs = analysis.selected().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some());
     let runs: Vec<_> = runs.map(|run| (run, without_etcd(run))).collect();
     let within_sweeps = group(&runs, |(a, own), (b, other)| a.factors.sweep == b.factors.sweep && own == other);
@@ -71,7 +73,7 @@ pub fn experiments(analysis: &Analysis) -> Vec<Experiment> {
         let variants = group(runs.into_iter().map(|(run, _)| *run), |a, b| is_same_variant(&a.factors, &b.factors));
         let first = &variants[0][0].factors;
         let differ = variants[1..].iter().any(|runs| first.sweep.is_some() || runs[0].factors.etcd != first.etcd);
-        differ.then(|| Experiment::new(&variants, analysis))
+        differ.then_some(variants)
     });
     let experiments: Vec<_> = experiments.collect();
     if !experiments.is_empty() {
@@ -79,7 +81,7 @@ pub fn experiments(analysis: &Analysis) -> Vec<Experiment> {
     }
     let across_sweeps = group(&runs, |(_, own), (_, other)| own == other).into_iter().filter_map(|runs| {
         let variants = group(runs.into_iter().map(|(run, _)| *run), |a, b| a.factors.etcd == b.factors.etcd);
-        (variants.len() > 1).then(|| Experiment::new(&variants, analysis))
+        (variants.len() > 1).then_some(variants)
     });
     across_sweeps.collect()
 }
@@ -101,50 +103,65 @@ fn is_same_variant(a: &Factors, b: &Factors) -> bool {
         && a.condition.setup.external_members == b.condition.setup.external_members
 }
 
-impl Experiment {
-    fn new(groups: &[Vec<&RunAnalysis>], analysis: &Analysis) -> Self {
-        let mut variants = Vec::new();
-        for runs in groups {
-            let factors = &runs[0].factors;
-            let is_ambiguous = groups.iter().filter(|other| other[0].factors.etcd == factors.etcd).count() > 1;
-            let name = if is_ambiguous {
-                runs[0].experiment.within_sweep()
-            } else {
-                format!("etcd {}", factors.etcd.as_deref().unwrap_or("-"))
-            };
-            variants.push(observe_variant(name, runs, analysis));
+impl Comparison {
+    /// Compares the selected runs; `None` unless a fault was recorded with several variants.
+    pub fn new(analysis: &Analysis) -> Option<Self> {
+        let experiments = find_experiments(analysis);
+        if experiments.is_empty() {
+            return None;
         }
-        let pairs = compare_all(&variants, 1, MARGIN);
-        let headline = variants_headline(&pairs);
-        let rows = groups.iter().zip(&variants).map(|(group, variant)| row(group, variant, &headline));
-        let manifests = groups.iter().flatten().map(|run| &run.listed.manifest);
+        let mut tables = Vec::new();
+        let mut variants: Vec<Vec<Variant>> = Vec::new();
+        for groups in &experiments {
+            let headings = groups.iter().map(|runs| name_variant(runs[0], groups, ""));
+            tables.push(groups.iter().zip(headings).map(|(runs, name)| judge_variant(name, runs, analysis)).collect());
+            let observed =
+                groups.iter().map(|runs| observe_variant(name_variant(runs[0], groups, "etcd "), runs, analysis));
+            variants.push(observed.collect());
+        }
+        let summary = Summary::from_variants("etcd", &tables, MARGIN);
+        let sections = experiments.iter().zip(&variants).zip(&summary.sections);
+        let rows = sections.map(|((groups, variants), section)| rows(groups, variants, section)).collect();
+        let manifests = experiments.iter().flatten().flatten().map(|run| &run.listed.manifest);
         let known_faults =
-            manifests.flat_map(|run| known_faults::describe_for_run(&run.cluster.etcd_version, &run.spec));
-        Self { rows: rows.collect(), pairs, known_faults: known_faults.collect() }
+            manifests.flat_map(|run| known_faults::describe_for_run(&run.cluster.etcd_version, &run.spec)).collect();
+        Some(Self { summary, rows, variants, known_faults })
     }
 
-    /// Returns which variant is worse.
-    pub fn headline(&self) -> &str {
-        &self.rows[0].headline
-    }
-
-    /// Returns what the variants' labels have in common, and the fault.
-    pub fn name(&self) -> String {
-        let first = &self.rows[0];
-        let shared =
-            self.rows.iter().map(|row| first.label.chars().zip(row.label.chars()).take_while(|(a, b)| a == b).count());
-        let common: String = first.label.chars().take(shared.min().unwrap_or(0)).collect();
-        // What differs is a part of its own, as in `pause_etcd3.6`.
-        match common.rsplit_once('_') {
-            _ if self.rows.iter().all(|row| row.label == common) => format!("{common}: {}", first.fault),
-            Some((label, _)) => format!("{label}: {}", first.fault),
-            None => first.fault.clone(),
+    /// Returns the findings of each variant against each other one.
+    pub fn finding_rows(&self) -> Vec<FindingRow> {
+        let mut all = Vec::new();
+        for (variants, section) in self.variants.iter().zip(&self.summary.sections) {
+            let tests = self.variants.len() * count_pairs(variants.len());
+            for (column, variant) in variants.iter().enumerate() {
+                for (other_column, other) in variants.iter().enumerate().filter(|(other, _)| *other != column) {
+                    let pair = variant.compare(other, tests, MARGIN);
+                    let mut rows = finding_rows::variant_rows(&pair, variants[0].sweep.as_deref());
+                    append_from_table(&mut rows, section, [column, other_column]);
+                    all.extend(rows);
+                }
+            }
         }
+        all
     }
 }
 
+/// Names a variant by its version and flags, after a `prefix`, or by its label if another variant has the same ones.
+fn name_variant(run: &RunAnalysis, groups: &Groups<'_>, prefix: &str) -> String {
+    if groups.iter().filter(|other| other[0].factors.etcd == run.factors.etcd).count() > 1 {
+        run.experiment.within_sweep()
+    } else {
+        format!("{prefix}{}", run.factors.etcd.as_deref().unwrap_or("-"))
+    }
+}
+
+fn rows(groups: &Groups<'_>, variants: &[Variant], section: &Section) -> Vec<EtcdRow> {
+    let names: Vec<_> = variants.iter().map(|variant| variant.name.clone()).collect();
+    let headline = section.list_differences(&names);
+    groups.iter().zip(variants).map(|(runs, variant)| row(runs, variant, &headline)).collect()
+}
+
 fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
-    let faults = runs[0].listed.manifest.spec.faults().map(|fault| format!("{} on {}", fault.in_words(), fault.target));
     let recovery = runs[0].factors.fault.is_some().then(|| RecoveryRow::new(runs, Pooling::AcrossSweeps));
     let [longest_gap_s, throughput_recovery_s, member_caught_up_s] =
         recovery.map_or([None; 3], |row| [row.longest_gap_s, row.throughput_recovery_s, row.member_caught_up_s]);
@@ -154,7 +171,6 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
     EtcdRow {
         label: factors.label.clone(),
         sweep: factors.sweep.clone(),
-        fault: if factors.fault.is_some() { faults.collect::<Vec<_>>().join(" and ") } else { "no fault".to_owned() },
         etcd: factors.etcd.clone().unwrap_or_default(),
         runs: runs.len() as u64,
         runs_with_election: runs.iter().filter(|run| run.has_leader_change()).count() as u64,

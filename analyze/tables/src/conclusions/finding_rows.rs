@@ -69,7 +69,7 @@ pub fn variant_rows(pair: &Variants, sweep: Option<&str>) -> Vec<FindingRow> {
     rows.map(|row| FindingRow { against: Some(pair.other.clone()), ..row }).collect()
 }
 
-fn row(subject: &str, sweep: Option<&str>, rank: u64, finding: &Finding) -> FindingRow {
+pub(super) fn row(subject: &str, sweep: Option<&str>, rank: u64, finding: &Finding) -> FindingRow {
     let level = finding.level.as_ref();
     let (value_low, value_high) = level.and_then(|level| level.interval).unzip();
     let (value_min, value_max) = level.map(Level::range).unzip();

@@ -9,7 +9,8 @@ use analyze_measure::sql::factors::Setting;
 use analyze_measure::table_row::table_row;
 use findings::design::{ExperimentName, reading_order};
 use findings::overview::Experiment;
-use findings::{Level, Quantity};
+use findings::text::operation_noun;
+use findings::{Level, MARGIN, Quantity};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 
@@ -55,6 +56,36 @@ impl Trend {
         });
         Self { varied, axis_label, points }
     }
+
+    /// Returns a curve for each kind of request, if any kind fared differently from the total; otherwise no points.
+    pub fn by_kind(&self) -> Self {
+        let mut points = Vec::new();
+        let mut differs = false;
+        for total in &self.points {
+            for (kind, experiment) in total.experiment.by_kind() {
+                differs |= fared_differently(&experiment, &total.experiment);
+                let curve = join_names(&total.curve, &format!("kind {kind}"));
+                let legend = join_names(&total.legend, &format!("only {}s", operation_noun(Some(kind))));
+                points.push(Point { curve, legend, experiment, ..total.clone() });
+            }
+        }
+        Self {
+            varied: self.varied.clone(),
+            axis_label: self.axis_label.clone(),
+            points: if differs { points } else { Vec::new() },
+        }
+    }
+}
+
+fn join_names(curve: &str, detail: &str) -> String {
+    if curve.is_empty() { detail.to_owned() } else { format!("{curve}, {detail}") }
+}
+
+fn fared_differently(part: &Experiment, total: &Experiment) -> bool {
+    [Quantity::MEDIAN, Quantity::P99, Quantity::FAILED].into_iter().any(|quantity| {
+        let levels = part.level(Phase::During, quantity).zip(total.level(Phase::During, quantity));
+        levels.is_some_and(|(own, all)| own.value.max(all.value) > MARGIN * own.value.min(all.value))
+    })
 }
 
 /// Returns a trend for each kind of fault that has a strength.
@@ -106,7 +137,10 @@ pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
     }
     // A setting that follows from the varied one, as the kind of watcher does from their number, distinguishes nothing.
     let mut columns = vec![varied];
-    for column in 0..rows[0].len() {
+    let mut candidates: Vec<usize> = (0..rows[0].len()).collect();
+    // The id of a sweep names a curve only if no setting does.
+    candidates.sort_by_key(|&column| rows[0][column].name == "sweep");
+    for column in candidates {
         if count_values(&rows, &[&columns[..], &[column]].concat()) > count_values(&rows, &columns) {
             columns.push(column);
         }

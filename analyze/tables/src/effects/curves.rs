@@ -134,8 +134,8 @@ pub(crate) fn describe_target(fault: &FaultSpec) -> String {
 }
 
 fn name_curves(curves: &mut [FaultCurve<'_>]) {
-    extend_equal_names(curves, |runs| runs.iter().map(|run| describe_clients(run).to_owned()).collect());
-    extend_equal_names(curves, |runs| runs.iter().map(|run| describe_pinning(run).to_owned()).collect());
+    extend_equal_names(&mut *curves, |runs| runs.iter().map(|run| describe_clients(run).to_owned()).collect());
+    extend_equal_names(&mut *curves, |runs| runs.iter().map(|run| describe_pinning(run).to_owned()).collect());
     // Otherwise a legend would blame the first fault for everything.
     for curve in curves.iter_mut().filter(|curve| curve.runs.iter().any(|run| run.factors.condition.faults.len() > 1)) {
         curve.name += ", plus other faults";
@@ -143,22 +143,38 @@ fn name_curves(curves: &mut [FaultCurve<'_>]) {
     if curves.iter().any(|curve| describe_window(curve.runs[0]) != describe_window(curves[0].runs[0])) {
         curves.iter_mut().for_each(|curve| curve.name += describe_window(curve.runs[0]));
     }
-    extend_equal_names(curves, |runs| {
-        runs.iter().map(|run| format!(", {}", run.factors.sweep.as_deref().unwrap_or("no sweep"))).collect()
+    extend_equal_names(&mut *curves, |runs| {
+        let setups =
+            runs.iter().map(|run| Condition { faults: Vec::new(), ..Condition::clone(&run.factors.condition) });
+        list_differences(&setups.collect::<Vec<_>>())
     });
-    extend_equal_names(curves, |runs| {
-        let conditions: Vec<Condition> = runs.iter().map(|run| run.factors.condition.without_strength()).collect();
-        describe_differences(&conditions).iter().map(|details| format!(", {}", details.join(", "))).collect()
+    for kind in group(&mut *curves, |a, b| a.fault_kind == b.fault_kind) {
+        extend_equal_names(kind, |runs| {
+            list_differences(&runs.iter().map(|run| run.factors.condition.without_strength()).collect::<Vec<_>>())
+        });
+    }
+    extend_equal_names(&mut *curves, |runs| {
+        runs.iter().map(|run| format!(", {}", run.factors.sweep.as_deref().unwrap_or("no sweep"))).collect()
     });
     extend_equal_names(curves, |runs| runs.iter().map(|run| format!(", {}", run.experiment.within_sweep())).collect());
 }
 
-/// Appends a detail to names that are still equal, if it tells them apart. `describe` gets a run of each such curve.
-fn extend_equal_names(curves: &mut [FaultCurve<'_>], describe: impl Fn(&[&RunAnalysis]) -> Vec<String>) {
-    for namesakes in group(curves, |a, b| a.name == b.name && a.fault_kind == b.fault_kind) {
+fn list_differences(conditions: &[Condition]) -> Vec<String> {
+    let details = describe_differences(conditions);
+    details.iter().map(|own| own.iter().flat_map(|detail| [", ", detail]).collect()).collect()
+}
+
+/// Appends a detail to equal names, if it tells curves with the same kind of fault apart. Their namesakes with other kinds
+/// get it too, so that a setup has one name and one colour in all panels. `describe` gets a run of each such curve.
+fn extend_equal_names<'c, 'r: 'c>(
+    curves: impl IntoIterator<Item = &'c mut FaultCurve<'r>>,
+    describe: impl Fn(&[&RunAnalysis]) -> Vec<String>,
+) {
+    for namesakes in group(curves, |a, b| a.name == b.name) {
         let runs: Vec<_> = namesakes.iter().map(|curve| curve.runs[0]).collect();
         let details = describe(&runs);
-        if details.iter().any(|detail| *detail != details[0]) {
+        let kinds = group(0..namesakes.len(), |&a, &b| namesakes[a].fault_kind == namesakes[b].fault_kind);
+        if kinds.iter().any(|alike| alike.iter().any(|&index| details[index] != details[alike[0]])) {
             namesakes.into_iter().zip(&details).for_each(|(curve, detail)| curve.name += detail);
         }
     }

@@ -11,7 +11,6 @@ pub fn tables(experiments: &[(Experiment, Harm)]) -> impl Iterator<Item = TextTa
     overview::tables(experiments).into_iter().map(|overview| {
         let mut text = overview.to_text();
         text.lead(&format!("{}:", overview.caption));
-        overview.conclusions.iter().for_each(|sentence| text.legend(sentence));
         text
     })
 }

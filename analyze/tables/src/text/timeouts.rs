@@ -15,11 +15,11 @@ pub fn table(rows: &[TimeoutsRow]) -> TextTable {
         .right("heartbeat, ms", |row| row.heartbeat_interval_ms.to_string())
         .right("disturbed", |row| row.disturbed.to_string())
         .right("number", |row| row.needless.to_string())
-        .under("needless elections")
+        .under("elections without a crash")
         .right("at least, %", |row| percent(row.needless_at_least))
-        .under("needless elections")
+        .under("elections without a crash")
         .right("at most, %", |row| percent(row.needless_at_most))
-        .under("needless elections")
+        .under("elections without a crash")
         .right("median, s", |row| wait(row.failover_s))
         .under("write stall on failover")
         .right("from", |row| wait(row.failover_low_s))
@@ -27,7 +27,7 @@ pub fn table(rows: &[TimeoutsRow]) -> TextTable {
         .right("to", |row| wait(row.failover_high_s))
         .under("write stall on failover")
         .table();
-    text.note("\"disturbed\" counts Raft terms with a fault; an election is needless if the leader had not crashed");
+    text.note("\"disturbed\" counts Raft terms with a fault; an election helps if it replaces a slow leader");
     text.legend(
         "at least, at most: one-sided 95 % bounds on the chance of an election; from, to: 95 % interval of the median",
     );

@@ -58,6 +58,11 @@ fn headline(verdicts: &[Value], label: &str) -> String {
     verdicts.iter().find(|row| row["label"] == label).unwrap()["headline"].to_string()
 }
 
+/// Whether the headline or a line says that no harm was found.
+fn has_all_clear(verdicts: &[Value], label: &str) -> bool {
+    verdicts.iter().find(|row| row["label"] == label).unwrap().to_string().to_lowercase().contains("no harm was found")
+}
+
 #[test]
 fn slow_reference_hides_no_harm() {
     let [quiet, busy] = [(); 2].map(|()| tempfile::tempdir().unwrap());
@@ -123,8 +128,8 @@ fn undisturbed_repeats_and_seconds_keep_the_answer() {
         .map(|label| answer(&findings, label, "response_p50").unwrap());
     assert_eq!(answers, ["unchanged", "worse", "cannot tell", "cannot tell"]);
     let verdicts = json(results.path(), &["verdict"]);
-    assert!(headline(&verdicts, "repeat_harmless").contains("No harm was found"));
-    assert!(!headline(&verdicts, "all_harmless").contains("No harm was found"));
+    assert!(has_all_clear(&verdicts, "repeat_harmless"));
+    assert!(!has_all_clear(&verdicts, "all_harmless"));
 }
 
 #[test]
@@ -243,8 +248,7 @@ fn log_without_an_outage_does_not_reassure() {
         assert_eq!(rules.map(|rule| verdict(&gates, label, rule)), [in_gap, in_gap, in_gap, "pass", "pass"], "{label}");
         let slowest = answer(&findings, label, "response_max");
         assert_eq!(slowest, Some(if *is_whole { "unchanged" } else { "cannot tell" }), "{label}");
-        let headline = headline(&verdicts, label);
-        assert_eq!(headline.contains("No harm was found"), *is_whole, "{headline}");
+        assert_eq!(has_all_clear(&verdicts, label), *is_whole, "{}", headline(&verdicts, label));
     }
 }
 

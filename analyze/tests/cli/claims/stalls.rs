@@ -146,8 +146,8 @@ fn recovery_is_that_of_every_members_clients() {
     for (label, has_recovered) in [("recovered", true), ("stuck", false)] {
         let gate = &json(results.path(), &["gate", "recovery <= 1s", "--pattern", label])[0];
         assert_eq!(gate["verdict"], if has_recovered { "pass" } else { "fail" }, "{gate}");
-        let headline = json(results.path(), &["verdict", "--pattern", label])[0]["headline"].to_string();
-        assert_eq!(headline.contains("etcd2 did not recover"), !has_recovered, "{headline}");
+        let lines = json(results.path(), &["verdict", "--pattern", label])[0]["sentence"].to_string();
+        assert_eq!(lines.contains("clients not recovered: the clients of etcd2"), !has_recovered, "{lines}");
     }
 }
 

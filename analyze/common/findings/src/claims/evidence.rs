@@ -3,7 +3,6 @@
 use run_folder::{FaultEvent, Manifest};
 
 use crate::compare::Assessment;
-use crate::compare::variants::Variants;
 use crate::observe::resources::Resources;
 use crate::observe::{HeldBack, NoOps};
 
@@ -50,8 +49,6 @@ pub struct Evidence<'a> {
     pub held_back: Option<HeldBack>,
     /// The requests that did nothing.
     pub no_ops: NoOps,
-    /// For an experiment without a fault: its comparison with another one, in both orders.
-    pub variants: &'a [Variants],
 }
 
 impl<'a> Evidence<'a> {
@@ -66,7 +63,6 @@ impl<'a> Evidence<'a> {
             is_incomplete: false,
             held_back: None,
             no_ops: NoOps::default(),
-            variants: &[],
         }
     }
 

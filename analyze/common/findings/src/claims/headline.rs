@@ -1,4 +1,4 @@
-//! Chooses the statements about an experiment, and their order. The first four are the headline, and the others go into the
+//! Chooses the statements about an experiment, and their order. The first two are the headline, and the others go into the
 //! lines below it.
 
 use std::collections::BTreeSet;
@@ -7,12 +7,12 @@ use super::action::{ActionEffect, ActionOutcome};
 use super::caveats::{self, Caveat};
 use super::groups::WhoWasHurt;
 use super::interference::Disturbance;
+use super::largest::largest_harm;
 use super::measurement::Measurement;
 use super::reference::FailingReference;
 use super::relevance::{distinct_harms, is_implied, is_part_of_recovery, undecided};
 use super::shortfall::Shortfall;
 use super::survival::Survival;
-use super::variants::{self, Comparison};
 use super::{Basis, Evidence, RunContext, all_clear};
 use crate::compare::design::group;
 use crate::compare::{Answer, Doubt, Finding, Harm, StretchFindings};
@@ -20,7 +20,7 @@ use crate::observe::stretches::StretchTime;
 use crate::observe::{MARGIN, Quantity};
 
 /// The most statements of a headline.
-pub(crate) const STATEMENTS_MAX: usize = 4;
+pub(crate) const STATEMENTS_MAX: usize = 2;
 /// The most harms in one sentence.
 const HARMS_MAX: usize = 2;
 
@@ -36,6 +36,8 @@ pub(crate) enum Statement<'a> {
         measurement: Measurement<'a>,
         marks_doubts: bool,
     },
+    /// The numbers for which the measurement's sentence has no room.
+    FurtherNumbers(Measurement<'a>),
     /// The measured numbers that may be harm.
     Doubt(Vec<&'a Finding>),
     /// The pinned clients of one member fared worse than the total shows, in a stretch or in the whole time.
@@ -57,7 +59,6 @@ pub(crate) enum Statement<'a> {
         undecided: BTreeSet<Quantity>,
         margin: Option<f64>,
     },
-    Comparison(Comparison<'a>),
     BeforeFault(Vec<Finding>),
     /// Some slow requests hold up every client of a closed loop.
     ClosedLoopWaits,
@@ -68,22 +69,19 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     let assessment = evidence.assessment;
     let findings: Vec<&Finding> = assessment.findings.iter().collect();
     let harms = distinct_harms(&findings);
+    let largest = largest_harm(&assessment.findings);
     let measurement = Measurement::new(assessment);
     let all_clear = all_clear(evidence, &findings);
-    let doubtful = if measurement.shows_harm() { Vec::new() } else { measurement.doubtful() };
+    let doubtful = if measurement.shows_harm() || !harms.is_empty() { Vec::new() } else { measurement.doubtful() };
 
     let (mut statements, later_incidents) = incidents(&findings, &harms);
-    if evidence.basis == Basis::Fault
-        && let Some(reference) = FailingReference::find(&assessment.findings)
-    {
-        statements.insert(0, Statement::FailingReference(reference));
-    }
     let marks_doubts = all_clear.is_none() && doubtful.is_empty();
     let mut action = ActionEffect::find(&assessment.stretches);
     let other_stretch = if action.is_none() { other_stretch(&assessment.stretches, &measurement) } else { None };
     // Whether a remedy helped matters more than the short time in which it acted.
     statements.extend(action.take_if(|action| action.outcome != ActionOutcome::Untested).map(Statement::Action));
-    statements.push(Statement::Measurement { measurement: measurement.clone(), marks_doubts });
+    let (first_numbers, further_numbers) = measurement.divide();
+    statements.push(Statement::Measurement { measurement: first_numbers, marks_doubts });
     statements.extend(pinned_clients(evidence));
     statements.extend((!doubtful.is_empty()).then_some(Statement::Doubt(doubtful)));
     statements.extend(WhoWasHurt::find(&findings).map(Statement::WhoWasHurt));
@@ -91,12 +89,11 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     statements.extend(action.map(Statement::Action));
     statements.extend(find(&harms, Quantity::GAP_DURING).map(Statement::Outage));
     statements.extend(find(&harms, Quantity::LONGEST_GAP).map(Statement::Outage));
-    // It follows the harm that it may explain.
     let mut disturbance = Disturbance::find(evidence);
-    statements.extend(disturbance.take_if(|found| found.is_about_requests()).map(Statement::Disturbance));
+    let disturbance_of_requests = disturbance.take_if(|found| found.is_about_requests());
     statements.extend(other_stretch);
     statements.extend(leader_stayed(evidence, &findings, &harms).map(Statement::LeaderStayed));
-    let mut further = further_harms(later_incidents, &harms).into_iter();
+    let mut further = further_harms(later_incidents, &harms, largest).into_iter();
     statements.extend(further.next());
     statements.extend(disturbance.map(Statement::Disturbance));
     // The rate alone often repeats the failures, so a slow recovery matters more.
@@ -110,14 +107,43 @@ pub(crate) fn statements<'a>(evidence: &'a Evidence<'_>) -> Vec<Statement<'a>> {
     statements.extend(caveats::find(evidence, &measurement).into_iter().map(Statement::Caveat));
     statements.extend(before_fault(&findings));
     statements.extend(all_clear);
-    statements.extend(variants::comparisons(evidence.variants).into_iter().map(Statement::Comparison));
     statements.extend(remarks(&findings, &[Quantity::STALE_READS, Quantity::SNAPSHOTS]));
+    statements.extend(further_numbers.map(Statement::FurtherNumbers));
     let has_slow_group = find(&harms, Quantity::GROUP_MEDIAN).is_some();
     let is_pinned = find(&findings, Quantity::PINNED_THROUGHPUT).is_some();
     if has_slow_group && !is_pinned && find(&findings, Quantity::THROUGHPUT).is_some_and(Finding::is_harm) {
         statements.push(Statement::ClosedLoopWaits);
     }
+
+    if let Some(largest) = largest
+        && let Some(position) = statements.iter().position(|statement| statement.states(largest))
+    {
+        statements[..=position].rotate_right(1);
+    }
+    // A reason to doubt the harm must not be left to the list.
+    if let Some(disturbance) = disturbance_of_requests {
+        statements.insert(1, Statement::Disturbance(disturbance));
+    }
+    if evidence.basis == Basis::Fault
+        && let Some(reference) = FailingReference::find(&assessment.findings)
+    {
+        statements.insert(0, Statement::FailingReference(reference));
+    }
     statements
+}
+
+impl Statement<'_> {
+    /// Whether it is the statement about a harm.
+    fn states(&self, harm: &Finding) -> bool {
+        match self {
+            Self::Findings(findings) => findings.iter().any(|finding| finding.quantity == harm.quantity),
+            Self::Measurement { .. } => Measurement::covers(harm.quantity),
+            Self::PinnedClients(finding, _) | Self::Outage(finding) => finding.quantity == harm.quantity,
+            Self::WhoWasHurt(_) => harm.split.is_some(),
+            Self::Shortfall(_) => matches!(harm.quantity, Quantity::ACHIEVED_RATE | Quantity::FELL_BEHIND),
+            _ => false,
+        }
+    }
 }
 
 fn find<'a>(findings: &[&'a Finding], quantity: Quantity) -> Option<&'a Finding> {
@@ -162,7 +188,7 @@ fn pinned_clients<'a>(evidence: &'a Evidence<'_>) -> Option<Statement<'a>> {
         .then(|| Statement::PinnedClients(pinned, stretch.map(|stretch| &stretch.time)))
 }
 
-/// Returns what precedes the measurement, which is at most two sentences, and the incidents for which these have no room.
+/// Returns what precedes the measurement, and the incidents for which that has no room.
 fn incidents<'a>(findings: &[&'a Finding], harms: &[&'a Finding]) -> (Vec<Statement<'a>>, Vec<&'a Finding>) {
     let mut incidents: Vec<_> = harms.iter().copied().filter(|harm| harm.quantity.is_incident()).collect();
     let later = incidents.split_off(incidents.len().min(HARMS_MAX));
@@ -174,8 +200,13 @@ fn incidents<'a>(findings: &[&'a Finding], harms: &[&'a Finding]) -> (Vec<Statem
     (statements, later)
 }
 
-/// Returns the harms that no other statement has. Elections come early, because they often explain the rest.
-fn further_harms<'a>(incidents: Vec<&'a Finding>, harms: &[&'a Finding]) -> Vec<Statement<'a>> {
+/// Returns the harms that no other statement has. After the largest, elections come first, because they often
+/// explain the rest.
+fn further_harms<'a>(
+    incidents: Vec<&'a Finding>,
+    harms: &[&'a Finding],
+    largest: Option<&Finding>,
+) -> Vec<Statement<'a>> {
     const STATED: [Quantity; 6] = [
         Quantity::GROUP_MEDIAN,
         Quantity::PINNED_THROUGHPUT,
@@ -190,6 +221,7 @@ fn further_harms<'a>(incidents: Vec<&'a Finding>, harms: &[&'a Finding]) -> Vec<
         !quantity.is_incident() && !Measurement::covers(quantity) && !STATED.contains(&quantity)
     });
     others.sort_by_key(|harm| !matches!(harm.quantity, Quantity::LEADER_CHANGES | Quantity::REELECTIONS));
+    others.sort_by_key(|harm| largest.is_none_or(|largest| largest.quantity != harm.quantity));
     [incidents, others].concat().chunks(HARMS_MAX).map(|harms| Statement::Findings(harms.to_vec())).collect()
 }
 

@@ -1,4 +1,4 @@
-//! Chooses the numbers that every headline has, in the same order.
+//! Chooses the numbers that say what the clients got.
 
 use super::all_clear::points_to_harm;
 use crate::compare::{Answer, Assessment, Doubt, Finding, StretchFindings};
@@ -7,6 +7,9 @@ use crate::observe::{MARGIN, Period, Quantity};
 
 /// A closed loop begins with its throughput. An open loop has none, and so begins with its failures.
 const ORDER: [Quantity; 5] = [Quantity::THROUGHPUT, Quantity::FAILED, Quantity::MEDIAN, Quantity::P99, Quantity::P90];
+
+/// The most numbers of one sentence.
+const NUMBERS_MAX: usize = 2;
 
 /// What the clients got.
 #[derive(Debug, Clone)]
@@ -50,6 +53,18 @@ impl<'a> Measurement<'a> {
             lacks_requests: median.is_none() && get(Quantity::FAILED).is_none(),
             has_later_failures: get(Quantity::FAILED.after()).is_some_and(|failed| failed.severity() > 0.0),
         }
+    }
+
+    /// Returns the numbers of its sentence, with those first that show harm or may, and any others.
+    pub(crate) fn divide(&self) -> (Self, Option<Self>) {
+        let mut findings = self.findings.clone();
+        findings.sort_by_key(|finding| {
+            let may_be_harm = points_to_harm(finding) || finding.answer.doubt() == Some(Doubt::Disturbed);
+            (!finding.is_harm(), !may_be_harm)
+        });
+        let further = findings.split_off(findings.len().min(NUMBERS_MAX));
+        let further = (!further.is_empty()).then(|| Self { findings: further, ..self.clone() });
+        (Self { findings, ..self.clone() }, further)
     }
 
     pub(crate) fn has_failures(&self) -> bool {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::all_clear::points_to_harm;
+use super::largest;
 use super::reference::FailingReference;
 use super::relevance::{distinct_harms, harm_kind, undecided};
 use crate::compare::design::group;
@@ -47,20 +48,6 @@ impl Symptom {
             _ if finding.level.as_ref().is_some_and(Level::has_failed_early) => None,
             _ if quantity.quantile().is_some() && !quantity.is_repeated_after_fault() => Some(Self::Latency),
             _ => None,
-        }
-    }
-
-    /// Returns a size by which harms of different kinds are ranked: about the share of the service that was lost. A failed
-    /// request counts twice, because it is missing from the throughput too. Slow requests were served, so they rank last.
-    fn size(self, harm: &Finding) -> f64 {
-        const ELECTION: f64 = 0.5;
-        const PER_MS: f64 = 1e-12;
-        let value = harm.level.as_ref().map_or(0.0, |level| level.value);
-        match self {
-            Self::Latency => PER_MS * value,
-            Self::Throughput | Self::MemberThroughput => harm.ratio.map_or(0.0, |kept| 1.0 - kept.value),
-            Self::Failures | Self::LateFailures => 2.0 * value,
-            Self::LeaderChange => ELECTION,
         }
     }
 
@@ -147,7 +134,7 @@ pub(crate) struct Onset<'a> {
 pub(crate) struct Largest {
     /// Among the harmed steps.
     pub(crate) position: usize,
-    /// See [`Symptom::size`].
+    /// See [`largest::size`].
     pub(crate) size: f64,
 }
 
@@ -155,7 +142,7 @@ impl<'a> Onset<'a> {
     /// Of equal harms, it takes the earliest.
     pub(crate) fn largest(&self) -> Largest {
         let sizes =
-            self.harms.iter().enumerate().map(|(position, harm)| Largest { position, size: self.symptom.size(harm) });
+            self.harms.iter().enumerate().map(|(position, harm)| Largest { position, size: largest::size(harm) });
         sizes.rev().max_by(|a, b| a.size.total_cmp(&b.size)).expect("an onset has a harm")
     }
 

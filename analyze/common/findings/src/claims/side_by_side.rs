@@ -46,6 +46,32 @@ pub(crate) enum Topic {
     Part(Part),
 }
 
+/// How one variant differs from another in one quantity.
+#[derive(Debug, Clone)]
+pub struct PairFinding {
+    /// The column that the finding describes.
+    pub variant: usize,
+    /// The column of its reference.
+    pub other: usize,
+    /// The difference.
+    pub finding: Finding,
+}
+
+/// What makes a comparison stricter or more lenient.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Strictness {
+    /// The number of tables that are read together.
+    pub(crate) tables: usize,
+    /// The largest ratio that counts as equal.
+    pub(crate) margin: f64,
+}
+
+impl Strictness {
+    pub(crate) fn for_tables(tables: usize) -> Self {
+        Self { tables, margin: MARGIN }
+    }
+}
+
 /// A quantity in each variant.
 #[derive(Debug)]
 pub(crate) struct Row {
@@ -56,6 +82,8 @@ pub(crate) struct Row {
     pub(crate) references: Vec<Level>,
     pub(crate) difference: Difference,
     pub(crate) has_harm: bool,
+    /// The comparisons in its quantity.
+    pub(crate) findings: Vec<PairFinding>,
 }
 
 /// The rows of a table, grouped by topic. The topic that differs most is first.
@@ -67,22 +95,22 @@ pub(crate) struct SideBySide {
 }
 
 impl SideBySide {
-    /// `tables` is the number of such tables that are read together, which makes each comparison stricter.
-    pub(crate) fn new(columns: &[Column], tables: usize) -> Self {
+    pub(crate) fn new(columns: &[Column], strictness: Strictness) -> Self {
         let totals: Vec<_> = columns.iter().map(|column| Some(&column.total)).collect();
         let has_fault = columns.iter().any(|column| !column.total.variant.faults.is_empty());
         let always: Vec<_> = ALWAYS.into_iter().chain(has_fault.then_some(Quantity::LEADER_CHANGES)).collect();
-        let mut rows = find_rows(&totals, &always, tables, None);
+        let mut rows = find_rows(&totals, &always, strictness, None);
         // Resources are known only for a whole run, and not for the time of its fault.
         rows.retain(|row| !(has_fault && row.quantity.is_resource()));
 
         let has_alternative_gets = has_alternative_gets(columns);
-        let mut part_rows = Vec::new();
         for (part, variants) in align_parts(columns, has_alternative_gets) {
-            let own = find_rows(&variants, &[], tables, Some(part));
-            part_rows.extend(own.into_iter().filter(|row| row.quantity.is_about_requests() && !row.repeats(&rows)));
+            // A kind of request that was spared must not vanish in a total that was not.
+            let always: &[Quantity] = if part.is_through_slow_member { &[] } else { &[Quantity::MEDIAN] };
+            let mut own = find_rows(&variants, always, strictness, Some(part));
+            own.retain(|row| row.quantity.is_about_requests() && !rows.iter().any(|wider| row.repeats(wider)));
+            rows.extend(own);
         }
-        rows.extend(part_rows);
 
         let mut topics = group(rows, |a, b| a.topic == b.topic);
         topics.sort_by_key(|rows| rows.iter().map(Row::prominence).min());
@@ -101,9 +129,15 @@ impl Row {
         self.has_harm || self.difference > Difference::NotFound
     }
 
-    /// Whether the row of all requests already has about the same values, and as clear a difference.
-    fn repeats(&self, totals: &[Self]) -> bool {
-        let Some(total) = totals.iter().find(|total| total.quantity == self.quantity) else { return false };
+    /// Whether a row that includes its requests already has about the same values, and as clear a difference.
+    fn repeats(&self, total: &Self) -> bool {
+        let includes_it = match (total.topic, self.topic) {
+            (Topic::Part(wider), Topic::Part(own)) => wider.kind == own.kind,
+            _ => true,
+        };
+        if total.quantity != self.quantity || !includes_it {
+            return false;
+        }
         let mut pairs = self.levels.iter().zip(&total.levels).filter_map(|(own, all)| own.as_ref().zip(all.as_ref()));
         self.difference <= total.difference
             && pairs.all(|(own, all)| own.value.max(all.value) <= MARGIN * own.value.min(all.value))
@@ -124,29 +158,37 @@ impl Row {
 }
 
 /// Returns the rows of `always`, and of each quantity in which a variant was harmed or two variants differ.
-fn find_rows(variants: &[Option<&Measured>], always: &[Quantity], tables: usize, part: Option<Part>) -> Vec<Row> {
+fn find_rows(
+    variants: &[Option<&Measured>],
+    always: &[Quantity],
+    strictness: Strictness,
+    part: Option<Part>,
+) -> Vec<Row> {
     let measured: Vec<&Measured> = variants.iter().flatten().copied().collect();
-    let comparisons = compare_pairs(&measured, tables);
+    let pairs = compare_pairs(variants, strictness);
     let harms: BTreeSet<_> =
         measured.iter().flat_map(|variant| &variant.harms).filter_map(|&harm| row_of(harm)).collect();
-    let differing = comparisons.iter().flat_map(|findings| {
-        distinct(&findings.iter().collect::<Vec<_>>(), |finding| difference(finding) > Difference::NotFound)
-    });
-    let mut others = harms.clone();
-    others.extend(differing.filter_map(|finding| row_of(finding.quantity)));
 
-    let mut quantities: Vec<_> = others.into_iter().chain(always.iter().copied()).collect();
+    let mut quantities: Vec<_> = harms.iter().chain(always).copied().collect();
+    for pair in &pairs {
+        let findings: Vec<_> = pair.iter().map(|compared| &compared.finding).collect();
+        let differing = distinct(&findings, |finding| difference(finding) > Difference::NotFound);
+        quantities.extend(differing.iter().filter_map(|finding| row_of(finding.quantity)));
+    }
     quantities.sort_by_key(|&quantity| (place(quantity), quantity));
     quantities.dedup();
+
     let rows = quantities.into_iter().map(|quantity| {
-        let findings = comparisons.iter().flatten().filter(|finding| row_of(finding.quantity) == Some(quantity));
+        let compared = pairs.iter().flatten().filter(|compared| row_of(compared.finding.quantity) == Some(quantity));
+        let differences = compared.clone().map(|compared| difference(&compared.finding));
         Row {
             topic: part.map_or(Topic::Subject(quantity.subject), Topic::Part),
             quantity,
             levels: variants.iter().map(|variant| variant.as_ref()?.level(quantity)).collect(),
             references: measured.iter().filter_map(|variant| variant.reference(quantity)).collect(),
-            difference: findings.map(difference).max().unwrap_or(Difference::NotFound),
+            difference: differences.max().unwrap_or(Difference::NotFound),
             has_harm: harms.contains(&quantity),
+            findings: compared.filter(|compared| compared.finding.quantity == quantity).cloned().collect(),
         }
     });
     rows.filter(|row| row.levels.iter().any(Option::is_some)).collect()
@@ -159,15 +201,22 @@ fn place(quantity: Quantity) -> usize {
 }
 
 /// Returns the findings of each pair of variants, in both orders.
-fn compare_pairs(variants: &[&Measured], tables: usize) -> Vec<Vec<Finding>> {
-    let count = variants.len();
-    let is_end = |index| index == 0 || index + 1 == count;
-    let mut pairs: Vec<_> = (0..count).flat_map(|own| (0..count).map(move |other| (own, other))).collect();
-    pairs.retain(|&(own, other)| own != other && (count <= ALL_PAIRS_MAX || is_end(own) || is_end(other)));
-    let tests = tables * pairs.len() / 2;
-    let findings =
-        pairs.iter().map(|&(own, other)| variants[own].variant.compare(&variants[other].variant, tests, MARGIN));
-    findings.map(|pair| pair.findings).collect()
+fn compare_pairs(variants: &[Option<&Measured>], strictness: Strictness) -> Vec<Vec<PairFinding>> {
+    let present: Vec<(usize, &Measured)> =
+        variants.iter().enumerate().filter_map(|(column, variant)| Some((column, (*variant)?))).collect();
+    let count = present.len();
+    let mut pairs: Vec<_> = (0..count).flat_map(|own| (0..count).map(move |other| [own, other])).collect();
+    pairs.retain(|[own, other]| own != other);
+    if count > ALL_PAIRS_MAX {
+        pairs.retain(|pair| pair.contains(&0) || pair.contains(&(count - 1)));
+    }
+    let tests = strictness.tables * pairs.len() / 2;
+    let findings = pairs.iter().map(|pair| {
+        let [(variant, own), (other, reference)] = pair.map(|index| present[index]);
+        let compared = own.variant.compare(&reference.variant, tests, strictness.margin);
+        compared.findings.into_iter().map(|finding| PairFinding { variant, other, finding }).collect()
+    });
+    findings.collect()
 }
 
 /// Returns the quantity whose row shows this one, if any.

@@ -25,6 +25,10 @@ pub(crate) struct Measured {
 }
 
 impl Column {
+    pub(crate) fn is_incomplete(&self) -> bool {
+        self.total.variant.is_incomplete
+    }
+
     /// Pools groups of repeats of one experiment; `None` without any.
     pub(crate) fn pool<'a>(groups: impl IntoIterator<Item = &'a Self>) -> Option<Self> {
         let mut groups = groups.into_iter();

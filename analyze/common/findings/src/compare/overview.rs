@@ -1,7 +1,10 @@
 //! The levels of experiments in each phase, for the tables of the overview and for plots of trends.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use run_folder::Manifest;
 use run_folder::manifest::Role;
+use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 use run_folder::spec::WorkloadSpec;
 
@@ -24,13 +27,13 @@ pub struct RunLevels {
     /// In the order of [`PHASES`].
     phases: [Option<Observations>; PHASES.len()],
     resources: Resources,
-    /// Whether a disturbance may have changed its throughput before or during the fault.
-    pub(crate) has_disturbed_throughput: bool,
     /// Whether other programs or a saturated load generator may have slowed it down.
     pub is_disturbed: bool,
     /// See [`crate::members::slow_members`].
     pub(crate) slow_members: Vec<usize>,
     pub(crate) slow_member: Option<SlowMember>,
+    /// The requests of each kind in [`Phase::During`], if it has several kinds.
+    pub(crate) kinds: BTreeMap<Kind, Observations>,
     /// Its longest gap, and [`OF_OTHER_CLIENTS`]. They count as [`Phase::During`].
     pub(crate) events: Observations,
 }
@@ -50,11 +53,21 @@ impl RunLevels {
         Self {
             phases,
             resources,
-            has_disturbed_throughput: false,
             is_disturbed: false,
             slow_members: Vec::new(),
             slow_member: None,
+            kinds: BTreeMap::new(),
             events: Observations::default(),
+        }
+    }
+
+    /// Returns the latency and the failures of one kind of request in [`Phase::During`].
+    fn with_only(&self, kind: Kind) -> Self {
+        Self {
+            phases: [None, self.kinds.get(&kind).cloned(), None],
+            resources: Resources::default(),
+            events: Observations::default(),
+            ..self.clone()
         }
     }
 
@@ -123,6 +136,16 @@ impl Experiment {
             let negligible = if quantity.unit() == Unit::Ms { OUTAGE_MS_MIN } else { 0.0 };
             (level.range().1 > negligible).then_some((quantity, level))
         })
+    }
+
+    /// Returns each kind of request as an experiment with only its latency and failures; nothing if there is only one.
+    pub fn by_kind(&self) -> Vec<(Kind, Self)> {
+        let kinds: BTreeSet<Kind> = self.runs.iter().flat_map(|run| run.kinds.keys().copied()).collect();
+        let experiments = kinds.into_iter().map(|kind| {
+            let runs = self.runs.iter().map(|run| run.with_only(kind)).collect();
+            (kind, Self { runs, baselines: Vec::new(), ..self.clone() })
+        });
+        experiments.collect()
     }
 
     /// Pools a quantity of the requests through the member with the fault, if others went through healthy members.

@@ -138,7 +138,7 @@ impl<'a> Series<'a> {
             steps.sort_by(|a, b| choice_order(&a.choices, &b.choices));
         } else if steps.len() > 1 {
             for step in &mut steps {
-                step.choices = vec![vec![Setting::from_label(&step.parts[0].experiment.label)]];
+                step.choices = vec![vec![Setting::from_name("experiment", &step.parts[0].experiment.label)]];
             }
         }
         Self::new(steps.into_iter().map(|step| Step { strength: None, ..step }).collect(), absent)

@@ -223,15 +223,3 @@ pub(crate) fn random_kind(effect: Effect) -> Option<FaultKind> {
 pub fn count_pairs(variants: usize) -> usize {
     variants * variants.saturating_sub(1) / 2
 }
-
-/// Compares each variant with each other one, in both orders. `experiments` is the number of such comparisons that are
-/// read together, which makes each stricter.
-pub fn compare_all(variants: &[Variant], experiments: usize, margin: f64) -> Vec<Variants> {
-    let tests = experiments * count_pairs(variants.len());
-    let mut pairs = Vec::new();
-    for (index, variant) in variants.iter().enumerate() {
-        let others = variants[..index].iter().chain(&variants[index + 1..]);
-        pairs.extend(others.map(|other| variant.compare(other, tests, margin)));
-    }
-    pairs
-}

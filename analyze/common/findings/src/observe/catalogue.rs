@@ -317,7 +317,7 @@ measures! {
     /// Longest time from when the first client knew of a write until a watcher did.
     WatchLate / WATCH_LATE = Entry {
         noun: "the lateness of watches",
-        gloss: Some("a delay that watchers share with the writer is not counted"),
+        gloss: Some("longest delay of an event, from when the first client knew of the write"),
         subject: Subject::Watches,
         is_routine: true,
         rule_names: &["watch_late"],

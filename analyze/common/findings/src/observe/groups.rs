@@ -57,6 +57,9 @@ pub(crate) struct Part {
     pub(crate) is_through_slow_member: bool,
 }
 
+/// A group with fewer requests gets no row in a table, and no line in a plot.
+pub const GROUP_REQUESTS_MIN: u64 = 10;
+
 /// The requests that went through a member while it had a fault.
 #[derive(Debug, Clone)]
 pub(crate) struct SlowMember {

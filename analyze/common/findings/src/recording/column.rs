@@ -11,13 +11,11 @@ use crate::compare::column::{Column, Measured};
 use crate::compare::design::RunId;
 use crate::compare::variants::Variant;
 use crate::compare::{Answer, Finding, Reference, assess};
-use crate::observe::groups::Part;
+use crate::observe::groups::{GROUP_REQUESTS_MIN, Part};
 use crate::observe::members::slow_members;
 use crate::observe::{Observation, Observations, PhaseLevels, Quantity};
 use crate::text::fault::task_ms;
 
-/// A part with fewer requests is not compared.
-const REQUESTS_MIN: u64 = 10;
 /// What is observed of a part.
 const OF_PARTS: [Quantity; 3] = [Quantity::MEDIAN, Quantity::P99, Quantity::FAILED];
 
@@ -118,9 +116,19 @@ impl Recording {
         [false, is_slow].map(|is_through_slow_member| (Part { kind, is_through_slow_member }, levels)).into()
     }
 
+    /// Observes each kind of request during the fault; nothing if there is only one.
+    pub(super) fn observe_kinds(&self) -> BTreeMap<Kind, Observations> {
+        let mut kinds: Vec<Part> = self.parts(Phase::During).into_keys().collect();
+        kinds.retain(|part| !part.is_through_slow_member);
+        if kinds.len() < 2 {
+            return BTreeMap::new();
+        }
+        kinds.into_iter().map(|part| (part.kind, self.observe_part(part, Phase::During))).collect()
+    }
+
     fn observe_part(&self, part: Part, phase: Phase) -> Observations {
         let mut observations = Observations::default();
-        if let Some(levels) = self.parts(phase).get(&part).filter(|levels| levels.due >= REQUESTS_MIN) {
+        if let Some(levels) = self.parts(phase).get(&part).filter(|levels| levels.due >= GROUP_REQUESTS_MIN) {
             let all = Observations::from_phase(levels, true).without_unmeasured(&self.manifest);
             for quantity in OF_PARTS {
                 let supported = all.get(quantity).filter(|observation| observation.supports(quantity));

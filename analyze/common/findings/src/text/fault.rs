@@ -42,7 +42,7 @@ pub fn describe_faults(manifest: &Manifest, events: &[FaultEvent]) -> String {
 }
 
 /// As [`describe_faults`], for all strengths of the first fault, as in `packet loss on a follower`.
-pub(super) fn describe_without_strength(manifest: &Manifest) -> String {
+pub fn describe_without_strength(manifest: &Manifest) -> String {
     let mut faults = manifest.spec.faults();
     let first = faults.next().map(|fault| {
         let relay = if fault.mechanism == Some(Mechanism::Relay) { " through a relay" } else { "" };

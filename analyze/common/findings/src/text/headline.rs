@@ -1,13 +1,11 @@
-//! Words the statements about an experiment. Each takes one sentence, except the measurement, which may take two.
+//! Words the statements about an experiment. Each takes one sentence.
 
 use super::clause::{clause, clause_in_context, starts_with_name};
 use super::doubts::{doubtful_change, not_ruled_out, uncertain_because};
 use super::measurement::MeasurementWording;
 use super::numbers::{self, counted};
 use super::phrases::{in_runs, late_responses};
-use super::{
-    Vocabulary, app, capitalized, fault, interference, join_clauses, load, reference, split, stretches, variants,
-};
+use super::{Vocabulary, app, capitalized, fault, interference, join_clauses, load, reference, split, stretches};
 use crate::claims::caveats::Caveat;
 use crate::claims::headline::{STATEMENTS_MAX, Statement, statements};
 use crate::claims::measurement::Measurement;
@@ -19,7 +17,7 @@ use crate::observe::Unit;
 /// What is said about an experiment, besides the lines of its findings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Headline {
-    /// At most five sentences.
+    /// At most two sentences.
     pub text: String,
     /// The title and the text of each stretch, and of the statements for which the sentences have no room.
     pub lines: Vec<(String, String)>,
@@ -33,7 +31,7 @@ impl Headline {
         let (first, rest) = statements.split_at(statements.len().min(STATEMENTS_MAX));
         let opening = first.iter().position(|statement| !matches!(statement, Statement::FailingReference(_)));
         let sentences =
-            first.iter().enumerate().map(|(index, statement)| narrator.sentences(statement, Some(index) == opening));
+            first.iter().enumerate().map(|(index, statement)| narrator.sentence(statement, Some(index) == opening));
         let mut lines = stretches::lines(&evidence.assessment.stretches, narrator.measurement_wording());
         lines.extend(rest.iter().filter_map(|statement| Some((line_title(statement)?, narrator.clause(statement)))));
         let lines = lines.into_iter().map(|(title, text)| (title.to_owned(), text)).collect();
@@ -45,6 +43,10 @@ impl Headline {
 fn line_title(statement: &Statement<'_>) -> Option<&'static str> {
     Some(match statement {
         Statement::WhoWasHurt(_) => "who was hurt",
+        Statement::PinnedClients(..) => "pinned clients",
+        Statement::AppSurvived(_) => "application",
+        Statement::BeforeFault(_) => "before the fault",
+        Statement::AllClear { .. } => "result",
         Statement::Action(_) => "action",
         Statement::LeaderStayed(_) => "leader",
         Statement::Outage(_) => "outage",
@@ -64,26 +66,19 @@ struct Narrator<'a> {
 }
 
 impl Narrator<'_> {
-    fn sentences(&self, statement: &Statement<'_>, is_first: bool) -> String {
-        let (clause, rest) = match statement {
-            Statement::Measurement { measurement, marks_doubts } => self.measurement(measurement, *marks_doubts),
-            _ => (self.clause(statement), None),
-        };
-        let rest = rest.map(|rest| format!(" {}.", capitalized(&rest))).unwrap_or_default();
-        self.sentence(statement, &clause, is_first) + &rest
-    }
-
-    fn sentence(&self, statement: &Statement<'_>, clause: &str, is_first: bool) -> String {
+    fn sentence(&self, statement: &Statement<'_>, is_first: bool) -> String {
+        let clause = self.clause(statement);
         match statement {
             _ if is_first => format!("{}, {clause}.", self.setting()),
-            Statement::Measurement { .. } if self.has_app() => format!("At etcd itself, {clause}."),
+            Statement::Measurement { .. } | Statement::FurtherNumbers(_) if self.has_app() => {
+                format!("At etcd itself, {clause}.")
+            }
             Statement::Measurement { measurement, .. } if self.has_fault() && measurement.stretch.is_none() => {
                 format!("During the {}, {clause}.", self.vocabulary.noun)
             }
             Statement::Findings(findings) if starts_with_name(findings[0]) => format!("{clause}."),
             Statement::Suspect(finding) if starts_with_name(finding) => format!("{clause}."),
-            Statement::Comparison(comparison) => variants::sentence(comparison),
-            _ => format!("{}.", capitalized(clause)),
+            _ => format!("{}.", capitalized(&clause)),
         }
     }
 
@@ -105,12 +100,11 @@ impl Narrator<'_> {
         }
     }
 
-    /// Returns the clauses of the first sentence of a measurement, and of the second.
-    fn measurement(&self, measurement: &Measurement<'_>, marks_doubts: bool) -> (String, Option<String>) {
-        let (first, rest) = MeasurementWording { marks_doubts, ..self.measurement_wording() }.sentences(measurement);
-        let Some(time) = measurement.stretch else { return (first, rest) };
+    fn measurement(&self, measurement: &Measurement<'_>, marks_doubts: bool) -> String {
+        let numbers = MeasurementWording { marks_doubts, ..self.measurement_wording() }.describe(measurement);
+        let Some(time) = measurement.stretch else { return numbers };
         let worst = if measurement.has_failures() { "failures were most frequent" } else { "clients fared worst" };
-        (format!("{worst} {}: {first}", stretches::circumstances(time)), rest)
+        format!("{worst} {}: {numbers}", stretches::circumstances(time))
     }
 
     fn has_fault(&self) -> bool {
@@ -139,7 +133,10 @@ impl Narrator<'_> {
             }
             Statement::Findings(findings) => self.findings(findings.iter().copied()),
             Statement::AppSurvived(survival) => app::survival(survival),
-            Statement::Measurement { measurement, .. } => self.measurement_wording().describe(measurement),
+            Statement::Measurement { measurement, marks_doubts } => self.measurement(measurement, *marks_doubts),
+            Statement::FurtherNumbers(measurement) => {
+                MeasurementWording { marks_doubts: true, ..self.measurement_wording() }.describe(measurement)
+            }
             Statement::LeaderStayed(changes) => {
                 format!("the leader was not replaced{}", in_runs(changes.runs, changes))
             }
@@ -164,7 +161,7 @@ impl Narrator<'_> {
                 let numbers = MeasurementWording { has_references: false, ..self.measurement_wording() };
                 let time = measurement.stretch.map(stretches::circumstances).unwrap_or_default();
                 // Its line has the other numbers.
-                format!("{time}, {}", numbers.sentences(measurement).0)
+                format!("{time}, {}", numbers.describe(&measurement.divide().0))
             }
             Statement::Suspect(finding) => {
                 format!("{}, but this may be chance, {}", self.findings([*finding]), uncertain_because(finding))
@@ -179,7 +176,6 @@ impl Narrator<'_> {
                 };
                 format!("no harm was found{place}{limit}")
             }
-            Statement::Comparison(comparison) => variants::sentence(comparison),
             Statement::BeforeFault(findings) => format!("before the {noun}, {}", self.findings(findings)),
             Statement::ClosedLoopWaits => {
                 "in a closed loop, every client waits for the slow requests; to keep the load fixed, record with --rate"

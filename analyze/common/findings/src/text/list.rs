@@ -1,6 +1,6 @@
 //! Renders each finding as one line of a list.
 
-use terminal_text::{TextTable, Width};
+use terminal_text::TextTable;
 
 use super::doubts::{doubt, doubts, is_plain_count, shared_doubt, with_reason};
 use super::numbers::{self, factor};
@@ -33,11 +33,6 @@ pub fn lines(findings: &[Finding]) -> Vec<(String, String)> {
         ));
     }
     lines
-}
-
-/// Returns [`lines`] indented, with their descriptions aligned.
-pub fn list(findings: &[Finding]) -> Vec<String> {
-    titled(&lines(findings)).render(Width::UNLIMITED).lines().map(str::to_owned).collect()
 }
 
 /// Indents titled lines, and aligns their texts.

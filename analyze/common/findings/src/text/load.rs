@@ -17,19 +17,54 @@ pub const FIXED_RATE_NOTE: &str =
 
 /// Describes a load, as in `closed loop, 16 workers`.
 pub fn describe(workload: &WorkloadSpec) -> String {
-    let rate = format_rate(rate_per_s(workload).unwrap_or(0.0));
+    let rate = round_rate(rate_per_s(workload).unwrap_or(0.0));
     let load = match workload.pacing {
         // Only imported runs have no workers.
         _ if workload.concurrency == 0 => "unknown load".to_owned(),
         Pacing::Closed => format!("closed loop, {}", counted(workload.concurrency, "worker")),
-        Pacing::Even => format!("evenly paced, {rate}"),
-        Pacing::Constant => format!("open loop, {rate}"),
-        Pacing::Poisson => format!("open loop, {rate} Poisson"),
+        Pacing::Even => format!("evenly paced, {rate} ops/s"),
+        Pacing::Constant => format!("open loop, {rate} ops/s"),
+        Pacing::Poisson => format!("open loop, {rate} ops/s Poisson"),
     };
+    with_capacity(load, workload)
+}
+
+fn with_capacity(load: String, workload: &WorkloadSpec) -> String {
     match &workload.load {
         Some(share) => format!("{load} ({:.0} % of capacity)", share.percent),
         None => load,
     }
+}
+
+/// Describes a load for a reader who does not know the terms, as in `200 puts a second`.
+pub(super) fn describe_plainly(workload: &WorkloadSpec, noun: &str) -> String {
+    let rate = round_rate(rate_per_s(workload).unwrap_or(0.0));
+    let load = match (workload.pacing, workload.concurrency) {
+        (_, 0) => "unknown load".to_owned(),
+        (Pacing::Closed, 1) => format!("1 client sends one {noun} after another"),
+        (Pacing::Closed, clients) => format!("{clients} clients each send one {noun} after another"),
+        (Pacing::Even, _) => format!("up to {rate} {noun}s a second"),
+        (Pacing::Constant, _) => format!("{rate} {noun}s a second"),
+        (Pacing::Poisson, _) => format!("{rate} {noun}s a second at random times"),
+    };
+    with_capacity(load, workload)
+}
+
+/// Describes the leases, the lock and the watchers of a workload.
+pub(super) fn describe_other_clients(workload: &WorkloadSpec) -> Vec<String> {
+    let mut phrases = Vec::new();
+    if let Some(leases) = &workload.leases {
+        phrases.push(format!("{}, spread over the members", counted(leases.count, "lease")));
+        phrases.push(format!("lease TTL {} s", leases.ttl_s));
+    }
+    if let Some(lock) = &workload.lock {
+        phrases.push(format!("{} for a lock", counted(lock.candidates, "candidate")));
+        phrases.push(format!("lock TTL {} s", lock.ttl_s));
+    }
+    if workload.watchers > 0 {
+        phrases.push(format!("{}, spread over the members", counted(workload.watchers, "watcher")));
+    }
+    phrases
 }
 
 fn rate_per_s(workload: &WorkloadSpec) -> Option<f64> {
@@ -39,9 +74,9 @@ fn rate_per_s(workload: &WorkloadSpec) -> Option<f64> {
     workload.rate_per_s
 }
 
-fn format_rate(per_s: f64) -> String {
+fn round_rate(per_s: f64) -> f64 {
     let scale = if per_s < 1.0 { 1e4 } else { 10.0 };
-    format!("{} ops/s", (per_s * scale).round() / scale)
+    (per_s * scale).round() / scale
 }
 
 /// Returns the number that the user chose: the share of the capacity, the rate, or the number of clients.

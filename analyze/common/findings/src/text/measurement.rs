@@ -21,22 +21,9 @@ pub(super) struct MeasurementWording<'a> {
 }
 
 impl MeasurementWording<'_> {
-    /// Returns all numbers in one piece, for a line.
+    /// Returns all its numbers in one sentence.
     pub(super) fn describe(self, measurement: &Measurement<'_>) -> String {
         join_clauses(&self.clauses(measurement)) + &self.scope(measurement)
-    }
-
-    /// Returns the clauses of one or two sentences, so that neither has more than a few numbers.
-    pub(super) fn sentences(self, measurement: &Measurement<'_>) -> (String, Option<String>) {
-        let mut clauses = self.clauses(measurement);
-        let mut findings = measurement.findings.iter();
-        let last_of_first = if measurement.has_failures() {
-            findings.position(|finding| finding.quantity == Quantity::FAILED)
-        } else {
-            findings.position(|finding| finding.quantity != Quantity::FAILED)
-        };
-        let rest = clauses.split_off(last_of_first.map_or(clauses.len(), |index| index + 1));
-        (join_clauses(&clauses) + &self.scope(measurement), (!rest.is_empty()).then(|| join_clauses(&rest)))
     }
 
     /// Returns a clause for each finding.
@@ -104,15 +91,16 @@ impl MeasurementWording<'_> {
     fn speed(self, finding: &Finding, level: &Level, is_first: bool, remark: Option<String>) -> String {
         let request = self.vocabulary.operation();
         let count = level.count();
+        let subject = if is_first { format!(" of {request}s") } else { String::new() };
         let (what, or_more) = match finding.quantity {
             Quantity::THROUGHPUT => ("throughput was".to_owned(), ""),
             Quantity::MEDIAN if count == 1 => (format!("the only {request} took"), ""),
             Quantity::MEDIAN if count < FEW => (format!("the median of only {count} {request}s was"), ""),
             Quantity::MEDIAN => (format!("the median {request} took"), ""),
-            _ if count < FEW => ("the slowest took".to_owned(), ""),
+            _ if count < FEW => (format!("the slowest {request} took"), ""),
             tail if self.gives_ranges() && level.runs() > 1 => (format!("the {} was", tail.title()), ""),
-            Quantity::P99 => ("the slowest 1 % took".to_owned(), " or more"),
-            _ => ("the slowest 10 % took".to_owned(), " or more"),
+            Quantity::P99 => (format!("the slowest 1 %{subject} took"), " or more"),
+            _ => (format!("the slowest 10 %{subject} took"), " or more"),
         };
         let unit = finding.quantity.unit();
         let value = numbers::value(unit, level.value);

@@ -1,6 +1,5 @@
 //! The tables of `analyze verdict --overview`, which have every phase of each experiment.
 
-mod targets;
 #[cfg(test)]
 mod tests;
 
@@ -66,8 +65,6 @@ pub struct Table {
     pub sections: [Vec<Vec<String>>; 2],
     /// What its marks and headings mean.
     pub legends: Vec<String>,
-    /// Sentences that say whether a slow leader or a slow follower cost more, if the table compares them.
-    pub conclusions: Vec<String>,
     /// What a reader must know about the numbers.
     pub notes: Vec<String>,
 }
@@ -93,12 +90,11 @@ impl Table {
             headings,
             sections,
             legends: bounds.map(str::to_owned).into_iter().collect(),
-            conclusions: Vec::new(),
             notes: notes(experiments),
         }
     }
 
-    /// Returns it without its caption and conclusions.
+    /// Returns it without its caption.
     pub fn to_text(&self) -> TextTable {
         let rows = self.sections.concat();
         let mut table = TextTable::for_rows(&rows).text(self.headings[0][1], |row| row[0].clone());
@@ -115,8 +111,7 @@ impl Table {
     }
 }
 
-/// Returns a table of the experiments with a fault, one of those without, and one that compares a slow leader with a
-/// slow follower, as far as there are such experiments.
+/// Returns a table of the experiments with a fault, and one of those without, as far as there are such experiments.
 pub fn tables(experiments: &[(Experiment, Harm)]) -> Vec<Table> {
     let has_faults = experiments.iter().any(|(experiment, _)| experiment.has_fault());
     let mut sorted: Vec<_> = experiments.iter().collect();
@@ -149,7 +144,6 @@ pub fn tables(experiments: &[(Experiment, Harm)]) -> Vec<Table> {
         ));
     }
     tables.extend(without_fault(&others));
-    tables.extend(targets::tables(experiments.iter().map(|(experiment, _)| experiment)));
     tables
 }
 

@@ -30,6 +30,9 @@ fn unit_suffix(setting: &Setting) -> &'static str {
 }
 
 fn name(setting: &Setting) -> String {
+    if let Some(heading) = setting.given_heading() {
+        return heading.to_owned();
+    }
     if let Some(noun) = counted_noun(setting) {
         return format!("{noun}s");
     }
@@ -52,6 +55,9 @@ fn name(setting: &Setting) -> String {
 
 /// Returns a value with all its digits, because values that were chosen must stay apart.
 fn value(setting: &Setting) -> String {
+    if setting.given_heading().is_some() {
+        return setting.value.clone().unwrap_or_default();
+    }
     let unit = if setting.key.ends_with("-bytes") { "_bytes" } else { unit_suffix(setting) };
     match (setting.number(), unit) {
         (Some(bytes), "_bytes" | ".bytes") => bytes_as_typed(bytes),
@@ -62,6 +68,7 @@ fn value(setting: &Setting) -> String {
         (Some(percent), ".percent") => format!("{percent} %"),
         _ if let Some(text) = &setting.value => value_in_words(&setting.key, text),
         _ if counted_noun(setting).is_some() => "0".to_owned(),
+        _ if ["watch_kind", "leases.kind"].contains(&setting.key.as_str()) => "etcd".to_owned(),
         _ if setting.key == "keepalive_ms" => "off".to_owned(),
         _ if setting.key == "on_timeout.then" => "wait".to_owned(),
         _ if setting.key.starts_with("rtt") || setting.key.starts_with("disk-latency") => "none".to_owned(),
@@ -71,7 +78,7 @@ fn value(setting: &Setting) -> String {
 
 fn value_in_words(key: &str, value: &str) -> String {
     match (key, value) {
-        ("attach", "round-robin" | "balanced" | "pinned") | ("experiment", _) => value.to_owned(),
+        ("attach", "round-robin" | "balanced" | "pinned") => value.to_owned(),
         ("attach", member) => format!("on {}", value_in_words("target", member)),
         ("target", "leader") => "the leader".to_owned(),
         ("target", "follower") => "a follower".to_owned(),

@@ -1,6 +1,7 @@
 //! The summary of a sweep: at its end, at the end of a verdict, at the top of a report, and in notebooks.
 
 mod chance;
+mod chosen;
 mod doubts;
 mod harms;
 mod legend;
@@ -12,10 +13,11 @@ mod variants;
 
 use terminal_text::TextTable;
 
+pub use self::chosen::NamedVariant;
 use self::variants::VariantTable;
-use super::capitalized;
 use crate::claims::onset::{Conclusion, SeriesClaims};
-pub use crate::claims::side_by_side::Difference;
+use crate::claims::side_by_side::Strictness;
+pub use crate::claims::side_by_side::{Difference, PairFinding};
 use crate::compare::Level;
 use crate::compare::design::group;
 use crate::compare::series::{AbsentRun, JudgedExperiment, Series, levels_across};
@@ -51,34 +53,45 @@ pub struct Section {
     pub table: TextTable,
     /// For each row of the table, the name of its experiment, if it has one.
     pub experiments: Vec<Option<String>>,
-    /// The values of a table of variants.
-    pub cells: Vec<Cell>,
+    /// The labels of the variants, if it compares any.
+    pub variants: Vec<String>,
+    /// The rows in which it compares them.
+    pub rows: Vec<VariantRow>,
+}
+
+/// A row of a table of variants.
+#[derive(Debug, Clone)]
+pub struct VariantRow {
+    /// Its name in exports, such as `slow_member_put_response_p50`.
+    pub name: String,
+    /// Its subject and its title, as they are printed.
+    pub title: String,
+    /// What it measures.
+    pub quantity: Quantity,
+    /// Whether it covers only some requests, such as the puts.
+    pub is_part: bool,
+    /// One for each variant.
+    pub cells: Vec<Option<Cell>>,
+    /// Its value without the fault, pooled over the variants.
+    pub reference: Option<Level>,
+    /// Its mark.
+    pub difference: Difference,
+    /// The comparisons behind that mark.
+    pub findings: Vec<PairFinding>,
 }
 
 /// A value in a table of variants.
 #[derive(Debug, Clone)]
 pub struct Cell {
-    /// The label of its variant.
-    pub label: String,
-    /// The position of its row, from 1.
-    pub rank: u64,
-    /// The name of its row in exports, such as `slow_member_put_response_p50`.
-    pub name: String,
-    /// Its row and its value, as they are printed.
-    pub text: String,
-    /// What its row measures.
-    pub quantity: Quantity,
-    /// Its value.
+    /// The value.
     pub level: Level,
-    /// The same without the fault, pooled over the variants.
-    pub reference: Option<Level>,
-    /// The mark of its row.
-    pub difference: Difference,
+    /// The same as it is printed.
+    pub text: String,
 }
 
 impl Section {
     fn from_series(title: String, series: &Series<'_>, claims: &SeriesClaims<'_>) -> Self {
-        let mut candidates = Vec::from_iter(sentences::doubt_reference(series, claims));
+        let mut candidates: Vec<_> = sentences::doubt_reference(series, claims).into_iter().collect();
         if series.first().experiment.has_fault() {
             candidates.extend(sentences::describe(series, claims));
         } else {
@@ -86,18 +99,25 @@ impl Section {
         }
         let table = table::build(series);
         let experiments = table::experiments(series);
-        Self { title, sentences: join_sentences(candidates), table, experiments, cells: Vec::new() }
+        Self { title, sentences: join_sentences(candidates), table, experiments, ..Self::default() }
     }
 
     fn from_variants(title: String, variants: &VariantTable<'_>) -> Self {
         let series = &variants.series;
         let claims = SeriesClaims::new(series);
-        let mut candidates = Vec::from_iter(sentences::doubt_reference(series, &claims));
+        let mut candidates: Vec<_> = sentences::doubt_reference(series, &claims).into_iter().collect();
         if matches!(claims.conclusion, Some(Conclusion::AllClear(_))) {
             candidates.extend(sentences::describe(series, &claims));
         }
         let (table, experiments) = variants.build();
-        Self { title, sentences: join_sentences(candidates), table, experiments, cells: variants.cells() }
+        Self {
+            title,
+            sentences: join_sentences(candidates),
+            table,
+            experiments,
+            variants: series.steps.iter().map(|step| step.factors().label.clone()).collect(),
+            rows: variants.rows(),
+        }
     }
 
     /// Returns its title with its sentences.
@@ -126,7 +146,7 @@ fn compare_across<'a>(all: &[&Series<'a>], absent: &[AbsentRun]) -> Vec<VariantT
     for levels in levels_across(all, absent) {
         let count = levels.len();
         for (index, series) in levels.into_iter().enumerate() {
-            let table = VariantTable::new(series, count);
+            let table = VariantTable::new(series, Strictness::for_tables(count));
             if index + 1 == count || table.comparison.difference() > Difference::NotFound {
                 tables.push(table);
             }
@@ -145,7 +165,7 @@ impl Summary {
         let mut variant_tables = Vec::new();
         for ((series, claims), title) in all.iter().zip(&claims).zip(titles::describe_all(&all, &shared)) {
             if series.has_variants() {
-                let variants = VariantTable::new(series.clone(), 1);
+                let variants = VariantTable::new(series.clone(), Strictness::for_tables(1));
                 sections.push(Section::from_variants(title, &variants));
                 variant_tables.push(variants);
             } else if !series.is_placement() || placements::needs_own_table(series) {
@@ -161,7 +181,7 @@ impl Summary {
         for curves in group(placed, |a, b| a.kind_of_faults() == b.kind_of_faults()) {
             sections.extend(placements::sections(curves));
         }
-        let setup = (!shared.is_empty()).then(|| capitalized(&shared.join("; ")) + ".");
+        let setup = titles::to_sentence(&shared);
         Self {
             doubts: doubts::describe(experiments, &all, absent),
             setup: setup.into_iter().chain(doubts::describe_controls(experiments, absent)).collect(),

@@ -3,7 +3,7 @@
 use analyze_measure::per_run::latency::LatencyRow;
 use findings::over_time::align;
 use findings::text::numbers;
-use findings::{Level, Unit};
+use findings::{GROUP_REQUESTS_MIN, Level, Unit};
 
 use super::{BASELINE, BASELINE_TAIL, DEADLINE, MEDIAN, Run, TAIL, THROUGHPUT};
 use crate::plots::canvas::GREY;
@@ -189,12 +189,22 @@ fn find_groups(runs: &[&Run]) -> Vec<RequestGroup> {
     let sides = (0..2).filter(|&side| split.is_in_tail || counts[side] <= GROUP_SHARE_MAX * (counts[0] + counts[1]));
     let groups = sides.map(|side| {
         let repeats = runs.iter().filter_map(|run| Some((run, &run.table.split.as_ref()?.sides[side])));
-        let times = repeats.clone().flat_map(|(run, side)| bridge_stalls(run.completed(&side.latency), percentile));
+        let measured = repeats.clone().filter(|(run, side)| count_during(run, &side.latency) >= GROUP_REQUESTS_MIN);
+        let times = measured.flat_map(|(run, side)| bridge_stalls(run.completed(&side.latency), percentile));
         RequestGroup {
             name: format!("{name} of {}", split.sides[side].name),
             latency: Spread::new(times),
             throughput: throughput::spread(repeats.flat_map(|(_, side)| &side.throughput)),
         }
     });
-    groups.collect()
+    groups.filter(|group| !(group.latency.median.is_empty() && group.throughput.median.is_empty())).collect()
+}
+
+/// Counts the requests in the bins that overlap a fault, or in all bins of a run without one.
+fn count_during(run: &Run, bins: &[LatencyRow]) -> u64 {
+    let during = bins.iter().filter(|bin| {
+        let (from_s, to_s) = bin.span_s();
+        run.windows_s.is_empty() || run.windows_s.iter().any(|&(start_s, end_s)| start_s < to_s && from_s < end_s)
+    });
+    during.map(|bin| bin.ok + bin.failed).sum()
 }

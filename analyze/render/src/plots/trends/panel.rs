@@ -13,7 +13,7 @@ use run_folder::units;
 
 use super::{REFERENCE, level, points, reference};
 use crate::plots::axis::{Tick, dense_log_ticks, extent, linear_ticks};
-use crate::plots::canvas::{Anchor, Canvas, INK, elided};
+use crate::plots::canvas::{Anchor, Canvas, INK, elided, text_width};
 use crate::plots::legend::Pen;
 use crate::plots::lines::Measure;
 use crate::plots::marks::Mark;
@@ -27,6 +27,8 @@ const LEFT: f64 = 48.0;
 const RIGHT: f64 = 8.0;
 /// Throughput that spans a larger factor gets a logarithmic axis.
 const LINEAR_THROUGHPUT_SPAN_MAX: f64 = 100.0;
+/// Between the names on an x axis.
+const NAME_GAP: f64 = 5.0;
 const MARK_RADIUS: f64 = 2.8;
 const NOT_MEASURED: &str = "not in these recordings";
 
@@ -233,13 +235,20 @@ impl<'a> TrendPanel<'a> {
     fn x_ticks(&self) -> Vec<Tick> {
         let axis = self.panel.x;
         let slots = if self.is_numeric { 1.0 } else { axis.values.1 - axis.values.0 };
-        let label_width = (axis.pixels.1 - axis.pixels.0) / slots - 5.0;
+        let label_width = (axis.pixels.1 - axis.pixels.0) / slots - NAME_GAP;
         let points = self.trend.points.iter().zip(&self.positions);
         let mut ticks: Vec<_> =
             points.map(|(point, &value)| Tick::new(value, elided(&point.value, TICK, label_width))).collect();
         ticks.sort_by(|a, b| a.value.total_cmp(&b.value));
         axis.thinned(ticks)
     }
+}
+
+/// Whether a panel of this width can show the names on its x axis in full. Numbers always fit.
+pub(super) fn has_room_for_names(trend: &Trend, width: f64) -> bool {
+    let names = distinct(trend.points.iter().map(|point| &point.value));
+    let room = (width - LEFT - RIGHT) / names.len() as f64 - NAME_GAP;
+    trend.points.iter().all(|point| point.number.is_some()) || names.iter().all(|name| text_width(name, TICK) <= room)
 }
 
 fn reference_pen(curve: usize) -> Pen {

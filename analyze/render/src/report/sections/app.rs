@@ -8,6 +8,7 @@ use maud::{Markup, html};
 
 use crate::plots;
 use crate::plots::PlottedRun;
+use crate::plots::context::render_run;
 use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
 use crate::report::{Part, commands};
@@ -19,17 +20,20 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
     }
     let points = app::severity::rows(&part.analysis);
     let severity = (!points.is_empty())
-        .then(|| plots::app::severity::draw_svg(&points, &part.figure()))
+        .then(|| part.plot(&part.figure(), |plotter| plotter.app_severity(&points)))
         .transpose()?
         .map(|picture| picture.svg);
     let severity = severity.map(|svg| writer.plot("app-severity", svg, "Application outcome at each fault strength."));
     let mut timelines = Vec::new();
     for run in part.runs() {
         let (Some(app), Some(Some(rows))) = (&*run.results.app, run.results.app_rows.if_requested()) else { continue };
-        let svg =
-            plots::app::draw_svg(&PlottedRun::new(run, ()), app, rows, run.info.members.len(), &part.figure())?.svg;
+        let plotted = PlottedRun::new(run, ());
+        let svg = render_run(&part.figure(), &run.listed, |figure| {
+            plots::app::draw_svg(&plotted, app, rows, run.info.members.len(), figure)
+        })?
+        .svg;
         let caption = format!("The application in {}.", run.name());
-        let command = Some(commands::for_runs("plot --kind app", part, &[run]));
+        let command = commands::for_runs("plot --kind app", part, &[run]);
         timelines.push((run.name(), writer.figure(&CaptionedSvg { svg, caption, command })));
     }
     Ok(Some(html! {

@@ -20,7 +20,7 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
             @let (file, command) = export.names();
             @if export.is_included(part) {
                 @let url = format!("data:text/csv;charset=utf-8,{}", percent_encode(&export.to_csv(part)?, ESCAPED));
-                dt { a id=(writer.anchor_of(export)) download=(file) href=(url) { (file) } }
+                dt { a id=(writer.anchor_of(export)) download={ (writer.file_prefix) (file) } href=(url) { (file) } }
             } @else {
                 dt id=(writer.anchor_of(export)) { (file) ", too large to include" }
             }

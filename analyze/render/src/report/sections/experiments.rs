@@ -1,14 +1,14 @@
-//! The section that lists the experiments. Each unfolds to its findings, plots, repeats and evidence.
+//! The table of experiments. Each row unfolds to its findings, plots, repeats and evidence.
 
 use analyze_measure::model::{Pooling, RunAnalysis};
 use analyze_read::numbers::counted;
 use analyze_read::{Result, load};
 use analyze_tables::conclusions::verdict::Verdict;
 use analyze_tables::effects::reference_cdfs;
+use analyze_tables::effects::repeats::Repeats;
 use analyze_tables::layout::{TextTable, or_missing};
-use analyze_tables::text;
-use findings::Quantity;
 use findings::text::numbers;
+use findings::{Quantity, largest_harm};
 use maud::{Markup, html};
 use polars::prelude::DataFrame;
 use run_folder::phases::Phase;
@@ -16,7 +16,7 @@ use run_folder::phases::Phase;
 use super::runs::flags;
 use crate::plots;
 use crate::plots::cdf::Scale;
-use crate::plots::{Figure, Picture, PlottedRun};
+use crate::plots::{Figure, PlottedRun};
 use crate::report::detail::EXPERIMENTS_MAX;
 use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
@@ -26,19 +26,14 @@ use crate::report::{Part, commands, has_timestamps};
 const PLOT_WIDTH: f64 = 350.0;
 
 pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
-    let variants = &part.tables.variants;
     let experiments = part.analysis.repeats(Pooling::Experiment);
     let figure = part.figure().embedded(PLOT_WIDTH);
     let opening = writer.opening_timelines.get().and_then(|experiments| plots::shared(experiments.iter()));
     let plots = load::each(&experiments, |runs| draw(part, runs, &figure, opening != Some(&runs[0].experiment)));
     let findings = part.tables.verdicts.iter().flat_map(|verdict| &verdict.findings);
     Ok(Some(html! {
-        @if !variants.is_empty() {
-            // The summary has the answer.
-            @let table = TextTable { leads: Vec::new(), notes: Vec::new(), ..text::etcd::table(variants) };
-            (writer.table(&table, "etcd versions and flags compared under the same fault.", Export::Etcd))
-        }
         div .experiments {
+            div .line .headings { span { "experiment" } span .num { "runs" } span { "largest harm" } }
             @for (runs, plots) in experiments.iter().zip(plots) { (experiment(part, writer, runs, &plots?)) }
         }
         @for note in findings::text::notes(findings) { p .aside { (note) } }
@@ -59,9 +54,10 @@ fn experiment(part: &Part, writer: &Writer<'_>, runs: &[&RunAnalysis], plots: &[
     html! {
         details .experiment open=[(runs.len() == part.runs().count()).then_some("open")] {
             summary {
-                @for verdict in &verdicts { span .line { b { (verdict.title()) } " " span { (&verdict.headline) } } }
+                @for verdict in &verdicts { (row(part, verdict)) }
             }
             div id=(anchor) {
+                @for verdict in &verdicts { p .verdict { (&verdict.headline) } }
                 div .plots { @for plot in plots { (writer.figure(plot)) } }
                 @if !part.detail.has_experiment(runs[0]) {
                     p {
@@ -86,6 +82,30 @@ fn experiment(part: &Part, writer: &Writer<'_>, runs: &[&RunAnalysis], plots: &[
             }
         }
     }
+}
+
+fn row(part: &Part, verdict: &Verdict) -> Markup {
+    let Repeats { experiment, runs, leader_changes, run_names, .. } = &verdict.repeats;
+    let own_runs = part.runs().filter(|run| run_names.contains(&run.listed.run));
+    let disturbed = own_runs.filter(|run| run.listed.manifest.disturbed_by().is_some()).count();
+    html! {
+        span .line {
+            b { (experiment.within_sweep()) @if *leader_changes > 0 { ", leader changed" } } " "
+            span .num { (runs) } " "
+            span {
+                (describe_largest_harm(verdict))
+                @if disturbed > 0 { " " span .flag { (disturbed) " disturbed" } }
+            }
+        }
+    }
+}
+
+fn describe_largest_harm(verdict: &Verdict) -> String {
+    let Some(harm) = largest_harm(&verdict.findings) else {
+        return if verdict.harm == "no" { "none found" } else { "none is certain" }.to_owned();
+    };
+    let title = harm.quantity.title();
+    harm.level.as_ref().map_or(title.clone(), |level| format!("{title}: {}", numbers::level(harm.quantity, level)))
 }
 
 fn describe_choice(shown: &[&RunAnalysis], all: &[&RunAnalysis]) -> String {
@@ -157,38 +177,33 @@ fn draw(part: &Part, runs: &[&RunAnalysis], figure: &Figure, needs_timeline: boo
     if !part.detail.has_experiment(runs[0]) {
         return Ok(Vec::new());
     }
-    let figure = figure.with_runs(&runs.iter().map(|run| &run.listed).collect::<Vec<_>>());
     let mut plots = Vec::new();
     if needs_timeline {
-        plots.push(draw_timeline(part, runs, &figure)?);
+        plots.push(draw_timeline(part, runs, figure)?);
     }
     let examples: Vec<_> = runs.iter().copied().filter(|run| part.detail.has_run(run)).collect();
     if !examples.is_empty() {
         let curves: Vec<_> =
             examples.iter().map(|run| PlottedRun::new(run, DataFrame::clone(&run.results.cdf))).collect();
         let references = reference_cdfs(&part.analysis, examples.iter().copied())?;
-        let Picture { svg, caption, .. } = plots::cdf::draw_svg(&curves, &references, Scale::default(), &figure)?;
-        let command = Some(commands::for_runs("plot --kind cdf", part, &examples));
-        let mut caption = caption + &describe_choice(&examples, runs);
+        let picture =
+            part.plot_runs(&examples, figure, |plotter| plotter.cdf(&curves, &references, Scale::default()))?;
+        let mut drawn = CaptionedSvg::new(picture, commands::for_runs("plot --kind cdf", part, &examples));
+        drawn.caption += &describe_choice(&examples, runs);
         let lacks_baselines = part.analysis.baselines(runs[0]).any(|run| run.results.cdf.if_requested().is_none());
         if lacks_baselines && references.iter().any(Option::is_some) {
-            caption += " Only the first baselines; the command uses all.";
+            drawn.caption += " Only the first baselines; the command uses all.";
         }
-        plots.push(CaptionedSvg { svg, caption, command });
+        plots.push(drawn);
     }
     Ok(plots)
 }
 
 fn draw_timeline(part: &Part, runs: &[&RunAnalysis], figure: &Figure) -> Result<CaptionedSvg> {
-    let (command, Picture { svg, caption, .. }) = if runs.iter().all(|run| has_timestamps(run)) {
-        let mut series: Vec<_> =
-            part.over_time.iter().filter(|run| run.experiment == runs[0].experiment).cloned().collect();
-        // The command draws baselines only behind a whole-run fault.
-        series.iter_mut().filter(|run| !run.has_whole_run_fault).for_each(|run| run.baselines.clear());
-        ("plot", plots::over_time::draw_svg(&series, figure)?)
-    } else {
-        let rates: Vec<_> = runs.iter().map(|run| PlottedRun::new(run, run.results.throughput_line.to_vec())).collect();
-        ("plot --kind throughput", plots::throughput::draw_svg(&rates, figure)?)
-    };
-    Ok(CaptionedSvg { svg, caption, command: Some(commands::for_runs(command, part, runs)) })
+    if runs.iter().all(|run| has_timestamps(run)) {
+        return Ok(CaptionedSvg::new(part.draw_over_time(runs, figure)?, commands::for_runs("plot", part, runs)));
+    }
+    let rates: Vec<_> = runs.iter().map(|run| PlottedRun::new(run, run.results.throughput_line.to_vec())).collect();
+    let picture = part.plot_runs(runs, figure, |plotter| plotter.throughput(&rates))?;
+    Ok(CaptionedSvg::new(picture, commands::for_runs("plot --kind throughput", part, runs)))
 }

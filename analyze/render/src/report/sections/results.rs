@@ -8,14 +8,14 @@ use analyze_read::Result;
 use analyze_read::numbers::counted;
 use analyze_tables::conclusions::check::{self, CheckRow};
 use analyze_tables::conclusions::{overview, summary};
+use analyze_tables::effects::recovery;
 use analyze_tables::effects::severity::{USUAL, crossings};
-use analyze_tables::effects::{levels, recovery};
 use analyze_tables::layout::TextTable;
 use analyze_tables::text;
 use maud::{Markup, html};
 
 use crate::plots;
-use crate::plots::{PANELS_MAX, Picture, PlottedRun};
+use crate::plots::PANELS_MAX;
 use crate::report::detail::RUNS_MAX;
 use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
@@ -31,7 +31,10 @@ fn is_benchmark(part: &Part) -> bool {
 }
 
 pub(super) fn timelines(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
-    if writer.opening_timelines.get().is_some() || !summary::has_several_experiments(&part.analysis) {
+    let opening = writer.opening_timelines.get();
+    if opening.is_some_and(|experiments| plots::shared(experiments.iter()).is_none())
+        || !summary::has_several_experiments(&part.analysis)
+    {
         return Ok(None);
     }
     if !part.detail.has_all_runs {
@@ -44,9 +47,8 @@ pub(super) fn timelines(part: &Part, writer: &Writer<'_>) -> Result<Option<Marku
     let mut figure = writer.linked_figure().embedded(1000.0);
     // They are in each experiment's own plot.
     figure.wording.omits_hints = true;
-    let Picture { svg, caption, .. } = plots::over_time::draw_svg(&runs, &figure)?;
-    let command = Some(commands::for_selection("plot", &part.selection));
-    Ok(Some(writer.figure(&CaptionedSvg { svg, caption, command })))
+    let drawn = CaptionedSvg::new(part.draw_over_time(&runs, &figure)?, commands::for_experiments("plot", part));
+    Ok(Some(writer.figure(&drawn)))
 }
 
 pub(super) fn overview(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
@@ -71,7 +73,8 @@ pub(super) fn effects(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
         }));
     }
     let table = text::delta::table(labels, false);
-    let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &USUAL, &writer.linked_figure())?.svg;
+    let svg =
+        part.plot(&writer.linked_figure(), |plotter| plotter.delta(labels, &part.tables.effects_by_run, &USUAL))?.svg;
     Ok(Some(html! {
         p {
             "Each ratio is the value during (or after) the fault divided by the value before it. If the fault lasts \
@@ -94,20 +97,16 @@ pub(super) fn severity(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup
         return Ok(None);
     }
     let (begins, certain) = crossings::USUAL_PERCENT;
-    let svg = plots::severity::draw_svg(
-        &tables.severity,
-        &tables.crossings,
-        &tables.effects_by_run,
-        &writer.linked_figure(),
-    )?
-    .svg;
+    let picture = part.plot(&writer.linked_figure(), |plotter| {
+        plotter.severity(&tables.severity, &tables.crossings, &tables.effects_by_run)
+    })?;
     let caption = format!("Fault strengths that cause a {begins} % and a {certain} % performance loss.");
     Ok(Some(html! {
         p {
             "A performance loss of 50 % means half the throughput or twice the latency. The danger zone is the range of \
              fault strengths over which the loss grows from " (begins) " % to " (certain) " %."
         }
-        (writer.plot("severity", svg, "Performance loss at each fault strength."))
+        (writer.plot("severity", picture.svg, "Performance loss at each fault strength."))
         details { summary { "Tables of performance loss by fault strength" }
             (writer.table(&text::severity::crossings(&tables.crossings), &caption, Export::Crossings))
             (writer.table(&text::severity::table(&tables.severity), "Performance loss at each fault strength.", Export::Severity))
@@ -153,11 +152,9 @@ pub(super) fn recovery(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup
 fn recovery_by_run(part: &Part, writer: &Writer<'_>) -> Result<Markup> {
     let rule = Rule::default();
     let rows = recovery::rows(&part.analysis, Pooling::Run);
-    let mut runs = PlottedRun::all(&part.analysis, |run| (run.recovery_curve.to_vec(), run.recovery.to_vec()));
-    runs.retain(|run| !run.table.0.is_empty());
     Ok(html! {
-        @if !runs.is_empty() {
-            @let svg = plots::recovery::draw_svg(&runs, &rule, &writer.linked_figure())?.svg;
+        @if part.runs().any(|run| !run.results.recovery_curve.is_empty()) {
+            @let svg = part.plot(&writer.linked_figure(), |plotter| plotter.recovery())?.svg;
             (writer.plot("recovery", svg, "Throughput and backlog around the end of the fault."))
         }
         (writer.table(&text::recovery::table(&rows, &rule), "Recovery and availability by run.", Export::RecoveryByRun))
@@ -239,12 +236,7 @@ pub(super) fn levels(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>>
     if !part.detail.has_all_runs {
         return Ok(Some(omitted(part, "plot --kind phases")));
     }
-    let svg = plots::phases::draw_svg(
-        &levels::by_label(&part.analysis),
-        &levels::by_run(&part.analysis),
-        &writer.linked_figure(),
-    )?
-    .svg;
+    let svg = part.plot(&writer.linked_figure(), |plotter| plotter.phases())?.svg;
     let table = text::delta::table(by_run, false);
     Ok(Some(html! {
         (writer.plot("phases", svg, "Response time before, during and after the fault."))

@@ -16,7 +16,8 @@ use run_folder::{FaultEvent, Manifest};
 use super::experiments::list_findings;
 use super::setup::time;
 use crate::plots;
-use crate::plots::{Figure, Picture, PlottedRun};
+use crate::plots::context::render_run;
+use crate::plots::{Figure, PlottedRun};
 use crate::report::detail::RUNS_MAX;
 use crate::report::exports::Export;
 use crate::report::writer::{CaptionedSvg, Writer};
@@ -60,18 +61,16 @@ pub(super) fn flags(run: &RunAnalysis) -> Vec<String> {
 
 /// Draws the requests of a run, and its members if they were read.
 fn draw(part: &Part, run: &RunAnalysis, figure: &Figure) -> Result<Vec<CaptionedSvg>> {
-    let figure = figure.with_runs(&[&run.listed]);
     let mut plots = Vec::new();
-    if let Some(Picture { svg, caption, .. }) = part.requests.get(run.name()).cloned() {
-        let command = Some(commands::for_runs("plot --kind requests", part, &[run]));
-        plots.push(CaptionedSvg { svg, caption, command });
+    if let Some(picture) = part.requests.get(run.name()).cloned() {
+        plots.push(CaptionedSvg::new(picture, commands::for_runs("plot --kind requests", part, &[run])));
     }
     if let Some(sampled) = run.results.members.if_requested() {
         let clients = PlottedRun::new(run, run.results.throughput.to_vec());
         plots.push(CaptionedSvg {
-            svg: plots::members::draw_svg(&clients, sampled, &figure)?.svg,
+            svg: render_run(figure, &run.listed, |figure| plots::members::draw_svg(&clients, sampled, figure))?.svg,
             caption: "Each member's view of the leader, its disk and peer latency, and its replication lag.".to_owned(),
-            command: Some(commands::for_runs("plot --kind members", part, &[run])),
+            command: commands::for_runs("plot --kind members", part, &[run]),
         });
     }
     Ok(plots)

@@ -82,6 +82,12 @@ fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
             counted(plan.repeat, "repeat")
         ),
     ];
+    if let Some(left_out) = &plan.left_out {
+        words.push(format!(
+            "{} more could not be recorded on that machine",
+            counted(left_out.labels.len(), "experiment")
+        ));
+    }
     if finished != part.runs().count() {
         words.push(format!("{} of them shown here", part.runs().count()));
     }

@@ -2,50 +2,56 @@
 
 mod figure;
 
+use analyze_measure::model::RunAnalysis;
 use analyze_measure::per_run::seconds;
-use analyze_read::Result;
 use analyze_read::load::warnings;
 use analyze_read::numbers::{counted, grouped};
+use analyze_read::{Result, Topic};
 use analyze_tables::conclusions::summary;
 use findings::text::summary::Summary;
 use maud::{Markup, html};
 use run_folder::manifest::Role;
+use run_folder::message::one_line;
 
 use crate::report::Part;
 use crate::report::writer::Writer;
 
 pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
     let verdicts = part.tables.ranked_verdicts();
-    let (Some(first), Some((_, summary))) = (verdicts.first(), summary::by_sweep(&part.analysis).pop()) else {
+    let (Some(first), Some((_, summary))) = (verdicts.first(), part.tables.summaries.first()) else {
         return Ok(None);
     };
-    let opening = figure::draw(part, &verdicts, writer)?;
+    let opening = figure::draw(part, first, writer)?;
     let opening = html! { @if let Some(figure) = opening { (writer.responsive_figure(&figure)) } };
-    let remarks = html! {
-        @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
-        @for note in part.analysis.limit_notes() { p .aside { "Note: " (note) "." } }
-    };
+    let warnings = html! { @for warning in list_warnings(part) { p .aside { "Warning: " (warning) "." } } };
+    let notes = html! { @for note in part.analysis.limit_notes() { p .aside { "Note: " (note) "." } } };
     let setup = html! { @for sentence in &summary.setup { p .aside { (sentence) } } };
     let tables = html! {
         @for section in &summary.sections {
-            (writer.table_of_experiments(&section.table, &format!("{}.", section.title), &section.experiments))
+            (writer.table_of_summary(section))
         }
         @if let Some(legend) = &summary.legend { p .aside { (legend) } }
         @if let Some(chance) = &summary.chance { p { (chance) } }
     };
     // Variants are compared only by their table, so that is the answer.
-    let has_variants = summary.sections.iter().any(|section| !section.cells.is_empty());
+    let has_variants = summary.sections.iter().any(|section| !section.rows.is_empty());
     Ok(Some(html! {
         @if has_variants {
-            (sentences(&summary)) (setup) (tables) (remarks) (opening)
+            (warnings) (sentences(summary)) (setup) (tables) (notes) (opening)
         } @else if summary::has_several_experiments(&part.analysis) {
-            // The sentences begin with the doubts, so their details can follow the figure.
-            (sentences(&summary)) (opening) (remarks) (setup) (tables)
+            (warnings) (sentences(summary)) (opening) (notes) (setup) (tables)
         } @else {
-            p .answer { (first.headline) } (remarks) (opening) (tables)
+            (warnings) p .answer { (first.headline) } (notes) (opening) (tables)
         }
         (amount(part))
     }))
+}
+
+/// Says which runs are missing, and what may have distorted the others.
+fn list_warnings(part: &Part) -> Vec<String> {
+    let missing = part.warnings.iter().filter(|warning| warning.topic == Topic::Missing).map(ToString::to_string);
+    let about_runs = warnings::about_runs(part.analysis.listed()).into_iter().map(|warning| warning.to_string());
+    missing.chain(about_runs).map(|warning| one_line(&warning)).collect()
 }
 
 fn sentences(summary: &Summary) -> Markup {
@@ -71,7 +77,7 @@ fn amount(part: &Part) -> Markup {
     let roles = Vec::from_iter(roles.into_iter().filter(|(count, _)| *count > 0).map(|(_, text)| text));
     let operations: u64 = part.runs().map(|run| run.listed.manifest.rows.operations).sum();
     let seconds: f64 = part.runs().map(|run| seconds(run.info.phases.end_ns())).sum();
-    let warned = part.runs().filter(|run| !run.listed.manifest.warnings.is_empty()).count();
+    let warned = part.runs().filter(|run| !run.listed.manifest.warnings.is_empty() || is_disturbed(run)).count();
     let changed = part.runs().filter(|run| !run.leader_changes.is_empty()).count();
     html! {
         p {
@@ -81,4 +87,8 @@ fn amount(part: &Part) -> Markup {
             @if warned > 0 { (counted(warned, "run")) @if warned == 1 { " has" } @else { " have" } " warnings; see “Runs”." }
         }
     }
+}
+
+fn is_disturbed(run: &RunAnalysis) -> bool {
+    run.listed.manifest.disturbed_by().is_some() || run.listed.manifest.is_client_saturated()
 }

@@ -1,13 +1,15 @@
-//! The table of a comparison: a row for each pair of experiments and each quantity that is worth showing.
+//! The export of a comparison. For each pair of experiments, it has the routine quantities and the rows of their table of
+//! variants.
 
 use analyze_measure::table_row::table_row;
 use findings::agreement::{Agreement, EffectComparison};
 use findings::text::remark;
+use findings::text::summary::VariantRow;
 use findings::{Answer, Doubt, Finding, Level, Quantity};
 
-use super::{Conclusion, LabelFindings};
+use super::{B_AGAINST_A, Conclusion, LabelFindings};
 
-/// What every comparison shows, in this order.
+/// What every comparison exports, in this order.
 const ROUTINE: [Quantity; 7] = [
     Quantity::MEDIAN,
     Quantity::P90,
@@ -35,8 +37,8 @@ table_row! {
         change_low: Option<f64>, "factor", "lower end of the change's interval, as in delta";
         change_high: Option<f64>, "factor", "upper end of that interval";
         answer: Option<Answer>, "text",
-            "how value_b compares with value_a: worse, better, unchanged or cannot tell; null in a row that --wide adds \
-             for an effect alone";
+            "how value_b compares with value_a: worse, better, unchanged or cannot tell; null if they could not be \
+             compared, and in a row that --wide adds for an effect alone";
         reason: Option<Doubt>, "text", "why the answer is \"cannot tell\"";
         remark: Option<String>, "text",
             "in a word or two, what the answer rests on if its interval does not show that";
@@ -53,38 +55,27 @@ table_row! {
     }
 }
 
-impl LabelFindings {
-    /// Returns the findings of B against A that get a row: the routine ones, then those that may differ, and incidents
-    /// that either side has.
-    pub fn shown(&self) -> impl Iterator<Item = &Finding> {
-        let [of_b, of_a] = [&self.pairs[0].findings, &self.pairs[1].findings];
-        let routine =
-            ROUTINE.into_iter().filter_map(|quantity| of_b.iter().find(|finding| finding.quantity == quantity));
-        let others = of_b.iter().filter(|finding| {
-            let is_suspect_in_a =
-                of_a.iter().any(|mirrored| mirrored.quantity == finding.quantity && mirrored.is_suspect());
-            let may_differ = finding.answer.is_change() || finding.is_suspect() || is_suspect_in_a;
-            let has_incidents = finding.quantity.is_incident()
-                && [&finding.level, &finding.reference].into_iter().flatten().any(|level| level.value > 0.0);
-            (may_differ || has_incidents) && !ROUTINE.contains(&finding.quantity)
-        });
-        routine.chain(others)
-    }
-}
-
 impl Conclusion {
-    /// Returns the rows of the table of values and, if it `is_wide`, of the other effects.
+    /// Returns the rows of the values and, if it `is_wide`, of the other effects.
     pub fn rows(&self, is_wide: bool) -> Vec<CompareRow> {
-        let mut rows = Vec::new();
-        for label in &self.labels {
-            rows.extend(label.shown().map(|finding| CompareRow::new(label, finding.quantity, Some(finding))));
-            for &(metric, _) in &label.effects {
-                if is_wide && label.shown().all(|finding| as_metric(finding.quantity) != Some(metric)) {
-                    rows.push(CompareRow::new(label, metric, None));
+        let mut all = Vec::new();
+        for (label, section) in self.labels.iter().zip(&self.summary.sections) {
+            let findings = &label.pair.findings;
+            let routine = ROUTINE.iter().filter_map(|&quantity| findings.iter().find(|own| own.quantity == quantity));
+            let mut rows: Vec<_> =
+                routine.map(|finding| CompareRow::new(label, finding.quantity, Some(finding))).collect();
+            let mut others: Vec<_> = section.rows.iter().map(|row| CompareRow::from_table(label, row)).collect();
+            if is_wide {
+                others.extend(label.effects.iter().map(|&(metric, _)| CompareRow::new(label, metric, None)));
+            }
+            for other in others {
+                if rows.iter().all(|row| row.metric != other.metric) {
+                    rows.push(other);
                 }
             }
+            all.extend(rows);
         }
-        rows
+        all
     }
 }
 
@@ -95,8 +86,32 @@ fn as_metric(quantity: Quantity) -> Option<Quantity> {
 }
 
 impl CompareRow {
+    fn from_table(label: &LabelFindings, row: &VariantRow) -> Self {
+        let compared = row.findings.iter().find(|compared| [compared.variant, compared.other] == B_AGAINST_A);
+        let finding = compared.map(|compared| &compared.finding);
+        let metric = if row.is_part { None } else { as_metric(row.quantity) };
+        let [level_a, level_b] = [0, 1].map(|side| row.cells[side].as_ref().map(|cell| &cell.level));
+        Self {
+            metric: metric.map_or_else(|| row.name.clone(), Quantity::column),
+            value_a: level_a.map(|level| level.value),
+            value_b: level_b.map(|level| level.value),
+            value_a_is_at_least: level_a.map(Level::is_lower_bound),
+            value_b_is_at_least: level_b.map(Level::is_lower_bound),
+            ..Self::with_metric(label, row.quantity, metric, finding)
+        }
+    }
+
     fn new(label: &LabelFindings, quantity: Quantity, finding: Option<&Finding>) -> Self {
-        let metric = as_metric(quantity);
+        Self::with_metric(label, quantity, as_metric(quantity), finding)
+    }
+
+    /// `metric` selects the effects.
+    fn with_metric(
+        label: &LabelFindings,
+        quantity: Quantity,
+        metric: Option<Quantity>,
+        finding: Option<&Finding>,
+    ) -> Self {
         let level_a = finding.and_then(|finding| finding.reference.as_ref());
         let level_b = finding.and_then(|finding| finding.level.as_ref());
         let (change_low, change_high) = finding.and_then(Finding::ratio_interval).unzip();

@@ -26,18 +26,17 @@ impl Verdict {
         let basis = study.basis(first.id, &name);
         let gaps = analysis.describe_gaps(group, pooling);
         let assessment = study.assess(&repeats, pooling, gaps.is_some());
-        let variants = compare_with_first(analysis, group, benchmark);
+        let comparison = compare_with_first(analysis, group, benchmark);
         let evidence = Evidence {
             unused_baseline: first.unused_baseline.as_deref(),
             is_incomplete: gaps.is_some(),
             held_back: HeldBack::sum(group.iter().filter_map(|run| run.listed.held_back)),
             no_ops: NoOps::sum(group.iter().map(|run| &*run.results.no_ops)),
-            variants: &variants,
             ..study.evidence(&repeats, &assessment, basis)
         };
         let headline = study.headline(&repeats, &evidence);
-        let findings = with_comparison(assessment.findings.clone(), variants.first());
-        let against = variants.first().map(|pair| pair.other.clone());
+        let findings = with_comparison(assessment.findings.clone(), comparison.as_ref());
+        let against = comparison.map(|pair| pair.other);
         let mut listed = findings.clone();
         listed.retain(|finding| !is_sweep_baseline(first) || finding.is_harm());
         let mut lines = [text::lines(&listed), headline.lines].concat();
@@ -73,15 +72,14 @@ pub(super) fn worst_harm(findings: &[Finding]) -> Option<&Finding> {
     findings.iter().find(|finding| finding.is_harm() && !finding.compares_variants)
 }
 
-/// Compares an experiment without a fault with the first one of its sweep, in both orders; empty for other runs.
-fn compare_with_first(analysis: &Analysis, group: &[&RunAnalysis], benchmark: &[Variant]) -> Vec<Variants> {
+/// Compares an experiment without a fault with the first one of its sweep.
+fn compare_with_first(analysis: &Analysis, group: &[&RunAnalysis], benchmark: &[Variant]) -> Option<Variants> {
     let name = group[0].experiment.within_sweep();
-    let Some(first) = benchmark.first().filter(|first| group[0].is_benchmark() && first.name != name) else {
-        return Vec::new();
-    };
-    let own = observe_variant(name, group, analysis);
-    let tests = count_pairs(benchmark.len());
-    vec![own.compare(first, tests, MARGIN), first.compare(&own, tests, MARGIN)]
+    let first = benchmark.first()?;
+    if !group[0].is_benchmark() || first.name == name {
+        return None;
+    }
+    Some(observe_variant(name, group, analysis).compare(first, count_pairs(benchmark.len()), MARGIN))
 }
 
 /// Replaces the findings about latency, throughput and resources with those of a comparison.

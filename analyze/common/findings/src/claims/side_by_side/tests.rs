@@ -58,7 +58,7 @@ fn a_difference_in_any_one_subject_marks_its_row_and_puts_it_first() {
         for position in 0..3 {
             let mut columns = vec![column(None); 3];
             columns[position] = column(Some(planted));
-            let rows = SideBySide::new(&columns, 1).rows;
+            let rows = SideBySide::new(&columns, Strictness::for_tables(1)).rows;
             let marked = rows.iter().filter(|row| row.difference > Difference::NotFound);
             let marked: Vec<_> = marked.map(|row| ((row.topic, row.quantity), row.difference)).collect();
             assert_eq!(marked, [(planted, Difference::Established)]);
@@ -69,7 +69,7 @@ fn a_difference_in_any_one_subject_marks_its_row_and_puts_it_first() {
 
 #[test]
 fn equal_variants_have_no_mark_and_no_row_of_a_part() {
-    let table = SideBySide::new(&[column(None), column(None)], 1);
+    let table = SideBySide::new(&[column(None), column(None)], Strictness::for_tables(1));
     assert_eq!(table.difference(), Difference::NotFound);
     assert!(table.rows.iter().all(|row| matches!(row.topic, Topic::Subject(_)) && ALWAYS.contains(&row.quantity)));
 }

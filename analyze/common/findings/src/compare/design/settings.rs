@@ -29,6 +29,8 @@ const PLACE_KEYS: [&str; 4] = ["target", "scope", "direction", "peer"];
 const FLAGS_IN_MS: [&str; 2] = ["election-timeout", "heartbeat-interval"];
 /// The flags that `--tls` stands for.
 const TLS_FLAGS: [&str; 2] = ["auto-tls", "peer-auto-tls"];
+/// Starts the key of a setting that stands for a name. No field or flag has it.
+const NAME_PREFIX: &str = "name:";
 
 /// A setting with its value. The key is a field of the spec, and ends in its unit, or is a flag of etcd.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,9 +41,14 @@ pub(crate) struct Setting {
 }
 
 impl Setting {
-    /// Stands for the settings of an experiment that is known by its label.
-    pub(crate) fn from_label(label: &str) -> Self {
-        Self { key: "experiment".to_owned(), value: Some(label.to_owned()) }
+    /// Stands for the settings of a variant that is known only by its name. Both texts are printed as they are.
+    pub(crate) fn from_name(heading: &str, name: &str) -> Self {
+        Self { key: format!("{NAME_PREFIX}{heading}"), value: Some(name.to_owned()) }
+    }
+
+    /// Returns the heading that [`Self::from_name`] was given.
+    pub(crate) fn given_heading(&self) -> Option<&str> {
+        self.key.strip_prefix(NAME_PREFIX)
     }
 
     pub(crate) fn from_mix(mix: &Mix) -> Self {

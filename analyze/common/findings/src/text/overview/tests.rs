@@ -56,10 +56,6 @@ fn with_latency(label: &str, role: Role, failed: u64, runs_ms: &[i64]) -> (Exper
     (experiment, Harm::new(&assess(&observations, Reference::Independent(&[]), |_| None)))
 }
 
-fn with_throughput(manifest: Manifest, runs: &[f64]) -> Experiment {
-    experiment("", manifest, runs.iter().map(|&rate| PhaseLevels { ops_per_s: Some(rate), ..PhaseLevels::default() }))
-}
-
 fn lines(table: &Table) -> Vec<String> {
     table.sections.iter().flatten().map(|row| row.join(" ")).collect()
 }
@@ -79,57 +75,4 @@ fn failures_come_first_and_turn_percentiles_into_bounds() {
         "null (control) - 900 - - 900 - 0 % - 1000 0.3 - 1",
     ];
     assert_eq!(lines(&tables[0]), expected);
-}
-
-#[test]
-fn leader_and_follower_are_ranked_only_where_repeats_or_a_large_effect_show_it() {
-    let mut experiments = Vec::new();
-    for (delay_ms, leader, follower) in [
-        (1, &[400.0, 500.0, 625.0][..], &[450.0, 600.0, 800.0][..]),
-        (5, &[99.0, 100.0, 101.0], &[297.0, 300.0, 303.0]),
-        (20, &[297.0, 300.0, 303.0], &[99.0, 100.0, 101.0]),
-        (50, &[400.0], &[900.0]),
-        (100, &[900.0], &[38.0]),
-    ] {
-        experiments.push(with_throughput(manifest(Target::Leader, Attachment::RoundRobin, delay_ms), leader));
-        experiments.push(with_throughput(manifest(Target::Follower, Attachment::RoundRobin, delay_ms), follower));
-    }
-    let table = targets::tables(experiments.iter()).remove(0);
-    // The first interval is 50 % times or divided by 1.25 ^ (4.303 / sqrt 3).
-    assert_eq!(lines(&table)[0], "delay 1ms 50 % (29 to 87 %) 60 % (29 to 123 %)");
-    let expected = [
-        "A slow leader cost more throughput than a slow follower with clients at delay 5ms.",
-        "A slow leader cost less throughput than a slow follower with clients at delay 20ms and delay 100ms (seen in single runs).",
-        "The runs do not show whether a slow leader or a slow follower with clients costs more at delay 1ms and delay 50ms.",
-    ];
-    assert_eq!(table.conclusions, expected);
-}
-
-#[test]
-fn leader_and_follower_are_compared_only_in_the_same_closed_loop() {
-    for (pacing, follower_clients, is_compared) in
-        [(Pacing::Closed, 10, true), (Pacing::Closed, 16, false), (Pacing::Constant, 10, false)]
-    {
-        let experiments = [(Target::Leader, 10), (Target::Follower, follower_clients)].map(|(target, clients)| {
-            let mut manifest = manifest(target, Attachment::Target, 20);
-            manifest.spec.workload.pacing = pacing;
-            manifest.spec.workload.concurrency = clients;
-            with_throughput(manifest, &[100.0])
-        });
-        assert_eq!(targets::tables(experiments.iter()).len(), usize::from(is_compared));
-    }
-}
-
-#[test]
-fn pinned_clients_are_compared_only_with_each_other() {
-    let experiments = [
-        (Target::Leader, Attachment::RoundRobin, 100.0),
-        (Target::Follower, Attachment::RoundRobin, 300.0),
-        (Target::Leader, Attachment::Pinned, 200.0),
-        (Target::Follower, Attachment::Pinned, 800.0),
-    ]
-    .map(|(target, attachment, rate)| with_throughput(manifest(target, attachment, 20), &[rate]));
-    let tables = targets::tables(experiments.iter());
-    assert_eq!(tables.iter().flat_map(lines).collect::<Vec<_>>(), ["delay 20ms 10 % 30 %", "delay 20ms 20 % 80 %"]);
-    assert!(targets::tables(experiments[1..3].iter()).is_empty());
 }

@@ -83,7 +83,7 @@ fn locate(judged: &JudgedExperiment<'_>, all: &[Series<'_>]) -> String {
         && judged.factors().sweep.is_some()
     {
         let mut own = [step.choices.concat(), series.shared.clone()].concat();
-        own.retain(|setting| !setting.is_place());
+        own.retain(|setting| !setting.is_place() && !setting.is_fault_length());
         phrases = vec![fault::describe_faults(&judged.experiment.manifest, &[]), settings::list(&own)];
         phrases.retain(|phrase| !phrase.is_empty());
     }

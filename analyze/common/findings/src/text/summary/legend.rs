@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use run_folder::spec::Pacing;
 
 use super::placements::{DISTURBED_MARK, WORST_MEMBER};
-use super::table::{DISTURBED, KEPT, LATE, SLOW_MEMBER};
-use super::variants::{self, ADDED_LATER, VariantTable};
+use super::table::{DISTURBED, KEPT, LATE, NO_STRENGTH, SLOW_MEMBER};
+use super::variants::{self, ADDED_LATER, NO_FAULT, VariantTable};
 use super::{Difference, Section, harms};
 use crate::compare::series::Series;
 use crate::observe::Quantity;
 use crate::text::{capitalized, load, numbers};
 
+pub(super) const NO_DIFFERENCE: &str = "no difference between the variants was found, but one may still exist";
 const DISTURBANCE: &str = "other programs or a saturated load generator may have slowed it";
 /// Headings of columns or rows.
 const HEADINGS: [(&str, &str); 6] = [
@@ -57,6 +58,10 @@ pub(super) fn describe(all: &[Series<'_>], variants: &[VariantTable<'_>], sectio
     ];
     let mut sentences = describe_marks(variants);
     let headings = HEADINGS.iter().filter(|(heading, _)| has_heading(heading));
+    if all.iter().any(|series| series.steps.len() > 1) {
+        let references = [NO_STRENGTH, NO_FAULT].into_iter().filter(|name| has_heading(name));
+        sentences.extend(references.map(|name| format!("the values of \"{name}\" are pooled over all runs")));
+    }
     sentences.extend(headings.map(|(heading, meaning)| format!("{heading}: {meaning}")));
     sentences.extend(describe_quantities(variants));
     sentences.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, remark)| remark.to_owned()));
@@ -87,7 +92,7 @@ fn describe_marks(tables: &[VariantTable<'_>]) -> Vec<String> {
     });
     let marks: Vec<_> = established.into_iter().chain(chance).collect();
     if marks.is_empty() && !tables.is_empty() {
-        return vec!["no difference between the variants was found, but one may still exist".to_owned()];
+        return vec![NO_DIFFERENCE.to_owned()];
     }
     marks
 }

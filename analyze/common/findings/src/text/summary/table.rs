@@ -5,6 +5,7 @@ use run_folder::spec::Pacing;
 use terminal_text::{Importance, MISSING, TextTable};
 
 use super::harms;
+use super::variants::NO_FAULT;
 use crate::compare::Level;
 use crate::compare::overview::RunLevels;
 use crate::compare::series::{JudgedExperiment, Series, scale};
@@ -16,6 +17,8 @@ const TAIL_MARGIN: f64 = 2.0;
 /// A wider table continues in another block.
 pub(super) const CHARS_MAX: usize = 80;
 const THROUGHPUT: &str = "ops/s";
+/// Names the row of the references in a series of strengths.
+pub(super) const NO_STRENGTH: &str = "none";
 pub(super) const KEPT: &str = "kept";
 const SLOWEST_CLIENTS: &str = "slowest clients kept";
 pub(super) const SLOW_MEMBER: &str = "through the slow member";
@@ -180,8 +183,8 @@ fn rows<'a>(series: &Series<'a>) -> Vec<Row<'a>> {
 
 fn row_name(series: &Series<'_>, row: &Row<'_>) -> String {
     match *row {
-        Row::Reference if series.is_curve() => "none".to_owned(),
-        Row::Reference => "no fault".to_owned(),
+        Row::Reference if series.is_curve() => NO_STRENGTH.to_owned(),
+        Row::Reference => NO_FAULT.to_owned(),
         Row::Recorded(step, part) if part.experiment.has_leader_change => {
             format!("{}, leader changed", step_name(series, step))
         }

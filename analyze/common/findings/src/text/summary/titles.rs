@@ -1,17 +1,24 @@
 //! Says what the rows of a summary's tables have in common.
 
+use run_folder::operation::Kind;
 use run_folder::spec::FaultSpec;
 
+use super::variants::NO_FAULT;
 use crate::compare::design::{Setting, describe_differences, group, with_details};
 use crate::compare::series::{JudgedExperiment, Series};
 use crate::text::numbers::counted;
-use crate::text::{capitalized, clients_in_words, fault, load, settings};
+use crate::text::{capitalized, clients_in_words, fault, load, operation_noun, settings};
 
 /// Returns the circumstances that all these experiments share.
 pub(super) fn describe_setup(experiments: &[&JudgedExperiment<'_>]) -> Vec<String> {
     let Some((first, others)) = experiments.split_first() else { return Vec::new() };
-    let mut shared = circumstances(first);
-    shared.retain(|own| others.iter().all(|other| circumstances(other).contains(own)));
+    let has_one_kind = others.iter().all(|other| other.kind == first.kind);
+    let noun = operation_noun(if has_one_kind { Kind::named(first.kind) } else { None });
+    let mut shared = circumstances(first, noun);
+    for other in others {
+        let own = circumstances(other, noun);
+        shared.retain(|circumstance| own.contains(circumstance));
+    }
     // The title of a whole-run fault says so.
     let mut timed: Vec<_> = experiments.iter().map(|judged| &judged.experiment.manifest).collect();
     if !timed.iter().all(|manifest| fault::is_whole_run(manifest)) {
@@ -24,16 +31,22 @@ pub(super) fn describe_setup(experiments: &[&JudgedExperiment<'_>]) -> Vec<Strin
     shared
 }
 
-fn circumstances(judged: &JudgedExperiment<'_>) -> Vec<String> {
+/// Joins the result of [`describe_setup`].
+pub(super) fn to_sentence(setup: &[String]) -> Option<String> {
+    (!setup.is_empty()).then(|| capitalized(&setup.join("; ")) + ".")
+}
+
+/// `noun` is the word for one request.
+fn circumstances(judged: &JudgedExperiment<'_>, noun: &str) -> Vec<String> {
     let manifest = &judged.experiment.manifest;
     let conditions = &manifest.spec.cluster.conditions;
     let workload = &manifest.spec.workload;
-    let mut circumstances = vec![load::describe(workload)];
-    if workload.mix.needs_keys() {
-        let mix = settings::list(&[Setting::from_mix(&workload.mix)]);
-        circumstances.push(if mix.contains(',') { format!("{mix} (the numbers pool these kinds)") } else { mix });
+    let mut circumstances = vec![load::describe_plainly(workload, noun)];
+    if workload.mix.needs_keys() && noun == operation_noun(None) {
+        circumstances.push(settings::list(&[Setting::from_mix(&workload.mix)]));
     }
     circumstances.extend(judged.experiment.runs.first().map(|run| clients_in_words(manifest, &run.slow_members)));
+    circumstances.extend(load::describe_other_clients(workload));
     if load::describe_conditions(conditions).is_some() {
         circumstances.extend(conditions.options().iter().map(|(name, value)| format!("{name} {value}")));
     }
@@ -44,8 +57,22 @@ fn circumstances(judged: &JudgedExperiment<'_>) -> Vec<String> {
 
 /// Names the settings that set a series apart from related ones, unless they are among its [`circumstances`].
 fn describe_shared(series: &Series<'_>) -> Option<String> {
-    const DESCRIBED: [&str; 9] =
-        ["attach", "clients", "disk-latency", "load.", "mix", "pacing", "rate_per_s", "rtt", "zone"];
+    const DESCRIBED: [&str; 14] = [
+        "attach",
+        "clients",
+        "disk-latency",
+        "leases.count",
+        "leases.ttl",
+        "load.",
+        "lock.candidates",
+        "lock.ttl",
+        "mix",
+        "pacing",
+        "rate_per_s",
+        "rtt",
+        "watchers",
+        "zone",
+    ];
     let mut shared = series.shared.clone();
     shared.retain(|setting| !setting.is_place() && !DESCRIBED.iter().any(|key| setting.key.starts_with(key)));
     (!shared.is_empty()).then(|| settings::list(&shared))
@@ -75,7 +102,7 @@ pub(super) fn describe(series: &Series<'_>, setup: &[String]) -> String {
         } else {
             capitalized(&faults)
         }
-    } else if !first.has_fault() {
+    } else if series.parts().all(|part| !part.experiment.has_fault()) {
         "No fault".to_owned()
     } else if series.steps.len() == 1 {
         format!("{}: {faults}", first.label)
@@ -98,7 +125,8 @@ pub(super) fn describe(series: &Series<'_>, setup: &[String]) -> String {
 
 /// Names a fault that hits another member, or other traffic, in each row.
 fn describe_places(series: &Series<'_>) -> String {
-    let faults = group(series.parts().map(|part| fault::describe_faults(&part.experiment.manifest, &[])), String::eq);
+    let faults = series.parts().map(|part| fault::describe_faults(&part.experiment.manifest, &[]));
+    let faults = group(faults.map(|faults| if faults.is_empty() { NO_FAULT.to_owned() } else { faults }), String::eq);
     if let [one, other] = faults.as_slice() {
         return format!("{}, or {}", one[0], other[0]);
     }

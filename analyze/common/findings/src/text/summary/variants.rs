@@ -4,8 +4,8 @@ use run_folder::operation::Kind;
 use terminal_text::{Importance, MISSING, TextTable};
 
 use super::table::{CHARS_MAX, describe_disturbance, reference_cell};
-use super::{Cell, harms};
-use crate::claims::side_by_side::{Difference, Row, SideBySide, Topic};
+use super::{Cell, VariantRow, harms};
+use crate::claims::side_by_side::{Difference, Row, SideBySide, Strictness, Topic};
 use crate::compare::Level;
 use crate::compare::column::Column;
 use crate::compare::design::Choice;
@@ -14,7 +14,7 @@ use crate::observe::groups::Part;
 use crate::observe::{Quantity, Subject, Unit};
 use crate::text::{numbers, operation_noun, settings};
 
-const NO_FAULT: &str = "no fault";
+pub(super) const NO_FAULT: &str = "no fault";
 /// The topic of the lines that qualify the numbers.
 const RUNS: &str = "runs";
 
@@ -57,18 +57,27 @@ impl Difference {
 
 impl<'a> VariantTable<'a> {
     /// Pools the repeats with and without a leader change, because that may be the difference.
-    pub(super) fn new(series: Series<'a>, tables: usize) -> Self {
+    pub(super) fn new(series: Series<'a>, strictness: Strictness) -> Self {
         let columns = series.steps.iter().filter_map(|step| Column::pool(step.parts.iter().map(|part| &part.column)));
-        Self { comparison: SideBySide::new(&columns.collect::<Vec<_>>(), tables), series }
+        Self { comparison: SideBySide::new(&columns.collect::<Vec<_>>(), strictness), series }
+    }
+
+    /// Leaves out the values without the fault, for variants that need not share them, such as runs on two machines.
+    pub(super) fn without_references(mut self) -> Self {
+        self.comparison.rows.iter_mut().for_each(|row| row.references.clear());
+        self
     }
 
     /// Returns the table, and the experiment of each row if the variants had to become the rows.
     pub(super) fn build(&self) -> (TextTable, Vec<Option<String>>) {
         let rows = self.comparison.rows.iter().map(|row| self.line(row));
         let mut lines: Vec<_> = rows.chain(self.lines_about_runs()).collect();
-        let table = self.with_variants_as_columns(&lines);
-        if table.to_string().lines().all(|line| line.chars().count() <= CHARS_MAX) {
-            return (table, Vec::new());
+        // The values without the fault give way first.
+        for has_references in [has_references(&lines), false] {
+            let table = self.with_variants_as_columns(&lines, has_references);
+            if table.to_string().lines().all(|line| line.chars().count() <= CHARS_MAX) {
+                return (table, Vec::new());
+            }
         }
         if self.comparison.rows.iter().any(Row::is_notable) {
             lines.retain(|line| line.is_notable);
@@ -77,24 +86,23 @@ impl<'a> VariantTable<'a> {
     }
 
     /// Returns the values for an export.
-    pub(super) fn cells(&self) -> Vec<Cell> {
-        let cells = self.comparison.rows.iter().zip(1..).flat_map(|(row, rank)| {
-            self.series.steps.iter().zip(&row.levels).filter_map(move |(step, level)| {
-                let level = level.clone()?;
-                let value = cell(row.quantity, &level);
-                Some(Cell {
-                    label: step.factors().label.clone(),
-                    rank,
-                    name: self.export_name(row),
-                    text: format!("{}, {}: {value}", self.describe_topic(row.topic), title(row.quantity)),
-                    quantity: row.quantity,
-                    level,
-                    reference: pool_references(row),
-                    difference: row.difference,
-                })
-            })
+    pub(super) fn rows(&self) -> Vec<VariantRow> {
+        let rows = self.comparison.rows.iter().map(|row| {
+            let levels = row.levels.iter().cloned();
+            VariantRow {
+                name: self.export_name(row),
+                title: format!("{}, {}", self.describe_topic(row.topic), title(row.quantity)),
+                quantity: row.quantity,
+                is_part: matches!(row.topic, Topic::Part(_)),
+                cells: levels
+                    .map(|level| level.map(|level| Cell { text: cell(row.quantity, &level), level }))
+                    .collect(),
+                reference: pool_references(row),
+                difference: row.difference,
+                findings: row.findings.clone(),
+            }
         });
-        cells.collect()
+        rows.collect()
     }
 
     fn export_name(&self, row: &Row) -> String {
@@ -108,13 +116,17 @@ impl<'a> VariantTable<'a> {
         self.comparison.has_alternative_gets && kind == Kind::Get
     }
 
-    fn with_variants_as_columns(&self, lines: &[Line]) -> TextTable {
+    fn has_serializable_gets(&self) -> bool {
+        self.series.parts().any(|part| part.experiment.workload().has(Kind::GetSerializable))
+    }
+
+    fn with_variants_as_columns(&self, lines: &[Line], has_references: bool) -> TextTable {
         let (last, others) = self.series.steps[0].choices.split_last().expect("variants have a setting");
         // With several settings, the last one heads the columns, below the values of the others.
         let corner = if others.is_empty() { String::new() } else { format!("{}:", settings::heading(last)) };
         let mut table = TextTable::for_groups(lines, |line| line.topic.clone());
         table = table.text(&corner, |line| format!("  {}", line.title));
-        if has_references(lines) {
+        if has_references {
             table = table.right(NO_FAULT, |line| line.reference.clone());
         }
         for (index, step) in self.series.steps.iter().enumerate() {
@@ -193,7 +205,11 @@ impl<'a> VariantTable<'a> {
             }
             Topic::Subject(subject) => subject.noun().to_owned(),
             Topic::Part(Part { kind, is_through_slow_member }) => {
-                let noun = if self.is_any_get(kind) { "read" } else { operation_noun(Some(kind)) };
+                let noun = match kind {
+                    _ if self.is_any_get(kind) => "read",
+                    Kind::Get if self.has_serializable_gets() => "linearizable get",
+                    _ => operation_noun(Some(kind)),
+                };
                 if is_through_slow_member {
                     format!("{noun}s sent to the member with the fault")
                 } else {

@@ -4,15 +4,17 @@ use std::collections::BTreeSet;
 
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_read::load::{Listed, warnings};
-use analyze_read::{Message, Messages, OptionName, Topic};
-use analyze_render::plots::Figure;
+use analyze_read::{Message, Messages, OptionName, Result, Topic};
 use findings::design::RatioTo;
 use run_folder::Status;
 use run_folder::message::one_line;
 
+use super::{Figure, Picture};
+
 /// Which other runs contribute to what is drawn of a run.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum References {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum References {
+    /// No others.
     None,
     /// The baselines of a whole-run fault.
     Baselines,
@@ -20,15 +22,14 @@ pub(super) enum References {
     All,
 }
 
-/// Describes the selected runs that are drawn, and warns about them and their references.
-pub(super) fn annotate(
+/// Describes the runs that are drawn, and warns about them and their references.
+pub fn annotate(
     figure: &Figure,
     analysis: &Analysis,
-    is_drawn: impl Fn(&RunAnalysis) -> bool,
+    drawn: &[&RunAnalysis],
     references: References,
     messages: &mut Messages,
 ) -> Figure {
-    let drawn: Vec<&RunAnalysis> = analysis.selected().filter(|run| is_drawn(run)).collect();
     let whole_run: Vec<&RunAnalysis> =
         drawn.iter().copied().filter(|run| run.ratio_to() == RatioTo::Baselines).collect();
     let others = match references {
@@ -48,8 +49,13 @@ pub(super) fn annotate(
 }
 
 /// As [`annotate`], for runs without references.
-pub(super) fn annotate_runs(figure: &Figure, runs: &[&Listed], messages: &mut Messages) -> Figure {
+pub fn annotate_runs(figure: &Figure, runs: &[&Listed], messages: &mut Messages) -> Figure {
     Figure { warnings: select_warnings(runs.to_vec(), messages), ..figure.with_runs(runs) }
+}
+
+/// Draws the picture of a single run, with only that run's warnings.
+pub fn render_run(figure: &Figure, run: &Listed, draw: impl Fn(&Figure) -> Result<Picture>) -> Result<Picture> {
+    Figure { warnings: warn_about(&[run]), ..figure.with_runs(&[run]) }.fit(draw)
 }
 
 /// Returns the warnings for a picture of these runs. Also adds a note if they come from several sweeps.
@@ -64,7 +70,7 @@ fn select_warnings(mut runs: Vec<&Listed>, messages: &mut Messages) -> Vec<Messa
 }
 
 /// Returns the warnings that follow from the recordings. A picture may travel without its command, so it names failed runs.
-pub(super) fn warn_about(runs: &[&Listed]) -> Vec<Message> {
+fn warn_about(runs: &[&Listed]) -> Vec<Message> {
     let failed = runs.iter().filter_map(|run| {
         let Status::Failed { reason, recovered } = &run.manifest.status else { return None };
         let consequence = if *recovered {
