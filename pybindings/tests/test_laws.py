@@ -305,7 +305,7 @@ def test_a_ratio_has_one_interval(results):
 def test_only_a_growing_backlog_is_called_falling_behind(results, analyze, tmp_path):
     simulated = results["simulated"]
     headlines = {row["label"]: row["headline"] for row in simulated.table("verdict")}
-    behind = {label for label, headline in headlines.items() if "fell behind" in headline}
+    behind = {row["label"] for row in simulated.table("verdict") if "fell behind" in row["headline"] + row["sentence"]}
     assert behind == {"backlog30_open_loop"}
     # Their waits end at the deadline, as they would under a constant delay, so the failures stand alone.
     assert all("acknowledged (reason: timeout" in headlines[f"{fault}30_open_loop"] for fault in ["timeouts", "pause", "outage"])

@@ -31,9 +31,9 @@ def test_single_runs_under_loss_are_not_ranked(analyze, copy, tmp_path):
     assert max(medians) > 4 * min(medians)
     for a, b in itertools.combinations(repeats, 2):
         text = analyze("compare", a, b, "--wide")
-        assert text.startswith("No difference") and "\ndiffer:" not in text, text
+        assert "*: the variants differ" not in text and "\ndiffer:" not in text, text
     text = analyze("compare", repeats[0], copy("delay1_mid", tmp_path)[0])
-    assert text.startswith(f"{repeats[0].name} is worse"), text
+    assert any(line.startswith("  median ") and line.endswith("*") for line in text.splitlines()), text
 
 
 def test_effects_on_two_machines_agree_if_a_delay_added_the_same_time(analyze, copy, tmp_path):
@@ -55,7 +55,8 @@ def test_pooled_failures_show_their_range(analyze, copy, tmp_path):
     for command in ["delta", "verdict", "report"]:
         analyze(command, "--dir", tmp_path, "--output", tmp_path / command)
         assert "0 to 80 % by run" in " ".join((tmp_path / command).read_text("utf-8").split()), command
-    assert f"{runs[2].name} may be worse than {runs[1].name} in failed" in " ".join(analyze("compare", *runs[1:]).split())
+    text = analyze("compare", *runs[1:])
+    assert any(line.startswith("  failed requests ") and line.endswith("?") for line in text.splitlines()), text
 
 
 def test_plot_singles_out_clients_only_if_the_verdict_does(analyze, copy, tmp_path):

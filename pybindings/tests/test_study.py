@@ -118,7 +118,7 @@ def test_compare_opens_with_effects_that_differ(analyze, builder, tmp_path):
         rows.loc[rows.intended_ns < Run(run).spans["before"][1], "end_ns"] += 20_000_000
         replace_rows(run / "operations.parquet", rows)
     text = analyze("compare", "first", "second", "--dir", tmp_path)
-    assert "first and second differ in 2 of 4 effects" in text.splitlines()[0] and "No difference" not in text, text
+    assert "Of 4 effects" in text and "and 2 differ." in text, text
     rows = json.loads(analyze("compare", "first", "second", "--dir", tmp_path, "--findings", "--json"))
     assert {(row["subject"], row["against"]) for row in rows} == {("B, second", "A, first")}
 

@@ -44,6 +44,7 @@ class Run:
 
 @dataclass
 class Verdict:
+    # With the lines below it.
     headline: str
     findings: dict[str, dict]
 
@@ -86,7 +87,7 @@ def read_run(folder: Path) -> Run:
 
 def read_verdicts(analyze: Path, results: Path) -> dict[str, Verdict]:
     command = [analyze, "verdict", "--dir", results, "--by", "run", "--format", "json", "--include-failed"]
-    verdicts = {row["run"]: Verdict(row["headline"], {}) for row in json.loads(subprocess.check_output(command))}
+    verdicts = {row["run"]: Verdict(f"{row['headline']} {row['sentence']}", {}) for row in json.loads(subprocess.check_output(command))}
     for row in json.loads(subprocess.check_output([*command, "--findings"])):
         verdicts[row["subject"]].findings[row["quantity"]] = row
     return verdicts
@@ -133,7 +134,7 @@ def check_recovery(run: Run, verdict: Verdict) -> Iterator[str]:
 
 
 def check_all_clear(run: Run, verdict: Verdict) -> Iterator[str]:
-    if "No harm was found" not in verdict.headline:
+    if "no harm was found" not in verdict.headline.lower():
         return
     since = run.due_in(run.start + EDGE, run.end)
     if not since.ok.all():

@@ -195,13 +195,14 @@ impl Compare {
             return Answer::from_findings(&conclusion.finding_rows());
         }
         let mut text = conclusion.summary.to_text();
-        text.leads.extend(text::compare::count_agreement(&conclusion));
+        text.last_mut().legends.extend(text::compare::count_agreement(&conclusion));
         let mut notes = describe_differences(&pairing, &conclusion.sides);
         notes.extend(matching);
         text.appendices.push(TextTable { notes, ..TextTable::default() });
         let is_wide = self.wide || metrics != USUAL;
         if !is_wide {
-            text.last_mut().hint("use --findings for ratios and their intervals, or --wide for the effects");
+            text.last_mut()
+                .hint("use --wide for the effects, --findings for all findings, or --format csv for intervals");
         }
         let mut frame = CompareRow::frame(&conclusion.rows(is_wide))?;
         let mut data_notes = conclusion.notes();

@@ -104,8 +104,13 @@ pub(super) fn read(matches: Matches, selection: &Selection, messages: &mut Messa
         let tables = Tables::new(&analysis, has_all_runs);
         let run_columns = RunColumns::new(runs, selection);
         let selection = &narrow(selection, &selected, &analysis, is_divided);
+        let warnings = if is_divided || plans.len() > 1 {
+            find_warnings(selected.matches.narrow(selection), &analysis)?
+        } else {
+            messages.plot_warnings()
+        };
         let mut part = Part {
-            warnings: if is_divided { find_warnings(selection, &analysis)? } else { messages.plot_warnings() },
+            warnings,
             selection: selection.clone(),
             run_columns,
             detail: Detail::new(&tables, has_all_runs),
@@ -153,10 +158,10 @@ fn needs(runs: &[Run]) -> Needs {
     Needs { kinds: KindDetail::Each, bin_ns: plot::latency_bin_ns, limited_parts, ..needs }
 }
 
-/// Returns the warnings of a plot of one part alone, apart from those about its recordings.
-fn find_warnings(selection: &Selection, part: &Analysis) -> Result<Vec<Message>> {
+/// Returns the warnings of a plot of one part alone.
+fn find_warnings(matches: Matches, part: &Analysis) -> Result<Vec<Message>> {
     let mut messages = Messages::default();
-    load::find(selection)?.find_missing(&mut messages)?;
+    open(matches, CapacityRuns::LeaveOut, &mut messages)?;
     messages.warn_all(part.reference_warnings());
     messages.warn_all(delta::warnings(part));
     Ok(messages.plot_warnings())

@@ -142,7 +142,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
         RunFolder::list(results.path()).expect("runs").into_iter().find(|run| run.label().as_str() == "delay20_mid");
     let run = run.expect("a run").name();
     let (code, out, err) = compare(&[&run, "delay5_mid", "--wide"]);
-    assert!(code == 0 && out.contains("; 1 and 6"), "{out}{err}");
+    assert!(code == 0 && out.lines().any(|line| line.split_whitespace().eq(["number", "1", "6"])), "{out}{err}");
     let folder = results.path().to_str().expect("a path");
     for [a, b] in [[&run[..], "delay20_mid"], [&run, &run], [folder, "delay20_mid"], [FIRST, "delay5_mid"]] {
         let err = refusal(results.path(), &["compare", a, b], 2);

@@ -429,8 +429,7 @@ fn harm_is_ranked_from_wrong_answers_to_the_median() {
     assert_eq!(harms[harms.len() - 2..], [Quantity::P99, Quantity::MEDIAN]);
     let headline = fault_headline(&findings);
     let incidents = "With a slow member, etcd gave 2 wrong answers, and etcd2 did not catch up within the 30 s recorded afterwards.";
-    assert!(headline.starts_with(&format!("{incidents} During the fault, 5 of the 1,000 puts")), "{headline}");
-    assert!(headline.ends_with("1 of 12 leases was lost."), "{headline}");
+    assert!(headline.starts_with(&format!("{incidents} During the fault, the median put took")), "{headline}");
 }
 
 #[test]

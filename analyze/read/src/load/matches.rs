@@ -114,6 +114,17 @@ impl Matches {
             && (names.is_empty() || names.contains(&entry.folder.name()))
     }
 
+    /// Returns the matches of a selection that narrows this one, such as to one of its sweeps.
+    pub fn narrow(&self, selection: &Selection) -> Self {
+        let sweep = match &selection.sweep {
+            Some(SweepChoice::Id(id)) => Some(id.clone()),
+            _ => self.sweep.clone(),
+        };
+        let mut narrowed = Self { selection: selection.clone(), sweep, ..self.clone() };
+        narrowed.entries = self.entries.iter().filter(|entry| narrowed.is_selected(entry)).cloned().collect();
+        narrowed
+    }
+
     /// Whether no pattern or name excludes a run of the selected sweeps.
     pub fn has_whole_sweeps(&self) -> bool {
         self.catalog.entries.iter().all(|entry| !self.is_in_sweep(entry) || self.is_selected(entry))

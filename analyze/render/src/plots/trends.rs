@@ -13,7 +13,7 @@ use run_folder::phases::Phase;
 use run_folder::spec::Pacing;
 
 use self::panel::{TrendPanel, YScale, has_log_x, has_room_for_names};
-use super::canvas::{Anchor, Canvas};
+use super::canvas::{Anchor, Canvas, text_width};
 use super::grouped::LINES_MAX;
 use super::heading::{Heading, Swatch};
 use super::legend::Pen;
@@ -65,7 +65,8 @@ pub fn draw_by_setting(trend: &Trend, chosen: &[Quantity], figure: &Figure) -> R
     usual.extend(BTreeSet::from_iter(harms.map(|(quantity, _)| quantity)));
     let quantities = if chosen.is_empty() { &usual } else { chosen };
     let notes = join_notes([
-        Some("Times and throughput are geometric means over repeats."),
+        Some("Latency and throughput are geometric means over repeats."),
+        quantities.contains(&Quantity::LONGEST_GAP).then_some("The time without a write is that of the worst run."),
         quantities
             .contains(&Quantity::CPU)
             .then_some("CPU use is the sum over all members, and peak memory the largest member's."),
@@ -143,14 +144,20 @@ struct Grid<'a> {
 impl<'a> Grid<'a> {
     fn new(trends: &'a [Trend], quantities: &[Quantity], figure: &Figure) -> Result<Self> {
         let width = figure.layout_width().unwrap_or(WIDTH) - 2.0 * MARGIN;
-        let scales = quantities.iter().map(|&quantity| YScale::new(trends, quantity, figure)).collect::<Result<_>>()?;
+        let scales: Vec<_> =
+            quantities.iter().map(|&quantity| YScale::new(trends, quantity, figure)).collect::<Result<_>>()?;
+        let title_width = scales.iter().map(|scale| text_width(&scale.title(), AXIS_TITLE.bold())).fold(0.0, f64::max);
         let columns = match quantities.len() {
             count if width < 600.0 => count.min(2),
             count @ ..=4 => count,
             _ => 3,
         };
         let mut columns = columns.min(figure.columns_max);
-        while columns > 1 && !trends.iter().all(|trend| has_room_for_names(trend, width / columns as f64)) {
+        while columns > 1 {
+            let panel_width = width / columns as f64;
+            if title_width < panel_width && trends.iter().all(|trend| has_room_for_names(trend, panel_width)) {
+                break;
+            }
             columns -= 1;
         }
         // Panels that are stacked for the sake of their names stay low.

@@ -14,6 +14,9 @@ use super::{Part, commands};
 use crate::output::html;
 use crate::plots::{Figure, Picture};
 
+/// On a phone, a wider table of a summary continues in further blocks.
+const PHONE_CHARS_MAX: usize = 52;
+
 pub(super) struct CaptionedSvg {
     pub(super) svg: String,
     pub(super) caption: String,
@@ -110,12 +113,24 @@ impl<'a> Writer<'a> {
     /// Returns the table of a section of the summary, whose rows link to their experiments.
     pub(super) fn table_of_summary(&self, section: &summary::Section) -> Markup {
         let export = if section.rows.is_empty() { Export::Overview } else { Export::Variants };
-        self.write_table(&section.table, &format!("{}.", section.title), export, &|heading, row| match row
-            .and_then(|row| section.experiments.get(row))
-        {
+        let caption = format!("{}.", section.title);
+        let find_anchor = |heading: &str, row: Option<usize>| match row.and_then(|row| section.experiments.get(row)) {
             Some(name) => self.anchors.find(name.as_ref()?),
             None => self.anchors.find(heading),
-        })
+        };
+        let whole = self.write_table(&section.table, &caption, export, &find_anchor);
+        let blocks = section.table.to_blocks(PHONE_CHARS_MAX, section.table.columns.len());
+        if blocks.len() == 1 || section.table.rows.iter().any(|row| row.group.is_some()) {
+            return whole;
+        }
+        let number = self.counters.tables.get();
+        html! {
+            div .wide { (whole) }
+            div .narrow { @for (index, block) in blocks.iter().enumerate() {
+                @let caption = html! { b { "Table " (number) @if index > 0 { ", continued." } @else { ". " } } @if index == 0 { (caption) } };
+                (html::table(block, &format!("table-{number}-{index}"), caption, &|_, _| None))
+            } }
+        }
     }
 
     fn write_table(

@@ -74,7 +74,7 @@ pub fn count_agreement(conclusion: &Conclusion) -> Option<String> {
         .map(|agreement| effects.iter().filter(|effect| effect.agreement == agreement).count());
     (!effects.is_empty()).then(|| {
         format!(
-            "Relative to their time without the fault, the sides agree in {agree} of {}, and differ in {differ}.",
+            "Of {}, which are relative to each side's time without the fault, {agree} agree and {differ} differ.",
             counted(effects.len(), "effect")
         )
     })

@@ -194,10 +194,10 @@ fn find_rows(
     rows.filter(|row| row.levels.iter().any(Option::is_some)).collect()
 }
 
-/// The rows of [`ALWAYS`] come first. A quantity that includes one of them follows it.
-fn place(quantity: Quantity) -> usize {
-    let main = quantity.included().unwrap_or(quantity);
-    ALWAYS.iter().position(|&always| always == main).unwrap_or(ALWAYS.len())
+/// The rows of [`ALWAYS`] come first. A quantity that includes one of them follows it, and p90 follows the median.
+fn place(quantity: Quantity) -> (usize, bool) {
+    let main = if quantity == Quantity::P90 { Quantity::MEDIAN } else { quantity.included().unwrap_or(quantity) };
+    (ALWAYS.iter().position(|&always| always == main).unwrap_or(ALWAYS.len()), main != quantity)
 }
 
 /// Returns the findings of each pair of variants, in both orders.

@@ -403,6 +403,7 @@ measures! {
     /// Share of the gets that returned an older revision than one that was already known. Only tables of variants have it.
     StaleShare / STALE_SHARE = Entry {
         subject: Subject::Requests,
+        gloss: Some("counted over the whole run"),
         ..Entry::new("stale_read_share", "reads that were stale", Unit::Share, SHARE, Rank::Evidence)
     };
 

@@ -81,7 +81,7 @@ impl Quantity {
     }
 
     /// Returns the name in a sentence, as in `the application's median latency after the fault`.
-    pub(crate) fn noun(self) -> String {
+    pub fn noun(self) -> String {
         let entry = self.measure.entry();
         let title = entry.short.title;
         let noun = match self.other_subject() {

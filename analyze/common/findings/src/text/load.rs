@@ -5,8 +5,9 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Conditions, Pacing, WorkloadSpec};
 
 use super::enumerate;
-use super::numbers::counted;
+use super::numbers::{self, counted};
 use crate::compare::design::group;
+use crate::observe::Unit;
 
 /// What a reader must know about a closed loop with pinned clients.
 pub const PINNED_NOTE: &str = "pinned clients of a slow member send few requests, so percentiles and total throughput can \
@@ -56,6 +57,7 @@ pub(super) fn describe_other_clients(workload: &WorkloadSpec) -> Vec<String> {
     if let Some(leases) = &workload.leases {
         phrases.push(format!("{}, spread over the members", counted(leases.count, "lease")));
         phrases.push(format!("lease TTL {} s", leases.ttl_s));
+        phrases.push(format!("renewed every {}", numbers::value(Unit::Ms, leases.renew_ms as f64)));
     }
     if let Some(lock) = &workload.lock {
         phrases.push(format!("{} for a lock", counted(lock.candidates, "candidate")));

@@ -102,10 +102,22 @@ fn row(part: &Part, verdict: &Verdict) -> Markup {
 
 fn describe_largest_harm(verdict: &Verdict) -> String {
     let Some(harm) = largest_harm(&verdict.findings) else {
-        return if verdict.harm == "no" { "none found" } else { "none is certain" }.to_owned();
+        let text = match verdict.harm {
+            "no" => "none found",
+            _ if verdict.factors.fault.is_none() => "no fault",
+            _ => "none is certain",
+        };
+        return text.to_owned();
     };
-    let title = harm.quantity.title();
-    harm.level.as_ref().map_or(title.clone(), |level| format!("{title}: {}", numbers::level(harm.quantity, level)))
+    let quantity = harm.quantity;
+    let mut text = quantity.noun();
+    if let Some(level) = &harm.level {
+        text += &format!(": {}", numbers::level(quantity, level));
+    }
+    if let Some(reference) = harm.reference.as_ref().filter(|_| harm.ratio.is_some()) {
+        text += &format!(" instead of {}", numbers::level(quantity, reference));
+    }
+    text
 }
 
 fn describe_choice(shown: &[&RunAnalysis], all: &[&RunAnalysis]) -> String {

@@ -1,7 +1,5 @@
 //! Words what precedes the series of a summary: incidents, missing runs, and the result of the controls.
 
-use std::cmp::Reverse;
-
 use run_folder::manifest::Role;
 
 use crate::claims::relevance::{distinct_harms, harm_kind};
@@ -50,7 +48,7 @@ fn has_harm(judged: &JudgedExperiment<'_>) -> bool {
     judged.findings.iter().any(Finding::is_harm)
 }
 
-/// Describes where the worst kind of incident begins under a fault, and the worst kind of harm without one.
+/// Describes the worst incident under a fault, and the worst harm without one.
 fn describe_incidents(experiments: &[JudgedExperiment<'_>], series: &[Series<'_>]) -> Vec<String> {
     let mut sentences = Vec::new();
     for has_fault in [true, false] {
@@ -59,7 +57,7 @@ fn describe_incidents(experiments: &[JudgedExperiment<'_>], series: &[Series<'_>
             let harms = distinct_harms(&judged.findings.iter().collect::<Vec<_>>()).into_iter();
             incidents.extend(harms.filter(|harm| harm.quantity.is_incident() || !has_fault).map(|harm| (judged, harm)));
         }
-        incidents.sort_by_key(|(judged, incident)| (harm_kind(incident.quantity), Reverse(judged.harm())));
+        incidents.sort_by_key(|(judged, incident)| (harm_kind(incident.quantity), judged.harm()));
         sentences.extend(incidents.iter().find_map(|(judged, incident)| {
             let clause = clause(incident, Vocabulary::new(judged.kind, "", &judged.experiment.manifest.spec))?;
             let alike = incidents.iter().filter(|(_, other)| other.quantity == incident.quantity);

@@ -79,8 +79,8 @@ fn has_durations_of_repeats(all: &[Series<'_>], variants: &[VariantTable<'_>]) -
 fn describe_marks(tables: &[VariantTable<'_>]) -> Vec<String> {
     let find =
         |difference| tables.iter().find(|table| table.comparison.rows.iter().any(|row| row.difference == difference));
-    let established =
-        find(Difference::Established).map(|_| format!("{}: the variants differ", Difference::Established.mark()));
+    let established = find(Difference::Established)
+        .map(|_| format!("{}: the variants differ; in other rows, they may too", Difference::Established.mark()));
     let chance = find(Difference::MayBeChance).map(|table| {
         let runs = table.series.steps.iter().map(|step| step.runs()).max().unwrap_or(0);
         let repeats = if runs < REPEATS_MIN { REPEATS_MIN } else { 2 * runs };

@@ -57,11 +57,12 @@ fn circumstances(judged: &JudgedExperiment<'_>, noun: &str) -> Vec<String> {
 
 /// Names the settings that set a series apart from related ones, unless they are among its [`circumstances`].
 fn describe_shared(series: &Series<'_>) -> Option<String> {
-    const DESCRIBED: [&str; 14] = [
+    const DESCRIBED: [&str; 15] = [
         "attach",
         "clients",
         "disk-latency",
         "leases.count",
+        "leases.renew",
         "leases.ttl",
         "load.",
         "lock.candidates",

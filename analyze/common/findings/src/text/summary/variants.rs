@@ -22,6 +22,8 @@ const RUNS: &str = "runs";
 pub(super) struct VariantTable<'a> {
     pub(super) series: Series<'a>,
     pub(super) comparison: SideBySide,
+    /// Whether a column has the ratio of the second variant to the first.
+    has_changes: bool,
 }
 
 /// A row as text.
@@ -31,6 +33,8 @@ struct Line {
     reference: String,
     /// One for each variant.
     cells: Vec<String>,
+    /// The ratio of the second to the first, if it is known.
+    change: String,
     mark: &'static str,
     /// Whether it stays if the variants become the rows.
     is_notable: bool,
@@ -59,11 +63,13 @@ impl<'a> VariantTable<'a> {
     /// Pools the repeats with and without a leader change, because that may be the difference.
     pub(super) fn new(series: Series<'a>, strictness: Strictness) -> Self {
         let columns = series.steps.iter().filter_map(|step| Column::pool(step.parts.iter().map(|part| &part.column)));
-        Self { comparison: SideBySide::new(&columns.collect::<Vec<_>>(), strictness), series }
+        Self { comparison: SideBySide::new(&columns.collect::<Vec<_>>(), strictness), series, has_changes: false }
     }
 
-    /// Leaves out the values without the fault, for variants that need not share them, such as runs on two machines.
+    /// Leaves out the values without the fault, for variants that need not share them, such as runs on two machines. Two
+    /// variants get their ratio instead.
     pub(super) fn without_references(mut self) -> Self {
+        self.has_changes = self.series.steps.len() == 2;
         self.comparison.rows.iter_mut().for_each(|row| row.references.clear());
         self
     }
@@ -134,6 +140,9 @@ impl<'a> VariantTable<'a> {
             let above = if own.is_empty() { settings::heading(last) } else { settings::list(&own.concat()) };
             table = table.right(&settings::cell(&shared[0]), |line| line.cells[index].clone()).under(&above);
         }
+        if self.has_changes {
+            table = table.right("change", |line| line.change.clone());
+        }
         let mut table = table.text("", |line| line.mark.to_owned()).table();
         table.columns.iter_mut().for_each(|column| column.importance = Importance::High);
         table.with_importance(Importance::Low, &[NO_FAULT])
@@ -165,6 +174,7 @@ impl<'a> VariantTable<'a> {
             title: title(row.quantity),
             reference: reference_cell(&row.references, row.quantity).unwrap_or_default(),
             cells: cells.collect(),
+            change: describe_change(row).unwrap_or_default(),
             mark: row.difference.mark(),
             is_notable: row.is_notable(),
         }
@@ -180,6 +190,7 @@ impl<'a> VariantTable<'a> {
             title: title.to_owned(),
             reference,
             cells: steps.iter().map(cell).collect(),
+            change: String::new(),
             mark: "",
             is_notable: true,
         };
@@ -248,6 +259,13 @@ fn cell(quantity: Quantity, level: &Level) -> String {
         _ if quantity.unit() == Unit::Count => numbers::level(quantity, level),
         _ => harms::amount(quantity, level),
     }
+}
+
+fn describe_change(row: &Row) -> Option<String> {
+    let finding = &row.findings.iter().find(|compared| compared.variant == 1 && compared.other == 0)?.finding;
+    let level = finding.level.as_ref().filter(|level| !level.has_failed_early())?;
+    let bound = if level.is_lower_bound() { "> " } else { "" };
+    Some(format!("{bound}{}", numbers::factor(finding.known_ratio()?.value)))
 }
 
 fn pool_references(row: &Row) -> Option<Level> {
