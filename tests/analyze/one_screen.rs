@@ -89,7 +89,7 @@ fn delta_gives_the_answers_of_the_verdict() {
 #[test]
 fn a_fault_is_compared_with_its_baseline_by_name_and_value() {
     let text = words(&print(&format!("compare --dir {QUICK} baseline delay50_mid")));
-    assert!(text.contains("baseline delay50_mid all puts median 3.5 ms 106 ms *"), "{text}");
+    assert!(text.contains("baseline delay50_mid change all puts median 3.5 ms 106 ms x30 *"), "{text}");
     insta::assert_snapshot!(print(&format!("compare --dir {QUICK} baseline delay50_mid")));
 }
 

@@ -126,7 +126,12 @@ impl Part {
     ) -> Result<Picture> {
         let mut messages = Messages { warnings: self.warnings.clone(), ..Messages::default() };
         if runs.len() < self.runs().count() {
-            let is_selected = |missing: &MissingRun| runs.iter().any(|run| missing.may_repeat(&run.factors));
+            // A command that names all recorded repeats of an experiment also selects the missing ones.
+            let is_selected = |missing: &MissingRun| {
+                let is_repeat = |run: &&RunAnalysis| missing.may_repeat(&run.factors);
+                let drawn = runs.iter().copied().filter(is_repeat).count();
+                drawn > 0 && drawn == self.runs().filter(is_repeat).count()
+            };
             if !self.analysis.missing().iter().any(is_selected) {
                 messages.warnings.retain(|warning| warning.topic != Topic::Missing);
             }

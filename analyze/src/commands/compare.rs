@@ -14,7 +14,6 @@ use analyze_render::output::{CommandFiles, image};
 use analyze_render::{output, plots};
 use analyze_tables::conclusions::compare::pairing::Pairing;
 use analyze_tables::conclusions::compare::{CompareRow, Conclusion, USUAL, differences};
-use analyze_tables::layout::TextTable;
 use analyze_tables::text;
 use clap::Args;
 use findings::Quantity;
@@ -198,7 +197,7 @@ impl Compare {
         text.last_mut().legends.extend(text::compare::count_agreement(&conclusion));
         let mut notes = describe_differences(&pairing, &conclusion.sides);
         notes.extend(matching);
-        text.appendices.push(TextTable { notes, ..TextTable::default() });
+        text.last_mut().notes = notes;
         let is_wide = self.wide || metrics != USUAL;
         if !is_wide {
             text.last_mut()

@@ -120,7 +120,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
     let compare = |args: &[&str]| analyze_in(results.path(), &[&["compare"], args].concat());
     let (code, out, err) = compare(&[FIRST, SECOND]);
     assert_eq!((code, err.as_str()), (0, ""));
-    assert!(out.contains(&format!("  {FIRST}  {SECOND}\n")) && out.contains("\nNo difference between"), "{out}");
+    assert!(out.contains(&format!("  {FIRST}  {SECOND}  change\n")) && out.contains("\nNo difference between"), "{out}");
     assert!(out.contains("\ndelay20_full. 20 ms of delay on the leader") && !out.contains("during/baseline"), "{out}");
     let (_, out, _) = compare(&[FIRST, SECOND, "--wide"]);
     assert_snapshot!("wide", out);
@@ -195,7 +195,7 @@ fn a_name_that_is_two_things() {
     sweep(&results.path().join("delay20_mid"), FIRST, 0, 2, Some(&["delay20_mid"]));
     assert_snapshot!("ambiguous_name", refusal(results.path(), &["compare", FIRST, "delay20_mid"], 2));
     let (code, out, err) = analyze_in(results.path(), &["compare", "./delay20_mid", "delay20_mi?", "--wide"]);
-    assert!(code == 0 && out.contains("delay20_mid    delay20_mi?\n"), "{out}{err}");
+    assert!(code == 0 && out.contains("delay20_mid    delay20_mi?  change\n"), "{out}{err}");
 }
 
 #[test]
