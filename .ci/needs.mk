@@ -8,7 +8,8 @@ TEST_NEEDS := git=git jq=jq script=bsdutils setpriv=util-linux unshare=util-linu
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client sshd=openssh-server rsync=rsync \
 	patroni=patroni /usr/lib/python3/dist-packages/etcd/__init__.py=python3-etcd /usr/share/doc/postgresql=postgresql \
-	prometheus=prometheus curl=curl
+	prometheus=prometheus curl=curl \
+	/usr/share/texlive/texmf-dist/tex/latex/booktabs/booktabs.sty=texlive-latex-recommended
 PYTHON_NEEDS := python3=python3 python:ensurepip=python3-venv
 VM_TOOLS := mkfs.ext4=e2fsprogs depmod=kmod cpio=cpio setpriv=util-linux flock=util-linux
 QEMU_x86_64 := qemu-system-x86_64=qemu-system-x86

@@ -13,7 +13,7 @@ mod detection;
 mod diagnose;
 mod diagram;
 mod etcd;
-
+mod events;
 mod gate;
 mod grouped;
 mod import;
@@ -30,6 +30,7 @@ mod report;
 mod run_args;
 mod samples;
 mod severity;
+mod time_window;
 mod verdict;
 
 use std::path::PathBuf;
@@ -39,7 +40,7 @@ use analyze_measure::model::{Analysis, Needs};
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::bundle::Session;
 use analyze_read::load::Selection;
-use analyze_read::{Error, Message, Messages, OptionName, Result};
+use analyze_read::{Error, Message, Messages, OptionName, Result, Topic};
 use analyze_render::columns::{DocumentedTable, other_tables};
 use analyze_render::output::{self, CommandFiles, Destination, Format};
 pub use analyze_tables::gate::rule::Rule as GateRule;
@@ -56,6 +57,7 @@ pub use delta::Delta;
 pub use detection::Detection;
 pub use diagnose::{RenderedDiagnosis, diagnose};
 pub use etcd::Etcd;
+pub use events::Events;
 use findings::Quantity;
 pub use gate::Gate;
 pub use latency::Latency;
@@ -70,6 +72,7 @@ use run_args::RunArgs;
 pub use run_args::select_paths;
 pub use samples::Samples;
 pub use severity::Severity;
+pub use time_window::TimeWindow;
 pub use verdict::{Verdict, VerdictBy};
 
 /// Exit code when a rule of a gate does not hold, or a checked guarantee is violated.
@@ -148,13 +151,13 @@ macro_rules! tables {
 
         /// The description of every table.
         pub static TABLES: LazyLock<Vec<DocumentedTable>> =
-            LazyLock::new(|| [$(<$options>::describe(),)* Gate::describe(), Latency::describe(), other_tables()].concat());
+            LazyLock::new(|| [$(<$options>::describe(),)* Gate::describe(), Latency::describe(), Events::describe(), other_tables()].concat());
 
         const SQL_TABLES: &[SqlTable] = &[$($(SqlTable {
             name: $sql_name,
             compute: |runs, messages| <$options>::default().answer(runs, messages),
             describe: <$options>::describe,
-        },)?)* LATENCY_TABLE, FINDINGS_TABLE, OVERVIEW_TABLE];
+        },)?)* LATENCY_TABLE, EVENTS_TABLE, FINDINGS_TABLE, OVERVIEW_TABLE];
     };
 }
 
@@ -221,6 +224,11 @@ const LATENCY_TABLE: SqlTable = SqlTable {
     compute: |runs, messages| Latency::default().answer(runs, messages),
     describe: Latency::describe,
 };
+const EVENTS_TABLE: SqlTable = SqlTable {
+    name: "events",
+    compute: |runs, messages| Events::default().answer(runs, messages),
+    describe: Events::describe,
+};
 const FINDINGS_TABLE: SqlTable = SqlTable {
     name: "findings",
     compute: |runs, messages| Verdict { findings: true, ..Verdict::default() }.answer(runs, messages),
@@ -273,7 +281,7 @@ pub trait Query {
 /// Format and destination of a table.
 #[derive(Debug, Clone, PartialEq, Args)]
 struct TableOutput {
-    /// Output format: table, json, csv, parquet or markdown
+    /// Output format: table, json, csv, parquet, markdown or latex
     ///
     /// Default: the format that the extension of --output names, or else table.
     #[arg(long, value_enum)]
@@ -308,7 +316,11 @@ impl TableWriter {
             messages.note_all(answer.data_notes);
         }
         let text = &mut answer.text;
+        messages.names.apply_to_table(text);
         text.add_warnings(messages.warning_lines(Message::to_string));
+        if format.is_text() && destination.is_shared_with_stderr() {
+            messages.notes.retain(|note| note.topic != Topic::Decision);
+        }
         if format.is_text() && text.has_conclusion() && destination.is_shared_with_stderr() {
             text.add_warnings(messages.notes.drain(..).map(|note| format!("note: {note}")).collect());
         }

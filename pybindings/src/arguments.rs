@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use analyze::commands::ValueEnum;
+use analyze::commands::{self, TimeWindow, ValueEnum};
 use analyze_measure::grouped::Grouping;
 use pyo3::prelude::*;
 
@@ -31,5 +31,22 @@ pub(crate) fn grouping(py: Python<'_>, by: &[String], condition: Option<&str>) -
     Ok(Grouping {
         by: by.iter().map(|key| parse(py, "by", key)).collect::<PyResult<_>>()?,
         condition: condition.map(|sql| parse(py, "where", sql)).transpose()?,
+        ..Grouping::default()
     })
+}
+
+/// Parses a time on the axis of a run.
+pub(crate) fn time_ns(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Option<i64>> {
+    text.map(|text| commands::parse_time_ns(&text).map_err(|problem| invalid(py, argument, &text, &problem)))
+        .transpose()
+}
+
+/// The arguments `from_s` and `to_s`.
+#[derive(FromPyObject)]
+pub(crate) struct Window(Option<String>, Option<String>);
+
+impl Window {
+    pub(crate) fn parse(self, py: Python<'_>) -> PyResult<TimeWindow> {
+        Ok(TimeWindow { from_ns: time_ns(py, "from_s", self.0)?, to_ns: time_ns(py, "to_s", self.1)? })
+    }
 }

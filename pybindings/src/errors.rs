@@ -108,6 +108,7 @@ fn argument(option: OptionName) -> &'static str {
         OptionName::Limit => "limit",
         OptionName::Margin => "margin",
         OptionName::Metric => "metric",
+        OptionName::Percentiles => "percentiles",
         OptionName::Pattern => "pattern",
         OptionName::Rename => "rename",
         OptionName::Rule => "the rules argument",

@@ -11,7 +11,7 @@ use pyo3::prelude::*;
 use run_folder::output::{FileType, OpenError, OutputFile, OutputTypes, Refusal};
 use run_folder::units::Quantity;
 
-use crate::arguments::{choice, grouping, invalid, parse};
+use crate::arguments::{choice, grouping, invalid, parse, time_ns};
 use crate::errors::{Failure, message_text, named, warning_texts};
 use crate::selection::Selection;
 use crate::tables::Answer;
@@ -70,11 +70,6 @@ pub(crate) struct PlotArgs {
     ylabel: Option<Vec<String>>,
     rename: Vec<(String, String)>,
     no_notes: bool,
-}
-
-fn time_ns(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Option<i64>> {
-    text.map(|text| commands::parse_time_ns(&text).map_err(|problem| invalid(py, argument, &text, &problem)))
-        .transpose()
 }
 
 fn y_limit(py: Python<'_>, argument: &str, text: Option<String>) -> PyResult<Option<Quantity>> {

@@ -6,7 +6,7 @@ use analyze::commands::{self, Query, RecoveryOptions};
 use analyze_read::{Messages, load};
 use pyo3::prelude::*;
 
-use crate::arguments::{choice, grouping, parse};
+use crate::arguments::{Window, choice, grouping, parse};
 use crate::errors::Failure;
 use crate::selection::Selection;
 use crate::tables::Answer;
@@ -27,6 +27,7 @@ pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
         delta,
         detection,
         etcd,
+        events,
         findings,
         gate,
         latency,
@@ -70,12 +71,21 @@ fn bin_width(py: Python<'_>, text: &str) -> PyResult<commands::BinWidth> {
 
 #[pyfunction]
 fn list_runs(py: Python<'_>, runs: &Selection, wide: bool) -> PyResult<Answer> {
-    answer(py, runs, commands::List { wide })
+    answer(py, runs, commands::List { wide, marks_unusual: true })
 }
 
 #[pyfunction]
-fn summary(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>, wide: bool) -> PyResult<Answer> {
-    answer(py, runs, commands::Summary { grouping: grouping(py, &by, condition)?, wide })
+fn summary(
+    py: Python<'_>,
+    runs: &Selection,
+    by: Vec<String>,
+    condition: Option<&str>,
+    window: Window,
+    percentiles: Vec<f64>,
+    wide: bool,
+) -> PyResult<Answer> {
+    let grouping = grouping(py, &by, condition)?;
+    answer(py, runs, commands::Summary { grouping, window: window.parse(py)?, wide, percentiles })
 }
 
 #[pyfunction]
@@ -84,14 +94,29 @@ fn throughput(
     runs: &Selection,
     by: Vec<String>,
     condition: Option<&str>,
+    window: Window,
     bin: &str,
 ) -> PyResult<Answer> {
-    answer(py, runs, commands::Throughput { grouping: grouping(py, &by, condition)?, bins: bin_width(py, bin)? })
+    let grouping = grouping(py, &by, condition)?;
+    answer(py, runs, commands::Throughput { grouping, window: window.parse(py)?, bins: bin_width(py, bin)? })
 }
 
 #[pyfunction]
-fn latency(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>, bin: &str) -> PyResult<Answer> {
-    answer(py, runs, commands::Latency { grouping: grouping(py, &by, condition)?, bins: bin_width(py, bin)? })
+fn latency(
+    py: Python<'_>,
+    runs: &Selection,
+    by: Vec<String>,
+    condition: Option<&str>,
+    window: Window,
+    bin: &str,
+) -> PyResult<Answer> {
+    let grouping = grouping(py, &by, condition)?;
+    answer(py, runs, commands::Latency { grouping, window: window.parse(py)?, bins: bin_width(py, bin)? })
+}
+
+#[pyfunction]
+fn events(py: Python<'_>, runs: &Selection, window: Window) -> PyResult<Answer> {
+    answer(py, runs, commands::Events { window: window.parse(py)? })
 }
 
 #[pyfunction]
@@ -101,13 +126,27 @@ fn operations(py: Python<'_>, runs: &Selection, columns: Vec<String>) -> PyResul
 }
 
 #[pyfunction]
-fn cdf(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>, wide: bool) -> PyResult<Answer> {
-    answer(py, runs, commands::Cdf { grouping: grouping(py, &by, condition)?, wide })
+fn cdf(
+    py: Python<'_>,
+    runs: &Selection,
+    by: Vec<String>,
+    condition: Option<&str>,
+    window: Window,
+    wide: bool,
+) -> PyResult<Answer> {
+    answer(py, runs, commands::Cdf { grouping: grouping(py, &by, condition)?, window: window.parse(py)?, wide })
 }
 
 #[pyfunction]
-fn delta(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>, wide: bool) -> PyResult<Answer> {
-    answer(py, runs, commands::Delta { grouping: grouping(py, &by, condition)?, wide })
+fn delta(
+    py: Python<'_>,
+    runs: &Selection,
+    by: Vec<String>,
+    condition: Option<&str>,
+    window: Window,
+    wide: bool,
+) -> PyResult<Answer> {
+    answer(py, runs, commands::Delta { grouping: grouping(py, &by, condition)?, window: window.parse(py)?, wide })
 }
 
 #[pyfunction]
@@ -177,8 +216,8 @@ fn severity(
 }
 
 #[pyfunction]
-fn samples(py: Python<'_>, runs: &Selection, metric: Vec<String>) -> PyResult<Answer> {
-    answer(py, runs, commands::Samples { metrics: metric })
+fn samples(py: Python<'_>, runs: &Selection, metric: Vec<String>, window: Window) -> PyResult<Answer> {
+    answer(py, runs, commands::Samples { metrics: metric, window: window.parse(py)? })
 }
 
 #[pyfunction]

@@ -2,12 +2,13 @@
 
 use std::ffi::CStr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 
 use analyze::commands;
 use analyze_measure::export::arrow::{ArrowArrayStream, Frame, stream, stream_views};
 use analyze_measure::sql::run_columns::{CategoryOrders, RunColumns};
 use analyze_read::{Messages, Result};
-use analyze_render::output::html;
+use analyze_render::output::{self, html};
 use analyze_tables::layout::TextTable;
 use itertools::Itertools;
 use pyo3::prelude::*;
@@ -27,8 +28,10 @@ const ROWS_SHOWN: usize = 60;
 #[pyclass(frozen, module = "laggard._core")]
 pub(crate) struct Answer {
     frame: Frame,
-    /// The table as the command line prints it, or its first rows.
-    text: TextTable,
+    /// The table as the command line prints it.
+    text: Arc<TextTable>,
+    /// Its first rows.
+    excerpt: TextTable,
     /// Notes that are printed with the table, and runs that were left out.
     #[pyo3(get)]
     notes: Vec<String>,
@@ -53,8 +56,11 @@ impl Answer {
         let warnings: Vec<_> = warning_texts(&messages).into_iter().chain(data_warning).unique().collect();
         let notes = messages.notes.iter().map(message_text).chain(data_notes).chain(warnings.clone());
         let notes = notes.chain(text.all_notes().cloned()).unique().collect();
-        // They are raised too, and a conclusion marks its doubtful rows itself.
-        if !text.is_conclusion {
+        messages.names.apply_to_table(&mut text);
+        if text.is_conclusion {
+            // Warnings are raised too, and a conclusion marks its doubtful rows itself.
+            text.add_warnings(messages.decisions().map(|note| format!("note: {note}")).collect());
+        } else {
             text.add_warnings(messages.warning_lines(message_text));
         }
         Self { notes, warnings, unreadable, verdict: messages.verdict, category_orders, ..Self::new(frame, text) }
@@ -81,7 +87,8 @@ impl Answer {
     fn new(frame: Frame, text: TextTable) -> Self {
         Self {
             frame,
-            text: text.excerpt(ROWS_SHOWN),
+            excerpt: text.clone().excerpt(ROWS_SHOWN),
+            text: Arc::new(text),
             notes: Vec::new(),
             warnings: Vec::new(),
             unreadable: Vec::new(),
@@ -134,13 +141,19 @@ impl Answer {
     /// The table as the command line prints it, or its first rows.
     #[getter]
     fn text(&self) -> String {
-        self.text.to_string()
+        self.excerpt.to_string()
     }
 
     /// The same as HTML.
     #[getter]
     fn html(&self) -> String {
-        html::standalone(&self.text)
+        html::standalone(&self.excerpt)
+    }
+
+    /// The printed table with all its rows, as LaTeX.
+    fn to_latex(&self, py: Python<'_>) -> PyResult<String> {
+        not_forked(py)?;
+        output::to_latex(&self.frame, TextTable::clone(&self.text)).map_err(|error| raised(py, error.into()))
     }
 
     /// The rows as JSON, which Python can read without a library.

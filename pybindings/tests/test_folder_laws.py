@@ -193,6 +193,47 @@ def test_selecting_labels_is_filtering(cached, rows, command):
     assert is_warned == (command in WITH_REFERENCES)
 
 
+@pytest.fixture(scope="module")
+def decided(root, builder):
+    """Copies the loose runs as `removed`, without a baseline and a repeat, and as `decided`, which excludes these."""
+    names = [min(root.glob(f"loose/2*_{label}")).name for label in ["baseline", "slow"]]
+    shutil.copytree(root / "loose", root / "removed", ignore=shutil.ignore_patterns(*names))
+    shutil.copytree(root / "loose", root / "decided")
+    (root / "decided/study.toml").write_text("[exclude]\n" + "".join(f"{name} = 'a backup ran'\n" for name in names))
+    return f"excluded {', '.join(sorted(names))}: a backup ran"
+
+
+@pytest.mark.parametrize("command", [*TABLES, *PLOTS])
+def test_excluded_runs_change_no_row_and_are_named(cached, rows, decided, command):
+    assert rows(command, "decided") == rows(command, "removed")
+    assert decided in cached(f"{command} --format json", "decided").stderr
+    assert command in PLOTS or decided in words(cached(command, "decided").text)
+
+
+@pytest.mark.parametrize("command", ["summary", "cdf", "throughput", "delta", "samples --metric cpu_cores"])
+def test_selecting_is_filtering_in_a_window(rows, command):
+    cut = f"{command} --from 1.5 --to 7"
+    assert rows(cut, "sweep") != rows(command, "sweep")
+    assert_contained(rows(f"{cut} --pattern lossy --pattern lasting", "sweep"), rows(cut, "sweep"), lambda name: False)
+    assert rows(f"{cut} --sweep latest", "used_sweep") == rows(cut, "sweep")
+
+
+def test_pdflatex_compiles_every_table(run, root, builder, tmp_path):
+    folder = shutil.copytree(root / "sweep", root / "named")
+    name = r"[50% of a_b & #1] {x} $y$ ^~ <|> \stop"
+    (folder / "study.toml").write_text(f"note = '{name}'\n[names]\nslow = '{name}'\n")
+    commands = [*TABLES, "verdict --by sweep", "plot --kind cdf", "compare slow lossy", "query 'SELECT * FROM events'"]
+    for index, command in enumerate(commands):
+        assert r"\toprule" in run(f"{command} --format latex", folder, str(tmp_path / f"{index}.tex")).text, command
+    assert r"[50\% of a\_b \& \#1]" in run("delta --format latex", folder).text.split("footnotesize")[0]
+    tables = "".join(rf"\begin{{table}}\input{{{index}}}\end{{table}}\clearpage" for index in range(len(commands)))
+    (tmp_path / "paper.tex").write_text(rf"\documentclass{{article}}\usepackage{{booktabs}}\begin{{document}}{tables}\end{{document}}")
+    if not shutil.which("pdflatex") and not os.environ.get("LAGGARD_REQUIRE_ALL"):
+        pytest.skip("pdflatex is not installed")
+    done = subprocess.run(["pdflatex", "-interaction=nonstopmode", "paper.tex"], cwd=tmp_path, capture_output=True, check=False)
+    assert done.returncode == 0, re.findall(rb"^!.*\n.*\n.*", done.stdout, re.MULTILINE)
+
+
 def test_compare_is_symmetric(cached, rows, root):
     # The last run has no baselines, so only the other side knows the normal variation.
     runs = [path.relative_to(root).as_posix() for label in ["slow", "lossy"] for path in sorted(root.glob(f"sweep/*_{label}"))]
@@ -222,7 +263,7 @@ MISHAPS = {
     "suffix": (4, lambda run: move(run, f"{run.name}_old")),
     "any name": (4, lambda run: move(run, "bad disk")),
     "subfolder": (5, lambda run: move(run, f"archive/{run.name}")),
-    "excluded": (5, lambda run: move(run, f"excluded/{run.name}")),
+    "excluded": (0, lambda run: move(run, f"excluded/{run.name}")),
     "unpacked bundle": (5, lambda run: move(run, f"bundle/etcd_bench_results/{run.name}")),
     "same name as another": (5, lambda run: move(run, f"{min(run.parent.glob('2*')).name} (2)")),
     "failed": (5, lambda run: edit(run, {"status": {"state": "failed", "reason": "no space"}})),
@@ -245,7 +286,9 @@ def test_gate_never_passes_because_a_run_is_left_out(builder, run, tmp_path, mis
     before = set(tmp_path.iterdir())
     code, happen = MISHAPS[mishap]
     happen(runs[1])
-    assert run(gate, tmp_path).code == code
+    judged = run(gate, tmp_path)
+    assert judged.code == code
+    assert code != 0 or f"excluded {runs[1].name}" in words(judged.text)
     [folder] = set(tmp_path.iterdir()) - before or [runs[1]]
     for command in random.Random(f"{SEED}{mishap}{is_sweep}").sample(TABLES[1:] + PLOTS, 3):
         assert folder.name in run(command, tmp_path).stderr, command

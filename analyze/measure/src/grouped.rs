@@ -11,8 +11,11 @@ use analyze_read::load::Run;
 use clap::Args;
 pub use key::{COLUMNS, Key, OperationKey};
 pub use pool::{Pool, PooledRun, cell_text};
+use run_folder::phases::Phase;
 pub use tables::TableKind;
 
+use crate::per_run::summary::SummaryRow;
+use crate::per_run::time_bins::TimeRange;
 use crate::sql::Condition;
 use crate::sql::factors::Factor;
 
@@ -34,6 +37,9 @@ pub struct Grouping {
     /// For example, "member = 'etcd1' AND kind = 'put'". See `analyze columns operations` for the columns.
     #[arg(long = "where", value_name = "SQL", allow_hyphen_values = true)]
     pub condition: Option<Condition>,
+    /// The time that a table is cut to. Plots zoom instead.
+    #[arg(skip)]
+    pub window: TimeRange,
 }
 
 impl Grouping {
@@ -46,7 +52,21 @@ impl Grouping {
             return Ok(self.clone());
         }
         *runs = matching;
-        Ok(Self { by: self.by.clone(), condition: condition.for_operations() })
+        Ok(Self { condition: condition.for_operations(), ..self.clone() })
+    }
+
+    /// Whether the condition may drop some of a phase's time, so that the length of the phase gives no rate.
+    pub fn has_time_condition(&self) -> bool {
+        self.condition.as_ref().is_some_and(Condition::is_about_time)
+    }
+
+    /// Removes the rate of a row if the condition may drop some of its time.
+    fn remove_diluted_rate(&self, row: &mut SummaryRow) {
+        let selects_phases =
+            self.condition.as_ref().is_some_and(|sql| sql.columns().iter().any(|name| name == "phase"));
+        if self.has_time_condition() || (selects_phases && row.phase == Phase::All) {
+            row.remove_rate();
+        }
     }
 
     /// Adds the label to the keys.

@@ -22,7 +22,7 @@ pub mod select;
 
 use std::collections::{BTreeMap, HashSet};
 
-use analyze_read::load::{CapacityRuns, EXCLUDED, Listed, MissingRun, Selection, warnings};
+use analyze_read::load::{CapacityRuns, Listed, MissingRun, STUDY_FILE, Selection, warnings};
 use analyze_read::numbers::counted;
 use analyze_read::{Message, Messages, Result, Topic};
 pub use findings::design::Pooling;
@@ -86,8 +86,8 @@ impl Analysis {
         let has_faults = runs.iter().any(|run| run.is_selected && run.factors.fault.is_some());
         if has_faults && runs.iter().any(|run| !run.is_selected && is_partly_selected(run, &runs)) {
             messages.note(format!(
-                "baselines and controls that are not selected still serve as references; to exclude a run, move it to the \
-                 subfolder {EXCLUDED}/"
+                "baselines and controls that are not selected still serve as references; to leave a run out, add it to \
+                 [exclude] in {STUDY_FILE}"
             ));
         }
         let analysis = Self::new(runs, missing);
@@ -155,8 +155,7 @@ impl Analysis {
         is_selected: impl Fn(&MissingRun) -> bool,
     ) -> Option<Message> {
         let dependent = runs.iter().filter(|run| run.ratio_to() == RatioTo::Baselines);
-        let mut missing: Vec<_> =
-            self.missing.iter().filter(|missing| !is_selected(missing) && !missing.is_excluded).collect();
+        let mut missing: Vec<_> = self.missing.iter().filter(|missing| !is_selected(missing)).collect();
         missing.retain(|missing| dependent.clone().any(|run| missing.may_be_baseline_of(&run.factors)));
         let text = format!("{} missing ({})", counted(missing.len(), "baseline"), missing.first()?.reason);
         Some(Message::warning(Topic::Baselines, "some baselines are missing", text))
@@ -219,7 +218,7 @@ impl Analysis {
         let mut missing = self
             .missing
             .iter()
-            .filter(|missing| missing.is_selected && !missing.is_excluded)
+            .filter(|missing| missing.is_selected)
             .filter(|missing| runs.iter().any(|run| missing.may_repeat(&run.factors)));
         let first = missing.next()?;
         Some(format!("{} missing ({})", counted(1 + missing.count(), "repeat"), first.reason))

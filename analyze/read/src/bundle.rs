@@ -11,7 +11,7 @@
 //! | `README.txt` | what this is and how to open it |
 //! | `environment.json` | hosts, clusters and versions of the recordings, put together from their manifests |
 //! | `report.html` | the report, where there is one |
-//! | `etcd_bench_results/` | run folders and `sweeps/`, as in any results folder; failed runs too, and the manifests of unfinished ones |
+//! | `etcd_bench_results/` | run folders, `sweeps/` and `study.toml`, as in any results folder; failed runs too, and the manifests of unfinished ones |
 //!
 //! The same recordings make the same bytes: entries are in the order of `bundle.json`, owners are 0, and times are
 //! those of the recordings. No content is used before the whole bundle is verified, and no content is trusted: see

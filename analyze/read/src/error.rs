@@ -90,6 +90,8 @@ pub struct Messages {
     pub errors: Vec<Error>,
     /// The exit code of a check or gate that did not pass.
     pub verdict: Option<u8>,
+    /// What the author calls labels and sweeps. Each writer of text applies them.
+    pub names: crate::Names,
 }
 
 impl Messages {
@@ -108,9 +110,16 @@ impl Messages {
         warnings.into_iter().for_each(|warning| self.warn(warning));
     }
 
-    /// Returns the lines that go into the result itself: the warnings, after one about any unreadable runs.
+    /// Returns the lines that go into the result itself: the warnings, after one about any unreadable runs, and the
+    /// author's decisions.
     pub fn warning_lines(&self, render: impl Fn(&Message) -> String) -> Vec<String> {
-        self.result_warnings().map(|warning| format!("warning: {}", render(&warning))).collect()
+        let warnings = self.result_warnings().map(|warning| format!("warning: {}", render(&warning)));
+        warnings.chain(self.decisions().map(|note| format!("note: {note}"))).collect()
+    }
+
+    /// Returns the notes on what the author decided.
+    pub fn decisions(&self) -> impl Iterator<Item = &Message> {
+        self.notes.iter().filter(|note| note.topic == Topic::Decision)
     }
 
     /// Returns the warnings that a plot shows.

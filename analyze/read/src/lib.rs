@@ -7,6 +7,8 @@
 //! - [`load`]: finds, reads and describes runs
 //! - [`import`]: converts files of the older scripts to run folders
 //! - [`bundle`]: archives of runs
+//! - [`toml_file`]: reads files of settings
+//! - `names`: the names that an author gave to labels and sweeps
 //! - [`numbers`]: rounds and formats numbers
 //! - [`interruption`]: cancels long work
 //! - `error`: the errors and notes of all stages
@@ -17,9 +19,12 @@ pub mod import;
 pub mod interruption;
 pub mod load;
 pub mod memory;
+mod names;
 pub mod numbers;
+pub mod toml_file;
 
 pub use crate::error::{Error, Message, Messages, OptionName, Result, Topic};
+pub use crate::names::Names;
 
 // Runs allocate and free megabytes each, which the default allocator returns to the system every time. It is set here
 // because the crates of the program and the Python module are not optimised.

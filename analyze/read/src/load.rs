@@ -2,6 +2,7 @@
 
 mod app;
 mod catalog;
+mod decisions;
 mod for_checks;
 mod frames;
 pub mod imported;
@@ -12,6 +13,7 @@ mod missing;
 mod parts;
 mod run_info;
 mod selection;
+mod study_file;
 pub mod warnings;
 
 use std::iter;
@@ -47,6 +49,7 @@ use run_folder::phases::Phases;
 use run_folder::{FaultEvent, Manifest, RunFolder, Status, reader};
 pub use run_info::RunInfo;
 pub use selection::{Pattern, Selection, SweepChoice, no_match, parse_kind, sort_by_likeness};
+pub use study_file::{Decisions, STUDY_FILE};
 
 use crate::{Error, Message, Messages, OptionName, Result, interruption};
 

@@ -5,6 +5,7 @@
 
 mod files;
 
+use analyze_measure::per_run::samples;
 use analyze_measure::per_run::timeouts;
 use analyze_measure::table_row::{Cells, Documented, TableRow, table_row};
 use analyze_measure::{grouped, sql};
@@ -57,11 +58,13 @@ pub fn other_tables() -> Vec<DocumentedTable> {
             "column descriptions; one row per column",
             &[&ColumnRow::describe()]),
         DocumentedTable::new("groups", "analyze summary, throughput, cdf or delta with --by",
-            "the columns that --by adds to a command's table; --by also accepts columns of the factors table",
+            "the columns that --by adds to a command's table; --by also accepts kind, phase, outcome, error and worker \
+             of the table operations, and columns of the table factors",
             &[grouped::COLUMNS]),
         DocumentedTable::new("appended", "CSV, JSON, Parquet and Python",
-            "follow the columns of each table about runs, unless it has them. So does each column of the table factors \
-             that differs between the selected runs. They are null where the runs of a row differ",
+            "follow the columns of each table about runs, unless it has them. So do fault_kind, fault_value, repeat \
+             (in rows of single runs) and each other column of the table factors that differs between the selected runs. \
+             They are null where the runs of a row differ",
             &[sql::run_columns::COLUMNS]),
         DocumentedTable::new("operations", "operations.parquet of a run folder",
             "one row per scheduled operation, including failed, timed-out and unsent ones",
@@ -177,6 +180,17 @@ pub fn markdown(tables: &[&DocumentedTable]) -> String {
         for (placeholder, names) in &table.placeholders {
             page += &format!("\n`{placeholder}` is one of `{}`.\n", names.join("`, `"));
         }
+        if table.name == "samples" {
+            page += &describe_metrics();
+        }
     }
     page
+}
+
+fn describe_metrics() -> String {
+    let rows = samples::METRICS.iter().map(|metric| {
+        [metric.name, metric.meaning, metric.etcd_name().unwrap_or_default()].map(str::to_owned).to_vec()
+    });
+    let table = markdown::table(&["metric", "meaning", "etcd's name"], &rows.collect::<Vec<_>>());
+    format!("\nLaggard measures the metrics without a name in etcd itself, so you cannot alert on them.\n\n{table}")
 }

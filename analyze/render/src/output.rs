@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use analyze_measure::export::{csv, json, parquet};
 use analyze_read::{Error, Result};
-use analyze_tables::{layout, markdown};
+use analyze_tables::{latex, layout, markdown};
 use clap::ValueEnum;
 use polars::prelude::*;
 use run_folder::output::{self, FileType, OpenError, OutputFile, OutputFormat, OutputTypes};
@@ -32,12 +32,14 @@ pub enum Format {
     Parquet,
     /// The text table as Markdown
     Markdown,
+    /// The text table as LaTeX, for the package booktabs
+    Latex,
 }
 
 impl Format {
     /// Whether it is made from the text table, which has the notes and warnings.
     pub fn is_text(self) -> bool {
-        matches!(self, Self::Table | Self::Markdown)
+        matches!(self, Self::Table | Self::Markdown | Self::Latex)
     }
 }
 
@@ -49,6 +51,7 @@ impl OutputFormat for Format {
             Self::Csv => &[FileType::Csv],
             Self::Parquet => &[FileType::Parquet],
             Self::Markdown => &[FileType::Markdown],
+            Self::Latex => &[FileType::Latex],
         }
     }
 }
@@ -117,7 +120,7 @@ impl Destination {
     }
 }
 
-/// Writes a table. `text` is the same table for [`Format::Table`] and [`Format::Markdown`]. Only a terminal may get a part
+/// Writes a table. `text` is the same table for the formats that are [text](Format::is_text). Only a terminal may get a part
 /// of the rows.
 ///
 /// # Errors
@@ -138,11 +141,20 @@ pub fn write(frame: &DataFrame, text: &mut layout::TextTable, format: Format, to
     match format {
         Format::Table => bytes.extend_from_slice(text.render(to.width()).as_bytes()),
         Format::Markdown => bytes.extend_from_slice(markdown::page(text).as_bytes()),
+        Format::Latex => bytes.extend_from_slice(latex::page(text).as_bytes()),
         Format::Json => json::write(frame, &mut bytes),
         Format::Csv => csv::write(frame, &mut bytes)?,
         Format::Parquet => parquet::write(frame, &mut bytes).map_err(Error::output("standard output"))?,
     }
     write_bytes(&bytes, to)
+}
+
+/// Returns all rows of a table as LaTeX.
+pub fn to_latex(frame: &DataFrame, mut text: layout::TextTable) -> Result<String> {
+    if text.omitted_rows > 0 {
+        add_omitted_rows(frame, &mut text)?;
+    }
+    Ok(latex::page(&text))
 }
 
 /// Completes a table that [`layout::preview`] has made of `frame`.

@@ -24,7 +24,7 @@ use std::collections::{HashMap, HashSet};
 use analyze_measure::model::{Analysis, RunAnalysis};
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::load::{MissingRun, Selection};
-use analyze_read::{Message, Messages, Result, Topic};
+use analyze_read::{Message, Messages, Names, Result, Topic};
 use analyze_tables::conclusions::verdict::Verdict;
 use findings::design::group;
 use maud::Markup;
@@ -44,6 +44,8 @@ pub struct Report {
     pub title: Option<String>,
     /// The user's paragraph below the title.
     pub note: Option<String>,
+    /// The author's notes, and what was excluded or not chosen.
+    pub decisions: Vec<String>,
     /// Description of the runs.
     pub subject: String,
     /// Selects the runs of the page.
@@ -72,6 +74,8 @@ pub struct Part {
     pub selection: Selection,
     /// The warnings about that selection that plots show.
     pub warnings: Vec<Message>,
+    /// What the author calls labels and sweeps.
+    pub names: Names,
     /// What its saved tables end with.
     pub run_columns: RunColumns,
     /// What it shows in detail.
@@ -124,7 +128,8 @@ impl Part {
         figure: &Figure,
         draw: impl FnOnce(Plotter<'_>) -> Result<Picture>,
     ) -> Result<Picture> {
-        let mut messages = Messages { warnings: self.warnings.clone(), ..Messages::default() };
+        let mut messages =
+            Messages { warnings: self.warnings.clone(), names: self.names.clone(), ..Messages::default() };
         if runs.len() < self.runs().count() {
             // A command that names all recorded repeats of an experiment also selects the missing ones.
             let is_selected = |missing: &MissingRun| {

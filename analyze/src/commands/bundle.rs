@@ -21,7 +21,8 @@ pub(super) const HELP: &str = "\
 A bundle is a single file that contains runs, their sweep's plan, machine and version details, a report, and a SHA-256 \
 checksum of each file. The runs needed for comparison (baselines, null fault runs, originals of reruns) are included, \
 so the bundle yields the same numbers. It has failed runs and the manifests of unfinished ones too, so a gate treats \
-it like the folder; --include-failed also uses failed runs in its report. A damaged run is an error. The same runs \
+it like the folder; --include-failed also uses failed runs in its report. A damaged run is an error. Its study.toml \
+has what yours says about these runs, and names those that you excluded or did not select. The same runs \
 always produce an identical file.
 
 You can use a bundle in place of a results folder (`analyze delta --dir FILE`), and refer to a run in it as FILE:RUN. \
@@ -144,7 +145,7 @@ impl Bundle {
                  hint: restore that run, or move it into the subfolder excluded/",
             ));
         }
-        if missing.iter().any(|run| run.is_selected && run.is_skipped && !run.is_excluded) {
+        if missing.iter().any(|run| run.is_selected && run.is_skipped) {
             return Err(Error::nothing(
                 "no bundle was written, because it would not show that runs were left out\n\
                  hint: follow the warnings above, or select a sweep with --sweep",
@@ -158,7 +159,6 @@ impl Bundle {
             catalog.entries.iter().filter(|entry| is_incomplete(entry) && names.contains(&entry.folder.name()));
         runs.extend(incomplete.map(|entry| (entry.folder.clone(), Reason::Selected)));
         let mut left_out = describe_superseded(&matches.entries, &runs);
-        left_out.extend(matches.describe_excluded());
         let report = if self.no_report { None } else { page(selection, &runs, messages)? };
         if report.is_none() {
             let why = if self.no_report { "--no-report was used" } else { "none of the runs can be used in a report" };
@@ -176,8 +176,15 @@ impl Bundle {
                 runs.push((folder, Reason::Compared));
             }
         }
-        let sweeps = missing.into_iter().filter(|run| run.is_selected).filter_map(|run| run.sweep).collect();
-        Ok(Parts { results, runs, sweeps, left_out, report })
+        let names: BTreeSet<_> = runs.iter().map(|(folder, _)| folder.name()).collect();
+        let bundled = catalog.entries.iter().filter(|entry| names.contains(&entry.folder.name()));
+        let mut sweeps: BTreeSet<_> = bundled.filter_map(Entry::sweep).map(str::to_owned).collect();
+        sweeps.extend(missing.iter().filter(|run| run.is_selected).filter_map(|run| run.sweep.clone()));
+        let is_needed =
+            |run: &&MissingRun| run.is_selected || opened.iter().any(|other| run.may_be_baseline_of(&other.factors));
+        let needed: Vec<_> = missing.iter().filter(is_needed).collect();
+        let decisions = matches.decisions_for_bundle(&names, &sweeps, &needed)?;
+        Ok(Parts { results, runs, sweeps, decisions, left_out, report })
     }
 }
 
@@ -212,7 +219,7 @@ fn page(selection: &Selection, runs: &[(RunFolder, Reason)], messages: &mut Mess
     let names = runs.iter().map(|(folder, _)| folder.name()).collect();
     let mut matches = load::find(&Selection { names, sweep: None, ..selection.clone() })?;
     // They are not in the bundle, and their warnings have paths of this machine.
-    matches.catalog.skipped.clear();
+    matches.catalog.forget_skipped();
     // The same holds for the rows of unfinished runs.
     for entry in &mut matches.entries {
         if let Some(manifest) = entry.manifest.as_ref().filter(|manifest| manifest.status == Status::Running) {

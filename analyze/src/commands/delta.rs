@@ -9,7 +9,7 @@ use analyze_tables::effects::{delta, severity};
 use analyze_tables::text;
 use clap::Args;
 
-use super::{Answer, Query, grouped};
+use super::{Answer, Query, TimeWindow, grouped};
 
 pub(super) const HELP: &str = "\
 Each ratio is the value during (or after) the fault divided by the value before it. If the fault lasts the whole run, \
@@ -38,6 +38,9 @@ pub struct Delta {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
+    /// The time that counts.
+    #[command(flatten)]
+    pub window: TimeWindow,
     /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
@@ -58,13 +61,14 @@ impl Query for Delta {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (analysis, runs) = grouped::load_effects(selection, &self.grouping, messages)?;
+        let grouping = &self.window.cut(&self.grouping);
+        let (analysis, runs) = grouped::load_effects(selection, grouping, messages)?;
         let by_run = self.grouping.has("run");
         let pooling = if by_run { Pooling::Run } else { Pooling::Repeats };
         let rows = delta::rows(&analysis, pooling, &delta::METRICS);
         let frame = delta::frame(&rows, pooling, &delta::METRICS)?;
         let text = text::delta::table(&rows, self.wide);
-        let notes = grouped::notes(&self.grouping, &runs, frame.height() == 0, !by_run);
+        let notes = grouped::notes(grouping, &runs, frame.height() == 0, !by_run);
         Ok(Answer::new(frame, text).with_width(delta::describe(), self.wide).with_notes(notes, messages))
     }
 }

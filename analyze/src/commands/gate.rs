@@ -137,6 +137,8 @@ enum GateFormat {
     Parquet,
     /// Markdown, for the summary of a CI job
     Markdown,
+    /// The text table as LaTeX
+    Latex,
     /// JUnit XML
     Junit,
 }
@@ -149,6 +151,7 @@ impl OutputFormat for GateFormat {
             Self::Csv => &[FileType::Csv],
             Self::Parquet => &[FileType::Parquet],
             Self::Markdown => &[FileType::Markdown],
+            Self::Latex => &[FileType::Latex],
             Self::Junit => &[FileType::Junit],
         }
     }
@@ -164,7 +167,9 @@ impl GateArgs {
             let is_toml = arg.extension().is_some_and(|extension| extension == "toml");
             if !arg.exists() && (text.contains(['<', '>']) || text.contains("==")) {
                 gate.rules.push(text.parse().map_err(|problem| Error::usage(format!("rule {text:?}: {problem}")))?);
-            } else if !is_toml && (arg.is_dir() || !arg.exists() || bundle::is_compressed(&arg)) {
+            } else if arg.ends_with(load::STUDY_FILE)
+                || !is_toml && (arg.is_dir() || !arg.exists() || bundle::is_compressed(&arg))
+            {
                 runs.args.push(arg);
             } else if let Some(first) = gate.file.replace(arg.clone()) {
                 let problem = format!("{} and {text}: only one rules file can be used", first.display());
@@ -206,6 +211,7 @@ impl GateArgs {
                 return output::write_bytes(format_report(format, Ok(&rows), warnings)?.as_bytes(), &destination);
             }
             GateFormat::Table => Format::Table,
+            GateFormat::Latex => Format::Latex,
             GateFormat::Json => Format::Json,
             GateFormat::Csv => Format::Csv,
             GateFormat::Parquet => Format::Parquet,

@@ -12,7 +12,7 @@ use findings::members::slow_members;
 use findings::text::enumerate;
 use polars::prelude::DataFrame;
 
-use super::Answer;
+use super::{Answer, time_window};
 
 /// Computes a table for each pool of runs, and concatenates them.
 pub(super) fn table(runs: &[Run], grouping: &Grouping, kind: TableKind, messages: &mut Messages) -> Result<DataFrame> {
@@ -47,6 +47,7 @@ pub(super) fn select_runs(
 ) -> Result<(OpenRuns, Grouping)> {
     let mut runs = select(selection, capacity, messages)?;
     let grouping = grouping.select_runs(&mut runs.runs)?;
+    time_window::check(grouping.window, &runs)?;
     Ok((runs, grouping))
 }
 
@@ -78,7 +79,7 @@ pub(super) fn load_effects(
 
 /// Returns what a reader must know about a grouped table. `pools_repeats` is whether its rows cover several runs.
 pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_repeats: bool) -> Vec<String> {
-    let mut notes = Vec::new();
+    let mut notes: Vec<String> = time_window::describe(grouping.window).into_iter().collect();
     if let Some(condition) = &grouping.condition {
         let is_about_runs = condition.for_operations().is_none();
         let condition = condition.as_str();
@@ -87,6 +88,11 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
             format!("no operations match {condition} among the operation kinds and phases that this table covers")
         } else if is_about_runs {
             format!("only runs where {condition}")
+        } else if grouping.has_time_condition() {
+            format!(
+                "only operations where {condition} are counted; a condition on time gives no throughput, so use --from and \
+                 --to instead (in Python, from_s and to_s)"
+            )
         } else {
             format!("only operations where {condition} are counted; ops/s is averaged over the whole phase or second")
         });

@@ -10,13 +10,15 @@ use analyze_tables::layout;
 use polars::prelude::*;
 
 use super::grouped::{select_runs, table};
-use super::{Answer, BinWidth, Query};
+use super::{Answer, BinWidth, Query, TimeWindow};
 
 /// The options of the table `latency_by_second`.
 #[derive(Debug, Default)]
 pub struct Latency {
     /// The operations and their groups.
     pub grouping: Grouping,
+    /// The time that counts.
+    pub window: TimeWindow,
     /// The bins of time.
     pub bins: BinWidth,
 }
@@ -33,7 +35,7 @@ impl Query for Latency {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
+        let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.window.cut(&self.grouping), messages)?;
         let bins = self.bins.divide(&runs)?;
         let frame = table(&runs, &grouping, TableKind::Latency(bins), messages)?;
         if (&frame["ok"] + &frame["failed"])?.as_materialized_series().equal(0)?.any() {
@@ -43,6 +45,6 @@ impl Query for Latency {
             );
         }
         let text = layout::by_run(&frame)?;
-        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
+        Ok(Answer::new(frame, text).with_grouping(&self.window.cut(&self.grouping), &runs, messages))
     }
 }

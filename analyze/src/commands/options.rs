@@ -11,3 +11,8 @@ pub(super) fn seconds(text: &str) -> Result<f64, &'static str> {
 pub(super) fn percent(text: &str) -> Result<f64, &'static str> {
     units::parse_in(text.trim_end_matches(['%', ' ']), Unit::PERCENT).map_err(|_| "expected a percentage, such as 10%")
 }
+
+/// Parses a percentile, as in `99.9` or `p99.9`.
+pub(super) fn percentile(text: &str) -> Result<f64, &'static str> {
+    percent(text.trim().trim_start_matches('p')).map_err(|_| "expected a percentile, such as 75 or p99.9")
+}

@@ -1,19 +1,20 @@
 //! `analyze list`, `summary`, `throughput` and `cdf`: tables of each run by itself.
 
 use analyze_measure::grouped::{Grouping, TableKind};
+use analyze_measure::per_run::percentiles::Percentiles;
 use analyze_measure::per_run::runs::{self, RunRow};
 use analyze_measure::per_run::summary::SummaryRow;
-use analyze_measure::per_run::{cdf, throughput};
+use analyze_measure::per_run::{cdf, throughput, unusual};
 use analyze_measure::table_row::{Cells, TableRow};
 use analyze_read::load::{self, CapacityRuns, Selection, warnings};
-use analyze_read::{Messages, Result};
+use analyze_read::{Error, Messages, OptionName, Result};
 use analyze_render::columns::DocumentedTable;
 use analyze_tables::layout;
 use analyze_tables::text;
 use clap::Args;
 
 use super::grouped::{select_runs, table};
-use super::{Answer, BinWidth, Query};
+use super::{Answer, BinWidth, Query, TimeWindow, options};
 
 pub(super) const SUMMARY_HELP: &str = "\
 This is a table of each run's numbers. For the summary in words that ends a sweep, use `analyze verdict --by sweep`.
@@ -35,6 +36,9 @@ pub struct List {
     /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
+    /// Whether to look for unusual repeats, which takes reading their operations.
+    #[arg(skip = true)]
+    pub marks_unusual: bool,
 }
 
 impl Query for List {
@@ -57,7 +61,9 @@ impl Query for List {
             messages.warn_all(load::incomplete_parts(&matches.catalog.dir, &listed));
         }
         let rows = runs::rows(&listed);
-        Answer::from_rows::<RunRow>(RunRow::frame(&rows)?, text::runs::table(&rows), self.wide)
+        let unusual = if self.marks_unusual { unusual::find(&load::describe(&matches)?) } else { Vec::new() };
+        let answer = Answer::from_rows::<RunRow>(RunRow::frame(&rows)?, text::runs::table(&rows, &unusual), self.wide)?;
+        Ok(answer.with_notes(text::runs::describe_unusual(&unusual), messages))
     }
 }
 
@@ -67,9 +73,15 @@ pub struct Summary {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
+    /// The time that counts.
+    #[command(flatten)]
+    pub window: TimeWindow,
     /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
+    /// Show these percentiles of response time, such as 50,75,99.99
+    #[arg(long, value_name = "PERCENTS", value_delimiter = ',', value_parser = options::percentile)]
+    pub percentiles: Vec<f64>,
 }
 
 impl Query for Summary {
@@ -83,11 +95,15 @@ impl Query for Summary {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
-        let frame = table(&runs, &grouping, TableKind::Summary, messages)?;
-        let text = text::summary::table(&frame, self.wide)?;
+        let percentiles = Percentiles::new(&self.percentiles).ok_or_else(|| {
+            let expected = format!(": expected up to {} percentages above 0 and up to 100", Percentiles::COUNT_MAX);
+            Error::usage(OptionName::Percentiles + expected + "\nhint: the median is 50, and p99.9 is 99.9")
+        })?;
+        let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.window.cut(&self.grouping), messages)?;
+        let frame = table(&runs, &grouping, TableKind::Summary(percentiles), messages)?;
+        let text = text::summary::table(&frame, self.wide, percentiles)?;
         Ok(Answer::new(frame, text).with_width(SummaryRow::describe(), self.wide).with_grouping(
-            &self.grouping,
+            &self.window.cut(&self.grouping),
             &runs,
             messages,
         ))
@@ -100,6 +116,9 @@ pub struct Throughput {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
+    /// The time that counts.
+    #[command(flatten)]
+    pub window: TimeWindow,
     /// The bins of time.
     #[command(flatten)]
     pub bins: BinWidth,
@@ -117,11 +136,11 @@ impl Query for Throughput {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
+        let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.window.cut(&self.grouping), messages)?;
         let bins = self.bins.divide(&runs)?;
         let frame = table(&runs, &grouping, TableKind::Throughput(bins), messages)?;
         let text = layout::by_run(&frame)?;
-        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
+        Ok(Answer::new(frame, text).with_grouping(&self.window.cut(&self.grouping), &runs, messages))
     }
 }
 
@@ -131,6 +150,9 @@ pub struct Cdf {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
+    /// The time that counts.
+    #[command(flatten)]
+    pub window: TimeWindow,
     /// Add the less usual columns, in every format
     #[arg(long)]
     pub wide: bool,
@@ -147,11 +169,12 @@ impl Query for Cdf {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, &self.grouping, messages)?;
+        let (runs, grouping) =
+            select_runs(selection, CapacityRuns::LeaveOut, &self.window.cut(&self.grouping), messages)?;
         let frame = table(&runs, &grouping, TableKind::Cdf, messages)?;
         let text = text::cdf::table(&frame)?;
         Ok(Answer::new(frame, text).with_width(cdf::describe(), self.wide).with_grouping(
-            &self.grouping,
+            &self.window.cut(&self.grouping),
             &runs,
             messages,
         ))

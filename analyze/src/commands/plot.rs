@@ -77,6 +77,8 @@ enum PlotFormat {
     Parquet,
     /// The plotted data as Markdown
     Markdown,
+    /// The plotted data as LaTeX
+    Latex,
 }
 
 impl PlotFormat {
@@ -89,6 +91,7 @@ impl PlotFormat {
             Self::Csv => Some(Format::Csv),
             Self::Parquet => Some(Format::Parquet),
             Self::Markdown => Some(Format::Markdown),
+            Self::Latex => Some(Format::Latex),
         }
     }
 }

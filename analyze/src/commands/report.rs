@@ -10,7 +10,7 @@ use analyze_measure::per_run::recovery::Rule;
 use analyze_measure::per_run::time_bins::TimeRange;
 use analyze_measure::sql::run_columns::RunColumns;
 use analyze_read::load::{self, CapacityRuns, Matches, Run, Selection, SweepChoice};
-use analyze_read::{Message, Messages, Result};
+use analyze_read::{Message, Messages, Result, Topic};
 use analyze_render::plots::Picture;
 use analyze_render::report::detail::{self, Detail};
 use analyze_render::report::{self, Part, Tables};
@@ -39,7 +39,7 @@ Only the 50 worst experiments of a sweep get plots. With over 200 runs, only the
 pub(crate) struct Report {
     #[command(flatten)]
     runs: RunArgs,
-    /// Title of the page
+    /// Title of the page [default: the title in study.toml]
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     title: Option<String>,
     /// Your own paragraph below the title
@@ -80,7 +80,8 @@ impl Report {
 pub fn page(selection: &Selection, title: Option<&str>, note: Option<&str>, messages: &mut Messages) -> Result<String> {
     let content = read(load::find(selection)?, selection, messages)?;
     analyze_read::release_memory();
-    report::html(&report::Report { title: title.map(str::to_owned), note: note.map(str::to_owned), ..content })
+    let title = title.map(str::to_owned).or(content.title);
+    report::html(&report::Report { title, note: note.map(str::to_owned), ..content })
 }
 
 /// Reads the content of the page for these runs of a selection.
@@ -111,6 +112,7 @@ pub(super) fn read(matches: Matches, selection: &Selection, messages: &mut Messa
         };
         let mut part = Part {
             warnings,
+            names: messages.names.clone(),
             selection: selection.clone(),
             run_columns,
             detail: Detail::new(&tables, has_all_runs),
@@ -129,14 +131,16 @@ pub(super) fn read(matches: Matches, selection: &Selection, messages: &mut Messa
         (Some(SweepChoice::Latest), [part]) => &part.selection,
         _ => selection,
     };
+    let notes = messages.notes.iter().filter(|note| note.topic != Topic::Decision);
     Ok(report::Report {
-        title: None,
+        title: selected.matches.title().map(str::to_owned),
         note: None,
-        subject: subject(selection, &parts),
+        decisions: messages.decisions().map(Message::to_string).collect(),
+        subject: messages.names.apply(&subject(selection, &parts)),
         selection: lasting.clone(),
         parts,
         warnings: messages.warnings.iter().map(|warning| one_line(&warning.to_string())).collect(),
-        notes: messages.notes.iter().map(|note| one_line(&note.to_string())).collect(),
+        notes: notes.map(|note| one_line(&note.to_string())).collect(),
         unreadable: messages.errors.iter().map(|error| one_line(&error.to_string())).collect(),
     })
 }

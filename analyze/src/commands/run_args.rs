@@ -16,8 +16,8 @@ use run_folder::{DEFAULT_RESULTS_DIR, RunFolder};
 
 use super::PlotKind;
 
-/// The folders next to the runs, which the shell includes in `RESULTS/*`.
-const OUTPUT_FOLDERS: [&str; 4] = ["plots", "reports", "sweeps", load::EXCLUDED];
+/// The folders and files next to the runs, which the shell includes in `RESULTS/*`.
+const NOT_RUNS: [&str; 5] = ["plots", "reports", "sweeps", load::EXCLUDED, load::STUDY_FILE];
 
 #[derive(Debug, Clone, Args)]
 pub(super) struct RunArgs {
@@ -127,7 +127,7 @@ impl RunArgs {
         let text = arg.to_string_lossy();
         if is_run_folder(arg) {
             sorted.runs.push(NamedRun::from_folder(arg)?);
-        } else if arg.is_dir() && self.args.len() > 1 && OUTPUT_FOLDERS.iter().any(|name| arg.ends_with(name)) {
+        } else if arg.exists() && self.args.len() > 1 && NOT_RUNS.iter().any(|name| arg.ends_with(name)) {
             messages.note(format!("ignored {text}, which is not a run"));
         } else if arg.exists() && self.is_label(arg) {
             if open_catalog(arg, &[]).is_ok() {
@@ -262,6 +262,9 @@ fn unusable_path(path: &Path) -> Error {
 
 fn unknown_word(word: &Pattern, catalog: &Catalog, dir: &Path) -> Error {
     let text = word.as_str();
+    if let Some(error) = catalog.refuse_excluded(text) {
+        return error;
+    }
     let is_file_name = text.rsplit_once('.').is_some_and(|(_, extension)| extension.starts_with(char::is_alphabetic));
     let hint = if PlotKind::from_str(text, false).is_ok() {
         format!("for that plot, use `analyze plot --kind {text}{}`", dir_option(dir))

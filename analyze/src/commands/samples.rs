@@ -2,7 +2,7 @@
 
 use analyze_measure::model::select::{map, select};
 use analyze_measure::per_run::samples::{
-    METRICS, Metric, {self as members},
+    METRICS, {self as members},
 };
 use analyze_read::load::imported::{Input, warn_missing};
 use analyze_read::load::{CapacityRuns, Selection};
@@ -11,18 +11,22 @@ use analyze_render::columns::DocumentedTable;
 use analyze_tables::text;
 use clap::Args;
 
-use super::{Answer, Query, unknown_metric};
+use super::{Answer, Query, TimeWindow, time_window, unknown_metric};
 
 /// Returns the explanation of the columns and metrics, below the options in `--help`.
 pub(super) fn help() -> String {
     let width = METRICS.iter().map(|metric| metric.name.len()).max().unwrap_or(0);
-    let metric = |metric: &Metric| format!("\n  {:width$}  {} ({})", metric.name, metric.meaning, metric.unit);
-    format!("{HELP}{}", METRICS.iter().map(metric).collect::<String>())
+    let mut text = HELP.to_owned();
+    for metric in &METRICS {
+        text += &format!("\n  {:width$}  {} ({})", metric.name, metric.meaning, metric.unit);
+        text.extend(metric.etcd_name().map(|name| format!("\n  {:width$}  from {name}", "")));
+    }
+    text
 }
 
 const HELP: &str = "\
-The data has one row per second, member and metric, with the columns run, label, second, member, metric, unit, \
-value and seen_from. Second s covers [s, s + 1) after the warm-up. Unsampled values are null (empty in CSV), \
+The data has one row per second, member and metric, as `analyze columns samples` describes it. \
+Second s covers [s, s + 1) after the warm-up. Unsampled values are null (empty in CSV), \
 never 0. etcd's counters are shown as their increase during the second, interpolated at its boundaries; they are null \
 across a sampling gap or a restart.
 
@@ -31,7 +35,7 @@ bound of a p99 is a bucket boundary in etcd's histogram. Raft lag is null for th
 
 Connect times and round trips belong to the link between `member` and `seen_from`. Either end may be the slow one.
 
-Metrics:";
+Metrics, with the names that etcd gives to those it exports itself:";
 
 /// The options of `analyze samples`.
 #[derive(Debug, Default, Args)]
@@ -39,6 +43,9 @@ pub struct Samples {
     /// Show only this metric (repeatable)
     #[arg(long = "metric", value_name = "METRIC")]
     pub metrics: Vec<String>,
+    /// The time that counts.
+    #[command(flatten)]
+    pub window: TimeWindow,
 }
 
 impl Query for Samples {
@@ -57,7 +64,9 @@ impl Query for Samples {
         }
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         messages.warn_all(warn_missing(runs.iter().map(|run| &run.listed), &[Input::Samples]));
-        let rows = map(&runs, messages, |run| {
+        let window = self.window.range();
+        time_window::check(window, &runs)?;
+        let mut rows = map(&runs, messages, |run| {
             let info = run.info()?;
             let samples = run.samples(&members::COLUMNS_NEEDED)?;
             Ok(members::rows(
@@ -68,6 +77,8 @@ impl Query for Samples {
             )?)
         })?
         .concat();
+        let shown_ns = window.until(i64::MAX);
+        rows.retain(|row| row.span_ns().end > shown_ns.start && row.span_ns().start < shown_ns.end);
         Ok(Answer::new(members::frame(&rows, &self.metrics)?, text::samples::table(&rows, &self.metrics)))
     }
 }

@@ -3,7 +3,7 @@
 //! Its modules, each of which uses only those below it:
 //!
 //! - [`text`]: terminal text, a module for each table
-//! - [`markdown`]: text tables as Markdown
+//! - [`markdown`] and [`latex`]: text tables in these languages
 //! - [`layout`]: frames as text tables
 //! - [`conclusions`]: what may be said: verdicts and comparisons, built on the crate [`findings`] and on checks
 //! - [`gate`]: whether runs keep the user's rules
@@ -12,6 +12,7 @@
 pub mod conclusions;
 pub mod effects;
 pub mod gate;
+pub mod latex;
 pub mod layout;
 pub mod markdown;
 pub mod text;

@@ -484,10 +484,10 @@ fn archives_that_mean_harm_are_refused() {
 
     // Versions to come, and lists that are none.
     let newer = relisted(good.clone(), |json| {
-        json["bundle_version"] = 2.into();
+        json["bundle_version"] = 3.into();
         json["files"] = serde_json::json!([]);
     });
-    check(&newer, "bundle version 2 is not supported");
+    check(&newer, "bundle version 3 is not supported");
     let mut broken = good.clone();
     broken[0].1 = b"{}".to_vec();
     check(&broken, "bundle.json is damaged");

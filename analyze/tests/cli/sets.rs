@@ -120,7 +120,10 @@ fn sweeps_patterns_and_folders_against_each_other() {
     let compare = |args: &[&str]| analyze_in(results.path(), &[&["compare"], args].concat());
     let (code, out, err) = compare(&[FIRST, SECOND]);
     assert_eq!((code, err.as_str()), (0, ""));
-    assert!(out.contains(&format!("  {FIRST}  {SECOND}  change\n")) && out.contains("\nNo difference between"), "{out}");
+    assert!(
+        out.contains(&format!("  {FIRST}  {SECOND}  change\n")) && out.contains("\nNo difference between"),
+        "{out}"
+    );
     assert!(out.contains("\ndelay20_full. 20 ms of delay on the leader") && !out.contains("during/baseline"), "{out}");
     let (_, out, _) = compare(&[FIRST, SECOND, "--wide"]);
     assert_snapshot!("wide", out);

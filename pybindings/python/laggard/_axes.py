@@ -78,6 +78,10 @@ def _pen(style: Style) -> dict[str, Any]:
     return {"color": style["colour"], "linestyle": style["stroke"], "linewidth": POINTS_PER_PIXEL * style["width"]}
 
 
+def _dot(colour: str) -> dict[str, Any]:
+    return {"linestyle": "none", "marker": "o", "markersize": 2, "markeredgewidth": 0, "color": colour}
+
+
 def _symbol(symbol: str, colour: str) -> dict[str, Any]:
     # The user's font may lack the symbol, but matplotlib always has this one.
     outline = TextPath((0, 0), symbol, prop=FontProperties(family="DejaVu Sans"))
@@ -98,6 +102,9 @@ def _draw_shape(ax: Axes, shape: Shape, legend: list[Key]) -> None:
     elif shape["kind"] == "dot":
         size = 2 * POINTS_PER_PIXEL * shape["radius"]
         ax.scatter(shape["x"], shape["y"], s=size**2, color=shape["colour"], alpha=shape["alpha"], linewidths=0, zorder=3)
+    elif shape["kind"] == "points":
+        style = _symbol(shape["symbol"], shape["colour"]) | {"markersize": 4} if shape["symbol"] else _dot(shape["colour"])
+        ax.plot(shape["x"], shape["y"], **style)
     elif shape["kind"] == "mark":
         _draw_mark(ax, shape)
     elif shape["kind"] == "span":

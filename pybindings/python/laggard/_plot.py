@@ -75,7 +75,7 @@ class Plot:
         if description is None:
             raise ArgumentError(
                 f"plot({self.kind!r}) cannot be drawn with matplotlib; the default plot, throughput, latency, cdf, recovery, "
-                f"overview and settings can\nhint: draw its numbers yourself, from plot({self.kind!r}).data[{next(iter(self.data))!r}]"
+                f"requests, members, overview and settings can\nhint: draw its numbers yourself, from plot({self.kind!r}).data[{next(iter(self.data))!r}]"
             )
         scene: Scene = json.loads(description)
         return scene
@@ -88,7 +88,8 @@ class Plot:
 
         counts = [len(panel["graphs"]) for panel in panels(self._scene())]
         if len(axes) not in (len(counts), sum(counts)):
-            fewer = "pass metric= or select one kind of fault" if self.kind in ("overview", "settings") else "select fewer runs"
+            by_kind = dict.fromkeys(("overview", "settings"), "pass metric= or select one kind of fault") | {"members": "pass metric="}
+            fewer = by_kind.get(self.kind, "select fewer runs")
             raise ArgumentError(
                 f"ax: this plot has {len(counts)} panels, but got {len(axes)} axes\n"
                 f"hint: pass one for each panel, {fewer}, or use plot(...).to_matplotlib() without ax"

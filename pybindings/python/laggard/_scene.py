@@ -44,6 +44,14 @@ class Dot(TypedDict):
     y: float
 
 
+class Points(TypedDict):
+    kind: Literal["points"]
+    colour: str
+    symbol: str | None
+    x: list[float]
+    y: list[float]
+
+
 class Mark(TypedDict):
     kind: Literal["mark"]
     colour: str
@@ -69,7 +77,7 @@ class Rule(TypedDict):
     style: Style
 
 
-Shape = Line | Band | Bars | Dot | Mark | Span | Rule
+Shape = Line | Band | Bars | Dot | Points | Mark | Span | Rule
 
 
 class Axis(TypedDict):

@@ -270,6 +270,16 @@ class Table:
                 frame = frame.with_columns(frame[name].cast(library.Enum(known[name]) if is_known else library.Categorical))
         return frame
 
+    def to_latex(self) -> str:
+        """The printed table as LaTeX, with its bounds, marks and warnings. The document needs the package booktabs.
+
+        Raises:
+            ArgumentError: The table has too many cells for text.
+            UnreadableRunError: Recorded rows are damaged.
+        """
+        rows = self._load_rows()
+        return (rows if isinstance(rows, _core.Answer) else rows.read()).to_latex()
+
     def _list_categories(self, polars: Any) -> dict[str, list[str]]:
         """Returns the values that columns have in the whole folder, in order."""
         known = {"phase": _PHASES, "outcome": _OUTCOMES}

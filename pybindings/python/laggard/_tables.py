@@ -6,6 +6,7 @@ import os
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sized
 from datetime import timedelta
+from numbers import Real
 from typing import TYPE_CHECKING, Any
 
 from laggard import _core
@@ -45,6 +46,17 @@ def _keys(by: _Keys) -> list[str]:
 
 def _format_time(time: _Time) -> str:
     return f"{time.total_seconds()}s" if isinstance(time, timedelta) else str(time)
+
+
+def _window(from_s: _Time | None, to_s: _Time | None) -> tuple[str | None, str | None]:
+    return (None if from_s is None else _format_time(from_s), None if to_s is None else _format_time(to_s))
+
+
+def _percentiles(given: float | Iterable[float] | None) -> list[float]:
+    percents = [] if given is None else list(given) if isinstance(given, Iterable) else [given]
+    if not all(isinstance(percent, Real) for percent in percents):
+        raise ArgumentError(f"percentiles={given!r}: expected numbers\nhint: use percentages, such as [50, 75, 99.9]")
+    return [float(percent) for percent in percents]
 
 
 def _limits(limit: _Time | Iterable[_Time] | None) -> list[str]:
@@ -127,7 +139,16 @@ class Tables:
         """
         return self._table("factors", _core.query(self._selected(), "SELECT * FROM factors"))
 
-    def summary(self, by: _Keys = None, *, where: str | None = None, wide: bool = False) -> Table:
+    def summary(
+        self,
+        by: _Keys = None,
+        *,
+        where: str | None = None,
+        from_s: _Time | None = None,
+        to_s: _Time | None = None,
+        percentiles: float | Iterable[float] | None = None,
+        wide: bool = False,
+    ) -> Table:
         """Counts, throughput and exact percentiles, one row for each run, kind of operation and phase.
 
         ``response_due_*_ms`` is measured from when a request was due, and ``service_*_ms`` from sending it. Both cover all
@@ -137,6 +158,10 @@ class Tables:
             by: Keys to group by, such as ``"member"``, ``"label,role"`` or ``["label", "role"]``: ``member``, ``role``, ``kind``,
                 ``phase``, ``outcome``, ``error``, ``worker``, ``run``, ``label``, or a column of ``laggard.columns("factors")``.
             where: An SQL condition that operations must meet, such as ``"kind = 'put'"``; see ``laggard.columns("operations")``.
+            from_s, to_s: Count only this time after the warm-up, in seconds or as in ``"1m30s"``. Rates are divided by the time
+                that remains.
+            percentiles: More percentiles of response time, such as ``[75, 99.99]``. These become columns such as
+                ``response_due_p99_99_ms``.
             wide: Whether to add the less usual columns.
 
         Raises:
@@ -144,16 +169,25 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return self._table("summary", _core.summary(self._selected(), _keys(by), where, bool(wide)))
+        answer = _core.summary(self._selected(), _keys(by), where, _window(from_s, to_s), _percentiles(percentiles), bool(wide))
+        return self._table("summary", answer)
 
-    def throughput(self, by: _Keys = "run", *, where: str | None = None, bin: _Time = 1.0) -> Table:
+    def throughput(
+        self,
+        by: _Keys = "run",
+        *,
+        where: str | None = None,
+        from_s: _Time | None = None,
+        to_s: _Time | None = None,
+        bin: _Time = 1.0,
+    ) -> Table:
         """Operations in each bin of time after the warm-up, by outcome; with ``by="member"`` one row for each bin and member.
 
         ``since_fault_s`` counts from the fault's start. A row that spans its start or end has the ``phase`` "edge".
         :meth:`latency` has the percentiles of each bin.
 
         Args:
-            by, where: As in :meth:`summary`.
+            by, where, from_s, to_s: As in :meth:`summary`.
             bin: The time that each row covers, in seconds or as in ``"200ms"``.
 
         Raises:
@@ -161,28 +195,46 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return self._table("throughput", _core.throughput(self._selected(), _keys(by), where, _format_time(bin)))
+        answer = _core.throughput(self._selected(), _keys(by), where, _window(from_s, to_s), _format_time(bin))
+        return self._table("throughput", answer)
 
-    def latency(self, by: _Keys = "run", *, where: str | None = None, bin: _Time = 1.0) -> Table:
+    def latency(
+        self,
+        by: _Keys = "run",
+        *,
+        where: str | None = None,
+        from_s: _Time | None = None,
+        to_s: _Time | None = None,
+        bin: _Time = 1.0,
+    ) -> Table:
         """Percentiles, such as ``response_due_p99_ms``, of the operations that were due in each bin after the warm-up.
 
         While all clients of a closed loop wait, none is due. Such a bin has no percentiles, and causes a warning.
 
         Args:
-            by, where, bin: As in :meth:`throughput`.
+            by, where, from_s, to_s, bin: As in :meth:`throughput`.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return self._table("latency_by_second", _core.latency(self._selected(), _keys(by), where, _format_time(bin)))
+        answer = _core.latency(self._selected(), _keys(by), where, _window(from_s, to_s), _format_time(bin))
+        return self._table("latency_by_second", answer)
 
-    def cdf(self, by: _Keys = None, *, where: str | None = None, wide: bool = False) -> Table:
+    def cdf(
+        self,
+        by: _Keys = None,
+        *,
+        where: str | None = None,
+        from_s: _Time | None = None,
+        to_s: _Time | None = None,
+        wide: bool = False,
+    ) -> Table:
         """The distribution of response times by run, kind of operation and phase: ``fraction`` against ``response_due_ms``.
 
         Args:
-            by, where: As in :meth:`summary`.
+            by, where, from_s, to_s: As in :meth:`summary`.
             wide: Whether to add the less usual columns.
 
         Raises:
@@ -190,9 +242,17 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return self._table("cdf", _core.cdf(self._selected(), _keys(by), where, bool(wide)))
+        return self._table("cdf", _core.cdf(self._selected(), _keys(by), where, _window(from_s, to_s), bool(wide)))
 
-    def delta(self, by: _Keys = "label", *, where: str | None = None, wide: bool = False) -> Table:
+    def delta(
+        self,
+        by: _Keys = "label",
+        *,
+        where: str | None = None,
+        from_s: _Time | None = None,
+        to_s: _Time | None = None,
+        wide: bool = False,
+    ) -> Table:
         """How much each fault changed latency and throughput, with 95 % intervals; one row for each experiment and kind.
 
         Compares with the time before the fault, or with the baseline runs if the fault lasts the whole run. The columns that end
@@ -201,7 +261,7 @@ class Tables:
         Args:
             by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` keeps runs separate (within-run block
                 bootstrap). Other keys of :meth:`summary`, such as ``"role"``, subdivide these rows, and each part gets its answers.
-            where: As in :meth:`summary`.
+            where, from_s, to_s: As in :meth:`summary`.
             wide: Whether to add the less usual columns.
 
         Raises:
@@ -210,7 +270,8 @@ class Tables:
             ArgumentError: An argument is invalid.
         """
         keys = _keys(by)
-        return self._table("delta_by_run" if "run" in keys else "delta", _core.delta(self._selected(), keys, where, bool(wide)))
+        answer = _core.delta(self._selected(), keys, where, _window(from_s, to_s), bool(wide))
+        return self._table("delta_by_run" if "run" in keys else "delta", answer)
 
     def query(self, sql: str) -> Table:
         """The result of an SQL ``SELECT`` over these runs, as in `analyze query`.
@@ -359,15 +420,34 @@ class Tables:
         """
         return self._table("findings", _core.findings(self._selected(), by, hold_s, share))
 
-    def member_samples(self, metric: str | Iterable[str] | None = None) -> Table:
-        """The members' sampled metrics by second, as in `analyze samples`: one row per second, member and metric.
+    def events(self, *, from_s: _Time | None = None, to_s: _Time | None = None) -> Table:
+        """What happened when: starts and ends of faults and tasks, restarts, elections, alarms, and warnings in etcd's logs.
+
+        Args:
+            from_s, to_s: As in :meth:`summary`.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return self._table("member_samples", _core.samples(self._selected(), words("metric", metric)))
+        return self._table("events", _core.events(self._selected(), _window(from_s, to_s)))
+
+    def member_samples(
+        self, metric: str | Iterable[str] | None = None, *, from_s: _Time | None = None, to_s: _Time | None = None
+    ) -> Table:
+        """The members' sampled metrics by second, as in `analyze samples`: one row per second, member and metric.
+
+        Args:
+            metric: Names of metrics; by default all. `analyze samples --help` lists them, with etcd's own names.
+            from_s, to_s: As in :meth:`summary`. Seconds that span either end are kept whole.
+
+        Raises:
+            NoRunsError: No run has the required data; the message explains why.
+            UnreadableRunError: All runs are damaged.
+            ArgumentError: An argument is invalid.
+        """
+        return self._table("member_samples", _core.samples(self._selected(), words("metric", metric), _window(from_s, to_s)))
 
     def check(self) -> Table:
         """Whether the cluster's responses are consistent, and whether recordings are complete; see ``Table.verdict``.
@@ -465,6 +545,7 @@ class Tables:
             title: Replaces the heading; ``""`` removes it.
             width: Lays the plot out for a width, such as ``"85mm"``, ``"7in"`` or ``1200`` pixels.
             metric: The panels of ``overview``, ``settings``, ``severity``, ``delta`` or ``latency``, such as ``"response_due_p99_ms"``.
+                Those of ``members`` are ``"throughput"``, ``"latency"``, ``"role"`` and the metrics of :meth:`member_samples`.
             y_min, y_max: The ends of the y axis, in the unit of its labels. ``"2s"``, ``"90%"`` or ``"100/s"`` applies
                 to the panels with such a unit.
             notes: Whether notes and warnings are drawn. The plot's ``caption`` has them in either case.

@@ -24,5 +24,5 @@ fn paused_follower_stalls_only_its_own_clients() {
         let went_on = own.any(|row| paused_ns.contains(&row.intended_ns) && paused_ns.contains(&row.end_ns));
         assert_eq!(went_on, worker % 3 != i32::from(fault.target), "worker {worker}");
     }
-    assert!(stderr.contains(&format!("The clients of etcd{} fared worst", fault.target)), "{stderr}");
+    assert!(stderr.contains(&format!("clients of etcd{} fared worst", fault.target)), "{stderr}");
 }

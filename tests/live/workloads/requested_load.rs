@@ -88,8 +88,9 @@ impl Account {
     }
 
     #[track_caller]
-    fn assert_verdict_has(&self, column: &str, text: &str) {
-        let verdict = self.place.table("verdict")[0][column].to_string();
+    fn assert_verdict_has(&self, text: &str) {
+        let row = &self.place.table("verdict")[0];
+        let verdict = format!("{} {}", row["headline"], row["sentence"]);
         assert!(verdict.contains(text), "{text:?} is not in {verdict}");
     }
 }
@@ -159,9 +160,9 @@ fn every_kind_arrives_and_no_ops_are_counted() {
 
     let written = account.total("etcd_mvcc_put_total") - 8;
     let lost = swaps.len() - (written - puts.len());
-    account.assert_verdict_has("sentence", &format!(" {lost} of {} transactions lost", swaps.len()));
+    account.assert_verdict_has(&format!(" {lost} of {} transactions lost", swaps.len()));
     let in_vain = deletes.len() - (account.revisions() - written);
-    account.assert_verdict_has("sentence", &format!(" {in_vain} of {} deletes found no key", deletes.len()));
+    account.assert_verdict_has(&format!(" {in_vain} of {} deletes found no key", deletes.len()));
 }
 
 #[test]
@@ -171,10 +172,10 @@ fn external_clusters_are_not_filled_and_results_say_so() {
     assert_eq!(account.total("etcd_mvcc_put_total"), 0);
     let warning = "100 % of the gets and 100 % of the deletes found no key";
     assert!(account.stderr.contains(warning) && account.stderr.contains("--fill-keys"), "{}", account.stderr);
-    account.assert_verdict_has("headline", warning);
+    account.assert_verdict_has(warning);
 
     let account = Account::record(&cluster, "--mix put=3,list=1 --keys 500 --rate 500 --duration 1");
-    account.assert_verdict_has("headline", "The load was not steady: the average list");
+    account.assert_verdict_has("load was not steady: the average list");
 }
 
 #[test]

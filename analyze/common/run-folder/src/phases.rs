@@ -126,7 +126,11 @@ pub struct Phases {
     warm_up_ns: i64,
     end_ns: i64,
     fault: Option<Fault>,
+    /// See [`Self::within`].
+    cut: Window,
 }
+
+const UNCUT: Window = Window { from_ns: i64::MIN, to_ns: i64::MAX };
 
 impl Phases {
     /// The fault's window lasts from when the first fault took effect until the last was removed, or its last pulse ended.
@@ -146,7 +150,31 @@ impl Phases {
         let end_ns = workload_end_ns.max(0);
         let faults: Vec<FaultEvent> = faults.iter().map(|fault| windows::end_with_last_pulse(fault, end_ns)).collect();
         let in_force: Vec<&FaultEvent> = faults.iter().filter(|fault| fault.applied_ns.is_some()).collect();
-        Self { warm_up_ns, end_ns, fault: Fault::of(&in_force, end_ns) }
+        Self { warm_up_ns, end_ns, fault: Fault::of(&in_force, end_ns), cut: UNCUT }
+    }
+
+    /// Cuts the phases to a time window. Requests count if they were due in it, and responses if they arrived in it. The
+    /// time outside of it is not measured, so it has the phase [`Phase::WarmUp`].
+    pub fn within(self, from_ns: Option<i64>, to_ns: Option<i64>) -> Self {
+        let cut = Window { from_ns: from_ns.unwrap_or(UNCUT.from_ns), to_ns: to_ns.unwrap_or(UNCUT.to_ns) };
+        Self { cut, ..self }
+    }
+
+    /// Whether the phases are [cut](Self::within).
+    #[inline]
+    pub fn is_cut(&self) -> bool {
+        self.cut != UNCUT
+    }
+
+    #[inline]
+    fn is_cut_off(&self, time_ns: i64) -> bool {
+        time_ns < self.cut.from_ns || time_ns >= self.cut.to_ns
+    }
+
+    /// Returns the nearest time within the [cut](Self::within).
+    #[inline]
+    pub fn clamp(&self, time_ns: i64) -> i64 {
+        time_ns.max(self.cut.from_ns).min(self.cut.to_ns)
     }
 
     /// Returns the phases of a run without a fault as if there had been one in its middle third, where sweeps place
@@ -181,6 +209,9 @@ impl Phases {
             .flatten()
             .collect(),
         };
+        if self.is_cut() {
+            return measured.into_iter().filter(|&phase| self.length_s(phase).is_some()).collect();
+        }
         warm_up.into_iter().chain(measured).collect()
     }
 
@@ -191,7 +222,7 @@ impl Phases {
 
     /// Whether the fault began or ended within the run, so that there are guard bands.
     pub fn has_edges(&self) -> bool {
-        self.fault.is_some_and(|fault| fault.began.length_ns() > 0 || fault.ended.length_ns() > 0)
+        self.length_s(Phase::Edge).is_some()
     }
 
     /// Returns the phase at a time; never [`Phase::All`] in a run with a fault. For operations see
@@ -199,7 +230,7 @@ impl Phases {
     #[inline]
     pub fn of(&self, time_ns: i64) -> Phase {
         match self.fault {
-            _ if time_ns < 0 => Phase::WarmUp,
+            _ if time_ns < 0 || self.is_cut_off(time_ns) => Phase::WarmUp,
             None => Phase::All,
             Some(fault) if time_ns < fault.began.from_ns => Phase::Before,
             Some(fault) if time_ns < fault.began.to_ns => Phase::Edge,
@@ -216,7 +247,7 @@ impl Phases {
         let Some(fault) = &self.fault else { return due_in };
         match due_in {
             Phase::During | Phase::After | Phase::All => due_in,
-            Phase::WarmUp if fault.is_hypothetical => due_in,
+            Phase::WarmUp if fault.is_hypothetical || self.is_cut_off(intended_ns) => due_in,
             Phase::WarmUp | Phase::Before if end_ns <= fault.began.from_ns => due_in,
             _ if !has_succeeded || fault.was_certainly_met(intended_ns, end_ns) => Phase::During,
             Phase::WarmUp => Phase::WarmUp,
@@ -259,31 +290,35 @@ impl Phases {
     /// intervals.
     #[inline]
     pub fn end_of(&self, phase: Phase) -> Option<i64> {
-        match (phase, self.fault) {
-            (Phase::WarmUp, _) => Some(0),
-            (Phase::Before, Some(fault)) => Some(fault.began.from_ns),
-            (Phase::During, Some(fault)) => Some(fault.ended.from_ns),
-            (Phase::Edge, _) => None,
-            _ => Some(self.end_ns),
-        }
+        let end_ns = match (phase, self.fault) {
+            (Phase::WarmUp, _) => return Some(0),
+            (Phase::Before, Some(fault)) => fault.began.from_ns,
+            (Phase::During, Some(fault)) => fault.ended.from_ns,
+            (Phase::Edge, _) => return None,
+            _ => self.end_ns,
+        };
+        Some(self.clamp(end_ns))
     }
 
     /// Returns the beginning of a phase, likewise.
     pub fn start_of(&self, phase: Phase) -> Option<i64> {
-        match (phase, self.fault) {
-            (Phase::WarmUp, _) => Some(-self.warm_up_ns),
-            (Phase::During, Some(fault)) => Some(fault.began.to_ns),
-            (Phase::After, Some(fault)) => Some(fault.ended.to_ns),
-            (Phase::Edge, _) => None,
-            _ => Some(0),
-        }
+        let start_ns = match (phase, self.fault) {
+            (Phase::WarmUp, _) => return Some(-self.warm_up_ns),
+            (Phase::During, Some(fault)) => fault.began.to_ns,
+            (Phase::After, Some(fault)) => fault.ended.to_ns,
+            (Phase::Edge, _) => return None,
+            _ => 0,
+        };
+        Some(self.clamp(start_ns))
     }
 
     /// Returns the length of a phase in seconds. Guard bands are counted for [`Phase::Edge`] and [`Phase::All`] only.
     /// `None` where the run has no such phase or its length is not known.
     pub fn length_s(&self, phase: Phase) -> Option<f64> {
         let length_ns = match (phase, self.fault) {
-            (Phase::Edge, fault) => fault?.began.length_ns() + fault?.ended.length_ns(),
+            (Phase::Edge, fault) => {
+                [fault?.began, fault?.ended].iter().map(|band| self.clamp(band.to_ns) - self.clamp(band.from_ns)).sum()
+            }
             (Phase::Before | Phase::During | Phase::After, None) => return None,
             (phase, _) => self.end_of(phase)? - self.start_of(phase)?,
         };

@@ -17,7 +17,9 @@ const OWN_FACTORS: [&str; 8] = ["run", "label", "experiment", "family", "sweep",
 
 /// Whether the table of whole runs is the table of this grouping.
 pub fn is_default(grouping: &Grouping) -> bool {
-    grouping.condition.is_none() && grouping.by.iter().all(|key| OWN_FACTORS.contains(&key.column()))
+    grouping.condition.is_none()
+        && !grouping.window.is_zoomed()
+        && grouping.by.iter().all(|key| OWN_FACTORS.contains(&key.column()))
 }
 
 /// Summarises each group of a run in which operations were due.
@@ -34,19 +36,21 @@ pub(crate) fn summarise(run: &PooledRun<'_>, grouping: &Grouping) -> Result<Vec<
     let has_total = kinds.str()?.iter().flatten().filter(|kind| is_of_mix(kind)).count() > 1;
 
     let pacing = run.run.listed.manifest.spec.workload.pacing;
-    let bootstrap = Bootstrap::new(run.info.phases, run.run.factors.fault.is_none(), pacing);
+    let info = &grouping.window.cut(&run.info);
+    let bootstrap = Bootstrap::new(info.phases, run.run.factors.fault.is_none(), pacing);
     let mut summaries = Vec::new();
     for operations in group_by::split(&operations, &keys)? {
         let is_in_mix: BooleanChunked =
             operations.column("kind")?.str()?.iter().map(|kind| kind.is_none_or(is_of_mix)).collect();
         let mix = operations.filter(&is_in_mix)?;
-        let mut summary = if mix.height() > 0 { Summary::new(&mix, &run.info)? } else { Summary::default() };
-        summary.add_intervals(&mix, &run.info, &bootstrap, KindDetail::Each)?;
+        let mut summary = if mix.height() > 0 { Summary::new(&mix, info)? } else { Summary::default() };
+        summary.add_intervals(&mix, info, &bootstrap, KindDetail::Each)?;
         // Plots draw only totals, so the only kind of a group is also its total.
         if has_total && !keys.contains(&"kind") && summary.main_kind() != ALL_KINDS {
             summary.rows.extend(as_total(&summary.rows));
         }
-        summary.add_others(&operations.filter(&!is_in_mix)?, &run.info)?;
+        summary.add_others(&operations.filter(&!is_in_mix)?, info)?;
+        summary.rows.iter_mut().for_each(|row| grouping.remove_diluted_rate(row));
         if keys.contains(&"kind") {
             summary.rows = as_total(&summary.rows);
         }

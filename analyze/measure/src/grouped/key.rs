@@ -11,17 +11,12 @@ use crate::table_row::{Documented, documented};
 pub const COLUMNS: &[Documented] = documented! {
     "member", "text", "name of the member that the request was sent to";
     "role", "text", "the member's role, such as slow follower or healthy leader";
-    "kind", "text", "kind of operation";
-    "phase", "text", "phase of the run, such as before, during or after the fault";
-    "outcome", "text", "ok, failed, unknown or unsent";
-    "error", "text", "why the operation was not acknowledged; null on success";
-    "worker", "number", "worker that sent the request";
     "runs", "count", "number of runs pooled; replaces the run and label columns when pooling by a setting";
 };
 
 /// A property of single operations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-#[allow(missing_docs, reason = "COLUMNS describes them")]
+#[allow(missing_docs, reason = "COLUMNS and the table of operations describe them")]
 pub enum OperationKey {
     Member,
     Role,

@@ -1,7 +1,7 @@
 //! The tables `summary`, `cdf`, `throughput` and `latency` of a pool of runs.
 
-use analyze_read::Result;
 use analyze_read::load::{Kinds, RunInfo};
+use analyze_read::{Error, OptionName, Result};
 use polars::prelude::*;
 
 use super::{Grouping, OperationKey, PooledRun};
@@ -9,10 +9,11 @@ use crate::per_run::bin_groups::BinGroups;
 use crate::per_run::cdf;
 use crate::per_run::groups::{GroupKey, KeyValue};
 use crate::per_run::latency::{self, LatencyRow, Onsets};
+use crate::per_run::percentiles::Percentiles;
 use crate::per_run::phase_groups::{PhaseGroup, PhaseGroups};
 use crate::per_run::summary::{self, SummaryRow};
 use crate::per_run::throughput::{self, ThroughputCounter, ThroughputRow};
-use crate::per_run::time_bins::{Bins, RunBins};
+use crate::per_run::time_bins::{Bins, RunBins, TimeRange};
 use crate::table_row::TableRow;
 
 /// The bins of each run of a pool.
@@ -22,7 +23,7 @@ type PoolBins<'a> = Vec<(&'a RunInfo, RunBins)>;
 #[derive(Debug, Clone, Copy)]
 #[allow(missing_docs, reason = "named after their tables")]
 pub enum TableKind {
-    Summary,
+    Summary(Percentiles),
     Cdf,
     Throughput(Bins),
     Latency(Bins),
@@ -35,10 +36,10 @@ pub enum TableKind {
 impl TableKind {
     pub(super) fn compute(self, runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
         match self {
-            Self::Summary => summary(runs, grouping),
+            Self::Summary(percentiles) => summary(runs, grouping, percentiles),
             Self::Cdf => cdf(runs, grouping),
-            Self::Throughput(bins) => throughput(runs, grouping, divide(runs, bins)),
-            Self::Latency(bins) => latency(runs, grouping, divide(runs, bins)),
+            Self::Throughput(bins) => throughput(runs, grouping, divide(runs, bins, grouping.window)),
+            Self::Latency(bins) => latency(runs, grouping, divide(runs, bins, grouping.window)),
             Self::ThroughputLine(bins) => throughput(runs, grouping, cut_at_faults(runs, bins)),
             Self::LatencyLine(bins) => latency(runs, grouping, cut_at_faults(runs, bins)),
         }
@@ -46,23 +47,25 @@ impl TableKind {
 }
 
 /// Returns a row for each group, kind and phase. Rows without operations are left out, except for whole runs and members.
-fn summary(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+fn summary(runs: &[PooledRun<'_>], grouping: &Grouping, percentiles: Percentiles) -> Result<DataFrame> {
     let grouping = &grouping.without(&[OperationKey::Kind, OperationKey::Phase]);
     let keeps_empty = grouping.condition.is_none() && matches!(grouping.key_columns()[..], [] | ["member"]);
     let groups = group_by_phase(runs, grouping, Kinds::All)?;
     let deadline_ms = runs.iter().map(|run| run.info.deadline_ms).fold(f64::INFINITY, f64::min);
-    let mut keys = Vec::new();
+    let mut shown = Vec::new();
     let mut rows = Vec::new();
     for group in &groups {
-        let row = SummaryRow::new(group, &runs[0].info, deadline_ms);
+        let mut row = SummaryRow::new(group, &runs[0].info, deadline_ms);
+        grouping.remove_diluted_rate(&mut row);
         // With a condition, as on the phase, responses in another phase would make a row that was not asked for.
         let has_responses = grouping.condition.is_none() && row.ops_per_s > Some(0.0);
         if keeps_empty || row.count > 0 || row.in_flight > Some(0) || has_responses {
-            keys.push(&group.key);
+            shown.push(group);
             rows.push(row);
         }
     }
-    with_keys(grouping, &keys, &SummaryRow::frame(&rows)?)
+    let keys: Vec<_> = shown.iter().map(|group| &group.key).collect();
+    with_keys(grouping, &keys, &percentiles.add_to(SummaryRow::frame(&rows)?, &shown, deadline_ms)?)
 }
 
 /// Returns a row for each group, kind, phase, and fraction that the number of operations supports.
@@ -75,6 +78,11 @@ fn cdf(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
 
 /// Returns a row for each bin and group. In a pool of several runs, rates are means over the runs.
 fn throughput(runs: &[PooledRun<'_>], grouping: &Grouping, bins: PoolBins<'_>) -> Result<DataFrame> {
+    if grouping.has_time_condition() {
+        let problem =
+            OptionName::Where + " has a condition on time, which would make throughput look lower than it was";
+        return Err(Error::usage(problem + "\nhint: use " + OptionName::From + " and " + OptionName::To));
+    }
     let grouping = &grouping.without(&[OperationKey::Phase]);
     let mut counter = ThroughputCounter::new(&grouping.key_columns(), bins);
     for (index, run) in runs.iter().enumerate() {
@@ -107,15 +115,16 @@ fn latency(runs: &[PooledRun<'_>], grouping: &Grouping, bins: PoolBins<'_>) -> R
 }
 
 fn group_by_phase(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) -> Result<Vec<PhaseGroup>> {
-    let mut groups = PhaseGroups::new(&grouping.key_columns(), runs.iter().map(|run| &run.info), true);
-    for run in runs {
-        grouping.read(run, kinds, &summary::COLUMNS_NEEDED, |part| groups.add(&part, &run.info.phases))?;
+    let cut: Vec<RunInfo> = runs.iter().map(|run| grouping.window.cut(&run.info)).collect();
+    let mut groups = PhaseGroups::new(&grouping.key_columns(), &cut, true);
+    for (run, info) in runs.iter().zip(&cut) {
+        grouping.read(run, kinds, &summary::COLUMNS_NEEDED, |part| groups.add(&part, &info.phases))?;
     }
     Ok(groups.finish()?)
 }
 
-fn divide<'a>(runs: &'a [PooledRun<'_>], bins: Bins) -> PoolBins<'a> {
-    runs.iter().map(|run| (&run.info, bins.divide(&run.info))).collect()
+fn divide<'a>(runs: &'a [PooledRun<'_>], bins: Bins, window: TimeRange) -> PoolBins<'a> {
+    runs.iter().map(|run| (&run.info, bins.divide(&run.info).within(window))).collect()
 }
 
 fn cut_at_faults<'a>(runs: &'a [PooledRun<'_>], bins: Bins) -> PoolBins<'a> {

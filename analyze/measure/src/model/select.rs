@@ -101,7 +101,7 @@ pub(super) fn map_readable<R: Sync, T: Send>(
     for result in load::each(runs, work) {
         match result {
             Ok(value) => done.push(value),
-            Err(error @ (Error::Interrupted | Error::Sql(_))) => return Err(error),
+            Err(error @ (Error::Interrupted | Error::Sql(_) | Error::Usage(_))) => return Err(error),
             Err(error) => messages.add(error),
         }
     }

@@ -98,7 +98,7 @@ impl KeyValue {
 
 /// The times of every row of a frame.
 struct Times {
-    response_ns: Int64Chunked,
+    pub(super) response_ns: Int64Chunked,
     service_ns: Int64Chunked,
 }
 
@@ -116,7 +116,7 @@ impl Times {
 #[derive(Clone, Default)]
 pub(super) struct Requests {
     pub(super) counts: Counts,
-    response_ns: Int64Chunked,
+    pub(super) response_ns: Int64Chunked,
     service_ns: Int64Chunked,
     /// How long those waited that were not acknowledged. The other times are of the acknowledged ones.
     pub(super) failed_ns: Int64Chunked,

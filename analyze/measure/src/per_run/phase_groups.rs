@@ -47,8 +47,13 @@ impl PhaseSlot {
             phase: phases.operation_phase(due_ns, end_ns, outcome == Outcome::Ok),
             arrived_in: phases.response_phase(end_ns),
             outlasted: phases.is_outlasted(due_ns, end_ns).then(|| phases.of(due_ns)),
-            has_outlasted_run: due_ns >= 0 && end_ns > phases.end_ns(),
+            has_outlasted_run: end_ns > phases.clamp(phases.end_ns()) && phases.of(due_ns) != Phase::WarmUp,
         }
+    }
+
+    /// Whether the operation was due in the measured time, or ended in it.
+    fn is_measured(self) -> bool {
+        self.phase != Phase::WarmUp || self.arrived_in.is_some_and(|phase| phase != Phase::WarmUp)
     }
 
     fn is_in_flight_after(self, phase: Phase) -> bool {
@@ -106,20 +111,24 @@ pub(crate) struct PhaseGroups {
     key_count: usize,
     /// The phases that the runs have.
     lengths_s: BTreeMap<Phase, Option<f64>>,
+    /// In a time window, the warm-up stands for everything outside of it, and gets no group.
+    is_cut: bool,
 }
 
 impl PhaseGroups {
     /// Groups by `keys`, and then by kind.
     pub(crate) fn new<'a>(keys: &[&'static str], runs: impl IntoIterator<Item = &'a RunInfo>, has_times: bool) -> Self {
         let mut lengths_s: BTreeMap<Phase, Option<f64>> = BTreeMap::new();
+        let mut is_cut = false;
         for RunInfo { phases, .. } in runs {
+            is_cut |= phases.is_cut();
             let parts = phases.parts().into_iter().chain(phases.has_edges().then_some(Phase::Edge));
             for phase in parts.chain([Phase::All]).collect::<BTreeSet<_>>() {
                 let total_s = lengths_s.entry(phase).or_default();
                 *total_s = total_s.iter().copied().chain(phases.length_s(phase)).reduce(|a, b| a + b);
             }
         }
-        Self { groups: Groups::new(&[keys, &["kind"]].concat(), has_times), key_count: keys.len(), lengths_s }
+        Self { groups: Groups::new(&[keys, &["kind"]].concat(), has_times), key_count: keys.len(), lengths_s, is_cut }
     }
 
     /// Groups the operations of one run.
@@ -134,7 +143,10 @@ impl PhaseGroups {
         for chunk in operations.clone().split_chunks() {
             let due_ns = integers(&chunk, "intended_ns")?.cont_slice()?;
             let ends_ns = integers(&chunk, "end_ns")?.cont_slice()?;
-            self.groups.add(&chunk, |row, outcome| Some(PhaseSlot::new(phases, due_ns[row], ends_ns[row], outcome)))?;
+            self.groups.add(&chunk, |row, outcome| {
+                let slot = PhaseSlot::new(phases, due_ns[row], ends_ns[row], outcome);
+                (!phases.is_cut() || slot.is_measured()).then_some(slot)
+            })?;
         }
         Ok(())
     }
@@ -160,7 +172,7 @@ impl PhaseGroups {
 
         let mut groups = Vec::new();
         for ((kind, key), parts) in by_kind {
-            for phase in Phase::ALL {
+            for phase in Phase::ALL.into_iter().filter(|&phase| !self.is_cut || phase != Phase::WarmUp) {
                 let mut group = PhaseGroup {
                     key: key.clone(),
                     kind: kind.clone(),

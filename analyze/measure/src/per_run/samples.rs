@@ -6,6 +6,8 @@
 
 mod metrics;
 
+use std::ops::Range;
+
 use analyze_read::load::RunInfo;
 use findings::cluster::leader_periods::Leadership;
 use findings::cluster::replication;
@@ -38,10 +40,19 @@ pub struct MemberSecond {
     pub phase: Phase,
     /// The member.
     pub member: String,
+    /// What it reported in the middle of that second; `None` if it was not asked then.
+    pub role: Option<&'static str>,
     /// The values in the order of [`METRICS`]; `None` where nothing was sampled.
     pub values: Vec<Option<f64>>,
     /// The other end of each value that is measured between members.
     pub seen_from: Vec<Option<String>>,
+}
+
+impl MemberSecond {
+    /// Returns the time that it covers.
+    pub fn span_ns(&self) -> Range<i64> {
+        self.second * NS_PER_S..(self.second + 1) * NS_PER_S
+    }
 }
 
 /// Returns the values of a run, second by second and member by member. `samples` has the columns [`COLUMNS_NEEDED`].
@@ -67,12 +78,25 @@ pub fn rows(
                 second,
                 phase: bin_phase(&facts.phases, &(part.from_ns..part.to_ns.min(end_ns))),
                 member: member.clone(),
+                role: find_role(leadership, index, part.from_ns.midpoint(part.to_ns.min(end_ns))),
                 values: METRICS.iter().map(value).collect(),
                 seen_from: other_ends.map(|names| join_names(&names)).collect(),
             });
         }
     }
     Ok(rows)
+}
+
+fn find_role(leadership: &Leadership, member: usize, time_ns: i64) -> Option<&'static str> {
+    let periods = leadership.role_periods.get(member)?;
+    let period = periods.get(periods.partition_point(|period| period.to_ns < time_ns))?;
+    let role = match period.standing {
+        ReportedLeader::Leads => "leader",
+        ReportedLeader::Follows(_) => "follower",
+        ReportedLeader::Leaderless => "no leader",
+        ReportedLeader::Silent => "no response",
+    };
+    (period.from_ns <= time_ns && !leadership.unsampled.overlaps(time_ns, time_ns + 1)).then_some(role)
 }
 
 /// Returns the cell of the column `seen_from`.
@@ -108,6 +132,8 @@ pub const COLUMNS: &[Documented] = documented! {
     "unit", "text", "the metric's unit";
     "value", "number", "the metric's value; null if not sampled";
     "seen_from", "text", "the other end of a connect time or a round trip; either end may be the slow one";
+    "role", "text",
+        "what the member reported in the middle of the second: leader, follower, no leader or no response; null if not sampled";
 };
 
 /// Returns the positions of metrics in [`METRICS`]; of all for an empty list.
@@ -135,6 +161,7 @@ pub fn frame(rows: &[MemberSecond], metrics: &[String]) -> PolarsResult<DataFram
             text("unit", |_, at| METRICS[at].unit),
             Column::new("value".into(), cells().map(|(row, at)| row.values[at]).collect::<Vec<_>>()),
             Column::new("seen_from".into(), cells().map(|(row, at)| row.seen_from[at].as_deref()).collect::<Vec<_>>()),
+            Column::new("role".into(), cells().map(|(row, _)| row.role).collect::<Vec<_>>()),
         ],
     )
 }

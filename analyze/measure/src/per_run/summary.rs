@@ -42,7 +42,8 @@ table_row! {
         #[wide] in_flight: Option<u64>, "count",
             "operations that were due in the time of the phase and still in flight at its end; null in phase 'edge'";
         ops_per_s: Option<f64>, "ops/s",
-            "acknowledgements that arrived in the phase, per second; null in phase 'edge'";
+            "acknowledgements that arrived in the phase, per second; null in phase 'edge', and if --where may drop \
+             some of the phase's time";
         times: TimeColumns;
     }
     unprinted {
@@ -92,7 +93,7 @@ table_row! {
         response_due_p90_ms: Option<f64>, "ms", "p90 response time";
         response_due_p95_ms: Option<f64>, "ms", "p95 response time";
         response_due_p99_ms: Option<f64>, "ms", "p99 response time";
-        response_due_p99_9_ms: Option<f64>, "ms", "p99.9 response time";
+        response_due_p99_9_ms: Option<f64>, "ms", "p99.9 response time; --percentiles adds others, named likewise";
         response_due_max_ms: Option<f64>, "ms", "longest response time";
         response_due_mean_ms: Option<f64>, "ms", "mean response time; a lower bound if any operation failed";
         response_due_bound_from: Option<&'static str>, "text",
@@ -161,7 +162,7 @@ impl Summary {
         Ok(Self::from_groups(&groups.finish()?, info))
     }
 
-    fn from_groups(groups: &[PhaseGroup], info: &RunInfo) -> Self {
+    pub(super) fn from_groups(groups: &[PhaseGroup], info: &RunInfo) -> Self {
         let rows = groups.iter().map(|group| SummaryRow::new(group, info, info.deadline_ms));
         Self { group: Group::default(), rows: rows.collect() }
     }
@@ -259,6 +260,14 @@ impl SummaryRow {
             backlog: None,
             rate: None,
         }
+    }
+
+    /// Removes what is divided by the length of the phase.
+    pub(crate) fn remove_rate(&mut self) {
+        self.ops_per_s = None;
+        self.intervals.ops_per_s = None;
+        self.backlog = None;
+        self.rate = None;
     }
 
     /// Whether the row is about requests of the mix, not leases, locks, watches or attempts.

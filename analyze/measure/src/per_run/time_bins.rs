@@ -1,4 +1,4 @@
-//! The part of a run that a plot shows, and its division into bins of time.
+//! The part of a run that a plot or a table shows, and its division into bins of time.
 
 mod run_bins;
 
@@ -38,6 +38,11 @@ impl TimeRange {
     /// Returns the part of the range that lies before `end_ns`.
     pub fn until(self, end_ns: i64) -> Range<i64> {
         self.from_ns.unwrap_or(0)..self.to_ns.unwrap_or(end_ns).min(end_ns)
+    }
+
+    /// Returns a run with its phases cut to this range.
+    pub fn cut(self, run: &RunInfo) -> RunInfo {
+        RunInfo { phases: run.phases.within(self.from_ns, self.to_ns), ..run.clone() }
     }
 
     /// Returns the bins of latency, whose length for whole runs is `whole_ns`.

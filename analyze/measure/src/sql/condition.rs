@@ -60,6 +60,13 @@ impl Condition {
         Some(Self { sql: self.sql.clone(), predicate: without_factors(&self.predicate)? })
     }
 
+    /// Whether it uses a column that grows with the time of an operation.
+    pub(crate) fn is_about_time(&self) -> bool {
+        const TIMES: [&str; 7] =
+            ["intended_ns", "start_ns", "end_ns", "second", "since_fault_s", "intended_time", "op_id"];
+        self.columns().iter().any(|name| TIMES.contains(&name.as_str()))
+    }
+
     /// Whether it uses a factor.
     pub fn has_factors(&self) -> bool {
         self.columns().iter().any(|name| Recorded::Operations.factor(name).is_some())

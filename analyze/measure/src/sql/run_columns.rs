@@ -14,9 +14,6 @@ use crate::table_row::{Documented, documented};
 
 /// The appended columns.
 pub const COLUMNS: &[Documented] = documented! {
-    "fault_kind", "text", "type of the first fault, such as delay or pause";
-    "fault_value", "number", "strength of the first fault: ms for delay and fsync, Mbit/s for rate, otherwise percent";
-    "repeat", "number", "repeat number, starting at 1; only in tables with a row for each run";
     "disturbed", "yes/no",
         "whether other programs loaded the machine during any run of the row; null if that was not measured";
     "source", "text", "the folder or bundle as it was given; only if several were";
@@ -114,7 +111,8 @@ impl RunColumns {
         }
         // There, `from_s` is the start of the fault itself.
         let is_list_of_runs = frame.column("confirmed").is_ok();
-        if !is_list_of_runs && let Ok(times_s) = frame.column("from_s").or_else(|_| frame.column("second")) {
+        let times_s = ["from_s", "second", "time_s"].into_iter().find_map(|name| frame.column(name).ok());
+        if !is_list_of_runs && let Some(times_s) = times_s {
             let starts_s: Float64Chunked = sets.iter().map(|runs| self.fault_start_s(runs)).collect();
             let since_s = (times_s.cast(&DataType::Float64)? - starts_s.into_column().take(&rows)?)?;
             let rounded_s = since_s.f64()?.apply_values(|since_s| (since_s * 1e6).round() / 1e6);

@@ -9,10 +9,13 @@ use run_folder::{DEFAULT_RESULTS_DIR, RunFolder};
 use serde::{Deserialize, Serialize};
 
 use super::{BUNDLE_JSON, SHA256SUMS, TOP, sha256};
+use crate::load::STUDY_FILE;
 use crate::{Error, Result};
 
 /// Version of the bundle format. It is raised when a reader of the older version would misread the newer one.
-pub(crate) const BUNDLE_VERSION: u32 = 1;
+pub(crate) const BUNDLE_VERSION: u32 = 2;
+/// The version of a bundle without `study.toml`, which older programs can read too.
+pub(super) const VERSION_WITHOUT_STUDY: u32 = 1;
 
 /// The content of `bundle.json`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +70,7 @@ pub struct BundledFile {
 pub(super) enum Place {
     /// A text for people, which is never unpacked.
     Text,
-    /// A file of a run, or a sweep's manifest.
+    /// A file of a run, a sweep's manifest, or `study.toml`.
     Recorded,
 }
 
@@ -137,6 +140,7 @@ pub(super) fn place(path: &str) -> Result<Place, &'static str> {
         [name] if name == BUNDLE_JSON || name == SHA256SUMS => Err("appears twice"),
         // Later versions may add texts.
         [name] if is_plain(name) => Ok(Place::Text),
+        [DEFAULT_RESULTS_DIR, STUDY_FILE] => Ok(Place::Recorded),
         [DEFAULT_RESULTS_DIR, "sweeps", name] if name.strip_suffix(".json").is_some_and(is_run_name) => {
             Ok(Place::Recorded)
         }

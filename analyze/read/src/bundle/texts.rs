@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, SecondsFormat};
-use run_folder::{Manifest, RunFolder, Status};
+use run_folder::{Manifest, Status};
 use serde_json::{Value, json};
 
-use super::Reason;
+use super::{Parts, Reason};
 
 /// Returns `README.txt`, for readers who do not know Laggard.
-pub(super) fn readme(runs: &[(RunFolder, Reason)], manifests: &[Manifest]) -> Vec<u8> {
-    let mut text = String::from(
+pub(super) fn readme(parts: &Parts, manifests: &[Manifest]) -> Vec<u8> {
+    let Parts { runs, decisions, .. } = parts;
+    let mut text: String = decisions.title.iter().chain(&decisions.note).map(|line| format!("{line}\n\n")).collect();
+    text.push_str(
         "This is a Laggard bundle: recordings of experiments with slow etcd members.
 
 It is a tar archive compressed with zstd. To open it without Laggard:
@@ -39,6 +41,7 @@ Or unpack it and run analyze in laggard-bundle/, without --dir.
     final_state.parquet  the state of the keys at the end of the run, if known
     latency.log, summary.txt, metadata.txt, throughput.csv, anomaly.log   derived, for the older scripts
     sweeps/*.json        the planned runs of each sweep
+    study.toml           the author's notes, and what was excluded or not chosen, if anything
 
 Any program that supports Apache Parquet can read the tables.
 
@@ -56,6 +59,12 @@ Runs:
             Reason::Compared => "  (included for comparison)",
         };
         text += &format!("  {}{status}{reason}\n", run.name());
+    }
+    for (heading, texts) in [("Excluded", &decisions.exclude), ("Notes", &decisions.notes)] {
+        if !texts.is_empty() {
+            text += &format!("\n{heading}:\n");
+            text.extend(texts.iter().map(|(key, remark)| format!("  {key}: {remark}\n")));
+        }
     }
     text.into_bytes()
 }

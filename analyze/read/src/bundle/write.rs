@@ -11,8 +11,9 @@ use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, Status, SweepManifest
 use sha2::{Digest, Sha256};
 use tar::{Builder, EntryType, Header};
 
-use super::contents::{BUNDLE_VERSION, BundledFile, BundledRun, Contents, Reason, in_archive};
+use super::contents::{BUNDLE_VERSION, BundledFile, BundledRun, Contents, Reason, VERSION_WITHOUT_STUDY, in_archive};
 use super::{BUFFER_BYTES, BUNDLE_JSON, ENVIRONMENT, README, REPORT, SHA256SUMS, checksum, hex, sha256, texts};
+use crate::load::{Decisions, STUDY_FILE};
 use crate::{Error, Result};
 
 /// Higher levels take longer and gain nothing, since tables are compressed already.
@@ -26,8 +27,10 @@ pub struct Parts {
     pub results: PathBuf,
     /// The runs, in any state.
     pub runs: Vec<(RunFolder, Reason)>,
-    /// Sweeps whose plans are needed even if none of their runs is there.
+    /// The sweeps of these runs, and those whose plans are needed although none of their runs is there.
     pub sweeps: BTreeSet<String>,
+    /// What the author decided about these runs and sweeps.
+    pub decisions: Decisions,
     /// Files and runs that are left out, each with the reason; must not contain paths of this machine.
     pub left_out: Vec<String>,
     /// The report, as HTML.
@@ -136,12 +139,15 @@ fn plan(mut parts: Parts) -> Result<(Contents, Vec<Entry>)> {
     parts.runs.dedup_by_key(|(folder, _)| folder.name());
     let manifests = parts.runs.iter().map(|(run, _)| run.manifest()).collect::<run_folder::Result<Vec<_>>>()?;
     let mut listed =
-        vec![text(README, texts::readme(&parts.runs, &manifests)), text(ENVIRONMENT, texts::environment(&manifests))];
+        vec![text(README, texts::readme(&parts, &manifests)), text(ENVIRONMENT, texts::environment(&manifests))];
     listed.extend(parts.report.map(|report| text(REPORT, report)));
     for ((folder, _), manifest) in parts.runs.iter().zip(&manifests) {
         files_of(folder, manifest, &mut listed, &mut parts.left_out)?;
     }
-    parts.sweeps.extend(manifests.iter().filter_map(|run| Some(run.sweep.as_ref()?.sweep.clone())));
+    let has_study = parts.decisions != Decisions::default();
+    if has_study {
+        listed.push(text(&format!("{DEFAULT_RESULTS_DIR}/{STUDY_FILE}"), parts.decisions.to_toml().into_bytes()));
+    }
     let planned = SweepManifest::ids(&parts.results)?;
     for id in &parts.sweeps {
         // The runs are complete without the sweep's manifest, since each contains its own definition.
@@ -161,7 +167,7 @@ fn plan(mut parts: Parts) -> Result<(Contents, Vec<Entry>)> {
     let runs = parts.runs.iter().map(|(folder, reason)| BundledRun { run: folder.name(), reason: *reason }).collect();
     let (files, entries): (Vec<_>, Vec<_>) = listed.into_iter().unzip();
     let contents = Contents {
-        bundle_version: BUNDLE_VERSION,
+        bundle_version: if has_study { BUNDLE_VERSION } else { VERSION_WITHOUT_STUDY },
         tool_version: run_folder::version::NUMBER.to_owned(),
         tool_commit: run_folder::version::commit(),
         runs,

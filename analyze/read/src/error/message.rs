@@ -21,6 +21,7 @@ pub enum OptionName {
     Margin,
     Metric,
     Pattern,
+    Percentiles,
     Rename,
     Rule,
     Scale,
@@ -56,6 +57,7 @@ impl fmt::Display for OptionName {
             Self::Margin => "--margin",
             Self::Metric => "--metric",
             Self::Pattern => "--pattern",
+            Self::Percentiles => "--percentiles",
             Self::Rename => "--rename",
             Self::Rule => "--rule",
             Self::Scale => "--scale",
@@ -101,6 +103,8 @@ pub enum Topic {
     Baselines,
     /// Runs that have no place in the result, and whose absence does not change it.
     Skipped,
+    /// A note on what the author decided. It stands in the result, as warnings do.
+    Decision,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -123,6 +127,11 @@ impl Message {
     /// Creates a warning with the topic [`Topic::Skipped`].
     pub fn skipped(text: impl Into<Self>) -> Self {
         Self { topic: Topic::Skipped, ..text.into() }
+    }
+
+    /// Creates a note with the topic [`Topic::Decision`].
+    pub(crate) fn decision(text: String) -> Self {
+        Self { topic: Topic::Decision, ..text.into() }
     }
 
     /// Returns the text, with options named by `name`.

@@ -9,9 +9,10 @@ use findings::design::Factors;
 use run_folder::folder::{MANIFEST, subfolders};
 use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, Status, SweepManifest};
 
+use super::study_file::{Decisions, RunKeys, StudyFile};
 use super::{each, parent_dir, parts};
-use crate::Result;
 use crate::import::Source;
+use crate::{Error, Result};
 
 /// The subfolder for runs that the user does not want in any result.
 pub const EXCLUDED: &str = "excluded";
@@ -29,6 +30,8 @@ pub struct Catalog {
     pub skipped: Vec<SkippedFolder>,
     /// Whether it lists only one run, which the user named.
     pub is_single_run: bool,
+    /// One for each results folder.
+    studies: Vec<StudyFile>,
 }
 
 /// A run in any state.
@@ -57,8 +60,8 @@ pub struct SkippedFolder {
 pub(super) enum SkipReason {
     /// It has the same recording as the run with this name.
     CopyOf(String),
-    /// It is in the subfolder [`EXCLUDED`].
-    Excluded,
+    /// The author excluded it for this reason, in `study.toml` or by moving it to the subfolder [`EXCLUDED`].
+    Excluded(String),
     /// It is in another subfolder, which may be an archive.
     InSubfolder,
     /// A different recording has the same time and label.
@@ -66,6 +69,20 @@ pub(super) enum SkipReason {
     /// It has the files of the older scripts, which were not imported into this results folder.
     NotImported(PathBuf),
     NoManifest,
+}
+
+impl SkippedFolder {
+    /// Identifies its run. A folder that tells nothing about that is known by its own name.
+    pub(super) fn keys(&self) -> RunKeys {
+        self.entry.as_ref().map(Entry::keys).unwrap_or_else(|| {
+            let name = self.dir.file_name().unwrap_or_default().to_string_lossy().replace(char::is_control, "?");
+            RunKeys { run: Some(name.clone()), label: name, sweep: None, number: None }
+        })
+    }
+
+    pub(super) fn is_excluded(&self) -> bool {
+        matches!(self.reason, SkipReason::Excluded(_))
+    }
 }
 
 impl Entry {
@@ -100,8 +117,19 @@ impl Entry {
         self.manifest.as_deref().map(|manifest| Factors::new(manifest, &[]))
     }
 
-    pub(super) fn sweep(&self) -> Option<&str> {
+    /// Returns the id of its sweep.
+    pub fn sweep(&self) -> Option<&str> {
         Some(&self.manifest.as_ref()?.sweep.as_ref()?.sweep)
+    }
+
+    pub(super) fn keys(&self) -> RunKeys {
+        let place = self.manifest.as_ref().and_then(|manifest| manifest.sweep.as_ref());
+        RunKeys {
+            run: Some(self.folder.name()),
+            label: self.label().to_owned(),
+            sweep: place.map(|place| place.sweep.clone()),
+            number: place.map(|place| place.number),
+        }
     }
 
     pub(super) fn is_renamed(&self) -> bool {
@@ -127,13 +155,19 @@ impl Entry {
 }
 
 impl Catalog {
+    /// Stands for a results folder that does not exist.
+    pub fn empty(dir: &Path) -> Self {
+        Self { dir: dir.to_owned(), ..Self::default() }
+    }
+
     /// Lists a results folder, or the single run that `dir` is.
     pub fn read(dir: &Path) -> Result<Self> {
         if is_run_folder(dir) {
             let run = RunFolder::open(dir)?;
             let entries = Vec::from_iter(Entry::read(run.dir()));
             let dir = run.dir().parent().unwrap_or(dir).to_owned();
-            return Ok(Self { dir, entries, is_single_run: true, ..Self::default() });
+            let studies = vec![StudyFile::read(&dir)?];
+            return Ok(Self { dir, entries, is_single_run: true, studies, ..Self::default() });
         }
         Self::read_all(&[dir.to_owned()])
     }
@@ -145,7 +179,80 @@ impl Catalog {
         candidates.sort_unstable();
         candidates.dedup();
         let candidates = each(&candidates, |path| Ok((path.clone(), Entry::read(path))));
-        Ok(Self::from_candidates(dirs, candidates.into_iter().collect::<Result<_>>()?))
+        let mut catalog = Self::from_candidates(dirs, candidates.into_iter().collect::<Result<_>>()?);
+        catalog.studies = dirs.iter().map(|dir| StudyFile::read(dir)).collect::<Result<_>>()?;
+        catalog.check_studies()?;
+        catalog.apply_exclusions();
+        parts::mark_superseded(&mut catalog.entries);
+        Ok(catalog)
+    }
+
+    fn check_studies(&self) -> Result<()> {
+        if !self.studies.iter().any(StudyFile::has_keys) {
+            return Ok(());
+        }
+        let mut runs = self.list_keys();
+        // An unreadable plan is reported where runs are counted.
+        let plans = self.plans()?.into_iter().filter_map(|(id, dir)| SweepManifest::read(dir, &id).ok());
+        for plan in plans {
+            runs.extend(RunKeys::list_labels(&plan).into_iter().chain(RunKeys::list_attempts(&plan)));
+        }
+        self.studies.iter().try_for_each(|study| study.check_keys(&runs))
+    }
+
+    /// Skips the runs that the file of their results folder excludes.
+    fn apply_exclusions(&mut self) {
+        for StudyFile { dir, decisions, .. } in &self.studies {
+            let is_excluded = |entry: &mut Entry| {
+                entry.folder.dir().parent() == Some(dir) && decisions.find_exclusion(&entry.keys()).is_some()
+            };
+            self.skipped.extend(self.entries.extract_if(.., is_excluded).map(|entry| SkippedFolder {
+                dir: entry.folder.dir().to_owned(),
+                entry: Some(entry),
+                reason: SkipReason::Excluded(String::new()),
+            }));
+            for folder in self.skipped.iter_mut().filter(|folder| folder.dir.starts_with(dir)) {
+                if let Some(reason) = decisions.find_exclusion(&folder.keys()) {
+                    folder.reason = SkipReason::Excluded(reason.to_owned());
+                }
+            }
+        }
+    }
+
+    /// Returns the decisions about each results folder.
+    pub(super) fn decisions(&self) -> impl Iterator<Item = &Decisions> {
+        self.studies.iter().map(|study| &study.decisions)
+    }
+
+    /// Identifies every run that has a folder, or that a bundle was made without.
+    pub(super) fn list_keys(&self) -> Vec<RunKeys> {
+        let folders = self.entries.iter().map(Entry::keys).chain(self.skipped.iter().map(SkippedFolder::keys));
+        folders.chain(self.list_omitted()).collect()
+    }
+
+    pub(super) fn list_omitted(&self) -> impl Iterator<Item = RunKeys> {
+        self.decisions().flat_map(|decisions| decisions.omitted.clone())
+    }
+
+    pub(super) fn list_excluded(&self) -> impl Iterator<Item = RunKeys> {
+        self.skipped.iter().filter(|folder| folder.is_excluded()).map(SkippedFolder::keys)
+    }
+
+    /// Returns the error for selecting a name, label or sweep whose runs are excluded.
+    pub fn refuse_excluded(&self, key: &str) -> Option<Error> {
+        let by_folder = self.skipped.iter().find_map(|folder| match &folder.reason {
+            SkipReason::Excluded(reason) if folder.keys().has_key(key) => Some(reason),
+            _ => None,
+        });
+        let reason = by_folder.or(self.decisions().find_map(|decisions| decisions.exclude.get(key)))?;
+        Some(Error::nothing(format!(
+            "{key} is excluded: {reason}\nhint: to look at an excluded run, pass the path of its folder"
+        )))
+    }
+
+    /// Forgets the folders that are not read, unless the author excluded them.
+    pub fn forget_skipped(&mut self) {
+        self.skipped.retain(SkippedFolder::is_excluded);
     }
 
     fn find_candidates(dir: &Path) -> Result<Vec<PathBuf>> {
@@ -189,7 +296,9 @@ impl Catalog {
             let reason = match (&entry, original) {
                 _ if is_from_scripts => SkipReason::NotImported(dirs[0].clone()),
                 (_, Some(original)) => SkipReason::CopyOf(original.folder.name()),
-                _ if is_nested(&path, dirs) && parent_dir(&path).ends_with(EXCLUDED) => SkipReason::Excluded,
+                _ if is_nested(&path, dirs) && parent_dir(&path).ends_with(EXCLUDED) => {
+                    SkipReason::Excluded(format!("in the subfolder {EXCLUDED}/"))
+                }
                 _ if is_nested(&path, dirs) => SkipReason::InSubfolder,
                 (None, _) => SkipReason::NoManifest,
                 (Some(entry), _) if by_name.contains_key(&entry.folder.name()) => SkipReason::NameTaken,
@@ -201,9 +310,8 @@ impl Catalog {
             };
             skipped.push(SkippedFolder { dir: path, entry, reason });
         }
-        let mut entries = Vec::from_iter(by_name.into_values());
-        parts::mark_superseded(&mut entries);
-        Self { dir: dirs[0].clone(), other_dirs: dirs[1..].to_vec(), entries, skipped, is_single_run: false }
+        let entries = by_name.into_values().collect();
+        Self { dir: dirs[0].clone(), other_dirs: dirs[1..].to_vec(), entries, skipped, ..Self::default() }
     }
 
     /// Returns the id of each sweep that has a plan, with the first results folder that has it.

@@ -180,19 +180,10 @@ impl Matches {
         })
     }
 
-    /// Names the excluded runs of the selected sweeps, whatever their labels, because they may have been references.
-    pub fn describe_excluded(&self) -> Option<String> {
-        let excluded = self.catalog.skipped.iter().filter(|folder| {
-            folder.reason == SkipReason::Excluded && folder.entry.as_ref().is_none_or(|entry| self.is_in_sweep(entry))
-        });
-        let names: Vec<String> = excluded.map(|folder| folder_name(&folder.dir)).collect();
-        (!names.is_empty()).then(|| format!("{}: in the subfolder {EXCLUDED}/", names.join(", ")))
-    }
-
-    /// Names the folders that are not read, and those that are read under another name.
+    /// Names the folders that are not read, those that are read under another name, and the author's decisions.
     pub fn report_folders(&self, messages: &mut Messages) {
-        messages.warn_all(describe_skipped(self.skipped().filter(|folder| folder.reason != SkipReason::Excluded)));
-        messages.note_all(self.describe_excluded().map(|runs| format!("left out {runs}")));
+        messages.warn_all(describe_skipped(self.skipped().filter(|folder| !folder.is_excluded())));
+        self.report_decisions(messages);
         for pattern in &self.widened {
             let labels: BTreeSet<_> =
                 self.entries.iter().map(Entry::label).filter(|label| pattern.matches(label)).collect();
@@ -243,8 +234,7 @@ impl Matches {
 
 /// Returns one warning, with the next step, for the folders that share a reason and a parent.
 pub(super) fn describe_skipped<'a>(folders: impl IntoIterator<Item = &'a SkippedFolder>) -> Vec<Message> {
-    let groups =
-        group(folders, |a, b| discriminant(&a.reason) == discriminant(&b.reason) && a.dir.parent() == b.dir.parent());
+    let groups = group(folders, |a, b| has_same_reason(a, b) && a.dir.parent() == b.dir.parent());
     let warnings = groups.into_iter().map(|folders| {
         let parent = quoted(&folders[0].dir.parent().unwrap_or(Path::new(".")).to_string_lossy());
         let reason = match &folders[0].reason {
@@ -252,7 +242,7 @@ pub(super) fn describe_skipped<'a>(folders: impl IntoIterator<Item = &'a Skipped
                 format!("a copy of {original}, which counts once").into()
             }
             SkipReason::CopyOf(_) => format!("copies of other runs, in {parent}; each recording counts once").into(),
-            SkipReason::Excluded => format!("in the subfolder {EXCLUDED}/").into(),
+            SkipReason::Excluded(reason) => format!("excluded ({reason})").into(),
             SkipReason::InSubfolder => {
                 Message::from(format!("in the subfolder {parent}; pass that to "))
                     + OptionName::Dir
@@ -277,6 +267,10 @@ pub(super) fn describe_skipped<'a>(folders: impl IntoIterator<Item = &'a Skipped
         }
     });
     warnings.collect()
+}
+
+fn has_same_reason(a: &SkippedFolder, b: &SkippedFolder) -> bool {
+    if a.is_excluded() { a.reason == b.reason } else { discriminant(&a.reason) == discriminant(&b.reason) }
 }
 
 fn folder_name(dir: &Path) -> String {

@@ -8,15 +8,17 @@ use findings::text::enumerate;
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
 use run_folder::spec::FaultSpec;
-use run_folder::sweep::LeftOut;
+use run_folder::sweep::{LeftOut, SweepRun};
 use run_folder::{Part, Status, SweepManifest, reader};
 
 use super::catalog::{Entry, SkipReason};
 use super::matches::{Matches, describe_skipped};
+use super::study_file::RunKeys;
 use crate::numbers::counted;
 use crate::{Message, Messages, OptionName, Result, Topic};
 
-/// A run that was planned or begun, but is absent, skipped, unfinished, failed or unreadable.
+/// A run that was planned or begun, but is absent, skipped, unfinished, failed or unreadable. What the author excluded, or
+/// did not choose for a bundle, is not missing.
 #[derive(Debug, Clone)]
 pub struct MissingRun {
     /// Its name, if it has a folder.
@@ -29,8 +31,6 @@ pub struct MissingRun {
     pub role: Role,
     /// Whether it would be selected. Other runs matter only if they are baselines.
     pub is_selected: bool,
-    /// Whether the user excluded it. Only gates still count it as missing.
-    pub is_excluded: bool,
     /// Whether it is in a folder that is not read, such as a subfolder.
     pub is_skipped: bool,
     /// Why it is missing, as in `the run is unfinished`.
@@ -50,7 +50,6 @@ impl MissingRun {
             sweep,
             role: Role::Experiment,
             is_selected: true,
-            is_excluded: false,
             is_skipped: false,
             reason,
             fault: None,
@@ -169,6 +168,8 @@ struct Inventory<'a> {
     missing: Vec<MissingRun>,
     /// The sweep and number of every run that has a folder.
     numbers: HashSet<(&'a str, usize)>,
+    /// The runs that the author excluded or did not choose.
+    unwanted: Vec<RunKeys>,
     /// The parts of sweeps that have begun.
     parts: BTreeSet<(&'a str, Part)>,
     /// The usable runs that a selection by name includes, and those that it excludes.
@@ -195,6 +196,7 @@ impl<'a> Inventory<'a> {
             matches,
             missing: Vec::new(),
             numbers: HashSet::new(),
+            unwanted: matches.catalog.list_excluded().chain(matches.catalog.list_omitted()).collect(),
             parts: BTreeSet::new(),
             included,
             excluded,
@@ -208,17 +210,13 @@ impl<'a> Inventory<'a> {
                 inventory.add(run);
             }
         }
-        for folder in matches.catalog.skipped.iter().filter(|folder| !matches!(folder.reason, SkipReason::CopyOf(_))) {
+        let skipped = matches.catalog.skipped.iter().filter(|folder| !folder.is_excluded());
+        for folder in skipped.filter(|folder| !matches!(folder.reason, SkipReason::CopyOf(_))) {
             let reason = describe_skipped([folder])[0].to_string();
-            let is_excluded = folder.reason == SkipReason::Excluded;
             match &folder.entry {
-                None => inventory.add(MissingRun { is_excluded, is_skipped: true, ..MissingRun::new(None, reason) }),
+                None => inventory.add(MissingRun { is_skipped: true, ..MissingRun::new(None, reason) }),
                 Some(entry) if matches.is_expected(entry) && inventory.register(entry) => {
-                    inventory.add(MissingRun {
-                        is_excluded,
-                        is_skipped: true,
-                        ..MissingRun::from_entry(entry, reason)
-                    });
+                    inventory.add(MissingRun { is_skipped: true, ..MissingRun::from_entry(entry, reason) });
                 }
                 Some(_) => {}
             }
@@ -290,7 +288,7 @@ impl<'a> Inventory<'a> {
             let is_expected = run.role != Role::Capacity
                 && only_part.is_none_or(|part| part.has(run.repeat))
                 && self.matches.selection.of_kind.is_none_or(|kind| run.spec.workload.has(kind));
-            if is_expected && !self.numbers.contains(&(id, run.number)) {
+            if is_expected && !self.numbers.contains(&(id, run.number)) && !self.is_unwanted(id, run) {
                 let absent = MissingRun::new(Some(id), format!("run {} of sweep {id} is missing", run.number));
                 self.add(MissingRun {
                     labels: vec![run.spec.label.to_string()],
@@ -302,7 +300,8 @@ impl<'a> Inventory<'a> {
         }
         // Searches and --until plan each run only when the earlier ones are done.
         let is_between_runs = !plan.runs.is_empty() && plan.runs.iter().all(|run| run.finished().is_some());
-        if plan.ended_unix_ns.is_none() && is_between_runs {
+        let is_excluded = self.matches.catalog.decisions().any(|decisions| decisions.exclude.contains_key(id));
+        if plan.ended_unix_ns.is_none() && is_between_runs && !is_excluded {
             self.add(MissingRun::new(Some(id), format!("sweep {id} has not finished")));
         }
         let missing =
@@ -318,10 +317,29 @@ impl<'a> Inventory<'a> {
         }
     }
 
+    /// Whether the author decided against a planned run. A run without a readable manifest is known only by its name.
+    fn is_unwanted(&self, id: &str, planned: &SweepRun) -> bool {
+        let name = planned.finished().or(planned.attempts.last().map(|attempt| attempt.run.as_str()));
+        self.is_label_unwanted(id, planned.spec.label.as_str())
+            || name.is_some_and(|name| self.matches.catalog.decisions().any(|study| study.exclude.contains_key(name)))
+            || self.unwanted.iter().any(|run| {
+                (run.sweep.as_deref() == Some(id) && run.number == Some(planned.number))
+                    || (name.is_some() && run.run.as_deref() == name)
+            })
+    }
+
+    fn is_label_unwanted(&self, id: &str, label: &str) -> bool {
+        let runs = RunKeys::for_label(id, label);
+        self.unwanted.contains(&runs)
+            || self.matches.catalog.decisions().any(|decisions| decisions.find_exclusion(&runs).is_some())
+    }
+
     /// Adds the experiments that the recording machine could not do, which `--resume` would not add.
     fn add_left_out(&mut self, id: &str, left_out: &LeftOut, repeats: usize, messages: &mut Messages) {
         let known = self.missing.len();
-        for label in left_out.labels.iter().flat_map(|label| std::iter::repeat_n(label, repeats)) {
+        let labels: Vec<_> =
+            left_out.labels.iter().filter(|label| !self.is_label_unwanted(id, label.as_str())).collect();
+        for label in labels.into_iter().flat_map(|label| std::iter::repeat_n(label, repeats)) {
             let absent = MissingRun::new(Some(id), left_out.describe(id, "it"));
             self.add(MissingRun { labels: vec![label.to_string()], ..absent });
         }

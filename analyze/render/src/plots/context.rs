@@ -45,12 +45,20 @@ pub fn annotate(
         shown.retain(|warning| warning.topic != Topic::Baselines);
     }
     let drawn: Vec<_> = drawn.iter().map(|run| &run.listed).collect();
-    Figure { warnings: shown, ..figure.with_runs(&drawn) }
+    with_messages(figure, &drawn, shown, messages)
 }
 
 /// As [`annotate`], for runs without references.
 pub fn annotate_runs(figure: &Figure, runs: &[&Listed], messages: &mut Messages) -> Figure {
-    Figure { warnings: select_warnings(runs.to_vec(), messages), ..figure.with_runs(runs) }
+    let warnings = select_warnings(runs.to_vec(), messages);
+    with_messages(figure, runs, warnings, messages)
+}
+
+fn with_messages(figure: &Figure, runs: &[&Listed], warnings: Vec<Message>, messages: &Messages) -> Figure {
+    let mut figure = Figure { warnings, ..figure.with_runs(runs) };
+    figure.subject = messages.names.apply(&figure.subject);
+    figure.wording.names.clone_from(&messages.names);
+    figure
 }
 
 /// Draws the picture of a single run, with only that run's warnings.

@@ -2,13 +2,14 @@
 //! share one time axis.
 
 mod lines;
+mod scene;
 
 use std::slice;
 
 use analyze_measure::model::MemberSeries;
 use analyze_measure::per_run::samples::{METRICS, MemberPhaseRow, Metric, position};
 use analyze_measure::per_run::throughput::ThroughputRow;
-use analyze_read::Result;
+use analyze_read::{Error, Message, OptionName, Result};
 
 use self::lines::MetricLines;
 use super::axis::{linear_ticks, log_ticks};
@@ -22,9 +23,10 @@ use super::legend::Pen;
 use super::lines::{Graph, Measure};
 use super::marks::{Mark, Side};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, join_notes};
+use super::scale::Domain;
 use super::scene::Direction;
 use super::throughput::spread;
-use super::{Figure, Picture, PlottedRun, grouped};
+use super::{Figure, Picture, PlottedRun, Scene, grouped};
 
 const X_TITLE: &str = "time (s)";
 const ONLY_Y: Labelled = Labelled { x: false, y: true };
@@ -36,58 +38,133 @@ const CAPTION_LINE: f64 = 14.0;
 const NAME_GAP: f64 = 20.0;
 const CAPTION: Font = Font::new(12.0, INK).bold();
 
-/// The metrics that have a panel, each with the one that counts its failures.
-const SHOWN: [(&str, Option<&str>); 8] = [
-    ("wal_fsync_p99_at_most_ms", None),
-    ("backend_commit_mean_ms", None),
-    ("peer_rtt_slowest_ms", None),
-    ("raft_lag_max_entries", None),
-    ("peer_sent_mib_per_s", None),
-    ("status_median_ms", Some("status_unanswered")),
-    ("connect_median_ms", Some("connect_unanswered")),
-    ("cpu_cores", None),
+/// The panels that are no sampled metric.
+const THROUGHPUT: &str = "throughput";
+const LATENCY: &str = "latency";
+const ROLE: &str = "role";
+
+/// The panels, unless the user chooses others.
+const USUAL: [&str; 11] = [
+    THROUGHPUT,
+    LATENCY,
+    ROLE,
+    "wal_fsync_p99_at_most_ms",
+    "backend_commit_mean_ms",
+    "peer_rtt_slowest_ms",
+    "raft_lag_max_entries",
+    "peer_sent_mib_per_s",
+    "status_median_ms",
+    "connect_median_ms",
+    "cpu_cores",
 ];
 
 type Run = PlottedRun<Vec<ThroughputRow>>;
 
-/// Draws a run as SVG. Metrics that were never sampled have no panel; the description names them.
-pub fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Result<Picture> {
-    let events = Events::new(&[run]);
-    let mut throughput = Graph::over_time(Measure::Rate, &[run]);
-    throughput.ceiling = f64::INFINITY;
-    throughput.has_steps = true;
-    throughput.names_leaders = true;
-    throughput.add_named_line("throughput", Pen::solid(BLUE, 1.4), &spread(run.table.iter()).median);
-    let latency = describe_run(run, &sampled.latency);
-    let lines = SHOWN.into_iter().filter_map(|(name, failures)| MetricLines::new(sampled, figure, name, failures));
-    let (panels, missing): (Vec<MetricLines>, Vec<MetricLines>) = lines.partition(|lines| !lines.is_empty());
+/// What a panel shows.
+enum Content {
+    Clients(Box<Graph>),
+    Roles,
+    Metric(MetricLines),
+}
 
-    let x = figure.time_domain(figure.time_axis(run.end_s.max(1e-3))?)?;
-    let rates = Measure::Rate.domain(slice::from_ref(&throughput), figure)?;
-    let times = Measure::Latency.domain(slice::from_ref(&latency), figure)?;
-    let mut outside = throughput.side_outside(rates).or(latency.side_outside(times));
-    for lines in &panels {
-        let y = lines.domain(figure)?;
-        outside = outside.or(lines.values().find_map(|value| Side::find(value, y.range)));
+impl Content {
+    fn new(name: &str, run: &Run, sampled: &MemberSeries, figure: &Figure) -> Option<Self> {
+        match name {
+            THROUGHPUT => {
+                let mut graph = Graph::over_time(Measure::Rate, &[run]);
+                graph.ceiling = f64::INFINITY;
+                graph.has_steps = true;
+                graph.names_leaders = true;
+                graph.add_named_line("throughput", Pen::solid(BLUE, 1.4), &spread(run.table.iter()).median);
+                Some(Self::Clients(graph.into()))
+            }
+            LATENCY => Some(Self::Clients(describe_run(run, &sampled.latency).into())),
+            ROLE => Some(Self::Roles),
+            _ => MetricLines::new(sampled, figure, name).map(Self::Metric),
+        }
     }
 
-    let missing: Vec<&str> = missing.iter().map(|lines| lines.metric.meaning).collect();
+    fn lines(&self) -> Option<&MetricLines> {
+        if let Self::Metric(lines) = self { Some(lines) } else { None }
+    }
+
+    /// Returns its name and its unit.
+    fn title(&self) -> (&'static str, &'static str) {
+        match self {
+            Self::Clients(graph) if graph.measure == Measure::Rate => ("client throughput", "ops/s"),
+            Self::Clients(_) => ("client response time", "ms"),
+            Self::Roles => ("role reported by each member", ""),
+            Self::Metric(lines) => (lines.metric.meaning, lines.metric.unit),
+        }
+    }
+
+    fn height(&self, sampled: &MemberSeries) -> f64 {
+        match self {
+            Self::Clients(graph) if graph.measure == Measure::Rate => 78.0,
+            Self::Clients(_) => 104.0,
+            Self::Roles => LANE * sampled.members.len().max(1) as f64,
+            Self::Metric(lines) => lines.height(),
+        }
+    }
+
+    fn domain(&self, figure: &Figure) -> Result<Domain> {
+        match self {
+            Self::Clients(graph) => graph.measure.domain(slice::from_ref(graph), figure),
+            Self::Roles => Ok((0.0, 1.0).into()),
+            Self::Metric(lines) => lines.domain(figure),
+        }
+    }
+
+    fn side_outside(&self, y: Domain) -> Option<Side> {
+        match self {
+            Self::Clients(graph) => graph.side_outside(y),
+            Self::Roles => None,
+            Self::Metric(lines) => lines.values().find_map(|value| Side::find(value, y.range)),
+        }
+    }
+}
+
+/// Returns the names of all panels that can be chosen.
+pub fn panel_names() -> impl Iterator<Item = &'static str> {
+    [THROUGHPUT, LATENCY, ROLE].into_iter().chain(METRICS.iter().map(|metric| metric.name))
+}
+
+/// Draws a run as SVG, with the `chosen` ones of [`panel_names`], or else the usual ones. Metrics that were never sampled
+/// have no panel; the description names them.
+pub fn draw_svg(run: &Run, sampled: &MemberSeries, chosen: &[String], figure: &Figure) -> Result<Picture> {
+    let events = Events::new(&[run]);
+    let names: Vec<&str> = if chosen.is_empty() { USUAL.to_vec() } else { chosen.iter().map(String::as_str).collect() };
+    let contents = names.iter().filter_map(|name| Content::new(name, run, sampled, figure));
+    let (missing, contents): (Vec<_>, Vec<_>) =
+        contents.partition(|content| content.lines().is_some_and(MetricLines::is_empty));
+    let missing: Vec<&str> = missing.iter().map(|content| content.title().0).collect();
     let not_sampled = (!missing.is_empty()).then(|| format!("Not sampled: {}.", missing.join("; ")));
-    let description =
-        join_notes([Some(run.described().as_str()), Some(described(&sampled.phases).as_str()), not_sampled.as_deref()]);
+    if contents.is_empty() {
+        let problem = format!("{} has no samples of {}\nhint: choose another ", run.run, names.join(" or "));
+        return Err(Error::nothing(Message::from(problem) + OptionName::Metric));
+    }
+    let metrics: Vec<&MetricLines> = contents.iter().filter_map(Content::lines).collect();
+
+    let x = figure.time_domain(figure.time_axis(run.end_s.max(1e-3))?)?;
+    let domains = contents.iter().map(|content| content.domain(figure)).collect::<Result<Vec<_>>>()?;
+    let outside = contents.iter().zip(&domains).find_map(|(content, &y)| content.side_outside(y));
+
+    let numbers = described(&sampled.phases, &names);
+    let description = join_notes([Some(run.described().as_str()), Some(numbers.as_str()), not_sampled.as_deref()]);
     let mut heading = Heading::for_figure(&format!("Members of {}", run.run), description, WIDTH, figure)
         .context(&format!("{}; {}", run.fault, run.workload));
     for (member, name) in sampled.members.iter().enumerate() {
         heading = heading.labelled_key(Swatch::Line(style(member), 2.0), &shown_name(name, &sampled.targets), name);
     }
-    let has_failures = panels.iter().any(MetricLines::has_failures);
+    let has_clients = contents.iter().any(|content| matches!(content, Content::Clients(_)));
+    let has_failures = metrics.iter().any(|lines| lines.has_failures()) || (has_clients && run.failed() > 0);
     let heading = heading
-        .mark_if(has_failures || run.failed() > 0, Mark::Failed, "or no response")
+        .mark_if(has_failures, Mark::Failed, "or no response")
         .event_keys([&events])
         .marks(outside.map(Mark::Outside));
-    let captions = panels
+    let captions = metrics
         .iter()
-        .flat_map(MetricLines::names)
+        .flat_map(|lines| lines.names())
         .map(|name| text_width(name, CAPTION))
         .fold(110.0, f64::max)
         .min(400.0);
@@ -95,67 +172,71 @@ pub fn draw_svg(run: &Run, sampled: &MemberSeries, figure: &Figure) -> Result<Pi
         sampled.members.iter().map(|name| text_width(&figure.wording.name(name), TICK)).fold(0.0, f64::max);
     let left = (MARGIN + 62.0).max(MARGIN + lane_names.min(150.0) + 10.0);
     let width = heading.width - left - captions - NAME_GAP - MARGIN;
-    let ribbon_height = LANE * sampled.members.len().max(1) as f64;
-    // Panels below each other: their tops, and where the last one ends.
     let mut bottom = heading.bottom() + 8.0;
-    let heights = [78.0, 104.0, ribbon_height].into_iter().chain(panels.iter().map(MetricLines::height));
-    let places: Vec<(f64, f64)> = heights
-        .map(|height| {
-            let top = bottom + NAME;
-            bottom = top + height + 10.0;
-            (top, height)
-        })
-        .collect();
-    let panel_at = |at: usize, y| Panel::new((left, places[at].0), (width, places[at].1), x, y);
+    let mut panels = Vec::new();
+    for (content, &y) in contents.iter().zip(&domains) {
+        let height = content.height(sampled);
+        panels.push(Panel::new((left, bottom + NAME), (width, height), x, y));
+        bottom += NAME + height + 10.0;
+    }
     let omitted = if missing.len() > 3 {
-        Some(format!("{} of {} metrics were not sampled.", missing.len(), SHOWN.len()))
+        Some(format!("{} of {} metrics were not sampled.", missing.len(), missing.len() + metrics.len()))
     } else {
         not_sampled
     };
     let notes = join_notes([Some("Gaps in a line: no samples."), omitted.as_deref(), figure.zoom_note()]);
 
-    heading.draw(bottom + 50.0, &notes, |canvas| {
-        let panel = panel_at(0, rates);
-        let x_ticks = panel.x.time_ticks();
-        name_panel(canvas, &panel, "client throughput", "ops/s")?;
-        throughput.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
-        figure.limit_lines.draw(canvas, &panel, Measure::Rate, Direction::Horizontal)?;
+    let picture = heading.draw(bottom + 50.0, &notes, |canvas| {
+        let x_ticks = panels[0].x.time_ticks();
+        for ((content, panel), y) in contents.iter().zip(&panels).zip(&domains) {
+            let (name, unit) = content.title();
+            name_panel(canvas, panel, name, unit)?;
+            match content {
+                Content::Clients(graph) => {
+                    graph.draw(canvas, panel, &x_ticks, ONLY_Y)?;
+                    figure.limit_lines.draw(canvas, panel, graph.measure, Direction::Horizontal)?;
+                    side(canvas, panel, &describe_clients(graph.measure, run, sampled))?;
+                }
+                Content::Roles => {
+                    events.draw_faults(canvas, panel)?;
+                    panel.axes(canvas, &x_ticks, &[], ONLY_Y)?;
+                    ribbon(canvas, panel, sampled)?;
+                }
+                Content::Metric(lines) => {
+                    let y_ticks =
+                        y.ticks(|range| if is_log(lines.metric) { log_ticks(range) } else { linear_ticks(range, 3) });
+                    events.draw_faults(canvas, panel)?;
+                    panel.axes(canvas, &x_ticks, &panel.y.stacked(y_ticks), ONLY_Y)?;
+                    events.draw_moments(canvas, panel)?;
+                    lines.draw(canvas, panel)?;
+                }
+            }
+        }
+        for tick in x_ticks {
+            let label = tick.label.unwrap_or_default();
+            canvas.text((panels[0].x.at(tick.value), bottom + 6.0), Anchor::Middle, TICK, &label)?;
+        }
+        canvas.x_label((left + width / 2.0, bottom + 28.0), X_TITLE)
+    })?;
+    let rows =
+        contents.iter().zip(domains).map(|(content, y)| vec![content.describe(sampled, &events, (x, y), figure)]);
+    let mut scene = Scene { is_over_time: true, ..heading.scene(rows.collect(), &notes) };
+    scene.legend.extend(scene::link_keys(&metrics, &scene.legend));
+    Ok(Picture { scene: Some(scene), ..picture })
+}
+
+/// Returns the words next to a panel of the clients.
+fn describe_clients(measure: Measure, run: &Run, sampled: &MemberSeries) -> Vec<String> {
+    if measure == Measure::Rate {
         let not_ok = match run.failed() {
             0 => "all acknowledged".to_owned(),
             count => format!("{} failed", grouped(count)),
         };
-        side(canvas, &panel, &[&format!("n = {}", grouped(run.acknowledged())), &not_ok])?;
-
-        let panel = panel_at(1, times);
-        name_panel(canvas, &panel, "client response time", "ms")?;
-        latency.draw(canvas, &panel, &x_ticks, ONLY_Y)?;
-        figure.limit_lines.draw(canvas, &panel, Measure::Latency, Direction::Horizontal)?;
-        let mut words = vec!["line: p50", "bands: p90, p99,", "min and max"];
-        words.extend(has_service_times(&sampled.latency).then_some("dashed: service time"));
-        side(canvas, &panel, &words)?;
-
-        let panel = panel_at(2, (0.0, 1.0).into());
-        name_panel(canvas, &panel, "role reported by each member", "")?;
-        events.draw_faults(canvas, &panel)?;
-        panel.axes(canvas, &x_ticks, &[], ONLY_Y)?;
-        ribbon(canvas, &panel, sampled)?;
-
-        for (at, lines) in panels.iter().enumerate() {
-            let y = lines.domain(figure)?;
-            let panel = panel_at(3 + at, y);
-            let y_ticks = y.ticks(|range| if is_log(lines.metric) { log_ticks(range) } else { linear_ticks(range, 3) });
-            name_panel(canvas, &panel, lines.metric.meaning, lines.metric.unit)?;
-            events.draw_faults(canvas, &panel)?;
-            panel.axes(canvas, &x_ticks, &panel.y.stacked(y_ticks), ONLY_Y)?;
-            events.draw_moments(canvas, &panel)?;
-            lines.draw(canvas, &panel)?;
-        }
-        for tick in x_ticks {
-            let label = tick.label.unwrap_or_default();
-            canvas.text((panel.x.at(tick.value), bottom + 6.0), Anchor::Middle, TICK, &label)?;
-        }
-        canvas.x_label((left + width / 2.0, bottom + 28.0), X_TITLE)
-    })
+        return vec![format!("n = {}", grouped(run.acknowledged())), not_ok];
+    }
+    let mut words = vec!["line: p50", "bands: p90, p99,", "min and max"];
+    words.extend(has_service_times(&sampled.latency).then_some("dashed: service time"));
+    words.into_iter().map(str::to_owned).collect()
 }
 
 /// Times differ by orders of magnitude.
@@ -164,8 +245,8 @@ fn is_log(metric: &Metric) -> bool {
 }
 
 /// The numbers of the panels in words.
-fn described(phases: &[MemberPhaseRow]) -> String {
-    let of_metric = |(name, _): (&str, _)| {
+fn described(phases: &[MemberPhaseRow], names: &[&str]) -> String {
+    let of_metric = |&name: &&str| {
         let metric = &METRICS[position(name)?];
         let rows = phases.iter().filter(|row| row.metric == name);
         let found = rows.filter_map(|row| {
@@ -175,7 +256,7 @@ fn described(phases: &[MemberPhaseRow]) -> String {
         let found: Vec<String> = found.collect();
         (!found.is_empty()).then(|| format!("{} (median per phase): {}.", metric.meaning, found.join(", ")))
     };
-    SHOWN.into_iter().filter_map(of_metric).collect::<Vec<_>>().join(" ")
+    names.iter().filter_map(of_metric).collect::<Vec<_>>().join(" ")
 }
 
 fn shown_name(name: &str, targets: &[String]) -> String {
@@ -206,7 +287,7 @@ fn name_panel(canvas: &Canvas<'_>, panel: &Panel, name: &str, unit: &str) -> Res
 }
 
 /// Words beside a panel.
-fn side(canvas: &Canvas<'_>, panel: &Panel, lines: &[&str]) -> Result<()> {
+fn side(canvas: &Canvas<'_>, panel: &Panel, lines: &[String]) -> Result<()> {
     for (at, line) in lines.iter().enumerate() {
         let y = panel.top() + 8.0 + at as f64 * CAPTION_LINE;
         canvas.text((panel.right() + NAME_GAP - 8.0, y), Anchor::Left, NOTE, line)?;

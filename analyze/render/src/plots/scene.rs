@@ -8,6 +8,7 @@ use serde::{Serialize, Serializer};
 use super::canvas::Stroke;
 use super::legend::Pen;
 use super::marks::Mark;
+use super::scale::{Domain, Transform};
 
 /// Everything that a plot shows.
 #[derive(Debug, Clone, Serialize)]
@@ -75,6 +76,14 @@ pub(super) struct SceneAxis {
     pub(super) ticks: Vec<(f64, String)>,
 }
 
+impl SceneAxis {
+    /// Describes an axis whose positions are its values.
+    pub(super) fn new(domain: Domain, label: String) -> Self {
+        let scale = if domain.transform == Transform::Log10 { SceneScale::Log } else { SceneScale::Linear };
+        Self { label, scale, range: domain.range.into(), ticks: Vec::new() }
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum SceneScale {
@@ -130,6 +139,13 @@ pub(super) enum Shape {
         radius: f64,
         x: f64,
         y: f64,
+    },
+    /// Many equal marks, or dots if there is no `symbol`.
+    Points {
+        colour: Colour,
+        symbol: Option<&'static str>,
+        x: Vec<f64>,
+        y: Vec<f64>,
     },
     /// Without `y`, it hangs from the top. `offset` moves it to the right and upwards, in pixels.
     Mark {

@@ -64,6 +64,16 @@ pub(super) struct Title {
     pub(super) run: Option<String>,
 }
 
+impl Title {
+    /// Returns its lines for a [`super::Scene`].
+    pub(super) fn scene_lines(&self) -> Vec<String> {
+        let mut lines = vec![self.bold.join(", "), self.plain.join(", ")];
+        lines.extend(self.numbers.first().cloned());
+        lines.retain(|line| !line.is_empty());
+        lines
+    }
+}
+
 pub(super) struct Arrangement {
     pub(super) titles: Vec<Title>,
     /// Indices of titles. Each section begins a row.

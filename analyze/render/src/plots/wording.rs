@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use analyze_read::{Error, Message, OptionName, Result};
+use analyze_read::{Error, Message, Names, OptionName, Result};
 use findings::text::enumerate;
 
 use super::counted;
@@ -48,6 +48,8 @@ pub struct Wording {
     renames: Vec<Rename>,
     x_labels: Vec<String>,
     y_labels: Vec<String>,
+    /// What the author calls labels and sweeps, unless they are renamed.
+    pub(super) names: Names,
     /// Readable forms of generated labels, which may be part of a longer text.
     pub(super) generated_labels: Vec<Rename>,
     /// In a report, the anchor of each experiment, by its name and by the names of its runs.
@@ -77,7 +79,8 @@ impl Wording {
             insert(&mut self.defaults().names, &name);
             found = found.or(self.renames.iter().rfind(|rename| rename.old == name));
         }
-        found.map(|rename| rename.new.clone())
+        let by_author = names.iter().find_map(|name| self.names.get(name));
+        found.map(|rename| rename.new.as_str()).or(by_author).map(str::to_owned)
     }
 
     /// Returns the text of a legend entry or of a panel's title.
@@ -86,8 +89,9 @@ impl Wording {
     }
 
     pub(super) fn readable(&self, text: &str) -> String {
+        let text = self.names.apply(text);
         let labels = self.generated_labels.iter().filter(|label| text.contains(&label.old));
-        labels.max_by_key(|label| label.old.len()).map_or(text.to_owned(), |label| text.replace(&label.old, &label.new))
+        labels.max_by_key(|label| label.old.len()).map_or(text.clone(), |label| text.replace(&label.old, &label.new))
     }
 
     pub(super) fn x_label(&self, default: &str) -> String {

@@ -23,7 +23,7 @@ impl Anchors {
         for run in part.runs() {
             let name = run.experiment.within_sweep();
             let anchor = format!("{prefix}experiment-{}", encode(&name));
-            experiments.extend([(run.name().to_owned(), anchor.clone()), (name, anchor)]);
+            experiments.extend([run.name().to_owned(), part.names.apply(&name), name].map(|key| (key, anchor.clone())));
         }
         let runs = part.detailed_runs().map(|run| (run.name().to_owned(), run_anchor(run))).collect();
         Self { prefix, experiments: Arc::new(experiments), runs }

@@ -45,7 +45,10 @@ pub fn html(report: &Report) -> Result<String> {
     let mut parts = Vec::new();
     for (at, part) in report.parts.iter().enumerate() {
         let prefix = if several { format!("part{}-", at + 1) } else { String::new() };
-        let title = part.sweep.as_ref().map_or("Individual runs".to_owned(), |sweep| format!("Sweep {sweep}"));
+        let title = part
+            .sweep
+            .as_ref()
+            .map_or("Individual runs".to_owned(), |sweep| format!("Sweep {}", part.names.apply(sweep)));
         let sections = sections::render(part, &Writer::new(part, &counters, prefix.clone(), &file_prefix))?;
         parts.push(Written { title, question: describe_question(part), prefix, sections });
     }
@@ -72,6 +75,7 @@ pub fn html(report: &Report) -> Result<String> {
                     }
                 }
                 @if let Some(note) = &report.note { p .note { (note.replace("\r\n", "\n")) } }
+                @for decision in &report.decisions { p .note { "Note: " (decision) } }
                 main id="content" {
                     @if several {
                         nav .parts aria-label="Contents" { ol {

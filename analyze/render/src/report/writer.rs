@@ -113,13 +113,15 @@ impl<'a> Writer<'a> {
     /// Returns the table of a section of the summary, whose rows link to their experiments.
     pub(super) fn table_of_summary(&self, section: &summary::Section) -> Markup {
         let export = if section.rows.is_empty() { Export::Overview } else { Export::Variants };
-        let caption = format!("{}.", section.title);
+        let caption = format!("{}.", self.part.names.apply(&section.title));
         let find_anchor = |heading: &str, row: Option<usize>| match row.and_then(|row| section.experiments.get(row)) {
             Some(name) => self.anchors.find(name.as_ref()?),
             None => self.anchors.find(heading),
         };
         let whole = self.write_table(&section.table, &caption, export, &find_anchor);
-        let blocks = section.table.to_blocks(PHONE_CHARS_MAX, section.table.columns.len());
+        let mut table = section.table.clone();
+        self.part.names.apply_to_table(&mut table);
+        let blocks = table.to_blocks(PHONE_CHARS_MAX, table.columns.len());
         if blocks.len() == 1 || section.table.rows.iter().any(|row| row.group.is_some()) {
             return whole;
         }
@@ -148,7 +150,9 @@ impl<'a> Writer<'a> {
             button .save type="button" hidden="hidden" { "Save as CSV" } " "
             a .data href={ "#" (self.anchor_of(export)) } { "Unrounded data" }
         };
-        html! { div .table { (html::table(table, &format!("table-{number}"), caption, find_anchor)) } }
+        let mut table = table.clone();
+        self.part.names.apply_to_table(&mut table);
+        html! { div .table { (html::table(&table, &format!("table-{number}"), caption, find_anchor)) } }
     }
 
     pub(super) fn exports(&self) -> BTreeSet<Export> {

@@ -85,11 +85,7 @@ pub(super) fn short_names(sides: [&Resolved; 2]) -> [String; 2] {
 pub(super) fn resolve(name: &str, typed: &str, dir: &Path, include_failed: bool) -> Result<Resolved> {
     let results = if dir.exists() { bundle::results(dir)? } else { dir.to_path_buf() };
     let pattern: Option<Pattern> = typed.parse().ok();
-    let catalog = if results.exists() {
-        Catalog::read(&results)?
-    } else {
-        Catalog { dir: results.clone(), ..Catalog::default() }
-    };
+    let catalog = if results.exists() { Catalog::read(&results)? } else { Catalog::empty(&results) };
     let labelled = catalog
         .entries
         .iter()
@@ -98,7 +94,7 @@ pub(super) fn resolve(name: &str, typed: &str, dir: &Path, include_failed: bool)
     let all = |dir: &Path| Selection { include_failed, ..Selection::of(dir) };
     let Some(found) = without_labels(typed, &catalog, all)? else {
         if labelled == 0 {
-            return Err(nothing(name, typed, &results));
+            return Err(catalog.refuse_excluded(typed).unwrap_or_else(|| nothing(name, typed, &results)));
         }
         let selection = Selection { patterns: pattern.into_iter().collect(), ..all(&results) };
         return Ok(Resolved::of_set(format!("labels {typed}"), selection).named(typed));

@@ -6,6 +6,7 @@ use analyze_measure::grouped::Grouping;
 use analyze_measure::model::select::{all, map, select};
 use analyze_measure::model::{Analysis, Need, Needs, Pooling};
 use analyze_measure::per_run::latency::{self, LatencyRow};
+use analyze_measure::per_run::percentiles::Percentiles;
 use analyze_measure::per_run::recovery::curve::CurveRow;
 use analyze_measure::per_run::samples::{
     MemberPhaseRow, RoleRow, {self as members},
@@ -114,7 +115,7 @@ pub(super) fn draw(
         PlotKind::Overview => trends::draw_overview(selection, options, figure, messages),
         PlotKind::Settings => trends::draw_settings(selection, options, figure, messages),
         PlotKind::AppSeverity => app::draw_severity(selection, figure, messages),
-        PlotKind::Members => return draw_members(selection, figure, messages),
+        PlotKind::Members => return draw_members(selection, &options.metrics, figure, messages),
         PlotKind::App => return app::draw_runs(selection, figure, messages),
     };
     Ok(vec![drawn?])
@@ -197,7 +198,7 @@ fn draw_latency(
         Data::with_text(
             "phases",
             SummaryRow::frame(&phases)?,
-            text::summary::table(&SummaryRow::frame(&phases)?, false)?,
+            text::summary::table(&SummaryRow::frame(&phases)?, false, Percentiles::default())?,
         ),
     ];
     if !baselines.is_empty() {
@@ -294,7 +295,16 @@ fn draw_recovery(
 }
 
 /// Draws one picture a run: lines of three members of three repeats in one panel could not be read.
-fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages) -> Result<Vec<Drawn>> {
+fn draw_members(
+    selection: &Selection,
+    panels: &[String],
+    figure: &Figure,
+    messages: &mut Messages,
+) -> Result<Vec<Drawn>> {
+    if let Some(name) = panels.iter().find(|name| plots::members::panel_names().all(|known| known != *name)) {
+        return Err(crate::commands::unknown_metric(name, plots::members::panel_names().map(str::to_owned)));
+    }
+    let metrics: Vec<String> = panels.iter().filter(|name| members::position(name).is_some()).cloned().collect();
     let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
     check_picture_count(PlotKind::Members, runs.len())?;
     let needs = Needs {
@@ -308,10 +318,11 @@ fn draw_members(selection: &Selection, figure: &Figure, messages: &mut Messages)
     runs.sort_by_key(|(run, _)| run.name());
     let pictures = runs.iter().map(|(run, sampled)| {
         let plotted = PlottedRun::new(run, run.results.throughput.to_vec());
-        let picture = render_run(figure, &run.listed, |figure| plots::members::draw_svg(&plotted, sampled, figure))?;
-        let text = text::samples::table(&sampled.seconds, &[]);
+        let picture =
+            render_run(figure, &run.listed, |figure| plots::members::draw_svg(&plotted, sampled, panels, figure))?;
+        let text = text::samples::table(&sampled.seconds, &metrics);
         let tables = vec![
-            Data::with_text("members", members::frame(&sampled.seconds, &[])?, text),
+            Data::with_text("members", members::frame(&sampled.seconds, &metrics)?, text),
             Data::new("phases", MemberPhaseRow::frame(&sampled.phases)?),
             Data::new("standings", RoleRow::frame(&sampled.roles)?),
             Data::new("throughput", throughput::ThroughputRow::frame(&plotted.table)?),

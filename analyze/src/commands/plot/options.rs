@@ -23,10 +23,11 @@ pub struct PlotOptions {
     /// Percentile axis scale for --kind cdf [default: nines]
     #[arg(long, value_enum)]
     pub scale: Option<Scale>,
-    /// Panels of --kind overview, settings, severity, delta or latency
+    /// Panels of --kind overview, settings, severity, delta, latency or members
     ///
     /// Use column names, such as ops_per_s or response_due_p99_ms; the first two kinds also have not_ok_share. May be repeated.
-    /// With --kind latency, each panel has a line for each label, unless --by chooses other lines.
+    /// With --kind latency, each panel has a line for each label, unless --by chooses other lines. With --kind
+    /// members, use throughput, latency, role, or the metrics of `analyze samples`.
     #[arg(long = "metric", value_name = "NAME", value_delimiter = ',')]
     pub metrics: Vec<String>,
     /// The requests and their groups.
@@ -210,7 +211,7 @@ impl PlotOptions {
         let kind = self.kind.unwrap_or_default();
         let over_time = [Requests, Histogram, Throughput, Latency, Members, Recovery, App];
         let restricted: [(bool, OptionName, &[PlotKind]); 5] = [
-            (!self.metrics.is_empty(), OptionName::Metric, &[Overview, Settings, Severity, Delta, Latency]),
+            (!self.metrics.is_empty(), OptionName::Metric, &[Overview, Settings, Severity, Delta, Latency, Members]),
             (self.scale.is_some(), OptionName::Scale, &[Cdf]),
             (self.app, OptionName::App, &[Requests, Histogram]),
             (self.from_ns.is_some(), OptionName::From, &over_time),

@@ -28,7 +28,7 @@ pub fn by_sweep(analysis: &Analysis) -> Vec<(Option<String>, Summary)> {
 }
 
 fn find_absent(analysis: &Analysis, sweep: Option<&str>) -> Vec<AbsentRun> {
-    let missing = analysis.missing().iter().filter(|run| run.is_selected && !run.is_excluded);
+    let missing = analysis.missing().iter().filter(|run| run.is_selected);
     let absent = missing.filter(|run| run.sweep.as_deref() == sweep);
     absent.map(|run| AbsentRun { label: run.labels.first().cloned(), fault: run.fault.clone() }).collect()
 }

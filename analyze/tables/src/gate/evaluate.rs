@@ -400,7 +400,7 @@ fn find_missing_data(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -
     }
     // A rule on a label is about all its planned repeats, even if only some were named.
     analysis.describe_missing_repeats(group).or_else(|| {
-        let mut planned = analysis.missing().iter().filter(|run| run.sweep.is_some() && !run.is_excluded);
+        let mut planned = analysis.missing().iter().filter(|run| run.sweep.is_some());
         let repeat = planned.find(|run| run.may_repeat(&group[0].factors))?;
         Some(format!("a repeat is missing ({})", repeat.reason))
     })

@@ -1,19 +1,15 @@
 //! Reads rules files: TOML with rules, and defaults for all of them. Every error names its line.
 
-use std::io::ErrorKind;
-use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
+use analyze_read::Result;
 use analyze_read::load::Pattern;
-use analyze_read::{Error, Result};
-use run_folder::input;
+use analyze_read::toml_file::{self, Mistake};
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
-use super::rule::{Of, RULES_MAX, Rule, near};
-
-const FILE_MIB_MAX: u64 = 1;
+use super::rule::{Of, RULES_MAX, Rule};
 
 /// The structure of the file. What stands above the rules holds for those that say nothing else.
 #[derive(Deserialize)]
@@ -37,58 +33,37 @@ struct Typed {
     sure: Option<bool>,
 }
 
-/// An error and its position in the text.
-struct Mistake {
-    at: Range<usize>,
-    problem: String,
-}
-
-fn mistake(at: Range<usize>, problem: impl Into<String>) -> Mistake {
-    Mistake { at, problem: problem.into() }
-}
-
 /// Reads the rules of a file.
 pub fn read(path: &Path) -> Result<Vec<Rule>> {
-    let text = input::read_text(path, FILE_MIB_MAX).map_err(|error| {
-        let hint =
-            if error.kind() == ErrorKind::FileTooLarge { "\nhint: check the path, or split the file" } else { "" };
-        Error::usage(format!("{}: cannot read the rules: {error}{hint}", path.display()))
-    })?;
-    parse(&text).map_err(|Mistake { at, problem }| {
-        let line = text[..at.start.min(text.len())].matches('\n').count() + 1;
-        Error::usage(format!("{}:{line}: {problem}", path.display()))
-    })
+    let text = toml_file::read(path, "the rules")?;
+    parse(&text).map_err(|mistake| mistake.in_file(path, &text))
 }
 
 fn parse(text: &str) -> Result<Vec<Rule>, Mistake> {
-    let file: File = toml::from_str(text).map_err(|error| {
-        let message = error.message();
-        // serde names the unknown word first and then the known ones, all of them in backticks.
-        let mut names = message.split('`').skip(1).step_by(2);
-        let unknown = names.next().filter(|_| message.starts_with("unknown"));
-        let hint = unknown.map_or(String::new(), |unknown| near(unknown, names));
-        mistake(error.span().unwrap_or(0..0), format!("{}{hint}", message.trim_end()))
-    })?;
+    let file: File = toml_file::parse(text)?;
     if file.rule.is_empty() {
-        return Err(mistake(
+        return Err(Mistake::new(
             0..0,
             "the file contains no rules\nhint: add a [[rule]] section with a line such as rule = \"p99 <= 50ms\"",
         ));
     }
     if let Some(extra) = file.rule.get(RULES_MAX) {
         let problem = format!("{} rules exceed the limit of {RULES_MAX}\nhint: split the file", file.rule.len());
-        return Err(mistake(extra.rule.span(), problem));
+        return Err(Mistake::new(extra.rule.span(), problem));
     }
     let usual_runs = file.runs.as_ref().map(patterns).transpose()?.unwrap_or_default();
     let rule = |typed: Typed| {
         let (at, text) = (typed.rule.span(), typed.rule.into_inner());
         let rule: Rule =
-            text.parse().map_err(|problem| mistake(at.clone(), format!("invalid rule {text:?}: {problem}")))?;
+            text.parse().map_err(|problem| Mistake::new(at.clone(), format!("invalid rule {text:?}: {problem}")))?;
         let is_sure = typed.sure.unwrap_or(file.sure);
         // Only repeats have an interval that covers the next run.
         let of = typed.of.or(file.of).unwrap_or(if is_sure { Of::Label } else { Of::Run });
         if is_sure && of == Of::Run {
-            return Err(mistake(at, format!("rule {text:?} cannot combine sure = true with of = \"run\": {SURE}")));
+            return Err(Mistake::new(
+                at,
+                format!("rule {text:?} cannot combine sure = true with of = \"run\": {SURE}"),
+            ));
         }
         let runs = typed.runs.as_ref().map(patterns).transpose()?.unwrap_or_else(|| usual_runs.clone());
         Ok(Rule { name: typed.name.unwrap_or(rule.name), runs, of, is_sure, ..rule })
@@ -100,7 +75,7 @@ const SURE: &str =
     "\"sure\" tests a confidence interval, which needs repeats\nhint: set of = \"label\", or sure = false";
 
 fn patterns(runs: &Spanned<Value>) -> Result<Arc<[Pattern]>, Mistake> {
-    let wrong = |problem: String| mistake(runs.span(), problem);
+    let wrong = |problem: String| Mistake::new(runs.span(), problem);
     let of_one = |value: &Value| {
         let text = value.as_str().ok_or_else(|| {
             let kind = value.type_str();

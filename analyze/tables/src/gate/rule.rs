@@ -7,7 +7,6 @@ use std::sync::Arc;
 use analyze_measure::table_row::enum_cells;
 use analyze_read::load::Pattern;
 use findings::{Period, Quantity, Subject};
-pub(super) use parse::near;
 use run_folder::phases::Phase;
 use run_folder::units;
 use serde::Deserialize;

@@ -1,12 +1,15 @@
 //! Prints the list of runs.
 
 use analyze_measure::per_run::runs::RunRow;
+use analyze_measure::per_run::unusual::UnusualRun;
+use analyze_read::load::STUDY_FILE;
+use analyze_read::numbers::number;
 use run_folder::Status;
 
 use crate::layout::{TextTable, or_missing};
 
-/// Returns the printed list. Runs of sweeps are grouped.
-pub fn table(rows: &[RunRow]) -> TextTable {
+/// Returns the printed list. Runs of sweeps are grouped, and the `unusual` ones are marked.
+pub fn table(rows: &[RunRow], unusual: &[UnusualRun]) -> TextTable {
     let has_sweeps = rows.iter().any(|row| row.sweep.is_some());
     let text = if has_sweeps {
         TextTable::for_groups(rows, |row| {
@@ -17,7 +20,7 @@ pub fn table(rows: &[RunRow]) -> TextTable {
     };
     let text = text
         .text("run", |row| row.run.clone())
-        .text("status", status)
+        .text("status", |row| status(row) + if unusual.iter().any(|other| other.run == row.run) { " !" } else { "" })
         .number("seconds", |row| row.duration_s)
         .text("fault", |row| or_missing(row.fault.as_deref()))
         .text("on", |row| or_missing(row.target_members.as_deref()))
@@ -31,6 +34,17 @@ pub fn table(rows: &[RunRow]) -> TextTable {
     } else {
         text.text("clients at", |row| or_missing(row.attachment.as_deref())).count("operations", operations).table()
     }
+}
+
+/// Explains the marks of the list.
+pub fn describe_unusual(runs: &[UnusualRun]) -> Vec<String> {
+    let lines = runs.iter().map(|UnusualRun { run, has_fault, quantity, value_ms, others_ms }| {
+        let period = if *has_fault { "before its fault" } else { "without a fault" };
+        let [value, others] = [*value_ms, *others_ms].map(number);
+        format!("! {run}: its {} {period} was {value} ms; the other repeats had at most {others} ms", quantity.noun())
+    });
+    let advice = format!("marked runs still count; to leave one out, add it to [exclude] in {STUDY_FILE}");
+    lines.chain((!runs.is_empty()).then_some(advice)).collect()
 }
 
 /// The reason for a failure is a sentence; it is printed to standard error, with the run's name.

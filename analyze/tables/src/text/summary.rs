@@ -1,14 +1,15 @@
 //! Prints the summary.
 
+use analyze_measure::per_run::percentiles::{self, Percentiles};
 use analyze_read::numbers::number_or_bound;
-use findings::{Quantity, Subject};
 use polars::prelude::*;
 
 use crate::layout;
 use crate::layout::{Column as Shown, Importance, TextTable};
 
-/// Returns the printed summary: the columns that fit into 120 characters, or all with `wide`.
-pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
+/// Returns the printed summary: the columns that fit into 120 characters, or all with `wide`. Any `chosen` percentiles
+/// replace the usual times.
+pub fn table(summary: &DataFrame, wide: bool, chosen: Percentiles) -> PolarsResult<TextTable> {
     let frame = with_bounds_marked(summary)?;
     if wide {
         return layout::by_run(&frame);
@@ -20,12 +21,19 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
         Shown::new("failed_unknown", "unknown").under("of these"),
         Shown::new("failed_unsent", "unsent").under("of these"),
         Shown::new("ops_per_s", "ops/s"),
-        Shown::new("service_p50_ms", "p50").under("service time"),
-        Shown::new("service_p99_ms", "p99").under("service time"),
-        Shown::new("response_due_p50_ms", "p50").under("response time"),
-        Shown::new("response_due_p99_ms", "p99").under("response time"),
-        Shown::new("response_due_max_ms", "max").under("response time"),
     ]);
+    let chosen: Vec<_> =
+        chosen.iter().map(|percent| (percentiles::column(percent), percentiles::name(percent))).collect();
+    columns.extend(chosen.iter().map(|(column, name)| Shown::new(column, name).under("response time")));
+    if chosen.is_empty() {
+        columns.extend([
+            Shown::new("service_p50_ms", "p50").under("service time"),
+            Shown::new("service_p99_ms", "p99").under("service time"),
+            Shown::new("response_due_p50_ms", "p50").under("response time"),
+            Shown::new("response_due_p99_ms", "p99").under("response time"),
+            Shown::new("response_due_max_ms", "max").under("response time"),
+        ]);
+    }
     let text = layout::columns_by_run(&frame, &columns)?.with_importance(Importance::High, &["failed"]);
     let mut text = text.with_importance(Importance::Low, &["of these", "service time"]);
     text.legend("failed: not acknowledged; unknown: may have been applied anyway, as after a timeout");
@@ -41,16 +49,15 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
 fn with_bounds_marked(summary: &DataFrame) -> PolarsResult<DataFrame> {
     let mut frame = summary.clone();
     let bounds_from = summary.column("response_due_bound_from")?.str()?;
-    for subject in [Subject::Requests, Subject::SentRequests] {
-        for (index, statistic) in Quantity::RESPONSE_TIMES.into_iter().enumerate() {
-            let column = statistic.with_subject(subject).column();
-            let cells = summary.column(&column)?.f64()?.iter().zip(bounds_from.iter()).map(|(value_ms, bound_from)| {
-                let is_bound =
-                    Quantity::RESPONSE_TIMES[..=index].iter().any(|lower| Some(lower.short_name()) == bound_from);
-                Some(number_or_bound(value_ms?, is_bound))
+    for column in summary.columns() {
+        let name = column.name().strip_suffix("_ms").unwrap_or_default();
+        let Some(statistic) = name.strip_prefix("response_due_").or(name.strip_prefix("service_")) else { continue };
+        let percent = percentiles::parse(statistic);
+        let cells =
+            column.f64()?.iter().zip(bounds_from.iter()).map(|(value_ms, bound_from)| {
+                Some(number_or_bound(value_ms?, percentiles::is_bound(percent, bound_from)))
             });
-            frame.with_column(Column::new(column.as_str().into(), cells.collect::<Vec<_>>()))?;
-        }
+        frame.with_column(Column::new(column.name().clone(), cells.collect::<Vec<_>>()))?;
     }
     Ok(frame)
 }

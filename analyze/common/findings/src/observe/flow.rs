@@ -183,7 +183,7 @@ impl FlowCounter {
     #[cold]
     fn add_late_end(&mut self, phases: &Phases, intended_ns: i64, end_ns: i64, is_ok: bool) {
         let flow = &mut self.0[phases.of(intended_ns) as usize];
-        flow.in_flight_at_end += u64::from(end_ns > phases.end_ns());
+        flow.in_flight_at_end += u64::from(end_ns > phases.clamp(phases.end_ns()));
         if phases.is_outlasted(intended_ns, end_ns) {
             flow.in_flight += 1;
             if end_ns.saturating_sub(intended_ns) >= PROMPT_NS {
@@ -204,5 +204,6 @@ impl FlowCounter {
 
 #[inline]
 fn half_at(phases: &Phases, time_ns: i64) -> usize {
-    usize::from(phases.window().is_some_and(|window| time_ns >= window.from_ns.midpoint(window.to_ns)))
+    let middle_ns = phases.window().map(|window| phases.clamp(window.from_ns).midpoint(phases.clamp(window.to_ns)));
+    usize::from(middle_ns.is_some_and(|middle_ns| time_ns >= middle_ns))
 }

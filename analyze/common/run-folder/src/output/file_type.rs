@@ -32,6 +32,9 @@ pub enum FileType {
     Text,
     /// A Markdown page.
     Markdown,
+    /// A table in LaTeX.
+    #[strum(to_string = "LaTeX")]
+    Latex,
     /// The source of a Mermaid diagram.
     Mermaid,
     /// The source of a Graphviz diagram.
@@ -68,6 +71,9 @@ pub enum FileType {
 }
 
 impl FileType {
+    /// The first line of every table in LaTeX.
+    pub const LATEX_HEAD: &str = "% Written by Laggard. Needs \\usepackage{booktabs}.";
+
     /// The types that a picture can have.
     pub const IMAGES: &[Self] = &[Self::Svg, Self::Png, Self::Pdf];
 
@@ -76,6 +82,7 @@ impl FileType {
         match self {
             Self::Text => &["txt", "text", "log"],
             Self::Markdown => &["md", "markdown"],
+            Self::Latex => &["tex"],
             Self::Mermaid => &["mmd", "mermaid"],
             Self::Graphviz => &["dot", "gv"],
             Self::Csv => &["csv"],
@@ -122,6 +129,8 @@ impl FileType {
     fn matches_head(self, head: &[u8], extension: &str) -> bool {
         let detected = detect(head);
         match (self, detected) {
+            // Any other file of this type may be the paper itself.
+            (Self::Latex, _) => head.starts_with(Self::LATEX_HEAD.as_bytes()),
             (Self::Markdown | Self::Mermaid | Self::Graphviz, _) => Self::Text.matches_head(head, extension),
             (Self::Text | Self::Csv | Self::Json, _) if FOREIGN_EXTENSIONS.contains(&extension) => false,
             // The header of a query's result can have a single column, or spaces.

@@ -24,6 +24,21 @@ const fn metric(name: &'static str, unit: &'static str, meaning: &'static str, s
 }
 
 impl Metric {
+    /// Returns the metric on etcd's page `/metrics` that it is computed from; `None` if Laggard measures it itself.
+    pub fn etcd_name(&self) -> Option<&'static str> {
+        let (Values(name, ..)
+        | Growth(name)
+        | Rate(name, _)
+        | CountRate(name)
+        | Mean(name)
+        | SlowestPeerMean(name)
+        | P99AtMost(name)) = self.source
+        else {
+            return None;
+        };
+        run_folder::sample::etcd::ALL.contains(&name).then_some(name)
+    }
+
     const fn printed(self, above: &'static str, heading: &'static str) -> Self {
         Self { heading: Some((above, heading)), ..self }
     }

@@ -6,7 +6,7 @@ use analyze_read::load::{Listed, RunInfo};
 use run_folder::FaultEvent;
 use run_folder::phases::{Window, own_windows};
 
-use super::Bins;
+use super::{Bins, TimeRange};
 
 /// A shorter bin would hold too few requests to give a rate.
 const CUT_DISTANCE_MIN_NS: i64 = 100_000_000;
@@ -91,6 +91,14 @@ impl RunBins {
     fn truncate(&self, end_ns: i64) -> Self {
         let earlier_ns = self.bounds_ns.iter().copied().take_while(|&bound_ns| bound_ns < end_ns);
         Self { bounds_ns: earlier_ns.chain([end_ns]).collect(), length_ns: self.length_ns }
+    }
+
+    /// Keeps the bins within a range, and shortens those that span its ends.
+    pub(crate) fn within(mut self, range: TimeRange) -> Self {
+        let Range { start, end } = range.until(self.bounds_ns[self.len()]);
+        self.bounds_ns.iter_mut().for_each(|bound_ns| *bound_ns = (*bound_ns).max(start).min(end));
+        self.bounds_ns.dedup();
+        self
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -12,12 +12,8 @@ use crate::plots::scene::{Bars, Colour, SceneAxis, SceneGraph, ScenePanel, Scene
 
 impl LinePlot {
     pub(super) fn describe_panel(&self, index: usize, x: Domain, figure: &Figure) -> ScenePanel {
-        let title = &self.arrangement.titles[index];
-        let mut lines = vec![title.bold.join(", "), title.plain.join(", ")];
-        lines.extend(title.numbers.first().cloned());
-        lines.retain(|line| !line.is_empty());
         ScenePanel {
-            title: lines,
+            title: self.arrangement.titles[index].scene_lines(),
             graphs: self.tiers().map(|tier| self.describe_graph(tier, index, x, figure)).collect(),
         }
     }
@@ -66,13 +62,12 @@ impl XAxis {
         // Times stay seconds, also where the label says hours.
         let (_, unit_s) = time_unit(domain);
         let ticks = if unit_s > 1.0 { self.ticks(&Axis::new(domain, (0.0, 300.0))) } else { Vec::new() };
-        let scale = if domain.transform == Transform::Log10 { SceneScale::Log } else { SceneScale::Linear };
-        SceneAxis { label, scale, range: domain.range.into(), ticks: labelled(ticks, |time_s| time_s) }
+        SceneAxis { ticks: labelled(ticks, |time_s| time_s), ..SceneAxis::new(domain, label) }
     }
 }
 
 impl Measure {
-    fn describe(self, domain: Domain, label: String) -> SceneAxis {
+    pub(in crate::plots) fn describe(self, domain: Domain, label: String) -> SceneAxis {
         let scale = match (self, domain.transform) {
             (Self::Percentile(Scale::Nines), _) => SceneScale::Nines,
             (Self::Latency | Self::Backlog, Transform::Identity) | (_, Transform::Log10) => SceneScale::Log,
@@ -89,7 +84,7 @@ fn labelled(ticks: Vec<Tick>, value: impl Fn(f64) -> f64) -> Vec<(f64, String)> 
 }
 
 impl Graph {
-    fn shapes(&self, x_value: impl Fn(f64) -> f64) -> Vec<Shape> {
+    pub(in crate::plots) fn shapes(&self, x_value: impl Fn(f64) -> f64) -> Vec<Shape> {
         let mut shapes = Vec::new();
         for band in &self.bands {
             let [lower, upper] =

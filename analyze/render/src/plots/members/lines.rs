@@ -14,25 +14,35 @@ use crate::plots::panels::Panel;
 use crate::plots::scale::Domain;
 use crate::plots::{Figure, group_by_key};
 
-struct SampledLine {
-    name: String,
-    style: LineStyle,
+pub(super) struct SampledLine {
+    pub(super) name: String,
+    pub(super) style: LineStyle,
     /// Each sampled second with its value.
     points: Vec<(f64, f64)>,
     /// The seconds in which requests got no response.
-    failed_s: Vec<f64>,
+    pub(super) failed_s: Vec<f64>,
+}
+
+impl SampledLine {
+    /// Returns the corners of each piece of the line that has no gap.
+    pub(super) fn steps(&self) -> impl Iterator<Item = impl Iterator<Item = (f64, f64)>> {
+        let pieces = self.points.chunk_by(|a, b| b.0 == a.0 + 1.0);
+        pieces.map(|piece| piece.iter().flat_map(|&(second, value)| [(second, value), (second + 1.0, value)]))
+    }
 }
 
 pub(super) struct MetricLines {
     pub(super) metric: &'static Metric,
-    lines: Vec<SampledLine>,
+    pub(super) lines: Vec<SampledLine>,
 }
 
 impl MetricLines {
-    /// `failures` names the metric that counts requests without a response. Returns `None` for an unknown metric.
-    pub(super) fn new(sampled: &MemberSeries, figure: &Figure, name: &str, failures: Option<&str>) -> Option<Self> {
+    /// Returns `None` for an unknown metric.
+    pub(super) fn new(sampled: &MemberSeries, figure: &Figure, name: &str) -> Option<Self> {
         let column = position(name)?;
-        let failures = failures.and_then(position);
+        // The times of a probe, such as `status_max_ms`, lack its requests without a response.
+        let probe = name.split_once('_').filter(|_| is_log(&METRICS[column]));
+        let failures = probe.and_then(|(probe, _)| position(&format!("{probe}_unanswered")));
         let mut lines = Vec::new();
         for (index, member) in sampled.members.iter().enumerate() {
             let rows = sampled.seconds.iter().filter(|row| row.member == *member);
@@ -95,9 +105,8 @@ impl MetricLines {
         let mut hints = Vec::new();
         let mut last_heights = Vec::new();
         for (index, line) in self.lines.iter().enumerate() {
-            for piece in line.points.chunk_by(|a, b| b.0 == a.0 + 1.0) {
-                let steps =
-                    piece.iter().flat_map(|&(second, value)| [second, second + 1.0].map(|x| (x, self.position(value))));
+            for piece in line.steps() {
+                let steps = piece.map(|(x, value)| (x, self.position(value)));
                 panel.clipped_line(canvas, &steps.collect::<Vec<_>>(), line.style, 1.0, 1.3)?;
             }
             for &(second, value) in &line.points {

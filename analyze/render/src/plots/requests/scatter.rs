@@ -14,12 +14,12 @@ use crate::plots::canvas::{Canvas, INK, PAPER, Segment};
 use crate::plots::events::Events;
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::lines::Measure;
-use crate::plots::marks::{Mark, PointShape};
+use crate::plots::marks::{Mark, PointShape, Side};
 use crate::plots::panels::Panel;
 use crate::plots::scale::{Domain, Transform};
-use crate::plots::scene::Direction;
+use crate::plots::scene::{self, Colour, Direction, SceneAxis, SceneGraph, ScenePanel};
 use crate::plots::sections::{Sections, Shape, left_of};
-use crate::plots::{Figure, Picture, grouped};
+use crate::plots::{Figure, Picture, Scene, grouped};
 
 /// The requests in a dot of each shade.
 const SHADES: [&str; 4] = ["1 to 9", "10 to 99", "100 to 999", "1,000 or more"];
@@ -28,6 +28,8 @@ const LANE: f64 = 11.0;
 /// The least and the greatest distance between dots.
 const DOT_SPACING: (f64, f64) = (1.7, 6.0);
 const CROSS_RADIUS: f64 = 2.3;
+const X_TITLE: &str = "scheduled time (s)";
+const Y_TITLE: &str = "response time (ms)";
 
 /// The marks of requests, in the order of drawing. They are too many to draw one by one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -144,22 +146,33 @@ fn draw(counts: &RequestCounts, figure: &Figure, spacing: f64) -> Result<Picture
         }),
     ]);
     let layout = Sections::new(&arrangement, &heading, left_of(&y_ticks), Shape::Square, (x, y));
-    layout.draw(
-        &heading,
-        ("scheduled time (s)", Some("response time (ms)")),
-        &caption,
-        |canvas, index, area, labelled| {
-            let requests = &counts.panels[index];
-            let top = area.top() + if has_unsent { 2.0 * LANE } else { LANE };
-            let panel = Panel { y: Axis::new(y, (area.bottom(), top)), ..*area };
-            events[index].draw_faults(canvas, area)?;
-            panel.axes(canvas, &panel.x.time_ticks(), &panel.y.stacked(y_ticks.clone()), labelled)?;
-            events[index].draw_moments(canvas, area)?;
-            draw_marks(canvas, &panel, counts, &clusters[index], resolution, spacing);
-            area.hints(canvas, hints(requests, &counts.grid));
-            figure.limit_lines.draw(canvas, &panel, Measure::Latency, Direction::Horizontal)
-        },
-    )
+    let picture = layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption, |canvas, index, area, labelled| {
+        let requests = &counts.panels[index];
+        let top = area.top() + if has_unsent { 2.0 * LANE } else { LANE };
+        let panel = Panel { y: Axis::new(y, (area.bottom(), top)), ..*area };
+        events[index].draw_faults(canvas, area)?;
+        panel.axes(canvas, &panel.x.time_ticks(), &panel.y.stacked(y_ticks.clone()), labelled)?;
+        events[index].draw_moments(canvas, area)?;
+        draw_marks(canvas, &panel, counts, &clusters[index], resolution, spacing);
+        area.hints(canvas, hints(requests, &counts.grid));
+        figure.limit_lines.draw(canvas, &panel, Measure::Latency, Direction::Horizontal)
+    })?;
+    let describe_panel = |index: usize| {
+        let mut shapes = events[index].fault_shapes();
+        shapes.extend(describe_marks(counts, &clusters[index], resolution, y));
+        shapes.extend(events[index].moment_shapes());
+        shapes.extend(figure.limit_lines.shapes(Measure::Latency, Direction::Horizontal));
+        let graph = SceneGraph {
+            x: SceneAxis::new(x, figure.wording.x_label(X_TITLE)),
+            y: Measure::Latency.describe(y, figure.wording.y_label(Y_TITLE)),
+            remark: String::new(),
+            shapes,
+            lanes: Vec::new(),
+        };
+        ScenePanel { title: arrangement.titles[index].scene_lines(), graphs: vec![graph] }
+    };
+    let rows = layout.rows().map(|row| row.map(describe_panel).collect()).collect();
+    Ok(Picture { scene: Some(Scene { is_over_time: true, ..heading.scene(rows, &caption) }), ..picture })
 }
 
 /// Returns the counts in slices of time, to be shown under the pointer.
@@ -220,6 +233,73 @@ fn darken(RGBColor(red, green, blue): RGBColor, shade: usize) -> RGBColor {
     RGBColor(red, green, blue)
 }
 
+/// The mark of a cluster.
+struct PlacedMark {
+    stamp: Stamp,
+    /// The index of its group, or its shade if there is only one group.
+    style: usize,
+    row: i32,
+    column: i32,
+    time_s: f64,
+    log_ms: f64,
+}
+
+fn place_marks(
+    counts: &RequestCounts,
+    clusters: &Clusters,
+    resolution: Resolution,
+) -> impl Iterator<Item = PlacedMark> {
+    let grid = &counts.grid;
+    clusters.iter().map(move |(&(stamp, row, column), cluster)| {
+        let Resolution { columns, rows } = resolution.for_mark(stamp);
+        // The middle of a wide cluster could put a failure before the fault that caused it.
+        let mean = (cluster.column_sum / cluster.count) as i32;
+        let [from, to] =
+            if stamp == Stamp::Dot { [column * columns, (column + 1) * columns] } else { [mean, mean + 1] };
+        PlacedMark {
+            stamp,
+            style: if counts.groups.len() > 1 { cluster.group(row + column) } else { cluster.shade() },
+            row,
+            column,
+            time_s: f64::midpoint(grid.time_s(from), grid.time_s(to)),
+            log_ms: f64::midpoint(grid.log_ms(row * rows), grid.log_ms((row + 1) * rows)),
+        }
+    })
+}
+
+fn find_colour(counts: &RequestCounts, stamp: Stamp, style: usize) -> RGBColor {
+    match stamp {
+        _ if counts.groups.len() > 1 => COLOURS[style],
+        Stamp::Dot => darken(COLOURS[0], style),
+        Stamp::Cross | Stamp::Bar | Stamp::Arrowhead { .. } => INK,
+    }
+}
+
+/// Returns the marks in real units. Those without a height on the axis are at its ends.
+fn describe_marks(counts: &RequestCounts, clusters: &Clusters, resolution: Resolution, y: Domain) -> Vec<scene::Shape> {
+    let (bottom, top) = y.range;
+    let mut points: BTreeMap<(Stamp, usize), Vec<(f64, f64)>> = BTreeMap::new();
+    for PlacedMark { stamp, style, time_s, log_ms, .. } in place_marks(counts, clusters, resolution) {
+        let height = match stamp {
+            Stamp::Dot | Stamp::Cross => log_ms.max(bottom).min(top),
+            Stamp::Bar | Stamp::Arrowhead { is_upward: true } => top,
+            Stamp::Arrowhead { is_upward: false } => bottom,
+        };
+        points.entry((stamp, style)).or_default().push((time_s, 10_f64.powf(height)));
+    }
+    let shapes = points.into_iter().map(|((stamp, style), points)| {
+        let mark = match stamp {
+            Stamp::Dot => None,
+            Stamp::Cross => Some(Mark::Failed),
+            Stamp::Bar => Some(Mark::NotSent),
+            Stamp::Arrowhead { is_upward } => Some(Mark::Outside(if is_upward { Side::Above } else { Side::Below })),
+        };
+        let (x, y) = points.into_iter().unzip();
+        scene::Shape::Points { colour: Colour(find_colour(counts, stamp, style)), symbol: mark.map(Mark::symbol), x, y }
+    });
+    shapes.collect()
+}
+
 fn draw_marks(
     canvas: &Canvas<'_>,
     panel: &Panel,
@@ -228,18 +308,11 @@ fn draw_marks(
     resolution: Resolution,
     spacing: f64,
 ) {
-    let grid = &counts.grid;
-    let has_groups = counts.groups.len() > 1;
     let mut paths: BTreeMap<(Stamp, usize), Vec<Segment>> = BTreeMap::new();
     let mut previous = None;
-    for (&(mark, row, column), cluster) in clusters {
-        let Resolution { columns, rows } = resolution.for_mark(mark);
-        // The middle of a wide cluster could put a failure before the fault that caused it.
-        let mean = (cluster.column_sum / cluster.count) as i32;
-        let [from, to] = if mark == Stamp::Dot { [column * columns, (column + 1) * columns] } else { [mean, mean + 1] };
-        let x = panel.x.at(f64::midpoint(grid.time_s(from), grid.time_s(to)));
-        let y = panel.y.at(f64::midpoint(grid.log_ms(row * rows), grid.log_ms((row + 1) * rows)));
-        let style = if has_groups { cluster.group(row + column) } else { cluster.shade() };
+    for PlacedMark { stamp: mark, style, row, column, time_s, log_ms } in place_marks(counts, clusters, resolution) {
+        let x = panel.x.at(time_s);
+        let y = panel.y.at(log_ms);
         let path = paths.entry((mark, style)).or_default();
         let follows_same = previous.replace((style, row, column)) == Some((style, row, column - 1));
         match mark {
@@ -263,11 +336,6 @@ fn draw_marks(
             // An outline keeps a failure visible among dark dots.
             canvas.overlay(&path, PAPER, 2.8);
         }
-        let colour = match mark {
-            _ if has_groups => COLOURS[style],
-            Stamp::Dot => darken(COLOURS[0], style),
-            Stamp::Cross | Stamp::Bar | Stamp::Arrowhead { .. } => INK,
-        };
-        canvas.overlay(&path, colour, if mark == Stamp::Dot { 1.7 * spacing } else { 1.1 });
+        canvas.overlay(&path, find_colour(counts, mark, style), if mark == Stamp::Dot { 1.7 * spacing } else { 1.1 });
     }
 }

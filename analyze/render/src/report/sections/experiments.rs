@@ -90,7 +90,7 @@ fn row(part: &Part, verdict: &Verdict) -> Markup {
     let disturbed = own_runs.filter(|run| run.listed.manifest.disturbed_by().is_some()).count();
     html! {
         span .line {
-            b { (experiment.within_sweep()) @if *leader_changes > 0 { ", leader changed" } } " "
+            b { (part.names.apply(&experiment.within_sweep())) @if *leader_changes > 0 { ", leader changed" } } " "
             span .num { (runs) } " "
             span {
                 (describe_largest_harm(verdict))

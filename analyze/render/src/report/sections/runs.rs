@@ -2,6 +2,7 @@
 //! rows.
 
 use analyze_measure::model::RunAnalysis;
+use analyze_measure::per_run::percentiles::Percentiles;
 use analyze_measure::per_run::summary::SummaryRow;
 use analyze_measure::per_run::{runs, seconds};
 use analyze_measure::table_row::TableRow;
@@ -24,7 +25,7 @@ use crate::report::writer::{CaptionedSvg, Writer};
 use crate::report::{Part, anchors, commands};
 
 pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>> {
-    let table = text::runs::table(&runs::rows(part.runs().map(|run| &run.listed)));
+    let table = text::runs::table(&runs::rows(part.runs().map(|run| &run.listed)), &[]);
     let detailed: Vec<_> = part.detailed_runs().collect();
     let figure = part.figure();
     let plots = load::each(&detailed, |run| draw(part, run, &figure));
@@ -68,7 +69,8 @@ fn draw(part: &Part, run: &RunAnalysis, figure: &Figure) -> Result<Vec<Captioned
     if let Some(sampled) = run.results.members.if_requested() {
         let clients = PlottedRun::new(run, run.results.throughput.to_vec());
         plots.push(CaptionedSvg {
-            svg: render_run(figure, &run.listed, |figure| plots::members::draw_svg(&clients, sampled, figure))?.svg,
+            svg: render_run(figure, &run.listed, |figure| plots::members::draw_svg(&clients, sampled, &[], figure))?
+                .svg,
             caption: "Each member's view of the leader, its disk and peer latency, and its replication lag.".to_owned(),
             command: commands::for_runs("plot --kind members", part, &[run]),
         });
@@ -80,7 +82,7 @@ fn draw(part: &Part, run: &RunAnalysis, figure: &Figure) -> Result<Vec<Captioned
 fn details(part: &Part, writer: &Writer<'_>, run: &RunAnalysis, plots: &[CaptionedSvg]) -> Result<Markup> {
     let name = &run.listed.run;
     let rows: Vec<_> = run.summary_rows().cloned().collect();
-    let table = text::summary::table(&SummaryRow::frame(&rows)?, false)?.bare();
+    let table = text::summary::table(&SummaryRow::frame(&rows)?, false, Percentiles::default())?.bare();
     let verdict = part.tables.verdicts_by_run.iter().find(|verdict| verdict.run.as_ref() == Some(name));
     let anchor = anchors::run_anchor(run);
     Ok(html! {

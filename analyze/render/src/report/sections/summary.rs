@@ -47,11 +47,15 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
     }))
 }
 
-/// Says which runs are missing, and what may have distorted the others.
+/// Says which runs are missing, and briefly what may have distorted the others. The end of the page has the details.
 fn list_warnings(part: &Part) -> Vec<String> {
-    let missing = part.warnings.iter().filter(|warning| warning.topic == Topic::Missing).map(ToString::to_string);
-    let about_runs = warnings::about_runs(part.analysis.listed()).into_iter().map(|warning| warning.to_string());
-    missing.chain(about_runs).map(|warning| one_line(&warning)).collect()
+    let missing = part.warnings.iter().filter(|warning| warning.topic == Topic::Missing);
+    let mut lines: Vec<String> = missing.map(|warning| one_line(&warning.to_string())).collect();
+    let about_runs = warnings::about_runs(part.analysis.listed());
+    let mut summaries: Vec<&str> = about_runs.iter().filter_map(|warning| warning.summary).collect();
+    summaries.dedup();
+    lines.extend((!summaries.is_empty()).then(|| summaries.join("; ")));
+    lines
 }
 
 fn sentences(summary: &Summary) -> Markup {

@@ -8,7 +8,7 @@ use run_folder::phases::Phase;
 
 use super::health::Bounds;
 use super::{Reading, too_few_requests};
-use crate::gate::rule::near;
+use analyze_read::toml_file::near;
 
 pub(super) fn measure(quantity: Quantity, phase: Phase, run: &RunAnalysis) -> Reading<Bounds> {
     let summary = run.results.app.as_ref().ok_or("not measured: the run has no application")?;

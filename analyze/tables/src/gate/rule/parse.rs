@@ -13,6 +13,7 @@
 //! reference = phase | "baseline"
 //! ```
 
+use analyze_read::toml_file::near;
 use std::convert::identity;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -273,11 +274,6 @@ fn unknown(what: &str, typed: &str, known: impl IntoIterator<Item = &'static str
     }
     let near = near(typed, all.iter().copied());
     format!("unknown {what} {typed:?}{near}\nhint: use one of {}", all.join(", "))
-}
-
-/// Returns a question that suggests the closest known name, where one is close enough.
-pub(in crate::gate) fn near<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    cli_help::suggest(typed, &Vec::from_iter(known)).map_or(String::new(), |name| format!(" (did you mean {name}?)"))
 }
 
 #[cfg(test)]
