@@ -1,5 +1,6 @@
 """What an author writes into study.toml reaches every reader, also through a bundle."""
 
+import re
 import shutil
 import subprocess
 from xml.etree import ElementTree
@@ -18,6 +19,7 @@ note = "Second machine."
 
 [exclude]
 {BAD_RUN} = "slow before its fault"
+20270102_115216_loss50_mid = "private reason"
 
 [names]
 loss2_mid = '{MARKUP}'
@@ -43,7 +45,7 @@ def test_list_marks_the_repeat_that_was_slow_before_its_fault(results, run):
     rows = laggard.open(results, "loss2_mid").operations().to_pandas().query("phase == 'before'")
     p99_ms = rows.groupby("run").response_due_ms.quantile(0.99, interpolation="higher")
     assert marked == [p99_ms.idxmax()] == [BAD_RUN]
-    assert any(f"{BAD_RUN}: its p99 before its fault was 233" in note for note in laggard.open(results).list().notes)
+    assert any(f"{BAD_RUN}: its p99 latency before its fault was 232.7 ms" in note for note in laggard.open(results).list().notes)
 
 
 def test_names_are_text_for_readers_and_exports_keep_labels(results, run, tmp_path):
@@ -73,7 +75,7 @@ def test_reader_of_a_bundle_sees_the_decisions_and_misses_nothing(results, run, 
         assert gate.returncode == 0 and "missing" not in text + gate.stderr
         assert all(part in text for part in ["Second machine.", "noisy afternoon", f"excluded {BAD_RUN}: slow before", "loss1_mid"])
         assert run("delta", bundle, *chosen, "--csv").stdout == run("delta", results, *chosen, "--csv").stdout
-    assert "private remark" not in (unpacked / "study.toml").read_text("utf-8")
+    assert not [path for path in unpacked.parent.rglob("*.*") if re.search(b"private (remark|reason)", path.read_bytes())]
     assert "is missing" not in (unpacked.parent / "report.html").read_text("utf-8")
 
 

@@ -227,11 +227,12 @@ def test_pdflatex_compiles_every_table(run, root, builder, tmp_path):
         assert r"\toprule" in run(f"{command} --format latex", folder, str(tmp_path / f"{index}.tex")).text, command
     assert r"[50\% of a\_b \& \#1]" in run("delta --format latex", folder).text.split("footnotesize")[0]
     tables = "".join(rf"\begin{{table}}\input{{{index}}}\end{{table}}\clearpage" for index in range(len(commands)))
-    (tmp_path / "paper.tex").write_text(rf"\documentclass{{article}}\usepackage{{booktabs}}\begin{{document}}{tables}\end{{document}}")
+    (tmp_path / "paper.tex").write_text(rf"\documentclass{{article}}\usepackage{{booktabs,graphicx}}\begin{{document}}{tables}\end{{document}}")
     if not shutil.which("pdflatex") and not os.environ.get("LAGGARD_REQUIRE_ALL"):
         pytest.skip("pdflatex is not installed")
     done = subprocess.run(["pdflatex", "-interaction=nonstopmode", "paper.tex"], cwd=tmp_path, capture_output=True, check=False)
     assert done.returncode == 0, re.findall(rb"^!.*\n.*\n.*", done.stdout, re.MULTILINE)
+    assert all(float(excess) < 60 for excess in re.findall(rb"Overfull \\hbox \(([\d.]+)pt", done.stdout)), "a table runs off the page"
 
 
 def test_compare_is_symmetric(cached, rows, root):

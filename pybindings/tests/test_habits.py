@@ -57,7 +57,7 @@ def test_paths_take_the_home_sign_and_messages_repeat_them(tmp_path, monkeypatch
 
 def test_comparison_names_its_sides(runs):
     table = runs.filter(label="delay20_mid").compare(runs.filter(label="slowleader_mid20ms"))
-    assert "between delay20_mid and slowleader_mid20ms" in str(table)
+    assert "delay20_mid slowleader_mid20ms change" in " ".join(str(table).split())
     assert table.to_polars().select("experiment_a", "experiment_b").unique().rows() == [("delay20_mid", "slowleader_mid20ms")]
 
 

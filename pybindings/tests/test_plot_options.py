@@ -258,7 +258,7 @@ def test_selections_keep_their_own_default_files(plot):
         ("--from -1", "--from is in the warm-up"),
         ("--kind recovery --to -99", "time counts from the fault's end"),
         ("--to nan", "expected a time such as"),
-        ("--kind cdf --to 3", "--to only applies to --kind requests"),
+        ("--kind phases --to 3", "--to only applies to --kind requests"),
         ("--width 85", "such as 85mm"),
         ("--kind requests --by value", "a panel for each run or label"),
         ("--kind requests --app --by member --pattern stacked", "an application's requests have no member"),

@@ -32,7 +32,7 @@ QUESTIONS = [
     ("delta", {"by": "run"}, ["delta", "--by", "run"]),
     ("summary", {"by": "member"}, ["summary", "--by", "member"]),
     ("summary", {"by": "label, role", "where": "kind = 'put'"}, ["summary", "--by", "label,role", "--where", "kind = 'put'"]),
-    ("throughput", {"by": ["run", "outcome"], "where": "second < 4"}, ["throughput", "--by", "run,outcome", "--where", "second < 4"]),
+    ("throughput", {"by": ["run", "outcome"], "to_s": 4}, ["throughput", "--by", "run,outcome", "--to", "4"]),
     ("cdf", {"by": ("label", "role"), "where": "phase = 'during'"}, ["cdf", "--by", "label,role", "--where", "phase = 'during'"]),
     ("delta", {"by": "label"}, ["delta", "--by", "label"]),
     ("delta", {"by": "role", "where": "kind = 'put'"}, ["delta", "--by", "role", "--where", "kind = 'put'"]),

@@ -68,6 +68,23 @@ def test_window_around_the_whole_run_changes_nothing(results, method):
     pd.testing.assert_frame_equal(table(to_s=1000).to_pandas(), table().to_pandas())
 
 
+def test_plots_without_a_time_axis_are_cut_as_their_tables(results):
+    runs = laggard.open(results, "loss5_mid")
+    for kind, column in [("cdf", "response_due_ms"), ("delta", "ops_per_s_ratio")]:
+        plot = runs.plot(kind, by="label", from_s=2, to_s=7)
+        drawn = next(iter(plot.data.values())).to_pandas()
+        assert set(drawn[column]) <= set(getattr(runs, kind)(by="label", from_s=2, to_s=7).to_pandas()[column])
+        assert len(drawn) and "from 2 s" in plot.svg
+
+
+@pytest.mark.filterwarnings("ignore::laggard.LaggardWarning")
+def test_scraped_metrics_during_a_fault_have_no_time_outside_of_it(results):
+    samples = laggard.open(results, "delay50_mid").member_samples(["wal_fsync_mean_ms", "status_median_ms"]).to_pandas()
+    seconds = samples[samples.phase == "during"].groupby("metric").second.agg(["min", "max"])
+    # The fault lasts from 5 to 10 s, and the scrapes around a second are up to 1 s outside of it.
+    assert seconds.loc["status_median_ms"].tolist() == [5, 9] and seconds.loc["wal_fsync_mean_ms"].tolist() == [6, 8]
+
+
 def test_condition_on_time_gives_no_rate(results):
     runs = laggard.open(results, "loss5_mid")
     condition = "intended_ns >= 2e9"
@@ -120,7 +137,7 @@ def test_requests_and_members_are_drawn_into_axes(results):
     run.plot("requests", ax=left)
     rows = run.operations().to_pandas().query("intended_ns >= 0 and outcome == 'ok'")
     heights_ms = [y for line in left.lines if line.get_marker() == "o" for y in line.get_ydata()]
-    assert (min(heights_ms), max(heights_ms)) == pytest.approx((rows.response_ms.min(), rows.response_ms.max()), rel=0.05)
+    assert (min(heights_ms), max(heights_ms)) == pytest.approx((rows.response_due_ms.min(), rows.response_due_ms.max()), rel=0.05)
     run.plot("members", metric="cpu_cores", ax=right)
     drawn = {y for line in right.lines if line.get_gid() for y in line.get_ydata()}
     assert drawn == set(run.member_samples("cpu_cores").to_pandas().value.dropna())

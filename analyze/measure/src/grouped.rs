@@ -62,11 +62,13 @@ impl Grouping {
 
     /// Removes the rate of a row if the condition may drop some of its time.
     fn remove_diluted_rate(&self, row: &mut SummaryRow) {
-        let selects_phases =
-            self.condition.as_ref().is_some_and(|sql| sql.columns().iter().any(|name| name == "phase"));
-        if self.has_time_condition() || (selects_phases && row.phase == Phase::All) {
+        if self.has_time_condition() || (self.selects_phases() && (row.phase == Phase::All || row.count == 0)) {
             row.remove_rate();
         }
+    }
+
+    fn selects_phases(&self) -> bool {
+        self.condition.as_ref().is_some_and(|sql| sql.columns().iter().any(|name| name == "phase"))
     }
 
     /// Adds the label to the keys.

@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 
 pub use message::{Message, OptionName, Topic};
 
+use crate::names::Names;
+
 /// Shorthand for results of this crate.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -91,7 +93,7 @@ pub struct Messages {
     /// The exit code of a check or gate that did not pass.
     pub verdict: Option<u8>,
     /// What the author calls labels and sweeps. Each writer of text applies them.
-    pub names: crate::Names,
+    pub names: Names,
 }
 
 impl Messages {

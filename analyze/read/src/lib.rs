@@ -7,11 +7,12 @@
 //! - [`load`]: finds, reads and describes runs
 //! - [`import`]: converts files of the older scripts to run folders
 //! - [`bundle`]: archives of runs
+//! - `study_file`: the author's decisions about a results folder
 //! - [`toml_file`]: reads files of settings
-//! - `names`: the names that an author gave to labels and sweeps
 //! - [`numbers`]: rounds and formats numbers
 //! - [`interruption`]: cancels long work
 //! - `error`: the errors and notes of all stages
+//! - `names`: the names that an author gave to labels and sweeps
 
 pub mod bundle;
 mod error;
@@ -21,6 +22,7 @@ pub mod load;
 pub mod memory;
 mod names;
 pub mod numbers;
+mod study_file;
 pub mod toml_file;
 
 pub use crate::error::{Error, Message, Messages, OptionName, Result, Topic};

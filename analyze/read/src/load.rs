@@ -13,7 +13,6 @@ mod missing;
 mod parts;
 mod run_info;
 mod selection;
-mod study_file;
 pub mod warnings;
 
 use std::iter;
@@ -48,9 +47,10 @@ use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phases;
 use run_folder::{FaultEvent, Manifest, RunFolder, Status, reader};
 pub use run_info::RunInfo;
-pub use selection::{Pattern, Selection, SweepChoice, no_match, parse_kind, sort_by_likeness};
-pub use study_file::{Decisions, STUDY_FILE};
+pub use selection::{Pattern, Selection, SweepChoice, no_match, parse_kind};
 
+pub use crate::names::sort_by_likeness;
+pub use crate::study_file::{Decisions, STUDY_FILE};
 use crate::{Error, Message, Messages, OptionName, Result, interruption};
 
 const KIND: &str = "kind";

@@ -1,4 +1,5 @@
-//! Puts the names that an author gave to labels and sweeps into what people read. Exports keep the labels.
+//! Puts the names that an author gave to labels and sweeps into what people read. Exports keep the labels. Also finds
+//! the names that are nearest to a mistyped one.
 
 use std::collections::BTreeMap;
 
@@ -51,6 +52,12 @@ impl Names {
             self.apply_to_table(appendix);
         }
     }
+}
+
+/// Sorts names by their similarity to a text, the most similar one first.
+pub fn sort_by_likeness(names: &mut [impl AsRef<str>], text: &str) {
+    let likeness = |name: &str| strsim::jaro_winkler(text, name);
+    names.sort_by(|a, b| likeness(b.as_ref()).total_cmp(&likeness(a.as_ref())));
 }
 
 fn is_label_char(c: char) -> bool {

@@ -8,6 +8,7 @@ use analyze_render::columns::DocumentedTable;
 use analyze_tables::effects::{delta, severity};
 use analyze_tables::text;
 use clap::Args;
+use findings::design::RatioTo;
 
 use super::{Answer, Query, TimeWindow, grouped};
 
@@ -68,7 +69,14 @@ impl Query for Delta {
         let rows = delta::rows(&analysis, pooling, &delta::METRICS);
         let frame = delta::frame(&rows, pooling, &delta::METRICS)?;
         let text = text::delta::table(&rows, self.wide);
-        let notes = grouped::notes(grouping, &runs, frame.height() == 0, !by_run);
+        let mut notes = grouped::notes(grouping, &runs, frame.height() == 0, !by_run);
+        if grouping.window.is_zoomed() && rows.iter().any(|row| row.compared == Some(RatioTo::Baselines)) {
+            notes
+                .push("without a time before the fault in this window, \"no fault\" is the baselines in it".to_owned());
+        }
+        if grouping.window.to_ns.is_some() {
+            notes.push("a fault that outlasts the window is judged as if it had ended with it".to_owned());
+        }
         Ok(Answer::new(frame, text).with_width(delta::describe(), self.wide).with_notes(notes, messages))
     }
 }

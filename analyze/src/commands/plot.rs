@@ -115,6 +115,7 @@ pub struct Drawn {
 /// Draws a plot of the selected runs, with its warnings: one picture, or one per run.
 pub fn draw(selection: &Selection, options: &PlotOptions, messages: &mut Messages) -> Result<Vec<Drawn>> {
     options.check()?;
+    let options = &options.with_window();
     let figure = Figure {
         title: options.title.clone(),
         width: options.width,

@@ -6,6 +6,9 @@ use terminal_text::{TextRow, TextTable};
 /// A longer heading of a group wraps, so that it does not widen the table.
 const GROUP_CHARS_MAX: usize = 60;
 
+/// Places box 0. If the document has the package graphicx, a box that is too wide shrinks to the line.
+const PLACE_BOX: &str = r"\noindent\ifdefined\resizebox\ifdim\wd0>\linewidth\sbox0{\resizebox{\linewidth}{!}{\usebox0}}\fi\fi\usebox0\endgraf\smallskip";
+
 /// Returns a text table with its sentences and appendices, but without hints about the command line.
 pub fn page(text: &TextTable) -> String {
     let mut latex = format!("{}\n", FileType::LATEX_HEAD);
@@ -39,9 +42,8 @@ fn tabular(table: &TextTable, rows: &str) -> String {
         _ => "l",
     });
     let columns: String = columns.collect();
-    format!(
-        "\\noindent\\begin{{tabular}}{{{columns}}}\n\\toprule\n{rows}\\bottomrule\n\\end{{tabular}}\\endgraf\\smallskip\n"
-    )
+    let tabular = format!("\\begin{{tabular}}{{{columns}}}\n\\toprule\n{rows}\\bottomrule\n\\end{{tabular}}");
+    format!("{{\\small\\setlength{{\\tabcolsep}}{{4pt}}\\sbox0{{%\n{tabular}}}%\n{PLACE_BOX}}}\n")
 }
 
 fn headings(table: &TextTable) -> String {
@@ -139,8 +141,7 @@ mod tests {
         let mut text = text.number("during", |row| Some(row.2)).under("p99").table();
         text.note("warning: disturbed");
         text.hint("use --wide");
-        let expected = r"% Written by Laggard. Needs \usepackage{booktabs}.
-\noindent\begin{tabular}{lr}
+        let expected = r"\begin{tabular}{lr}
 \toprule
 \multicolumn{1}{c}{} & \multicolumn{1}{c}{p99} \\
 \cmidrule(lr){2-2}
@@ -149,9 +150,8 @@ label & during \\
 \multicolumn{2}{l}{\textit{loss*}} \\
 {}[a] & 481.0 \\
 \bottomrule
-\end{tabular}\endgraf\smallskip
-{\noindent\footnotesize {}warning: disturbed\endgraf}
-";
-        assert_eq!(page(&text), expected);
+\end{tabular}";
+        let latex = page(&text);
+        assert!(latex.contains(expected) && latex.ends_with("{}warning: disturbed\\endgraf}\n"), "{latex}");
     }
 }

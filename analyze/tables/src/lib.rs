@@ -3,7 +3,8 @@
 //! Its modules, each of which uses only those below it:
 //!
 //! - [`text`]: terminal text, a module for each table
-//! - [`markdown`] and [`latex`]: text tables in these languages
+//! - [`markdown`]: text tables as Markdown
+//! - [`latex`]: text tables as LaTeX
 //! - [`layout`]: frames as text tables
 //! - [`conclusions`]: what may be said: verdicts and comparisons, built on the crate [`findings`] and on checks
 //! - [`gate`]: whether runs keep the user's rules

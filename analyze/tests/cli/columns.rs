@@ -14,8 +14,9 @@ use crate::planted::{analyze, analyze_in, delays, plant_sweep};
 use crate::sweeps::SWEEP;
 
 /// Names of what is documented beside commands: tables behind plots, and files.
-const NO_COMMANDS: [&str; 10] = [
+const NO_COMMANDS: [&str; 11] = [
     "latency",
+    "events",
     "phases",
     "groups",
     "appended",
@@ -70,7 +71,7 @@ fn unknown_names_are_refused_with_a_next_step() {
     let commands = [
         &["query", "SELECT response_p50_ms FROM summary"][..],
         &["severity", "--metric", "response_p99_ms"],
-        &["summary", "--output", "table.tex"],
+        &["summary", "--output", "table.xlsx"],
     ];
     insta::assert_snapshot!(crate::planted::refusals(results.path(), &commands, 2));
 }
@@ -91,6 +92,7 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
         ("cdf", &["cdf"]),
         ("latency", &["query", "SELECT * FROM latency_by_second"]),
         ("latency", &["plot", "--kind", "latency"]),
+        ("events", &["query", "SELECT * FROM events"]),
         ("phases", &["plot", "--kind", "phases"]),
         ("strengths", &["plot", "--kind", "overview"]),
         ("timeouts", &["plot", "--kind", "timeouts"]),

@@ -126,20 +126,17 @@ fn samples_are_a_table_second_by_second() {
     assert_eq!(
         lines.next(),
         Some(
-            "run,label,second,phase,member,metric,unit,value,seen_from,fault_kind,fault_value,repeat,disturbed,since_fault_s"
+            "run,label,second,phase,member,metric,unit,value,seen_from,role,fault_kind,fault_value,repeat,disturbed,since_fault_s"
         )
     );
     assert_eq!(lines.clone().count(), 30 * 3 * 2);
     // etcd0 was asked in second 10 and did not answer; in each second of this run a member was asked.
     for row in ["10,during,etcd0,status_unanswered,requests,1.0", "9,before,etcd0,status_unanswered,requests,0.0"] {
-        assert!(
-            out.lines().any(|line| line.starts_with(&format!("{run},delay20_mid,{row},,delay,"))),
-            "no {row} in {out}"
-        );
+        assert!(out.lines().any(|line| line.starts_with(&format!("{run},delay20_mid,{row},,"))), "no {row} in {out}");
     }
     let value = |second: i64, member: &str| -> f64 {
-        let phase = if second < 10 { "before" } else { "during" };
-        let start = format!("{run},delay20_mid,{second},{phase},{member},wal_fsync_mean_ms,ms,");
+        // Both seconds are next to the fault's start, and etcd's own metrics are interpolated between scrapes.
+        let start = format!("{run},delay20_mid,{second},edge,{member},wal_fsync_mean_ms,ms,");
         out.lines()
             .find_map(|line| line.strip_prefix(&start)?.split(',').next())
             .expect("a row")

@@ -157,13 +157,18 @@ impl TextTable {
 
     /// Returns the first rows of the table without hints about the command line, for use in pages.
     pub fn excerpt(mut self, rows_max: usize) -> Self {
-        self.hints.clear();
+        self.clear_hints();
         let count = self.rows.len() + self.omitted_rows;
         if count > rows_max {
             self.rows.truncate(rows_max);
             self.legends.insert(0, format!("showing the first {rows_max} of {count} rows"));
         }
         self
+    }
+
+    fn clear_hints(&mut self) {
+        self.hints.clear();
+        self.appendices.iter_mut().for_each(Self::clear_hints);
     }
 
     /// Returns this table and all below it, in reading order.

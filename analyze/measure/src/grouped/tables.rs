@@ -59,7 +59,8 @@ fn summary(runs: &[PooledRun<'_>], grouping: &Grouping, percentiles: Percentiles
         grouping.remove_diluted_rate(&mut row);
         // With a condition, as on the phase, responses in another phase would make a row that was not asked for.
         let has_responses = grouping.condition.is_none() && row.ops_per_s > Some(0.0);
-        if keeps_empty || row.count > 0 || row.in_flight > Some(0) || has_responses {
+        let has_waiting = !grouping.selects_phases() && row.in_flight > Some(0);
+        if keeps_empty || row.count > 0 || has_waiting || has_responses {
             shown.push(group);
             rows.push(row);
         }

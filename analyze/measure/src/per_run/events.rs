@@ -23,7 +23,7 @@ table_row! {
         time_s: f64, "s", "when it happened, from the end of the warm-up";
         phase: Phase, "text", "warm_up; before, during or after the fault; or all without a fault";
         event: &'static str, "text",
-            "fault_start or fault_end, also of each pulse; task_start or task_end; restart; leader_lost; election, when a \
+            "fault_start or fault_end, also of each pulse; task_start or task_end; restart; leader_lost or leader_back; election, when a \
              majority reported the winner; alarm, when it was first reported; or log, for a warning in etcd's log";
         member: Option<String>, "text", "the target, the lost or elected leader, or the member that reported it";
         detail: String, "text", "the fault or task, the previous leader, the alarm, or the kind of warning";
@@ -108,8 +108,12 @@ impl Timeline<'_> {
             if let Some((from_ns, _)) = leaderless_ns {
                 self.add(*from_ns, "leader_lost", Some(old.leader), "no majority reported a live leader");
             }
-            if let Some(new) = new.filter(|new| *outcome == Outcome::Elected && new.leader == old.leader) {
-                self.add(new.from_ns, "election", Some(new.leader), "elected again");
+            match new.filter(|new| new.leader == old.leader) {
+                Some(new) if *outcome == Outcome::Elected => {
+                    self.add(new.from_ns, "election", Some(new.leader), "elected again");
+                }
+                Some(new) => self.add(new.from_ns, "leader_back", Some(new.leader), "without an election"),
+                None => {}
             }
         }
     }

@@ -38,6 +38,9 @@ pub struct MemberSecond {
     pub second: i64,
     /// The phase of that second.
     pub phase: Phase,
+    /// The phase of etcd's own metrics. They are scraped once a second, so their values also depend on the neighbouring
+    /// seconds.
+    pub scraped_phase: Phase,
     /// The member.
     pub member: String,
     /// What it reported in the middle of that second; `None` if it was not asked then.
@@ -77,6 +80,10 @@ pub fn rows(
                 label: facts.label.clone(),
                 second,
                 phase: bin_phase(&facts.phases, &(part.from_ns..part.to_ns.min(end_ns))),
+                scraped_phase: bin_phase(
+                    &facts.phases,
+                    &((part.from_ns - NS_PER_S).max(0)..(part.to_ns + NS_PER_S).min(end_ns)),
+                ),
                 member: member.clone(),
                 role: find_role(leadership, index, part.from_ns.midpoint(part.to_ns.min(end_ns))),
                 values: METRICS.iter().map(value).collect(),
@@ -125,7 +132,8 @@ pub const COLUMNS: &[Documented] = documented! {
     "run", "text", "run folder name";
     "label", "text", "the run's label, shared by its repeats";
     "second", "s", "start of the one-second interval, from the end of the warm-up";
-    "phase", "text", "before, during or after the fault; edge if the second spans the fault's start or end; all without a fault";
+    "phase", "text", "before, during or after the fault; edge if the second spans the fault's start or end, or for one of etcd's own \
+         metrics, which are interpolated between scrapes, if it is next to them; all without a fault";
     "member", "text", "member name";
     "metric", "text",
         "metric name (see `analyze samples --help`); counters show their increase during the second";
@@ -155,7 +163,9 @@ pub fn frame(rows: &[MemberSecond], metrics: &[String]) -> PolarsResult<DataFram
             text("run", |row, _| &row.run),
             text("label", |row, _| &row.label),
             Column::new("second".into(), cells().map(|(row, _)| row.second).collect::<Vec<_>>()),
-            text("phase", |row, _| row.phase.as_str()),
+            text("phase", |row, at| {
+                if METRICS[at].etcd_name().is_some() { row.scraped_phase } else { row.phase }.as_str()
+            }),
             text("member", |row, _| &row.member),
             text("metric", |_, at| METRICS[at].name),
             text("unit", |_, at| METRICS[at].unit),

@@ -9,7 +9,7 @@ use run_folder::{DEFAULT_RESULTS_DIR, RunFolder};
 use serde::{Deserialize, Serialize};
 
 use super::{BUNDLE_JSON, SHA256SUMS, TOP, sha256};
-use crate::load::STUDY_FILE;
+use crate::study_file::STUDY_FILE;
 use crate::{Error, Result};
 
 /// Version of the bundle format. It is raised when a reader of the older version would misread the newer one.

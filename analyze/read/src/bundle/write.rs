@@ -13,7 +13,7 @@ use tar::{Builder, EntryType, Header};
 
 use super::contents::{BUNDLE_VERSION, BundledFile, BundledRun, Contents, Reason, VERSION_WITHOUT_STUDY, in_archive};
 use super::{BUFFER_BYTES, BUNDLE_JSON, ENVIRONMENT, README, REPORT, SHA256SUMS, checksum, hex, sha256, texts};
-use crate::load::{Decisions, STUDY_FILE};
+use crate::study_file::{Decisions, STUDY_FILE};
 use crate::{Error, Result};
 
 /// Higher levels take longer and gain nothing, since tables are compressed already.

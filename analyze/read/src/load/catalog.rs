@@ -9,9 +9,9 @@ use findings::design::Factors;
 use run_folder::folder::{MANIFEST, subfolders};
 use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, Status, SweepManifest};
 
-use super::study_file::{Decisions, RunKeys, StudyFile};
 use super::{each, parent_dir, parts};
 use crate::import::Source;
+use crate::study_file::{Decisions, RunKeys, StudyFile};
 use crate::{Error, Result};
 
 /// The subfolder for runs that the user does not want in any result.

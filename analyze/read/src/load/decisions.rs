@@ -6,9 +6,9 @@ use findings::design::group;
 use findings::text::enumerate;
 use run_folder::SweepManifest;
 
-use super::catalog::{Entry, SkipReason};
-use super::study_file::{Decisions, RunKeys};
-use super::{Matches, MissingRun};
+use super::catalog::{Entry, SkipReason, SkippedFolder};
+use super::{Matches, MissingRun, Selection};
+use crate::study_file::{Decisions, RunKeys};
 use crate::{Message, Messages, Result};
 
 impl Matches {
@@ -48,28 +48,45 @@ impl Matches {
         sentences.collect()
     }
 
-    /// Returns each exclusion in the selected sweeps with its reason, whatever its label, because it may have been a
-    /// reference.
+    /// Returns the key and the reason of each exclusion that may change the results of the selected runs.
     fn list_exclusions(&self) -> Vec<(String, String)> {
         if self.catalog.is_single_run {
             return Vec::new();
         }
-        let runs = self.catalog.list_keys();
+        let (relevant, others): (Vec<_>, Vec<_>) = self.catalog.skipped.iter().partition(|folder| self.may_use(folder));
+        let (mut used, mut unused): (Vec<_>, Vec<_>) = self.catalog.list_omitted().partition(|run| self.may_have(run));
+        used.extend(relevant.iter().map(|folder| folder.keys()));
+        unused.extend(others.iter().map(|folder| folder.keys()));
         let mut exclusions = Vec::new();
         for (key, reason) in self.catalog.decisions().flat_map(|decisions| &decisions.exclude) {
-            let mut named = runs.iter().filter(|run| run.has_key(key)).peekable();
-            if named.peek().is_none() || named.any(|run| self.may_have(run)) {
+            if is_about(&used, key) || !is_about(&unused, key) {
                 exclusions.push((key.clone(), reason.clone()));
             }
         }
-        for folder in &self.catalog.skipped {
+        for folder in relevant {
             let SkipReason::Excluded(reason) = &folder.reason else { continue };
             let run = folder.keys();
-            if self.may_have(&run) && !exclusions.iter().any(|(key, _)| run.has_key(key)) {
+            if !exclusions.iter().any(|(key, _)| run.has_key(key)) {
                 exclusions.extend(run.run.map(|name| (name, reason.clone())));
             }
         }
         exclusions
+    }
+
+    /// Whether a run that is not read might otherwise be selected, or be a reference.
+    fn may_use(&self, folder: &SkippedFolder) -> bool {
+        let Some(entry) = &folder.entry else { return true };
+        let Selection { names, patterns, filters, .. } = &self.selection;
+        let labels = entry.labels();
+        let passes_filters = filters.iter().all(|filter| filter.iter().any(|pattern| pattern.matches_any(&labels)));
+        // A selection by name cannot name it, but stands for the labels of its runs.
+        let is_implied = names.is_empty()
+            || !patterns.is_empty()
+            || !filters.is_empty()
+            || self.has_whole_sweeps()
+            || self.entries.iter().any(|selected| selected.label() == entry.label());
+        let is_selected = self.selection.has_label(&labels) && passes_filters && is_implied;
+        self.may_have(&entry.keys()) && (is_selected || entry.factors().is_none_or(|run| run.can_be_reference()))
     }
 
     fn may_have(&self, run: &RunKeys) -> bool {
@@ -78,7 +95,7 @@ impl Matches {
 
     /// Names what the author of a bundle did not select.
     fn describe_choice(&self) -> Option<String> {
-        const NAMED_MAX: usize = 6;
+        const NAMED_MAX: usize = 12;
         let mut names = Vec::new();
         for decisions in self.catalog.decisions() {
             let omitted = decisions.omitted.iter().filter(|run| decisions.find_exclusion(run).is_none());
@@ -102,7 +119,8 @@ impl Matches {
         let own = self.catalog.decisions().next().cloned().unwrap_or_default();
         let mut decisions = Decisions { exclude: self.list_exclusions().into_iter().collect(), ..own };
         decisions.omitted.retain(|run| self.may_have(run));
-        decisions.omitted.extend(self.catalog.list_excluded().filter(|run| self.may_have(run)));
+        let excluded = self.catalog.skipped.iter().filter(|folder| folder.is_excluded() && self.may_use(folder));
+        decisions.omitted.extend(excluded.map(SkippedFolder::keys));
 
         let mut planned = Vec::new();
         let mut attempts = Vec::new();
@@ -124,7 +142,6 @@ impl Matches {
         }
 
         // The other keys would be unknown in the bundle, and their texts are not meant for its readers.
-        let is_about = |runs: &[RunKeys], key: &str| runs.iter().any(|run| run.has_key(key));
         decisions
             .exclude
             .retain(|key, _| [&decisions.omitted, &planned, &attempts].iter().any(|runs| is_about(runs, key)));
@@ -132,6 +149,10 @@ impl Matches {
         decisions.notes.retain(|key, _| is_about(&bundled, key));
         Ok(decisions)
     }
+}
+
+fn is_about(runs: &[RunKeys], key: &str) -> bool {
+    runs.iter().any(|run| run.has_key(key))
 }
 
 impl RunKeys {

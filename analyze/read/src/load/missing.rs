@@ -13,8 +13,8 @@ use run_folder::{Part, Status, SweepManifest, reader};
 
 use super::catalog::{Entry, SkipReason};
 use super::matches::{Matches, describe_skipped};
-use super::study_file::RunKeys;
 use crate::numbers::counted;
+use crate::study_file::RunKeys;
 use crate::{Message, Messages, OptionName, Result, Topic};
 
 /// A run that was planned or begun, but is absent, skipped, unfinished, failed or unreadable. What the author excluded, or

@@ -8,6 +8,7 @@ use run_folder::operation::Kind;
 use run_folder::shell::{dir_option, quoted};
 use wildmatch::WildMatch;
 
+use crate::names::sort_by_likeness;
 use crate::{Error, Message};
 
 /// A glob over labels: `*` matches any text, `?` one character, everything else itself.
@@ -174,12 +175,6 @@ impl FromStr for SweepChoice {
     fn from_str(text: &str) -> std::result::Result<Self, Self::Err> {
         Ok(if text == "latest" { Self::Latest } else { Self::Id(text.to_owned()) })
     }
-}
-
-/// Sorts names by their similarity to a text, the most similar one first.
-pub fn sort_by_likeness(names: &mut [impl AsRef<str>], text: &str) {
-    let likeness = |name: &str| strsim::jaro_winkler(text, name);
-    names.sort_by(|a, b| likeness(b.as_ref()).total_cmp(&likeness(a.as_ref())));
 }
 
 const NEAR_MISSES: usize = 5;

@@ -73,9 +73,12 @@ pub(super) fn draw(
     Ok(Drawn { picture, run: None, tables })
 }
 
-/// Returns what a subtitle must say about the condition.
+/// Returns what a subtitle must say about the condition and the time window.
 pub(super) fn condition_clause(grouping: &Grouping) -> String {
-    grouping.condition.iter().map(|condition| format!("only operations where {}; ", condition.as_str())).collect()
+    let condition =
+        grouping.condition.as_ref().map(|condition| format!("only operations where {}", condition.as_str()));
+    let clauses = condition.into_iter().chain(crate::commands::time_window::describe(grouping.window));
+    clauses.map(|clause| clause + "; ").collect()
 }
 
 /// Without a key that splits runs, the pools themselves are the lines to compare.

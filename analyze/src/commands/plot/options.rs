@@ -39,6 +39,8 @@ pub struct PlotOptions {
     #[arg(long)]
     pub app: bool,
     /// Start of the time axis, in seconds or as in 1m30s
+    ///
+    /// The kinds cdf and delta have no such axis, and are cut to this time as their tables are.
     #[arg(long = "from", value_name = "TIME", value_parser = parse_time_ns, allow_hyphen_values = true)]
     pub from_ns: Option<i64>,
     /// End of the time axis
@@ -115,6 +117,15 @@ pub fn parse_y_limit(text: &str) -> Result<Quantity, String> {
 }
 
 impl PlotOptions {
+    /// Moves the range to the grouping if the kind has no time axis.
+    pub(super) fn with_window(&self) -> Self {
+        if !matches!(self.kind, Some(PlotKind::Cdf | PlotKind::Delta)) {
+            return self.clone();
+        }
+        let grouping = Grouping { window: self.range(), ..self.grouping.clone() };
+        Self { grouping, from_ns: None, to_ns: None, ..self.clone() }
+    }
+
     pub(super) fn range(&self) -> TimeRange {
         TimeRange { from_ns: self.from_ns, to_ns: self.to_ns }
     }
@@ -209,7 +220,7 @@ impl PlotOptions {
         const RANGE_MIN_NS: i64 = 1_000_000;
 
         let kind = self.kind.unwrap_or_default();
-        let over_time = [Requests, Histogram, Throughput, Latency, Members, Recovery, App];
+        let over_time = [Requests, Histogram, Throughput, Latency, Members, Recovery, App, Cdf, Delta];
         let restricted: [(bool, OptionName, &[PlotKind]); 5] = [
             (!self.metrics.is_empty(), OptionName::Metric, &[Overview, Settings, Severity, Delta, Latency, Members]),
             (self.scale.is_some(), OptionName::Scale, &[Cdf]),

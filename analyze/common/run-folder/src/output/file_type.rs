@@ -72,7 +72,8 @@ pub enum FileType {
 
 impl FileType {
     /// The first line of every table in LaTeX.
-    pub const LATEX_HEAD: &str = "% Written by Laggard. Needs \\usepackage{booktabs}.";
+    pub const LATEX_HEAD: &str =
+        "% Written by Laggard. Needs the package booktabs, and graphicx to fit a wide table to the line.";
 
     /// The types that a picture can have.
     pub const IMAGES: &[Self] = &[Self::Svg, Self::Png, Self::Pdf];

@@ -11,7 +11,6 @@ use analyze_tables::conclusions::summary;
 use findings::text::summary::Summary;
 use maud::{Markup, html};
 use run_folder::manifest::Role;
-use run_folder::message::one_line;
 
 use crate::report::Part;
 use crate::report::writer::Writer;
@@ -23,7 +22,6 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
     };
     let opening = figure::draw(part, first, writer)?;
     let opening = html! { @if let Some(figure) = opening { (writer.responsive_figure(&figure)) } };
-    let warnings = html! { @for warning in list_warnings(part) { p .aside { "Warning: " (warning) "." } } };
     let notes = html! { @for note in part.analysis.limit_notes() { p .aside { "Note: " (note) "." } } };
     let setup = html! { @for sentence in &summary.setup { p .aside { (sentence) } } };
     let tables = html! {
@@ -35,10 +33,12 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
     };
     // Variants are compared only by their table, so that is the answer.
     let has_variants = summary.sections.iter().any(|section| !section.rows.is_empty());
+    let has_several = summary::has_several_experiments(&part.analysis);
+    let warnings = summarize_warnings(part, has_variants || has_several);
     Ok(Some(html! {
         @if has_variants {
             (warnings) (sentences(summary)) (setup) (tables) (notes) (opening)
-        } @else if summary::has_several_experiments(&part.analysis) {
+        } @else if has_several {
             (warnings) (sentences(summary)) (opening) (notes) (setup) (tables)
         } @else {
             (warnings) p .answer { (first.headline) } (notes) (opening) (tables)
@@ -47,15 +47,17 @@ pub(super) fn section(part: &Part, writer: &Writer<'_>) -> Result<Option<Markup>
     }))
 }
 
-/// Says which runs are missing, and briefly what may have distorted the others. The end of the page has the details.
-fn list_warnings(part: &Part) -> Vec<String> {
-    let missing = part.warnings.iter().filter(|warning| warning.topic == Topic::Missing);
-    let mut lines: Vec<String> = missing.map(|warning| one_line(&warning.to_string())).collect();
+/// Says in one line whether runs are missing, and what may have distorted the others. The answer needs the first screen.
+fn summarize_warnings(part: &Part, has_sentences: bool) -> Markup {
+    // The sentences of the summary count the missing runs themselves.
+    let is_stated = has_sentences && part.analysis.missing().iter().any(|run| run.is_selected);
     let about_runs = warnings::about_runs(part.analysis.listed());
-    let mut summaries: Vec<&str> = about_runs.iter().filter_map(|warning| warning.summary).collect();
+    let missing = part.warnings.iter().filter(|warning| warning.topic == Topic::Missing && !is_stated);
+    let mut summaries: Vec<&str> = missing.chain(&about_runs).filter_map(|warning| warning.summary).collect();
     summaries.dedup();
-    lines.extend((!summaries.is_empty()).then(|| summaries.join("; ")));
-    lines
+    html! {
+        @if !summaries.is_empty() { p .lead .aside { "Warning: " a href="#left-out" { (summaries.join("; ")) } "." } }
+    }
 }
 
 fn sentences(summary: &Summary) -> Markup {

@@ -8,8 +8,8 @@ use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use toml::{Spanned, Value};
 
-use super::sort_by_likeness;
 use crate::Result;
+use crate::names::sort_by_likeness;
 use crate::toml_file::{self, Mistake};
 
 /// The file's name in a results folder.
@@ -55,18 +55,18 @@ pub struct RunKeys {
 
 impl RunKeys {
     /// Returns the keys that refer to it, the most exact one first.
-    pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &str> {
         self.run.iter().chain([&self.label]).chain(&self.sweep).map(String::as_str)
     }
 
-    pub(super) fn has_key(&self, key: &str) -> bool {
+    pub(crate) fn has_key(&self, key: &str) -> bool {
         self.keys().any(|own| own == key)
     }
 }
 
 impl Decisions {
     /// Returns the reason why a run is excluded, if it is.
-    pub(super) fn find_exclusion(&self, run: &RunKeys) -> Option<&str> {
+    pub(crate) fn find_exclusion(&self, run: &RunKeys) -> Option<&str> {
         run.keys().find_map(|key| self.exclude.get(key)).map(String::as_str)
     }
 
@@ -78,11 +78,11 @@ impl Decisions {
 
 /// The decisions about one results folder.
 #[derive(Debug, Clone, Default)]
-pub(super) struct StudyFile {
+pub(crate) struct StudyFile {
     /// The results folder.
-    pub(super) dir: PathBuf,
+    pub(crate) dir: PathBuf,
     /// Empty if the folder has no such file.
-    pub(super) decisions: Decisions,
+    pub(crate) decisions: Decisions,
     text: String,
     /// In the order of the text.
     references: Vec<Reference>,
@@ -119,7 +119,7 @@ struct Document {
 
 impl StudyFile {
     /// Reads the file of a results folder, if it has one.
-    pub(super) fn read(dir: &Path) -> Result<Self> {
+    pub(crate) fn read(dir: &Path) -> Result<Self> {
         let path = dir.join(STUDY_FILE);
         if !path.is_symlink() && !path.exists() {
             return Ok(Self { dir: dir.to_owned(), ..Self::default() });
@@ -177,7 +177,7 @@ impl StudyFile {
     }
 
     /// Refuses a key that refers to none of these runs, because a typo would keep a run in the results.
-    pub(super) fn check_keys(&self, runs: &[RunKeys]) -> Result<()> {
+    pub(crate) fn check_keys(&self, runs: &[RunKeys]) -> Result<()> {
         for Reference { key, section, at } in &self.references {
             let is_name = *section == Section::Names;
             let keys = runs.iter().flat_map(|run| run.keys().skip(usize::from(is_name && run.run.is_some())));
@@ -199,7 +199,7 @@ impl StudyFile {
     }
 
     /// Whether any key must refer to runs.
-    pub(super) fn has_keys(&self) -> bool {
+    pub(crate) fn has_keys(&self) -> bool {
         !self.references.is_empty()
     }
 }
