@@ -48,7 +48,9 @@ pub fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], metrics: &[Quantity], fi
         &rows,
         metrics.len(),
     );
-    let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max).min(heading.width * 0.4);
+    // Names that do not fit shrink, and small letters are harder to read on a screen.
+    let names_max = heading.width * if figure.is_for_print { 0.4 } else { 0.5 };
+    let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max).min(names_max);
     let left = MARGIN + names + 12.0;
     let columns = if figure.columns_max >= metrics.len() { metrics.len() } else { 1 };
     let width = (heading.width - left - MARGIN + PANEL_GAP) / columns as f64 - PANEL_GAP;

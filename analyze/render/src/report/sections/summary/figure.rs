@@ -3,11 +3,12 @@
 use analyze_read::Result;
 use analyze_tables::conclusions::verdict::Verdict;
 use analyze_tables::conclusions::{overview, trends};
+use analyze_tables::effects::severity::USUAL;
 use findings::design::{CURVES_MAX, FEW_EXPERIMENTS, is_clearest_by_strength};
 
 use crate::plots::{self, Figure};
 use crate::report::writer::{CaptionedSvg, Writer};
-use crate::report::{Part, commands, has_timestamps};
+use crate::report::{Part, Tables, commands, has_timestamps};
 
 const LAPTOP_WIDTH: f64 = 1000.0;
 const PHONE_WIDTH: f64 = 350.0;
@@ -15,8 +16,26 @@ const PHONE_WIDTH: f64 = 350.0;
 /// Draws the figure for laptops and for phones. `worst` is the verdict of the most harmful experiment.
 pub(super) fn draw(part: &Part, worst: &Verdict, writer: &Writer<'_>) -> Result<Option<[CaptionedSvg; 2]>> {
     let wide = draw_at(part, worst, writer, LAPTOP_WIDTH, FEW_EXPERIMENTS)?;
-    let narrow = draw_at(part, worst, writer, PHONE_WIDTH, 1)?;
+    let narrow = match draw_effects(part, worst, writer) {
+        Some(effects) => Some(effects),
+        None => draw_at(part, worst, writer, PHONE_WIDTH, 1)?,
+    };
     Ok(wide.zip(narrow).map(Into::into))
+}
+
+/// Draws a row for each experiment, if laptops get several timelines. A phone has room for only one of those.
+/// Returns `None` if these rows do not show the worst harm, or do not fit.
+fn draw_effects(part: &Part, worst: &Verdict, writer: &Writer<'_>) -> Option<CaptionedSvg> {
+    let Tables { effects, effects_by_run, .. } = &part.tables;
+    let has_timelines = writer.opening_timelines.get().is_some_and(|names| names.iter().any(|name| *name != names[0]));
+    let quantity = worst.harm()?.quantity;
+    if !has_timelines || !USUAL.contains(&quantity) {
+        return None;
+    }
+    let figure = writer.linked_figure().embedded(PHONE_WIDTH);
+    let picture = part.plot(&figure, |plotter| plotter.delta(effects, effects_by_run, &[quantity])).ok()?;
+    let command = format!("plot --kind delta --metric {}", quantity.column());
+    Some(CaptionedSvg::new(picture, commands::for_selection(&command, &part.selection)))
 }
 
 /// Draws the results against what the sweep varied. Otherwise it draws the timelines: of all experiments, or of the worst if
