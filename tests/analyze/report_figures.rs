@@ -23,10 +23,11 @@ impl Content {
     fn new(svg: Node<'_, '_>, caption: &str) -> Self {
         let description = text(svg.children().find(|node| node.tag_name().name() == "desc").unwrap());
         // The first sentence and the context name the selection, in the words of the page or of the command.
-        let sentences = description.split(". ").skip(1).filter(|sentence| !sentence.contains("sweep "));
+        let sentences = description.split(". ").skip(1).flat_map(|sentence| sentence.split("; "));
+        let clauses = sentences.filter(|clause| !clause.contains("sweep "));
         let drawn = svg.descendants().filter(|node| node.attribute("fill") == Some(WARNING_COLOUR)).map(text);
         let captioned = caption.split("Warning: ").skip(1).map(|rest| rest.split('.').next().unwrap().to_owned());
-        Self { panels: sentences.map(str::to_owned).collect(), warnings: drawn.chain(captioned).collect() }
+        Self { panels: clauses.map(str::to_owned).collect(), warnings: drawn.chain(captioned).collect() }
     }
 }
 
