@@ -141,7 +141,7 @@ def test_settings_fit_one_ax(ax):
 
 
 def test_refusals_name_a_next_step(losses, ax):
-    with pytest.raises(errors.ArgumentError, match=r"(?s)cannot be drawn with matplotlib.*\.data\['\w+'\]"):
+    with pytest.raises(errors.ArgumentError, match=r"(?s)cannot be drawn with matplotlib.*\.data\['cells'\]"):
         losses[0].plot("histogram").to_matplotlib()
     with pytest.raises(errors.ArgumentError, match=r"(?s)has 6 panels, but got 1 axes.*select fewer runs"):
         losses.plot("recovery", ax=ax)

@@ -114,10 +114,12 @@ def test_every_column_is_documented(runs: laggard.Runs) -> None:
     rows = laggard.columns().to_arrow().to_pylist()
     few = runs.filter(label="delay20_mid")
     tables = [few.summary(), few.delta(), few.recovery(), few.detection(), few.severity(), few.placement(), few.verdict(), few.throughput(), few.cdf(), few.check()]
+    factors = [row for row in rows if row["table"] == "factors" and row["column"] in ("fault_kind", "fault_value", "repeat")]
+    appended = factors + [row for row in rows if row["table"] == "appended"]
     for table in tables:
-        appended = ["fault_kind", "fault_value", "repeat"]
-        known = appended + [re.sub(r"\\{[a-z_]+\\}", "[a-z0-9_]+", re.escape(row["column"])) for row in rows if row["table"] in (table.name, "appended")]
-        assert known, table.name
+        own = [row for row in rows if row["table"] == table.name]
+        known = [re.sub(r"\\{[a-z_]+\\}", "[a-z0-9_]+", re.escape(row["column"])) for row in own + appended]
+        assert own, table.name
         unknown = [name for name in table.columns if not any(re.fullmatch(column, name) for column in known)]
         assert not unknown, (table.name, unknown)
     with pytest.raises(errors.ArgumentError, match='unknown table "sumary"\nhint: .* summary'):

@@ -132,7 +132,10 @@ fn samples_are_a_table_second_by_second() {
     assert_eq!(lines.clone().count(), 30 * 3 * 2);
     // etcd0 was asked in second 10 and did not answer; in each second of this run a member was asked.
     for row in ["10,during,etcd0,status_unanswered,requests,1.0", "9,before,etcd0,status_unanswered,requests,0.0"] {
-        assert!(out.lines().any(|line| line.starts_with(&format!("{run},delay20_mid,{row},,"))), "no {row} in {out}");
+        let start = format!("{run},delay20_mid,{row},,");
+        let from_role = out.lines().find_map(|line| line.strip_prefix(&start));
+        let fault_kind = from_role.and_then(|cells| cells.split(',').nth(1));
+        assert_eq!(fault_kind, Some("delay"), "{row} in {out}");
     }
     let value = |second: i64, member: &str| -> f64 {
         // Both seconds are next to the fault's start, and etcd's own metrics are interpolated between scrapes.
